@@ -4,6 +4,8 @@
  * and spares each command the sources of all others: 20 MB and a quarter of its start.
  */
 import type { CommandList } from "./command.ts";
+import { EXPERIMENT_COMMANDS } from "./experiment/list.ts";
+import { FORK_COMMANDS } from "./fork/list.ts";
 
 export const COMMANDS: CommandList = {
   up: {
@@ -192,6 +194,8 @@ export const COMMANDS: CommandList = {
     summary: "Generate a trace of any size that resembles another one",
     load: () => import("./trace/synthesise.ts" as string),
   },
+  ...FORK_COMMANDS,
+  ...EXPERIMENT_COMMANDS,
   completion: {
     summary: "Print a script that completes commands and flags in bash, zsh or fish",
     load: async () => {
