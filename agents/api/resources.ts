@@ -21,6 +21,7 @@ import { endpointSliceRules } from "./kinds/other/endpoint_slice.ts";
 import { leaseRules } from "./kinds/other/lease.ts";
 import { priorityClassRules } from "./kinds/other/priority_class.ts";
 import { podRules } from "./kinds/pod/pod.ts";
+import type { KubeObject } from "./meta.ts";
 import type { Resource } from "./resource.ts";
 import { defineResource, partOf, scaleOf, subresource } from "./row.ts";
 import { accessRows } from "./rows/access.ts";
@@ -35,6 +36,7 @@ import {
 import { deviceRows } from "./rows/devices.ts";
 import { extensionRows } from "./rows/extensions.ts";
 import { metricsRows } from "./rows/metrics.ts";
+import { storageVersionMigrations } from "./rows/migrations.ts";
 import { networkingRows } from "./rows/networking.ts";
 import { optionalResources } from "./rows/optional.ts";
 import { schedulingRows } from "./rows/scheduling.ts";
@@ -46,6 +48,7 @@ export * from "./rows/core.ts";
 export * from "./rows/devices.ts";
 export * from "./rows/extensions.ts";
 export * from "./rows/metrics.ts";
+export * from "./rows/migrations.ts";
 export * from "./rows/networking.ts";
 export * from "./rows/optional.ts";
 export * from "./rows/scheduling.ts";
@@ -295,6 +298,7 @@ export const resources: readonly Resource[] = [
   ...deviceRows,
   ...schedulingRows,
   ...storageRows,
+  storageVersionMigrations,
 ];
 
 const review = (group: string, kind: string, scope: "Namespaced" | "Cluster" = "Cluster") =>
@@ -355,6 +359,17 @@ for (const resource of [...resources, ...optionalResources, ...virtualResources]
  */
 export function findResource(group: string, version: string, plural: string): Resource | undefined {
   return byPath.get(`${group}/${version}/${plural}`);
+}
+
+/**
+ * Converts an object that an earlier release has stored in another version of its kind.
+ * @param row the resource of the stored version.
+ * @returns the same object if it has the version of the row.
+ */
+export function inStoredVersion(row: Resource, object: KubeObject): KubeObject {
+  const version = object.apiVersion?.slice(row.group.length + 1);
+  if (row.group === "" || version === undefined || version === row.version) return object;
+  return findResource(row.group, version, row.plural)?.storedAs?.toStored(object) ?? object;
 }
 
 /** The row of a kind, as manifests name it. */

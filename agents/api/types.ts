@@ -13,11 +13,12 @@ export type * from "./schema/generated/policy_v1.ts";
 export type * from "./schema/generated/rbac_v1.ts";
 export type * from "./schema/generated/resource_v1.ts";
 export type * from "./schema/generated/scheduling_v1.ts";
-export type * from "./schema/generated/scheduling_v1alpha2.ts";
+export type * from "./schema/generated/scheduling_v1beta1.ts";
 export type * from "./schema/generated/storage_v1.ts";
 // Names that exist in two groups: these are the types that components use.
 export type { TypedLocalObjectReference } from "./schema/generated/core_v1.ts";
 export type { EndpointPort } from "./schema/generated/discovery_v1.ts";
+export type { PriorityClass } from "./schema/generated/scheduling_v1.ts";
 export type { ResourceClaim } from "./schema/generated/resource_v1.ts";
 
 /** Fields that the conditions of all kinds share. */

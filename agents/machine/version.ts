@@ -4,6 +4,6 @@
  */
 export const BALSA_VERSION = "0.1.0";
 /** The Kubernetes API level, as `/version` reports it. */
-export const KUBERNETES_VERSION = "v1.36.0";
+export const KUBERNETES_VERSION = "v1.37.0";
 /** The kubelet version that nodes report. */
 export const KUBELET_VERSION = `${KUBERNETES_VERSION}+balsa-${BALSA_VERSION}`;

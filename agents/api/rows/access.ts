@@ -9,6 +9,8 @@ import {
   roleRules,
 } from "../kinds/access/rbac.ts";
 import { signingRequestRules } from "../kinds/access/signing_request.ts";
+import { podCertificateRequestRules } from "../kinds/access/pod_certificate_request.ts";
+import { trustBundleRules } from "../kinds/access/trust_bundle.ts";
 import type { Resource } from "../resource.ts";
 import { defineResource, partOf } from "../row.ts";
 
@@ -54,6 +56,22 @@ export const certificateSigningRequests: Resource = defineResource({
   rules: signingRequestRules,
 });
 
+export const clusterTrustBundles: Resource = defineResource({
+  group: "certificates.k8s.io",
+  kind: "ClusterTrustBundle",
+  plural: "clustertrustbundles",
+  scope: "Cluster",
+  rules: trustBundleRules,
+});
+
+export const podCertificateRequests: Resource = defineResource({
+  group: "certificates.k8s.io",
+  kind: "PodCertificateRequest",
+  plural: "podcertificaterequests",
+  subresources: (parent) => [partOf(parent, "status")],
+  rules: podCertificateRequestRules,
+});
+
 /** All of both groups. */
 export const accessRows: readonly Resource[] = [
   clusterRoleBindings,
@@ -61,4 +79,6 @@ export const accessRows: readonly Resource[] = [
   roleBindings,
   roles,
   certificateSigningRequests,
+  clusterTrustBundles,
+  podCertificateRequests,
 ];

@@ -8,6 +8,7 @@ import {
   resourceClaimTemplateRules,
 } from "../kinds/devices/claims.ts";
 import { resourceSliceRules } from "../kinds/devices/resource_slice.ts";
+import { taintRuleRules } from "../kinds/devices/taint_rule.ts";
 import type { Resource } from "../resource.ts";
 import { defineResource, partOf } from "../row.ts";
 
@@ -19,6 +20,15 @@ export const deviceClasses: Resource = defineResource({
   plural: "deviceclasses",
   scope: "Cluster",
   rules: deviceClassRules,
+});
+
+export const deviceTaintRules: Resource = defineResource({
+  group,
+  kind: "DeviceTaintRule",
+  plural: "devicetaintrules",
+  scope: "Cluster",
+  subresources: (parent) => [partOf(parent, "status")],
+  rules: taintRuleRules,
 });
 
 export const resourceClaims: Resource = defineResource({
@@ -47,6 +57,7 @@ export const resourceSlices: Resource = defineResource({
 /** All of the group, in order of their names. */
 export const deviceRows: readonly Resource[] = [
   deviceClasses,
+  deviceTaintRules,
   resourceClaims,
   resourceClaimTemplates,
   resourceSlices,

@@ -1,39 +1,41 @@
 /**
- * Rows of metrics.k8s.io/v1beta1: what nodes and pods use, read only; nothing is kept.
+ * Rows of metrics.k8s.io: what nodes and pods use, read only; nothing is kept. Both versions have
+ * the same fields.
  * Source: discovery of metrics-server, whose place this API server takes until one is registered.
  */
 import { nodeMetricsRules, podMetricsRules } from "../kinds/metrics/usage.ts";
 import type { Resource } from "../resource.ts";
-import { defineResource } from "../row.ts";
+import { defineResource, type RowParts } from "../row.ts";
 
-const group = "metrics.k8s.io";
-const version = "v1beta1";
-
-/** Named as nodes are; no singular, so that `node` means the node. */
-export const nodeMetrics: Resource = {
-  ...defineResource({
-    group,
-    version,
-    kind: "NodeMetrics",
-    plural: "nodes",
-    scope: "Cluster",
-    verbs: ["get", "list"],
-    rules: nodeMetricsRules,
-  }),
-  singular: "",
+const ofNodes: RowParts = {
+  kind: "NodeMetrics",
+  plural: "nodes",
+  scope: "Cluster",
+  rules: nodeMetricsRules,
 };
+const ofPods: RowParts = { kind: "PodMetrics", plural: "pods", rules: podMetricsRules };
 
-export const podMetrics: Resource = {
-  ...defineResource({
-    group,
+/** Named as nodes and pods are; no singular, so that `node` means the node. */
+function defineMetrics(parts: RowParts, version: string): Resource {
+  const row = defineResource({
+    ...parts,
+    group: "metrics.k8s.io",
     version,
-    kind: "PodMetrics",
-    plural: "pods",
     verbs: ["get", "list"],
-    rules: podMetricsRules,
-  }),
-  singular: "",
-};
+  });
+  return { ...row, singular: "" };
+}
+
+/** v1beta1, which every metrics-server serves. */
+export const nodeMetrics: Resource = defineMetrics(ofNodes, "v1beta1");
+export const podMetrics: Resource = defineMetrics(ofPods, "v1beta1");
+export const nodeMetricsV1: Resource = defineMetrics(ofNodes, "v1");
+export const podMetricsV1: Resource = defineMetrics(ofPods, "v1");
 
 /** All of the group, in order of their names. */
-export const metricsRows: readonly Resource[] = [nodeMetrics, podMetrics];
+export const metricsRows: readonly Resource[] = [
+  nodeMetricsV1,
+  podMetricsV1,
+  nodeMetrics,
+  podMetrics,
+];

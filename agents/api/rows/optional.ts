@@ -1,19 +1,8 @@
 /**
  * Resources that are served once --runtime-config switches them on, as upstream has it.
- * Source: DefaultAPIResourceConfigSource of pkg/controlplane/instance.go (v1.36).
+ * Source: DefaultAPIResourceConfigSource of pkg/controlplane/instance.go (v1.37).
  */
-import { versionMigrationRules } from "../kinds/storage/version_migration.ts";
 import type { Resource } from "../resource.ts";
-import { defineResource, partOf } from "../row.ts";
+import { storageVersionMigrationsV1beta1 } from "./migrations.ts";
 
-export const storageVersionMigrations: Resource = defineResource({
-  group: "storagemigration.k8s.io",
-  version: "v1beta1",
-  kind: "StorageVersionMigration",
-  plural: "storageversionmigrations",
-  scope: "Cluster",
-  subresources: (parent) => [partOf(parent, "status")],
-  rules: versionMigrationRules,
-});
-
-export const optionalResources: readonly Resource[] = [storageVersionMigrations];
+export const optionalResources: readonly Resource[] = [storageVersionMigrationsV1beta1];

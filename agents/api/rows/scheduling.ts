@@ -1,31 +1,60 @@
 /**
- * Rows of scheduling.k8s.io/v1alpha2: pods that are placed together.
- * Source: upstream's discovery documents (v1.36 with GenericWorkload and GangScheduling on).
+ * Rows of scheduling.k8s.io for pods that are placed together: stored as v1beta1, and also served
+ * as v1alpha2, the version of Kubernetes 1.36.
+ * Source: upstream's discovery documents (v1.37 with GenericWorkload on).
  */
 import { podGroupRules } from "../kinds/scheduling/pod_group.ts";
+import {
+  podGroupStoredAs,
+  podGroupV1alpha2Rules,
+  workloadStoredAs,
+  workloadV1alpha2Rules,
+} from "../kinds/scheduling/v1alpha2.ts";
 import { workloadRules } from "../kinds/scheduling/workload.ts";
 import type { Resource } from "../resource.ts";
-import { defineResource, partOf } from "../row.ts";
+import { defineResource, partOf, type RowParts } from "../row.ts";
 
 const group = "scheduling.k8s.io";
-const version = "v1alpha2";
 
-export const podGroups: Resource = defineResource({
+const ofGroups = {
   group,
-  version,
   kind: "PodGroup",
   plural: "podgroups",
   subresources: (parent) => [partOf(parent, "status")],
+} satisfies RowParts;
+
+const ofWorkloads = { group, kind: "Workload", plural: "workloads" } satisfies RowParts;
+
+export const podGroups: Resource = defineResource({
+  ...ofGroups,
+  version: "v1beta1",
   rules: podGroupRules,
 });
 
 export const workloads: Resource = defineResource({
-  group,
-  version,
-  kind: "Workload",
-  plural: "workloads",
+  ...ofWorkloads,
+  version: "v1beta1",
   rules: workloadRules,
 });
 
+export const podGroupsV1alpha2: Resource = defineResource({
+  ...ofGroups,
+  version: "v1alpha2",
+  rules: podGroupV1alpha2Rules,
+  storedAs: podGroupStoredAs,
+});
+
+export const workloadsV1alpha2: Resource = defineResource({
+  ...ofWorkloads,
+  version: "v1alpha2",
+  rules: workloadV1alpha2Rules,
+  storedAs: workloadStoredAs,
+});
+
 /** All of the group, in order of their names. */
-export const schedulingRows: readonly Resource[] = [podGroups, workloads];
+export const schedulingRows: readonly Resource[] = [
+  podGroups,
+  workloads,
+  podGroupsV1alpha2,
+  workloadsV1alpha2,
+];

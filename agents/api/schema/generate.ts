@@ -103,7 +103,7 @@ interface FieldLine {
 function readField({ line, into, markers, packages }: FieldLine): void {
   const match = FIELD.exec(line);
   if (!match) return;
-  const [, , goType, tags] = match;
+  const [, goName, goType, tags] = match;
   if (/TypeMeta$/.test(goType)) {
     into.isKind = true;
     return;
@@ -112,7 +112,8 @@ function readField({ line, into, markers, packages }: FieldLine): void {
   const [name, ...options] = json.split(",");
   if (name === "-") return;
   const protobuf = /protobuf:"([^"]*)"/.exec(tags)?.[1] ?? "";
-  const inline = options.includes("inline");
+  // Go inlines an embedded struct that has no name in JSON.
+  const inline = options.includes("inline") || (goName === undefined && name === "");
   into.fields.push({
     name: inline ? goType.replace(/^.*\./, "") : name,
     number: Number(protobuf.split(",")[1] ?? 0),
@@ -191,6 +192,28 @@ function readGroup(directory: string, key: string, files: readonly string[]): Go
   return group;
 }
 
+/** Versions that are not served, with only those types that served fields have. */
+function referencedGroups(served: readonly GoGroup[], src: string): GoGroup[] {
+  const whole = new Map<string, GoGroup>();
+  const used = new Map<string, Map<string, GoType>>();
+  const follow = (goType: string, home: string) => {
+    const [, key = home, name] = /(?:(\w+\.\w+)\.)?(\w+)$/.exec(goType) ?? [];
+    if (served.some((group) => group.key === key)) return;
+    if (!whole.has(key)) {
+      whole.set(key, readGroup(`${src}/api/${key.replace(".", "/")}`, key, ["types.go"]));
+      used.set(key, new Map());
+    }
+    const type = whole.get(key)?.types.get(name);
+    if (type === undefined || used.get(key)?.has(name)) return;
+    used.get(key)?.set(name, type);
+    for (const field of type.fields) follow(field.type, key);
+  };
+  for (const { key, types } of served) {
+    for (const { fields } of types.values()) for (const { type } of fields) follow(type, key);
+  }
+  return [...whole.values()].map((group) => ({ ...group, types: used.get(group.key)! }));
+}
+
 function main(args: readonly string[]): void {
   const directoryAfter = (flag: string) =>
     args.includes(flag) ? args[args.indexOf(flag) + 1] : undefined;
@@ -205,18 +228,19 @@ function main(args: readonly string[]): void {
     "watch.go",
   ]);
   const groups = [meta];
-  for (const path of directoriesOfTable()) {
+  for (const path of directoriesOfTable().filter((path) => path !== "scheduling/v1alpha2")) {
     groups.push(readGroup(`${src}/api/${path}`, path.replace("/", "."), ["types.go"]));
   }
   for (const [key, { directory, files }] of Object.entries(staging === undefined ? {} : STAGED)) {
     groups.push(readGroup(`${staging}/${directory}`, key, files));
   }
+  groups.push(...referencedGroups(groups, src));
   const all = new Map(groups.map((group) => [group.key, group]));
   for (const group of groups) {
     const file = new URL(`${group.key.replace(".", "_")}.ts`, out);
     Deno.writeTextFileSync(file, formatGroup(group, all));
   }
-  const keys = new Set([...all.keys(), ...Object.keys(STAGED)]);
+  const keys = new Set([...all.keys(), ...Object.keys(STAGED), "scheduling.v1alpha2"]);
   Deno.writeTextFileSync(new URL("tables.ts", out), formatIndex([...keys]));
 }
 

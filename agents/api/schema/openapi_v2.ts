@@ -17,7 +17,7 @@ export function buildOpenApiV2(rows: readonly Resource[]): Record<string, unknow
   for (const row of rows) Object.assign(paths, pathsOf(row, V2));
   return {
     swagger: "2.0",
-    info: { title: "Kubernetes", version: "v1.36.0" },
+    info: { title: "Kubernetes", version: "v1.37.0" },
     paths: Object.fromEntries(Object.entries(paths).sort(([a], [b]) => a < b ? -1 : 1)),
     definitions: {
       ...collectSchemas(rows.flatMap(referredTypes), V2),

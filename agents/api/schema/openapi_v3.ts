@@ -34,7 +34,7 @@ export function buildOpenApiV3(
   for (const row of own) Object.assign(paths, pathsOf(row, V3));
   return {
     openapi: "3.0.0",
-    info: { title: "Kubernetes", version: "v1.36.0" },
+    info: { title: "Kubernetes", version: "v1.37.0" },
     paths: Object.fromEntries(Object.entries(paths).sort(([a], [b]) => a < b ? -1 : 1)),
     components: {
       schemas: {

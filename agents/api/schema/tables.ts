@@ -4,5 +4,6 @@ import { metrics_v1beta1 } from "./metrics_v1beta1.ts";
 
 export const tableTexts: Readonly<Record<string, string>> = {
   ...generatedTexts,
+  "metrics.v1": metrics_v1beta1,
   "metrics.v1beta1": metrics_v1beta1,
 };

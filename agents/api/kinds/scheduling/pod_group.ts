@@ -1,6 +1,6 @@
 /**
  * The rules of pod groups: pods that are placed together, and how many it takes.
- * Source: pkg/apis/scheduling (v1alpha2 of v1.36), its printers; the gates GenericWorkload,
+ * Source: pkg/apis/scheduling (v1beta1 of v1.37), its printers; the gates GenericWorkload,
  * GangScheduling and TopologyAwareWorkloadScheduling on. Fields of others are refused by name.
  */
 import { findCondition } from "../../conditions.ts";
@@ -12,21 +12,24 @@ import {
   type NameCheck,
 } from "../../names.ts";
 import type { FieldError, Rules } from "../../resource.ts";
+import type { PodGroupSpec as OlderSpec } from "../../schema/generated/scheduling_v1alpha2.ts";
 import type {
-  PodGroup,
+  PodGroup as StoredPodGroup,
   PodGroupSchedulingConstraints,
   PodGroupSchedulingPolicy,
   PodGroupSpec,
   PodGroupTemplate,
-  PodGroupTemplateReference,
-} from "../../schema/generated/scheduling_v1alpha2.ts";
+} from "../../schema/generated/scheduling_v1beta1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { validateConditions } from "../conditions.ts";
 import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
 import { tooMany } from "../devices/requests.ts";
 import { Problems } from "../problems.ts";
 
-export type { PodGroup } from "../../schema/generated/scheduling_v1alpha2.ts";
+export type PodGroup = StoredPodGroup & { spec: Pick<OlderSpec, "podGroupTemplateRef"> };
+
+/** The condition that tells whether a group has been placed. */
+export const SCHEDULED = "PodGroupInitiallyScheduled";
 
 /** Fields that are not supported yet, with the message for each. */
 const NOT_SERVED = {
@@ -48,7 +51,7 @@ export function refuseUnserved(
     if (!isEmpty) problems.forbidden(`${at}.${field}`, detail);
   }
   // Pods are evicted individually, as with the default.
-  if ((spec.disruptionMode ?? "Pod") !== "Pod") {
+  if (spec.disruptionMode !== undefined && spec.disruptionMode.single === undefined) {
     problems.forbidden(`${at}.disruptionMode`, "evicting a group as a whole is not supported");
   }
 }
@@ -96,28 +99,13 @@ export function requireName(
   else problems.checkName(path, value, check);
 }
 
-function validateReference(
-  problems: Problems,
-  at: string,
-  reference: PodGroupTemplateReference,
-): void {
-  const { workload } = reference;
-  if (!workload) return problems.invalid(at, "", "must specify one of: `workload`");
-  const path = `${at}.workload`;
-  requireName(problems, `${path}.workloadName`, workload.workloadName, checkDns1123Subdomain);
-  requireName(
-    problems,
-    `${path}.podGroupTemplateName`,
-    workload.podGroupTemplateName,
-    checkDns1123Label,
-  );
-}
-
 function validate(draft: KubeObject): FieldError[] {
   const problems = new Problems();
   const { spec } = draft as PodGroup;
-  if (spec?.podGroupTemplateRef) {
-    validateReference(problems, "spec.podGroupTemplateRef", spec.podGroupTemplateRef);
+  if (spec?.workloadRef) {
+    const { workloadName, templateName } = spec.workloadRef;
+    requireName(problems, "spec.workloadRef.workloadName", workloadName, checkDns1123Subdomain);
+    requireName(problems, "spec.workloadRef.templateName", templateName, checkDns1123Label);
   }
   validatePolicy(problems, "spec.schedulingPolicy", spec?.schedulingPolicy);
   if (spec === undefined) return problems.errors;
@@ -129,7 +117,7 @@ function validate(draft: KubeObject): FieldError[] {
 function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
   const problems = new Problems();
   const fixed = [
-    "podGroupTemplateRef",
+    "workloadRef",
     "schedulingPolicy",
     "schedulingConstraints",
     "disruptionMode",
@@ -154,7 +142,7 @@ function validateStatusUpdate(draft: KubeObject): FieldError[] {
 function stateCell({ status }: KubeObject): string {
   const disrupted = findCondition<Condition>(status?.conditions, "DisruptionTarget");
   if (disrupted !== undefined) return disrupted.reason ?? "";
-  const scheduled = findCondition<Condition>(status?.conditions, "PodGroupScheduled");
+  const scheduled = findCondition<Condition>(status?.conditions, SCHEDULED);
   if (scheduled === undefined) return "Pending";
   return scheduled.status === "True" ? "Scheduled" : "Unschedulable";
 }
@@ -176,7 +164,7 @@ export const podGroupRules: Rules = {
     column(
       "Workload",
       "Name of its workload.",
-      ({ spec }) => spec?.podGroupTemplateRef?.workload?.workloadName ?? "<none>",
+      ({ spec }) => spec?.workloadRef?.workloadName ?? "<none>",
     ),
     column("Status", "Whether its pods are scheduled.", stateCell),
     ageColumn,

@@ -1,23 +1,25 @@
 /**
  * The rules of workloads: templates of the pod groups that a piece of work is made of.
- * Source: pkg/apis/scheduling (v1alpha2 of v1.36).
+ * Source: pkg/apis/scheduling (v1beta1 of v1.37).
  */
 import type { KubeObject } from "../../meta.ts";
 import { checkDns1123Label, checkDns1123Subdomain, checkPathSegment } from "../../names.ts";
 import type { FieldError, Rules } from "../../resource.ts";
-import type { Workload } from "../../schema/generated/scheduling_v1alpha2.ts";
+import type { Workload } from "../../schema/generated/scheduling_v1beta1.ts";
 import { ageColumn, nameColumn } from "../columns.ts";
 import { tooMany } from "../devices/requests.ts";
 import { Problems } from "../problems.ts";
 import { refuseUnserved, requireName, validateConstraints, validatePolicy } from "./pod_group.ts";
 
-export type { Workload } from "../../schema/generated/scheduling_v1alpha2.ts";
+export type { Workload } from "../../schema/generated/scheduling_v1beta1.ts";
 
 const MAX_TEMPLATES = 8;
 
 function validate(draft: KubeObject): FieldError[] {
   const problems = new Problems();
-  const { controllerRef, podGroupTemplates = [] } = (draft as Workload).spec ?? {};
+  const { spec } = draft as Workload;
+  const controllerRef = spec?.controllerRef;
+  const podGroupTemplates = spec?.podGroupTemplates ?? [];
   if (controllerRef !== undefined) {
     const at = "spec.controllerRef";
     const { apiGroup, kind, name } = controllerRef;

@@ -7,13 +7,13 @@ import { isConditionTrue } from "../../conditions.ts";
 import type { KubeObject } from "../../meta.ts";
 import { checkDns1035Label, checkDns1123Subdomain } from "../../names.ts";
 import type { FieldError, Rules } from "../../resource.ts";
-import type { StorageVersionMigration } from "../../schema/generated/storagemigration_v1beta1.ts";
+import type { StorageVersionMigration } from "../../schema/generated/storagemigration_v1.ts";
 import { column, nameColumn } from "../columns.ts";
 import { validateConditions } from "../conditions.ts";
 import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
-export type { StorageVersionMigration } from "../../schema/generated/storagemigration_v1beta1.ts";
+export type { StorageVersionMigration } from "../../schema/generated/storagemigration_v1.ts";
 
 function validate(draft: KubeObject): FieldError[] {
   const problems = new Problems();

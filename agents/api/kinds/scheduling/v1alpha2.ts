@@ -1,0 +1,143 @@
+/**
+ * PodGroups and Workloads of v1alpha2, which Kubernetes 1.37 has removed: their conversion to and
+ * from the stored v1beta1, and their rules, which are those of v1beta1 with the older field names.
+ * Source: k8s.io/api/scheduling, v1alpha2 of v1.36 and v1beta1 of v1.37.
+ */
+import type { Condition, KubeObject } from "../../meta.ts";
+import type { FieldError, Resource, Rules } from "../../resource.ts";
+import type * as older from "../../schema/generated/scheduling_v1alpha2.ts";
+import type * as stored from "../../schema/generated/scheduling_v1beta1.ts";
+import { Problems } from "../problems.ts";
+import { podGroupRules, SCHEDULED } from "./pod_group.ts";
+import { workloadRules } from "./workload.ts";
+
+type StoredAs = NonNullable<Resource["storedAs"]>;
+
+const group = "scheduling.k8s.io";
+const OLDER = `${group}/v1alpha2`;
+const STORED = `${group}/v1beta1`;
+const OLDER_SCHEDULED = "PodGroupScheduled";
+
+/** Parts of paths in errors, and what v1alpha2 calls them. */
+const OLDER_PATHS = [
+  ["workloadRef.templateName", "podGroupTemplateRef.workload.podGroupTemplateName"],
+  ["workloadRef.workloadName", "podGroupTemplateRef.workload.workloadName"],
+  ["workloadRef", "podGroupTemplateRef"],
+];
+
+function withStoredMode<T extends Pick<older.PodGroupSpec, "disruptionMode">>(
+  { disruptionMode: mode, ...rest }: T,
+) {
+  if (mode === undefined) return rest;
+  // An unknown mode becomes one without a member, which is not valid either.
+  const disruptionMode = mode === "Pod" ? { single: {} } : mode === "PodGroup" ? { all: {} } : {};
+  return { ...rest, disruptionMode };
+}
+
+function withOlderMode<T extends Pick<stored.PodGroupSpec, "disruptionMode">>(
+  { disruptionMode: mode, ...rest }: T,
+) {
+  return mode === undefined ? rest : { ...rest, disruptionMode: mode.all ? "PodGroup" : "Pod" };
+}
+
+function withConditionType({ status }: KubeObject, from: string, to: string) {
+  if (status?.conditions === undefined) return {};
+  const conditions = status.conditions.map((one: Condition) =>
+    one.type === from ? { ...one, type: to } : one
+  );
+  return { status: { ...status, conditions } };
+}
+
+function storedGroup(object: KubeObject): KubeObject {
+  const converted: KubeObject = {
+    ...object,
+    apiVersion: STORED,
+    ...withConditionType(object, OLDER_SCHEDULED, SCHEDULED),
+  };
+  if (object.spec === undefined) return converted;
+  const { podGroupTemplateRef, ...spec } = (object as older.PodGroup).spec;
+  const named = podGroupTemplateRef?.workload;
+  const reference = named
+    ? {
+      workloadRef: { workloadName: named.workloadName, templateName: named.podGroupTemplateName },
+    }
+    : {};
+  return { ...converted, spec: { ...reference, ...withStoredMode(spec) } };
+}
+
+function olderGroup(object: KubeObject): KubeObject {
+  const { workloadRef: named, ...spec } = (object as stored.PodGroup).spec ?? {};
+  const podGroupTemplateRef = named
+    ? { workload: { workloadName: named.workloadName, podGroupTemplateName: named.templateName } }
+    : null;
+  return {
+    ...object,
+    apiVersion: OLDER,
+    spec: { podGroupTemplateRef, ...withOlderMode(spec) },
+    ...withConditionType(object, SCHEDULED, OLDER_SCHEDULED),
+  };
+}
+
+function withTemplates(
+  object: KubeObject,
+  apiVersion: string,
+  convert: (template: never) => object,
+): KubeObject {
+  const podGroupTemplates = object.spec?.podGroupTemplates?.map(convert);
+  if (podGroupTemplates === undefined) return { ...object, apiVersion };
+  return { ...object, apiVersion, spec: { ...object.spec, podGroupTemplates } };
+}
+
+export const podGroupStoredAs: StoredAs = {
+  group,
+  version: "v1beta1",
+  plural: "podgroups",
+  fromStored: olderGroup,
+  toStored: storedGroup,
+};
+
+export const workloadStoredAs: StoredAs = {
+  group,
+  version: "v1beta1",
+  plural: "workloads",
+  fromStored: (object) => withTemplates(object, OLDER, withOlderMode),
+  toStored: (object) => withTemplates(object, STORED, withStoredMode),
+};
+
+function withOlderPaths(errors: readonly FieldError[] = []): FieldError[] {
+  return errors.map((error) => ({
+    ...error,
+    path: OLDER_PATHS.reduce((path, [from, to]) => path.replace(from, to), error.path),
+  }));
+}
+
+/** Rules that validate and print the converted object. */
+function converting(rules: Rules, { toStored }: StoredAs): Rules {
+  return {
+    ...rules,
+    setDefaults: undefined,
+    validate: (draft) => withOlderPaths(rules.validate?.(toStored(draft))),
+    validateUpdate: (draft, old) =>
+      withOlderPaths(rules.validateUpdate?.(toStored(draft), toStored(old))),
+    columns: rules.columns?.map((column) => ({
+      ...column,
+      cell: (object, nowMillis) => column.cell(toStored(object), nowMillis),
+    })),
+  };
+}
+
+const groupRules = converting(podGroupRules, podGroupStoredAs);
+
+export const podGroupV1alpha2Rules: Rules = {
+  ...groupRules,
+  validate: (draft) => {
+    const problems = new Problems();
+    const reference = (draft as older.PodGroup).spec?.podGroupTemplateRef;
+    if (reference && !reference.workload) {
+      problems.invalid("spec.podGroupTemplateRef", "", "must specify one of: `workload`");
+    }
+    return [...problems.errors, ...groupRules.validate?.(draft) ?? []];
+  },
+};
+
+export const workloadV1alpha2Rules: Rules = converting(workloadRules, workloadStoredAs);

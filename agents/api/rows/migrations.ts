@@ -1,0 +1,34 @@
+/**
+ * Rows of storagemigration.k8s.io: one store, two versions with the same fields.
+ * Source: upstream's discovery documents (v1.37).
+ */
+import { versionMigrationRules } from "../kinds/storage/version_migration.ts";
+import type { Resource } from "../resource.ts";
+import { defineResource, partOf, type RowParts } from "../row.ts";
+
+const group = "storagemigration.k8s.io";
+const plural = "storageversionmigrations";
+
+const parts = {
+  group,
+  kind: "StorageVersionMigration",
+  plural,
+  scope: "Cluster",
+  subresources: (parent) => [partOf(parent, "status")],
+  rules: versionMigrationRules,
+} satisfies RowParts;
+
+export const storageVersionMigrations: Resource = defineResource(parts);
+
+/** Served only if --runtime-config enables it. */
+export const storageVersionMigrationsV1beta1: Resource = defineResource({
+  ...parts,
+  version: "v1beta1",
+  storedAs: {
+    group,
+    version: "v1",
+    plural,
+    fromStored: (stored) => ({ ...stored, apiVersion: `${group}/v1beta1` }),
+    toStored: (object) => ({ ...object, apiVersion: `${group}/v1` }),
+  },
+});
