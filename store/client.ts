@@ -5,12 +5,14 @@
  */
 import { type ClientDeps, Endpoints, type RemoteStoreConfig } from "./client/endpoints.ts";
 import { readCompaction } from "./client/compaction.ts";
+import { RangeStreams } from "./client/range_stream.ts";
 import { RemoteWatch } from "./client/remote_watch.ts";
 import { Timeline } from "./client/timeline.ts";
 import type { Store, StoreStatus, WatchHandle } from "./mod.ts";
 import { encodeCompaction, encodeLeaseGrant, encodeLeaseRevoke } from "./mvcc/admin_codec.ts";
 import { ProtoWriter } from "./mvcc/proto.ts";
 import { encodeDeleteRange, encodePut, encodeRange, encodeTxn } from "./mvcc/request_codec.ts";
+import { hasFilters, isKeyOrder } from "./mvcc/storage/range.ts";
 import type {
   DeleteRangeRequest,
   DeleteRangeResponse,
@@ -66,6 +68,7 @@ export async function openRemoteStore(
 class RemoteStore implements Store {
   readonly #endpoints: Endpoints;
   readonly #deps: ClientDeps;
+  readonly #rangeStreams: RangeStreams;
   readonly #watches = new Set<RemoteWatch>();
   readonly #timeline = new Timeline();
   #status: StoreStatus = unknownStatus();
@@ -73,6 +76,7 @@ class RemoteStore implements Store {
 
   constructor(config: RemoteStoreConfig, deps: ClientDeps) {
     this.#endpoints = new Endpoints(config, deps);
+    this.#rangeStreams = new RangeStreams(this.#endpoints, deps.timer);
     this.#deps = deps;
   }
 
@@ -87,6 +91,15 @@ class RemoteStore implements Store {
     const decode = decodeRangeResponse;
     const { key } = request;
     return this.#ask(`${KV}Range`, message, { decode, idempotent: true, isStale, key });
+  }
+
+  async rangeStream(request: RangeRequest): Promise<RangeResponse | null> {
+    // Their UNIMPLEMENTED would look like that of an older etcd.
+    if (!isKeyOrder(request) || hasFilters(request)) return null;
+    const floor = request.serializable ? 0 : this.revision;
+    const range = await this.#rangeStreams.read(encoded((writer) => encodeRange(writer, request)));
+    if (range !== null) this.#saw(range.last, floor);
+    return range?.response ?? null;
   }
 
   put(request: PutRequest): Promise<PutResponse | StoreFailure> {

@@ -116,6 +116,13 @@ Deno.test("every problem is named at once", () => {
   }
 });
 
+Deno.test("flags that etcd 3.7 removed are rejected; --snapshot-count stays", () => {
+  for (const flag of ["discovery", "discovery-proxy", "experimental-initial-corrupt-check"]) {
+    equal(parseServerFlags([`--${flag}=x`], {}).kind, "problems");
+  }
+  equal(parseServerFlags(["--snapshot-count=5"], {}).kind, "settings");
+});
+
 Deno.test("help names every flag", () => {
   equal(parseServerFlags(["--help"], {}).kind, "help");
   ok(formatHelp().includes("--quota-backend-bytes"));

@@ -29,6 +29,13 @@ export interface WatchHandle {
  */
 export interface Store {
   range(request: RangeRequest): Promise<RangeResponse | StoreFailure>;
+  /**
+   * As `range`, for a range of any size in one call: etcd's RangeStream. Only a store over the wire
+   * has it.
+   * @returns null if the store did not deliver the range this way, whatever the cause (etcd before
+   * 3.7, a sort order or revision filter, a lost connection, a compaction): read it with `range`
+   */
+  rangeStream?(request: RangeRequest): Promise<RangeResponse | null>;
   put(request: PutRequest): Promise<PutResponse | StoreFailure>;
   deleteRange(request: DeleteRangeRequest): Promise<DeleteRangeResponse | StoreFailure>;
   /** Resolves after the transaction is durable on a quorum and applied here. */

@@ -90,13 +90,13 @@ export class Endpoints {
       deps.timer,
       async (channel, path, message) =>
         await channel.unary(path, message, {
-          timeoutMillis: this.#timeoutMillis,
+          timeoutMillis: this.timeoutMillis,
           metadata: await this.#metadata(channel),
         }),
     );
   }
 
-  get #timeoutMillis(): number {
+  get timeoutMillis(): number {
     return this.#config.requestTimeoutMillis ?? 5000;
   }
 
@@ -124,7 +124,7 @@ export class Endpoints {
     message: Uint8Array,
     options: { readonly idempotent: boolean },
   ): Promise<Answer> {
-    const deadline = this.#deps.timer.now() + this.#timeoutMillis;
+    const deadline = this.#deps.timer.now() + this.timeoutMillis;
     let delay = RETRY_MILLIS;
     let renewed = false;
     for (;;) {
@@ -261,7 +261,7 @@ export class Endpoints {
       writer.stringField(1, user.name);
       writer.stringField(2, user.password);
       const result = await channel.unary("/etcdserverpb.Auth/Authenticate", writer.finish(), {
-        timeoutMillis: this.#timeoutMillis,
+        timeoutMillis: this.timeoutMillis,
       });
       // Without auth on the server there is no token to get, and none is needed.
       this.#token = result.kind === "message" ? decodeToken(result.message) : null;

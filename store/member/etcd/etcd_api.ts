@@ -27,11 +27,12 @@ import { memberStatus } from "../local_store.ts";
 import type { OpenedMember } from "../open.ts";
 import { watchForLeaderLoss } from "./leader_loss.ts";
 import { Pace } from "./pace.ts";
+import { RequestDurations } from "./request_durations.ts";
 import { StallMeter } from "./stall_meter.ts";
 import { Tokens } from "./tokens.ts";
 
 /** The etcd version whose API this follows. */
-export const ETCD_VERSION = "3.6.0";
+export const ETCD_VERSION = "3.7.0";
 /** A longer list is encoded in parts, one a turn: about 1 ms. */
 const SHORT_LIST_KEYS = 1_000;
 const LIST_PART_BYTES = 512 * 1024;
@@ -53,6 +54,7 @@ export class EtcdApi implements MemberApi {
   readonly #member: Member;
   readonly #timer: Timer;
   readonly #stalls: StallMeter;
+  readonly #durations: RequestDurations;
   readonly #headers = new HeaderEncoder();
   #header: HeaderFields;
   #writer = new ProtoWriter(16 * 1024);
@@ -63,6 +65,7 @@ export class EtcdApi implements MemberApi {
     this.#member = member;
     this.#timer = timer;
     this.#stalls = new StallMeter(timer);
+    this.#durations = new RequestDurations(timer);
     this.memberId = member.id;
     this.clusterId = member.clusterId;
     this.#header = { memberId: member.id, clusterId: member.clusterId, raftTerm: 0 };
@@ -91,12 +94,18 @@ export class EtcdApi implements MemberApi {
   }
 
   submit: MemberApi["submit"] = (kind, bytes, caller, done) => {
-    this.#member.submit(COMMAND[kind], bytes, caller ?? undefined, done);
+    this.#member.submit(
+      COMMAND[kind],
+      bytes,
+      caller ?? undefined,
+      this.#durations.timed(kind, done),
+    );
   };
 
-  range: MemberApi["range"] = (bytes, caller, done) => {
+  range: MemberApi["range"] = (bytes, caller, respond) => {
     const isNow = this.#member.canReadNow;
-    if (isNow && this.#answerPoint(bytes, done)) return;
+    if (isNow && this.#answerPoint(bytes, respond)) return this.#durations.ranges.observe(0);
+    const done = this.#durations.timed("range", respond);
     // The bytes are a view of the read buffer, and a read index takes a while.
     const request = decodeRange(isNow ? bytes : bytes.slice());
     if (request.kind !== "range") return done(request);
@@ -107,7 +116,20 @@ export class EtcdApi implements MemberApi {
     });
   };
 
-  readTxn: MemberApi["readTxn"] = (request, { serializable, caller }, done) => {
+  async openRange(
+    request: RangeRequest,
+    caller: Identity | null,
+  ): Promise<RangeCursor | StoreFailure> {
+    const failure = request.serializable ? null : await this.#readIndexed();
+    return failure ?? this.#member.machine.openRange(request, caller ?? undefined);
+  }
+
+  nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#timer.soon(resolve));
+  }
+
+  readTxn: MemberApi["readTxn"] = (request, { serializable, caller }, respond) => {
+    const done = this.#durations.timed("readonlyTxn", respond);
     const answer = () => this.#member.machine.readTxn(request, caller ?? undefined);
     if (serializable) return done(answer());
     this.#member.readIndex((failure) => done(failure ?? answer()));
@@ -187,7 +209,11 @@ export class EtcdApi implements MemberApi {
     this.#change({ ask: "memberPromote", id: id.toString(16) });
 
   readCounters(): MemberCounters {
-    return { ...this.#member.counters, longestStallMillis: this.#stalls.read() };
+    return {
+      ...this.#member.counters,
+      longestStallMillis: this.#stalls.read(),
+      requests: this.#durations.read(),
+    };
   }
 
   status(): MemberStatus {

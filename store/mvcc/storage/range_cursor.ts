@@ -46,12 +46,21 @@ abstract class PinnedCursor {
     if (this.#open) this.kv.pins--;
     this.#open = false;
   }
+
+  protected reopenAt(revision: number): StoreFailure | undefined {
+    const failure = checkRevision(this.kv, revision);
+    if (failure !== undefined || this.#open) return failure;
+    this.kv.pins++;
+    this.#open = true;
+    return undefined;
+  }
 }
 
 /** Serves a selection that is already complete: single keys, sorted and filtered ranges. */
 class SelectedCursor extends PinnedCursor implements RangeCursor {
   readonly #versions: readonly number[];
   readonly #keysOnly: boolean;
+  readonly #readRevision: number;
   readonly count: number;
   readonly more: boolean;
   #at = 0;
@@ -66,8 +75,13 @@ class SelectedCursor extends PinnedCursor implements RangeCursor {
     super(kv);
     this.#versions = versions;
     this.#keysOnly = request.keysOnly === true;
+    this.#readRevision = (request.revision ?? 0) > 0 ? request.revision! : kv.revision;
     this.count = count;
     this.more = more;
+  }
+
+  reopen(): StoreFailure | undefined {
+    return this.reopenAt(this.#readRevision);
   }
 
   get done(): boolean {
@@ -108,6 +122,10 @@ class WalkingCursor extends PinnedCursor implements RangeCursor {
     this.#total = current ? countRange(kv, request.key, rangeEnd, kv.revision) : undefined;
   }
 
+  reopen(): StoreFailure | undefined {
+    return this.reopenAt(this.#at);
+  }
+
   get count(): number {
     return this.#total ?? this.#counted;
   }
@@ -119,14 +137,16 @@ class WalkingCursor extends PinnedCursor implements RangeCursor {
     kv.bounds(this.#after ?? this.#request.key, this.#rangeEnd, from, to);
     const before = this.#emitted;
     let last = -1;
-    for (let left = budgetKeys; left > 0 && !this.done; left--) {
+    for (let left = budgetKeys; left > 0 && !this.done;) {
       const id = kv.order.next(from, to);
       if (id < 0) this.done = true;
       else {
         const seen = last < 0 && this.#after !== undefined &&
           kv.keys.compare(id, this.#after, 0, this.#after.length) === 0;
         last = id;
-        if (!seen) this.#visit(writer, id);
+        if (seen) continue;
+        this.#visit(writer, id);
+        left--;
       }
     }
     if (last >= 0) this.#after = kv.keys.bytesOf(last);

@@ -1,6 +1,6 @@
 /**
- * The KV service: Range, Put, DeleteRange, Txn, Compact. Never proposes a transaction that writes
- * nothing, or a request that is wrong whatever the data.
+ * The KV service: Range, RangeStream, Put, DeleteRange, Txn, Compact. Never proposes a transaction
+ * that writes nothing, or a request that is wrong whatever the data.
  * Source: etcdserverpb.KV.
  */
 import { checkTxn, isWrite, someOp } from "../../mvcc/request_check.ts";
@@ -10,12 +10,14 @@ import type { UnaryCall } from "../grpc/brief_call.ts";
 import type { Method } from "../grpc/server.ts";
 import type { ServiceContext } from "./context.ts";
 import { isMemberFailure, statusOf } from "./errors.ts";
+import { openRangeStream } from "./range_stream.ts";
 
 /** @returns the service's methods by path */
 export function kvMethods(context: ServiceContext): [string, Method][] {
   const service = "/etcdserverpb.KV/";
   return [
     [`${service}Range`, { kind: "unary", run: (message, call) => range(context, message, call) }],
+    [`${service}RangeStream`, { kind: "stream", open: (call) => openRangeStream(context, call) }],
     [`${service}Put`, context.command("put")],
     [`${service}DeleteRange`, context.command("deleteRange")],
     [`${service}Txn`, { kind: "unary", run: (message, call) => txn(context, message, call) }],

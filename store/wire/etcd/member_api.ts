@@ -6,8 +6,14 @@
 import type { DurationHistogram } from "../../disk/duration_histogram.ts";
 import type { CommandName } from "../../mvcc/command.ts";
 import type { AlarmMember, ApplyOutcome, Identity, Permission } from "../../mvcc/outcome.ts";
-import type { StoreFailure, TxnRequest, TxnResponse, WatchRequest } from "../../mvcc/types.ts";
-import type { NoticeListener, Watcher } from "../../mvcc/api.ts";
+import type {
+  RangeRequest,
+  StoreFailure,
+  TxnRequest,
+  TxnResponse,
+  WatchRequest,
+} from "../../mvcc/types.ts";
+import type { NoticeListener, RangeCursor, Watcher } from "../../mvcc/api.ts";
 import type { StoreStatus } from "../../store.ts";
 
 /** Requests that go through the log as the client sent them, named after their etcd message. */
@@ -81,17 +87,25 @@ export interface HashResult {
   readonly revision: number;
 }
 
+export interface RequestSeries {
+  /** etcd's name: `Put`, `ReadonlyTxn`, `AuthUserAdd`. */
+  readonly type: string;
+  readonly isSuccess: boolean;
+  readonly histogram: DurationHistogram;
+}
+
 /** What a member counts since its start. */
 export interface MemberCounters {
   readonly appliedCommands: number;
   /** Of the log. */
   readonly walSyncs: DurationHistogram;
+  readonly requests?: readonly RequestSeries[];
   /** Since they were last read. */
   readonly longestStallMillis: number;
 }
 
 export interface MemberStatus extends StoreStatus {
-  /** etcd version this API follows, "3.6.0" for example. */
+  /** etcd version this API follows, "3.7.0" for example. */
   readonly version: string;
   readonly storageVersion: string;
   readonly dbSizeQuotaBytes: number;
@@ -169,6 +183,11 @@ export interface MemberApi {
     caller: Identity | null,
     done: (result: Uint8Array | readonly Uint8Array[] | MemberFailure) => void,
   ): void;
+
+  /** Starts to read a range in slices, after a read index unless the request is `serializable`. */
+  openRange?(request: RangeRequest, caller: Identity | null): Promise<RangeCursor | MemberFailure>;
+  /** Resolves after the member had a turn for other requests. */
+  nextTurn?(): Promise<void>;
 
   /**
    * Answers a txn without writes from the applied state, after a read index unless `serializable`

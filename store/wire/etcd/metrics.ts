@@ -16,7 +16,7 @@ interface Metric {
 
 /** @returns the text of one scrape, which resets the longest stall */
 export function memberMetrics(member: MemberApi): string {
-  const { appliedCommands, walSyncs, longestStallMillis } = member.readCounters();
+  const { appliedCommands, walSyncs, longestStallMillis, requests = [] } = member.readCounters();
   const metrics: readonly Metric[] = [
     ...gauges(member),
     {
@@ -39,7 +39,12 @@ export function memberMetrics(member: MemberApi): string {
     },
   ];
   return metrics.map(formatMetric).join("") +
-    formatHistogram("etcd_disk_wal_fsync_duration_seconds", "Syncs of the log.", walSyncs);
+    formatHistogram("etcd_disk_wal_fsync_duration_seconds", "Syncs of the log.", [[[], walSyncs]]) +
+    formatHistogram(
+      "etcd_server_request_duration_seconds",
+      "Time until a request is answered, by type.",
+      requests.map((one) => [[`success="${one.isSuccess}"`, `type="${one.type}"`], one.histogram]),
+    );
 }
 
 function gauges(member: MemberApi): Metric[] {
@@ -72,11 +77,21 @@ function formatMetric({ name, type, help, value }: Metric): string {
   return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${value}\n`;
 }
 
-function formatHistogram(name: string, help: string, histogram: DurationHistogram): string {
-  const buckets = histogram.cumulative().map((count, i) =>
-    `${name}_bucket{le="${BUCKET_SECONDS[i]}"} ${count}\n`
-  );
-  return `# HELP ${name} ${help}\n# TYPE ${name} histogram\n${buckets.join("")}` +
-    `${name}_bucket{le="+Inf"} ${histogram.count}\n` +
-    `${name}_sum ${histogram.sumSeconds}\n${name}_count ${histogram.count}\n`;
+function formatHistogram(
+  name: string,
+  help: string,
+  series: readonly (readonly [labels: readonly string[], DurationHistogram])[],
+): string {
+  const lines = series.flatMap(([labels, histogram]) => {
+    const bucket = (bound: number | string, count: number) =>
+      `${name}_bucket{${[...labels, `le="${bound}"`].join(",")}} ${count}\n`;
+    const selector = labels.length === 0 ? "" : `{${labels.join(",")}}`;
+    return [
+      ...histogram.cumulative().map((count, i) => bucket(BUCKET_SECONDS[i], count)),
+      bucket("+Inf", histogram.count),
+      `${name}_sum${selector} ${histogram.sumSeconds}\n`,
+      `${name}_count${selector} ${histogram.count}\n`,
+    ];
+  });
+  return `# HELP ${name} ${help}\n# TYPE ${name} histogram\n${lines.join("")}`;
 }

@@ -1,6 +1,6 @@
 /**
  * The etcd v3 API as one table of gRPC methods.
- * Source: the services of etcd v3.6's rpc.proto.
+ * Source: the services of etcd v3.7's rpc.proto.
  */
 import { decodeRange } from "../../mvcc/request_codec.ts";
 import type { Method, StreamingCall } from "../grpc/server.ts";

@@ -46,7 +46,7 @@ systemTest(
 
 for (const kind of ["etcd-3.4", "etcd-3.5"] as const) {
   systemTest(
-    `the store's client requests progress of ${kind} only if it is reliable`,
+    `the store's client requests progress of ${kind} only if it is reliable, and pages lists`,
     [kind],
     () =>
       withDirectory(async (directory) => {
@@ -63,6 +63,9 @@ for (const kind of ["etcd-3.4", "etcd-3.5"] as const) {
           await pause(1_000);
           assert.equal(handle.reportsProgress, isReliable);
           assert.deepEqual(heard, isReliable ? ["progress"] : []);
+          const request = { kind: "range", key: Uint8Array.of(97) } as const;
+          assert.equal(await store.rangeStream!(request), null);
+          assert.equal((await store.range(request)).kind, "range");
         } finally {
           await store.close();
           await etcd.stop();
