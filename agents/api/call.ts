@@ -13,6 +13,8 @@ export type PatchType =
   | "application/apply-patch+yaml";
 
 export interface DeleteOptions {
+  /** Deletes an object that cannot be decrypted or decoded, without finalizers. */
+  readonly ignoreStoreReadErrorWithClusterBreakingPotential?: boolean;
   gracePeriodSeconds?: number;
   propagationPolicy?: "Orphan" | "Background" | "Foreground";
   preconditions?: { uid?: string; resourceVersion?: string };

@@ -130,7 +130,10 @@ function formatField(field: GoField, group: GoGroup, all: Groups): string {
   const values = enumOf(field.type, group, all);
   if (values.length > 0) words.push(`enum=${values.join("|")}`);
   const fallback = first("default");
-  if (fallback && !fallback.startsWith("ref(")) words.push(`default=${fallback}`);
+  if (fallback && !fallback.startsWith("ref(")) {
+    // Spaces separate the words of a field.
+    words.push(`default=${JSON.stringify(JSON.parse(fallback)).replaceAll(" ", "\\u0020")}`);
+  }
   return words.join(" ").replaceAll("\\", "\\\\").replaceAll("`", "\\`");
 }
 

@@ -31,7 +31,7 @@ PodGroupSpec: parentCompositePodGroupName 1 string * ?; workloadRef 2 WorkloadRe
  schedulingPolicy 3 PodGroupSchedulingPolicy !
  schedulingConstraints 4 PodGroupSchedulingConstraints * ?
  resourceClaims 5 []PodGroupResourceClaim ? patch=merge,retainKeys merge=name list=map keys=name
- disruptionMode 6 DisruptionMode * ? default={"single": {}}; priorityClassName 7 string ?
+ disruptionMode 6 DisruptionMode * ? default={"single":{}}; priorityClassName 7 string ?
  priority 8 int32 * ?; preemptionPolicy 9 string * ? enum=Never|PreemptLowerPriority
 PodGroupStatus: conditions 1 []meta.v1.Condition ? patch=merge merge=type list=map keys=type
  resourceClaimStatuses 2 []PodGroupResourceClaimStatus ? patch=merge,retainKeys merge=name list=map keys=name
