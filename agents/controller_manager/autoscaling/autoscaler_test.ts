@@ -61,6 +61,7 @@ interface World {
   readonly memory?: AutoscalerMemory;
   readonly status?: HorizontalPodAutoscaler["status"];
   readonly nowMillis?: number;
+  readonly generation?: number;
   readonly refused?: boolean;
   readonly selector?: string;
   /** Answers to queries of other metrics than usage, in order. */
@@ -76,7 +77,7 @@ function plan(spec: object, world: World) {
   const { memory = new Map(), replicas = world.pods.length, nowMillis = NOW, answers = [] } = world;
   const view = memoryView(autoscalerController(), [
     [autoscalers, [{
-      metadata: { namespace: "n", name: "a" },
+      metadata: { namespace: "n", name: "a", generation: world.generation ?? 1 },
       spec: {
         scaleTargetRef: { apiVersion: "apps/v1", kind: "Deployment", name: "web" },
         minReplicas: 1,
@@ -190,6 +191,7 @@ Deno.test("autoscaler: a change is reported in the event, the conditions and the
     "AbleToScale SucceededRescale",
     "ScalingActive ValidMetricFound",
     "ScalingLimited DesiredWithinRange",
+    "ScaledToZero NotScaledToZero",
   ]);
   const { currentReplicas, desiredReplicas, currentMetrics, lastScaleTime } = status!;
   assert.deepEqual([currentReplicas, desiredReplicas, lastScaleTime], [2, 4, at(0)]);
@@ -217,7 +219,7 @@ Deno.test("autoscaler: behavior sets the rate, the window and the tolerance of s
   const memory: AutoscalerMemory = new Map();
   const busy = plan({ behavior }, { pods: many(4, { cpu: 1000 }), memory });
   assert.equal(busy.replicas, 5);
-  assert.equal(busy.conditions.at(-1), "ScalingLimited ScaleUpLimit");
+  assert.equal(busy.conditions[2], "ScalingLimited ScaleUpLimit");
   const soon = { pods: many(5, { cpu: 1000 }), memory, nowMillis: NOW + 30_000 };
   assert.equal(plan({ behavior }, soon).replicas, undefined, "one a minute");
   assert.equal(plan({ behavior }, { ...soon, nowMillis: NOW + 61_000 }).replicas, 6);
@@ -342,21 +344,71 @@ Deno.test("autoscaler: a longer window ignores recommendations that the shorter 
   assert.equal(replicasAt(45, 300, 2), 3);
 });
 
-Deno.test("autoscaler: a new or changed one waits for the next sync", () => {
+Deno.test("autoscaler: a new or changed one is synced immediately, then once per period", () => {
   const controller = autoscalerController({ syncMillis: 1000 });
-  const view = memoryView(controller, [[autoscalers, [{
-    metadata: { namespace: "n", name: "a" },
-    spec: { scaleTargetRef: { apiVersion: "apps/v1", kind: "Deployment", name: "web" } },
-  }]]]);
-  const kindsAt = (nowMillis: number) =>
-    controller.plan("n/a", { view, nowMillis }).map((action) =>
-      action.kind === "requeue" ? action.afterMillis : action.kind
-    );
-  assert.deepEqual([0, 400, 1000, 1500, 2000].map((at) => kindsAt(at)), [
-    [1000],
-    [600],
-    ["call"],
-    [500],
-    ["call"],
-  ]);
+  const scaleTargetRef = { apiVersion: "apps/v1", kind: "Deployment", name: "web" };
+  const actionAt = (nowMillis: number, maxReplicas: number) => {
+    const object = {
+      metadata: { namespace: "n", name: "a" },
+      spec: { scaleTargetRef, maxReplicas },
+    };
+    const view = memoryView(controller, [[autoscalers, [object]]]);
+    const [action] = controller.plan("n/a", { view, nowMillis });
+    return action.kind === "requeue" ? action.afterMillis : action.kind;
+  };
+  const steps = [[0, 3], [400, 3], [1000, 3], [1500, 4], [2000, 4], [2500, 4]] as const;
+  assert.deepEqual(
+    steps.map(([at, most]) => actionAt(at, most)),
+    ["call", 600, "call", "call", 500, "call"],
+  );
+});
+
+/** Plans an autoscaler with `minReplicas: 0` whose queue has `length` entries, 10 per replica. */
+function planQueue(length: number, world: Partial<World>, type = "AverageValue", spec = {}) {
+  const target = type === "Value" ? { type, value: "10" } : { type, averageValue: "10" };
+  const metrics = [{ type: "External", external: { metric: { name: "queue" }, target } }];
+  const answers = [{ kind: "found", value: [{ metadata: {}, value: String(length) }] }] as const;
+  return plan({ minReplicas: 0, metrics, ...spec }, { pods: [], answers, ...world });
+}
+
+Deno.test("autoscaler: scales to zero after the stabilization window, and up again", () => {
+  for (const type of ["Value", "AverageValue"]) {
+    const memory: AutoscalerMemory = new Map();
+    const one = { pods: many(1, {}), memory };
+    assert.equal(planQueue(0, one, type).replicas, undefined);
+    const nowMillis = NOW + 301_000;
+    const down = planQueue(0, { ...one, nowMillis }, type);
+    assert.deepEqual([down.replicas, down.order], [0, ["status", "scale"]]);
+    assert.ok(down.conditions.includes("ScaledToZero ScaledToZero"));
+    const zero = { status: down.status, memory, nowMillis };
+    const idle = planQueue(0, zero, type);
+    assert.equal(idle.replicas, undefined);
+    assert.ok(idle.conditions.includes("ScalingActive ValidMetricFound"));
+    const refused = planQueue(25, { ...zero, refused: true }, type);
+    assert.ok(refused.conditions.includes("ScaledToZero ScaledToZero"), "is tried again");
+    const up = planQueue(25, zero, type);
+    assert.equal(up.replicas, 3);
+    assert.ok(up.conditions.includes("ScaledToZero NotScaledToZero"));
+    assert.equal(planQueue(0, zero, type, { minReplicas: 2 }).replicas, 2);
+  }
+});
+
+Deno.test("autoscaler: a target that a user has scaled to zero stays there", () => {
+  const stopped = planQueue(25, {});
+  assert.equal(stopped.replicas, undefined);
+  assert.ok(stopped.conditions.includes("ScalingActive ScalingDisabled"));
+  const status = { desiredReplicas: 0, conditions: [{ type: "ScaledToZero", status: "True" }] };
+  const started = planQueue(10, { pods: many(1, {}), status });
+  assert.equal(started.replicas, undefined);
+  assert.equal(planQueue(25, { status: started.status }).replicas, undefined);
+});
+
+Deno.test("autoscaler: the status and the conditions of a sync have its generation", () => {
+  const first = plan({}, { pods: many(2, { cpu: 1000 }), generation: 3 }).status;
+  const { status } = plan({}, { pods: many(4, { cpu: 500 }), generation: 4, status: first });
+  assert.equal(status?.observedGeneration, 4);
+  assert.deepEqual(
+    status?.conditions?.map((one) => `${one.type} ${one.observedGeneration}`),
+    ["AbleToScale 4", "ScalingActive 4", "ScalingLimited 4", "ScaledToZero 3"],
+  );
 });

@@ -205,6 +205,7 @@ function forTotal(usedMilli: number, target: MetricTarget, at: Target) {
   }
   const ratio = usedMilli / milliOf(value);
   const current: MetricValueStatus = { value: quantityOf(usedMilli) };
+  if (at.replicas === 0) return { replicas: Math.min(Math.ceil(ratio), MOST_REPLICAS), current };
   if (isWithin(at.tolerance, ratio)) return { replicas: at.replicas, current };
   if (at.pods.length === 0) {
     const reason = "no pods returned by selector while calculating replica count";

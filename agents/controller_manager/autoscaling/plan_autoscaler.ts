@@ -4,9 +4,9 @@
  *     scale ─▶ metrics ─▶ proposals ─▶ limits ─▶ new scale, status
  *
  * The first two are asked of the API server as calls, whose answers the plan goes on with.
- * Source: reconcileAutoscaler in pkg/controller/podautoscaler/horizontal.go (v1.36).
+ * Source: reconcileAutoscaler in pkg/controller/podautoscaler/horizontal.go (v1.37).
  */
-import { setCondition } from "../../api/conditions.ts";
+import { isConditionTrue, setCondition } from "../../api/conditions.ts";
 import { semanticEqual } from "../../api/json_values.ts";
 import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom_resource_definition.ts";
 import type { KubeObject } from "../../api/meta.ts";
@@ -22,7 +22,7 @@ import type {
   Pod,
 } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
-import type { Action, Call, Controller, PlanInput, View } from "../../runtime/controller.ts";
+import type { Action, Call, Controller, PlanInput, View, Write } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import { customResourcesOf } from "../added_resources.ts";
 import { type History, limit, observeScale } from "./limits.ts";
@@ -30,6 +30,7 @@ import { type Proposal, proposalOf, queryOf, type Target } from "./metric_replic
 import { answerAutoscaler, type AutoscalerRequest, type Found } from "./read_metrics.ts";
 import { AUTOSCALER_DEFAULTS, type AutoscalerSettings, toleranceOf } from "./settings.ts";
 
+type Status = NonNullable<HorizontalPodAutoscaler["status"]>;
 type Conditions = readonly HorizontalPodAutoscalerCondition[];
 
 /** By key; safe to lose. */
@@ -38,7 +39,8 @@ export type AutoscalerMemory = Map<string, Remembered>;
 interface Remembered extends History {
   /** Of the scale at the last sync. */
   selector?: string;
-  syncAtMillis?: number;
+  /** The autoscaler at the last sync, and the time of the next. */
+  synced?: { readonly autoscaler: KubeObject; readonly nextMillis: number };
 }
 
 /** The row of run.ts. */
@@ -67,8 +69,7 @@ interface Setting {
 }
 
 /**
- * Changes take effect with the next sync, the first of which is a period after the creation:
- * otherwise an autoscaler that is changed together with its metrics would use the old metrics.
+ * A new or changed autoscaler is synced immediately, any other a period after its last sync.
  * @returns null when the sync is due
  */
 function waitForSync(
@@ -76,15 +77,17 @@ function waitForSync(
   { failure, nowMillis, view }: PlanInput,
   { memory, settings: { syncMillis } }: Setting,
 ): readonly Action[] | null {
-  if (failure !== undefined || view.get(autoscalers, parseObjectKey(key)) === undefined) {
-    return null;
-  }
+  const autoscaler = view.get(autoscalers, parseObjectKey(key));
+  if (failure !== undefined || autoscaler === undefined) return null;
   const history = memory.get(key) ?? { recommendations: [], changes: [] };
   memory.set(key, history);
-  const { syncAtMillis = nowMillis + syncMillis } = history;
-  const isDue = nowMillis >= syncAtMillis;
-  history.syncAtMillis = isDue ? nowMillis + syncMillis : syncAtMillis;
-  return isDue ? null : [{ kind: "requeue", afterMillis: syncAtMillis - nowMillis }];
+  const { synced } = history;
+  const isEarly = synced !== undefined && nowMillis < synced.nextMillis &&
+    synced.autoscaler.metadata.uid === autoscaler.metadata.uid &&
+    semanticEqual(synced.autoscaler.spec, autoscaler.spec);
+  if (isEarly) return [{ kind: "requeue", afterMillis: synced.nextMillis - nowMillis }];
+  history.synced = { autoscaler, nextMillis: nowMillis + syncMillis };
+  return null;
 }
 
 /** Context of one plan. */
@@ -154,7 +157,7 @@ function withoutScale(
   const status = { ...autoscaler.status, desiredReplicas, conditions };
   return [
     warning(autoscaler, "FailedGetScale", reason),
-    ...statusWrite(autoscalers, autoscaler, status),
+    ...report(autoscaler, status),
     { kind: "requeue", afterMillis: settings.syncMillis },
   ];
 }
@@ -166,13 +169,20 @@ function planScale(context: Context, scale: KubeObject): readonly Action[] {
   const { minReplicas = 1, maxReplicas } = autoscaler.spec;
   const current: number = scale.spec?.replicas ?? 0;
   observeScale(history, current, nowMillis);
-  const conditions = setCondition(autoscaler.status?.conditions, {
+  const known = autoscaler.status?.conditions;
+  const wasScaledToZero = isConditionTrue(known, SCALED_TO_ZERO.type);
+  // If a user scales the target up and to zero again, it has to stay at zero.
+  const isOutdated = wasScaledToZero && current > 0;
+  const before = isOutdated ? setCondition(known, NOT_SCALED_TO_ZERO, nowMillis) : known;
+  const conditions = setCondition(before, {
     type: "AbleToScale",
     status: "True",
     reason: "SucceededGetScale",
     message: "the HPA controller was able to get the target's current scale",
   }, nowMillis);
-  if (current === 0) {
+  if (
+    current === 0 && !(wasScaledToZero && (minReplicas > 0 || hasMetricWithoutPods(autoscaler)))
+  ) {
     const disabled = setCondition(conditions, {
       type: "ScalingActive",
       status: "False",
@@ -190,6 +200,10 @@ function planScale(context: Context, scale: KubeObject): readonly Action[] {
     return conclude(context, scale, { replicas: minReplicas, cause, conditions });
   }
   return readMetrics(context, scale, conditions);
+}
+
+function hasMetricWithoutPods({ spec: { metrics = [] } }: HorizontalPodAutoscaler): boolean {
+  return metrics.some(({ type }) => type === "Object" || type === "External");
 }
 
 function readMetrics(
@@ -335,6 +349,19 @@ function planMetrics(
   return [...events, ...conclude(context, scale, decision)];
 }
 
+const SCALED_TO_ZERO = {
+  type: "ScaledToZero",
+  status: "True",
+  reason: "ScaledToZero",
+  message: "the HPA controller scaled the workload to zero",
+};
+const NOT_SCALED_TO_ZERO = {
+  type: "ScaledToZero",
+  status: "False",
+  reason: "NotScaledToZero",
+  message: "the HPA controller did not scale the workload to zero",
+};
+
 const NO_METRICS = { reason: "InvalidMetricSourceType", message: "no metrics", summary: "none" };
 
 interface Decision {
@@ -347,8 +374,12 @@ interface Decision {
 /** Writes the scale where it changes, and the status. */
 function conclude(context: Context, scale: KubeObject, decision: Decision): readonly Action[] {
   const { autoscaler, resource, history, input: { failure, nowMillis }, settings } = context;
-  const { replicas, cause, conditions, statuses = [] } = decision;
+  const { replicas, cause, statuses = [] } = decision;
   const current: number = scale.spec?.replicas ?? 0;
+  const isToZero = replicas === 0 && current > 0;
+  const conditions = isToZero
+    ? setCondition(decision.conditions, SCALED_TO_ZERO, nowMillis)
+    : decision.conditions;
   const again: Action = { kind: "requeue", afterMillis: settings.syncMillis };
   const status = {
     ...(autoscaler.status?.lastScaleTime && { lastScaleTime: autoscaler.status.lastScaleTime }),
@@ -356,7 +387,7 @@ function conclude(context: Context, scale: KubeObject, decision: Decision): read
     desiredReplicas: replicas,
     conditions: [...conditions],
   };
-  if (replicas === current) return [...statusWrite(autoscalers, autoscaler, status), again];
+  if (replicas === current) return [...report(autoscaler, status), again];
   history.tried = { atMillis: nowMillis, from: current, to: replicas };
   const size = `New size: ${replicas}; reason: ${cause}`;
   const rescale: Action = {
@@ -377,18 +408,31 @@ function conclude(context: Context, scale: KubeObject, decision: Decision): read
     const message = `the HPA controller was unable to update the target scale: ${failure.message}`;
     const failed = { ...status, conditions: withAble("False", "FailedUpdateScale", message) };
     return [
-      ...statusWrite(autoscalers, autoscaler, { ...failed, desiredReplicas: current }),
+      ...report(autoscaler, { ...failed, desiredReplicas: current }),
       rescale,
       again,
     ];
   }
   const message = `the HPA controller was able to update the target scale to ${replicas}`;
-  const done = {
+  const able = withAble("True", "SucceededRescale", message);
+  const done = report(autoscaler, {
     ...status,
     lastScaleTime: formatTime(nowMillis),
-    conditions: withAble("True", "SucceededRescale", message),
-  };
-  return [rescale, ...statusWrite(autoscalers, autoscaler, done), again];
+    conditions: isToZero ? able : setCondition(able, NOT_SCALED_TO_ZERO, nowMillis),
+  });
+  // A target at zero without the condition would never be scaled up, so that is written first.
+  return isToZero ? [...done, rescale, again] : [rescale, ...done, again];
+}
+
+/** Writes the status; it and the conditions that this sync has set get the generation. */
+function report(autoscaler: HorizontalPodAutoscaler, status: Status): Write[] {
+  const { generation } = autoscaler.metadata;
+  const observed = generation ? { observedGeneration: generation } : {};
+  const before = autoscaler.status?.conditions ?? [];
+  const conditions = status.conditions?.map((one) =>
+    before.includes(one) ? one : { ...one, ...observed }
+  );
+  return statusWrite(autoscalers, autoscaler, { ...status, ...observed, conditions });
 }
 
 interface Failure {
@@ -411,7 +455,7 @@ function giveUp(
     conditions: [...conditions],
   };
   const again: Action = { kind: "requeue", afterMillis: settings.syncMillis };
-  return [...events, ...statusWrite(autoscalers, autoscaler, status), again];
+  return [...events, ...report(autoscaler, status), again];
 }
 
 /** As the API server keeps these fields: without zeros. */
