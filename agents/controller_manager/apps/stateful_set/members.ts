@@ -1,7 +1,7 @@
 /**
  * PURE. Which pods of a StatefulSet are created, deleted or replaced next, in an order that keeps
  * the set's promises: with OrderedReady one at a time, other than by maxUnavailable.
- * Source: updateStatefulSet of pkg/controller/statefulset/stateful_set_control.go (v1.36).
+ * Source: updateStatefulSet of pkg/controller/statefulset/stateful_set_control.go (v1.37).
  */
 import { resolveShare } from "../../../api/intstr.ts";
 import type { ControllerRevision, Pod, StatefulSet } from "../../../api/types.ts";
@@ -178,21 +178,9 @@ class Members {
     const { type, rollingUpdate } = set.spec.updateStrategy ?? {};
     if (type === "OnDelete") return 0;
     const open = places.slice(rollingUpdate?.partition ?? 0).reverse();
-    const victims = rollingUpdate?.maxUnavailable === undefined
-      ? this.#nextOutdated(open)
-      : this.#outdatedWithin(rollingUpdate.maxUnavailable, places, open);
+    const victims = this.#outdatedWithin(rollingUpdate?.maxUnavailable ?? 1, places, open);
     for (const pod of victims) this.#delete(pod);
     return victims.filter((pod) => revisionOf(pod) === current.metadata.name).length;
-  }
-
-  /** The highest outdated pod, once all above it are up to date and available. */
-  #nextOutdated(open: readonly Place[]): Pod[] {
-    for (const { pod } of open) {
-      if (pod === undefined || this.#touched.has(pod)) return [];
-      if (this.#isOutdated(pod)) return [pod];
-      if (this.#isUnavailable(pod)) return [];
-    }
-    return [];
   }
 
   /** Outdated pods, as many as may be missing; those that are down already cost nothing. */

@@ -425,3 +425,23 @@ Deno.test("stateful set: a claim that can't be created is reported in an event f
     "Create Pod web-0 in StatefulSet web failed error: failed to create PVC data-web-0: {error}",
   ]);
 });
+
+Deno.test("stateful set: without maxUnavailable, Parallel waits while any updated pod is unavailable", () => {
+  const stage = new Stage({ podManagementPolicy: "Parallel" }).settle();
+  stage.world.change(pods, stage.pod(0), { status: { phase: "Running" } });
+  stage.edit({ template: template("web:2") });
+  assert.equal(stage.plan().plan().plan().pods, "web-0:2 web-1:1 web-2:1", "the broken pod first");
+  assert.equal(stage.ready(0).plan().plan().plan().pods, "web-0:2 web-1:1 web-2:2");
+});
+
+Deno.test("stateful set: with OnDelete the revision is current once all pods have it", () => {
+  const stage = new Stage({ replicas: 2, updateStrategy: { type: "OnDelete" } }).settle();
+  stage.edit({ template: template("web:2") });
+  const isCurrentWithout = (ordinal: number) => {
+    stage.world.remove(pods, stage.pod(ordinal));
+    const { currentRevision, updateRevision } = stage.settle().set.status!;
+    return currentRevision === updateRevision;
+  };
+  assert.deepEqual([0, 1].map(isCurrentWithout), [false, true]);
+  assert.equal(stage.set.status!.currentReplicas, 2);
+});

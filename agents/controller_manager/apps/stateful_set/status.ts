@@ -1,6 +1,6 @@
 /**
  * PURE. The status of a StatefulSet: its pods and its revisions.
- * Source: pkg/controller/statefulset/stateful_set_control.go (v1.36).
+ * Source: pkg/controller/statefulset/stateful_set_control.go (v1.37).
  */
 import type {
   ControllerRevision,
@@ -46,8 +46,7 @@ export function statusOf(
   const replicas = members.length;
   const updated = madeFrom(latest);
   const wanted = replicasOf(set);
-  const isComplete = set.spec.updateStrategy?.type !== "OnDelete" &&
-    [replicas, ready.length, updated].every((count) => count === wanted);
+  const isComplete = [replicas, ready.length, updated].every((count) => count === wanted);
   const currentReplicas = isComplete ? updated : madeFrom(current) - of.work.outdated;
   const { conditions } = set.status ?? {};
   return {
