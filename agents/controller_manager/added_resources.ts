@@ -33,7 +33,10 @@ export function customResourcesOf(definitions: readonly CustomResourceDefinition
 /** An API server registers each version that it serves. */
 function switchedOn(services: readonly APIService[]): readonly Resource[] {
   const own = services.filter(({ spec }) => !spec?.service).map(({ metadata }) => metadata.name);
-  return optionalResources.filter(({ group, version }) => own.includes(`${version}.${group}`));
+  // A further version of a resource has the same objects.
+  return optionalResources.filter(({ group, version, storedAs }) =>
+    storedAs === undefined && own.includes(`${version}.${group}`)
+  );
 }
 
 /** Calls back with all of them, now and whenever they differ. @returns a function that ends it */

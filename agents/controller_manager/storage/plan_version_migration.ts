@@ -1,24 +1,35 @@
 /**
  * PURE. Writes all objects of a resource again for a StorageVersionMigration, so that each is
- * stored in the current version and encrypted with the current key.
- * Source: pkg/controller/storageversionmigrator (v1.36).
+ * stored in the current version and encrypted with the current key. Afterwards a
+ * CustomResourceDefinition has that version alone in `storedVersions`.
+ * Source: pkg/controller/storageversionmigrator (v1.37).
  */
 import { isConditionTrue, setCondition } from "../../api/conditions.ts";
 import type { StorageVersionMigration } from "../../api/kinds/storage/version_migration.ts";
+import type { Condition, KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { storageVersionMigrations } from "../../api/resources.ts";
+import { customResourceDefinitions, storageVersionMigrations } from "../../api/resources.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { Action, Call, Controller, PlanInput, Write } from "../../runtime/controller.ts";
-import { statusWrite } from "../../runtime/status_write.ts";
-import { rewrite, type Written } from "./rewrite.ts";
+import { patchStatus, statusWrite } from "../../runtime/status_write.ts";
+import { rewrite, type RewriteStep, type Written } from "./rewrite.ts";
 
 /** A resource that was defined a moment ago may not be known here yet. */
 const TIMEOUT_MILLIS = 60_000;
 const CHECK_MILLIS = 5_000;
-const REASONS = {
-  Running: "MigrationRunning",
-  Succeeded: "StorageVersionMigrationSucceeded",
-  Failed: "StorageVersionMigrationFailed",
+/** Condition of a CustomResourceDefinition. */
+const MIGRATING = "StorageMigrating";
+const RUNNING = {
+  type: "Running",
+  status: "True",
+  reason: "MigrationRunning",
+  message: "The migration is running",
+} as const;
+const COMPLETED = {
+  type: "Running",
+  status: "False",
+  reason: "MigrationCompleted",
+  message: "Migration completed",
 } as const;
 
 /** @param all every resource that is served */
@@ -26,49 +37,117 @@ export function versionMigrationController(all: readonly Resource[]): Controller
   return {
     name: "storage-version-migrator-controller",
     workers: 1,
-    watches: [{ resource: storageVersionMigrations, keysOf: ({ metadata }) => [metadata.name!] }],
+    watches: [
+      { resource: storageVersionMigrations, keysOf: ({ metadata }) => [metadata.name!] },
+      { resource: customResourceDefinitions },
+    ],
     plan: (key, input) => planVersionMigration(key, input, all),
-    call: (request, client) => rewrite(request as Resource, client),
+    call: (request, client) => rewrite(request as RewriteStep, client),
   };
 }
 
+/** Context of one plan. */
+interface Context extends PlanInput {
+  readonly migration: StorageVersionMigration;
+  /** "plural.group", which is also the name of a CustomResourceDefinition. */
+  readonly name: string;
+  /** That definition before the first object is written. */
+  readonly definition: KubeObject | undefined;
+}
+
 /** @param key the migration's name */
-function planVersionMigration(
-  key: string,
-  { view, nowMillis }: PlanInput,
-  all: readonly Resource[],
-): Action[] {
+function planVersionMigration(key: string, input: PlanInput, all: readonly Resource[]): Action[] {
+  const { view, nowMillis } = input;
   const migration = view.get<StorageVersionMigration>(storageVersionMigrations, { name: key });
   if (migration === undefined || migration.metadata.deletionTimestamp !== undefined) return [];
-  const { conditions, ...status } = migration.status ?? {};
-  const has = (type: keyof typeof REASONS) => isConditionTrue(conditions, type);
+  const has = (type: string) => isConditionTrue(migration.status?.conditions, type);
   if (has("Succeeded") || has("Failed")) return [];
   const { group, resource: plural } = migration.spec.resource;
-  const of = all.find((one) =>
+  const name = group === "" ? plural : `${plural}.${group}`;
+  const definition = view.get(customResourceDefinitions, { name });
+  const context = { ...input, migration, name, definition };
+  const resource = all.find((one) =>
     one.plural === plural && one.group === group && one.storedAs === undefined
   );
-  const report = (type: keyof typeof REASONS, message = "", resourceVersion?: string): Write[] => {
-    const condition = { type, status: "True", reason: REASONS[type], message } as const;
-    return statusWrite(storageVersionMigrations, migration, {
-      ...status,
-      ...(resourceVersion === undefined ? {} : { resourceVersion }),
-      conditions: setCondition(conditions, condition, nowMillis),
-    });
-  };
-  if (of === undefined) {
+  if (resource === undefined) {
     const ageMillis = nowMillis - (parseMillis(migration.metadata.creationTimestamp) ?? 0);
     if (ageMillis < TIMEOUT_MILLIS) return [{ kind: "requeue", afterMillis: CHECK_MILLIS }];
-    return report("Failed", `no resource ${group === "" ? plural : `${plural}.${group}`}`);
+    return [report(context, [COMPLETED, ending(`no resource ${name}`)])];
   }
+  if (has("Running")) return [step(context, { resource, from: "" }, 0)];
   // The status arrives as a change, and the next plan continues from there.
-  if (!has("Running")) return report("Running");
-  const call: Call<Resource, Written> = {
-    kind: "call",
-    request: of,
-    next: ({ resourceVersion, problem }) =>
-      problem === null
-        ? report("Succeeded", "", resourceVersion)
-        : report("Failed", problem, resourceVersion),
+  const message = `Migration ${key} is running`;
+  const running = { status: "True", reason: "MigrationRunning", message } as const;
+  return [...markDefinition(context, running), report(context, [RUNNING])];
+}
+
+/** @param before objects that earlier steps have written */
+function step(context: Context, request: RewriteStep, before: number): Call<RewriteStep, Written> {
+  const next = ({ count, next: from, problem, resourceVersion }: Written): Action[] => {
+    const done = before + count;
+    if (problem !== null || from === "") {
+      const end = report(context, [COMPLETED, ending(problem, done)], resourceVersion);
+      return [...finishDefinition(context, problem === null), end];
+    }
+    const { view, migration: { metadata: { name = "", uid } } } = context;
+    if (view.get(storageVersionMigrations, { name })?.metadata.uid !== uid) return [];
+    const progress = { ...RUNNING, message: `${RUNNING.message}: ${done} objects processed` };
+    return [report(context, [progress]), step(context, { ...request, from }, done)];
   };
-  return [call as Call];
+  return { kind: "call", request, next };
+}
+
+function ending(problem: string | null, count = 0): Condition {
+  const type = problem === null ? "Succeeded" : "Failed";
+  const message = problem ?? `${count} ${count === 1 ? "object" : "objects"} processed`;
+  return { type, status: "True", reason: `StorageVersionMigration${type}`, message };
+}
+
+/** A patch, as one plan writes the status several times. */
+function report(
+  { migration, nowMillis }: Context,
+  changed: readonly Condition[],
+  resourceVersion?: string,
+): Write {
+  const conditions = changed.reduce<readonly Condition[]>(
+    (all, one) => setCondition(all, one, nowMillis),
+    migration.status?.conditions ?? [],
+  );
+  return patchStatus(storageVersionMigrations, migration, {
+    conditions,
+    ...(resourceVersion !== undefined && { resourceVersion }),
+  });
+}
+
+/** If the definition has changed during the migration, objects can be stored in any version. */
+function finishDefinition(context: Context, hasSucceeded: boolean): Write[] {
+  const definition = context.view.get(customResourceDefinitions, { name: context.name });
+  if (definition === undefined) return [];
+  if (!hasSucceeded) {
+    const message = "The migration has failed";
+    return markDefinition(context, { status: "False", reason: "MigrationFailed", message });
+  }
+  const isUnchanged = context.definition?.metadata.uid === definition.metadata.uid &&
+    context.definition?.metadata.generation === definition.metadata.generation;
+  const message = isUnchanged
+    ? "The migration has succeeded and the stored versions have been updated"
+    : "The migration has succeeded but the stored versions have not been updated due to a " +
+      "generation mismatch";
+  const stored = definition.spec.versions.find(({ storage }: KubeObject) => storage).name;
+  const condition = { status: "False", reason: "MigrationSucceeded", message } as const;
+  return markDefinition(context, condition, isUnchanged ? { storedVersions: [stored] } : {});
+}
+
+/** @returns no write for a resource without a CustomResourceDefinition */
+function markDefinition(
+  { view, name, nowMillis }: Context,
+  condition: Omit<Condition, "type">,
+  fields: object = {},
+): Write[] {
+  const definition = view.get(customResourceDefinitions, { name });
+  if (definition === undefined) return [];
+  const { metadata: { generation: observedGeneration }, status } = definition;
+  const next = { ...condition, type: MIGRATING, observedGeneration };
+  const conditions = setCondition<Condition>(status?.conditions, next, nowMillis);
+  return statusWrite(customResourceDefinitions, definition, { ...status, ...fields, conditions });
 }

@@ -5,10 +5,21 @@ import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 
 const PAGE_SIZE = 100;
+/** Objects after which the progress is reported. */
+const STEP_SIZE = 1000;
+
+export interface RewriteStep {
+  readonly resource: Resource;
+  /** Token with which the list continues; "" = from the start. */
+  readonly from: string;
+}
 
 export interface Written {
   /** Revision of the list. */
   readonly resourceVersion: string;
+  readonly count: number;
+  /** `from` of the next step; "" = no object is left. */
+  readonly next: string;
   /** Null = every object was written. */
   readonly problem: string | null;
 }
@@ -17,18 +28,18 @@ export interface Written {
  * The API server writes an object again when an update changes nothing.
  * Errors: rejects with ApiError if a retry can help.
  */
-export async function rewrite(resource: Resource, client: Client): Promise<Written> {
-  let resourceVersion = "";
-  let next = "";
-  do {
+export async function rewrite({ resource, from }: RewriteStep, client: Client): Promise<Written> {
+  for (let count = 0, next = from;;) {
     const page = await client.list<KubeObject>(resource, { limit: PAGE_SIZE, continue: next });
-    resourceVersion = page.metadata.resourceVersion ?? "";
+    const { resourceVersion = "" } = page.metadata;
     next = page.metadata.continue ?? "";
+    count += page.items.length;
     const problems = await Promise.all(page.items.map((object) => touch(resource, object, client)));
-    const problem = problems.find((one) => one !== null);
-    if (problem !== undefined) return { resourceVersion, problem };
-  } while (next !== "");
-  return { resourceVersion, problem: null };
+    const problem = problems.find((one) => one !== null) ?? null;
+    if (problem !== null || next === "" || count >= STEP_SIZE) {
+      return { resourceVersion, count, next, problem };
+    }
+  }
 }
 
 async function touch(

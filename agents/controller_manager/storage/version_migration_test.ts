@@ -3,8 +3,10 @@ import assert from "node:assert/strict";
 import { openApi } from "../../../tests/control_plane/api_in_memory.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { memoryView } from "../../../tests/fakes/memory_view.ts";
+import { ObjectWorld } from "../../../tests/fakes/object_world.ts";
 import { definition, widget } from "../../../tests/fakes/widgets.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import { findCondition } from "../../api/conditions.ts";
+import type { Condition, KubeObject } from "../../api/meta.ts";
 import {
   customResourceDefinitions,
   resources,
@@ -13,10 +15,12 @@ import {
 } from "../../api/resources.ts";
 import { placeholderOf } from "../../api/row.ts";
 import { formatTime } from "../../api/time.ts";
+import type { Call } from "../../runtime/controller.ts";
 import { runControllerManager } from "../run.ts";
 import { versionMigrationController } from "./plan_version_migration.ts";
 
 const NOW = Date.parse("2026-06-15T12:00:00Z");
+const WIDGET = { kind: "Widget", plural: "widgets", scope: "Namespaced" } as const;
 
 function migration(resource: object, ageSeconds = 0, ...types: string[]): KubeObject {
   const conditions = types.map((type) => ({ type, status: "True" }));
@@ -28,14 +32,45 @@ function migration(resource: object, ageSeconds = 0, ...types: string[]): KubeOb
   };
 }
 
+function trueTypes({ status }: KubeObject): string[] {
+  return status.conditions.flatMap((one: KubeObject) => one.status === "True" ? [one.type] : []);
+}
+
+Deno.test("a StorageVersionMigration reports its progress, and keeps storedVersions of a changed definition", () => {
+  const widgets = placeholderOf({ group: "example.com", version: "v1", ...WIDGET });
+  const row = versionMigrationController([widgets]);
+  const world = new ObjectWorld([row]);
+  const name = "widgets.example.com";
+  const status = { storedVersions: ["v0", "v1"] };
+  const spec = { versions: [{ name: "v1", storage: true }] };
+  const defined = world.create(customResourceDefinitions, { metadata: { name }, spec, status });
+  const resource = { group: "example.com", resource: "widgets" };
+  world.create(storageVersionMigrations, migration(resource, 0, "Running"));
+  const [first] = row.plan("m", { view: world.view, nowMillis: NOW }) as Call[];
+  const written = { resourceVersion: "7", count: 1000, next: "more", problem: null };
+  const [progress, second] = first.next(written) as unknown as [KubeObject, Call<KubeObject>];
+  assert.match(progress.body.status.conditions[0].message, /: 1000 objects processed$/);
+  assert.equal(second.request.from, "more");
+  const end = (problem: string | null) => {
+    const [marked, ended] = second.next({
+      ...written,
+      next: "",
+      problem,
+    }) as unknown as KubeObject[];
+    return [marked.object.status.storedVersions, ended.body.status.conditions[1].message];
+  };
+  assert.deepEqual(end(null), [["v1"], "2000 objects processed"]);
+  assert.deepEqual(end("denied"), [["v0", "v1"], "denied"]);
+  world.change(customResourceDefinitions, defined, { spec });
+  assert.deepEqual(end(null)[0], ["v0", "v1"]);
+});
+
 Deno.test("a StorageVersionMigration runs once, and fails if the resource does not exist", () => {
-  const row = versionMigrationController([...resources, storageVersionMigrations]);
+  const row = versionMigrationController(resources);
   const plan = (object: KubeObject) => {
     const view = memoryView(row, [[storageVersionMigrations, [object]]]);
     return row.plan("m", { view, nowMillis: NOW }).map((action) =>
-      action.kind === "update"
-        ? action.object.status.conditions.map(({ type }: { type: string }) => type).join(" ")
-        : action.kind
+      action.kind === "patch" ? trueTypes(action.body as KubeObject).join(" ") : action.kind
     );
   };
   const cases: readonly (readonly [object: KubeObject, actions: readonly string[]])[] = [
@@ -54,7 +89,7 @@ Deno.test("a StorageVersionMigration runs once, and fails if the resource does n
 
 Deno.test("a StorageVersionMigration rewrites only objects that are stored in an older version", async () => {
   const clock = new ManualClock();
-  const api = await openApi(clock, { runtimeConfig: [["storagemigration.k8s.io/v1beta1", true]] });
+  const api = await openApi(clock);
   const client = api.client("kube-controller-manager");
   const manager = runControllerManager({ client, clock });
   const settle = async () => {
@@ -63,8 +98,7 @@ Deno.test("a StorageVersionMigration rewrites only objects that are stored in an
   const migrate = async (name: string, resource: object) => {
     await client.create(storageVersionMigrations, { metadata: { name }, spec: { resource } });
     await settle();
-    const { status } = await client.get<KubeObject>(storageVersionMigrations, { name });
-    return status.conditions.map(({ type }: { type: string }) => type);
+    return trueTypes(await client.get<KubeObject>(storageVersionMigrations, { name }));
   };
   try {
     await settle();
@@ -74,8 +108,7 @@ Deno.test("a StorageVersionMigration rewrites only objects that are stored in an
     });
     await client.create(customResourceDefinitions, two);
     await settle();
-    const parts = { kind: "Widget", plural: "widgets", scope: "Namespaced" } as const;
-    const widgets = placeholderOf({ group: "example.com", version: "v1", ...parts });
+    const widgets = placeholderOf({ group: "example.com", version: "v1", ...WIDGET });
     await client.create(widgets, {
       ...widget({ size: "large" }),
       metadata: { name: "w", namespace: "default" },
@@ -89,9 +122,12 @@ Deno.test("a StorageVersionMigration rewrites only objects that are stored in an
 
     const written = () => api.writes.filter((key) => /^(example.com|secrets)\//.test(key));
     const before = written().length;
-    const ends = ["Running", "Succeeded"];
+    const ends = ["Succeeded"];
     assert.deepEqual(await migrate("widgets", { group: "example.com", resource: "widgets" }), ends);
     assert.deepEqual(written().slice(before), ["example.com/widgets/default/w"]);
+    const { status } = await client.get<KubeObject>(customResourceDefinitions, { name });
+    assert.deepEqual(status.storedVersions, ["v2"]);
+    assert.equal(findCondition<Condition>(status.conditions, "StorageMigrating")?.status, "False");
     assert.deepEqual(await migrate("again", { group: "example.com", resource: "widgets" }), ends);
     assert.deepEqual(await migrate("secrets", { resource: "secrets" }), ends);
     assert.equal(written().length, before + 1);
