@@ -1,8 +1,10 @@
 /**
  * PURE. Protects claims, volumes and VolumeAttributesClasses while they are in use: removes the
- * finalizer that admission sets once a deleted object is no longer used.
- * Source: pkg/controller/volume/{pvcprotection,pvprotection,vacprotection} (v1.36).
+ * finalizer that admission sets once a deleted object is no longer used. Reports in the
+ * condition Unused of a bound claim since when no pod refers to it.
+ * Source: pkg/controller/volume/{pvcprotection,pvprotection,vacprotection} (v1.37).
  */
+import { findCondition, setCondition } from "../../api/conditions.ts";
 import type { KubeList, KubeObject } from "../../api/meta.ts";
 import {
   persistentVolumeClaims,
@@ -13,9 +15,10 @@ import {
 import type { Resource } from "../../api/resource.ts";
 import type { Pod } from "../../api/types.ts";
 import type { Action, Call, Controller, PlanInput, View } from "../../runtime/controller.ts";
+import { statusWrite } from "../../runtime/status_write.ts";
 import { attributesClassesOf } from "../../api/kinds/storage/persistent_volume_claim.ts";
 import { claimKeysOf, claimNameOf } from "../../api/kinds/pod/claims.ts";
-import { BY_CLAIM, isMadeFor, podsOfClaim } from "./pod_claims.ts";
+import { BY_CLAIM, isMadeFor, isShutDown, podsOfClaim } from "./pod_claims.ts";
 
 interface Protection {
   readonly resource: Resource;
@@ -50,10 +53,38 @@ function usesClaim(pod: Pod, claim: KubeObject): boolean {
   if (!pod.spec?.nodeName) return false;
   const { deletionTimestamp, deletionGracePeriodSeconds } = pod.metadata;
   const isDone = deletionTimestamp !== undefined && deletionGracePeriodSeconds === 0;
+  return refersTo(pod, claim, !isDone);
+}
+
+function refersTo(pod: Pod, claim: KubeObject, countsEphemeral = true): boolean {
   return (pod.spec.volumes ?? []).some((volume) =>
     claimNameOf(pod, volume) === claim.metadata.name &&
-    (volume.ephemeral === undefined || (!isDone && isMadeFor(claim, pod)))
+    (volume.ephemeral === undefined || (countsEphemeral && isMadeFor(claim, pod)))
   );
+}
+
+const IN_USE = {
+  type: "Unused",
+  status: "False",
+  reason: "PodUsingPVC",
+  message: "A pod is currently referencing this PVC",
+};
+const UNUSED = {
+  type: "Unused",
+  status: "True",
+  reason: "NoPodsUsingPVC",
+  message: "No pods are currently referencing this PVC",
+};
+
+/** Claims that are not bound get no condition: it would conflict with the binder's writes. */
+function planUnused(claim: KubeObject, { view, nowMillis }: PlanInput): Action[] {
+  const { phase, conditions } = claim.status ?? {};
+  if (phase !== "Bound") return [];
+  const isUsed = podsOfClaim(claim, view).some((pod) => !isShutDown(pod) && refersTo(pod, claim));
+  const wanted = isUsed ? IN_USE : UNUSED;
+  if (findCondition<typeof wanted>(conditions, wanted.type)?.status === wanted.status) return [];
+  const status = { ...claim.status, conditions: setCondition(conditions, wanted, nowMillis) };
+  return statusWrite(persistentVolumeClaims, claim, status);
 }
 
 /** The row of run.ts for claims. */
@@ -76,7 +107,10 @@ function planClaimProtection(key: string, input: PlanInput): Action[] {
   const actions = planProtection(key, input, CLAIMS);
   const [namespace, name] = key.split("/");
   const claim = input.view.get(persistentVolumeClaims, { namespace, name });
-  if (actions.length === 0 || claim?.metadata.deletionTimestamp === undefined) return actions;
+  if (claim === undefined) return [];
+  const isGoing = claim.metadata.deletionTimestamp !== undefined;
+  if (actions.length === 0) return isGoing ? [] : planUnused(claim, input);
+  if (!isGoing) return actions;
   const isFree: Call<string, KubeList<Pod>> = {
     kind: "call",
     request: namespace,

@@ -117,3 +117,30 @@ Deno.test("a VolumeAttributesClass is protected while volumes or claims use it",
     assert.deepEqual(written(attributesProtectionController, "/a", entries), expected);
   }
 });
+
+Deno.test("a bound claim has the condition Unused while no pod that can still run refers to it", () => {
+  const claim = (phase: string, conditions: object[] = [], more = {}) => ({
+    ...pvc({ finalizers: ["kubernetes.io/pvc-protection"], ...more }),
+    status: { phase, conditions },
+  });
+  const resizing = { type: "Resizing", status: "True" };
+  const unused = { type: "Unused", status: "True" };
+  const ended = { ...user("node", CLAIMED), status: { phase: "Succeeded" } };
+  const cases: readonly [KubeObject, readonly KubeObject[], string | undefined][] = [
+    [claim("Pending"), [], undefined],
+    [claim("Bound"), [], "True NoPodsUsingPVC"],
+    [claim("Bound", [resizing]), [ended], "True undefined, True NoPodsUsingPVC"],
+    [claim("Bound", [unused]), [], undefined],
+    [claim("Bound", [unused]), [user("", CLAIMED)], "False PodUsingPVC"],
+    [claim("Bound", [unused], GOING), [user("node", CLAIMED)], undefined],
+  ];
+  for (const [object, users, expected] of cases) {
+    const entries = [[persistentVolumeClaims, [object]], [pods, users]] as const;
+    const view = memoryView(claimProtectionController, entries);
+    const [action] = claimProtectionController.plan("n/c", { view, nowMillis: 0 });
+    const conditions: KubeObject[] | undefined = action?.kind === "update"
+      ? action.object.status.conditions
+      : undefined;
+    assert.equal(conditions?.map((one) => `${one.status} ${one.reason}`).join(", "), expected);
+  }
+});
