@@ -153,7 +153,9 @@ class Cluster {
         })),
       ],
     ]);
-    for (const action of row.plan(key, { view, nowMillis: START + this.#seconds * 1000 })) {
+    const planned = row.plan(key, { view, nowMillis: START + this.#seconds * 1000 });
+    // The API server has no Leases.
+    for (const action of planned.flatMap((one) => one.kind === "call" ? one.next("") : [one])) {
       if (action.kind === "delete") this.evicted.push(action.object.metadata.name!);
       if (action.kind === "update" && action.resource === nodes) this.#merge(key, action.object);
       if (action.kind === "patch") this.#merge(key, action.body as KubeObject);

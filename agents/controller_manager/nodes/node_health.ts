@@ -4,8 +4,11 @@
  * Source: pkg/controller/nodelifecycle (v1.36).
  */
 import { findCondition, setCondition } from "../../api/conditions.ts";
+import type { KubeObject } from "../../api/meta.ts";
 import { leases } from "../../api/resources.ts";
+import { ApiError } from "../../api/status.ts";
 import { parseMillis } from "../../api/time.ts";
+import type { Client } from "../../client/client.ts";
 import type { PlanInput, View } from "../../runtime/controller.ts";
 import type { Node, StatusCondition } from "../../api/types.ts";
 
@@ -23,6 +26,8 @@ interface Seen {
   /** Renewal and heartbeat as they were last seen. */
   readonly signs: string;
   readonly sinceMillis: number;
+  /** The renewal that the API server had since, if the informer was late. */
+  readonly renewal?: string;
 }
 
 /** Records the last heartbeat of each node; safe to lose. */
@@ -40,9 +45,21 @@ export class NodeHealth {
 
   /** Every node gets its whole grace again. */
   restart(nowMillis: number): void {
-    for (const [name, { signs }] of this.#seen) {
-      this.#seen.set(name, { signs, sinceMillis: nowMillis });
+    for (const [name, seen] of this.#seen) {
+      this.#seen.set(name, { ...seen, sinceMillis: nowMillis });
     }
+  }
+
+  /**
+   * Starts the node's grace again if the API server has a renewal that was not seen before.
+   * @param renewal result of `readRenewal`
+   */
+  isRenewed(name: string, renewal: string, nowMillis: number): boolean {
+    const seen = this.#seen.get(name);
+    if (seen === undefined || renewal === "") return false;
+    if (renewal === seen.renewal || seen.signs.startsWith(`${renewal} `)) return false;
+    this.#seen.set(name, { ...seen, renewal, sinceMillis: nowMillis });
+    return true;
   }
 
   isSilent(node: Node, input: PlanInput): boolean {
@@ -69,7 +86,9 @@ export class NodeHealth {
     }
     if (ready !== undefined) return seen.sinceMillis + this.graceMillis(name, view) - nowMillis;
     const created = parseMillis(node.metadata.creationTimestamp);
-    const since = renewal !== "" || Number.isNaN(created) ? seen.sinceMillis : created;
+    const since = (seen.renewal ?? renewal) !== "" || Number.isNaN(created)
+      ? seen.sinceMillis
+      : created;
     return since + this.#config.startupGraceMillis - nowMillis;
   }
 }
@@ -81,6 +100,20 @@ interface LeaseSpec {
 
 function leaseOf(name: string, view: View): LeaseSpec | undefined {
   return view.get(leases, { namespace: LEASE_NAMESPACE, name })?.spec;
+}
+
+/**
+ * @returns `renewTime` of a node's Lease in the API server; "" if there is none
+ * Errors: rejects with ApiError.
+ */
+export async function readRenewal(name: string, client: Client): Promise<string> {
+  try {
+    const lease = await client.get<KubeObject>(leases, { namespace: LEASE_NAMESPACE, name });
+    return lease.spec?.renewTime ?? "";
+  } catch (error) {
+    if (error instanceof ApiError && error.code === 404) return "";
+    throw error;
+  }
 }
 
 /** @returns undefined when all of them are Unknown already. */

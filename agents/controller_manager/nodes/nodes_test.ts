@@ -44,6 +44,23 @@ const kinds = (actions: readonly Action[]) =>
     "resource" in action ? `${action.kind} ${action.resource.plural}` : action.kind
   );
 
+/** The actions after the API server has returned this renewal of the node's Lease. */
+const withLease = (renewTime: string, actions: readonly Action[]) =>
+  actions.flatMap((action) => action.kind === "call" ? action.next(renewTime) : [action]);
+
+Deno.test("node lifecycle: a node is not marked while only the informer lacks its renewals", () => {
+  const row = nodeLifecycleController();
+  const metadata = { name: "n1", namespace: "kube-node-lease" };
+  const stale = { metadata, spec: { renewTime: "a" } };
+  const view = memoryView(row, [[nodes, [node("True")]], [leases, [stale]]]);
+  const first = (seconds: number, renewTime: string) =>
+    kinds(withLease(renewTime, row.plan("n1", { view, nowMillis: START + seconds * 1000 })))[0];
+  assert.deepEqual(
+    [first(0, "a"), first(51, "b"), first(102, "c"), first(152, "c"), first(153, "c")],
+    ["requeue", "requeue", "requeue", "requeue", "update nodes"],
+  );
+});
+
 Deno.test("node lifecycle: without heartbeats for the grace period all conditions become Unknown", () => {
   const row = nodeLifecycleController();
   const plan = (renewTime: string, seconds: number, of = node("True")) =>
@@ -60,7 +77,7 @@ Deno.test("node lifecycle: without heartbeats for the grace period all condition
   assert.deepEqual(plan("a", 50), again(1));
   assert.deepEqual(kinds(plan("b", 51)), ["requeue"], "a renewal starts the grace anew");
   assert.deepEqual(kinds(plan("b", 101)), ["requeue"]);
-  const actions = plan("b", 102);
+  const actions = withLease("b", plan("b", 102));
   assert.deepEqual(kinds(actions), ["update nodes", "event", "requeue"]);
   assert.ok(actions[0].kind === "update");
   const { conditions } = actions[0].object.status;
@@ -87,7 +104,7 @@ Deno.test("node lifecycle: a lease that is longer than the grace period extends 
   const plan = (seconds: number) => row.plan("n1", { view, nowMillis: START + seconds * 1000 });
   assert.deepEqual(plan(0), [{ kind: "requeue", afterMillis: 80_000 }]);
   assert.deepEqual(kinds(plan(400)), ["requeue"]);
-  assert.deepEqual(kinds(plan(401)), ["update nodes", "event", "requeue"]);
+  assert.deepEqual(kinds(withLease("a", plan(401))), ["update nodes", "event", "requeue"]);
 });
 
 Deno.test("node lifecycle: taints follow the conditions", () => {

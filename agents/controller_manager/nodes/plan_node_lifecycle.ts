@@ -8,12 +8,12 @@ import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { leases, nodes, pods } from "../../api/resources.ts";
 import { formatTime } from "../../api/time.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
+import type { Action, Call, Controller, PlanInput } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import type { Node, Pod, StatusCondition, Taint } from "../../api/types.ts";
 import { isReady, withPodCondition } from "../pod_state.ts";
 import { DEFAULT_DISRUPTION, Disruption, type DisruptionConfig, zoneOf } from "./disruption.ts";
-import { type HealthConfig, NodeHealth, unknownConditions } from "./node_health.ts";
+import { type HealthConfig, NodeHealth, readRenewal, unknownConditions } from "./node_health.ts";
 import { isSameTaint, NOT_READY, UNREACHABLE } from "./taints.ts";
 
 /** Index: the node a pod is bound to. */
@@ -101,6 +101,7 @@ export function nodeLifecycleController(
       checkAll(input, monitor);
       return [{ kind: "requeue", afterMillis: whole.pollMillis ?? POLL_MILLIS }];
     },
+    call: (name, client) => readRenewal(name as string, client),
   };
 }
 
@@ -130,7 +131,16 @@ function planNode(key: string, input: PlanInput, monitor: Monitor): Action[] {
   const silentInMillis = health.silentInMillis(node, input);
   if (silentInMillis < 0) {
     const conditions = unknownConditions(node, input.nowMillis);
-    if (conditions !== undefined) return markLost(node, conditions);
+    // The informer of Leases can be late.
+    const check: Call<string, string> = {
+      kind: "call",
+      request: key,
+      next: (renewal) =>
+        health.isRenewed(key, renewal, input.nowMillis)
+          ? [{ kind: "requeue", afterMillis: POLL_MILLIS }]
+          : markLost(node, conditions!),
+    };
+    if (conditions !== undefined) return [check];
   }
   const ready = findCondition(node.status?.conditions, "Ready")?.status;
   const isWell = silentInMillis >= 0 && ready === "True";
