@@ -82,6 +82,8 @@ export interface ControllerManagerConfig {
   readonly disabled?: readonly string[];
   /** `name`, `-name` or `*`, as kube-controller-manager's --controllers has it. Default: all. */
   readonly controllers?: readonly string[];
+  /** PodDisruptionBudgets that are synced at the same time. Default 1. */
+  readonly disruptionWorkers?: number;
   /** Most endpoints of an EndpointSlice. Default 100. */
   readonly maxEndpointsPerSlice?: number;
   /** Most addresses of Endpoints that are mirrored into an EndpointSlice. Default 1,000. */
@@ -126,7 +128,7 @@ export function controllerRows(config: ControllerManagerConfig): Controller[] {
     replicationController,
     statefulSetController,
     daemonSetController(),
-    disruptionController,
+    { ...disruptionController, workers: config.disruptionWorkers ?? disruptionController.workers },
     serviceAccountController,
     endpointsController,
     endpointSliceController(config.maxEndpointsPerSlice),

@@ -1,5 +1,5 @@
 /**
- * Flags of `balsa controller-manager` alone. Source: kube-controller-manager's flags (v1.36).
+ * Flags of `balsa controller-manager` alone. Source: kube-controller-manager's flags (v1.37).
  */
 import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
 import { boolean, file, integer, list, optional, single } from "../../store/flags/flag_types.ts";
@@ -33,6 +33,7 @@ const mask = optional(integer(1, 128));
 // deno-fmt-ignore
 export const CONTROLLER_FLAGS = {
   "controllers": [controllers, "*", "controllers to run: * = all, NAME = this one, -NAME = not this one; names as in kube-controller-manager"],
+  "concurrent-disruption-syncs": [integer(1), "1", "number of PodDisruptionBudgets that are synced at the same time"],
   "max-endpoints-per-slice": [integer(1, 1_000), "100", "maximum number of endpoints in an EndpointSlice"],
   "mirroring-max-endpoints-per-subset": [integer(1, 1_000), "1000", "maximum number of addresses mirrored to an EndpointSlice per subset of Endpoints"],
   "legacy-service-account-token-clean-up-period": [millis, "8760h", "time without use after which legacy service account tokens (Secrets) are marked as invalid, and later deleted"],
@@ -75,6 +76,7 @@ export function controllerSettings(
   const nodeRanges = nodeRangesOf(flags);
   return {
     controllers: flags.controllers,
+    disruptionWorkers: flags.concurrentDisruptionSyncs,
     maxEndpointsPerSlice: flags.maxEndpointsPerSlice,
     maxMirroredEndpoints: flags.mirroringMaxEndpointsPerSubset,
     unusedTokenMillis: flags.legacyServiceAccountTokenCleanUpPeriod,

@@ -198,3 +198,12 @@ Deno.test("cron job: a schedule without a next time is reported with the reason"
   assert.deepEqual(plan({ schedule: "x" }).events, ["UnparseableSchedule"]);
   assert.deepEqual(plan({ schedule: "@daily", timeZone: "Mars" }).events, ["UnknownTimeZone"]);
 });
+
+Deno.test("cron job: a Job that it created but did not record becomes active, and is not created again", () => {
+  const found = plan({ schedule: "4 3 * * *" }, { children: [{ time: "2026-01-02T03:04:00Z" }] });
+  assert.deepEqual([found.created, found.events], [[], []]);
+  assert.deepEqual(found.status?.active?.map(({ namespace, name }) => [namespace, name]), [[
+    "n",
+    "j0",
+  ]]);
+});

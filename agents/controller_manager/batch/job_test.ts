@@ -382,3 +382,10 @@ Deno.test("job: ignores Jobs with managedBy, and creates no pods for one that is
   const going = plan({}, [running], { going: true });
   assert.deepEqual([going.created, going.deleted, going.released], [[], [], ["p0"]]);
 });
+
+Deno.test("job: a successor with the same name has no back-off from its predecessor", () => {
+  const pods = new Map([["failed", NOW - 1000]]);
+  const remembered = (jobUid: string): FailureMemory => new Map([["n/j", { jobUid, pods }]]);
+  assert.equal(plan({}, [], { memory: remembered("job") }).created.length, 0);
+  assert.equal(plan({}, [], { memory: remembered("predecessor") }).created.length, 2);
+});
