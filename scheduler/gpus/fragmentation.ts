@@ -146,5 +146,10 @@ export function typicalPodsOf(
 function compare(a: Omit<TypicalPod, "share">, b: Omit<TypicalPod, "share">): number {
   return a.cpuMilli - b.cpuMilli || (a.gpu?.milli ?? 0) - (b.gpu?.milli ?? 0) ||
     (a.gpu?.count ?? 0) - (b.gpu?.count ?? 0) ||
-    String(a.gpu?.models).localeCompare(String(b.gpu?.models));
+    compareText(String(a.gpu?.models), String(b.gpu?.models));
+}
+
+/** By code units, so that the order does not depend on the locale. */
+function compareText(a: string, b: string): number {
+  return Number(a > b) - Number(a < b);
 }

@@ -3,6 +3,7 @@
  * GPU that typical pods can't use.
  * Source: Weng et al., USENIX ATC 2023; scores as in hkust-adsl/kubernetes-scheduler-simulator.
  */
+import { exp } from "../portable_math.ts";
 import { Fragmentation, NOTHING_TAKEN, type Taken } from "../gpus/fragmentation.ts";
 import { type TypicalPod, typicalPodsOf } from "../gpus/fragmentation.ts";
 import { GPU_MILLI } from "../gpus/gpu_row.ts";
@@ -87,7 +88,7 @@ function choose(
     fragmentation.measure(gpus.free, at, count, model, cpuFree, taken);
   const before = measure(NOTHING_TAKEN);
   const scoreOf = (taken: Taken) =>
-    Math.trunc(MAX_NODE_SCORE / (1 + Math.exp((measure(taken) - before) / GPU_MILLI)));
+    Math.trunc(MAX_NODE_SCORE / (1 + exp((measure(taken) - before) / GPU_MILLI)));
   if (gpu === undefined) return { score: scoreOf({ cpuMilli, milli: 0, gpus: 0 }), gpus: [] };
   if (gpu.count > 1 || gpu.milli === GPU_MILLI) {
     const places = gpus.select(row, gpu, "best", 0) ?? [];

@@ -5,6 +5,7 @@
  * Source: Kubernetes v1.36 scheduler plugin PodTopologySpread.
  */
 
+import { log } from "../portable_math.ts";
 import { ABSENT } from "../rows/intern.ts";
 import type { ClusterEvent } from "../rows/cluster_event.ts";
 import type { NodeTable } from "../rows/node_table.ts";
@@ -126,7 +127,7 @@ function scoreRun(
     byHost: constraint.topologyKey === HOSTNAME,
     weight: 0,
   }));
-  for (const wish of wishes) wish.weight = Math.log(countDomains(wish, having, feasible) + 2);
+  for (const wish of wishes) wish.weight = log(countDomains(wish, having, feasible) + 2);
   return {
     local: false,
     normalise: (scores, all, count) => normaliseCrowding(scores, all, count, having),
@@ -210,7 +211,7 @@ function scoreClassing(
     reweigh(feasible) {
       for (let i = 0; i < wishes.length; i++) {
         const count = countClassDomains(wishes[i], singular[i], having, feasible);
-        wishes[i].weight = Math.log(count + 2);
+        wishes[i].weight = log(count + 2);
       }
     },
   };
