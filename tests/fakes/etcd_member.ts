@@ -62,7 +62,14 @@ export class FakeMember implements MemberApi {
 
   readCounters(): MemberCounters {
     const walSyncs = new DurationHistogram();
-    return { appliedCommands: this.#index, walSyncs, longestStallMillis: 0 };
+    return { appliedCommands: this.#index, walSyncs, longestStallMillis: 0, requests: [] };
+  }
+
+  openRange: NonNullable<MemberApi["openRange"]> = (request, caller) =>
+    Promise.resolve(this.failure ?? this.machine.openRange(request, caller ?? undefined));
+
+  nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#later(resolve));
   }
 
   submit(
