@@ -20,3 +20,19 @@ Deno.test("a code starts one session, within 15 minutes", async () => {
   assert.equal(signIn.verify("other"), null, "another source's token");
   assert.equal((await signIn.verify(`balsa-session-${signIn.createCode(ann)}`))?.kind, "refused");
 });
+
+Deno.test("the session of a link outlasts a restart, but not a new key or a changed token", async () => {
+  const serverWith = (key: string) => new SignIn(() => 0, () => key);
+  const first = serverWith("key");
+  const token = first.redeem(first.createCode(ann))!;
+  assert.deepEqual(serverWith("key").verify(token), { kind: "accepted", user: ann });
+  assert.equal((await serverWith("other").verify(token))?.kind, "refused");
+  const other = first.redeem(first.createCode({ name: "bob", groups: [] }))!;
+  const mixed = `${other.split("~")[0]}~${token.split("~")[1]}`;
+  for (const wrong of [mixed, token.slice(0, -1), `${token}~`, token.split("~")[0]]) {
+    assert.equal((await first.verify(wrong))?.kind, "refused", wrong);
+  }
+  const keyless = serverWith("");
+  const own = keyless.redeem(keyless.createCode(ann))!;
+  assert.equal((await serverWith("").verify(own))?.kind, "refused", "an empty key signs nothing");
+});
