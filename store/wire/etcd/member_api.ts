@@ -99,7 +99,7 @@ export interface MemberCounters {
   readonly appliedCommands: number;
   /** Of the log. */
   readonly walSyncs: DurationHistogram;
-  readonly requests?: readonly RequestSeries[];
+  readonly requests: readonly RequestSeries[];
   /** Since they were last read. */
   readonly longestStallMillis: number;
 }
@@ -185,9 +185,9 @@ export interface MemberApi {
   ): void;
 
   /** Starts to read a range in slices, after a read index unless the request is `serializable`. */
-  openRange?(request: RangeRequest, caller: Identity | null): Promise<RangeCursor | MemberFailure>;
+  openRange(request: RangeRequest, caller: Identity | null): Promise<RangeCursor | MemberFailure>;
   /** Resolves after the member had a turn for other requests. */
-  nextTurn?(): Promise<void>;
+  nextTurn(): Promise<void>;
 
   /**
    * Answers a txn without writes from the applied state, after a read index unless `serializable`

@@ -16,7 +16,7 @@ interface Metric {
 
 /** @returns the text of one scrape, which resets the longest stall */
 export function memberMetrics(member: MemberApi): string {
-  const { appliedCommands, walSyncs, longestStallMillis, requests = [] } = member.readCounters();
+  const { appliedCommands, walSyncs, longestStallMillis, requests } = member.readCounters();
   const metrics: readonly Metric[] = [
     ...gauges(member),
     {

@@ -42,7 +42,7 @@ async function sendRange(
   request: RangeRequest,
   caller: Identity | null,
 ): Promise<void> {
-  const cursor = await context.member.openRange!(request, caller);
+  const cursor = await context.member.openRange(request, caller);
   if ("kind" in cursor) return call.fail(statusOf(cursor));
   const maxBytes = Math.min(MAX_CHUNK_BYTES, context.options.maxRequestBytes);
   for (let keys = FIRST_CHUNK_KEYS; !call.over; keys = Math.min(2 * keys, MAX_CHUNK_KEYS)) {
@@ -61,7 +61,7 @@ async function sendRange(
     if (call.over) break;
     cursor.close();
     if (!hasRoom) await new Promise<void>((resolve) => call.onDrain = call.onCancel = resolve);
-    await context.member.nextTurn!();
+    await context.member.nextTurn();
     const failure = cursor.reopen();
     if (failure !== undefined) call.fail(statusOf(failure));
   }
