@@ -79,7 +79,7 @@ const WITHOUT_EFFECT = `
   authorization.webhook.cacheUnauthorizedTTL configMapAndSecretChangeDetectionStrategy
   containerLogMaxFiles containerLogMaxSize containerLogMaxWorkers containerLogMonitorInterval
   contentType cpuCFSQuota cpuCFSQuotaPeriod cpuManagerPolicy cpuManagerPolicyOptions
-  cpuManagerReconcilePeriod crashLoopBackOff enableContentionProfiling
+  cpuManagerReconcilePeriod crashLoopBackOff defaultPodSysctls enableContentionProfiling
   enableControllerAttachDetach enableDebugFlagsHandler enableDebuggingHandlers
   enableProfilingHandler enableServer enableSystemLogHandler enableSystemLogQuery eventBurst
   eventRecordQPS evictionHard evictionMaxPodGracePeriod evictionMinimumReclaim

@@ -143,3 +143,14 @@ Deno.test("errors for another kind of file and for a missing one name the file",
     "--config /nowhere/a: no such file",
   ]);
 });
+
+Deno.test("fields of 1.37 are accepted; those that are set without effect are named", () => {
+  const read = (fields: object) => readKubeletDocument({ ...HEAD, ...fields }, "/");
+  assert.deepEqual(read({ eventRecordQPS: 0 }), { values: new Map(), problems: [], ignored: [] });
+  const fields = {
+    defaultPodSysctls: { "net.ipv4.ip_forward": "1" },
+    memoryReservationPolicy: "TieredReservation",
+    memoryThrottlingFactor: 0.9,
+  };
+  assert.deepEqual([read(fields).problems, read(fields).ignored], [[], Object.keys(fields)]);
+});

@@ -7,6 +7,7 @@ import type { EventRecorder } from "../runtime/events.ts";
 import { httpGet, type HttpTarget } from "./probes/http_get.ts";
 import { NO_TLS } from "./probes/tls_stream.ts";
 import type { ContainerRuntime } from "./runtime_port.ts";
+import { userAgent } from "./user_agent.ts";
 
 type Spec = KubeObject["spec"];
 
@@ -21,7 +22,7 @@ export interface HookTarget {
   readonly onHttpFallback: (message: string) => void;
 }
 
-const USER_AGENT = "kube-lifecycle/1.36";
+const USER_AGENT = userAgent("kube-lifecycle");
 /** The caller's signal ends it earlier. */
 const HTTP_TIMEOUT_MILLIS = 3_600_000;
 

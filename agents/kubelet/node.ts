@@ -10,10 +10,12 @@ import { PROVIDED_ADDRESS, UNINITIALIZED } from "../api/cloud_node.ts";
 import { VOLUMES_DIRECTORY } from "../api/kinds/storage/local_path.ts";
 import type { Condition, KubeObject } from "../api/meta.ts";
 import type { NodeAddress, Taint } from "../api/types.ts";
+import { canonicalQuantity } from "../api/quantity.ts";
 import { leases, nodes } from "../api/resources.ts";
 import { ApiError } from "../api/status.ts";
 import { formatMicroTime, formatTime, parseMillis } from "../api/time.ts";
 import type { Client } from "../client/client.ts";
+import { DECLARED_FEATURES } from "./declared_features.ts";
 import { extendedAllocatable, extendedCapacity } from "./extended_resources.ts";
 import { isSubset } from "./is_subset.ts";
 import { allocatableBytes, type PressureCondition } from "./pressure/plan_pressure.ts";
@@ -149,7 +151,7 @@ export function nodeStatus(
     cpu: String(facts.cpus),
     memory: inKibibytes(facts.memoryBytes),
     pods: String(identity.mostPods ?? MOST_PODS),
-    ...(facts.diskBytes > 0 ? { "ephemeral-storage": inKibibytes(facts.diskBytes) } : {}),
+    ...(facts.diskBytes > 0 ? { "ephemeral-storage": inDecimal(facts.diskBytes) } : {}),
     ...extended,
   };
   const old: Condition[] = node.status?.conditions ?? [];
@@ -165,7 +167,7 @@ export function nodeStatus(
       ...resources,
       cpu: cpuMilli % 1000 === 0 ? String(cpuMilli / 1000) : `${cpuMilli}m`,
       memory: inKibibytes(allocatable.memory),
-      ...(facts.diskBytes > 0 ? { "ephemeral-storage": inKibibytes(allocatable.disk) } : {}),
+      ...(facts.diskBytes > 0 ? { "ephemeral-storage": inDecimal(allocatable.disk) } : {}),
     },
     addresses: nodeAddresses(node, identity, facts),
     conditions: [
@@ -185,6 +187,7 @@ export function nodeStatus(
         ? condition("Ready", "True", "KubeletReady", "kubelet is posting ready status")
         : condition("Ready", "False", "KubeletNotReady", unready),
     ],
+    declaredFeatures: DECLARED_FEATURES,
     images: images.slice(0, MOST_IMAGES),
     daemonEndpoints: identity.port === undefined
       ? node.status?.daemonEndpoints
@@ -226,6 +229,10 @@ function unreadyMessage(
     ...(problems.length === 0 ? [] : [`container runtime not ready: ${reasons}`]),
     ...(isShuttingDown ? ["node is shutting down"] : []),
   ].join("; ");
+}
+
+function inDecimal(bytes: number): string {
+  return canonicalQuantity(Math.floor(bytes))!;
 }
 
 function inKibibytes(bytes: number): string {

@@ -122,8 +122,9 @@ Deno.test("allocatable is the capacity without reserved resources and eviction t
     cpu: "1700m",
     memory: `${(3 * 1024 - 100) * 1024}Ki`,
     pods: "110",
-    "ephemeral-storage": `${89 * 1024 ** 2}Ki`,
+    "ephemeral-storage": String(89 * 1024 ** 3),
   });
+  assert.equal(status.capacity["ephemeral-storage"], "107374182400");
   assert.equal(status.capacity.cpu, "2");
   assert.equal(reservationProblem(reserved, facts), null);
   const tooMuch = sumReserved({ memory: "5Gi" });
@@ -188,4 +189,15 @@ Deno.test("a node with an external cloud provider is tainted until the cloud con
   });
   const { status } = await reportNode(client, identity, FACTS, { nowMillis: 0, runtime });
   assert.deepEqual(status.addresses, addresses);
+});
+
+Deno.test("a node declares the features that resizes and restart rules need", async () => {
+  const client = new MemoryApi(new ManualClock()).client();
+  await registerNode(client, newNode(IDENTITY, FACTS));
+  const context = { nowMillis: 0, runtime: fakeRuntime(() => {}) };
+  assert.deepEqual((await reportNode(client, IDENTITY, FACTS, context)).status.declaredFeatures, [
+    "InPlacePodLevelResourcesVerticalScaling",
+    "InPlacePodVerticalScalingInitContainers",
+    "RestartAllContainersOnContainerExits",
+  ]);
 });

@@ -285,8 +285,8 @@ class Draft {
       });
       return true;
     }
-    if (container.role === "init") return false;
     if (container.role !== "ephemeral") this.#considerSize(pod, container, latest);
+    if (container.role === "init") return false;
     return container.role !== "sidecar" || container.spec.startupProbe === undefined ||
       probe?.started === true;
   }

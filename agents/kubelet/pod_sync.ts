@@ -15,6 +15,7 @@ import { runWorkers, WorkQueue } from "../runtime/work_queue.ts";
 import { refusalByRoom } from "./admit_room.ts";
 import { refusalOf, withoutEffect } from "./admit_pod.ts";
 import { newBackOffs } from "./container_status.ts";
+import { PodCredentials } from "./credentials/pod_credentials.ts";
 import type { CsiVolumes } from "./csi/csi_volumes.ts";
 import type { DeviceClaims } from "./devices/device_claims.ts";
 import { takesDevicesByName } from "./devices/plan_claims.ts";
@@ -53,6 +54,7 @@ import { TerminationMessages } from "./termination_messages.ts";
 import type { UserNamespaces } from "./user_namespaces/user_namespaces.ts";
 import type { ClaimedVolumes } from "./volumes/claimed_volumes.ts";
 import { mountsImages } from "./volumes/image.ts";
+import { SET_UP_FAILED } from "./volumes/pod_volumes.ts";
 import { VolumeRefresher } from "./volumes/refresher.ts";
 import { ServiceAccountTokens } from "./volumes/service_account_tokens.ts";
 
@@ -94,6 +96,7 @@ export class PodSync {
   readonly #stopWorkers: () => Promise<void>;
   readonly #prober: Prober;
   readonly #tokens: ServiceAccountTokens;
+  readonly #credentials: PodCredentials;
   readonly #volumes: VolumeRefresher;
   readonly #messages: TerminationMessages;
   readonly #pullRecords: PullRecords;
@@ -123,6 +126,14 @@ export class PodSync {
     });
     this.#prober = new Prober(clock, runtime);
     this.#tokens = new ServiceAccountTokens(client, clock);
+    this.#credentials = new PodCredentials({
+      client,
+      clock,
+      events: parts.events,
+      nodeName: identity.name,
+      nodeUid: () => parts.node().metadata.uid,
+      onChange: (uid) => this.#onCredentials(uid),
+    });
     this.#volumes = new VolumeRefresher({ client, clock, onDue: (uid) => this.#queue.add(uid) });
     this.#messages = new TerminationMessages(root, logRoot);
     this.#pullRecords = new PullRecords(join(root, "pulled-images.json"));
@@ -162,6 +173,12 @@ export class PodSync {
     this.#pods.stop();
     for (const { interrupt } of this.#known.values()) interrupt.abort();
     await this.#stopWorkers();
+    this.#credentials.stop();
+  }
+
+  /** The watch of this node's pods. */
+  get informer(): Informer {
+    return this.#pods;
   }
 
   get hasSynced(): boolean {
@@ -289,7 +306,6 @@ export class PodSync {
       this.#known.delete(uid);
       this.#leftovers.add(pod);
       this.#volumes.forget(uid);
-      this.#tokens.forget(uid);
       this.#queue.add(uid);
       return;
     }
@@ -308,9 +324,23 @@ export class PodSync {
     this.#queue.add(uid);
   }
 
+  /** Updates the pod's volumes, and ends the back-off of containers that wait for them. */
+  #onCredentials(uid: string): void {
+    const failures = this.#known.get(uid)?.memory.failures;
+    if (failures === undefined) return;
+    for (const [key, { message }] of failures) {
+      if (message.startsWith(SET_UP_FAILED)) failures.delete(key);
+    }
+    this.#volumes.changed(uid);
+    this.#queue.add(uid);
+  }
+
   async #work(uid: string): Promise<void> {
     const known = this.#known.get(uid);
     if (known === undefined) {
+      // Only now: a sync that ran during the deletion might have requested more of them.
+      this.#tokens.forget(uid);
+      this.#credentials.forget(uid);
       if (this.#view.of(uid) !== NO_RUNTIME_STATE) this.#relistSoon();
       return;
     }
@@ -532,6 +562,7 @@ export class PodSync {
       csi,
       mountVolume: (plugin, work) => metrics.mountVolume(plugin, work),
       token: (target, request) => this.#tokens.get(target, request),
+      credentials: this.#credentials,
       deletePod: (target) => this.#api.forget(target),
     };
   }

@@ -24,6 +24,8 @@ import { PluginRegistry } from "./plugins/registry.ts";
 import { PressureWatch } from "./pressure/pressure_watch.ts";
 import { Logind } from "./shutdown/logind.ts";
 import { NodeShutdown } from "./shutdown/node_shutdown.ts";
+import { readSecurityModules } from "./security_modules.ts";
+import { servePodsApi } from "./serve/pods_api.ts";
 import { KubeletServer } from "./server.ts";
 import { StaticPods } from "./static_pods/static_pods.ts";
 import { readMachineUsage } from "./usage/machine_usage.ts";
@@ -75,6 +77,7 @@ class Kubelet implements RunningKubelet {
   readonly #plugins: PluginRegistry;
   readonly #pressure: PressureWatch;
   readonly #shutdown: NodeShutdown;
+  #stopPodsApi: (() => Promise<void>) | void = undefined;
   #isStopped = false;
 
   constructor(config: CompleteConfig, metrics: WorkMetrics) {
@@ -98,6 +101,7 @@ class Kubelet implements RunningKubelet {
         drivers: this.#csiDrivers,
         nodeName: identity.name,
         root,
+        hasSELinux: async () => (await readSecurityModules()).hasSELinux,
         report: () => this.#node.report(),
       }),
       devices: new DevicePlugins(root, { onChange: () => this.#reportNode("devices") }),
@@ -189,6 +193,12 @@ class Kubelet implements RunningKubelet {
     await devices.start().catch(warn("failed to restore or serve device plugins"));
     await this.#node.register();
     await this.#sync.start();
+    this.#stopPodsApi = await servePodsApi(
+      this.#config.root,
+      this.#sync.informer,
+      this.#config.clock,
+    )
+      .catch(warn("failed to serve the pods API"));
     const repeat = (failure: string, millis: number, work: () => Promise<void>) =>
       turns.repeat(`failed to ${failure}`, millis, work);
     repeat("list the containers of this node", RELIST_MILLIS, () => this.#sync.relistIfDue());
@@ -217,6 +227,7 @@ class Kubelet implements RunningKubelet {
     this.#isStopped = true;
     await this.#shutdown.stop();
     this.#parts.turns.stop();
+    if (this.#stopPodsApi) await this.#stopPodsApi();
     await this.#sync.stop();
     this.#csiDrivers.close();
     await this.#parts.devices.stop();

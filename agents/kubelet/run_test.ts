@@ -5,7 +5,9 @@ import { fakeRuntime, type Faults } from "../../tests/fakes/container_runtime.ts
 import { failure, MemoryApi } from "../../tests/fakes/memory_api.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { pods } from "../api/resources.ts";
+import { decodeMessage } from "../api/schema/protobuf.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
+import { ServiceClient } from "../runtime/grpc/service_client.ts";
 import { runKubelet } from "./run.ts";
 import type { NodeServer } from "./serve/node_server.ts";
 
@@ -74,6 +76,10 @@ class Machine implements AsyncDisposable {
       spec: { containers, restartPolicy: "Always", nodeName: "n1", ...spec },
       status,
     });
+  }
+
+  get root(): string {
+    return join(this.#directory, "kubelet");
   }
 
   get pod(): KubeObject | undefined {
@@ -240,4 +246,46 @@ Deno.test("the kubelet and its pods start even if a power failure has emptied st
   ]);
   await machine.create();
   await machine.until(() => machine.pod?.status?.phase === "Running");
+});
+
+Deno.test("the pods API lists, gets and watches the pods of the node", async () => {
+  await using machine = await Machine.start();
+  await machine.create();
+  await machine.until(() => machine.pod?.status.phase === "Running");
+  assert.equal((await Deno.stat(join(machine.root, "pods-api"))).mode! & 0o777, 0o700);
+  const client = new ServiceClient(`unix://${machine.root}/pods-api/pods-api.sock`, {
+    name: "v1alpha1.Pods",
+    messages: {
+      Empty: [],
+      Uid: ["podUID 1 string"],
+      Pods: ["pods 1 *bytes"],
+      Event: ["type 1 int32", "pod 2 bytes"],
+    },
+    methods: {
+      ListPods: ["Empty", "Pods"],
+      GetPod: ["Uid", "Pods"],
+      WatchPods: ["Empty", "Event"],
+    },
+  });
+  const read = async (method: string, request: object) =>
+    (await client.call<{ pods: Uint8Array[] }>(method, request)).pods.map((bytes) =>
+      JSON.stringify(decodeMessage(pods.typeName, bytes))
+    );
+  try {
+    const listed = await read("ListPods", {});
+    assert.match(listed.join(), /"name":"web".*"image":"busybox"/);
+    assert.deepEqual(await read("GetPod", { podUID: machine.pod!.metadata.uid }), listed);
+    await assert.rejects(read("GetPod", { podUID: "x" }), /pod with UID x not found/);
+    const types: number[] = [];
+    const onMessage = ({ type }: { type: number }) => void types.push(type);
+    client.follow("WatchPods", { onMessage, onEnd: () => {} });
+    await machine.until(() => types.length === 2);
+    const body = { metadata: { labels: { a: "b" } } };
+    await machine.client.patch(pods, WEB, { type: "application/merge-patch+json", body });
+    await machine.client.delete(pods, WEB, { gracePeriodSeconds: 0 });
+    await machine.until(() => types.includes(3));
+    assert.deepEqual([...new Set(types)], [1, 4, 2, 3]);
+  } finally {
+    client.close();
+  }
 });

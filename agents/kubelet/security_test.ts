@@ -117,6 +117,8 @@ const profile = (type: string) => ({ securityContext: { appArmorProfile: { type 
 const REFUSED: [string, object, RegExp | null][] = [
   ["no special fields", {}, null],
   ["a safe sysctl", sysctl("net.ipv4.tcp_syncookies"), null],
+  ["tcp_slow_start_after_idle", sysctl("net.ipv4.tcp_slow_start_after_idle"), null],
+  ["tcp_notsent_lowat", sysctl("net.ipv4.tcp_notsent_lowat"), null],
   ["a safe sysctl with slashes", sysctl("net/ipv4/tcp_syncookies"), null],
   ["an unsafe sysctl", sysctl("kernel.sem"), /SysctlForbidden.*"kernel.sem" not allowlisted/],
   ["an unsafe sysctl that is allowed", sysctl("net/core/somaxconn"), null],

@@ -63,6 +63,7 @@ export function podStatus(
       phase,
       incomplete: hasMainRun(pod, statuses) ? [] : incompleteContainers(pod, statuses),
       sandboxReady: sandbox?.ready === true,
+      hasSandbox: observed.sandboxes.length > 0,
       disruption: ending?.isDisruption === true ? ending.message : null,
       nowMillis: context.nowMillis,
     }).concat(
@@ -117,6 +118,7 @@ interface ConditionInput {
   /** Those that the others wait for. */
   readonly incomplete: readonly string[];
   readonly sandboxReady: boolean;
+  readonly hasSandbox: boolean;
   /** Why the machine can't keep the pod; null = it can. */
   readonly disruption: string | null;
   readonly nowMillis: number;
@@ -126,7 +128,7 @@ interface ConditionInput {
 function conditionsOf(
   pod: KubeObject,
   containers: readonly ContainerStatus[],
-  { phase, incomplete, sandboxReady, disruption, nowMillis }: ConditionInput,
+  { phase, incomplete, sandboxReady, hasSandbox, disruption, nowMillis }: ConditionInput,
 ): Condition[] {
   const done = phase === "Succeeded" || phase === "Failed";
   const unready = containers.filter((one) => !one.ready).map((one) => one.name);
@@ -159,7 +161,10 @@ function conditionsOf(
       openGates.map((gate) => `"${gate.conditionType}"`).join(", ") + ' is not "True"',
   };
   return [
-    make("PodReadyToStartContainers", sandboxReady),
+    make("PodReadyToStartContainers", sandboxReady, {
+      reason: "PodSandboxNotReady",
+      message: hasSandbox ? "pod sandbox is not ready" : "no pod sandbox exists",
+    }),
     make("Initialized", incomplete.length === 0 || phase === "Succeeded", notInitialized),
     make("Ready", allReady && openGates.length === 0, allReady ? gateDetails : details),
     make("ContainersReady", allReady, details),

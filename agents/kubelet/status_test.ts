@@ -194,3 +194,14 @@ Deno.test("a terminated pod keeps its status after its containers are removed", 
   assert.equal(status.phase, "Succeeded");
   assert.deepEqual(status.containerStatuses, containerStatuses);
 });
+
+Deno.test("PodReadyToStartContainers has a reason and a message while it is False", () => {
+  const shown = (sandboxes: Observed["sandboxes"]) => {
+    const { conditions } = podStatus(pod(), { sandboxes, containers: [] }, newPodMemory(), CONTEXT);
+    const [{ status, reason, message }] = conditions as Record<string, string>[];
+    return [status, reason, message];
+  };
+  assert.deepEqual(shown([]), ["False", "PodSandboxNotReady", "no pod sandbox exists"]);
+  assert.equal(shown([sandbox({ ready: false })])[2], "pod sandbox is not ready");
+  assert.deepEqual(shown([sandbox()]), ["True", undefined, undefined]);
+});

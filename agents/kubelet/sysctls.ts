@@ -1,7 +1,7 @@
 /**
  * PURE. Which of the kernel's settings pods may change for themselves: the safe ones, and those that
  * the node's administrator allows.
- * Source: pkg/kubelet/sysctl, component-helpers' node/util/sysctl (v1.36).
+ * Source: pkg/kubelet/sysctl, component-helpers' node/util/sysctl (v1.37).
  */
 import type { KubeObject } from "../api/meta.ts";
 
@@ -21,6 +21,8 @@ const SAFE = [
   "net.ipv4.tcp_keepalive_probes",
   "net.ipv4.tcp_rmem",
   "net.ipv4.tcp_wmem",
+  "net.ipv4.tcp_slow_start_after_idle",
+  "net.ipv4.tcp_notsent_lowat",
 ];
 
 /** Prefixes of the sysctls that the kernel separates for each pod. */

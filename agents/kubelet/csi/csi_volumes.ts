@@ -3,7 +3,7 @@
  * for each pod; and the reverse.
  * Source: pkg/volume/csi (csi_attacher.go, csi_mounter.go, expander.go), v1.36.
  */
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { attachmentNameOf, csiNameOf } from "../../runtime/attachment_names.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { csiDrivers, secrets, volumeAttachments } from "../../api/resources.ts";
@@ -22,6 +22,7 @@ import {
   type SecretPlace,
 } from "./mount_request.ts";
 import { EXPANDS, MOUNTS_FOR_GROUP, STAGES } from "./protocol.ts";
+import { mountLabel } from "./selinux_label.ts";
 import {
   addUser,
   allRecords,
@@ -61,6 +62,7 @@ export interface CsiOptions {
   readonly nodeName: string;
   /** The kubelet's root directory. */
   readonly root: string;
+  readonly hasSELinux: () => Promise<boolean>;
   /** Adds the volumes in use to the node's status, so that they are not detached. */
   readonly report: () => Promise<void>;
 }
@@ -116,7 +118,11 @@ export class CsiVolumes {
     const driver = this.#options.drivers.get(volume.driver);
     const object = await this.#driverObject(volume);
     const group: number | undefined = pod.spec.securityContext?.fsGroup;
-    const volumeCapability = capabilityOf(volume, driver.capabilities, group);
+    const isLabelled = object?.spec.seLinuxMount === true && !volume.isInline && !volume.isBlock &&
+      await this.#options.hasSELinux();
+    const label = isLabelled ? mountLabel(pod, basename(directory)) : "";
+    const mountOptions = [...volume.mountOptions, ...label === "" ? [] : [`context="${label}"`]];
+    const volumeCapability = capabilityOf({ ...volume, mountOptions }, driver.capabilities, group);
     const publishContext = await this.#attachment(volume, object, context);
     await writeRecord(directory, {
       driverName: volume.driver,
@@ -125,7 +131,7 @@ export class CsiVolumes {
     });
     const staging = volume.isInline
       ? ""
-      : await this.#stage(pod, volume, { driver, publishContext, volumeCapability });
+      : await this.#stage(pod, volume, { driver, label, publishContext, volumeCapability });
     const hasInfo = object?.spec.podInfoOnMount === true;
     const tokens = await tokensFor(pod, object, context);
     const inSecrets = object?.spec.serviceAccountTokenInSecrets === true;
@@ -218,8 +224,9 @@ export class CsiVolumes {
   async #stage(
     { metadata }: KubeObject,
     volume: CsiVolume,
-    { driver, ...request }: {
+    { driver, label, ...request }: {
       readonly driver: Driver;
+      readonly label: string;
       readonly publishContext: Texts;
       readonly volumeCapability: object;
     },
@@ -227,7 +234,7 @@ export class CsiVolumes {
     const place = { driverName: volume.driver, volumeHandle: volume.handle };
     const staging = stagingDirectory(this.#root, place);
     await this.#inTurn(staging, async () => {
-      await addUser(staging, String(metadata.uid));
+      await addUser(staging, String(metadata.uid), label);
       if (!driver.capabilities.has(STAGES)) return;
       await Deno.mkdir(staging, { recursive: true, mode: 0o750 });
       await driver.call("NodeStageVolume", {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
-import { volumeAttachments } from "../../api/resources.ts";
+import { csiDrivers, volumeAttachments } from "../../api/resources.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { attachmentNameOf, csiNameOf } from "../../runtime/attachment_names.ts";
 import { CsiVolumes } from "./csi_volumes.ts";
@@ -12,6 +12,8 @@ const DISK = persistentVolume(
   { metadata: {}, spec: { csi: { driver: "d", volumeHandle: "disk" }, volumeMode: "Block" } },
   false,
 );
+
+const hasSELinux = () => Promise.resolve(true);
 
 /** @param work gets what the driver was asked for, and the set-up that goes on */
 async function withDisk(
@@ -29,7 +31,7 @@ async function withDisk(
   const calls: string[] = [];
   const call = <T>(method: string) => Promise.resolve(void calls.push(method) as T);
   const get = (name: string) => ({ name, capabilities: new Set<number>(), call });
-  const options = { client, clock, drivers: { get }, nodeName: "n", root };
+  const options = { client, clock, drivers: { get }, nodeName: "n", root, hasSELinux };
   const volumes = new CsiVolumes({ ...options, report: () => Promise.resolve() });
   const interrupt = new AbortController();
   const context = { token: () => Promise.reject(new Error("no tokens")), signal: interrupt.signal };
@@ -74,3 +76,48 @@ Deno.test("deleting a pod ends the wait for its volume", () =>
     await clock.advance(500);
     await assert.rejects(path, /disk is not attached/);
   }));
+
+Deno.test("a driver with seLinuxMount mounts with the pod's label, one label at a time", async () => {
+  const root = await Deno.makeTempDir({ prefix: "balsa-csi-" });
+  const clock = new ManualClock();
+  const client = new MemoryApi(clock).client();
+  for (const [name, seLinuxMount] of [["labels", true], ["plain", false]] as const) {
+    await client.create(csiDrivers, {
+      metadata: { name },
+      spec: { attachRequired: false, seLinuxMount },
+    });
+  }
+  let flags: string[] = [];
+  const call = <T>(_: string, request: object) =>
+    Promise.resolve(void (flags = Object(request).volumeCapability.mount.mountFlags) as T);
+  const get = (name: string) => ({ name, capabilities: new Set<number>(), call });
+  const options = { client, clock, drivers: { get }, nodeName: "n", root, hasSELinux };
+  const volumes = new CsiVolumes({ ...options, report: () => Promise.resolve() });
+  let count = 0;
+  const mount = async (driver: string, volumeHandle: string, level?: string, more = {}) => {
+    const uid = `u${++count}`;
+    const { spec } = pod({
+      securityContext: { seLinuxOptions: { level }, ...more },
+      containers: [{ name: "c", volumeMounts: [{ name: "v" }] }],
+    });
+    const place = { pod: { metadata: { uid }, spec }, directory: `${root}/pods/${uid}/volumes/v` };
+    const volume = persistentVolume(
+      { metadata: {}, spec: { csi: { driver, volumeHandle } } },
+      false,
+    );
+    await volumes.setUp(place, volume, { token: () => Promise.reject(new Error("no tokens")) });
+    return flags;
+  };
+  try {
+    const labelled = ['context="system_u:object_r:container_file_t:s0:c1,c2"'];
+    assert.deepEqual(await mount("labels", "a", "s0:c1,c2"), labelled);
+    assert.deepEqual(await mount("labels", "a", "s0:c1,c2"), labelled);
+    await assert.rejects(mount("labels", "a", "s0:c3"), /with another SELinux label/);
+    await assert.rejects(mount("labels", "b", 's0",suid,"'), /invalid SELinux label/);
+    assert.deepEqual(await mount("labels", "c", "s0", { seLinuxChangePolicy: "Recursive" }), []);
+    assert.deepEqual(await mount("labels", "d"), []);
+    assert.deepEqual(await mount("plain", "e", "s0"), []);
+  } finally {
+    await Deno.remove(root, { recursive: true });
+  }
+});

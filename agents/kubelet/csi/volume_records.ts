@@ -64,11 +64,22 @@ export function stagingDirectory(
   return join(root, "plugins/kubernetes.io/csi", driverName, name, "globalmount");
 }
 
-/** Notes that a pod uses what is staged. */
-export async function addUser(staging: string, podUid: string): Promise<void> {
+/**
+ * Notes that a pod uses what is staged.
+ * @param label for SELinux; empty = none
+ * Errors: rejects while another pod uses the volume with another label.
+ */
+export async function addUser(staging: string, podUid: string, label = ""): Promise<void> {
   const users = join(dirname(staging), "pods");
   await Deno.mkdir(users, { recursive: true, mode: 0o750 });
-  await Deno.writeTextFile(join(users, podUid), "");
+  for (const other of await namesIn(users)) {
+    if (other === podUid || await Deno.readTextFile(join(users, other)) === label) continue;
+    throw new Error(
+      `the pod with UID ${other} uses the volume with another SELinux label: give both pods the ` +
+        "same seLinuxOptions, or seLinuxChangePolicy: Recursive",
+    );
+  }
+  await Deno.writeTextFile(join(users, podUid), label);
 }
 
 /** @returns whether no other pod uses it */

@@ -50,7 +50,8 @@ Deno.test("hollow: nodes register with capacity, labels, addresses and condition
   const [{ status, spec }] = all;
   assert.equal(status.capacity.cpu, "32");
   assert.equal(status.allocatable.pods, "110");
-  assert.equal(status.nodeInfo.kubeletVersion, "v1.36.0+balsa");
+  assert.equal(status.nodeInfo.kubeletVersion, "v1.37.0+balsa");
+  assert.ok(status.declaredFeatures.includes("InPlacePodVerticalScalingInitContainers"));
   assert.equal(status.nodeInfo.containerRuntimeVersion, "hollow://1.0");
   assert.deepEqual(status.addresses[0], { type: "InternalIP", address: "172.16.0.1" });
   assert.equal(status.daemonEndpoints, undefined, "its address may be another machine's");

@@ -7,6 +7,8 @@ import type { UsageRule } from "./usage_rules.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { formatMicroTime } from "../../api/time.ts";
 import { nodeConditions } from "./node_conditions.ts";
+import { KUBERNETES_VERSION } from "../../machine/version.ts";
+import { DECLARED_FEATURES } from "../declared_features.ts";
 
 /** Properties of the nodes of one group. */
 export interface HollowShape {
@@ -86,7 +88,7 @@ const RENEWALS_IN_LEASE = 4;
 /** Of the whole fleet, so that the heartbeats of many nodes leave the API server time for others. */
 const MOST_RENEWALS_PER_SECOND = 500;
 const MOST_REPORTS_PER_SECOND = 100;
-const VERSION = "v1.36.0+balsa";
+const VERSION = `${KUBERNETES_VERSION}+balsa`;
 /** As many as have addresses. */
 const MOST_NODES = 100_000;
 
@@ -262,6 +264,7 @@ export function nodeStatus(
       { type: "InternalIP", address: nodeAddress(at.index) },
       { type: "Hostname", address: name },
     ],
+    declaredFeatures: DECLARED_FEATURES,
     nodeInfo: {
       architecture: "amd64",
       bootID: machine,

@@ -23,10 +23,16 @@ const storageLimit = ({ resources }: Spec) => unitsOf(resources?.limits?.["ephem
 const emptyDirs = ({ spec }: KubeObject): Spec[] =>
   (spec.volumes ?? []).filter((one: Spec) => one.emptyDir && !one.emptyDir.medium);
 
+/** Containers that run beside each other: sidecars and the main ones. */
+const lasting = ({ spec }: KubeObject): Spec[] => [
+  ...(spec.initContainers ?? []).filter((one: Spec) => one.restartPolicy === "Always"),
+  ...spec.containers ?? [],
+];
+
 /** True if it has to be measured. */
 export function hasDiskLimit(pod: KubeObject): boolean {
   return emptyDirs(pod).some((one) => one.emptyDir.sizeLimit) ||
-    (pod.spec.containers ?? []).some((one: Spec) => storageLimit(one) > 0);
+    lasting(pod).some((one) => storageLimit(one) > 0);
 }
 
 /** @returns null if no limit is exceeded */
@@ -40,7 +46,7 @@ export function excessOf(pod: KubeObject, { containers, volumes }: DiskUse): Pod
       );
     }
   }
-  const specs: Spec[] = pod.spec.containers ?? [];
+  const specs = lasting(pod);
   const all = specs.reduce((sum, one) => sum + storageLimit(one), 0);
   const own = emptyDirs(pod).reduce((sum, { name }) => sum + (volumes.get(name) ?? 0), 0);
   const used = [...containers.values()].reduce((sum, bytes) => sum + bytes, own);

@@ -6,7 +6,7 @@ import { container, NOW, pod } from "../../../tests/fakes/pod_fixtures.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { bytesToFree, ImageCollector, planCollection } from "../images/collect.ts";
 import type { RuntimeImage } from "../runtime_port.ts";
-import { excessOf } from "./local_storage.ts";
+import { excessOf, hasDiskLimit } from "./local_storage.ts";
 import {
   chooseVictim,
   planPressure,
@@ -177,4 +177,14 @@ Deno.test("a pod whose emptyDir exceeds its sizeLimit on disk is evicted", async
   assert.equal(measured, 0);
   assert.match(evicted[0], /^emptydirfs\.limit: .*EmptyDir volume "v"/);
   await Deno.remove(root, { recursive: true });
+});
+
+Deno.test("limits of ephemeral storage hold for sidecars", () => {
+  const resources = { limits: { "ephemeral-storage": "10Mi" } };
+  const subject = pod({ initContainers: [{ name: "s", restartPolicy: "Always", resources }] });
+  const excess = (written: number) =>
+    excessOf(subject, { volumes: new Map(), containers: new Map([["s", written * MIB]]) });
+  assert.ok(hasDiskLimit(subject));
+  assert.equal(excess(10), null);
+  assert.match(excess(11)!.message, /Container s exceeded its local ephemeral storage limit/);
 });

@@ -5,6 +5,7 @@ import type { ContainerRuntime } from "../runtime_port.ts";
 import { openTcp } from "./byte_stream.ts";
 import { checkGrpcHealth } from "./grpc_health.ts";
 import { httpGet, portOf } from "./http_get.ts";
+import { userAgent } from "../user_agent.ts";
 
 type Spec = KubeObject["spec"];
 
@@ -23,7 +24,7 @@ export type CheckResult =
   }
   | { readonly kind: "failed"; readonly reason: string };
 
-const USER_AGENT = "kube-probe/1.36";
+const USER_AGENT = userAgent("kube-probe");
 /** Of a command's output, in an event. */
 const MOST_OUTPUT = 10 * 1024;
 

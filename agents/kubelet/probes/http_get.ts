@@ -16,7 +16,7 @@ export interface HttpTarget {
   readonly timeoutMillis: number;
   /** Ends the request earlier. */
   readonly signal?: AbortSignal;
-  /** Such as `kube-probe/1.36`. */
+  /** Such as `kube-probe/1.37`. */
   readonly userAgent: string;
 }
 

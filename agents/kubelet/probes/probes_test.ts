@@ -308,3 +308,29 @@ Deno.test("a container that was ready before the kubelet's start stays ready unt
   });
   assert.deepEqual(memory.probes.get("c0"), { started: true, ready: true, failedProbe: "" });
 });
+
+Deno.test("an exec readiness probe continues while its pod terminates; liveness does not", async () => {
+  const clock = new ManualClock();
+  const memory = newPodMemory();
+  const runtime = fakeRuntime(() => {});
+  let isEnding = false;
+  runtime.execSync = () => Promise.resolve({ exitCode: Number(isEnding), output: "" });
+  const prober = new Prober(clock, runtime);
+  const probe = { exec: { command: ["true"] } };
+  prober.start({
+    pod: pod(),
+    spec: { readinessProbe: probe, livenessProbe: probe },
+    container: container(),
+    memory,
+    podIP: LOCAL,
+    isEnding: () => isEnding,
+    onChange: () => {},
+    onTrouble: () => {},
+  });
+  await clock.advance(15_000);
+  assert.equal(memory.probes.get("c0")?.ready, true);
+  isEnding = true;
+  await clock.advance(45_000);
+  assert.deepEqual(memory.probes.get("c0"), { started: true, ready: false, failedProbe: "" });
+  prober.keepOnly(new Set());
+});

@@ -115,3 +115,15 @@ Deno.test("a resize that the runtime rejects is retried, and the condition conta
   await settle(machine, sized("2"));
   assert.equal(machine.calls.at(-1), "updateContainer");
 });
+
+Deno.test("a running init container is resized in place", async () => {
+  const withInit = (cpu: string) =>
+    pod({ initContainers: sized(cpu, "64Mi", { name: "i" }).spec.containers });
+  await using machine = await PodMachine.start();
+  await settle(machine, withInit("1"));
+  machine.calls.length = 0;
+  await settle(machine, withInit("2"));
+  assert.deepEqual(machine.calls, ["updateContainer"]);
+  const [{ resources, state }] = (await machine.status(withInit("2"))).initContainerStatuses;
+  assert.deepEqual([resources.limits.cpu, Object.keys(state)], ["2", ["running"]]);
+});

@@ -100,6 +100,7 @@ Deno.test("metrics have the names and labels that dashboards query", async () =>
       "machine_cpu_cores 4",
     ]
   ) assert(cadvisor.text.split("\n").includes(line), line);
+  assert.doesNotMatch(cadvisor.text, /container_cpu_load_|container_tasks_state/);
   assert.match((await ask("/metrics")).text, /^kubelet_running_pods 1$/m);
   assert.match((await ask("/metrics/resource")).text, /^node_cpu_usage_seconds_total 60 /m);
   assert.equal((await ask("/metrics/probes")).status, 200);
@@ -121,6 +122,8 @@ Deno.test("pods, configuration and health are served, and errors have upstream's
     ["/nothing", "GET", 404, "404 page not found\n"],
     ["/toString", "GET", 404, "404 page not found\n"],
     ["/pods", "POST", 405, "Method Not Allowed"],
+    ["/containerLogs/default/web/c", "POST", 405, "Method Not Allowed"],
+    ["/logs/", "DELETE", 405, "Method Not Allowed"],
     ["/logs/", "GET", 405, "logs endpoint is disabled.\n"],
     ["/containerLogs/default/web/c", "GET", 400, /simulated node/],
     ["/containerLogs/default/web/x", "GET", 404, /container "x" not found/],

@@ -45,7 +45,8 @@ export function freeRange(
     readonly used: readonly IdRange[];
   },
 ): IdRange | null {
-  const count = Math.floor(length / idsPerPod);
+  // Linux rejects a mapping that contains the largest ID.
+  const count = Math.floor(Math.min(length, MOST_IDS - first) / idsPerPod);
   // The administrator may have changed what there is.
   const next = last === null ? 0 : Math.max(0, Math.floor((last.first - first) / idsPerPod) + 1);
   for (let tried = 0; tried < count; tried++) {

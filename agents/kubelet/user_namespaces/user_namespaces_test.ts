@@ -210,3 +210,10 @@ Deno.test("other pods have no ID mappings, and an event reports a runtime withou
   );
   assert.deepEqual(old.calls, []);
 });
+
+Deno.test("the last range below 2^32 is not used, even if /etc/subuid includes it", () => {
+  const all = { first: 2 ** 32 - 2 * UNIT, length: 2 * UNIT };
+  const first = freeRange(all, { idsPerPod: UNIT, last: null, used: [] })!;
+  assert.equal(first.first, all.first);
+  assert.equal(freeRange(all, { idsPerPod: UNIT, last: first, used: [first] }), null);
+});

@@ -3,6 +3,7 @@
  * `kinds.ts`.
  */
 import type { KubeObject } from "../../api/meta.ts";
+import type { PodCredentials } from "../credentials/pod_credentials.ts";
 import type { CsiVolumes } from "../csi/csi_volumes.ts";
 import type { EnvironmentContext, Lookup } from "../environment.ts";
 import type { ClaimedVolumes } from "./claimed_volumes.ts";
@@ -18,6 +19,13 @@ export interface TokenRequest {
 
 export interface MountedToken {
   readonly token: string;
+  readonly renewAtMillis: RenewAt;
+}
+
+export interface MountedCertificate {
+  /** This and the next are PEM. */
+  readonly key: string;
+  readonly chain: string;
   readonly renewAtMillis: RenewAt;
 }
 
@@ -43,6 +51,8 @@ export interface VolumeContext
   readonly signal?: AbortSignal;
   /** A token that is bound to the pod. */
   readonly token: (pod: KubeObject, request: TokenRequest) => Promise<MountedToken>;
+  /** Absent: `clusterTrustBundle` and `podCertificate` are rejected. */
+  readonly credentials?: Pick<PodCredentials, "certificate" | "trustBundle">;
 }
 
 /** An image that the container runtime mounts by itself. */

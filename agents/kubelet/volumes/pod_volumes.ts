@@ -103,11 +103,14 @@ function volumeOf(pod: KubeObject, volume: Source, root: string): PodVolume {
   return { pod, name, source: volume[kindOf(volume).name], directory };
 }
 
+/** The beginning of the message for a volume that is not ready. */
+export const SET_UP_FAILED = "MountVolume.SetUp failed";
+
 async function about<T>({ name }: Source, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new Error(`MountVolume.SetUp failed for volume "${name}" : ${reason}`);
+    throw new Error(`${SET_UP_FAILED} for volume "${name}" : ${reason}`);
   }
 }

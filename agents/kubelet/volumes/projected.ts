@@ -1,6 +1,6 @@
 /**
- * Projected volumes: several sources in one directory, such as tokens of service accounts, which
- * expire.
+ * Projected volumes: several sources in one directory, such as tokens of service accounts and
+ * certificates, which expire.
  * Source: pkg/volume/projected/projected.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";
@@ -11,14 +11,14 @@ import { DEFAULT_MODE, objectFiles } from "./object_files.ts";
 import type { VolumeFile } from "./write_files.ts";
 
 const DEFAULT_TOKEN_SECONDS = 3600;
-/** A token for one user is not readable for others. */
+/** A credential for one user is not readable for others. */
 const PRIVATE_MODE = 0o600;
 
 export const projected = fileVolume("projected", async (volume, context) => {
   const files: VolumeFile[] = [];
   let renewAtMillis: RenewAt = Infinity;
-  for (const source of volume.source.sources ?? []) {
-    const contents = await contentsOf(source, volume, context);
+  for (const [index, source] of (volume.source.sources ?? []).entries()) {
+    const contents = await contentsOf(source, index, volume, context);
     files.push(...contents.files);
     renewAtMillis = Math.min(renewAtMillis, contents.renewAtMillis ?? Infinity);
   }
@@ -27,38 +27,54 @@ export const projected = fileVolume("projected", async (volume, context) => {
 
 async function contentsOf(
   source: Source,
-  { pod, source: { defaultMode = DEFAULT_MODE } }: PodVolume,
+  index: number,
+  { name, pod, source: { defaultMode = DEFAULT_MODE } }: PodVolume,
   context: VolumeContext,
 ): Promise<FileContents> {
   const [[kind, own]] = Object.entries<Source>(source);
+  const { credentials } = context;
+  const fileOf = (path: string, text: string) => credentialFile(pod, { path, text, defaultMode });
   switch (kind) {
     case "configMap":
     case "secret":
       return { files: await objectFiles(kind, { defaultMode, ...own }, context) };
     case "downwardAPI":
       return { files: downwardFiles(pod, { defaultMode, ...own }, context) };
-    case "serviceAccountToken":
-      return await tokenFile(pod, own, { defaultMode, context });
-    default:
-      throw new Error(`projected source ${kind} is not supported on this node`);
+    case "serviceAccountToken": {
+      const { audience, expirationSeconds = DEFAULT_TOKEN_SECONDS } = own;
+      const { token, renewAtMillis } = await context.token(pod, { audience, expirationSeconds });
+      return { files: [fileOf(own.path, token)], renewAtMillis };
+    }
+    case "clusterTrustBundle":
+      if (credentials === undefined) break;
+      return { files: [fileOf(own.path, await credentials.trustBundle(pod, own))] };
+    case "podCertificate": {
+      if (credentials === undefined) break;
+      const { chain, key, renewAtMillis } = await credentials.certificate(
+        pod,
+        `${name}/${index}`,
+        own,
+      );
+      const texts = [
+        [own.credentialBundlePath, key + chain],
+        [own.keyPath, key],
+        [own.certificateChainPath, chain],
+      ];
+      const files = texts.filter(([path]) => path).map(([path, text]) => fileOf(path, text));
+      return { files, renewAtMillis };
+    }
   }
+  throw new Error(`projected source ${kind} is not supported on this node`);
 }
 
-async function tokenFile(
+function credentialFile(
   pod: KubeObject,
-  { audience, expirationSeconds = DEFAULT_TOKEN_SECONDS, path }: Source,
-  { defaultMode, context }: { readonly defaultMode: number; readonly context: VolumeContext },
-): Promise<FileContents> {
-  const { token, renewAtMillis } = await context.token(pod, { audience, expirationSeconds });
+  { path, text, defaultMode }: { path: string; text: string; defaultMode: number },
+): VolumeFile {
   const owner = onlyUser(pod);
   const isPrivate = owner !== undefined || pod.spec.securityContext?.fsGroup !== undefined;
-  const file = {
-    path,
-    bytes: new TextEncoder().encode(token),
-    mode: isPrivate ? PRIVATE_MODE : defaultMode,
-    owner,
-  };
-  return { files: [file], renewAtMillis };
+  const mode = isPrivate ? PRIVATE_MODE : defaultMode;
+  return { path, bytes: new TextEncoder().encode(text), mode, owner };
 }
 
 /** The common user of all containers; undefined if one has none, or they differ. */
