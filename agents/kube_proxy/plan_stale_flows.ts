@@ -2,7 +2,7 @@
  * PURE. Finds UDP flows that the kernel still sends to removed endpoints. The kernel selects the
  * endpoint once per flow, and a client that continues to send from the same port keeps the flow
  * alive.
- * Source: CleanStaleEntries of pkg/proxy/conntrack (v1.36).
+ * Source: CleanStaleEntries of pkg/proxy/conntrack (v1.37).
  */
 import { contains, parseAddress, parseBlock } from "../api/ip.ts";
 import type { Family, Target } from "./data_plane.ts";
@@ -41,8 +41,6 @@ export function planStaleFlows(
   };
   const serving = new Map<string, ReadonlySet<string>>();
   for (const { address, family, port, serving: targets } of services) {
-    // Without endpoints a flow may as well stay: there is no better place for it.
-    if (targets.length === 0) continue;
     serving.set(formatPlace(address ?? `node${family}`, port), new Set(targets.map(formatTarget)));
   }
   const stale = new Map<string, Flow>();

@@ -27,7 +27,8 @@ Deno.test("conntrack entries for removed endpoints, or without address translati
   ]);
 });
 
-Deno.test("conntrack entries of a Service without endpoints are kept", () => {
+Deno.test("conntrack entries of a Service without endpoints are stale", () => {
   const service = { address: "10.96.0.10", port: 53, family: 4 as const, serving: [] };
-  assert.deepEqual(planStaleFlows(parseFlows(TABLE, 4), [service], []), []);
+  const stale = planStaleFlows(parseFlows(TABLE, 4), [service], []);
+  assert.deepEqual(stale.map(({ reply }) => reply.address), ["10.0.0.1", "10.0.0.7"]);
 });
