@@ -208,6 +208,7 @@ export class ControlLoop {
       client,
       recorder: this.#recorder,
       ...(controller.call && { call: (request, client) => controller.call!(request, client) }),
+      onCreate: (object, hasSucceeded) => controller.onCreate?.(object, hasSucceeded),
       onWritten: (resource, object) => this.#expectations.wrote(key, at(resource, object)),
       onDeleted: (resource, object) => this.#expectations.deleted(key, at(resource, object)),
     });

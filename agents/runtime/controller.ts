@@ -176,4 +176,6 @@ export interface Controller {
    * Errors: may reject; the key is planned again later.
    */
   call?(request: unknown, client: Client): Promise<unknown>;
+  /** Called with the result of each create, for metrics. */
+  onCreate?(object: KubeObject, hasSucceeded: boolean): void;
 }

@@ -17,6 +17,7 @@ export interface PerformOptions {
   readonly onWritten: (resource: Resource, object: KubeObject) => void;
   readonly onDeleted: (resource: Resource, object: KubeObject) => void;
   readonly call?: Controller["call"];
+  readonly onCreate?: Controller["onCreate"];
 }
 
 export type Outcome =
@@ -145,7 +146,11 @@ async function send(action: Write, options: PerformOptions): Promise<string> {
   const { client } = options;
   switch (action.kind) {
     case "create": {
-      const object = await client.create(action.resource, action.object);
+      const object = await client.create(action.resource, action.object).catch((error) => {
+        options.onCreate?.(action.object, false);
+        throw error;
+      });
+      options.onCreate?.(action.object, true);
       options.onWritten(action.resource, object);
       return object.metadata.name ?? "";
     }

@@ -75,3 +75,15 @@ Deno.test("an existing object can satisfy a create, and its successor survives a
   assert.equal(outcome.kind, "done");
   assert.deepEqual(api.all("configmaps"), [successor]);
 });
+
+Deno.test("the controller is notified of the result of each create", async () => {
+  const results: boolean[] = [];
+  await perform([create("a"), create("a")], {
+    client: new MemoryApi(new ManualClock()).client(),
+    recorder: { record: () => {} },
+    onWritten: () => {},
+    onDeleted: () => {},
+    onCreate: (_object, hasSucceeded) => void results.push(hasSucceeded),
+  });
+  assert.deepEqual(results, [true, false]);
+});
