@@ -1,5 +1,6 @@
 /** Counters and histograms that a component keeps, by the labels of each value. */
 import { formatHead, formatSample } from "./metrics_text.ts";
+import { NativeBuckets } from "./native_buckets.ts";
 
 /** @returns the bounds start, start*factor, … */
 export function exponential(start: number, factor: number, count: number): number[] {
@@ -29,8 +30,33 @@ export class Counter {
   }
 }
 
+/** Present while `withNativeBuckets` runs. */
+let collected: Map<string, NativeBuckets> | null = null;
+
+/**
+ * Runs a synchronous function that writes metrics as text, which has no syntax for native buckets.
+ * @returns its result, and the native buckets of the histograms that it wrote, by `name{labels}`
+ */
+export function withNativeBuckets<T>(
+  write: () => T,
+): { readonly result: T; readonly buckets: ReadonlyMap<string, NativeBuckets> } {
+  const buckets = collected = new Map();
+  try {
+    return { result: write(), buckets };
+  } finally {
+    collected = null;
+  }
+}
+
+interface Observations {
+  readonly counts: number[];
+  readonly native: NativeBuckets;
+  sum: number;
+  count: number;
+}
+
 export class Histogram {
-  readonly #series = new Map<string, { readonly counts: number[]; sum: number; count: number }>();
+  readonly #series = new Map<string, Observations>();
 
   constructor(
     readonly name: string,
@@ -43,11 +69,13 @@ export class Histogram {
     if (times === 0) return;
     let series = this.#series.get(labels);
     if (series === undefined) {
-      series = { counts: new Array(this.bounds.length).fill(0), sum: 0, count: 0 };
+      const counts = new Array(this.bounds.length).fill(0);
+      series = { counts, native: new NativeBuckets(), sum: 0, count: 0 };
       this.#series.set(labels, series);
     }
     const bucket = this.bounds.findIndex((bound) => value <= bound);
     if (bucket >= 0) series.counts[bucket] += times;
+    series.native.observe(value, times);
     series.sum += value * times;
     series.count += times;
   }
@@ -67,8 +95,9 @@ export class Histogram {
    */
   linesAs(name: string, includes: (labels: string) => boolean): string[] {
     const lines = formatHead({ name, type: "histogram", help: this.help });
-    for (const [labels, { counts, sum, count }] of this.#series) {
+    for (const [labels, { counts, native, sum, count }] of this.#series) {
       if (!includes(labels)) continue;
+      collected?.set(`${name}{${labels}}`, native);
       const and = labels === "" ? "" : `${labels},`;
       let below = 0;
       this.bounds.forEach((bound, index) => {

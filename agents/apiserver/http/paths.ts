@@ -6,6 +6,8 @@ import { LinearRouter } from "hono/router/linear-router";
 import { hashText } from "../../api/schema/openapi_v3.ts";
 import { formatCheck, formatHealth, type HealthChecks } from "../../api/text/health.ts";
 import { HealthMetrics } from "../../api/text/health_metrics.ts";
+import { KUBERNETES_VERSION } from "../../machine/version.ts";
+import { negotiateMetrics } from "../../runtime/metrics_protobuf.ts";
 import type { Aggregation } from "../aggregation/services.ts";
 import type { Dependencies } from "../dependencies.ts";
 import { Discovery } from "./documents/discovery.ts";
@@ -14,6 +16,7 @@ import { addOpenApi } from "./documents/openapi.ts";
 import {
   type ApiRequest,
   type ApiResponse,
+  bytesResponse,
   jsonResponse,
   textResponse,
 } from "../requests/message.ts";
@@ -27,14 +30,16 @@ const AGGREGATED_TYPE = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroup
 const KEPT_FOR_AN_HOUR = ["cache-control", "public, max-age=3600"];
 const METRICS_TYPE = "text/plain; version=0.0.4";
 
+const MINOR = KUBERNETES_VERSION.split(".")[1];
+
 export const SERVER_VERSION = {
   major: "1",
-  minor: "36",
+  minor: MINOR,
   emulationMajor: "1",
-  emulationMinor: "36",
+  emulationMinor: MINOR,
   minCompatibilityMajor: "1",
-  minCompatibilityMinor: "35",
-  gitVersion: "v1.36.0+balsa",
+  minCompatibilityMinor: String(Number(MINOR) - 1),
+  gitVersion: `${KUBERNETES_VERSION}+balsa`,
   gitCommit: "",
   gitTreeState: "clean",
   buildDate: "2026-01-01T00:00:00Z",
@@ -68,7 +73,10 @@ export function createPaths(parts: PathParts): (request: ApiRequest) => PathAnsw
   addDiscovery(get, parts);
   addOpenApi(get, parts);
   get("/version", () => jsonResponse(200, SERVER_VERSION, true));
-  get("/metrics", () => textResponse(200, parts.metrics(), METRICS_TYPE));
+  get("/metrics", ({ header }) => {
+    const { bytes, contentType } = negotiateMetrics(header("accept"), parts.metrics);
+    return bytesResponse(200, bytes, contentType);
+  });
   get("/openid/v1/jwks", () => ({
     ...jsonResponse(200, parts.deps.tokens.jwks),
     contentType: "application/jwk-set+json",

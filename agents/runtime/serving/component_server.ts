@@ -19,6 +19,7 @@ import {
   type HealthChecks,
 } from "../../api/text/health.ts";
 import { HealthMetrics } from "../../api/text/health_metrics.ts";
+import { negotiateMetrics, TEXT_TYPE } from "../metrics_protobuf.ts";
 import { type Access, ANONYMOUS, userOfToken } from "./delegated_access.ts";
 import {
   isUnverified,
@@ -42,6 +43,8 @@ export interface ComponentRequest {
   readonly url: string;
   /** The Authorization header. */
   readonly authorization?: string;
+  /** The Accept header. */
+  readonly accept?: string;
   /** The user of the verified client certificate. */
   readonly peer: UserInfo | null;
   /** True if the client certificate could not be verified: such a client is not anonymous. */
@@ -52,6 +55,8 @@ export interface ComponentAnswer {
   readonly code: number;
   readonly contentType: string;
   readonly text: string;
+  /** The body, instead of the text. */
+  readonly bytes?: Uint8Array;
 }
 
 /** Always allowed without a SubjectAccessReview, as in upstream's components. */
@@ -60,8 +65,7 @@ const PLAIN = "text/plain; charset=utf-8";
 
 /** @returns a response with lines of metrics */
 export function metricsAnswer(lines: readonly string[]): ComponentAnswer {
-  const contentType = "text/plain; version=0.0.4; charset=utf-8";
-  return { code: 200, contentType, text: lines.map((line) => line + "\n").join("") };
+  return { code: 200, contentType: TEXT_TYPE, text: lines.map((line) => line + "\n").join("") };
 }
 
 /** @returns a response with a document as JSON */
@@ -106,7 +110,11 @@ async function admitted(
       : formatCheck(checks, check);
     if (health !== null) return healthAnswer(health);
   } else if (path === "/metrics/slis") return healthMetricsAnswer(endpoints.health);
-  else if (Object.hasOwn(endpoints.documents, path)) return endpoints.documents[path]();
+  else if (Object.hasOwn(endpoints.documents, path)) {
+    const document = endpoints.documents[path];
+    if (path !== "/metrics" || request.accept === undefined) return document();
+    return { code: 200, text: "", ...negotiateMetrics(request.accept, () => document().text) };
+  }
   return { code: 404, contentType: PLAIN, text: "404 page not found\n" };
 }
 
@@ -152,15 +160,16 @@ export function listenComponent(
       method: request.method ?? "",
       url: request.url ?? "",
       authorization: request.headers.authorization,
+      accept: request.headers.accept,
       peer: provenUser(request.socket),
       isUnverified: isUnverified(request.socket),
-    }).then(({ code, contentType, text }) => {
+    }).then(({ code, contentType, text, bytes }) => {
       response.writeHead(code, {
         "content-type": contentType,
         "x-content-type-options": "nosniff",
         "cache-control": "no-cache, private",
       });
-      response.end(request.method === "HEAD" ? undefined : text);
+      response.end(request.method === "HEAD" ? undefined : bytes ?? text);
     });
   });
 }
