@@ -54,6 +54,7 @@ export function createMetrics(
         "Size of the store.",
         one(deps.store.status().dbSizeBytes),
       ),
+      ...deps.watchCache.metrics.lines(),
       ...processLines(),
       ...others.flatMap((other) => other()),
     ];

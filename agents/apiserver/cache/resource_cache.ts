@@ -10,7 +10,7 @@ import { OrderedKeys } from "./ordered_keys.ts";
 import { PackedBytes, type PackedValue } from "./packed_bytes.ts";
 import { type Change, ObjectEvent, StoredObject } from "./stored_object.ts";
 import { StateReader } from "./state_reader.ts";
-import { type Prepare, type Selection, Watcher } from "./watcher.ts";
+import { type Prepare, type Selection, Watcher, type WatcherOptions } from "./watcher.ts";
 
 export interface ResourceCacheOptions {
   /** `/registry/pods/` */
@@ -23,6 +23,7 @@ export interface ResourceCacheOptions {
   readonly revision: number;
   /** A value of the spec alone to index objects by, such as a pod's spec.nodeName. */
   readonly indexOf?: (object: KubeObject) => string;
+  readonly onDelivered?: WatcherOptions["onDelivered"];
 }
 
 /** The start of a watch; `state` sends the current objects first. */
@@ -174,10 +175,14 @@ export class ResourceCache {
     return reader;
   }
 
+  /** True if the index can choose the candidates of a selection. */
+  isIndexed(selection: Selection): boolean {
+    return selection.indexValue !== undefined && this.#options.indexOf !== undefined;
+  }
+
   /** True if a selection can take longer than one turn of the event loop. */
   isLong(selection: Selection): boolean {
-    return this.#objects.size > LONG_SELECTION &&
-      (selection.indexValue === undefined || this.#options.indexOf === undefined);
+    return this.#objects.size > LONG_SELECTION && !this.isIndexed(selection);
   }
 
   /**
@@ -207,6 +212,7 @@ export class ResourceCache {
       needsHistory,
       ...(options.prepare === undefined ? {} : { prepare: options.prepare }),
       onClose: (closed) => this.#forget(closed),
+      onDelivered: this.#options.onDelivered,
     });
     if (start.kind === "state" && this.isLong(selection)) {
       watcher.readFirst(this.read(selection.keyPrefix));

@@ -5,6 +5,8 @@
  * Source: upstream decodes into Go's structs.
  */
 import type { KubeObject, ObjectMeta } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
+import { inStoredVersion } from "../../api/resources.ts";
 import { checkAs, checkDecoded } from "../../api/schema/strict.ts";
 import { fillZeroValues } from "../../api/schema/zero_values.ts";
 import { deepFreeze } from "../../api/json_values.ts";
@@ -16,30 +18,43 @@ const decoder = new TextDecoder();
 
 export interface ReadObject {
   readonly object: KubeObject;
-  /** True if the bytes lack fields that clients rely on; earlier releases omitted empty ones. */
+  /** True if the bytes differ from the object: earlier releases omitted empty fields, or stored another version. */
   readonly isFilled: boolean;
 }
 
 /** @returns null for bytes that are not the JSON of an object of this kind */
 export function readStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
   try {
-    const read = JSON.parse(decoder.decode(value));
-    if (!hasMetadata(read)) return null;
+    const parsed = JSON.parse(decoder.decode(value));
+    if (!hasMetadata(parsed)) return null;
     const row = rowOfPrefix(prefixOfKey(key) ?? "");
+    const read = row === undefined ? parsed : converted(row, parsed);
+    if (read === null) return null;
     // Custom objects are validated by schemas that are stored objects themselves, so only their
     // metadata is checked here.
     const checked = row === undefined
       ? checkDecoded(OBJECT_META, read.metadata)
       : checkAs(row, read);
     if (checked.kind === "error") return null;
-    const isFilled = row !== undefined && fillZeroValues(row.typeName, read);
-    if (read.metadata.managedFields !== undefined && !Object.hasOwn(read.metadata, "__proto__")) {
+    const isFilled = row !== undefined && (fillZeroValues(row.typeName, read) || read !== parsed);
+    const isLean = read === parsed && read.metadata.managedFields !== undefined;
+    if (isLean && !Object.hasOwn(read.metadata, "__proto__")) {
       read.metadata = leaveManagedFields(read.metadata, value, revision);
     }
     return { object: sealStored(read, revision), isFilled };
   } catch (error) {
     // Nesting that is too deep for the stack causes a RangeError.
     if (error instanceof SyntaxError || error instanceof RangeError) return null;
+    throw error;
+  }
+}
+
+/** @returns null if the object has another version and does not have the types of that one */
+function converted(row: Resource, object: KubeObject): KubeObject | null {
+  try {
+    return inStoredVersion(row, object);
+  } catch (error) {
+    if (error instanceof TypeError) return null;
     throw error;
   }
 }

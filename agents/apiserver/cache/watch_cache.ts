@@ -5,11 +5,13 @@
  * again and reports the differences.
  */
 import { Buffer } from "node:buffer";
-import type { KeyValue, Store, StoreEvent, WatchHandle, WatchNotice } from "../../../store/mod.ts";
+import type { Store, StoreEvent, WatchHandle, WatchNotice } from "../../../store/mod.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Clock, Log } from "../interfaces.ts";
 import { decodeKey, encodeKey, encodePrefixEnd, prefixOfKey, REGISTRY_ROOT } from "../registry.ts";
+import { CacheMetrics } from "./cache_metrics.ts";
 import { type OwnWrite, OwnWrites } from "./own_writes.ts";
+import { readRegistry, type RegistryState } from "./read_registry.ts";
 import { ResourceCache } from "./resource_cache.ts";
 import { StoredObject } from "./stored_object.ts";
 
@@ -28,7 +30,6 @@ export interface WatchCacheOptions {
   readonly indexes: Readonly<Record<string, (object: KubeObject) => string>>;
 }
 
-const PAGE_SIZE = 1000;
 const RELOAD_DELAY_MILLIS = 1000;
 /** Maximum time that a read waits for the caches; upstream's blockTimeout. */
 const WAIT_MILLIS = 3000;
@@ -53,6 +54,7 @@ export class WatchCache {
   readonly #caches = new Map<string, ResourceCache>();
   /** Writes of this process that the store has not reported yet. */
   readonly writes = new OwnWrites();
+  readonly metrics = new CacheMetrics();
   #handle: WatchHandle | null = null;
   #revision = 0;
   /** The caches show a history that the store no longer has. */
@@ -91,7 +93,9 @@ export class WatchCache {
       const { ringCapacity, watcherCapacity, indexes } = this.#options;
       const indexOf = indexes[prefix];
       const revision = this.#revision;
-      cache = new ResourceCache({ prefix, ringCapacity, watcherCapacity, revision, indexOf });
+      const onDelivered = this.metrics.dispatchOf(prefix);
+      const limits = { ringCapacity, watcherCapacity };
+      cache = new ResourceCache({ ...limits, prefix, revision, indexOf, onDelivered });
       this.#caches.set(prefix, cache);
     }
     return cache;
@@ -103,6 +107,8 @@ export class WatchCache {
    * Errors: rejects if the store can't be read.
    */
   async start(): Promise<void> {
+    const { clock } = this.#options;
+    const startMillis = clock.nowMillis();
     const now = await this.#storeRevision();
     if (now === null) throw new Error("the store does not respond");
     const { revision, kvs } = await this.#readAll(Math.max(1, now - this.#options.ringCapacity));
@@ -118,6 +124,8 @@ export class WatchCache {
         revision: this.#revision,
       });
     }
+    const millis = clock.nowMillis() - startMillis;
+    for (const prefix of this.#caches.keys()) this.metrics.loaded(prefix, millis);
   }
 
   /** True if the caches can serve a consistent read immediately. */
@@ -232,39 +240,13 @@ export class WatchCache {
     return answer.kind === "range" ? answer.revision : null;
   }
 
-  /**
-   * Starts again if the store is compacted past the revision: at the oldest one that is left, or at
-   * the current one if that is unknown or was compacted between two pages.
-   * @param at revision to read; 0 = now
-   */
-  async #readAll(at = 0): Promise<{ revision: number; kvs: readonly KeyValue[] }> {
-    const rangeEnd = encodePrefixEnd(REGISTRY_ROOT);
-    let kvs: KeyValue[] = [];
-    let key = encodeKey(REGISTRY_ROOT);
-    let revision = at;
-    for (;;) {
-      const answer = await this.#options.store.range({
-        kind: "range",
-        key,
-        rangeEnd,
-        limit: PAGE_SIZE,
-        revision,
-      });
-      if (answer.kind === "compacted" && revision > 0) {
-        const isLeft = kvs.length === 0 && answer.compactRevision > revision;
-        revision = isLeft ? answer.compactRevision : 0;
-        kvs = [];
-        key = encodeKey(REGISTRY_ROOT);
-        continue;
-      }
-      if (answer.kind !== "range") throw new Error(`failed to list the store: ${answer.kind}`);
-      revision ||= answer.revision;
-      for (const kv of answer.kvs) kvs.push(kv);
-      if (!answer.more) return { revision, kvs };
-      const last = answer.kvs[answer.kvs.length - 1].key;
-      key = new Uint8Array(last.length + 1);
-      key.set(last);
-    }
+  /** @param at revision to read; 0 = now */
+  async #readAll(at = 0): Promise<RegistryState> {
+    const { clock, store } = this.#options;
+    const startMillis = clock.nowMillis();
+    const state = await readRegistry(store, at);
+    this.metrics.readStore(REGISTRY_ROOT, state.isStreamed, clock.nowMillis() - startMillis);
+    return state;
   }
 
   #watchFrom(startRevision: number): void {
@@ -328,7 +310,7 @@ export class WatchCache {
    */
   async #reload(): Promise<void> {
     if (this.#isClosed) return;
-    let state: { revision: number; kvs: readonly KeyValue[] };
+    let state: RegistryState;
     try {
       state = await this.#readAll();
     } catch (error) {
@@ -349,7 +331,7 @@ export class WatchCache {
    * Starts another history, whose revisions can be smaller. Clients have to list again; this
    * server's own watches receive the differences.
    */
-  #resetState(state: { revision: number; kvs: readonly KeyValue[] }): void {
+  #resetState(state: RegistryState): void {
     for (const cache of this.#caches.values()) cache.endHistory();
     this.#replaceState(state);
     for (const cache of this.#caches.values()) cache.beginHistory(state.revision);
@@ -358,7 +340,7 @@ export class WatchCache {
     this.#isOutdated = false;
   }
 
-  #replaceState(state: { revision: number; kvs: readonly KeyValue[] }): void {
+  #replaceState(state: RegistryState): void {
     const gone = new Map<string, ResourceCache>();
     for (const cache of this.#caches.values()) {
       for (const key of cache.keys()) gone.set(key, cache);

@@ -30,6 +30,8 @@ export interface WatcherOptions {
   /** Runs before objects are compared with the selection, if that requires a webhook. */
   readonly prepare?: Prepare;
   readonly onClose: (watcher: Watcher) => void;
+  /** Called with the size of each batch that the reader takes, and the wait of its first event. */
+  readonly onDelivered?: ((events: number, millis: number) => void) | undefined;
 }
 
 /** Errors: rejects with ApiError, which ends the watch. */
@@ -44,6 +46,7 @@ const DONE: IteratorResult<readonly WatchEvent[]> = { done: true, value: undefin
 
 export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]> {
   #pending: WatchEvent[] = [];
+  #pendingSinceMillis = 0;
   #waiter: Waiter | null = null;
   #isClosed = false;
   #onClosed: (() => void) | null = null;
@@ -122,7 +125,7 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
 
   #add(event: WatchEvent): void {
     if (this.#isClosed) return;
-    this.#pending.push(event);
+    if (this.#pending.push(event) === 1) this.#pendingSinceMillis = performance.now();
     if (this.#waiter !== null) this.#hand();
     else if (this.#pending.length > this.#options.capacity + this.#allowance) this.#fallBehind();
   }
@@ -146,8 +149,7 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
   next(): Promise<IteratorResult<readonly WatchEvent[]>> {
     if (this.#first !== null) return this.#nextOfFirst(this.#first.state, this.#first.slice);
     if (this.#pending.length > 0) {
-      const value = this.#pending;
-      this.#pending = [];
+      const value = this.#takePending();
       // Changes that are being prepared were there at the start, too.
       this.#allowance = Math.min(this.#allowance, this.#turns);
       return Promise.resolve({ done: false, value });
@@ -223,10 +225,15 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
         waiter(DONE);
         return;
       }
-      const value = this.#pending;
-      this.#pending = [];
-      waiter({ done: false, value });
+      waiter({ done: false, value: this.#takePending() });
     });
+  }
+
+  #takePending(): readonly WatchEvent[] {
+    const events = this.#pending;
+    this.#pending = [];
+    this.#options.onDelivered?.(events.length, performance.now() - this.#pendingSinceMillis);
+    return events;
   }
 
   #fallBehind(): void {

@@ -145,6 +145,11 @@ function wrap(store: Store, transformers: ValueTransformers): Omit<Store, "revis
       if (transformers.isIdle || answer.kind !== "range") return answer;
       return await transformers.response(answer) as typeof answer;
     },
+    async rangeStream(request) {
+      const answer = await store.rangeStream?.(request) ?? null;
+      if (transformers.isIdle || answer === null) return answer;
+      return await transformers.response(answer) as typeof answer;
+    },
     async put(request) {
       const answer = await store.put(transformers.request(request) as typeof request);
       if (answer.kind !== "put") return answer;

@@ -37,15 +37,36 @@ interface Page {
   readonly items: StoredObject[];
   /** Key of the next page's first candidate; null at the end. */
   readonly nextKey: string | null;
+  readonly isFromStore?: boolean;
+  readonly isIndexed?: boolean;
+}
+
+type ListDependencies = Pick<Dependencies, "clock" | "store" | "watchCache">;
+
+/** A selection that counts the objects that it is compared with. */
+type CountedSelection = Selection & { tested: number };
+
+function counted(selection: Selection): CountedSelection {
+  const { matches } = selection;
+  if (matches === undefined) return { ...selection, tested: 0 };
+  const own: CountedSelection = {
+    ...selection,
+    tested: 0,
+    matches(object) {
+      own.tested++;
+      return matches(object);
+    },
+  };
+  return own;
 }
 
 export async function listObjects(
-  deps: Pick<Dependencies, "store" | "watchCache">,
+  deps: ListDependencies,
   target: CallTarget,
   options: ListOptions,
 ): Promise<ListAnswer> {
   refuseBadOptions(options);
-  const selection = selectionOf(target, options);
+  const selection = counted(selectionOf(target, options));
   const limit = options.limit && options.limit > 0 ? options.limit : 0;
   if (options.continue) return continueList(deps, { target, selection, limit, options });
   const exact = exactRevision(options, limit);
@@ -122,14 +143,14 @@ function exactRevision(options: ListOptions, limit: number): number | null {
 
 interface ListParts {
   readonly target: CallTarget;
-  readonly selection: Selection;
+  readonly selection: CountedSelection;
   /** 0 = all. */
   readonly limit: number;
   readonly options: ListOptions;
 }
 
 async function continueList(
-  deps: Pick<Dependencies, "store" | "watchCache">,
+  deps: ListDependencies,
   parts: ListParts,
 ): Promise<ListAnswer> {
   const point = decodeContinue(parts.options.continue!);
@@ -167,17 +188,24 @@ function pageFromCache(
   const page = parts.limit === 0 && parts.from === "" ? undefined : { from: parts.from, limit };
   const items = cache.select(parts.selection, page);
   for (const stored of items) if (stored.isUnreadable) throw unreadable(stored);
-  return items.length < limit ? { items, nextKey: null } : { items, nextKey: items.pop()!.key };
+  const isIndexed = page === undefined && cache.isIndexed(parts.selection);
+  return { items, isIndexed, nextKey: items.length < limit ? null : items.pop()!.key };
 }
 
 /** A page of the past, from the store's history. */
 async function pageAt(
-  deps: Pick<Dependencies, "store" | "watchCache">,
+  deps: ListDependencies,
   parts: ListParts & { readonly revision: number; readonly from: string },
 ): Promise<ListAnswer> {
   const { selection, limit, revision, target } = parts;
   const rangeEnd = encodePrefixEnd(selection.keyPrefix);
   const items: StoredObject[] = [];
+  const startMillis = deps.clock.nowMillis();
+  const finish = (nextKey: string | null) => {
+    const millis = deps.clock.nowMillis() - startMillis;
+    deps.watchCache.metrics.readStore(prefixOf(target.resource), false, millis);
+    return answerPage(deps.watchCache, { ...parts, page: { items, nextKey, isFromStore: true } });
+  };
   let from = parts.from > selection.keyPrefix ? parts.from : selection.keyPrefix;
   for (;;) {
     const answer = await deps.store.range({
@@ -195,14 +223,10 @@ async function pageAt(
       const stored = new StoredObject(key, kv.value, kv.modRevision);
       if (stored.isUnreadable) throw unreadable(stored);
       if (selection.matches !== undefined && !selection.matches(stored.object)) continue;
-      if (limit > 0 && items.length === limit) {
-        return answerPage(deps.watchCache, { ...parts, page: { items, nextKey: key } });
-      }
+      if (limit > 0 && items.length === limit) return finish(key);
       items.push(stored);
     }
-    if (!answer.more) {
-      return answerPage(deps.watchCache, { ...parts, page: { items, nextKey: null } });
-    }
+    if (!answer.more) return finish(null);
     from = decodeKey(answer.kvs[answer.kvs.length - 1].key) + "\0";
   }
 }
@@ -223,12 +247,18 @@ function answerPage(
   parts: {
     readonly target: CallTarget;
     readonly options: ListOptions;
-    readonly selection: Selection;
+    readonly selection: CountedSelection;
     readonly revision: number;
     readonly page: Page;
   },
 ): ListAnswer {
   const { page, revision, target, selection } = parts;
+  watchCache.metrics.listed(prefixOf(target.resource), {
+    storage: page.isFromStore ? "etcd" : "watchcache",
+    isIndexed: page.isIndexed === true,
+    fetched: Math.max(selection.tested, page.items.length),
+    returned: page.items.length,
+  });
   const resourceVersion = formatResourceVersion(revision);
   if (page.nextKey === null) {
     return { kind: "list", items: page.items, metadata: { resourceVersion } };

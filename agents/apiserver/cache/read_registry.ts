@@ -1,0 +1,46 @@
+/** Reads all keys of the registry at one revision: as a stream if the store can, else in pages. */
+import type { KeyValue, Store } from "../../../store/mod.ts";
+import { encodeKey, encodePrefixEnd, REGISTRY_ROOT } from "../registry.ts";
+
+export interface RegistryState {
+  readonly revision: number;
+  readonly kvs: readonly KeyValue[];
+  readonly isStreamed: boolean;
+}
+
+const PAGE_SIZE = 1000;
+
+/**
+ * Starts again if the store is compacted past the revision: at the oldest one that is left, or at
+ * the current one if that is unknown or was compacted between two pages.
+ * @param at revision to read; 0 = now
+ * Errors: rejects if the store can't be read.
+ */
+export async function readRegistry(
+  store: Pick<Store, "range" | "rangeStream">,
+  at = 0,
+): Promise<RegistryState> {
+  const rangeEnd = encodePrefixEnd(REGISTRY_ROOT);
+  let kvs: KeyValue[] = [];
+  let key = encodeKey(REGISTRY_ROOT);
+  let revision = at;
+  const whole = await store.rangeStream?.({ kind: "range", key, rangeEnd, revision });
+  if (whole) return { revision: revision || whole.revision, kvs: whole.kvs, isStreamed: true };
+  for (;;) {
+    const answer = await store.range({ kind: "range", key, rangeEnd, limit: PAGE_SIZE, revision });
+    if (answer.kind === "compacted" && revision > 0) {
+      const isLeft = kvs.length === 0 && answer.compactRevision > revision;
+      revision = isLeft ? answer.compactRevision : 0;
+      kvs = [];
+      key = encodeKey(REGISTRY_ROOT);
+      continue;
+    }
+    if (answer.kind !== "range") throw new Error(`failed to list the store: ${answer.kind}`);
+    revision ||= answer.revision;
+    for (const kv of answer.kvs) kvs.push(kv);
+    if (!answer.more) return { revision, kvs, isStreamed: false };
+    const last = answer.kvs[answer.kvs.length - 1].key;
+    key = new Uint8Array(last.length + 1);
+    key.set(last);
+  }
+}
