@@ -1,7 +1,7 @@
 /**
  * Authorizes a kubelet: for its own node, its own pods, and the objects that these pods refer to.
  * Never lets a node list objects that it can't name.
- * Source: plugin/pkg/auth/authorizer/node (v1.36).
+ * Source: plugin/pkg/auth/authorizer/node (v1.37).
  */
 import { directoryNodeOf } from "../../api/kinds/storage/local_path.ts";
 import type { UserInfo } from "../../api/meta.ts";
@@ -59,7 +59,7 @@ function decideResource(
     case "resource.k8s.io/resourceslices":
       return useSlice(node, request, source);
     case "certificates.k8s.io/podcertificaterequests":
-      return useCertificateRequest(node, request);
+      return useCertificateRequest(node, request, source);
     case "/serviceaccounts":
       return useAccount(node, request, source);
     case "/nodes":
@@ -135,11 +135,18 @@ function useSlice(node: string, request: ResourceRequest, source: NodeSource): D
   }
 }
 
-function useCertificateRequest(node: string, request: ResourceRequest): Decision {
+function useCertificateRequest(
+  node: string,
+  request: ResourceRequest,
+  source: NodeSource,
+): Decision {
   const { verb, subresource } = request;
   if (subresource !== "") {
     return no("nodes may not access the status subresource of PodCertificateRequests");
   }
+  // Admission checks the node and the pod of a new request.
+  if (verb === "create") return YES;
+  if (verb === "get") return related(node, request, source);
   if (verb !== "list" && verb !== "watch") {
     return no(`nodes may not ${verb} podcertificaterequests`);
   }

@@ -19,6 +19,7 @@ export interface NodeSource {
 export type RelatedKind =
   | "PersistentVolume"
   | "PersistentVolumeClaim"
+  | "PodCertificateRequest"
   | "ResourceSlice"
   | "VolumeAttachment";
 
@@ -36,6 +37,8 @@ export function isRelated(source: NodeSource, node: string, object: Named): bool
       return source.find("VolumeAttachment", "", name)?.spec?.nodeName === node;
     case "resourceslices":
       return source.find("ResourceSlice", "", name)?.spec?.nodeName === node;
+    case "podcertificaterequests":
+      return source.find("PodCertificateRequest", namespace, name)?.spec?.nodeName === node;
     case "persistentvolumes":
       return isVolumeRelated(source, node, name);
     case "secrets":

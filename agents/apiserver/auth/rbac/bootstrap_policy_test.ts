@@ -32,11 +32,22 @@ function sorted(value: unknown): unknown {
 /** PodGroups are served here; upstream adds their rules with the feature GenericWorkload. */
 const isOfPodGroups = ({ apiGroups }: PolicyRule) => `${apiGroups}` === "scheduling.k8s.io";
 
+/**
+ * Roles, bindings and rules that 1.37 adds, and those of GenericWorkload. The
+ * digests don't have them; `default_roles_test.ts` checks them.
+ */
+const ADDED_NAMES = /trust-?bundle|podcertificate|storage-version-migrator|podgroup-protection/;
+const isAdded = ({ resources, verbs }: PolicyRule) =>
+  `${verbs} ${resources}` === "get leases" ||
+  /^(clustertrustbundles|podcertificaterequests|devicetaintrules)/.test(`${resources}`);
+
 function lineOf({ kind, metadata, ...rest }: ClusterRole): string {
   const { name, namespace = "", labels, annotations } = metadata;
   const { rules, aggregationRule, roleRef, subjects } = rest;
   // The rules of an aggregated role come from other roles of this list.
-  const own = aggregationRule ? null : (rules ?? []).filter((rule) => !isOfPodGroups(rule));
+  const own = aggregationRule
+    ? null
+    : (rules ?? []).filter((rule) => !isOfPodGroups(rule) && !isAdded(rule));
   const facts = sorted({ labels, annotations, aggregationRule, rules: own, roleRef, subjects });
   const digest = createHash("sha256").update(JSON.stringify(facts)).digest("hex").slice(0, 16);
   return `${kind} ${namespace}/${name} ${digest}`;
@@ -64,7 +75,8 @@ Deno.test("bootstrap policy: all default roles and bindings equal upstream's, an
     ...parseBindings(NAMESPACE_BINDINGS) as ClusterRole[],
   ];
   const fromUpstream = ours.filter(({ metadata }) => !metadata.name!.startsWith("balsa:"));
-  assert.deepEqual(fromUpstream.map(lineOf).sort(), upstream);
+  const digested = fromUpstream.filter(({ metadata }) => !ADDED_NAMES.test(metadata.name!));
+  assert.deepEqual(digested.map(lineOf).sort(), upstream);
   assert.deepEqual(
     ours.filter((one) => !fromUpstream.includes(one)).map(({ metadata }) => metadata.name),
     ["balsa:metrics-reader"],
@@ -91,6 +103,36 @@ async function sent(api: FakeApi, method: string, url: string, body?: unknown): 
   const { status, text } = await api.ask(method, url, body, method === "PATCH" ? { headers } : {});
   assert.ok(status < 300, text);
 }
+
+Deno.test("bootstrap policy: a cluster of 1.36 gets the roles, bindings and rules of 1.37", () =>
+  restarted(async (api) => {
+    for (const url of [ROLES, `${RBAC}/clusterrolebindings`]) {
+      for (const { metadata: { name }, rules } of (await api.ask("GET", url)).json.items) {
+        if (ADDED_NAMES.test(name)) await sent(api, "DELETE", `${url}/${name}`);
+        else if (rules?.some(isAdded)) {
+          const older = rules.filter((rule: PolicyRule) => !isAdded(rule));
+          await sent(api, "PATCH", `${url}/${name}`, { rules: older });
+        }
+      }
+    }
+  }, async (api) => {
+    for (
+      const [user, groups, resource, group] of [
+        ["x", ["system:serviceaccounts"], "clustertrustbundles", "certificates.k8s.io"],
+        ["system:kube-scheduler", [], "devicetaintrules", "resource.k8s.io"],
+        [
+          "system:serviceaccount:kube-system:podcertificaterequestcleaner",
+          [],
+          "podcertificaterequests",
+          "certificates.k8s.io",
+        ],
+      ]
+    ) {
+      const spec = { user, groups, resourceAttributes: { verb: "watch", group, resource } };
+      const url = "/apis/authorization.k8s.io/v1/subjectaccessreviews";
+      assert.equal((await api.ask("POST", url, { spec })).json.status.allowed, true, `${resource}`);
+    }
+  }));
 
 /** The role as the previous release created it. metrics-server's chart uses the same name. */
 const READER = {

@@ -15,7 +15,7 @@ const REVIEWS = "/apis/authorization.k8s.io/v1/subjectaccessreviews";
 
 const READ = ["get", "list", "watch"];
 const WRITE = ["create", "update", "patch", "delete", "deletecollection"];
-const SPECIAL = ["impersonate", "bind", "escalate", "approve", "sign", "proxy"];
+const SPECIAL = ["impersonate", "bind", "escalate", "approve", "sign", "attest", "proxy"];
 const ASKED = [...READ, ...WRITE, ...SPECIAL];
 const WORDS: Readonly<Record<string, readonly string[]>> = {
   read: READ,
@@ -134,6 +134,8 @@ Deno.test("default roles: each one allows the verbs of the table and denies all 
     assert.deepEqual(wrong, []);
   }));
 
+const MIGRATOR = "system:controller:storage-version-migrator-controller";
+
 /** Cluster-wide permissions that lead to full access, and all default roles that have them. */
 const CROWN_RIGHTS: readonly (readonly [verb: string, thing: string, holders: string])[] = [
   ["*", "*.*", "cluster-admin"],
@@ -176,6 +178,7 @@ const CROWN_RIGHTS: readonly (readonly [verb: string, thing: string, holders: st
     "system:controller:generic-garbage-collector",
   ],
   ["sign", "signers.certificates.k8s.io", "cluster-admin"],
+  ["attest", "signers.certificates.k8s.io", "cluster-admin"],
   ["approve", "signers.certificates.k8s.io", "cluster-admin"],
   ["create", "apiservices.apiregistration.k8s.io", "cluster-admin"],
   ["create", "mutatingwebhookconfigurations.admissionregistration.k8s.io", "cluster-admin"],
@@ -198,7 +201,9 @@ Deno.test("default roles: only the listed ones have permissions that lead to ful
         const user = holderOf(role);
         if (await may(api, { user, thing, verb, namespace: "" })) found.push(role);
       }
-      assert.equal(found.sort().join(" "), holders, `${verb} ${thing}`);
+      // The migrator rewrites objects of every resource.
+      const all = verb === "create" ? [MIGRATOR] : [];
+      assert.deepEqual(found.sort(), [...holders.split(" "), ...all].sort(), `${verb} ${thing}`);
     }
   }));
 
@@ -222,7 +227,11 @@ const REACHED: readonly (readonly [who: string, namespace: string, allowed: stri
   ],
   ["system:kube-proxy|", "", "watch endpointslices.discovery.k8s.io"],
   ["system:serviceaccount:kube-system:kube-dns|", "", "list services"],
-  ["system:serviceaccount:x:y|system:serviceaccounts", "", "get /openid/v1/jwks"],
+  [
+    "system:serviceaccount:x:y|system:serviceaccounts",
+    "",
+    "get /openid/v1/jwks, watch clustertrustbundles.certificates.k8s.io",
+  ],
   ["system:serviceaccount:kube-system:bootstrap-signer|", "kube-system", "list secrets"],
   [
     "system:serviceaccount:kube-system:bootstrap-signer|",
@@ -254,7 +263,7 @@ Deno.test("default bindings: reach the intended subjects, and none with a simila
         }|`;
         return [user, "", `${[...verbs][0]} ${thing}`] as const;
       });
-    assert.equal(controllers.length, 38);
+    assert.equal(controllers.length, 42);
     for (const [subject, namespace, questions] of [...REACHED, ...controllers]) {
       const [user, group] = subject.split("|");
       const groups = group === "" ? [] : [group];

@@ -9,6 +9,7 @@ import {
   clusterRoles,
   persistentVolumeClaims,
   persistentVolumes,
+  podCertificateRequests,
   pods,
   resourceSlices,
   roleBindings,
@@ -47,6 +48,7 @@ const NO_OPINION: Decision = { allowed: false };
 const RELATED: Readonly<Record<RelatedKind, Resource>> = {
   PersistentVolume: persistentVolumes,
   PersistentVolumeClaim: persistentVolumeClaims,
+  PodCertificateRequest: podCertificateRequests,
   ResourceSlice: resourceSlices,
   VolumeAttachment: volumeAttachments,
 };

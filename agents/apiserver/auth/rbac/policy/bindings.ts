@@ -1,13 +1,15 @@
 /**
  * Subjects of the default roles, in the short form that `parse_policy.ts` reads. Names, verbs and
  * resources are upstream's and must not differ.
- * Source: plugin/pkg/auth/authorizer/rbac/bootstrappolicy (v1.36), default features.
+ * Source: plugin/pkg/auth/authorizer/rbac/bootstrappolicy (v1.37), default features.
  */
 export const CLUSTER_BINDINGS = `
 cluster-admin ClusterRole
  Group system:masters
 system:basic-user ClusterRole
  Group system:authenticated
+system:cluster-trust-bundle-discovery ClusterRole
+ Group system:serviceaccounts
 system:discovery ClusterRole
  Group system:authenticated
 system:kube-controller-manager ClusterRole
@@ -60,6 +62,8 @@ system:controller:horizontal-pod-autoscaler ClusterRole
  ServiceAccount kube-system/horizontal-pod-autoscaler
 system:controller:job-controller ClusterRole
  ServiceAccount kube-system/job-controller
+system:controller:kube-apiserver-serving-clustertrustbundle-publisher ClusterRole
+ ServiceAccount kube-system/kube-apiserver-serving-clustertrustbundle-publisher
 system:controller:legacy-service-account-token-cleaner ClusterRole
  ServiceAccount kube-system/legacy-service-account-token-cleaner
 system:controller:namespace-controller ClusterRole
@@ -70,6 +74,10 @@ system:controller:persistent-volume-binder ClusterRole
  ServiceAccount kube-system/persistent-volume-binder
 system:controller:pod-garbage-collector ClusterRole
  ServiceAccount kube-system/pod-garbage-collector
+system:controller:podcertificaterequestcleaner ClusterRole
+ ServiceAccount kube-system/podcertificaterequestcleaner
+system:controller:podgroup-protection-controller ClusterRole
+ ServiceAccount kube-system/podgroup-protection-controller
 system:controller:pv-protection-controller ClusterRole
  ServiceAccount kube-system/pv-protection-controller
 system:controller:pvc-protection-controller ClusterRole
@@ -96,6 +104,8 @@ system:controller:service-controller ClusterRole
  ServiceAccount kube-system/service-controller
 system:controller:statefulset-controller ClusterRole
  ServiceAccount kube-system/statefulset-controller
+system:controller:storage-version-migrator-controller ClusterRole
+ ServiceAccount kube-system/storage-version-migrator-controller
 system:controller:ttl-after-finished-controller ClusterRole
  ServiceAccount kube-system/ttl-after-finished-controller
 system:controller:ttl-controller ClusterRole

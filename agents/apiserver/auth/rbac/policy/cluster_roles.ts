@@ -1,6 +1,6 @@
 /**
  * The cluster roles that every cluster begins with, in the short form that `parse_policy.ts` reads.
- * Source: plugin/pkg/auth/authorizer/rbac/bootstrappolicy (v1.36) with its default features, and
+ * Source: plugin/pkg/auth/authorizer/rbac/bootstrappolicy (v1.37) with its default features, and
  * GenericWorkload, whose pod groups are served here. What upstream doesn't have is named `balsa:`,
  * so that it is in the way of no add-on.
  */
@@ -80,6 +80,8 @@ system:certificates.k8s.io:kubelet-serving-approver
  approve certificates.k8s.io signers kubernetes.io/kubelet-serving
 system:certificates.k8s.io:legacy-unknown-approver
  approve certificates.k8s.io signers kubernetes.io/legacy-unknown
+system:cluster-trust-bundle-discovery
+ get,list,watch certificates.k8s.io clustertrustbundles
 system:discovery
  get url /api,/api/*,/apis,/apis/*,/healthz,/livez,/openapi,/openapi/*,/readyz,/version,
   /version/
@@ -129,6 +131,7 @@ system:kube-scheduler
  update core pods/finalizers
  get,list,watch resource.k8s.io resourceslices
  create,delete resource.k8s.io resourceclaims
+ get,list,watch resource.k8s.io devicetaintrules
  patch,update resource.k8s.io resourceclaims/binding
  get,list,watch scheduling.k8s.io podgroups
  patch,update scheduling.k8s.io podgroups/status
@@ -166,7 +169,9 @@ system:node
  get,list,watch node.k8s.io runtimeclasses
  get resource.k8s.io resourceclaims
  deletecollection resource.k8s.io resourceslices
+ get,list,watch certificates.k8s.io clustertrustbundles
  get core serviceaccounts
+ create,get,list,watch certificates.k8s.io podcertificaterequests
 system:node-bootstrapper
  create,get,list,watch certificates.k8s.io certificatesigningrequests
 system:node-problem-detector

@@ -1,7 +1,7 @@
 /**
  * The cluster roles of the controllers, one each. In the short form that `parse_policy.ts` reads.
  * Never hand-edited apart from upstream: names, verbs and resources are upstream's facts.
- * Source: plugin/pkg/auth/authorizer/rbac/bootstrappolicy (v1.36), default features.
+ * Source: plugin/pkg/auth/authorizer/rbac/bootstrappolicy (v1.37), default features.
  */
 export const CONTROLLER_ROLES = `
 system:controller:attachdetach-controller
@@ -55,6 +55,8 @@ system:controller:device-taint-eviction-controller
  get,list,watch resource.k8s.io resourceslices
  get,list,watch resource.k8s.io deviceclasses
  create,patch,update core,events.k8s.io events
+ patch,update resource.k8s.io devicetaintrules/status
+ get,list,watch resource.k8s.io devicetaintrules
 system:controller:disruption-controller
  get,list,watch apps,extensions deployments
  get,list,watch apps,extensions replicasets
@@ -111,6 +113,10 @@ system:controller:job-controller
  update batch jobs/finalizers
  create,delete,list,patch,watch core pods
  create,patch,update core,events.k8s.io events
+system:controller:kube-apiserver-serving-clustertrustbundle-publisher
+ attest certificates.k8s.io signers kubernetes.io/kube-apiserver-serving
+ create,delete,list,update,watch certificates.k8s.io clustertrustbundles
+ create,patch,update core,events.k8s.io events
 system:controller:legacy-service-account-token-cleaner
  get core configmaps kube-apiserver-legacy-service-account-token-tracking
  delete,patch core secrets
@@ -124,6 +130,7 @@ system:controller:node-controller
  patch,update core pods/status
  delete,get,list,watch core pods
  create,patch,update core,events.k8s.io events
+ get coordination.k8s.io leases
 system:controller:persistent-volume-binder
  create,delete,get,list,update,watch core persistentvolumes
  update core persistentvolumes/status
@@ -138,6 +145,11 @@ system:controller:pod-garbage-collector
  delete,list,watch core pods
  get,list,watch core nodes
  patch core pods/status
+system:controller:podcertificaterequestcleaner
+ delete,get,list,watch certificates.k8s.io podcertificaterequests
+system:controller:podgroup-protection-controller
+ get,list,update,watch scheduling.k8s.io podgroups
+ get,list,watch core pods
 system:controller:pv-protection-controller
  get,list,update,watch core persistentvolumes
  create,patch,update core,events.k8s.io events
@@ -208,6 +220,11 @@ system:controller:statefulset-controller
  delete,update core persistentvolumeclaims
  update core pods/finalizers
  create,patch,update core,events.k8s.io events
+system:controller:storage-version-migrator-controller
+ create,list,patch * *
+ get apiextensions.k8s.io customresourcedefinitions
+ patch apiextensions.k8s.io customresourcedefinitions/status
+ update storagemigration.k8s.io storageversionmigrations/status
 system:controller:ttl-after-finished-controller
  delete,get,list,watch batch jobs
  create,patch,update core,events.k8s.io events
