@@ -170,6 +170,8 @@ Deno.test("aggregation: proxies and discovers a group, and returns 503 if its se
       headers: { accept: "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList" },
     });
     const group = aggregated.json.items.find((one: Json) => one.metadata.name === "metrics.k8s.io");
+    // The built-in v1 would make `kubectl top` bypass the registered server.
+    assert.deepEqual(group.versions.map((one: Json) => one.version), ["v1beta1"]);
     assert.deepEqual(group.versions[0].resources.map((one: Json) => one.resource), [
       "nodes",
       "pods",

@@ -45,16 +45,16 @@ const BUILT_IN: Readonly<Record<string, GroupRow>> = {
     group: 16_700,
     versions: { v1: 15, v1beta1: 12, v1alpha1: 9 },
   },
-  "scheduling.k8s.io": { group: 16_600, versions: { v1: 15, v1alpha2: 2 } },
+  "scheduling.k8s.io": { group: 16_600, versions: { v1: 15, v1beta1: 12, v1alpha2: 2 } },
   "coordination.k8s.io": { group: 16_500, versions: { v1: 15, v1beta1: 13, v1alpha2: 12 } },
   "node.k8s.io": { group: 16_300, versions: { v1: 15 } },
   "discovery.k8s.io": { group: 16_200, versions: { v1: 15 } },
   "resource.k8s.io": { group: 16_200, versions: { v1: 21, v1beta2: 15, v1beta1: 9, v1alpha3: 1 } },
   "flowcontrol.apiserver.k8s.io": { group: 16_100, versions: { v1: 21 } },
   "internal.apiserver.k8s.io": { group: 16_000, versions: { v1alpha1: 9 } },
-  "storagemigration.k8s.io": { group: 15_800, versions: { v1beta1: 9 } },
+  "storagemigration.k8s.io": { group: 15_800, versions: { v1: 15, v1beta1: 9 } },
   // As metrics-server registers it.
-  "metrics.k8s.io": { group: 100, versions: { v1beta1: 100 } },
+  "metrics.k8s.io": { group: 100, versions: { v1: 100, v1beta1: 100 } },
 };
 
 /**

@@ -32,6 +32,7 @@ const REFUSED: readonly (readonly [name: string, sent: string])[] = [
   ["one line that ends in LF", "GET /version HTTP/1.1\r\nHost: a\nX: b\r\n\r\n"],
   ["a CR inside of a header", "GET /version HTTP/1.1\r\nHost: a\rX: b\r\n\r\n"],
   ["a NUL inside of a header", `${GET}X: b\0c\r\n\r\n`],
+  ["more than 16,384 headers", `${GET}${"X:a\r\n".repeat(16_385)}\r\n`],
   ["no host", "GET /version HTTP/1.1\r\n\r\n"],
   ["two hosts", `${GET}Host: b\r\n\r\n`],
   ["a version of its own", "GET /version HTTP/2.0\r\nHost: a\r\n\r\n"],

@@ -45,6 +45,7 @@ import {
   STREAM_TYPES,
   wantsPretty,
 } from "../http/formats/negotiate.ts";
+import { acceptsGzip, gzipStream } from "../http/formats/gzip_stream.ts";
 import { hasProtobuf } from "../http/formats/protobuf.ts";
 import { failedWatch, watchStream } from "../http/formats/watch_stream.ts";
 import { type ApiRequest, type ApiResponse, errorResponse } from "../requests/message.ts";
@@ -245,6 +246,7 @@ async function answerCall(
 
 /** Timeout of a watch that sets none: upstream's minRequestTimeout, up to twice as long. */
 const WATCH_SECONDS = 1800;
+const GZIP_HEADERS = ["content-encoding", "gzip", "vary", "Accept-Encoding"];
 
 function offerOf(resource: Resource) {
   if (!resource.verbs.includes("list")) return OFFERS.unlisted;
@@ -277,11 +279,13 @@ async function answerWatch(
     (watcher) => watchStream({ ...common, watcher, ...(convert === undefined ? {} : { convert }) }),
     (error) => failedWatch(common, error),
   );
+  const headers = warningHeaders(withDeprecation(destination));
+  const isGzip = options.sendInitialEvents === true && acceptsGzip(request);
   return {
     status: 200,
     contentType: STREAM_TYPES[representation.format],
-    headers: warningHeaders(withDeprecation(destination)),
-    body: { kind: "stream", stream },
+    headers: isGzip ? [...headers, ...GZIP_HEADERS] : headers,
+    body: { kind: "stream", stream: isGzip ? gzipStream(stream) : stream },
   };
 }
 

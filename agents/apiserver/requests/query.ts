@@ -154,6 +154,9 @@ export function deleteOptions(query: URLSearchParams, body: DeleteOptions): Dele
       ? { orphanDependents: isTrue(query, "orphanDependents") }
       : {}),
     ...(dryRun.length > 0 ? { dryRun } : {}),
+    ...(isTrue(query, "ignoreStoreReadErrorWithClusterBreakingPotential")
+      ? { ignoreStoreReadErrorWithClusterBreakingPotential: true }
+      : {}),
     ...body,
   };
 }

@@ -137,7 +137,9 @@ export function commitDelete(
 ): Promise<number | null> {
   const { key, revision } = current;
   const keyBytes = encodeKey(key);
-  const reserved = reservationsOf(resource, { key, old: () => current.object, next: null });
+  // The numbers of an unreadable Service are unknown, and stay reserved.
+  const old = () => current.isUnreadable ? null : current.object;
+  const reserved = reservationsOf(resource, { key, old, next: null });
   const cache = cacheOf(deps.watchCache, resource);
   const write: OwnWrite = { key, keyBytes, cache, put: null, isNotified: false };
   deps.watchCache.writes.add(write);

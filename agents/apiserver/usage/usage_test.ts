@@ -133,6 +133,14 @@ Deno.test("metrics.k8s.io: returns the usage of nodes and running pods", async (
       { name: "main", usage: { cpu: "250m", memory: "1Mi" } },
     ]);
     assert.deepEqual(one.json.metadata.labels, { app: "web" });
+    const stable = await api.ask("GET", "/apis/metrics.k8s.io/v1/namespaces/default/pods/p");
+    assert.deepEqual(stable.json, { ...one.json, apiVersion: "metrics.k8s.io/v1" });
+    const stableNodes = await api.ask("GET", "/apis/metrics.k8s.io/v1/nodes");
+    assert.deepEqual(stableNodes.json.items[0].usage, nodes.json.items[0].usage);
+    assert.equal(
+      (await api.ask("GET", "/apis/metrics.k8s.io")).json.preferredVersion.version,
+      "v1",
+    );
     const named = await api.ask("GET", `${METRICS}/pods?fieldSelector=metadata.name%3Dp`);
     assert.equal(named.json.items.length, 1);
     for (const nothing of ["/pods?labelSelector=app%3Dx", "/namespaces/kube-system/pods"]) {

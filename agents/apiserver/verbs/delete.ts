@@ -21,6 +21,7 @@ import type { WriteDependencies } from "../dependencies.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { readNow } from "./get.ts";
 import { formatTime } from "./meta_rules.ts";
+import { deleteUnreadable, isUnsafe } from "./unsafe_delete.ts";
 
 export const ORPHAN_FINALIZER = "orphan";
 export const FOREGROUND_FINALIZER = "foregroundDeletion";
@@ -42,6 +43,7 @@ export async function deleteObject(
   { known, isAdmitted = false }: Deletion = {},
 ): Promise<VerbAnswer> {
   refuseBadOptions(options);
+  if (isUnsafe(options)) return deleteUnreadable(deps, target, options);
   const { orphanWarning } = target.resource.rules;
   const isSilent = options.propagationPolicy === undefined &&
     options.orphanDependents === undefined;

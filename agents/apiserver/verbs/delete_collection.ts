@@ -8,6 +8,7 @@ import type { VerbAnswer } from "../storage/answers.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { deleteObject } from "./delete.ts";
 import { listObjects } from "./list.ts";
+import { isUnsafe, unsafeRefused } from "./unsafe_delete.ts";
 
 /** Maximum number of concurrent deletions. */
 const PARALLEL = 64;
@@ -19,6 +20,11 @@ export async function deleteCollection(
   options: DeleteOptions,
   list: ListOptions,
 ): Promise<VerbAnswer> {
+  if (isUnsafe(options)) {
+    throw unsafeRefused(
+      "is not allowed with DELETECOLLECTION, try again after removing the option",
+    );
+  }
   const found = await listObjects(deps, target, list);
   for (let at = 0; at < found.items.length; at += PARALLEL) {
     const slice = found.items.slice(at, at + PARALLEL);

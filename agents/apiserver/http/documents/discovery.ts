@@ -39,10 +39,10 @@ export class Discovery {
   readonly #groups: ReadonlyMap<string, readonly AnyVersion[]>;
 
   constructor(resources: readonly Resource[], remote: readonly RemoteVersion[] = []) {
-    const taken = new Set(remote.map(apiVersionOf));
-    // The built-in metrics API is replaced by an extension API server for the same group.
+    const taken = new Set(remote.map(({ group }) => group));
+    // The built-in metrics API is replaced, in all versions, by an extension API server for its group.
     this.#own = ownVersions(resources).filter((entry) =>
-      !metricsRows.includes(entry.own[0]) || !taken.has(apiVersionOf(entry))
+      !metricsRows.includes(entry.own[0]) || !taken.has(entry.group)
     );
     const known = new Set(this.#own.map(apiVersionOf));
     const others = remote.filter((entry) => !known.has(apiVersionOf(entry)));

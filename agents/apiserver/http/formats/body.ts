@@ -216,8 +216,8 @@ export function decodePatch(
   }
   if (!PATCH_TYPES.includes(type)) throw unsupportedMediaType(PATCH_MEDIA_TYPES);
   const { value: patch, duplicates } = type === APPLY_YAML
-    ? readYaml(bytes, "error decoding YAML", yaml)
-    : readJson(readText(bytes), "error decoding patch");
+    ? readYaml(bytes, "error encoding patch", yaml)
+    : readJson(readText(bytes), "invalid JSON patch");
   const problems = type === "application/json-patch+json"
     ? [...duplicates(), ...unknownMembers(patch)].map((problem) => `json patch ${problem}`)
     : duplicates();
@@ -246,5 +246,8 @@ export function decodeDeleteOptions(
   if (preconditions) options.preconditions = preconditions;
   if (dryRun?.length) options.dryRun = dryRun;
   if (typeof orphanDependents === "boolean") options.orphanDependents = orphanDependents;
-  return options;
+  const { ignoreStoreReadErrorWithClusterBreakingPotential } = object;
+  return ignoreStoreReadErrorWithClusterBreakingPotential === true
+    ? { ...options, ...{ ignoreStoreReadErrorWithClusterBreakingPotential } }
+    : options;
 }

@@ -66,7 +66,7 @@ apiTest("YAML body: a duplicate key is a warning, or an error under Strict", asy
   assert.deepEqual([applied.status, warningsOf(applied)], [200, [`299 - "${warning}"`]]);
   const refused = await api.ask("PATCH", `${url}&fieldValidation=Strict`, body, apply);
   assert.equal(refused.status, 400);
-  assert.match(refused.json.message, /^error strict decoding YAML: line 6: key "a" already set/);
+  assert.match(refused.json.message, /^error strict decoding patch: line 6: key "a" already set/);
 });
 
 apiTest("JSON patch body: a duplicate key is a warning, or an error under Strict", async (api) => {

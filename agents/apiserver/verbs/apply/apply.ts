@@ -7,14 +7,14 @@ import type { CallTarget, WriteOptions } from "../../../api/call.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { applyConfig, type ApplyConflict } from "../../../api/patch/apply/apply.ts";
 import { checkAs } from "../../../api/schema/strict.ts";
-import { ApiError, applyConflict, badRequest, invalid } from "../../../api/status.ts";
+import { ApiError, applyConflict, badRequest, conflict, invalid } from "../../../api/status.ts";
 import type { Clock } from "../../interfaces.ts";
 import { copyJson, equalJson } from "../../../api/json_values.ts";
 import { warn } from "../../admission/admission.ts";
 import { changeOrCreate } from "../change_or_create.ts";
 import type { VerbAnswer } from "../../storage/answers.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
-import { apiVersionOf } from "../../../api/resource_names.ts";
+import { apiVersionOf, groupResourceOf } from "../../../api/resource_names.ts";
 import { type ChangeOptions, ignoredFields, managerOf } from "./managed.ts";
 import { formatTime } from "../meta_rules.ts";
 import { changeObject } from "../update.ts";
@@ -50,7 +50,13 @@ export async function applyObject(
         draft.metadata.resourceVersion = checked.config.metadata.resourceVersion;
         return draft;
       }),
-    makeDraft: () => appliedDraft(deps.clock, target, { ...call, ...checked, live: null }),
+    makeDraft: () => {
+      const { uid } = checked.config.metadata;
+      if (!uid) return appliedDraft(deps.clock, target, { ...call, ...checked, live: null });
+      const detail = `uid mismatch: the provided object specified uid ${uid}, and no existing ` +
+        "object was found";
+      throw conflict(groupResourceOf(target.resource), target.name, detail);
+    },
   });
 }
 
@@ -68,12 +74,12 @@ export function checkConfig(target: CallTarget, call: ApplyCall): CheckedConfig 
   if (problems.length > 0) {
     const { fieldValidation = "Warn" } = options;
     if (fieldValidation === "Strict") {
-      throw badRequest(`error strict decoding YAML: ${problems.join(", ")}`);
+      throw badRequest(`error strict decoding patch: ${problems.join(", ")}`);
     }
     if (fieldValidation === "Warn") { for (const text of problems) warn(target, text); }
   }
   if (typeof config !== "object" || config === null || Array.isArray(config)) {
-    throw badRequest("error decoding YAML: the configuration is not an object");
+    throw badRequest("error decoding patch: the configuration is not an object");
   }
   const object = copyJson(config) as KubeObject;
   const expected = apiVersionOf(resource);
@@ -89,7 +95,7 @@ export function checkConfig(target: CallTarget, call: ApplyCall): CheckedConfig 
   if (object.metadata.creationTimestamp === null) delete object.metadata.creationTimestamp;
   // The check removes empty fields, but the manager owns them.
   const checked = checkAs(resource, copyJson(object));
-  if (checked.kind === "error") throw badRequest(`error decoding YAML: ${checked.message}`);
+  if (checked.kind === "error") throw badRequest(`error decoding patch: ${checked.message}`);
   if (checked.unknown.length > 0) {
     throw untyped(target, undeclaredMessage(checked.unknown));
   }

@@ -2,13 +2,16 @@
  * Binds pods to nodes: one at a time over HTTP, many at once for the scheduler in this process.
  * Never moves a bound pod, or stores two bindings under one revision: a watcher that resumes from a
  * revision would miss the rest of it. Writes of one call still share the store's batch.
- * Source: pkg/registry/core/pod/storage (assignPod, v1.36).
+ * Source: pkg/registry/core/pod/storage (assignPod, v1.37).
  */
 import type { Binding, CallTarget, WriteOptions } from "../../../api/call.ts";
 import { setCondition } from "../../../api/conditions.ts";
 import type { Condition, KubeObject, UserInfo } from "../../../api/meta.ts";
+import { Problems } from "../../../api/kinds/problems.ts";
+import { checkDns1123Subdomain } from "../../../api/names.ts";
+import { validateAnnotations, validateLabels } from "../../../api/object_meta.ts";
 import { pods } from "../../../api/resources.ts";
-import { badRequest, conflict, done, uidConflict } from "../../../api/status.ts";
+import { badRequest, conflict, done, invalid, uidConflict } from "../../../api/status.ts";
 import { admitWhole } from "../../admission/admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { sharedJson } from "../../cache/shared_specs.ts";
@@ -93,6 +96,7 @@ async function bindOne(
   const pending = admitBinding(deps, target, body, options);
   // Bindings that need not wait are written together with the others of the call.
   if (pending !== undefined) await pending;
+  refuseInvalid(body);
   const { name } = target;
   const { uid, annotations, labels } = body.metadata;
   for (let attempt = 1;; attempt++) {
@@ -115,6 +119,18 @@ async function bindOne(
     if (await commitBytes(deps, parts, bytes) !== null) return;
     if (attempt === MAX_ATTEMPTS) throw conflict(BINDING, name);
   }
+}
+
+/** The pod would get these values, and then fail the validation of every update. */
+function refuseInvalid({ metadata, target }: KubeObject): void {
+  const problems = new Problems();
+  for (const detail of checkDns1123Subdomain(target.name)) {
+    problems.invalid("target.name", target.name, detail);
+  }
+  validateLabels(problems, "metadata.labels", metadata.labels);
+  validateAnnotations(problems, "metadata.annotations", metadata.annotations);
+  if (problems.errors.length === 0) return;
+  throw invalid({ group: "", kind: "Binding" }, metadata.name ?? "", problems.errors);
 }
 
 function admitBinding(

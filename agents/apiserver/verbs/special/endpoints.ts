@@ -5,8 +5,7 @@ import type { Resource } from "../../../api/resource.ts";
 import {
   bindings,
   componentStatuses,
-  nodeMetrics,
-  podMetrics,
+  metricsRows,
   pods,
   reviews,
   serviceAccounts,
@@ -47,8 +46,7 @@ const ENDPOINTS = new Map<Resource, Readonly<Record<string, Endpoint>>>([
   [bindings, { "": bind }],
   [serviceAccounts, { token: onCreate(createToken) }],
   [componentStatuses, { "": readComponentStatuses }],
-  [nodeMetrics, { "": readUsage }],
-  [podMetrics, { "": readUsage }],
+  ...metricsRows.map((resource) => [resource, { "": readUsage }] as const),
   ...reviews.map((resource) => [resource, { "": review }] as const),
 ]);
 

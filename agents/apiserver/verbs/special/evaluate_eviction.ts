@@ -1,6 +1,6 @@
 /**
  * PURE. Checks whether the PodDisruptionBudgets of a pod allow its eviction.
- * Source: pkg/registry/core/pod/storage/eviction.go (v1.36).
+ * Source: pkg/registry/core/pod/storage/eviction.go (v1.37).
  */
 import { findCondition, isConditionTrue, setCondition } from "../../../api/conditions.ts";
 import type { KubeObject } from "../../../api/meta.ts";
@@ -67,8 +67,11 @@ function refusalOf({ metadata, status }: PodDisruptionBudget): ApiError | null {
   const { name = "", generation = 0 } = metadata;
   const { observedGeneration = 0, disruptionsAllowed = 0, disruptedPods = {} } = status ?? {};
   if (observedGeneration < generation) return stillProcessed(name);
-  const refuse = (reason: string) =>
-    forbidden({ group: "policy", resource: "poddisruptionbudget" }, name, reason);
+  const refuse = (message: string) => {
+    const error = forbidden({ group: "policy", resource: "poddisruptionbudget" }, name, message);
+    (error.status.details ??= {}).causes = [{ reason: "DisruptionBudget", message }];
+    return error;
+  };
   if (disruptionsAllowed < 0) return refuse("pdb disruptions allowed is negative");
   if (Object.keys(disruptedPods).length > MAX_UNCONFIRMED) {
     return refuse(

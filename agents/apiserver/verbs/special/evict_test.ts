@@ -179,3 +179,13 @@ apiTest("eviction: no budget protects a pod that has ended", async (api) => {
   await report(api, `${PODS}/p`, { phase: "Succeeded" });
   await must(evict(api));
 });
+
+Deno.test("eviction: the 403 for a negative or overfull budget has the cause DisruptionBudget", () => {
+  const disruptedPods = Object.fromEntries(Array.from({ length: 2001 }, (_, at) => [at, NOW]));
+  for (const status of [{ disruptionsAllowed: -1 }, { disruptionsAllowed: 1, disruptedPods }]) {
+    const verdict = evaluateEviction(podThatIs("True"), [budget(status)], 0);
+    assert.ok(verdict.kind === "refused");
+    const { code, details } = verdict.error.status;
+    assert.deepEqual([code, details?.causes?.[0].reason], [403, "DisruptionBudget"]);
+  }
+});

@@ -6,7 +6,7 @@
 import type { ApiCall, CallTarget } from "../../../api/call.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { formatQuantity } from "../../../api/quantity.ts";
-import { nodeMetrics, nodes, pods } from "../../../api/resources.ts";
+import { nodes, pods } from "../../../api/resources.ts";
 import type { NodeMetrics, PodMetrics, UsageList } from "../../../api/schema/metrics_v1beta1.ts";
 import { notFound } from "../../../api/status.ts";
 import { formatDuration, formatTime } from "../../../api/time.ts";
@@ -26,9 +26,9 @@ export async function readUsage(
 ): Promise<VerbAnswer> {
   await waitFresh(deps.watchCache);
   const texts = call.verb === "list" ? call.options : {};
-  const measured = call.resource === nodeMetrics
-    ? await measureNodes(deps, call, texts)
-    : await measurePods(deps, call, texts);
+  const measured = call.resource.namespaced
+    ? await measurePods(deps, call, texts)
+    : await measureNodes(deps, call, texts);
   if (call.verb === "list") {
     return { kind: "plainList", items: measured, metadata: { resourceVersion: "" } };
   }
@@ -41,7 +41,7 @@ export async function readUsage(
 /** The objects of a request: nodes or pods that it names or selects. */
 function subjectsOf(watchCache: WatchCache, call: CallTarget, texts: SelectorTexts): KubeObject[] {
   const { matches = () => true } = selectionOf(call, texts);
-  const behind = call.resource === nodeMetrics ? nodes : pods;
+  const behind = call.resource.namespaced ? pods : nodes;
   const place = call.namespace === "" ? "" : `${call.namespace}/`;
   return cacheOf(watchCache, behind).select({ keyPrefix: prefixOf(behind) + place, matches })
     .map(({ object }) => object);

@@ -1,0 +1,75 @@
+/** Tests of writes in unusual states: creation by PUT or apply, missing namespaces, bad bindings. */
+import assert from "node:assert/strict";
+import { apiTest, podNamed, storeObject } from "../../../tests/fakes/api_server.ts";
+
+const typed = (type: string) => ({ headers: { "content-type": `application/${type}` } });
+const LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases";
+const PODS = "/api/v1/namespaces/default/pods";
+
+apiTest(
+  "creation by PUT or apply: the server sets the metadata, and a UID must match",
+  async (api) => {
+    const past = "2001-01-01T00:00:00Z";
+    const sent = {
+      creationTimestamp: past,
+      deletionTimestamp: past,
+      deletionGracePeriodSeconds: 5,
+    };
+    for (const [method, type] of [["PUT", "json"], ["PATCH", "apply-patch+yaml"]]) {
+      const name = method.toLowerCase();
+      const write = (metadata: object) =>
+        api.ask(method, `${LEASES}/${name}?fieldManager=m`, {
+          apiVersion: "coordination.k8s.io/v1",
+          kind: "Lease",
+          metadata: { name, ...metadata },
+        }, typed(type));
+      assert.equal((await write({ uid: "earlier" })).status, 409, method);
+      const { status, json: { metadata } } = await write(sent);
+      assert.equal(status, 201, method);
+      assert.equal(Date.parse(metadata.creationTimestamp), api.clock.nowMillis());
+      assert.equal(metadata.deletionTimestamp ?? metadata.deletionGracePeriodSeconds, undefined);
+      assert.equal((await write({ resourceVersion: "1" })).status, 409, method);
+    }
+  },
+);
+
+apiTest("updates: pass in a namespace that no longer exists", async (api) => {
+  const metadata = { name: "m", namespace: "gone", uid: "u" };
+  await storeObject(api, "configmaps/gone/m", { metadata });
+  const url = "/api/v1/namespaces/gone/configmaps";
+  assert.equal((await api.ask("PUT", `${url}/m`, { metadata, data: { a: "b" } })).status, 200);
+  assert.equal((await api.ask("POST", url, { metadata: { name: "n" } })).status, 404);
+});
+
+apiTest("malformed patches: are 400 even if the object does not exist", async (api) => {
+  for (const type of ["json-patch+json", "merge-patch+json", "strategic-merge-patch+json"]) {
+    const { status, json } = await api.ask("PATCH", `${PODS}/none`, "{", typed(type));
+    assert.equal(status, 400);
+    assert.match(json.message, /^invalid JSON patch/);
+  }
+  const applied = await api.ask("PATCH", `${PODS}/none`, "a: [", typed("apply-patch+yaml"));
+  assert.equal(applied.status, 400);
+});
+
+apiTest(
+  "bindings: an invalid node name, label or annotation leaves the pod unbound",
+  async (api) => {
+    await api.ask("POST", PODS, podNamed("p"));
+    const bind = (node: string, metadata: object) =>
+      api.ask("POST", `${PODS}/p/binding`, {
+        metadata: { name: "p", ...metadata },
+        target: { name: node },
+      });
+    for (
+      const [node, metadata, field] of [
+        ["Not_A_Node", {}, "target.name"],
+        ["n1", { labels: { a: "no spaces" } }, "metadata.labels"],
+        ["n1", { annotations: { "a/b/c": "" } }, "metadata.annotations"],
+      ] as const
+    ) {
+      const { status, json } = await bind(node, metadata);
+      assert.deepEqual([status, json.details.causes[0].field], [422, field]);
+    }
+    assert.equal((await bind("n1", { labels: { a: "b" } })).status, 201);
+  },
+);
