@@ -1,6 +1,6 @@
 /** The configuration of an API server, its defaults, and the check of it. */
 import { parseBlock } from "../api/ip.ts";
-import { ADMISSION_NAMES } from "./admission/plugins.ts";
+import { ADMISSION_NAMES, REMOVED_ADMISSION } from "./admission/plugins.ts";
 import {
   DEFAULT_POD_SECURITY,
   type PodSecurityConfig,
@@ -215,6 +215,7 @@ function admissionProblems(config: ApiServerConfig): string[] {
   for (const field of ["enabledAdmission", "disabledAdmission"] as const) {
     for (const name of config[field]) {
       if (ADMISSION_NAMES.includes(name)) continue;
+      if (field === "disabledAdmission" && REMOVED_ADMISSION.includes(name)) continue;
       problems.push(
         `${field}: unknown plugin ${name}; known: ${ADMISSION_NAMES.join(", ")}`,
       );
@@ -226,6 +227,10 @@ function admissionProblems(config: ApiServerConfig): string[] {
   }
   if (has("ImagePolicyWebhook") && config.admission.imagePolicy === null) {
     problems.push("admission.imagePolicy: ImagePolicyWebhook needs a kubeconfig");
+  }
+  for (const name of Object.keys(config.admission.manifestDirectories ?? {})) {
+    if (!config.disabledAdmission.includes(name)) continue;
+    problems.push(`disabledAdmission: ${name} has a staticManifestsDir, which would be ignored`);
   }
   const twice = config.enabledAdmission.filter((name) => config.disabledAdmission.includes(name));
   for (const name of twice) {

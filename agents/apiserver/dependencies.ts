@@ -1,5 +1,5 @@
 /** Dependencies of the API server's functions below HTTP, as a whole and in groups. */
-import type { UserInfo } from "../api/meta.ts";
+import type { KubeObject, UserInfo } from "../api/meta.ts";
 import type { Resource, RuleContext } from "../api/resource.ts";
 import type { AdmissionRequest } from "./requests/admission_request.ts";
 import type { Authenticator } from "./auth/authenticate.ts";
@@ -23,12 +23,19 @@ export interface AdmissionChain {
   readonly validating: readonly AdmissionStep[];
 }
 
+/** Webhook configurations, policies and bindings from files. */
+export interface AdmissionManifests {
+  /** @returns the same list until the files change */
+  objectsOf(resource: Resource): readonly KubeObject[];
+}
+
 /** The API server below HTTP. */
 export interface Dependencies extends RuleContext, CommitDependencies {
   /** Of the kinds that are validated by their specs only. */
   readonly soundSpecs: ReadonlyMap<Resource, SharedSpecs>;
   readonly log: Log;
   readonly admission: AdmissionChain;
+  readonly manifests: AdmissionManifests;
   readonly authorizer: Authorizer;
   readonly tokens: TokenAuthority;
   readonly authenticator: Authenticator;

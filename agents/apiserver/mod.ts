@@ -9,6 +9,9 @@ import type { KubeObject, UserInfo } from "../api/meta.ts";
 import { customResourceDefinitions, namespaces, nodes, resources } from "../api/resources.ts";
 import type { HealthChecks } from "../api/text/health.ts";
 import { admissionChain } from "./admission/plugins.ts";
+import { podCertificateSigning } from "./admission/certificates/pod_certificate_signing.ts";
+import { reservedNames } from "./admission/manifests/reserved_names.ts";
+import { StaticManifests } from "./admission/manifests/static_manifests.ts";
 import { deviceAccessCheck } from "./admission/nodes/device_access.ts";
 import { deviceSelectorCheck } from "./admission/nodes/device_selectors.ts";
 import { expressionCheck } from "./admission/policies/check_expressions.ts";
@@ -122,6 +125,7 @@ export async function createApiServer(
 ): Promise<ApiServer> {
   refuseInvalid(config);
   const { clock, metrics = () => [] } = ports;
+  const manifests = await openManifests(config, ports);
   const serviceCidrs = config.serviceCidr.split(",");
   const clusterIp = firstAddress(serviceCidrs[0]);
   const pkiOptions = pkiOptionsOf(config, clusterIp);
@@ -132,9 +136,10 @@ export async function createApiServer(
   const signIn = new SignIn(() => clock.nowMillis());
   const issuers = openIssuers(config, ports);
   const own = { encrypted, issuers, kubelets, serviceAccountKey: pki.serviceAccountKey, signIn };
-  const deps = await openDependencies(config, { ...ports, ...own });
+  const deps = await openDependencies(config, { ...ports, ...own, manifests });
   const stopBookmarks = clock.every(BOOKMARK_MILLIS, () => sendBookmarks(deps));
   const { aggregation, stopChecks } = await begin(deps, pki, serviceCidrs);
+  const stopReloading = manifests.follow();
   let listener: Listener | null = null;
   let renewal: PkiFollower | null = null;
   let retire = () => Promise.resolve();
@@ -149,7 +154,12 @@ export async function createApiServer(
       deps,
       aggregation,
       serverAddress: () => formatHostPort(config.advertiseAddress, listener?.port ?? config.port),
-      metrics: createMetrics(deps, [guards.metrics, aggregation.metrics, metrics]),
+      metrics: createMetrics(deps, [
+        guards.metrics,
+        aggregation.metrics,
+        manifests.metrics,
+        metrics,
+      ]),
       checks: healthChecks(ports.store, encrypted, () => isClosing),
     }),
     connect: createConnect(deps, kubelets),
@@ -176,6 +186,7 @@ export async function createApiServer(
       const renewed = renewal?.stop();
       stopBookmarks();
       stopChecks();
+      stopReloading();
       await renewed;
       await retire();
       deps.watchCache.close();
@@ -246,6 +257,15 @@ function serverNames(config: ApiServerConfig, clusterIp: string): readonly strin
 function refuseInvalid(config: ApiServerConfig): void {
   const problems = validateConfig(config);
   if (problems.length > 0) throw new Error(problems.join("\n"));
+}
+
+/** Errors: rejects with StartupError. */
+function openManifests(
+  { admission, advertiseAddress, port }: ApiServerConfig,
+  { clock, log }: ApiServerPorts,
+): Promise<StaticManifests> {
+  const serverId = formatHostPort(advertiseAddress, port);
+  return StaticManifests.open(admission.manifestDirectories ?? {}, { clock, log, serverId });
 }
 
 function openKubelets(
@@ -328,6 +348,7 @@ async function openDependencies(
   ports: ApiServerPorts & {
     readonly serviceAccountKey: string;
     readonly signIn: SignIn;
+    readonly manifests: StaticManifests;
     readonly issuers: TokenSource;
     readonly kubelets: KubeletPort;
     /** The store with decrypted values; null if none are encrypted. */
@@ -374,6 +395,7 @@ async function openDependencies(
     random,
     log,
     admission: openAdmission(config, addresses, authorizer),
+    manifests: ports.manifests,
     webhooks: new WebhookCaller(config.webhookCredentials),
     eventLeases: new LeasePool({ store, clock, ttlSeconds: config.eventTtlSeconds }),
     authorizer,
@@ -412,6 +434,8 @@ function openAdmission(
       roleEscalation(authorizer),
       definitionRules,
       expressionCheck,
+      reservedNames,
+      podCertificateSigning,
       deviceSelectorCheck,
       deviceAccessCheck,
     ],

@@ -13,11 +13,17 @@ import {
   IMAGE_POLICY,
   POD_NODE_SELECTOR,
   POD_TOLERATIONS,
+  policyAdmission,
   RESOURCE_QUOTA,
   WEBHOOK_ADMISSION,
 } from "./config_shapes.ts";
 import { parseMinor, type PodSecurityConfig } from "./pod_security/namespace_policy.ts";
-import { type AdmissionSettings, DEFAULT_ADMISSION, type ImagePolicyConfig } from "./settings.ts";
+import {
+  type AdmissionSettings,
+  DEFAULT_ADMISSION,
+  type ImagePolicyConfig,
+  type ManifestPlugin,
+} from "./settings.ts";
 import type { WebhookPlugin } from "../outgoing/webhook_caller.ts";
 
 const WEBHOOK_PLUGINS = ["MutatingAdmissionWebhook", "ValidatingAdmissionWebhook"] as const;
@@ -60,6 +66,14 @@ const PLUGIN = z.discriminatedUnion("name", [
   z.strictObject({
     name: z.enum(WEBHOOK_PLUGINS),
     configuration: WEBHOOK_ADMISSION.optional(),
+  }),
+  z.strictObject({
+    name: z.literal("MutatingAdmissionPolicy"),
+    configuration: policyAdmission("MutatingAdmissionPolicyConfiguration").optional(),
+  }),
+  z.strictObject({
+    name: z.literal("ValidatingAdmissionPolicy"),
+    configuration: policyAdmission("ValidatingAdmissionPolicyConfiguration").optional(),
   }),
   z.strictObject({ name: z.literal("EventRateLimit"), configuration: EVENT_RATE_LIMIT.optional() }),
   z.strictObject({ name: z.literal("ImagePolicyWebhook"), configuration: IMAGE_POLICY.optional() }),
@@ -122,14 +136,25 @@ export function parseAdmissionConfig(text: string): ReadAdmission {
   let podSecurity: PodSecurityConfig | null = null;
   let settings: AdmissionFileSettings = { ...DEFAULT_ADMISSION, imagePolicy: null };
   const webhookFiles: Partial<Record<WebhookPlugin, string>> = {};
+  const addDirectory = (name: ManifestPlugin, path: string) => {
+    const manifestDirectories = { ...settings.manifestDirectories, [name]: path };
+    if (path !== "") settings = { ...settings, manifestDirectories };
+  };
   for (const plugin of read.value.plugins.filter(isConfigured)) {
     switch (plugin.name) {
       case "PodSecurity":
         podSecurity = podSecurityOf(plugin.configuration);
         break;
       case "MutatingAdmissionWebhook":
-      case "ValidatingAdmissionWebhook":
-        webhookFiles[plugin.name] = plugin.configuration.kubeConfigFile;
+      case "ValidatingAdmissionWebhook": {
+        const { kubeConfigFile, staticManifestsDir } = plugin.configuration;
+        if (kubeConfigFile !== "") webhookFiles[plugin.name] = kubeConfigFile;
+        addDirectory(plugin.name, staticManifestsDir);
+        break;
+      }
+      case "MutatingAdmissionPolicy":
+      case "ValidatingAdmissionPolicy":
+        addDirectory(plugin.name, plugin.configuration.staticManifestsDir);
         break;
       default:
         settings = { ...settings, ...settingOf(plugin) };
@@ -138,7 +163,7 @@ export function parseAdmissionConfig(text: string): ReadAdmission {
   return { kind: "config", podSecurity, settings, webhookFiles };
 }
 
-type Setting = Exclude<Plugin, { name: WebhookPlugin | "PodSecurity" }>;
+type Setting = Exclude<Plugin, { name: ManifestPlugin | "PodSecurity" }>;
 
 function settingOf({ name, configuration }: Setting): Partial<AdmissionFileSettings> {
   switch (name) {

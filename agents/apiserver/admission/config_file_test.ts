@@ -102,7 +102,7 @@ Deno.test("admission configuration: each plugin gets its own settings", () => {
     ["zone=b", "zone in (b)", /podNodeSelectorPluginConfig.default: must be LABEL=VALUE/],
     ["name: PodNodeSelector", "name: ResourceQuota", /plugins\[4\]/],
     ["operator: In", "operator: Near", /matchScopes\[0\].operator/],
-    ["kubeConfigFile: hooks.yaml", "kubeconfig: x", /kubeConfigFile/],
+    ["kubeConfigFile: hooks.yaml", "kubeconfig: x", /Unrecognized key: "kubeconfig"/],
   ];
   for (const [from, to, problem] of refused) {
     const wrong = parseAdmissionConfig(ALL.replace(from, to));

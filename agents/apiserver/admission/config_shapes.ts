@@ -10,11 +10,21 @@ const CONFIG_GROUP = "apiserver.config.k8s.io/v1";
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;
 
+const staticManifestsDir = z.string().regex(/^(\/|$)/, "must be an absolute path").default("");
+
 export const WEBHOOK_ADMISSION = z.strictObject({
   apiVersion: z.literal(CONFIG_GROUP),
   kind: z.literal("WebhookAdmissionConfiguration"),
-  kubeConfigFile: z.string().min(1, "must not be empty"),
+  kubeConfigFile: z.string().default(""),
+  staticManifestsDir,
 });
+
+export const policyAdmission = (kind: string) =>
+  z.strictObject({
+    apiVersion: z.literal(CONFIG_GROUP),
+    kind: z.literal(kind),
+    staticManifestsDir,
+  });
 
 const count = z.number().int("must be a whole number").min(1, "must be positive");
 

@@ -1,6 +1,6 @@
 /**
  * A kubelet changes its own node and what belongs to it, and nothing else of their kinds.
- * Source: plugin/pkg/admission/noderestriction (v1.36).
+ * Source: plugin/pkg/admission/noderestriction (v1.37).
  */
 import type { Resource } from "../../api/resource.ts";
 import {
@@ -10,6 +10,7 @@ import {
   nodes,
   persistentVolumeClaims,
   persistentVolumes,
+  podCertificateRequests,
   pods,
   resourceSlices,
   serviceAccounts,
@@ -30,6 +31,7 @@ import {
   tokenReason,
   volumeReason,
 } from "./restriction/own_objects.ts";
+import { podCertificateReason } from "./restriction/own_pod_certificates.ts";
 import { podReason } from "./restriction/own_pods.ts";
 
 /** @returns why the node must not make the request, or null */
@@ -49,6 +51,7 @@ const RESTRICTIONS: ReadonlyMap<Resource, Restriction> = new Map([
   [csiNodes, csiNodeReason],
   [resourceSlices, sliceReason],
   [certificateSigningRequests, signingReason],
+  [podCertificateRequests, podCertificateReason],
 ]);
 
 export const nodeRestriction: AdmissionPlugin = {

@@ -1,13 +1,14 @@
 /**
  * The admission plugins in the order they run, and which of them run unasked. Adding one is its
  * file and a row here.
- * Source: pkg/kubeapiserver/options/plugins.go for order and defaults (v1.36).
+ * Source: pkg/kubeapiserver/options/plugins.go for order and defaults (v1.37).
  */
 import { type AdmissionPlugin, chainOf } from "./admission.ts";
 import type { AdmissionChain } from "../dependencies.ts";
 import { certificateApproval } from "./certificates/approval.ts";
 import { certificateSigning } from "./certificates/signing.ts";
 import { certificateSubjectRestriction } from "./certificates/subject_restriction.ts";
+import { clusterTrustBundleAttest } from "./certificates/trust_bundle_attest.ts";
 import { defaultIngressClass } from "./default_ingress_class.ts";
 import { defaultTolerationSeconds } from "./default_toleration_seconds.ts";
 import { limitRanger } from "./limit_ranger.ts";
@@ -17,7 +18,7 @@ import { podResizeValidator } from "./nodes/pod_resize.ts";
 import { runtimeClass } from "./nodes/runtime_class.ts";
 import { taintNodesByCondition } from "./nodes/taint_nodes.ts";
 import { podTopologyLabels } from "./nodes/topology_labels.ts";
-import { podGroupWorkloadExists } from "./nodes/pod_group_workload.ts";
+import { nodeDeclaredFeatureValidator } from "./nodes/declared_features.ts";
 import { DEFAULT_POD_SECURITY, type PodSecurityConfig } from "./pod_security/namespace_policy.ts";
 import { podSecurity } from "./pod_security/pod_security.ts";
 import { alwaysAdmit, alwaysDeny } from "./optional/always.ts";
@@ -85,12 +86,13 @@ const rowsOf = ({ podSecurity: security, settings }: AdmissionSwitches): readonl
   { plugin: runtimeClass },
   { plugin: certificateApproval },
   { plugin: certificateSigning },
+  { plugin: clusterTrustBundleAttest },
   { plugin: certificateSubjectRestriction },
   { plugin: defaultIngressClass },
   { plugin: denyServiceExternalIps, isOff: true },
   { plugin: podTopologyLabels },
+  { plugin: nodeDeclaredFeatureValidator },
   { plugin: podResizeValidator },
-  { plugin: podGroupWorkloadExists },
   { plugin: mutatingPolicies },
   { plugin: mutatingWebhooks },
   { plugin: validatingPolicies },
@@ -109,6 +111,9 @@ const DEFAULT_SWITCHES: AdmissionSwitches = {
 /** Names that can be enabled and disabled. */
 export const ADMISSION_NAMES: readonly string[] = rowsOf(DEFAULT_SWITCHES)
   .map(({ plugin }) => plugin.name);
+
+/** Plugins of earlier releases, which a configuration can still disable. */
+export const REMOVED_ADMISSION: readonly string[] = ["PodGroupWorkloadExists"];
 
 /** @param last plugins that the server always appends */
 export function admissionChain(

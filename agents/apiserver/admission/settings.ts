@@ -37,6 +37,11 @@ export interface Toleration {
   readonly tolerationSeconds?: number;
 }
 
+/** The plugins that can read their objects from files, too. */
+export type ManifestPlugin = `${"Mutating" | "Validating"}Admission${"Policy" | "Webhook"}`;
+
+export type ManifestDirectories = Readonly<Partial<Record<ManifestPlugin, string>>>;
+
 export interface AdmissionSettings {
   /** Of EventRateLimit; empty = it can't be enabled. */
   readonly eventLimits: readonly EventLimit[];
@@ -51,6 +56,8 @@ export interface AdmissionSettings {
   readonly nodeSelectors: Readonly<Record<string, string>>;
   /** Of ResourceQuota: resources that can only be used if a quota covers them. */
   readonly limitedResources: readonly LimitedResource[];
+  /** The `staticManifestsDir` of each plugin that has one. */
+  readonly manifestDirectories?: ManifestDirectories;
 }
 
 export const DEFAULT_ADMISSION: AdmissionSettings = {

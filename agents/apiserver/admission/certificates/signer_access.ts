@@ -1,5 +1,5 @@
 /**
- * Checks that a user has permission to act on CertificateSigningRequests of one signer.
+ * Checks that a user has permission to use a verb on a signer, such as `approve`, `sign` or `attest`.
  * Source: pkg/registry/certificates/certificates/authorization (v1.36).
  */
 import type { UserInfo } from "../../../api/meta.ts";
@@ -8,7 +8,7 @@ import type { Authorizer } from "../../auth/authorize.ts";
 /** The signer by its whole name, or all of its domain: `example.com/*`. */
 export function mayActForSigner(
   authorizer: Authorizer,
-  request: { readonly user: UserInfo; readonly verb: "approve" | "sign"; readonly signer: string },
+  request: { readonly user: UserInfo; readonly verb: string; readonly signer: string },
 ): boolean {
   const { user, verb, signer } = request;
   const domain = `${signer.split("/", 1)[0]}/*`;

@@ -4,7 +4,7 @@
  */
 import type { KubeObject, LabelSelector } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
-import { namespaces } from "../../../api/resources.ts";
+import { namespaces, reviews } from "../../../api/resources.ts";
 import {
   fromLabelSelector,
   matchesLabels,
@@ -149,9 +149,22 @@ function isInScope(scope: string | undefined, request: AdmissionRequest): boolea
   return scope === (isInNamespace ? "Namespaced" : "Cluster");
 }
 
-const EXEMPT_GROUP = "admissionregistration.k8s.io";
+export function isAdmissionConfiguration({ resource }: AdmissionRequest): boolean {
+  return resource.group === "admissionregistration.k8s.io";
+}
 
-/** Webhooks and policies don't apply to admission configuration itself. */
-export function isExempt({ resource }: AdmissionRequest): boolean {
-  return resource.group === EXEMPT_GROUP;
+/**
+ * The webhooks or policies to match with a request, those of static manifests first. None apply to
+ * token and access reviews, on which authentication and authorization depend. Those of the API don't
+ * apply to admission configuration, so that they can always be deleted.
+ */
+export function candidatesFor<T>(
+  request: AdmissionRequest,
+  ofFiles: readonly T[],
+  ofApi: readonly T[],
+): readonly T[] {
+  if (ofFiles.length + ofApi.length === 0) return ofApi;
+  if (reviews.includes(request.resource)) return [];
+  if (isAdmissionConfiguration(request)) return ofFiles;
+  return ofFiles.length === 0 ? ofApi : [...ofFiles, ...ofApi];
 }

@@ -178,12 +178,20 @@ const VERSIONS: readonly [number, Level, object, number?][] = [
   [0, "restricted", { ...one({ runAsNonRoot: false }), hostUsers: false }, 35],
   [0, "restricted", { ...one({ allowPrivilegeEscalation: true }), os: { name: "windows" } }, 25],
   [0, "baseline", { ...SAFE, securityContext: { sysctls: [{ name: "net.ipv4.tcp_rmem" }] } }, 32],
+  ...["tcp_slow_start_after_idle", "tcp_notsent_lowat"].map((
+    name,
+  ): [number, Level, object, number] => [
+    0,
+    "baseline",
+    { ...SAFE, securityContext: { sysctls: [{ name: `net.ipv4.${name}` }] } },
+    37,
+  ]),
   [0, "baseline", one({ seLinuxOptions: { type: "container_engine_t" } }), 31],
 ];
 
 Deno.test("pod security: applies the selected version of the standards", () => {
   for (const [since, level, spec, until] of VERSIONS) {
-    for (const minor of [18, 22, 23, 24, 25, 31, 32, 34, 35, Infinity]) {
+    for (const minor of [18, 22, 23, 24, 25, 31, 32, 34, 35, 36, 37, Infinity]) {
       const expected = minor >= since && (until === undefined || minor < until);
       const found = violations({ level, minor }, {}, spec).length > 0;
       assert.equal(found, expected, `${level} ${minor} ${JSON.stringify(spec)}`);

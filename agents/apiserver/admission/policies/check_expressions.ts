@@ -4,7 +4,7 @@
  * Source: pkg/apis/admissionregistration/validation (v1.36).
  */
 import type { KubeObject } from "../../../api/meta.ts";
-import type { FieldError } from "../../../api/resource.ts";
+import type { FieldError, Resource } from "../../../api/resource.ts";
 import {
   mutatingAdmissionPolicies,
   mutatingWebhookConfigurations,
@@ -26,21 +26,29 @@ export const expressionCheck: AdmissionPlugin = {
   name: "ExpressionCheck",
   validate({ resource, object, old, subresource, name }) {
     if (object === null || subresource !== "" || resource.group !== GROUP) return;
-    const placesOf = PLACES.get(resource);
-    if (placesOf === undefined) return;
-    // Only expressions that were invalid before may remain so: a variable that they use may have
-    // been removed.
-    const failing = (old === null ? [] : placesOf(old))
-      .filter(([, expression]) => compileProblem(expression) !== null);
-    const known = new Set(failing.map(([, { source }]) => source));
-    const errors = placesOf(object).flatMap(([path, expression]): FieldError[] => {
-      const problem = compileProblem(expression);
-      if (problem === null || known.has(expression.source)) return [];
-      return [{ type: "invalid", path, value: expression.source, detail: problem }];
-    });
+    const errors = expressionErrors(resource, object, old);
     if (errors.length > 0) throw invalid(resource, name, errors);
   },
 };
+
+export function expressionErrors(
+  resource: Resource,
+  object: KubeObject,
+  old: KubeObject | null,
+): FieldError[] {
+  const placesOf = PLACES.get(resource);
+  if (placesOf === undefined) return [];
+  // Only expressions that were invalid before may remain so: a variable that they use may have
+  // been removed.
+  const failing = (old === null ? [] : placesOf(old))
+    .filter(([, expression]) => compileProblem(expression) !== null);
+  const known = new Set(failing.map(([, { source }]) => source));
+  return placesOf(object).flatMap(([path, expression]): FieldError[] => {
+    const problem = compileProblem(expression);
+    if (problem === null || known.has(expression.source)) return [];
+    return [{ type: "invalid", path, value: expression.source, detail: problem }];
+  });
+}
 
 const GROUP = "admissionregistration.k8s.io";
 

@@ -15,7 +15,6 @@ import { type AdmissionPlugin, beginTurn, endTurn, reinvoke } from "../admission
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { meetsAll } from "../../expressions/conditions.ts";
 import { lazyVariables, newBudget, OutOfBudget } from "../../expressions/expression.ts";
-import { isExempt } from "../matching/match_request.ts";
 import { asShownBy, hasOwnKind } from "../matching/request_place.ts";
 import { takeDraft } from "../matching/take_draft.ts";
 import { type Invocation, invocationBindings, invocationsFor } from "./invocations.ts";
@@ -32,8 +31,8 @@ const source = new PolicySource(
 export const mutatingPolicies: AdmissionPlugin = {
   name: NAME,
   admit(request, deps) {
-    const bound = source.bound(deps.watchCache);
-    if (bound === null || request.object === null || isExempt(request)) return;
+    const bound = source.boundFor(deps, request);
+    if (bound.length === 0 || request.object === null) return;
     mutateAll(deps, bound, request);
   },
 };

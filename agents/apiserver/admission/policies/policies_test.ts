@@ -490,7 +490,7 @@ Deno.test("admission policies: audit annotations are in the audit log, with thos
         annotation("name", "'made ' + object.metadata.name"),
         annotation("none", "null"),
       ],
-      validations: [{ expression: "object.metadata.name != 'b'", message: "no b" }],
+      validations: Array(51).fill({ expression: "object.metadata.name != 'b'", message: "no b" }),
     },
     binding: { validationActions: ["Audit"] },
   });
@@ -512,9 +512,10 @@ Deno.test("admission policies: audit annotations are in the audit log, with thos
       lines.find(({ annotations = {} }) => "p/name" in annotations);
   assert.equal(event.annotations["p/name"], "made b");
   assert.equal(event.annotations["p/none"], undefined);
-  const [failure] = JSON.parse(
+  const [failure, ...others] = JSON.parse(
     event.annotations["validation.policy.admission.k8s.io/validation_failure"],
   );
+  assert.deepEqual([others.length, others.at(-1).expressionIndex], [49, 49]);
   assert.deepEqual(failure, {
     message: "no b",
     policy: "p",

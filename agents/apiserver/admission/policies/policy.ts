@@ -12,11 +12,13 @@ import type {
 import { type CelType, DYN } from "../../../cel/mod.ts";
 import type { ResourceCache } from "../../cache/resource_cache.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
-import { cacheOf, prefixOf } from "../../cache/lookup.ts";
+import { cacheOf } from "../../cache/lookup.ts";
 import { compileConditions } from "../../expressions/conditions.ts";
 import { compileExpression, type NamedExpression } from "../../expressions/expression.ts";
 import { namesFor } from "../../expressions/names.ts";
-import { compileMatcher, type Matcher } from "../matching/match_request.ts";
+import type { Dependencies } from "../../dependencies.ts";
+import type { AdmissionRequest } from "../../requests/admission_request.ts";
+import { candidatesFor, compileMatcher, type Matcher } from "../matching/match_request.ts";
 
 type Spec = KubeObject["spec"];
 
@@ -90,6 +92,8 @@ function matcherOf(match: MatchResources, isOpen = false): Matcher {
   });
 }
 
+const NONE: readonly never[] = [];
+
 /** One kind of policy with its kind of binding. */
 export class PolicySource<P extends PolicyBase> {
   readonly #rows: { readonly policies: Resource; readonly bindings: Resource };
@@ -99,6 +103,8 @@ export class PolicySource<P extends PolicyBase> {
     ResourceCache,
     { readonly at: string; readonly bound: readonly BoundPolicy<P>[] }
   >();
+  /** By the list of bindings, which a reload replaces together with that of policies. */
+  readonly #knownOfFiles = new WeakMap<readonly KubeObject[], readonly BoundPolicy<P>[]>();
 
   constructor(
     rows: { readonly policies: Resource; readonly bindings: Resource },
@@ -108,23 +114,47 @@ export class PolicySource<P extends PolicyBase> {
     this.#compile = compile;
   }
 
-  /** @returns null if no policy has a binding */
-  bound(watchCache: WatchCache): readonly BoundPolicy<P>[] | null {
+  /** The policies with a binding that can apply to a request. */
+  boundFor(
+    deps: Pick<Dependencies, "manifests" | "watchCache">,
+    request: AdmissionRequest,
+  ): readonly BoundPolicy<P>[] {
+    return candidatesFor(request, this.#ofFiles(deps.manifests), this.#ofApi(deps.watchCache));
+  }
+
+  #ofFiles(manifests: Dependencies["manifests"]): readonly BoundPolicy<P>[] {
+    const bindings = manifests.objectsOf(this.#rows.bindings);
+    if (bindings.length === 0) return NONE;
+    let bound = this.#knownOfFiles.get(bindings);
+    if (bound === undefined) {
+      bound = this.#bind(manifests.objectsOf(this.#rows.policies), bindings);
+      this.#knownOfFiles.set(bindings, bound);
+    }
+    return bound;
+  }
+
+  #ofApi(watchCache: WatchCache): readonly BoundPolicy<P>[] {
     const bindings = cacheOf(watchCache, this.#rows.bindings);
-    if (bindings.size === 0) return null;
+    if (bindings.size === 0) return NONE;
     const policies = cacheOf(watchCache, this.#rows.policies);
-    if (policies.size === 0) return null;
+    if (policies.size === 0) return NONE;
     const at = `${policies.lastChangeRevision} ${bindings.lastChangeRevision}`;
     let known = this.#known.get(policies);
     if (known?.at !== at) {
-      this.#known.set(policies, known = { at, bound: this.#bind(policies, bindings) });
+      const objectsOf = (cache: ResourceCache) =>
+        cache.select({ keyPrefix: cache.prefix }).map(({ object }) => object);
+      known = { at, bound: this.#bind(objectsOf(policies), objectsOf(bindings)) };
+      this.#known.set(policies, known);
     }
-    return known.bound.length === 0 ? null : known.bound;
+    return known.bound;
   }
 
-  #bind(policies: ResourceCache, bindings: ResourceCache): readonly BoundPolicy<P>[] {
+  #bind(
+    policies: readonly KubeObject[],
+    bindings: readonly KubeObject[],
+  ): readonly BoundPolicy<P>[] {
     const byPolicy = new Map<string, PolicyBinding[]>();
-    for (const { object } of bindings.select({ keyPrefix: prefixOf(this.#rows.bindings) })) {
+    for (const object of bindings) {
       const { policyName, paramRef, matchResources } = object.spec;
       const binding: PolicyBinding = {
         name: object.metadata.name!,
@@ -134,7 +164,7 @@ export class PolicySource<P extends PolicyBase> {
       };
       byPolicy.set(policyName, [...byPolicy.get(policyName) ?? [], binding]);
     }
-    return policies.select({ keyPrefix: prefixOf(this.#rows.policies) }).flatMap(({ object }) => {
+    return policies.flatMap((object) => {
       const of = byPolicy.get(object.metadata.name!);
       return of === undefined ? [] : [{ policy: this.#policyOf(object), bindings: of }];
     });

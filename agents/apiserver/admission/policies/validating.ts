@@ -12,12 +12,13 @@ import type { PolicyDependencies } from "../../dependencies.ts";
 import { groupResourceOf } from "../../../api/resource_names.ts";
 import { type AdmissionPlugin, annotate, warn } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
-import { isExempt } from "../matching/match_request.ts";
 import { type Invocation, invocationBindings, invocationsFor } from "./invocations.ts";
 import { compileValidating, type Decision, evaluate, type ValidatingPolicy } from "./evaluate.ts";
 import { type BoundPolicy, type PolicyBinding, PolicySource } from "./policy.ts";
 
 const FAILURE_KEY = "validation.policy.admission.k8s.io/validation_failure";
+/** Failures in that annotation; about 10 KB. */
+const MAX_AUDITED = 50;
 
 const source = new PolicySource(
   { policies: validatingAdmissionPolicies, bindings: validatingAdmissionPolicyBindings },
@@ -27,8 +28,8 @@ const source = new PolicySource(
 export const validatingPolicies: AdmissionPlugin = {
   name: "ValidatingAdmissionPolicy",
   validate(request, deps) {
-    const bound = source.bound(deps.watchCache);
-    if (bound === null || isExempt(request)) return;
+    const bound = source.boundFor(deps, request);
+    if (bound.length === 0) return;
     evaluateAll(deps, bound, request);
   },
 };
@@ -49,11 +50,13 @@ function evaluateAll(
   const { invocations, problems } = invocationsFor(deps, bound, request);
   const denials: Denial[] = problems.map((problem) => ({ ...problem, reason: "Invalid" }));
   const annotations = new Map<string, Set<string>>();
+  const audited: object[] = [];
   for (const invocation of invocations) {
     const { policy, binding } = invocation;
     const found = evaluate(policy, invocationBindings(deps, request, invocation));
     for (const decision of found.decisions) {
-      act(request, invocation, decision, () => denials.push({ policy, binding, ...decision }));
+      const deny = () => denials.push({ policy, binding, ...decision });
+      act(request, invocation, decision, { deny, audited });
     }
     for (const message of found.failures) {
       denials.push({ policy, binding, message, reason: "Invalid" });
@@ -64,6 +67,9 @@ function evaluateAll(
     }
   }
   for (const [key, values] of annotations) annotate(request, key, [...values].join(", "));
+  if (audited.length > 0) {
+    annotate(request, FAILURE_KEY, JSON.stringify(audited.slice(0, MAX_AUDITED)));
+  }
   if (denials.length > 0) throw refusal(request, denials[0]);
 }
 
@@ -72,7 +78,7 @@ function act(
   request: AdmissionRequest,
   { policy, binding }: Invocation<ValidatingPolicy>,
   { index, message }: Decision,
-  deny: () => void,
+  { deny, audited }: { readonly deny: () => void; readonly audited: object[] },
 ): void {
   const actions: readonly string[] = binding.spec.validationActions ?? [];
   for (const action of actions) {
@@ -81,14 +87,13 @@ function act(
       const where = `'${policy.name}' with binding '${binding.name}'`;
       warn(request, `Validation failed for ValidatingAdmissionPolicy ${where}: ${message}`);
     } else if (action === "Audit") {
-      const failure = {
+      audited.push({
         message,
         policy: policy.name,
         binding: binding.name,
         expressionIndex: index,
         validationActions: actions,
-      };
-      annotate(request, FAILURE_KEY, JSON.stringify([failure]));
+      });
     }
   }
 }

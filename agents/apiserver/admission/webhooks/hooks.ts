@@ -11,7 +11,9 @@ import { cacheOf, prefixOf } from "../../cache/lookup.ts";
 import { compileConditions } from "../../expressions/conditions.ts";
 import type { NamedExpression } from "../../expressions/expression.ts";
 import { namesFor } from "../../expressions/names.ts";
-import { compileMatcher, type Matcher } from "../matching/match_request.ts";
+import type { Dependencies } from "../../dependencies.ts";
+import type { AdmissionRequest } from "../../requests/admission_request.ts";
+import { candidatesFor, compileMatcher, type Matcher } from "../matching/match_request.ts";
 
 export interface Hook {
   /** Unique among all hooks of its kind. */
@@ -31,8 +33,18 @@ interface Known {
 const NONE: readonly Hook[] = [];
 const known = new WeakMap<ResourceCache, Known>();
 
-/** The hooks of one kind of configuration. */
-export function hooksIn(watchCache: WatchCache, resource: Resource): readonly Hook[] {
+/** The hooks of one kind of configuration that can apply to a request. */
+export function hooksFor(
+  { manifests, watchCache }: Pick<Dependencies, "manifests" | "watchCache">,
+  resource: Resource,
+  request: AdmissionRequest,
+): readonly Hook[] {
+  const objects = manifests.objectsOf(resource);
+  const ofFiles = objects.length === 0 ? NONE : objects.flatMap(hooksOf);
+  return candidatesFor(request, ofFiles, hooksIn(watchCache, resource));
+}
+
+function hooksIn(watchCache: WatchCache, resource: Resource): readonly Hook[] {
   const cache = cacheOf(watchCache, resource);
   if (cache.size === 0) return NONE;
   const found = known.get(cache);

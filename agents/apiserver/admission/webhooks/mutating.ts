@@ -13,12 +13,11 @@ import type { Log } from "../../interfaces.ts";
 import type { WebhookDependencies } from "../../dependencies.ts";
 import { type AdmissionPlugin, annotate, beginTurn, endTurn, reinvoke } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
-import { isExempt } from "../matching/match_request.ts";
 import { asShownBy, hasOwnKind } from "../matching/request_place.ts";
 import { takeDraft } from "../matching/take_draft.ts";
 import { callWebhook, failedHook } from "./call_webhook.ts";
 import { hookWants } from "./conditions.ts";
-import { type Hook, hooksIn } from "./hooks.ts";
+import { type Hook, hooksFor } from "./hooks.ts";
 
 const NAME = "MutatingAdmissionWebhook";
 const MUTATION = "mutation.webhook.admission.k8s.io/";
@@ -28,8 +27,8 @@ const FAILED_OPEN = "failed-open.mutation.webhook.admission.k8s.io/";
 export const mutatingWebhooks: AdmissionPlugin = {
   name: NAME,
   admit(request, deps) {
-    const hooks = hooksIn(deps.watchCache, mutatingWebhookConfigurations);
-    if (hooks.length === 0 || isExempt(request)) return undefined;
+    const hooks = hooksFor(deps, mutatingWebhookConfigurations, request);
+    if (hooks.length === 0) return undefined;
     return callAll(deps, hooks, request);
   },
 };

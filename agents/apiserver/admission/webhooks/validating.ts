@@ -7,18 +7,17 @@ import { validatingWebhookConfigurations } from "../../../api/resources.ts";
 import type { WebhookDependencies } from "../../dependencies.ts";
 import { type AdmissionPlugin, annotate } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
-import { isExempt } from "../matching/match_request.ts";
 import { callWebhook } from "./call_webhook.ts";
 import { hookWants } from "./conditions.ts";
-import { type Hook, hooksIn } from "./hooks.ts";
+import { type Hook, hooksFor } from "./hooks.ts";
 
 const FAILED_OPEN = "failed-open.validating.webhook.admission.k8s.io/";
 
 export const validatingWebhooks: AdmissionPlugin = {
   name: "ValidatingAdmissionWebhook",
   validate(request, deps) {
-    const hooks = hooksIn(deps.watchCache, validatingWebhookConfigurations);
-    if (hooks.length === 0 || isExempt(request)) return undefined;
+    const hooks = hooksFor(deps, validatingWebhookConfigurations, request);
+    if (hooks.length === 0) return undefined;
     return callAll(deps, hooks, request);
   },
 };

@@ -6,6 +6,7 @@ import {
   podNamed,
   startFakeApi,
   storeLocalEndpoint,
+  storeObject,
 } from "../../../../tests/fakes/api_server.ts";
 import {
   type HookAnswer,
@@ -403,6 +404,31 @@ hookTest("webhooks: a service is reached through its endpoints", () => allow, as
   assert.equal(made.status, 201, made.text);
   assert.equal(hook.seen[0].path, "/in?timeout=10s");
 });
+
+hookTest(
+  "webhooks: calls are spread over a service's endpoints",
+  () => allow,
+  async (api, hook) => {
+    const other = await startWebhookServer(() => allow, ["hook.default.svc"]);
+    const caBundle = btoa(atob(hook.caBundle) + "\n" + atob(other.caBundle));
+    const clientConfig = { service: { namespace: "default", name: "hook" }, caBundle };
+    await configure(api, hook, { kind: "validating", hooks: [{ clientConfig }] });
+    await api.ask("POST", "/api/v1/namespaces/default/services", {
+      metadata: { name: "hook" },
+      spec: { ports: [{ port: 443 }] },
+    });
+    await storeLocalEndpoint(api, "hook", other.port);
+    const { json } = await api.ask(
+      "GET",
+      "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/hook-1",
+    );
+    await storeObject(api, "endpointslices/default/hook-2", json);
+    await storeLocalEndpoint(api, "hook", hook.port);
+    for (const name of "abcd") await create(api, name);
+    await other.close();
+    assert.deepEqual([hook.seen.length, other.seen.length], [2, 2]);
+  },
+);
 
 hookTest(
   "webhooks: a server certificate of another CA is rejected",

@@ -1,0 +1,29 @@
+/**
+ * Requires the verb `attest` on a signer to write a ClusterTrustBundle of that signer. The garbage
+ * collector's changes of owners and finalizers don't need it.
+ * Source: plugin/pkg/admission/certificates/ctbattest (v1.37).
+ */
+import { equalJson } from "../../../api/json_values.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import { groupResourceOf } from "../../../api/resource_names.ts";
+import { clusterTrustBundles } from "../../../api/resources.ts";
+import { forbidden } from "../../../api/status.ts";
+import type { AdmissionPlugin } from "../admission.ts";
+import { mayActForSigner } from "./signer_access.ts";
+
+export const clusterTrustBundleAttest: AdmissionPlugin = {
+  name: "ClusterTrustBundleAttest",
+  validate({ resource, object, old, user, name }, deps) {
+    if (resource !== clusterTrustBundles || object === null) return;
+    const signer: string = object.spec?.signerName ?? "";
+    if (signer === "" || (old !== null && equalJson(attested(object), attested(old)))) return;
+    if (mayActForSigner(deps.authorizer, { user, verb: "attest", signer })) return;
+    const reason = `user not permitted to attest for signerName ${JSON.stringify(signer)}`;
+    throw forbidden(groupResourceOf(resource), name, reason);
+  },
+};
+
+/** Volumes select bundles by their labels, so those count, too. */
+function attested({ metadata: { labels = {}, annotations = {} }, spec }: KubeObject): object {
+  return { labels, annotations, spec };
+}
