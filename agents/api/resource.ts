@@ -84,7 +84,11 @@ export interface Rules {
   readonly validateCreate?: (draft: KubeObject) => FieldError[];
   /** Only what the change itself breaks; `validate` runs on every update as well. */
   readonly validateUpdate?: (draft: KubeObject, old: KubeObject) => FieldError[];
-  readonly validateStatusUpdate?: (draft: KubeObject, old: KubeObject) => FieldError[];
+  readonly validateStatusUpdate?: (
+    draft: KubeObject,
+    old: KubeObject,
+    context?: RuleContext,
+  ) => FieldError[];
   /** By the subresource's name: `approval`, `resize`… */
   readonly subresourceRules?: Readonly<Record<string, SubresourceRules>>;
   /** Extra field selectors in addition to metadata.name and metadata.namespace. */

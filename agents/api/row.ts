@@ -4,6 +4,7 @@
  */
 import type { KubeObject } from "./meta.ts";
 import { scaleColumns } from "./kinds/autoscaling/scale.ts";
+import { dropDisabledFields } from "./schema/disabled_fields.ts";
 import { fullTypeName } from "./schema/fields.ts";
 import { fillZeroValues } from "./schema/zero_values.ts";
 import type { Resource, Rules, Subresource, Verb } from "./resource.ts";
@@ -70,11 +71,25 @@ export function defineResource(parts: RowParts): Resource {
     typeName,
     verbs: parts.verbs ?? ALL_VERBS,
     subresources: parts.subresources?.({ group, version, kind, typeName }) ?? [],
-    rules: parts.rules ?? {},
+    rules: droppingDisabled(parts.rules ?? {}, typeName),
     ...(parts.deprecation === undefined ? {} : { deprecation: parts.deprecation }),
     ...(parts.storedAs === undefined
       ? {}
       : { storedAs: filledBothWays(parts.storedAs, kind, typeName) }),
+  };
+}
+
+function droppingDisabled(rules: Rules, typeName: string): Rules {
+  return {
+    ...rules,
+    setDefaults: (draft) => {
+      dropDisabledFields(typeName, draft);
+      rules.setDefaults?.(draft);
+    },
+    setStatusDefaults: (draft, old) => {
+      dropDisabledFields(typeName, draft);
+      rules.setStatusDefaults?.(draft, old);
+    },
   };
 }
 

@@ -3,6 +3,7 @@
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { readGolden, withGoldens } from "../../../tests/support/golden_objects.ts";
 import type { KubeObject } from "../meta.ts";
 import { optionalResources, resources } from "../resources.ts";
 import type { Resource } from "../resource.ts";
@@ -107,14 +108,10 @@ Deno.test({
     : "all kinds: golden objects without one value are accepted or rejected, without an exception",
   ignore: directory === undefined && !forbidsSkips,
   fn: () => {
-    assert.ok(directory !== undefined, "BALSA_K8S_TESTDATA must name upstream's golden objects");
-    for (const row of [...resources, ...optionalResources]) {
-      const group = row.group === "" ? "core" : row.group;
-      const file: string = `${directory}/${group}.${row.version}.${row.kind}.json`;
-      if (group.startsWith("api")) continue;
-      const golden = JSON.parse(Deno.readTextFileSync(file));
+    for (const row of withGoldens([...resources, ...optionalResources])) {
+      const golden = readGolden(row);
       const whole = decoded(row, structuredClone(golden));
-      assert.ok(whole !== null, file);
+      assert.ok(whole !== null, row.typeName);
       exercise(row, whole, whole);
       const holes = fc.array(fc.double({ min: 0, max: 0.999, noNaN: true }), {
         minLength: 1,
@@ -122,7 +119,7 @@ Deno.test({
       });
       fc.assert(
         fc.property(holes, (places) => {
-          let broken = structuredClone(golden);
+          let broken: unknown = structuredClone(golden);
           for (const at of places) broken = withHole(broken, at);
           const object = decoded(row, broken);
           if (object === null) return;

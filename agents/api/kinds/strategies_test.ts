@@ -31,7 +31,7 @@ daemonsets.apps: counted
 deployments.apps: counted
 replicasets.apps: counted
 statefulsets.apps: counted
-horizontalpodautoscalers.autoscaling:
+horizontalpodautoscalers.autoscaling: counted
 cronjobs.batch: counted
 jobs.batch: counted
 leases.coordination.k8s.io: create version
@@ -50,6 +50,8 @@ clusterroles.rbac.authorization.k8s.io: create
 rolebindings.rbac.authorization.k8s.io: create
 roles.rbac.authorization.k8s.io: create
 certificatesigningrequests.certificates.k8s.io:
+clustertrustbundles.certificates.k8s.io: version
+podcertificaterequests.certificates.k8s.io: version
 mutatingadmissionpolicies.admissionregistration.k8s.io: version counted
 mutatingadmissionpolicybindings.admissionregistration.k8s.io: version counted
 mutatingwebhookconfigurations.admissionregistration.k8s.io: version counted
@@ -61,6 +63,7 @@ apiservices.apiregistration.k8s.io: version
 flowschemas.flowcontrol.apiserver.k8s.io: counted
 prioritylevelconfigurations.flowcontrol.apiserver.k8s.io: counted
 deviceclasses.resource.k8s.io: object counted
+devicetaintrules.resource.k8s.io: object counted
 resourceclaims.resource.k8s.io: object
 resourceclaimtemplates.resource.k8s.io: object
 resourceslices.resource.k8s.io: object counted
@@ -72,6 +75,7 @@ csistoragecapacities.storage.k8s.io: version
 storageclasses.storage.k8s.io: object
 volumeattachments.storage.k8s.io: version object
 volumeattributesclasses.storage.k8s.io: object
+storageversionmigrations.storagemigration.k8s.io: version
 `;
 
 Deno.test("all kinds: create, update and delete strategies match upstream's registry", () => {

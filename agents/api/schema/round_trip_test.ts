@@ -6,6 +6,14 @@ import { equalJson } from "../json_values.ts";
 import type { KubeObject } from "../meta.ts";
 import { resources } from "../resources.ts";
 import type { Resource } from "../resource.ts";
+import {
+  asServed,
+  GOLDEN_DIRECTORY as directory,
+  goldenName,
+  readGolden,
+  readGoldenFile,
+  withGoldens,
+} from "../../../tests/support/golden_objects.ts";
 import { prepared } from "../../../tests/support/kinds.ts";
 import { parseYaml } from "../text/yaml.ts";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
@@ -14,15 +22,10 @@ import { encodeObject } from "./protobuf_encode.ts";
 import { checkDecoded } from "./strict.ts";
 import { fillZeroValues } from "./zero_values.ts";
 
-const directory = Deno.env.get("BALSA_K8S_TESTDATA");
 const forbidsSkips = Deno.env.get("BALSA_FORBID_SKIPS") === "1";
 
 /** Kinds whose package has no golden objects. */
 const WITHOUT_GOLDEN = new Set(["CustomResourceDefinition", "APIService"]);
-
-function goldenName(row: Resource): string {
-  return `${row.group === "" ? "core" : row.group}.${row.version}.${row.kind}`;
-}
 
 /** Encodes and decodes an object in every format, and compares the results. */
 function checkTrips(row: Resource, object: KubeObject): void {
@@ -45,29 +48,21 @@ function checkTrips(row: Resource, object: KubeObject): void {
   assert.ok(equalJson(decoded.value, object), `${name} comes back from protobuf`);
 }
 
-function readGolden(row: Resource, suffix: string): Uint8Array {
-  return Deno.readFileSync(`${directory}/${goldenName(row)}.${suffix}`);
-}
-
 Deno.test({
   name: directory === undefined
     ? "SKIP golden objects: BALSA_K8S_TESTDATA names no directory"
     : "round trip: upstream's golden objects survive JSON, YAML, CBOR and protobuf",
   ignore: directory === undefined && !forbidsSkips,
   fn: () => {
-    assert.ok(directory !== undefined, "BALSA_K8S_TESTDATA must name upstream's golden objects");
-    let count = 0;
-    for (const row of resources) {
-      if (WITHOUT_GOLDEN.has(row.kind)) continue;
-      const object = JSON.parse(new TextDecoder().decode(readGolden(row, "json")));
-      const yaml = parseYaml(new TextDecoder().decode(readGolden(row, "yaml"))).value;
-      assert.ok(equalJson(yaml, object), `${goldenName(row)} is the same in YAML`);
-      const decoded = decodeObject(readGolden(row, "pb"));
+    for (const row of withGoldens(resources)) {
+      const object = readGolden(row);
+      const yaml = parseYaml(new TextDecoder().decode(readGoldenFile(row, "yaml"))).value;
+      assert.ok(equalJson(asServed(yaml as KubeObject), object), `${goldenName(row)} in YAML`);
+      const decoded = decodeObject(readGoldenFile(row, "pb"));
       assert.ok(decoded.kind === "ok" && equalJson(decoded.value, object), goldenName(row));
-      checkTrips(row, object);
-      count++;
+      // The release before has no status.
+      checkTrips(row, row.kind === "CSINode" ? { status: {}, ...object } : object);
     }
-    assert.equal(count, resources.length - WITHOUT_GOLDEN.size);
   },
 });
 

@@ -1,6 +1,7 @@
 /** Tests of the field tables and the code that reads them. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { asServed } from "../../../tests/support/golden_objects.ts";
 import { equalJson } from "../json_values.ts";
 import {
   certificateSigningRequests,
@@ -98,8 +99,11 @@ Deno.test("protobuf: golden objects decode to their JSON and encode to the same 
     if (type === undefined) continue;
     const bytes = Deno.readFileSync(`${directory}/${name}`);
     const decoded = decodeObject(bytes);
-    assert.ok(decoded.kind === "ok" && equalJson(decoded.value, json), name);
-    assert.equal(encodeObject(type.fullName, json).length, bytes.length, name);
+    const served = asServed(structuredClone(json));
+    assert.ok(decoded.kind === "ok" && equalJson(decoded.value, served), name);
+    // The bytes of the release before have removed fields, or lack an empty status.
+    const isOlder = !equalJson(served, json) || (json.kind === "CSINode" && !json.status);
+    if (!isOlder) assert.equal(encodeObject(type.fullName, json).length, bytes.length, name);
     compared++;
   }
   assert.ok(compared > 80, `${compared} golden objects compared`);

@@ -1,5 +1,6 @@
 /** Tests of fields that Go's server writes although no client has set them. */
 import assert from "node:assert/strict";
+import { readGolden, withGoldens } from "../../../tests/support/golden_objects.ts";
 import * as rows from "../resources.ts";
 import type { Resource } from "../resource.ts";
 import { checkDecoded } from "./strict.ts";
@@ -24,6 +25,7 @@ const CASES: readonly (readonly [name: string, Resource, object: object, whole: 
   ["required lists are empty, not null", rows.csiNodes, { metadata: {} }, {
     metadata: {},
     spec: { drivers: [] },
+    status: {},
   }],
   ["nested structs are present", rows.replicaSets, {}, {
     metadata: {},
@@ -149,17 +151,12 @@ Deno.test({
     : "zero values: nothing is added to upstream's golden objects, which have all fields",
   ignore: directory === undefined && !forbidsSkips,
   fn: () => {
-    assert.ok(directory !== undefined, "BALSA_K8S_TESTDATA must name upstream's golden objects");
-    let count = 0;
-    for (const { group, version, kind, typeName } of rows.resources) {
-      if (kind === "CustomResourceDefinition" || kind === "APIService") continue;
-      const file: string = `${directory}/${group === "" ? "core" : group}.${version}.${kind}.json`;
-      const golden = JSON.parse(Deno.readTextFileSync(file));
+    for (const row of withGoldens(rows.resources)) {
+      // A CSINode of the release before has no status.
+      const golden = { ...(row === rows.csiNodes ? { status: {} } : {}), ...readGolden(row) };
       const whole = structuredClone(golden);
-      fillZeroValues(typeName, whole);
-      assert.deepEqual(whole, golden, file);
-      count++;
+      fillZeroValues(row.typeName, whole);
+      assert.deepEqual(whole, golden, row.typeName);
     }
-    assert.equal(count, rows.resources.length - 2);
   },
 });

@@ -4,7 +4,6 @@
  */
 import { semanticEqual } from "../../json_values.ts";
 import type { KubeObject } from "../../meta.ts";
-import { checkDns1123Subdomain } from "../../names.ts";
 import type { FieldError, RuleContext, Rules } from "../../resource.ts";
 import type {
   CertificateSigningRequest,
@@ -14,6 +13,8 @@ import { formatAge, formatTime } from "../../time.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { restoreFields } from "../prepare.ts";
 import { Problems } from "../problems.ts";
+import { validateSigner } from "./signers.ts";
+import { decodeBase64 } from "./x509.ts";
 
 export type {
   CertificateSigningRequest,
@@ -50,20 +51,11 @@ const MIN_SECONDS = 600;
 const DECISIONS = ["Approved", "Denied"];
 const FINAL = ["Approved", "Denied", "Failed"];
 const STATUSES = ["False", "True", "Unknown"];
-const SIGNER_PATH_LIMIT = 571;
 
 type Condition = CertificateSigningRequestCondition;
 
 function conditionsOf(object: KubeObject): readonly Condition[] {
   return (object as CertificateSigningRequest).status?.conditions ?? [];
-}
-
-function textOf(base64: string | undefined): string {
-  try {
-    return atob(base64 ?? "");
-  } catch {
-    return "";
-  }
 }
 
 function prepareForCreate(draft: KubeObject, { user }: RuleContext): void {
@@ -115,33 +107,6 @@ function prepareForApproval(draft: KubeObject, old: KubeObject, context?: RuleCo
   draft.status = { ...draft.status, conditions };
 }
 
-/** `example.com/signer`: a domain and a path. */
-function validateSigner(problems: Problems, path: string, name: string | undefined): void {
-  if (!name) return problems.required(path);
-  const slash = name.indexOf("/");
-  if (slash < 0 || slash !== name.lastIndexOf("/")) {
-    return problems.invalid(
-      path,
-      name,
-      "must be a fully qualified domain and path of the form 'example.com/signer-name'",
-    );
-  }
-  const [domain, signer] = [name.slice(0, slash), name.slice(slash + 1)];
-  const faults = checkDns1123Subdomain(domain);
-  for (const fault of faults) problems.invalid(path, domain, fault);
-  if (faults.length === 0 && !domain.includes(".")) {
-    problems.invalid(
-      path,
-      domain,
-      "should be a domain with at least two segments separated by dots",
-    );
-  }
-  for (const fault of checkDns1123Subdomain(signer)) {
-    problems.invalid(path, signer, `validating label ${JSON.stringify(signer)}: ${fault}`);
-  }
-  if (name.length > SIGNER_PATH_LIMIT) problems.tooLong(path, SIGNER_PATH_LIMIT);
-}
-
 function validateConditions(problems: Problems, conditions: readonly Condition[]): void {
   const path = "status.conditions";
   conditions.forEach(({ type, status }, index) => {
@@ -161,7 +126,9 @@ function validateConditions(problems: Problems, conditions: readonly Condition[]
 
 function validateCertificate(problems: Problems, base64: string | undefined): void {
   if (!base64) return;
-  const types = [...textOf(base64).matchAll(/-----BEGIN ([A-Z0-9 ]+)-----/g)].map((m) => m[1]);
+  const types = [...decodeBase64(base64).matchAll(/-----BEGIN ([A-Z0-9 ]+)-----/g)].map((m) =>
+    m[1]
+  );
   const wrong = types.find((type) => type !== "CERTIFICATE");
   const detail = wrong !== undefined
     ? `only CERTIFICATE PEM blocks are allowed, found ${JSON.stringify(wrong)}`
@@ -175,7 +142,7 @@ function validate(draft: KubeObject): FieldError[] {
   const problems = new Problems();
   const { spec, status } = draft as CertificateSigningRequest;
   const isPem = /-----BEGIN (NEW )?CERTIFICATE REQUEST-----[^-]+-----END/.test(
-    textOf(spec?.request),
+    decodeBase64(spec?.request),
   );
   if (!isPem) {
     const detail = "PEM block type must be CERTIFICATE REQUEST";

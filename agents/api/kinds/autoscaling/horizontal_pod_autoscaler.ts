@@ -2,6 +2,7 @@
  * The rules of horizontal pod autoscalers, for both versions of the API.
  * Source: pkg/apis/autoscaling/validation, pkg/apis/autoscaling/v2/defaults.go (v1.36).
  */
+import { semanticEqual } from "../../json_values.ts";
 import type { KubeObject } from "../../meta.ts";
 import { checkDns1123Label, checkPathSegment } from "../../names.ts";
 import { canonicalQuantity, compareQuantities } from "../../quantity.ts";
@@ -233,9 +234,7 @@ function validate(draft: KubeObject): FieldError[] {
   const problems = new Problems();
   const spec: Partial<HorizontalPodAutoscaler["spec"]> = draft.spec ?? {};
   const { minReplicas, maxReplicas = 0, metrics = [], behavior } = spec;
-  if (minReplicas !== undefined && minReplicas < 1) {
-    problems.invalid("spec.minReplicas", minReplicas, "must be greater than or equal to 1");
-  }
+  problems.nonNegative("spec.minReplicas", minReplicas);
   if (maxReplicas === 0) {
     problems.required("spec.maxReplicas", "must be set and greater than 0");
   } else if (maxReplicas < 0) {
@@ -261,6 +260,9 @@ function validateStatusUpdate(draft: KubeObject): FieldError[] {
   const problems = new Problems();
   problems.nonNegative("status.currentReplicas", draft.status?.currentReplicas);
   problems.nonNegative("status.desiredReplicas", draft.status?.desiredReplicas);
+  (draft as HorizontalPodAutoscaler).status?.conditions?.forEach(({ observedGeneration }, index) =>
+    problems.nonNegative(`status.conditions[${index}].observedGeneration`, observedGeneration)
+  );
   return problems.errors;
 }
 
@@ -295,7 +297,6 @@ export const autoscalerRules: Rules = {
   ...ownStatus(),
   validate,
   validateStatusUpdate,
-  generationFields: [],
   columns: columnsOf((object) => object as HorizontalPodAutoscaler),
 };
 
@@ -309,5 +310,7 @@ export const autoscalerV1Rules: Rules = {
     if (!hasMetrics) draft.spec.targetCPUUtilizationPercentage ??= DEFAULT_CPU_PERCENT;
   },
   validate: (draft) => validate(toV2(draft)),
+  // A part of the spec is in annotations.
+  isNewGeneration: (draft, old) => !semanticEqual(toV2(draft).spec, toV2(old).spec),
   columns: columnsOf(toV2),
 };

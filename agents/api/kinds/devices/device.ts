@@ -5,7 +5,7 @@
  */
 import { checkDns1123Label, checkDns1123Subdomain, checkLabelValue } from "../../names.ts";
 import { checkQualifiedName } from "../../names.ts";
-import { compareQuantities, nanosOf, unitsOf } from "../../quantity.ts";
+import { compareQuantities, milliOf, nanosOf, unitsOf } from "../../quantity.ts";
 import type {
   CapacityRequestPolicy,
   CapacityRequestPolicyRange,
@@ -207,8 +207,11 @@ function validateRange(problems: Problems, at: string, { most, usual, validRange
   if (unitsOf(step) <= 0) return problems.invalid(`${at}.step`, step, "must be greater than zero");
   const isWide = nanosOf(min) + nanosOf(step) > nanosOf(most);
   refuse(isWide, "step", step, `one step ${step} is larger than capacity value: ${most}`);
+  // A range with a fraction counts in thousandths.
+  const hasFraction = [min, max, step].some((amount) => nanosOf(amount) % 1_000_000_000n !== 0n);
+  const countOf = hasFraction ? milliOf : unitsOf;
   for (const value of max === undefined ? [usual] : [usual, max]) {
-    const isOff = (unitsOf(value) - unitsOf(min)) % unitsOf(step) !== 0;
+    const isOff = (countOf(value) - countOf(min)) % countOf(step) !== 0;
     const detail = `value is not a multiple of a given step (${step}) from (${min})`;
     refuse(isOff, "step", value, detail);
   }
@@ -260,7 +263,11 @@ function validateReach(problems: Problems, at: string, device: Device, isAsked: 
   else if (given.length > 1) problems.invalid(at, `{${given.join(", ")}}`, detail);
 }
 
-function validateTaint(problems: Problems, at: string, { key, value, effect }: DeviceTaint): void {
+export function validateTaint(
+  problems: Problems,
+  at: string,
+  { key, value, effect }: Partial<DeviceTaint>,
+): void {
   problems.checkName(`${at}.key`, key ?? "", checkQualifiedName);
   if (value) problems.checkName(`${at}.value`, value, checkLabelValue);
   problems.oneOf(`${at}.effect`, effect, TAINT_EFFECTS);

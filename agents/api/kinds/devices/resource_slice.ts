@@ -152,6 +152,7 @@ export const resourceSliceRules: Rules = {
   selectableFields: {
     "spec.nodeName": (slice) => slice.spec?.nodeName ?? "",
     "spec.driver": (slice) => slice.spec?.driver ?? "",
+    "spec.pool.name": (slice) => slice.spec?.pool?.name ?? "",
   },
   columns: [
     nameColumn,

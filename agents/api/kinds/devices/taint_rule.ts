@@ -1,5 +1,74 @@
-/** The rules of DeviceTaintRules. */
-import type { Rules } from "../../resource.ts";
-import { ownStatus } from "../prepare.ts";
+/**
+ * Defaults, validation and columns of DeviceTaintRule, which taints the devices that it selects.
+ * Source: pkg/apis/resource/validation, pkg/registry/resource/devicetaintrule (v1.37).
+ */
+import type { KubeObject } from "../../meta.ts";
+import { checkDns1123Label } from "../../names.ts";
+import type { FieldError, RuleContext, Rules } from "../../resource.ts";
+import type { DeviceTaint, DeviceTaintRule } from "../../schema/generated/resource_v1.ts";
+import { ageSince, formatTime } from "../../time.ts";
+import { ageColumn, column, nameColumn } from "../columns.ts";
+import { validateConditions } from "../conditions.ts";
+import { OWNERS_METADATA, restoreFields } from "../prepare.ts";
+import { Problems } from "../problems.ts";
+import { validateDriverName } from "../storage/volume_sources.ts";
+import { validatePoolName, validateTaint } from "./device.ts";
+import { tooMany } from "./requests.ts";
 
-export const taintRuleRules: Rules = ownStatus();
+const MAX_CONDITIONS = 8;
+
+function taintOf({ spec }: KubeObject): Partial<DeviceTaint> {
+  return spec?.taint ?? {};
+}
+
+/** Tolerations count from when the taint got its effect. */
+function stampTaint(draft: KubeObject, old: KubeObject | null, { nowMillis }: RuleContext): void {
+  const taint = taintOf(draft);
+  const before = old === null ? {} : taintOf(old);
+  const isStale = taint.effect !== before.effect && taint.timeAdded === before.timeAdded;
+  if (taint.timeAdded && !isStale) return;
+  draft.spec = { ...draft.spec, taint: { ...taint, timeAdded: formatTime(nowMillis) } };
+}
+
+function validate(draft: KubeObject): FieldError[] {
+  const problems = new Problems();
+  const { driver, pool, device } = (draft as DeviceTaintRule).spec?.deviceSelector ?? {};
+  const at = "spec.deviceSelector";
+  if (driver !== undefined) validateDriverName(problems, `${at}.driver`, driver);
+  if (pool !== undefined) validatePoolName(problems, `${at}.pool`, pool);
+  if (device !== undefined) problems.checkName(`${at}.device`, device, checkDns1123Label);
+  validateTaint(problems, "spec.taint", taintOf(draft));
+  return problems.errors;
+}
+
+export const taintRuleRules: Rules = {
+  returnDeletedObject: true,
+  statusKeeps: OWNERS_METADATA,
+  prepareForCreate: (draft, context) => {
+    draft.status = {};
+    stampTaint(draft, null, context);
+  },
+  prepareForUpdate: (draft, old, context) => {
+    restoreFields(draft, old, ["status"]);
+    stampTaint(draft, old, context);
+  },
+  validate,
+  validateStatusUpdate: (draft) => {
+    const problems = new Problems();
+    const { conditions = [] } = (draft as DeviceTaintRule).status ?? {};
+    validateConditions(problems, "status.conditions", conditions);
+    tooMany(problems, "status.conditions", conditions.length, MAX_CONDITIONS);
+    return problems.errors;
+  },
+  columns: [
+    nameColumn,
+    column("Key", "Key of the taint.", (rule) => taintOf(rule).key ?? ""),
+    column("Value", "Value of the taint.", (rule) => taintOf(rule).value ?? ""),
+    column("Effect", "Effect of the taint.", (rule) => taintOf(rule).effect ?? ""),
+    column("TimeAdded", "Time since the taint got its effect.", (rule, nowMillis) => {
+      const { timeAdded } = taintOf(rule);
+      return timeAdded ? ageSince(timeAdded, nowMillis) : "";
+    }),
+    ageColumn,
+  ],
+};

@@ -20,6 +20,7 @@ import { validateClientConfig } from "../admission/webhooks.ts";
 import { restoreFields } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { approvalOf, APPROVED_ANNOTATION } from "./approval.ts";
+import { definitionColumns } from "./definition_columns.ts";
 import { findField } from "./field_path.ts";
 import { namePlacesOnce } from "./shared_places.ts";
 import { validateStructuralSchema } from "./structural_schema.ts";
@@ -400,6 +401,7 @@ export const CLEANUP_FINALIZER = "customresourcecleanup.apiextensions.k8s.io";
 export const customResourceDefinitionRules: Rules = {
   allowUnconditionalUpdate: false,
   setDefaults,
+  columns: definitionColumns,
   deletionFinalizers: [CLEANUP_FINALIZER],
   markDeleted: (draft, nowMillis) => {
     const { status } = draft as CustomResourceDefinition;

@@ -10,12 +10,6 @@ import { Problems } from "../problems.ts";
 
 export type { Lease, LeaseSpec } from "../../schema/generated/coordination_v1.ts";
 
-/** Leaders that the server chooses are a feature that is off. */
-function dropCoordination({ spec }: KubeObject): void {
-  delete spec?.strategy;
-  delete spec?.preferredHolder;
-}
-
 function validate(draft: KubeObject): FieldError[] {
   const problems = new Problems();
   const spec = (draft as Lease).spec ?? {};
@@ -30,7 +24,6 @@ function validate(draft: KubeObject): FieldError[] {
 export const leaseRules: Rules = {
   allowCreateOnUpdate: true,
   allowUnconditionalUpdate: false,
-  setDefaults: dropCoordination,
   validate,
   generationFields: [],
   columns: [

@@ -15,7 +15,6 @@ import type {
   Volume,
 } from "../../schema/generated/core_v1.ts";
 import { setSourceDefaults } from "../storage/volume_sources.ts";
-import { setPodLevelDefaults } from "./pod_level_defaults.ts";
 
 const FILE_MODE = 0o644;
 const TOKEN_SECONDS = 3600;
@@ -50,7 +49,6 @@ export function setPodDefaults(pod: Pod): void {
       for (const port of container.ports ?? []) port.hostPort ??= port.containerPort;
     }
   }
-  setPodLevelDefaults(spec);
   spec.enableServiceLinks ??= true;
   if ((spec.terminationGracePeriodSeconds ?? 0) < 0) spec.terminationGracePeriodSeconds = 1;
 }
@@ -172,9 +170,6 @@ function setVolumeDefaults(volume: Volume): void {
   if (volume.projected) {
     volume.projected.defaultMode ??= FILE_MODE;
     for (const source of volume.projected.sources ?? []) {
-      // Both fields belong to disabled features.
-      delete source.clusterTrustBundle;
-      delete source.podCertificate;
       if (source.serviceAccountToken) {
         source.serviceAccountToken.expirationSeconds ??= TOKEN_SECONDS;
       }

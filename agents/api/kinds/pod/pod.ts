@@ -6,10 +6,12 @@ import type { KubeObject } from "../../meta.ts";
 import type { FieldError, RuleContext, Rules } from "../../resource.ts";
 import type { Pod } from "../../schema/generated/core_v1.ts";
 import { formatTime } from "../../time.ts";
+import { restoreFields } from "../prepare.ts";
 import { copyAppArmor } from "./app_armor.ts";
 import { podColumns } from "./columns.ts";
 import { DEFAULT_GRACE_SECONDS, setPodDefaults } from "./defaults.ts";
 import { spellOutLabelKeys } from "./label_keys.ts";
+import { setPodLevelDefaults } from "./pod_level_defaults.ts";
 import { podSubresources } from "./subresources.ts";
 import { qosClassOf } from "./qos.ts";
 import { validatePod } from "./validate.ts";
@@ -47,9 +49,19 @@ function gateCondition(pod: Pod, nowMillis: number): void {
 function prepareForCreate(draft: KubeObject, { nowMillis, warn }: RuleContext): void {
   const pod = draft as Pod;
   for (const warning of copyAppArmor(pod)) warn?.(warning);
+  setPodLevelDefaults(pod.spec);
   pod.status = { phase: "Pending", qosClass: qosClassOf(pod.spec) };
   spellOutLabelKeys(pod);
   gateCondition(pod, nowMillis);
+}
+
+function prepareForUpdate(draft: KubeObject, old: KubeObject): void {
+  restoreFields(draft, old, ["status"]);
+  // Older clients do not know the field and leave it out.
+  const resources = old.spec?.resources;
+  if (resources !== undefined && draft.spec.resources === undefined) {
+    draft.spec = { ...draft.spec, resources };
+  }
 }
 
 /** Two fields with the same meaning; the older one has precedence. */
@@ -60,6 +72,9 @@ function matchAddresses(pod: Pod): void {
   else if (podIPs?.[0] !== undefined) pod.status = { ...pod.status, podIP: podIPs[0].ip };
 }
 
+/** Fields of the status that older kubelets leave out. */
+const KEPT_STATUS = ["qosClass", "resourceClaimStatuses", "extendedResourceClaimStatus"] as const;
+
 function prepareForStatusUpdate(draft: KubeObject, old: KubeObject): void {
   const pod = draft as Pod;
   const before = old as Pod;
@@ -68,9 +83,11 @@ function prepareForStatusUpdate(draft: KubeObject, old: KubeObject): void {
   if (deletionTimestamp !== undefined) pod.metadata.deletionTimestamp = deletionTimestamp;
   else if (pod.metadata.deletionTimestamp !== undefined) delete pod.metadata.deletionTimestamp;
   if (ownerReferences !== undefined) pod.metadata.ownerReferences = ownerReferences;
-  if (pod.status !== undefined && pod.status.qosClass === undefined) {
-    const qosClass = before.status?.qosClass;
-    if (qosClass !== undefined) pod.status = { ...pod.status, qosClass };
+  for (const field of KEPT_STATUS) {
+    const value = before.status?.[field];
+    if (value !== undefined && pod.status !== undefined && pod.status[field] === undefined) {
+      pod.status = { ...pod.status, [field]: value };
+    }
   }
   matchAddresses(pod);
   keepObservedGeneration(pod, before);
@@ -96,10 +113,7 @@ export const podRules: Rules = {
   isEvaluatedBySpec: true,
   setDefaults: (draft) => setPodDefaults(draft as Pod),
   prepareForCreate,
-  prepareForUpdate: (draft, old) => {
-    if (old.status === undefined) delete draft.status;
-    else draft.status = old.status;
-  },
+  prepareForUpdate,
   prepareForStatusUpdate,
   validate: (draft) => validatePod(draft as Pod),
   validateMeta: (draft) => validatePodMeta(draft as Pod),

@@ -9,10 +9,15 @@ export type QosClass = "Guaranteed" | "Burstable" | "BestEffort";
 
 const COMPUTE = ["cpu", "memory"] as const;
 
+/** True if the pod's own `resources` have a request or a limit. */
+export function hasPodLevelAmounts({ resources }: PodSpec): boolean {
+  if (resources === undefined) return false;
+  return Object.keys({ ...resources.requests, ...resources.limits }).length > 0;
+}
+
 /** @returns the class; it never changes during a pod's life. */
 export function qosClassOf(spec: PodSpec): QosClass {
-  const podLevel = spec.resources;
-  if (podLevel !== undefined) return classOf([podLevel]);
+  if (hasPodLevelAmounts(spec)) return classOf([spec.resources ?? {}]);
   const containers = [...spec.containers ?? [], ...spec.initContainers ?? []];
   return classOf(containers.map((container) => container.resources ?? {}));
 }

@@ -8,6 +8,7 @@ import type { FieldError, SubresourceRules } from "../../resource.ts";
 import type { Container, Pod, ResourceRequirements } from "../../schema/generated/core_v1.ts";
 import { restoreFields } from "../prepare.ts";
 import { Problems } from "../problems.ts";
+import { setPodLevelDefaults } from "./pod_level_defaults.ts";
 import { qosClassOf } from "./qos.ts";
 
 /** Annotation of pods that a kubelet runs from a local file. */
@@ -63,6 +64,7 @@ function prepareResize(draft: KubeObject, old: KubeObject): void {
     spec.initContainers = resized(sent.initContainers, before.initContainers);
   }
   if (sent.resources !== undefined) spec.resources = sent.resources;
+  setPodLevelDefaults(spec);
   draft.spec = spec;
 }
 
@@ -96,21 +98,18 @@ function validateContainers(
   before.forEach((old, index) => {
     const container = now[index];
     const at = `spec.${field}[${index}]`;
-    if (field === "initContainers" && old.restartPolicy !== "Always") {
-      if (!semanticEqual(container, old)) {
-        const detail = "resources for non-sidecar init containers are immutable";
-        problems.forbidden("spec", detail);
-      }
-      return;
-    }
     for (const list of ["requests", "limits"] as const) {
       if (isRemoved(container.resources, old.resources, list)) {
         const detail = `resource ${list} cannot be removed`;
         problems.forbidden(`${at}.resources.${list}`, detail);
       }
     }
-    if (!semanticEqual(fixedPart(container), fixedPart(old))) {
+    if (semanticEqual(fixedPart(container), fixedPart(old))) return;
+    if (field === "containers") {
       problems.forbidden("spec", "only cpu and memory resources are mutable");
+    } else {
+      const detail = "only cpu and memory resources for init or sidecar containers are mutable";
+      problems.forbidden(at, detail);
     }
   });
 }

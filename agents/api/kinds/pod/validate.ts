@@ -54,11 +54,8 @@ export function validatePod(pod: Pod): FieldError[] {
 
 /** Checks that templates skip, although no pod can be created from a template that fails them. */
 function validateOnlyOfPods(problems: Problems, spec: PodSpec): void {
-  (spec.volumes ?? []).forEach(({ name: _name, image, ...others }, index) => {
-    const { projected } = others;
+  (spec.volumes ?? []).forEach(({ projected }, index) => {
     const at = `spec.volumes[${index}]`;
-    const isImage = image !== undefined && Object.keys(others).length === 0;
-    if (isImage && !image.reference) problems.required(`${at}.image.reference`);
     if (spec.serviceAccountName) return;
     (projected?.sources ?? []).forEach(({ serviceAccountToken }, place) => {
       if (serviceAccountToken === undefined) return;

@@ -3,6 +3,9 @@
  * Source: ValidateSecurityContext, validateSeccompProfileField and ValidateAppArmorProfileField of
  * pkg/apis/core/validation (v1.36).
  */
+import type { KubeObject } from "../../meta.ts";
+import type { Json } from "../../patch/outcome.ts";
+import type { FieldError } from "../../resource.ts";
 import { rangeMessage } from "../../names.ts";
 import type {
   AppArmorProfile,
@@ -53,16 +56,32 @@ export function validateContainerSecurity(
     const detail = "cannot set `allowPrivilegeEscalation` to false and `privileged` to true";
     problems.invalid(at, security, detail);
   }
-  const addsAdmin = (capabilities?.add ?? []).includes("CAP_SYS_ADMIN");
-  if (allowPrivilegeEscalation === false && addsAdmin) {
-    problems.invalid(
-      at,
-      security,
-      "cannot set `allowPrivilegeEscalation` to false and `capabilities.Add` CAP_SYS_ADMIN",
-    );
+  if (allowPrivilegeEscalation === false && addsAdmin(capabilities)) {
+    problems.invalid(at, security, ADMIN_WITHOUT_ESCALATION);
   }
   validateWindowsOptions(problems, `${at}.windowsOptions`, security.windowsOptions);
   validateAppArmor(problems, `${at}.appArmorProfile`, security.appArmorProfile);
+}
+
+const ADMIN_WITHOUT_ESCALATION =
+  "cannot set `allowPrivilegeEscalation` to false and `capabilities.Add` CAP_SYS_ADMIN";
+
+function addsAdmin(capabilities: SecurityContext["capabilities"]): boolean {
+  return capabilities?.add?.includes("CAP_SYS_ADMIN") === true;
+}
+
+/**
+ * True for an error that does not prevent an update: a pod or template that already has
+ * CAP_SYS_ADMIN without allowing privilege escalation can also disallow it explicitly.
+ */
+export function isAllowedOnUpdate({ path, detail }: FieldError, old: KubeObject): boolean {
+  if (detail !== ADMIN_WITHOUT_ESCALATION) return false;
+  // The path ends with a container and its security context.
+  const steps = path.split(".").slice(0, -2);
+  const spec: Partial<PodSpec> = steps.reduce<Json>((at, key) => at?.[key], old) ?? {};
+  return [spec.containers, spec.initContainers, spec.ephemeralContainers].flat().some((one) =>
+    !one?.securityContext?.allowPrivilegeEscalation && addsAdmin(one?.securityContext?.capabilities)
+  );
 }
 
 /** Validates the pod's security context, which applies to all containers. */

@@ -3,7 +3,7 @@
  * Source: ValidatePodStatusUpdate, ContainerShouldRestart (v1.36).
  */
 import { checkAddress, parseAddress } from "../../ip.ts";
-import { checkQualifiedName } from "../../names.ts";
+import { checkQualifiedName, rangeMessage } from "../../names.ts";
 import type { FieldError } from "../../resource.ts";
 import type {
   Container,
@@ -37,7 +37,10 @@ export function validatePodStatusUpdate(pod: Pod, old: Pod): FieldError[] {
   for (const { type } of status.conditions ?? []) {
     if (!SYSTEM_CONDITIONS.has(type)) validateConditionType(problems, pod, type);
   }
-  for (const list of STATUS_LISTS) validateRestarts(problems, list, { pod, old });
+  for (const list of STATUS_LISTS) {
+    validateRestarts(problems, list, { pod, old });
+    if (status[list] !== before[list]) validateUsers(problems, list, pod);
+  }
   // Values that are shared with the previous version were validated with it.
   if (status.podIPs !== before.podIPs) validateAddresses(problems, "podIPs", status.podIPs);
   if (status.hostIPs !== before.hostIPs) {
@@ -82,6 +85,26 @@ const STATUS_LISTS = [
   "initContainerStatuses",
   "ephemeralContainerStatuses",
 ] as const;
+
+const MAX_USER_ID = 2 ** 32 - 1;
+
+/** An image can have a user whose ID is too large for a security context. */
+function validateUsers(problems: Problems, list: (typeof STATUS_LISTS)[number], pod: Pod): void {
+  pod.status?.[list]?.forEach(({ user }, index) => {
+    if (user?.linux === undefined) return;
+    const at = `status.${list}[${index}].user.linux`;
+    if (pod.spec.os?.name === "windows") {
+      return problems.forbidden(at, "cannot be set for a windows pod");
+    }
+    const check = (field: string, id = 0) => {
+      if (id >= 0 && id <= MAX_USER_ID) return;
+      problems.invalid(`${at}.${field}`, id, rangeMessage(0, MAX_USER_ID));
+    };
+    check("uid", user.linux.uid);
+    check("gid", user.linux.gid);
+    user.linux.supplementalGroups?.forEach((id, i) => check(`supplementalGroups[${i}]`, id));
+  });
+}
 
 /** A container that has terminated and is not restarted must not become running again. */
 function validateRestarts(

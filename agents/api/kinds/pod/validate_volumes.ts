@@ -18,6 +18,7 @@ import {
   validateHostPath,
   validateSharedSource,
 } from "../storage/volume_sources.ts";
+import { validateCredentials } from "./validate_credentials.ts";
 import { validateFieldRef, validateResourceFieldRef } from "./validate_references.ts";
 
 const PULL_POLICIES = ["Always", "IfNotPresent", "Never"];
@@ -99,6 +100,7 @@ function validateOnlySource(problems: Problems, at: string, volume: Volume): voi
     }
   }
   if (volume.image !== undefined) {
+    if (!volume.image.reference) problems.required(`${at}.image.reference`);
     problems.oneOf(`${at}.image.pullPolicy`, volume.image.pullPolicy, PULL_POLICIES);
   }
   validateEphemeral(problems, `${at}.ephemeral`, volume);
@@ -137,6 +139,10 @@ function validateProjected(problems: Problems, at: string, { projected }: Volume
     for (const { path } of shown) take(path, path);
     const token = source.serviceAccountToken;
     if (token !== undefined) validateToken(problems, { at, place }, token);
+    for (const [field, path] of validateCredentials(problems, place, source)) {
+      validateLocalPath(problems, `${place}.${field}`, path);
+      take(path, path);
+    }
     if (Object.values(source).filter((one) => one !== undefined).length > 1) {
       problems.forbidden(place, "may not specify more than 1 volume type per source");
     }

@@ -1,7 +1,7 @@
 /**
  * The rules of pod groups: pods that are placed together, and how many it takes.
- * Source: pkg/apis/scheduling (v1beta1 of v1.37), its printers; the gates GenericWorkload,
- * GangScheduling and TopologyAwareWorkloadScheduling on. Fields of others are refused by name.
+ * Source: pkg/apis/scheduling (v1beta1 of v1.37), its printers; the gates GenericWorkload and
+ * TopologyAwareWorkloadScheduling on.
  */
 import { findCondition } from "../../conditions.ts";
 import type { Condition, KubeObject } from "../../meta.ts";
@@ -12,9 +12,8 @@ import {
   type NameCheck,
 } from "../../names.ts";
 import type { FieldError, Rules } from "../../resource.ts";
-import type { PodGroupSpec as OlderSpec } from "../../schema/generated/scheduling_v1alpha2.ts";
 import type {
-  PodGroup as StoredPodGroup,
+  PodGroup,
   PodGroupSchedulingConstraints,
   PodGroupSchedulingPolicy,
   PodGroupSpec,
@@ -26,38 +25,67 @@ import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
 import { tooMany } from "../devices/requests.ts";
 import { Problems } from "../problems.ts";
 
-export type PodGroup = StoredPodGroup & { spec: Pick<OlderSpec, "podGroupTemplateRef"> };
+export type { PodGroup } from "../../schema/generated/scheduling_v1beta1.ts";
 
 /** The condition that tells whether a group has been placed. */
 export const SCHEDULED = "PodGroupInitiallyScheduled";
 
-/** Fields that are not supported yet, with the message for each. */
-const NOT_SERVED = {
-  resourceClaims: "claims shared by a group are not supported",
-  priorityClassName: "a group's own priority is not supported, its pods' priorities count",
-  priority: "a group's own priority is not supported, its pods' priorities count",
-} as const;
+const MAX_PRIORITY = 1_000_000_000;
 
-/** Rejects fields of a group or its template that are not supported. */
-export function refuseUnserved(
-  problems: Problems,
-  at: string,
-  spec: PodGroupSpec | PodGroupTemplate,
-): void {
-  for (const [field, detail] of Object.entries(NOT_SERVED)) {
-    const value: unknown = spec[field as keyof typeof NOT_SERVED];
-    const isEmpty = value === undefined || value === null || value === "" ||
-      (Array.isArray(value) && value.length === 0);
-    if (!isEmpty) problems.forbidden(`${at}.${field}`, detail);
+/** The fields that a group and its template share. */
+type GroupFields = Partial<PodGroupSpec | PodGroupTemplate>;
+
+export function validateGroupFields(problems: Problems, at: string, spec: GroupFields): void {
+  const { disruptionMode, priorityClassName, priority = 0, resourceClaims = [] } = spec;
+  validatePolicy(problems, `${at}.schedulingPolicy`, spec.schedulingPolicy);
+  validateConstraints(problems, `${at}.schedulingConstraints`, spec.schedulingConstraints);
+  if (resourceClaims.length > 0) {
+    problems.forbidden(`${at}.resourceClaims`, "claims shared by a group are not supported");
   }
-  // Pods are evicted individually, as with the default.
-  if (spec.disruptionMode !== undefined && spec.disruptionMode.single === undefined) {
-    problems.forbidden(`${at}.disruptionMode`, "evicting a group as a whole is not supported");
+  if (disruptionMode !== undefined) {
+    validateUnion(problems, `${at}.disruptionMode`, disruptionMode, ["single", "all"]);
+  }
+  if (priorityClassName) {
+    problems.checkName(`${at}.priorityClassName`, priorityClassName, checkDns1123Subdomain);
+  }
+  if (priority > MAX_PRIORITY) {
+    problems.invalid(`${at}.priority`, priority, `must be less than or equal to ${MAX_PRIORITY}`);
   }
 }
 
+/** Only the size of a gang can change. */
+export function validateGroupChange(
+  problems: Problems,
+  at: string,
+  now: GroupFields = {},
+  before: GroupFields = {},
+): void {
+  if (!(now.schedulingPolicy?.gang && before.schedulingPolicy?.gang)) {
+    problems.immutable(`${at}.schedulingPolicy`, now.schedulingPolicy, before.schedulingPolicy);
+  }
+  for (const field of ["schedulingConstraints", "priorityClassName", "priority"] as const) {
+    problems.immutable(`${at}.${field}`, now[field], before[field]);
+  }
+  // Groups of v1alpha2 have no default.
+  if (!now.disruptionMode?.all !== !before.disruptionMode?.all) {
+    problems.invalid(`${at}.disruptionMode`, now.disruptionMode, "field is immutable");
+  }
+}
+
+function validateUnion<T extends object>(
+  problems: Problems,
+  at: string,
+  union: T,
+  members: readonly (keyof T & string)[],
+): void {
+  const given = members.filter((member) => union[member] !== undefined);
+  const names = members.map((member) => `\`${member}\``).join(", ");
+  if (given.length === 0) problems.invalid(at, "", `must specify one of: ${names}`);
+  if (given.length > 1) problems.invalid(at, `{${names}}`, `must specify exactly one of: ${names}`);
+}
+
 /** Validates the topology constraints: at most one node label. */
-export function validateConstraints(
+function validateConstraints(
   problems: Problems,
   at: string,
   constraints: PodGroupSchedulingConstraints | null | undefined,
@@ -71,16 +99,12 @@ export function validateConstraints(
 }
 
 /** Validates the policy: exactly one, and a gang of at least one pod. */
-export function validatePolicy(
+function validatePolicy(
   problems: Problems,
   at: string,
   policy: PodGroupSchedulingPolicy = {},
 ): void {
-  const given = (["basic", "gang"] as const).filter((field) => policy[field] !== undefined);
-  if (given.length === 0) problems.invalid(at, "", "must specify one of: `basic`, `gang`");
-  if (given.length > 1) {
-    problems.invalid(at, "{`basic`, `gang`}", "must specify exactly one of: `basic`, `gang`");
-  }
+  validateUnion(problems, at, policy, ["basic", "gang"]);
   if (policy.gang === undefined) return;
   const { minCount = 0 } = policy.gang;
   const path = `${at}.gang.minCount`;
@@ -107,24 +131,14 @@ function validate(draft: KubeObject): FieldError[] {
     requireName(problems, "spec.workloadRef.workloadName", workloadName, checkDns1123Subdomain);
     requireName(problems, "spec.workloadRef.templateName", templateName, checkDns1123Label);
   }
-  validatePolicy(problems, "spec.schedulingPolicy", spec?.schedulingPolicy);
-  if (spec === undefined) return problems.errors;
-  validateConstraints(problems, "spec.schedulingConstraints", spec.schedulingConstraints);
-  refuseUnserved(problems, "spec", spec);
+  validateGroupFields(problems, "spec", spec ?? {});
   return problems.errors;
 }
 
 function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
   const problems = new Problems();
-  const fixed = [
-    "workloadRef",
-    "schedulingPolicy",
-    "schedulingConstraints",
-    "disruptionMode",
-  ];
-  for (const field of fixed) {
-    problems.immutable(`spec.${field}`, draft.spec?.[field], old.spec?.[field]);
-  }
+  problems.immutable("spec.workloadRef", draft.spec?.workloadRef, old.spec?.workloadRef);
+  validateGroupChange(problems, "spec", draft.spec, old.spec);
   return problems.errors;
 }
 
@@ -151,6 +165,9 @@ export const podGroupRules: Rules = {
   ...ownStatus(),
   statusKeeps: OWNERS_METADATA,
   generationFields: [],
+  setDefaults: (draft) => {
+    (draft.spec ??= {}).disruptionMode ??= { single: {} };
+  },
   validate,
   validateUpdate,
   validateStatusUpdate,

@@ -8,17 +8,18 @@ import {
   updateProblems,
   worded,
 } from "../../../../tests/support/kinds.ts";
+import { SCHEDULED } from "./pod_group.ts";
 
 const gang = { schedulingPolicy: { gang: { minCount: 3 } } };
 
 Deno.test("PodGroup: needs exactly one policy, and a gang needs a minCount of at least 1", () => {
   const row = rows.podGroups;
   const at = "spec.schedulingPolicy";
-  const reference = { workload: { workloadName: "train", podGroupTemplateName: "workers" } };
+  const reference = { workloadName: "train", templateName: "workers" };
   const cases: readonly [Record<string, unknown>, readonly string[]][] = [
     [gang, []],
     [{ schedulingPolicy: { basic: {} } }, []],
-    [{ ...gang, podGroupTemplateRef: reference }, []],
+    [{ ...gang, workloadRef: reference }, []],
     [{}, [`${at}: Invalid value: "": must specify one of: \`basic\`, \`gang\``]],
     [{ schedulingPolicy: { basic: {}, gang: { minCount: 1 } } }, [
       `${at}: Invalid value: "{\`basic\`, \`gang\`}": must specify exactly one of: ` +
@@ -28,15 +29,18 @@ Deno.test("PodGroup: needs exactly one policy, and a gang needs a minCount of at
     [{ schedulingPolicy: { gang: { minCount: -1 } } }, [
       `${at}.gang.minCount: Invalid value: -1: must be greater than or equal to 1`,
     ]],
-    [{ ...gang, podGroupTemplateRef: {} }, [
-      'spec.podGroupTemplateRef: Invalid value: "": must specify one of: `workload`',
+    [{ ...gang, workloadRef: { workloadName: "train" } }, [
+      "spec.workloadRef.templateName: Required value",
     ]],
-    [{ ...gang, disruptionMode: "PodGroup" }, [
-      "spec.disruptionMode: Forbidden: evicting a group as a whole is not supported",
+    [{ ...gang, disruptionMode: { all: {} }, priorityClassName: "high", priority: 5 }, []],
+    [{ ...gang, disruptionMode: {} }, [
+      'spec.disruptionMode: Invalid value: "": must specify one of: `single`, `all`',
     ]],
-    [{ ...gang, disruptionMode: "Pod" }, []],
-    [{ ...gang, priority: 5 }, [
-      "spec.priority: Forbidden: a group's own priority is not supported, its pods' priorities count",
+    [{ ...gang, priority: 1e9 + 1 }, [
+      "spec.priority: Invalid value: 1000000001: must be less than or equal to 1000000000",
+    ]],
+    [{ ...gang, resourceClaims: [{ name: "gpu" }] }, [
+      "spec.resourceClaims: Forbidden: claims shared by a group are not supported",
     ]],
     [{ ...gang, schedulingConstraints: {} }, []],
     [{ ...gang, schedulingConstraints: { topology: [{ key: "example.com/rack" }] } }, []],
@@ -52,17 +56,22 @@ Deno.test("PodGroup: needs exactly one policy, and a gang needs a minCount of at
   }
 });
 
-Deno.test("PodGroup: policy is immutable, and the table shows the status", () => {
+Deno.test("PodGroup: only the size of a gang can change, and the table shows the status", () => {
   const row = rows.podGroups;
   const group = prepared(row, { spec: gang });
   assert.deepEqual(cells(row, group).slice(0, 4), ["x", "Gang", "<none>", "Pending"]);
   const draft = structuredClone(group);
   draft.spec.schedulingPolicy.gang.minCount = 2;
+  assert.deepEqual(updateProblems(row, draft, group), []);
+  assert.deepEqual(group.spec.disruptionMode, { single: {} });
+  const whole = prepared(row, { spec: { ...gang, disruptionMode: { all: {} } } });
+  assert.match(updateProblems(row, whole, group)[0], /^spec.disruptionMode: .*is immutable/);
+  draft.spec.schedulingPolicy = { basic: {} };
   assert.match(updateProblems(row, draft, group)[0], /^spec.schedulingPolicy: .*is immutable/);
   const kept = structuredClone(group);
   kept.spec.schedulingConstraints = { topology: [{ key: "rack" }] };
   assert.match(updateProblems(row, kept, group)[0], /^spec.schedulingConstraints: .*is immutable/);
-  const condition = { type: "PodGroupScheduled", status: "True", reason: "Scheduled", message: "" };
+  const condition = { type: SCHEDULED, status: "True", reason: "Scheduled", message: "" };
   const lastTransitionTime = "2030-01-01T00:00:00Z";
   const told = { ...group, status: { conditions: [{ ...condition, lastTransitionTime }] } };
   assert.deepEqual(worded(row.rules.validateStatusUpdate?.(told, group)), []);
@@ -70,7 +79,7 @@ Deno.test("PodGroup: policy is immutable, and the table shows the status", () =>
   const untimed = { ...group, status: { conditions: [condition, condition] } };
   assert.deepEqual(worded(row.rules.validateStatusUpdate?.(untimed, group)), [
     "status.conditions[0].lastTransitionTime: Required value",
-    'status.conditions[1].type: Duplicate value: "PodGroupScheduled"',
+    'status.conditions[1].type: Duplicate value: "PodGroupInitiallyScheduled"',
     "status.conditions[1].lastTransitionTime: Required value",
   ]);
 });
@@ -91,7 +100,42 @@ Deno.test("workload: accepts at most eight templates with unique names, which ar
   );
   const draft = structuredClone(workload);
   draft.spec.podGroupTemplates = [{ ...template, name: "other" }];
-  assert.match(updateProblems(row, draft, workload)[0], /is immutable/);
+  assert.deepEqual(updateProblems(row, draft, workload), [
+    "spec.podGroupTemplates[0]: Forbidden: item may not be added",
+    "spec.podGroupTemplates: Forbidden: item may not be removed",
+  ]);
+  draft.spec.podGroupTemplates = [{ ...template, schedulingPolicy: { gang: { minCount: 9 } } }];
+  assert.deepEqual(updateProblems(row, draft, workload), []);
+});
+
+Deno.test("PodGroup v1alpha2: converts to v1beta1 and back, and errors have its field names", () => {
+  const row = rows.podGroupsV1alpha2;
+  const workload = { workloadName: "train", podGroupTemplateName: "workers" };
+  const older = prepared(row, {
+    apiVersion: "scheduling.k8s.io/v1alpha2",
+    spec: { ...gang, podGroupTemplateRef: { workload }, disruptionMode: "PodGroup" },
+    status: { conditions: [{ type: "PodGroupScheduled", status: "True" }] },
+  });
+  assert.deepEqual(problems(row, older), []);
+  assert.deepEqual(cells(row, older).slice(1, 4), ["Gang", "train", "Scheduled"]);
+  const stored = rows.inStoredVersion(rows.podGroups, older);
+  assert.equal(stored.apiVersion, "scheduling.k8s.io/v1beta1");
+  assert.deepEqual(stored.spec, {
+    ...gang,
+    workloadRef: { workloadName: "train", templateName: "workers" },
+    disruptionMode: { all: {} },
+  });
+  assert.equal(stored.status.conditions[0].type, SCHEDULED);
+  assert.equal(rows.inStoredVersion(rows.podGroups, stored), stored);
+  assert.deepEqual(row.storedAs?.fromStored(stored), older);
+  const errorsOf = (spec: object) => problems(row, prepared(row, { spec: { ...gang, ...spec } }));
+  assert.deepEqual(errorsOf({ podGroupTemplateRef: { workload: { workloadName: "train" } } }), [
+    "spec.podGroupTemplateRef.workload.podGroupTemplateName: Required value",
+  ]);
+  assert.deepEqual(errorsOf({ podGroupTemplateRef: {} }), [
+    'spec.podGroupTemplateRef: Invalid value: "": must specify one of: `workload`',
+  ]);
+  assert.match(errorsOf({ disruptionMode: "Some" })[0], /^spec.disruptionMode: Invalid value/);
 });
 
 Deno.test("pod: schedulingGroup needs a valid name", () => {

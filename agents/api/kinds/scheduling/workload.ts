@@ -9,7 +9,7 @@ import type { Workload } from "../../schema/generated/scheduling_v1beta1.ts";
 import { ageColumn, nameColumn } from "../columns.ts";
 import { tooMany } from "../devices/requests.ts";
 import { Problems } from "../problems.ts";
-import { refuseUnserved, requireName, validateConstraints, validatePolicy } from "./pod_group.ts";
+import { requireName, validateGroupChange, validateGroupFields } from "./pod_group.ts";
 
 export type { Workload } from "../../schema/generated/scheduling_v1beta1.ts";
 
@@ -37,23 +37,31 @@ function validate(draft: KubeObject): FieldError[] {
     if (names.has(name)) problems.duplicate(at, name);
     names.add(name);
     requireName(problems, `${at}.name`, name, checkDns1123Label);
-    validatePolicy(problems, `${at}.schedulingPolicy`, template.schedulingPolicy);
-    const constraints = template.schedulingConstraints;
-    validateConstraints(problems, `${at}.schedulingConstraints`, constraints);
-    refuseUnserved(problems, at, template);
+    validateGroupFields(problems, at, template);
   });
+  return problems.errors;
+}
+
+function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
+  const problems = new Problems();
+  problems.immutable("spec.controllerRef", draft.spec?.controllerRef, old.spec?.controllerRef);
+  const path = "spec.podGroupTemplates";
+  const templates = (draft as Workload).spec?.podGroupTemplates ?? [];
+  const before = (old as Workload).spec?.podGroupTemplates ?? [];
+  templates.forEach((template, index) => {
+    const same = before.find(({ name }) => name === template.name);
+    if (same === undefined) problems.forbidden(`${path}[${index}]`, "item may not be added");
+    else validateGroupChange(problems, `${path}[${index}]`, template, same);
+  });
+  if (before.some((one) => !templates.some(({ name }) => name === one.name))) {
+    problems.forbidden(path, "item may not be removed");
+  }
   return problems.errors;
 }
 
 export const workloadRules: Rules = {
   generationFields: [],
   validate,
-  validateUpdate: (draft, old) => {
-    const problems = new Problems();
-    for (const field of ["controllerRef", "podGroupTemplates"]) {
-      problems.immutable(`spec.${field}`, draft.spec?.[field], old.spec?.[field]);
-    }
-    return problems.errors;
-  },
+  validateUpdate,
   columns: [nameColumn, ageColumn],
 };

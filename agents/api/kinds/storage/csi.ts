@@ -51,6 +51,7 @@ function setDriverDefaults(draft: KubeObject): void {
   if ((spec.volumeLifecycleModes ?? []).length === 0) spec.volumeLifecycleModes = ["Persistent"];
   spec.requiresRepublish ??= false;
   spec.seLinuxMount ??= false;
+  spec.preventPodSchedulingIfMissing ??= false;
 }
 
 function validateTokenRequests(problems: Problems, requests: readonly TokenRequest[]): void {

@@ -159,17 +159,21 @@ storage.v1.VolumeAttachmentSpec Volume, node and driver of an attachment.
  attacher Name of the CSI driver.
  source Volume to attach.
  nodeName Name of the node.
+storage.v1.CSINodeStatus State of the CSI drivers of a node.
 storage.v1.VolumeAttachmentStatus Current state of an attachment.
  attached Whether the volume is attached.
  attachmentMetadata Information from the driver that mounting needs.
  attachError Last error of attaching.
  detachError Last error of detaching.
-storagemigration.v1beta1.StorageVersionMigration A request to write all objects of a resource anew, in today's version and with today's encryption key.
-storagemigration.v1beta1.StorageVersionMigrationSpec What is written anew.
+storagemigration.v1.StorageVersionMigration A request to write all objects of a resource anew, in today's version and with today's encryption key.
+storagemigration.v1.StorageVersionMigrationSpec What is written anew.
  resource Group and plural name of the resource.
-storagemigration.v1beta1.StorageVersionMigrationStatus How far a migration is.
+storagemigration.v1.StorageVersionMigrationStatus How far a migration is.
  conditions Running, Succeeded or Failed.
  resourceVersion Objects that changed after this version are up to date without the migration.
+storagemigration.v1beta1.StorageVersionMigration <storagemigration.v1.StorageVersionMigration A request to write all objects of a resource anew, in today's version and with today's encryption key.
+storagemigration.v1beta1.StorageVersionMigrationSpec <storagemigration.v1.StorageVersionMigrationSpec What is written anew.
+storagemigration.v1beta1.StorageVersionMigrationStatus <storagemigration.v1.StorageVersionMigrationStatus How far a migration is.
 meta.v1.GroupResource A resource, in whatever version.
  group API group, "" for core.
  resource Plural name, such as deployments.

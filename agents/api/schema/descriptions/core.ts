@@ -172,7 +172,6 @@ core.v1.PodStatus Current state of a pod.
  extendedResourceClaimStatus ResourceClaim that backs the pod's extended resources.
  allocatedResources Requests that the node has reserved for the pod as a whole.
  resources Requests and limits in force for the pod as a whole.
- nodeAllocatableResourceClaimStatuses Node resources that the pod's claims take.
 core.v1.PodTemplate A stored template of pods.
  template Metadata and spec of the pods.
 core.v1.ReplicationController Keeps a number of identical pods running. Use a Deployment instead.

@@ -3,12 +3,15 @@
  * its default. They are in the files of this directory: one line for a type (`group.version.Type`,
  * optionally `<Type` whose fields mean the same, a sentence), one indented line for a field.
  */
+import { disabledGateOf } from "../disabled_fields.ts";
+import { certificateDescriptions } from "./certificates.ts";
 import { clusterDescriptions } from "./cluster.ts";
 import { coreDescriptions } from "./core.ts";
 import { deviceDescriptions } from "./devices.ts";
 import { partDescriptions } from "./parts.ts";
 import { podDescriptions } from "./pods.ts";
 import { policyDescriptions } from "./policies.ts";
+import { schedulingDescriptions } from "./scheduling.ts";
 import { volumeDescriptions } from "./volumes.ts";
 import { workloadDescriptions } from "./workloads.ts";
 
@@ -81,6 +84,8 @@ function texts(): ReadonlyMap<string, TypeText> {
     volumeDescriptions,
     policyDescriptions,
     deviceDescriptions,
+    certificateDescriptions,
+    schedulingDescriptions,
   ]);
 }
 
@@ -93,6 +98,8 @@ export function describeType(typeName: string): string {
 
 /** @param field its name in JSON. Shared texts are used if the type itself is described. */
 export function describeField(typeName: string, field: string): string {
+  const gate = disabledGateOf(typeName, field);
+  if (gate !== undefined) return `Dropped from requests: the feature gate ${gate} is off.`;
   const own = texts().get(shortName(typeName));
   for (let text = own; text !== undefined; text = texts().get(text.like)) {
     const sentence = text.fields.get(field);

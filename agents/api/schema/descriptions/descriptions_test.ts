@@ -1,6 +1,7 @@
 /** Tests that `kubectl explain` has a description for every type and field, and no unused ones. */
 import assert from "node:assert/strict";
 import { optionalResources, resources } from "../../resources.ts";
+import { disabledGateOf } from "../disabled_fields.ts";
 import { type TypeInfo, typeInfo } from "../fields.ts";
 import { buildOpenApiV3 } from "../openapi_v3.ts";
 import { describedFields, describeField, describeType } from "./descriptions.ts";
@@ -14,7 +15,9 @@ function typesServed(): Map<string, TypeInfo> {
     const short = name.split(".").slice(-3).join(".");
     if (type === undefined || found.has(short)) continue;
     found.set(short, type);
-    for (const { ref } of type.byName.values()) if (ref) waiting.push(ref);
+    for (const { ref, name } of type.byName.values()) {
+      if (ref && disabledGateOf(short, name) === undefined) waiting.push(ref);
+    }
   }
   return found;
 }

@@ -94,10 +94,6 @@ resource.v1.Device A device that claims can get.
  bindingConditions Conditions that must be True before a pod with the device is bound.
  bindingFailureConditions Conditions that make the binding fail when one is True.
  allowMultipleAllocations Whether several claims can share the device. Default: false.
- nodeAllocatableResourceMappings Node resources, such as CPU and memory, that the device takes.
-resource.v1.NodeAllocatableResourceMapping Amount of a node resource that a device takes.
- capacityKey Capacity of the device that is counted. Default: the device itself, once.
- allocationMultiplier Factor from capacity to node resource. Default: 1.
 resource.v1.DeviceAttribute Value of a device's attribute; exactly one field is set.
  int An integer.
  bool true or false.
@@ -126,35 +122,14 @@ resource.v1.Counter A counter that several devices consume.
 resource.v1.DeviceCounterConsumption Counters that a device consumes.
  counterSet Name of the counter set.
  counters Amount, by counter.
-scheduling.v1alpha2.PodGroupTemplate Template of a pod group.
- name Name of the template.
- schedulingPolicy Whether pods are scheduled one by one (basic) or all together (gang).
- schedulingConstraints Topology domain that the pods must share.
- resourceClaims Resource claims that the pods share.
- disruptionMode Whether pods are disrupted one by one or all together.
- priorityClassName Name of the PriorityClass.
- priority Priority, set from priorityClassName.
-scheduling.v1alpha2.PodGroupSchedulingPolicy How pods of a group are scheduled; exactly one field is set.
- basic One by one.
- gang All together or not at all.
-scheduling.v1alpha2.BasicSchedulingPolicy Pods are scheduled one by one.
-scheduling.v1alpha2.GangSchedulingPolicy Pods are scheduled all together or not at all.
- minCount Pods that must be schedulable at the same time for the group to start.
-scheduling.v1alpha2.PodGroupSchedulingConstraints Where pods of a group may run.
- topology Topology domains that the pods must share.
-scheduling.v1alpha2.TopologyConstraint A topology domain that pods must share.
- key Node label that defines the domain, such as topology.kubernetes.io/zone.
-scheduling.v1alpha2.PodGroupResourceClaim A resource claim that pods of a group share.
- name Name of the claim within the group.
- resourceClaimName Name of an existing ResourceClaim.
- resourceClaimTemplateName Name of a ResourceClaimTemplate from which the group's claim is created.
-scheduling.v1alpha2.PodGroupResourceClaimStatus ResourceClaim that was created for a group.
- name Name of the claim within the group.
- resourceClaimName Name of the created ResourceClaim; absent if none is needed.
-scheduling.v1alpha2.PodGroupTemplateReference Template that a group was created from.
- workload Template in a Workload.
-scheduling.v1alpha2.WorkloadPodGroupTemplateReference Names a Workload and one of its templates.
- workloadName Name of the Workload.
- podGroupTemplateName Name of the template.
-scheduling.v1alpha2.TypedLocalObjectReference <core.v1.TypedLocalObjectReference An object of any kind in the same namespace.
+resource.v1.DeviceTaintRule Adds a taint to devices, without a change to their ResourceSlices.
+resource.v1.DeviceTaintRuleSpec A taint and the devices that get it.
+ deviceSelector Devices that get the taint: none if absent, all if empty.
+ taint Key, value and effect.
+resource.v1.DeviceTaintSelector Selects the devices that match all fields that are set.
+ driver Name of the driver.
+ pool Name of the pool.
+ device Name of the device.
+resource.v1.DeviceTaintRuleStatus Progress of the evictions that the taint causes.
+ conditions EvictionInProgress is True while pods remain to be evicted. At most 8.
 `;

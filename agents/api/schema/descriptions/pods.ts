@@ -314,8 +314,4 @@ core.v1.ContainerExtendedResourceRequest An extended resource of a container tha
  containerName Name of the container.
  resourceName Name of the extended resource.
  requestName Name of the request in the claim.
-core.v1.NodeAllocatableResourceClaimStatus Node resources, such as CPU and memory, that a claim takes for a pod.
- resourceClaimName Name of the ResourceClaim.
- containers Names of the containers that use the claim.
- resources Amount of each node resource.
 `;

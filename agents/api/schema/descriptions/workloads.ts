@@ -144,21 +144,6 @@ scheduling.v1.PriorityClass A named priority for pods.
  globalDefault Whether pods without a class get this one. Default: false; one class at most.
  description When to use the class.
  preemptionPolicy Whether pods of the class may preempt others: PreemptLowerPriority or Never. Default: PreemptLowerPriority.
-scheduling.v1alpha2.PodGroup Pods that are scheduled together.
-scheduling.v1alpha2.PodGroupSpec How the pods of a group are scheduled.
- podGroupTemplateRef Template that the group was created from.
- schedulingPolicy Whether pods are scheduled one by one (basic) or all together (gang).
- schedulingConstraints Topology domain that the pods must share. Not supported here: refused.
- resourceClaims Resource claims that the pods share. Not supported here: refused.
- disruptionMode Whether pods are disrupted one by one or all together. Not supported here: refused.
- priorityClassName PriorityClass of the group. Not supported here: refused.
- priority Priority of the group. Not supported here: refused.
-scheduling.v1alpha2.PodGroupStatus Current state of a group.
- resourceClaimStatuses ResourceClaims that were created for the group.
-scheduling.v1alpha2.Workload The pod groups of an application.
-scheduling.v1alpha2.WorkloadSpec Pod groups of a workload.
- controllerRef The object that the workload belongs to, such as a Job.
- podGroupTemplates Templates of the pod groups.
 node.v1.RuntimeClass A configuration of the container runtime that pods can choose, such as gVisor or Kata.
  handler Name of the handler in the container runtime's configuration.
  overhead Resources that each pod of the class needs in addition to its containers.
