@@ -24,9 +24,12 @@ export async function readRegistry(
   let kvs: KeyValue[] = [];
   let key = encodeKey(REGISTRY_ROOT);
   let revision = at;
-  const whole = await store.rangeStream?.({ kind: "range", key, rangeEnd, revision });
-  if (whole) return { revision: revision || whole.revision, kvs: whole.kvs, isStreamed: true };
   for (;;) {
+    // If the stream fails, the first page shows why.
+    if (kvs.length === 0) {
+      const whole = await store.rangeStream?.({ kind: "range", key, rangeEnd, revision });
+      if (whole) return { revision: revision || whole.revision, kvs: whole.kvs, isStreamed: true };
+    }
     const answer = await store.range({ kind: "range", key, rangeEnd, limit: PAGE_SIZE, revision });
     if (answer.kind === "compacted" && revision > 0) {
       const isLeft = kvs.length === 0 && answer.compactRevision > revision;
