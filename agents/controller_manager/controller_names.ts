@@ -1,6 +1,6 @@
 /**
  * PURE. Which controllers run, by the names that kube-controller-manager gives them.
- * Source: cmd/kube-controller-manager/names and the descriptors' aliases (v1.36).
+ * Source: cmd/kube-controller-manager/names and the descriptors' aliases (v1.37).
  */
 
 /** The current name, then older ones and those of Events. */

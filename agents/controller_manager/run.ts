@@ -2,8 +2,15 @@
  * Runs all controllers of a cluster in one process, over one set of informers. One row a
  * controller; adding one: see README.md.
  */
-import { apiServices, customResourceDefinitions, events, resources } from "../api/resources.ts";
+import {
+  apiServices,
+  customResourceDefinitions,
+  events,
+  resourceClaims,
+  resources,
+} from "../api/resources.ts";
 import type { Resource } from "../api/resource.ts";
+import type { ResourceClaim } from "../api/schema/generated/resource_v1.ts";
 import type { ApiError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import type { Clock } from "../machine/clock.ts";
@@ -14,6 +21,8 @@ import {
   certificateSigningController,
   type SigningConfig,
 } from "./certificates/plan_certificate_signing.ts";
+import { podCertificateCleaner } from "./certificates/plan_pod_certificate_cleaning.ts";
+import { trustBundlePublisher } from "./certificates/plan_trust_bundle.ts";
 import { isWanted } from "./controller_names.ts";
 import { deploymentController } from "./apps/plan_deployment.ts";
 import { disruptionController } from "./apps/plan_disruption_budget.ts";
@@ -31,10 +40,12 @@ import { jobController } from "./batch/plan_job.ts";
 import { trackedPodController } from "./batch/plan_tracked_pod.ts";
 import { legacyTokenCleaner } from "./core/plan_legacy_token_cleaner.ts";
 import { namespaceController } from "./core/plan_namespace.ts";
+import { podGroupProtectionController } from "./core/plan_pod_group_protection.ts";
 import { resourceQuotaController } from "./core/plan_resource_quota.ts";
 import { roleAggregationController } from "./core/plan_role_aggregation.ts";
 import { rootCaController, serviceAccountController } from "./core/plan_service_account.ts";
 import { tokenCleanerController } from "./core/plan_token_cleaner.ts";
+import { ClaimMetrics } from "./devices/claim_metrics.ts";
 import { deviceTaintEvictionController } from "./devices/plan_device_taint_eviction.ts";
 import { claimReleaseController, podClaimController } from "./devices/plan_resource_claim.ts";
 import { garbageCollector } from "./garbage/plan_garbage_collector.ts";
@@ -121,7 +132,10 @@ export interface ControllerManager {
 }
 
 /** The rows: one a controller. */
-export function controllerRows(config: ControllerManagerConfig): Controller[] {
+export function controllerRows(
+  config: ControllerManagerConfig,
+  claimMetrics?: ClaimMetrics,
+): Controller[] {
   const rows: Controller[] = [
     deploymentController,
     replicaSetController,
@@ -149,10 +163,12 @@ export function controllerRows(config: ControllerManagerConfig): Controller[] {
     claimProtectionController,
     volumeProtectionController,
     attributesProtectionController,
-    podClaimController,
+    { ...podClaimController, ...(claimMetrics && { onCreate: claimMetrics.onCreate }) },
+    podGroupProtectionController,
     claimReleaseController,
     certificateApprovingController,
     certificateCleaningController,
+    podCertificateCleaner,
     bootstrapSignerController(config.clusterInfo),
     tokenCleanerController,
     accountTokenController(config.caPem),
@@ -166,7 +182,9 @@ export function controllerRows(config: ControllerManagerConfig): Controller[] {
     autoscalerController(config.autoscalers),
   ];
   rows.push(...config.others ?? []);
-  if (config.caPem !== undefined) rows.push(rootCaController(config.caPem));
+  if (config.caPem !== undefined) {
+    rows.push(rootCaController(config.caPem), trustBundlePublisher(config.caPem));
+  }
   if (config.signing !== undefined) rows.push(certificateSigningController(config.signing));
   if (config.nodeRanges !== undefined) rows.push(nodeRangesController(config.nodeRanges));
   return enabled(rows, config);
@@ -220,7 +238,9 @@ export function runControllerManager(options: ControllerManagerOptions): Control
           onFailure(`${name} ${key}`, failure),
       }),
     });
-  const loops = controllerRows(config).map(loopOf);
+  const claimMetrics = new ClaimMetrics();
+  const claims = informers.of<ResourceClaim>(resourceClaims).lister;
+  const loops = controllerRows(config, claimMetrics).map(loopOf);
   const whole = new WholeLoops(informers, (all) => wholeRows(config, all).map(loopOf));
   let stopped = false;
   informers.start();
@@ -231,7 +251,7 @@ export function runControllerManager(options: ControllerManagerOptions): Control
   });
   return {
     ready,
-    metrics: () => queueMetrics.lines(),
+    metrics: () => [...queueMetrics.lines(), ...claimMetrics.lines(claims.list())],
     get idle() {
       return whole.idle && loops.every((loop) => loop.idle);
     },

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { memoryView } from "../../../tests/fakes/memory_view.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { pods, resourceClaims, resourceSlices } from "../../api/resources.ts";
+import { deviceTaintRules, pods, resourceClaims, resourceSlices } from "../../api/resources.ts";
 import { formatTime } from "../../api/time.ts";
 import type { Action, Controller } from "../../runtime/controller.ts";
 import { deviceTaintEvictionController } from "./plan_device_taint_eviction.ts";
@@ -41,6 +41,9 @@ interface World {
   readonly pod?: KubeObject;
   readonly claim?: KubeObject;
   readonly slices?: readonly KubeObject[];
+  readonly rule?: KubeObject;
+  /** Default: the pod's. */
+  readonly key?: string;
 }
 
 function plan(
@@ -52,8 +55,9 @@ function plan(
     [pods, [world.pod ?? pod()]],
     [resourceClaims, [world.claim ?? claim()]],
     [resourceSlices, world.slices ?? [slice([TAINT])]],
+    [deviceTaintRules, world.rule ? [world.rule] : []],
   ]);
-  return controller.plan("n/p", { view, nowMillis });
+  return controller.plan(world.key ?? "n/p", { view, nowMillis });
 }
 
 const kinds = (actions: readonly Action[]) => actions.map(({ kind }) => kind).join();
@@ -129,9 +133,73 @@ Deno.test("a pod is evicted after its tolerationSeconds, unless the taint is rem
 Deno.test("changes of ResourceSlices and ResourceClaims sync the pods that use them", () => {
   const controller = deviceTaintEvictionController();
   const view = memoryView(controller, [[resourceClaims, [claim()]]]);
-  const keys = controller.watches.map(({ resource, keysOf }) => {
+  const keys = controller.watches.slice(0, 3).map(({ resource, keysOf }) => {
     const object = resource === pods ? pod() : resource === resourceClaims ? claim() : slice([]);
     return keysOf!(object, view).join();
   });
   assert.deepEqual(keys, ["n/p", "n/p", "n/p"]);
+});
+
+Deno.test("a pod is evicted from a device that provides its extended resource", () => {
+  const user = pod({ resourceClaims: [] }, {
+    extendedResourceClaimStatus: { resourceClaimName: "c" },
+  });
+  const own = claim([], { ownerReferences: [{ uid: "uid-p", controller: true }] });
+  assert.equal(kinds(plan({ pod: user, claim: own })), "event,update,delete");
+  assert.equal(kinds(plan({ pod: user })), "", "the claim of another pod");
+});
+
+function ruled(deviceSelector: object | undefined, effect = "NoExecute", status = {}): World {
+  const spec = { deviceSelector, taint: { ...TAINT, effect } };
+  return { slices: [slice([])], rule: { metadata: { name: "r", generation: 1 }, spec, status } };
+}
+
+Deno.test("a DeviceTaintRule evicts the users of the devices that it selects", () => {
+  const cases: readonly [World, boolean][] = [
+    [ruled(undefined), false],
+    [ruled({}), true],
+    [ruled({ driver: "d", pool: "q", device: "g0" }), true],
+    [ruled({ driver: "other" }), false],
+    [ruled({ pool: "other" }), false],
+    [ruled({ device: "g1" }), false],
+    [ruled({}, "NoSchedule"), false],
+    [ruled({}, "None"), false],
+    [{ ...ruled({}), slices: [] }, true],
+    [{ ...ruled({}), claim: claim([{ operator: "Exists", effect: "NoExecute" }]) }, false],
+  ];
+  for (const [world, isEvicted] of cases) {
+    assert.equal(kinds(plan(world)).endsWith("delete"), isEvicted, JSON.stringify(world));
+  }
+});
+
+Deno.test("the status of a DeviceTaintRule reports pending, completed and possible evictions", () => {
+  const controller = deviceTaintEvictionController();
+  const statusOf = (world: World, row = controller) => {
+    const [write] = plan({ ...world, key: "/r" }, ADDED, row);
+    return write?.kind === "update" ? write.object.status : undefined;
+  };
+  const text = (world: World) => {
+    const { status, reason, message } = statusOf(world).conditions[0];
+    return `${status} ${reason}: ${message}`;
+  };
+  assert.equal(text(ruled({ device: "g1" })), "False NotStarted: ");
+  assert.match(text(ruled({}, "NoSchedule")), /^False OtherEffect/);
+  assert.match(
+    text(ruled({}, "None")),
+    /^False NoEffect: 1 published device selected. 1 allocated device selected. 1 pod would be evicted in 1 namespace if/,
+  );
+  assert.equal(statusOf(ruled({ device: "g1" }, "None", statusOf(ruled({}, "None")))), undefined);
+  assert.equal(
+    text(ruled({})),
+    "True PodsPendingEviction: 1 pod needs to be evicted in 1 namespace.",
+  );
+  for (let attempt = 0; attempt < 2; attempt++) plan(ruled({}), ADDED, controller);
+  const leaving = {
+    ...pod(),
+    metadata: { ...pod().metadata, deletionTimestamp: formatTime(ADDED) },
+  };
+  const done = { ...ruled({}), pod: leaving };
+  assert.equal(text(done), "False Completed: 1 pod evicted since starting the controller.");
+  const restarted = { ...ruled({}, "NoExecute", statusOf(done)), pod: leaving };
+  assert.equal(statusOf(restarted, deviceTaintEvictionController()), undefined);
 });

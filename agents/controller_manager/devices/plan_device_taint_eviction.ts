@@ -1,34 +1,52 @@
 /**
  * PURE. Evicts pods whose claims hold devices with NoExecute taints, when their time of toleration
- * is over. Taints of outdated slices don't count, nor does a claim that isn't reserved for the pod.
- * Source: pkg/controller/devicetainteviction (v1.36), wording of events and conditions included.
+ * is over, and reports the progress in the status of DeviceTaintRules.
+ * Source: pkg/controller/devicetainteviction (v1.37), wording of events and conditions included.
  */
 import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { pods, resourceClaims, resourceSlices } from "../../api/resources.ts";
+import { deviceTaintRules, pods, resourceClaims, resourceSlices } from "../../api/resources.ts";
 import type { Pod } from "../../api/schema/generated/core_v1.ts";
 import type {
-  DeviceRequestAllocationResult,
-  DeviceTaint,
-  DeviceToleration,
+  DeviceTaintRule,
   ResourceClaim,
   ResourceSlice,
 } from "../../api/schema/generated/resource_v1.ts";
-import { parseMillis } from "../../api/time.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Controller, PlanInput, View } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import { withDisruption } from "../nodes/plan_taint_eviction.ts";
 import type { Pod as EvictablePod } from "../../api/types.ts";
+import {
+  BY_POOL,
+  claimsOfRule,
+  consumersOf,
+  devicesOf,
+  dueByRule,
+  dueBySlices,
+  NO_EXECUTE,
+  poolOf,
+  poolOfSlice,
+  resultsOf,
+  selects,
+} from "./device_taints.ts";
+import { type EvictedPods, planRuleStatus } from "./plan_taint_rule_status.ts";
 
-/** Index of slices, and of claims by what they hold: "driver/pool". */
-const BY_POOL = "pool";
-const NO_EXECUTE = "NoExecute";
+/** Keys of rules start with this; those of pods start with a namespace. */
+const RULE = "/";
+/** The status of a rule is written once for the changes of this period. */
+const STATUS_MILLIS = 1000;
+
+/** Safe to lose. */
+interface Memory {
+  /** Uids of pods whose eviction is due later. */
+  readonly pending: Set<string>;
+  readonly evicted: EvictedPods;
+}
 
 /** The row of run.ts. */
 export function deviceTaintEvictionController(): Controller {
-  /** Uids of pods whose eviction is due later. */
-  const pending = new Set<string>();
+  const memory: Memory = { pending: new Set(), evicted: new Map() };
   return {
     name: "device-taint-eviction-controller",
     workers: 8,
@@ -36,7 +54,8 @@ export function deviceTaintEvictionController(): Controller {
       {
         resource: pods,
         keysOf: (pod) => usesClaims(pod as Pod) ? [objectKey(pod)] : [],
-        ignoreUpdate: (pod, old) => equalJson(claimsOf(pod as Pod), claimsOf(old as Pod)),
+        ignoreUpdate: (pod, old) =>
+          !usesClaims(pod as Pod) || equalJson(claimsOf(pod as Pod), claimsOf(old as Pod)),
       },
       {
         resource: resourceClaims,
@@ -50,12 +69,28 @@ export function deviceTaintEvictionController(): Controller {
         keysOf: consumersOfPool,
         indexes: { [BY_POOL]: (slice) => [poolOfSlice(slice as ResourceSlice)] },
       },
+      {
+        resource: deviceTaintRules,
+        keysOf: (rule, view) => [
+          RULE + rule.metadata.name,
+          ...claimsOfRule(rule as DeviceTaintRule, view).flatMap(consumersOf),
+        ],
+        ignoreUpdate: (rule, old) => equalJson(rule.spec, old.spec),
+      },
+      { resource: resourceClaims, keysOf: rulesOfClaim, settleMillis: STATUS_MILLIS },
     ],
-    plan: (key, input) => planEviction(key, input, pending),
+    plan: (key, input) =>
+      key.startsWith(RULE)
+        ? planRuleStatus(key.slice(RULE.length), input, memory.evicted)
+        : planEviction(key, input, memory),
   };
 }
 
-function planEviction(key: string, { view, nowMillis }: PlanInput, pending: Set<string>): Action[] {
+function planEviction(
+  key: string,
+  { view, nowMillis }: PlanInput,
+  { pending, evicted }: Memory,
+): Action[] {
   const pod = view.get<Pod>(pods, parseObjectKey(key));
   if (pod === undefined) return [];
   const uid = pod.metadata.uid ?? "";
@@ -63,7 +98,14 @@ function planEviction(key: string, { view, nowMillis }: PlanInput, pending: Set<
     pending.delete(uid);
     return [];
   }
-  const dueMillis = evictionOf(pod, view, nowMillis);
+  const devices = pod.spec?.nodeName ? devicesOf(pod, view) : [];
+  const byRules = view.list<DeviceTaintRule>(deviceTaintRules)
+    .filter(({ spec }) => spec.taint?.effect === NO_EXECUTE)
+    .map((rule) => ({ name: rule.metadata.name!, millis: dueByRule(rule, devices, nowMillis) }));
+  const dueMillis = Math.min(
+    dueBySlices(devices, view, nowMillis),
+    ...byRules.map(({ millis }) => millis),
+  );
   if (dueMillis === Infinity) {
     return pending.delete(uid) ? [event(pod, "Cancelling deletion")] : [];
   }
@@ -72,6 +114,9 @@ function planEviction(key: string, { view, nowMillis }: PlanInput, pending: Set<
     return [{ kind: "requeue", afterMillis: dueMillis - nowMillis }];
   }
   pending.delete(uid);
+  for (const { name, millis } of byRules) {
+    if (millis <= nowMillis) evicted.set(name, (evicted.get(name) ?? new Set<string>()).add(uid));
+  }
   const status = withDisruption(pod as EvictablePod, nowMillis, {
     reason: "DeletionByDeviceTaintManager",
     message: "Device Taint manager: deleting due to NoExecute taint",
@@ -83,100 +128,26 @@ function planEviction(key: string, { view, nowMillis }: PlanInput, pending: Set<
   ];
 }
 
-/** @returns when the pod has to go, milliseconds since 1970; Infinity = it may stay */
-function evictionOf(pod: Pod, view: View, nowMillis: number): number {
-  const { namespace, uid } = pod.metadata;
-  if (!pod.spec?.nodeName) return Infinity;
-  let due = Infinity;
-  for (const { name, isOwned } of namedClaims(pod)) {
-    const claim = view.get<ResourceClaim>(resourceClaims, { namespace, name });
-    if (claim?.status?.reservedFor?.some((consumer) => consumer.uid === uid) !== true) continue;
-    if (isOwned && !claim.metadata.ownerReferences?.some((it) => it.controller && it.uid === uid)) {
-      continue;
-    }
-    for (const result of resultsOf(claim)) {
-      for (const taint of taintsOn(result, view)) {
-        due = Math.min(due, dueFor(taint, result.tolerations ?? [], nowMillis));
-      }
-    }
-  }
-  return due;
-}
-
-function dueFor(
-  taint: DeviceTaint,
-  tolerations: readonly DeviceToleration[],
-  nowMillis: number,
-): number {
-  const added = parseMillis(taint.timeAdded);
-  const since = Number.isNaN(added) ? nowMillis : added;
-  const covering = tolerations.filter((it) => it.effect === NO_EXECUTE && tolerates(it, taint));
-  if (covering.length === 0) return since;
-  if (covering.some((it) => it.tolerationSeconds === undefined)) return Infinity;
-  const seconds = covering.map((it) => Math.max(0, Number(it.tolerationSeconds)));
-  return since + Math.min(...seconds) * 1000;
-}
-
-function tolerates({ key, operator, value }: DeviceToleration, taint: DeviceTaint): boolean {
-  if (key && key !== taint.key) return false;
-  if (operator === "Exists") return true;
-  return (operator ?? "Equal") === "Equal" && (value ?? "") === (taint.value ?? "");
-}
-
-/** Taints that end the use of an allocated device, from the newest slices of its pool. */
-function taintsOn(result: DeviceRequestAllocationResult, view: View): readonly DeviceTaint[] {
-  const slices = view.byIndex<ResourceSlice>(resourceSlices, {
-    index: BY_POOL,
-    value: poolOf(result),
-  });
-  const generationOf = ({ spec }: ResourceSlice) => Number(spec.pool.generation ?? 0);
-  const newest = Math.max(...slices.map(generationOf));
-  const device = slices.filter((slice) => generationOf(slice) === newest)
-    .flatMap(({ spec }) => spec.devices ?? []).find(({ name }) => name === result.device);
-  return (device?.taints ?? []).filter(({ effect }) => effect === NO_EXECUTE);
-}
-
-function resultsOf({ status }: ResourceClaim): readonly DeviceRequestAllocationResult[] {
-  return status?.allocation?.devices?.results ?? [];
-}
-
-function poolOf({ driver, pool }: DeviceRequestAllocationResult): string {
-  return `${driver}/${pool}`;
-}
-
-function poolOfSlice({ spec }: ResourceSlice): string {
-  return `${spec.driver}/${spec.pool.name}`;
-}
-
 function consumersOfPool(slice: KubeObject, view: View): string[] {
   const value = poolOfSlice(slice as ResourceSlice);
   return view.byIndex<ResourceClaim>(resourceClaims, { index: BY_POOL, value })
     .flatMap(consumersOf);
 }
 
-function consumersOf({ metadata: { namespace }, status }: ResourceClaim): string[] {
-  return (status?.reservedFor ?? []).flatMap(({ apiGroup, resource, name }) =>
-    !apiGroup && resource === "pods" ? [`${namespace}/${name}`] : []
-  );
+function rulesOfClaim(claim: KubeObject, view: View): string[] {
+  return view.list<DeviceTaintRule>(deviceTaintRules)
+    .filter((rule) => resultsOf(claim as ResourceClaim).some((result) => selects(rule, result)))
+    .map(({ metadata }) => RULE + metadata.name);
 }
 
 /** Parts of a pod that determine its use of claims. */
 function claimsOf({ spec, status }: Pod) {
-  return { nodeName: spec?.nodeName, statuses: status?.resourceClaimStatuses };
+  return [spec?.nodeName, status?.resourceClaimStatuses, status?.extendedResourceClaimStatus];
 }
 
-function usesClaims({ spec }: Pod): boolean {
-  return Boolean(spec?.nodeName) && (spec?.resourceClaims ?? []).length > 0;
-}
-
-/** @returns the pod's claims as far as they are made; one from a template has to be its own. */
-function namedClaims({ spec, status }: Pod) {
-  return (spec?.resourceClaims ?? []).flatMap(({ name: entry, resourceClaimName }) => {
-    if (resourceClaimName !== undefined) return [{ name: resourceClaimName, isOwned: false }];
-    const made = status?.resourceClaimStatuses?.find((it) => it.name === entry);
-    const name = made?.resourceClaimName;
-    return name === undefined ? [] : [{ name, isOwned: true }];
-  });
+function usesClaims({ spec, status }: Pod): boolean {
+  return Boolean(spec?.nodeName) &&
+    (Boolean(spec?.resourceClaims?.length) || status?.extendedResourceClaimStatus !== undefined);
 }
 
 function event(about: Pod, message: string): Action {

@@ -1,0 +1,52 @@
+/**
+ * PURE. Removes the finalizer that admission sets from a deleted PodGroup once all its pods have
+ * terminated.
+ * Source: pkg/controller/scheduling/podgroupprotection (v1.37).
+ */
+import type { KubeObject } from "../../api/meta.ts";
+import { podGroups, pods } from "../../api/resources.ts";
+import type { Pod } from "../../api/types.ts";
+import { objectKey, parseObjectKey } from "../../client/lister.ts";
+import type { Action, Controller, PlanInput, View } from "../../runtime/controller.ts";
+import { isTerminal } from "../pod_state.ts";
+
+const FINALIZER = "scheduling.k8s.io/podgroup-protection";
+/** The pods of a group are deleted together, and a plan reads all pods of the namespace. */
+const SETTLE_MILLIS = 100;
+
+/** The row of run.ts. */
+export const podGroupProtectionController: Controller = {
+  name: "podgroup-protection-controller",
+  workers: 1,
+  watches: [
+    { resource: podGroups, keysOf: keysIfHeld },
+    { resource: pods, keysOf: groupOfPod, settleMillis: SETTLE_MILLIS },
+  ],
+  plan: planProtection,
+};
+
+function isHeld({ metadata: { deletionTimestamp, finalizers } }: KubeObject): boolean {
+  return deletionTimestamp !== undefined && finalizers?.includes(FINALIZER) === true;
+}
+
+function keysIfHeld(group: KubeObject | undefined): readonly string[] {
+  return group !== undefined && isHeld(group) ? [objectKey(group)] : [];
+}
+
+function groupOfPod({ metadata: { namespace }, spec }: KubeObject, view: View): readonly string[] {
+  const name = spec?.schedulingGroup?.podGroupName;
+  return keysIfHeld(name === undefined ? undefined : view.get(podGroups, { namespace, name }));
+}
+
+function planProtection(key: string, { view }: PlanInput): Action[] {
+  const group = view.get(podGroups, parseObjectKey(key));
+  if (group === undefined || !isHeld(group)) return [];
+  const { metadata } = group;
+  const isUsed = view.list<Pod>(pods, metadata.namespace).some((pod) =>
+    pod.spec.schedulingGroup?.podGroupName === metadata.name && !isTerminal(pod)
+  );
+  if (isUsed) return [];
+  const finalizers = metadata.finalizers!.filter((other) => other !== FINALIZER);
+  const object = { ...group, metadata: { ...metadata, finalizers } };
+  return [{ kind: "update", resource: podGroups, object }];
+}
