@@ -53,6 +53,7 @@ export {
   NO_VOLUMES,
 } from "./rows/pod_row.ts";
 export type {
+  ClaimSupply,
   ContainerDemand,
   DeviceNeeds,
   DriverVolume,

@@ -10,6 +10,7 @@ import { decide, FIRST_OF_EQUALS, pickRank } from "./decide/decide.ts";
 import type { Outcome } from "./decide/decide.ts";
 import { explain } from "./decide/message.ts";
 import { DeviceLedger } from "./devices/ledger.ts";
+import { PodGroups } from "./groups/pod_groups.ts";
 import type { Plugin, PostFilterResult } from "./plugins/plugin.ts";
 import { buildProfile } from "./plugins/profile.ts";
 import type { Profile } from "./plugins/profile.ts";
@@ -28,6 +29,7 @@ const NO_RESULT: PostFilterResult = { message: "", idleClaim: "" };
 export class Placer {
   readonly table = new NodeTable();
   readonly templates = new TemplateTable();
+  readonly groups = new PodGroups();
   readonly nominated = new NominatedPods(this.table);
   readonly devices: DeviceLedger;
   readonly profiles: ReadonlyMap<string, Profile>;
@@ -43,7 +45,7 @@ export class Placer {
     this.devices = new DeviceLedger(matchDevice, () => this.table.reconsider());
     const built = profiles.map((it) => buildProfile(it, this.devices));
     this.profiles = new Map(built.map((profile) => [profile.schedulerName, profile]));
-    this.preemptor = new Preemptor(this.table, watch);
+    this.preemptor = new Preemptor(this.table, watch, this.groups);
     this.#reserving = built.flatMap(({ reserves }) => reserves.filter((it) => it.unreserve));
     this.#shareColumns = shareColumns ?? true;
     this.#seed = seed ?? 1;
@@ -99,17 +101,21 @@ export class Placer {
    * @param outcome why the pod fits nowhere
    * @param message of `postFilter`
    */
-  preempt(
-    entry: QueuedPod,
-    outcome: Outcome,
-    message = this.postFilter(entry, outcome).message,
-  ): TriedPreemption {
-    const { pod, profile } = entry;
+  preempt(entry: QueuedPod, outcome: Outcome, message: string): TriedPreemption {
     const { decision } = outcome;
     if (decision.kind !== "unschedulable") throw new Error("preempt: the pod was not rejected");
-    if (!profile.preemption) {
+    if (!entry.profile.preemption) {
       return { preemption: NO_PREEMPTION, message: explain(decision.diagnosis, message) };
     }
+    return this.#findVictims(entry, outcome, message);
+  }
+
+  /** As `preempt`, for a pod whose group does not fit; no PostFilter plugin runs before. */
+  preemptForGroup(entry: QueuedPod, outcome: Outcome): TriedPreemption {
+    return this.#findVictims(entry, outcome, "");
+  }
+
+  #findVictims({ pod, profile }: QueuedPod, outcome: Outcome, message: string): TriedPreemption {
     return this.preemptor.findPreemption({
       pod,
       schedulerName: profile.schedulerName,

@@ -1,7 +1,7 @@
 /**
  * The scheduler: receives the state of the cluster, returns actions. The runner performs them and
  * reports rejected bindings.
- * Source: the scheduling loop of Kubernetes v1.36 (schedule_one, event handlers).
+ * Source: the scheduling loop of Kubernetes v1.37 (schedule_one, event handlers).
  */
 
 import type { Action, GroupVerdict } from "./action.ts";
@@ -11,7 +11,7 @@ import { rejectorsOf } from "./decide/decide.ts";
 import type { Outcome } from "./decide/decide.ts";
 import { NO_NODES_MESSAGE } from "./decide/message.ts";
 import { type EndedCycle, GroupCycles } from "./groups/group_cycles.ts";
-import { type GroupPolicy, PodGroups } from "./groups/pod_groups.ts";
+import type { GroupPolicy, PodGroups } from "./groups/pod_groups.ts";
 import type { DeviceLedger } from "./devices/ledger.ts";
 import type { TemplateTable } from "./rows/intern.ts";
 import type { NodeRow } from "./rows/node_row.ts";
@@ -57,7 +57,7 @@ export class Scheduler {
   readonly profiles: ReadonlyMap<string, Profile>;
   readonly queue: SchedulingQueue;
   readonly #placer: Placer;
-  readonly #groups = new PodGroups();
+  readonly #groups: PodGroups;
   readonly #cycles: GroupCycles;
   readonly #evictions = new PendingEvictions();
   /** Pods bound by `plan` that the API does not show as bound yet, by uid. */
@@ -69,7 +69,8 @@ export class Scheduler {
     const placer = this.#placer = new Placer(config);
     ({ table: this.table, devices: this.devices, templates: this.templates } = placer);
     this.profiles = placer.profiles;
-    this.queue = new SchedulingQueue(this.table, config.queue, (pod) => this.#groups.gate(pod));
+    this.#groups = placer.groups;
+    this.queue = new SchedulingQueue(this.table, config.queue, this.#groups);
     this.#cycles = new GroupCycles(this.#groups, this.queue, placer, config.watch);
   }
 
@@ -269,7 +270,7 @@ export class Scheduler {
       const entry = this.#takeOfPartial() ?? this.queue.pop();
       if (entry === undefined) break;
       if (entry.pod.terminating) this.#skipped.push(entry);
-      else if (this.#groups.isPlacedTogether(entry.pod.group)) {
+      else if (this.#needsCycle(entry.pod)) {
         this.#cycles.begin(entry);
       } else {
         actions.push(this.#decideOne(entry, nowMs));
@@ -277,6 +278,11 @@ export class Scheduler {
       }
     }
     return actions;
+  }
+
+  #needsCycle(pod: PodRow): boolean {
+    if (pod.group === "") return false;
+    return this.#groups.isPlacedTogether(pod.group) || this.#groups.faultOf(pod) !== "";
   }
 
   /** Takes back a binding that the API refused; the pod is tried again after a backoff. */
@@ -364,11 +370,16 @@ export class Scheduler {
     const isError = result === "error" ? { isError: true } as const : {};
     const rejectedByAny = new Set(tried.flatMap(({ rejectedBy }) => [...rejectedBy]));
     if (result !== "error") rejectedByAny.add(GANG_SCHEDULING);
-    return tried.map(({ entry, nodeName, victims, message, rejectedBy }): Action => {
+    return tried.flatMap(({ entry, nodeName, victims, message }): Action | [] => {
       if (starts && nodeName !== "") {
         return this.#assume(entry, nodeName, this.table.pod(entry.pod.uid)!.pod, group);
       }
-      this.#requeue(entry, nodeName, starts ? rejectedBy : rejectedByAny, nowMs);
+      if (starts) {
+        // The remaining pods keep their turn, in which they can preempt.
+        this.queue.giveBack(entry, nowMs);
+        return [];
+      }
+      this.#requeue(entry, nodeName, rejectedByAny, nowMs);
       return { kind: "reject", entry, message, nominatedNode: nodeName, victims, ...isError };
     });
   }

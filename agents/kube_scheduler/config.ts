@@ -134,6 +134,12 @@ function toProfile(input: ProfileInput, finding: Finding): ProfileConfig {
     scores: atPoint(all, sets.score).filter(able("prepareScore"))
       .map((it) => ({ name: it.name, weight: weightOf(it) })),
     preemption: helps("DefaultPreemption"),
+    // Without a list of their own, groups follow that for pods, as in Kubernetes 1.36.
+    ...(sets.podGroupPostFilter && {
+      groupPreemption: atPoint(all, sets.podGroupPostFilter).map(nameOf).includes(
+        "DefaultPreemption",
+      ),
+    }),
     deallocation: helps("DynamicResources"),
     args: readArgs(input, finding),
   };

@@ -131,6 +131,7 @@ function encodeImages(pod: Pod): string[] {
 export function encodeSpec(pod: Pod, surroundings = NO_SURROUNDINGS): PodSpecRow {
   const { spec, metadata } = pod;
   const gpu = gpuDemandOf(pod);
+  const images = encodeImages(pod);
   const namespace = metadata.namespace ?? "";
   const labels = metadata.labels ?? {};
   const { nodeAffinity, podAffinity, podAntiAffinity } = spec.affinity ?? {};
@@ -162,8 +163,8 @@ export function encodeSpec(pod: Pod, surroundings = NO_SURROUNDINGS): PodSpecRow
       effect: effect ?? "",
     })),
     hostPorts: hostPorts(spec),
-    images: encodeImages(pod),
-    containerCount: spec.containers.length + (spec.initContainers?.length ?? 0),
+    images,
+    containerCount: images.length,
     spread: (spec.topologySpreadConstraints ?? []).map((it) => encodeSpread(it, labels)),
     defaultSpreadSelector: surroundings.defaultSpreadSelector,
     requiredAffinity: podTerms(podAffinity?.requiredDuringSchedulingIgnoredDuringExecution),
@@ -209,10 +210,14 @@ function groupOf({ metadata, spec }: Pod): string {
 
 /** @returns the requirements of a pod group; 0 = its pods need not start together. */
 export function encodeGroup(group: PodGroup): GroupPolicy {
-  const { schedulingPolicy, schedulingConstraints } = group.spec ?? {};
+  const { schedulingPolicy, schedulingConstraints, disruptionMode } = group.spec ?? {};
+  const { priority, priorityClassName } = group.spec ?? {};
   return {
     minCount: schedulingPolicy?.gang?.minCount ?? 0,
     topologyKey: schedulingConstraints?.topology?.[0]?.key ?? "",
+    // Groups of Kubernetes 1.36 have no priority, whatever that of their pods is.
+    ...((priorityClassName || priority) && priority !== undefined ? { priority } : {}),
+    ...(disruptionMode?.all && { isEvictedTogether: true }),
   };
 }
 
@@ -239,12 +244,12 @@ export function isFinished(pod: Pod): boolean {
   return pod.status?.phase === "Succeeded" || pod.status?.phase === "Failed";
 }
 
-export type NodeStorageRow = Pick<NodeRow, "attachLimits" | "attached">;
+export type NodeStorageRow = Pick<NodeRow, "attachLimits" | "attached" | "csiDrivers">;
 
 /** @param storage limits and attachments from other objects than the Node. */
 export function encodeNode(
   node: Node,
-  { attachLimits, attached }: NodeStorageRow = EMPTY_NODE,
+  { attachLimits, attached, csiDrivers }: NodeStorageRow = EMPTY_NODE,
 ): NodeRow {
   const { metadata, spec, status } = node;
   const gpus = gpuOfferOf(node);
@@ -264,6 +269,7 @@ export function encodeNode(
     })),
     attachLimits,
     attached,
+    ...(csiDrivers && { csiDrivers }),
     declaredFeatures: status?.declaredFeatures ?? [],
     ...(gpus && { gpus }),
   };

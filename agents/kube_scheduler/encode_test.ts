@@ -155,3 +155,10 @@ Deno.test("default spreading uses the selectors of Services and of the controlle
   });
   assert.deepEqual(found.map(({ key }) => key), ["app", "app", "hash"]);
 });
+
+Deno.test("image volumes count as containers for ImageLocality", () => {
+  const volumes = [{ name: "model", image: { reference: "model" } }];
+  const spec = { containers: [{ name: "c", image: "app:1" }], volumes };
+  const { images, containerCount } = encodeSpec({ metadata: {}, spec } as Pod);
+  assert.deepEqual([images, containerCount], [["app:1", "model:latest"], 2]);
+});

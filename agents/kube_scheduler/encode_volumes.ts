@@ -1,15 +1,15 @@
 /**
  * A pod's requirements for its node because of its volumes, from claims, volumes and storage
  * classes.
- * Source: Kubernetes v1.36 scheduler plugins VolumeBinding, VolumeZone, NodeVolumeLimits,
+ * Source: Kubernetes v1.37 scheduler plugins VolumeBinding, VolumeZone, NodeVolumeLimits,
  * VolumeRestrictions.
  */
 import { claimNameOf } from "../api/kinds/pod/claims.ts";
 import type { KubeObject, LabelSelector } from "../api/meta.ts";
 import { couldServe } from "../api/kinds/storage/volume_matching.ts";
-import { compareQuantities } from "../api/quantity.ts";
+import { compareQuantities, milliOf } from "../api/quantity.ts";
 import { NO_VOLUMES } from "../../scheduler/mod.ts";
-import type { NodeTerm, VolumeNeeds } from "../../scheduler/mod.ts";
+import type { ClaimSupply, NodeTerm, VolumeNeeds } from "../../scheduler/mod.ts";
 import { encodeNodeTerm, encodeSelector } from "./encode.ts";
 import type { NodeSelectorTerm, Pod, Volume } from "../api/types.ts";
 import { namedDisks } from "./storage/named_disks.ts";
@@ -58,7 +58,10 @@ export interface StorageCapacity extends KubeObject {
 }
 
 export interface CsiDriver extends KubeObject {
-  readonly spec?: { readonly storageCapacity?: boolean };
+  readonly spec?: {
+    readonly storageCapacity?: boolean;
+    readonly preventPodSchedulingIfMissing?: boolean;
+  };
 }
 
 /** Reads the informers' copies. */
@@ -134,15 +137,16 @@ function provisionTerms(storageClass: StorageClass): NodeTerm[] | null {
   }));
 }
 
-/**
- * @returns nodes with sufficient storage capacity for a new volume; null = all nodes, or capacity
- *   is not tracked.
- */
-function roomFor(
+function bytesOf(quantity = "0"): number {
+  return Math.ceil(milliOf(quantity) / 1000);
+}
+
+/** @returns pools with sufficient capacity for a new volume; null = capacity is not tracked. */
+function poolsFor(
   claim: Claim,
   { provisioner, metadata }: StorageClass,
   lookup: VolumeLookup,
-): NodeTerm[] | null {
+): ClaimSupply["pools"] | null {
   if (lookup.driver(provisioner ?? "")?.spec?.storageCapacity !== true) return null;
   const size = claim.spec?.resources?.requests?.storage ?? "0";
   const fitting = lookup.capacities().filter((one) => {
@@ -150,9 +154,16 @@ function roomFor(
     return one.storageClassName === metadata.name && one.nodeTopology !== undefined &&
       most !== undefined && compareQuantities(most, size) >= 0;
   });
-  const terms = fitting.map(({ nodeTopology }) => encodeSelector(nodeTopology) ?? []);
-  if (terms.some((expressions) => expressions.length === 0)) return null;
-  return terms.map((expressions) => ({ expressions: [...expressions], fields: [] }));
+  return fitting.map(({ nodeTopology, capacity }) => ({
+    selector: encodeSelector(nodeTopology) ?? [],
+    bytes: bytesOf(capacity),
+  }));
+}
+
+/** @returns nodes that reach one of the pools; null = all nodes. */
+function roomIn(pools: ClaimSupply["pools"] | null): NodeTerm[] | null {
+  if (pools === null || pools.some(({ selector }) => selector.length === 0)) return null;
+  return pools.map(({ selector }) => ({ expressions: [...selector], fields: [] }));
 }
 
 /**
@@ -179,6 +190,39 @@ interface Resolving {
   waiting: readonly Claim[];
   sources: readonly string[];
   isOpen: boolean;
+  /** Of the waiting claims; absent = there is none. */
+  supplies?: ClaimSupply[];
+  /** True if nodes can differ in the size of the storage that a claim gets. */
+  isUneven?: boolean;
+}
+
+function attach({ draft, lookup }: Resolving, driver: string, handle: string): void {
+  draft.attachments = [...draft.attachments, { driver, handle }];
+  if (lookup.driver(driver)?.spec?.preventPodSchedulingIfMissing === true) {
+    draft.requiredDrivers = [...new Set(draft.requiredDrivers).add(driver)];
+  }
+}
+
+/** Adds the sizes that the score of VolumeBinding compares. */
+function addSupply(
+  resolving: Resolving,
+  { spec }: Claim,
+  { volumes, pools, provisions }: {
+    readonly volumes: readonly PersistentVolume[];
+    readonly pools: ClaimSupply["pools"] | null;
+    readonly provisions: boolean;
+  },
+): void {
+  const sizes = volumes.map((volume) => volume.spec?.capacity?.storage);
+  const bytes = new Map([...new Set(sizes)].map((size) => [size, bytesOf(size)]));
+  (resolving.supplies ??= []).push({
+    storageClass: spec?.storageClassName ?? "",
+    requestBytes: bytesOf(spec?.resources?.requests?.storage),
+    volumeBytes: sizes.map((size) => bytes.get(size)!),
+    pools: pools ?? [],
+  });
+  resolving.isUneven ||= bytes.size + Number(provisions) > 1 ||
+    new Set(pools?.map((pool) => pool.bytes)).size > 1;
 }
 
 /**
@@ -198,10 +242,7 @@ function addBound(resolving: Resolving, claim: Claim): string {
   const zones = zonesOf(volume);
   if (zones.length > 0) draft.zones = [...draft.zones, ...zones];
   const { csi } = volume.spec ?? {};
-  if (csi) {
-    const attachment = { driver: csi.driver, handle: csi.volumeHandle };
-    draft.attachments = [...draft.attachments, attachment];
-  }
+  if (csi) attach(resolving, csi.driver, csi.volumeHandle);
   return "";
 }
 
@@ -226,9 +267,12 @@ function addWaiting(resolving: Resolving, claim: Claim): string {
   // A volume in provisioning is for the node that was selected before.
   const selected = reserved ? undefined : claim.metadata.annotations?.[SELECTED_NODE];
   const free = selected === undefined ? serving : [];
-  const choices = (reserved === undefined ? free : [reserved]).map(termsOf);
+  const volumes = reserved === undefined ? free : [reserved];
+  const choices = volumes.map(termsOf);
   const provisioned = reserved === undefined ? provisionTerms(storageClass) : null;
-  const room = provisioned === null ? null : roomFor(claim, storageClass, lookup);
+  const pools = provisioned === null ? null : poolsFor(claim, storageClass, lookup);
+  const room = roomIn(pools);
+  addSupply(resolving, claim, { volumes, pools, provisions: provisioned !== null });
   draft.roomTerms = [...draft.roomTerms, room === null ? null : provisioned];
   const roomy = provisioned === null || room === null ? provisioned : bothTerms(provisioned, room);
   const made = roomy === null || selected === undefined
@@ -239,8 +283,7 @@ function addWaiting(resolving: Resolving, claim: Claim): string {
   if (provisioner !== NO_PROVISIONER) {
     // The volume has no handle yet, but counts towards the driver's attach limit on a node.
     const { namespace = "", name = "" } = claim.metadata;
-    const attachment = { driver: provisioner, handle: `claim ${claimKey(namespace, name)}` };
-    draft.attachments = [...draft.attachments, attachment];
+    attach(resolving, provisioner, `claim ${claimKey(namespace, name)}`);
   }
   resolving.waiting = [...resolving.waiting, claim];
   return "";
@@ -263,7 +306,8 @@ export function resolveVolumes(pod: Pod, lookup: VolumeLookup): ResolvedVolumes 
   if (resolving === undefined) {
     return disks.length === 0 ? NO_CLAIMS : { ...NO_CLAIMS, needs: { ...NO_VOLUMES, disks } };
   }
-  const { draft, waiting, sources, isOpen } = resolving;
+  const { draft, waiting, sources, isOpen, isUneven, supplies } = resolving;
+  if (isUneven) draft.supplies = supplies;
   return { needs: draft, waiting, sources, isOpen };
 }
 

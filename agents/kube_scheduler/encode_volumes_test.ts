@@ -2,6 +2,8 @@
  * What claims demand of a node: bound, waiting, missing and lost ones, in kube-scheduler's words.
  */
 import assert from "node:assert/strict";
+import { EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../../scheduler/mod.ts";
+import { parseSchedulerConfig } from "./config.ts";
 import { resolveVolumes } from "./encode_volumes.ts";
 import type {
   Claim,
@@ -178,4 +180,53 @@ Deno.test("a new volume is provisioned only where its driver has capacity", () =
   );
   assert.deepEqual(needsWith([]), [[], []]);
   assert.deepEqual(needsWith([room("a", { capacity: "10Gi", nodeTopology: {} })]), [[[]], null]);
+});
+
+/** @returns the zone that a pod with the claim gets, of one node in each of a, b and c */
+function zoneChosen(world: World, args = ""): string {
+  const read = parseSchedulerConfig(`{apiVersion: kubescheduler.config.k8s.io/v1,
+    kind: KubeSchedulerConfiguration, profiles: [{pluginConfig: [{name: VolumeBinding, args: {${args}}}]}]}`);
+  assert.ok(read.kind === "ok", JSON.stringify(read));
+  const scheduler = new Scheduler(read.config);
+  for (const zone of ["a", "b", "c"]) {
+    scheduler.setNode({ ...EMPTY_NODE, name: zone, labels: { zone }, allowedPods: 99 }, 0);
+  }
+  const { needs } = resolveVolumes(podWith(DATA), lookup({ claim: claim({}), ...world }));
+  const template = scheduler.templates.intern({ ...EMPTY_SPEC, volumes: needs });
+  // Equal pods share their decisions, and ties would be broken at random.
+  for (let i = 0; i < 10; i++) {
+    scheduler.setPending(
+      { ...EMPTY_POD, uid: `${i}`, name: `${i}`, template },
+      "default-scheduler",
+      0,
+    );
+  }
+  return [...new Set(scheduler.plan(0, 10).map((it) => it.kind === "bind" && it.nodeName))].join();
+}
+
+Deno.test("VolumeBinding prefers the node with the most free storage, or as its shape says", () => {
+  const late = { volumeBindingMode: "WaitForFirstConsumer" } as const;
+  const capacities = Object.entries({ a: "6Gi", b: "100Gi", c: "1Gi" }).map(([zone, capacity]) => ({
+    metadata: {},
+    storageClassName: "local",
+    nodeTopology: { matchLabels: { zone } },
+    capacity,
+  }));
+  const dynamic = { storageClass: { ...late, provisioner: "csi.example.com" }, capacities };
+  const tightest = "shape: [{utilization: 0, score: 0}, {utilization: 100, score: 10}]";
+  assert.equal(zoneChosen(dynamic), "b");
+  assert.equal(zoneChosen(dynamic, "shape: []"), "b");
+  assert.equal(zoneChosen(dynamic, tightest), "a");
+  const volumes = [
+    volume("a1", "5Gi", "a"),
+    volume("a2", "900Gi", "a"),
+    volume("c1", "500Gi", "c"),
+  ];
+  assert.equal(
+    zoneChosen({ storageClass: late, volumes }),
+    "c",
+    "the smallest volume of a node counts",
+  );
+  assert.equal(zoneChosen({ storageClass: late, volumes }, tightest), "a");
+  assert.equal(zoneChosen({ ...dynamic, volumes }), "c");
 });

@@ -14,7 +14,12 @@ import type { Lister } from "../client/lister.ts";
 import { truncateNote } from "../../scheduler/mod.ts";
 import type { GroupVerdict, PodRow } from "../../scheduler/mod.ts";
 import type { Pod, PodGroup } from "../api/types.ts";
-import { planGroupPatch, planReport, type WantedCondition } from "./pod_status.ts";
+import {
+  planGroupDisruption,
+  planGroupPatch,
+  planReport,
+  type WantedCondition,
+} from "./pod_status.ts";
 
 /** The reason why a pod is unschedulable. */
 export interface Explanation {
@@ -162,12 +167,17 @@ export class PodReporter {
       !(i < statuses.length ? isGone : isMissing)(outcome)
     );
     if (failed !== undefined) throw failed;
+    for (const name of new Set(staying.map(({ group }) => group))) {
+      if (name === "") continue;
+      await this.#patchGroup(
+        name,
+        (group, now) => planGroupDisruption(group, preemptedBy(schedulerName), now),
+      );
+    }
   }
 
   #eviction(victim: PodRow, schedulerName: string): PodReport {
-    const message = `${schedulerName}: preempting to accommodate a higher priority pod`;
-    const reason = "PreemptionByScheduler";
-    const wanted = { type: "DisruptionTarget", status: "True", reason, message } as const;
+    const wanted = preemptedBy(schedulerName);
     return { ...nameOf(victim), ...this.#plan(victim, wanted, null), evicts: true };
   }
 
@@ -176,10 +186,17 @@ export class PodReporter {
    * @param name "namespace/name".
    * Errors: as `explain`.
    */
-  async reportGroup(name: string, verdict: GroupVerdict): Promise<void> {
+  reportGroup(name: string, verdict: GroupVerdict): Promise<void> {
+    return this.#patchGroup(name, (group, now) => planGroupPatch(group, verdict, now));
+  }
+
+  async #patchGroup(
+    name: string,
+    plan: (group: PodGroup, nowMillis: number) => object | null,
+  ): Promise<void> {
     const [namespace, own] = name.split("/");
     const group = this.#groups.get({ namespace, name: own });
-    const body = group && planGroupPatch(group, verdict, this.#clock.nowMillis());
+    const body = group && plan(group, this.#clock.nowMillis());
     if (!body) return;
     const target = { namespace, name: own, subresource: "status" };
     await this.#client.patch(podGroups, target, { type: STRATEGIC, body }).catch(ignoreGone);
@@ -213,6 +230,11 @@ export class PodReporter {
     }
     return recorder;
   }
+}
+
+function preemptedBy(schedulerName: string): WantedCondition {
+  const message = `${schedulerName}: preempting to accommodate a higher priority pod`;
+  return { type: "DisruptionTarget", status: "True", reason: "PreemptionByScheduler", message };
 }
 
 function aboutPod(pod: PodRow): KubeObject {

@@ -4,6 +4,7 @@
  */
 import type { PodReport } from "../api/call.ts";
 import { datedCondition, findCondition, isConditionTrue } from "../api/conditions.ts";
+import { SCHEDULED } from "../api/kinds/scheduling/pod_group.ts";
 import type { Condition } from "../api/meta.ts";
 import type { GroupVerdict } from "../../scheduler/mod.ts";
 import type { Pod, PodCondition, PodGroup } from "../api/types.ts";
@@ -65,7 +66,7 @@ export function planGroupPatch(
   { result, message }: GroupVerdict,
   nowMillis: number,
 ): { readonly metadata: { readonly uid?: string }; readonly status: object } | null {
-  const type = "PodGroupScheduled";
+  const type = SCHEDULED;
   const isScheduled = result === "scheduled";
   if (!isScheduled && isConditionTrue(group.status?.conditions, type)) return null;
   const status = isScheduled ? "True" : "False";
@@ -74,6 +75,17 @@ export function planGroupPatch(
     { type, status, reason: GROUP_REASONS[result], message },
     nowMillis,
   );
+  if (condition === null) return null;
+  return { metadata: { uid: group.metadata.uid }, status: { conditions: [condition] } };
+}
+
+/** @returns as `planGroupPatch`, for a group whose pods are preempted; null unless they all are */
+export function planGroupDisruption(
+  group: PodGroup,
+  wanted: WantedCondition,
+  nowMillis: number,
+): ReturnType<typeof planGroupPatch> {
+  const condition = group.spec?.disruptionMode?.all ? updated(group, wanted, nowMillis) : null;
   if (condition === null) return null;
   return { metadata: { uid: group.metadata.uid }, status: { conditions: [condition] } };
 }

@@ -175,7 +175,7 @@ class Runner implements RunningKubeScheduler {
   }
 
   metrics(): readonly string[] {
-    return [...this.#metrics.lines(this.scheduler), ...this.#deviceBinder.claimsMade.lines()];
+    return [...this.#metrics.lines(this.scheduler), ...this.#deviceBinder.metrics()];
   }
 
   podResources(): readonly string[] {
@@ -216,7 +216,8 @@ class Runner implements RunningKubeScheduler {
       const planned = this.scheduler.plan(nowMillis, CHUNK);
       this.#metrics.planned(planned.length, started);
       actions.push(...planned);
-      more = planned.length >= CHUNK || this.scheduler.isTryingGroup;
+      more = planned.length >= CHUNK || this.scheduler.isTryingGroup ||
+        this.scheduler.queue.peek() !== undefined;
       nowMillis = this.#clock.nowMillis();
     }
     this.#perform(actions, startedMillis);

@@ -202,7 +202,7 @@ export class Executor {
 
   async #createGang(namespace: string, index: number, minCount: number): Promise<void> {
     await this.#create({
-      apiVersion: "scheduling.k8s.io/v1alpha2",
+      apiVersion: "scheduling.k8s.io/v1beta1",
       kind: "PodGroup",
       metadata: {},
       spec: { schedulingPolicy: { gang: { minCount } } },

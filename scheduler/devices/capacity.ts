@@ -1,7 +1,7 @@
 /**
  * Parts of devices: how much of a device's capacities a request consumes, and what is left of them.
  * Two parts of one device may go to the same claim.
- * Source: consumable capacity of Kubernetes v1.36 (KEP-5075), DeviceCapacity.requestPolicy.
+ * Source: consumable capacity of Kubernetes v1.37 (KEP-5075), DeviceCapacity.requestPolicy.
  */
 
 import type { CapacityRange, CapacityRow, Consumption } from "./device_row.ts";
@@ -9,23 +9,31 @@ import type { CapacityRange, CapacityRow, Consumption } from "./device_row.ts";
 const UNIT = 1_000_000_000n;
 const NOTHING: Consumption = new Map();
 
-function wholeUnits(amount: bigint): bigint {
-  return amount >= 0n ? (amount + UNIT - 1n) / UNIT : amount / UNIT;
+/** A range counts in whole units, or in thousandths if it has a fraction. */
+function unitOf({ min, max, step }: CapacityRange): bigint {
+  return [min, max, step].some((amount) => (amount ?? 0n) % UNIT !== 0n) ? UNIT / 1000n : UNIT;
 }
 
-/** Steps are counted in whole units from the least amount. */
-function roundToStep(requested: bigint, { min, step }: CapacityRange): bigint {
+function inUnits(amount: bigint, unit: bigint): bigint {
+  return amount >= 0n ? (amount + unit - 1n) / unit : amount / unit;
+}
+
+/** Steps are counted from the least amount. */
+function roundToStep(requested: bigint, range: CapacityRange): bigint {
+  const { min, step } = range;
   if (requested < min) return min;
   if (step === null) return requested;
-  const [size, base] = [wholeUnits(step), wholeUnits(min)];
+  const unit = unitOf(range);
+  const [size, base] = [inUnits(step, unit), inUnits(min, unit)];
   if (size <= 0n) return requested;
-  const above = wholeUnits(requested) - base;
-  return (base + (above + size - 1n) / size * size) * UNIT;
+  const above = inUnits(requested, unit) - base;
+  return (base + (above + size - 1n) / size * size) * unit;
 }
 
-function isOnStep(amount: bigint, { min, step }: CapacityRange): boolean {
-  const size = step === null ? 0n : wholeUnits(step);
-  return size <= 0n || (wholeUnits(amount) - wholeUnits(min)) % size === 0n;
+function isOnStep(amount: bigint, range: CapacityRange): boolean {
+  const unit = unitOf(range);
+  const size = inUnits(range.step ?? 0n, unit);
+  return size <= 0n || (inUnits(amount, unit) - inUnits(range.min, unit)) % size === 0n;
 }
 
 /** @returns the least amount that may be taken and satisfies a request. */

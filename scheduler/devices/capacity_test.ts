@@ -88,3 +88,18 @@ Deno.test("parts add up, and a device without parts is forgotten", () => {
   shares.remove("d", new Map());
   assert.equal(shares.has("d"), false);
 });
+
+Deno.test("a range with a fraction counts its steps in thousandths", () => {
+  const milli = (amount: number) => BigInt(amount) * UNIT / 1000n;
+  const range = { min: milli(200), max: milli(1000), step: milli(100) };
+  const cores = capacity("cores", milli(4000), { usual: milli(200), values: [], range });
+  const taken = (amount: number) =>
+    consumptionOf(new Map([["cores", milli(amount)]]), [cores])?.get("cores");
+  assert.deepEqual([50, 250, 300, 1000, 1001].map(taken), [
+    milli(200),
+    milli(300),
+    milli(300),
+    milli(1000),
+    undefined,
+  ]);
+});

@@ -145,6 +145,8 @@ function volumeDemands(spec: PodSpecRow): Demand[] {
     ...drivers.map((name) =>
       demand("NodeVolumeLimits", `volumes of ${name}`, {
         attachments: volumes.attachments.filter(({ driver }) => driver !== name),
+        ...(volumes.requiredDrivers &&
+          { requiredDrivers: volumes.requiredDrivers.filter((driver) => driver !== name) }),
       })
     ),
     ...volumes.boundTerms.map((_, index) =>
@@ -156,6 +158,7 @@ function volumeDemands(spec: PodSpecRow): Demand[] {
       demand("VolumeBinding", `a volume for unbound claim ${index + 1}`, {
         waitingTerms: omit(volumes.waitingTerms, index),
         roomTerms: omit(volumes.roomTerms, index),
+        ...(volumes.supplies && { supplies: omit(volumes.supplies, index) }),
       })
     ),
     ...(volumes.zones.length === 0

@@ -45,6 +45,8 @@ export function* tryGroup(
       entries,
     );
   }
+  const fault = entries.map(({ pod }) => groups.faultOf(pod)).find((one) => one !== "");
+  if (fault !== undefined) return unplaced("error", fault, entries);
   const missing = groups.missing(group);
   const key = groups.topologyOf(group);
   if (key === "") return withMessage(yield* placeGroup(entries, missing, placer));
@@ -63,7 +65,10 @@ export function* tryGroup(
 }
 
 function withMessage(placement: GroupPlacement): GroupAttempt {
-  return { ...placement, message: MESSAGES[placement.result] };
+  const count = placement.tried.reduce((sum, { victims }) => sum + victims.length, 0);
+  if (count === 0) return { ...placement, message: MESSAGES[placement.result] };
+  const found = `pod group preemption found a placement for podgroup, preempting ${count} victims`;
+  return { ...placement, message: `${GROUP_UNSCHEDULABLE}, ${found}` };
 }
 
 function unplaced(

@@ -187,7 +187,7 @@ Deno.test("a domain that needs no eviction is preferred, and one that does is cl
   assert.deepEqual(victims.map(({ uid }) => uid).sort(), ["b0", "b1"]);
   const { result, message } = verdictOf(full)!;
   assert.equal(result, "waitingOnPreemption");
-  assert.match(message, /waiting for preemption to complete/);
+  assert.match(message, /preemption found a placement for podgroup, preempting 2 victims/);
   for (const uid of ["b0", "b1"]) full.removePod(uid, 60_000);
   assert.equal(racksOf(full.plan(60_000, 100)), "bb");
 });

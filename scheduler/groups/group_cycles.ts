@@ -84,9 +84,10 @@ export class GroupCycles {
   /** Derives the result of a group from one pod that was tried on its own. */
   note({ pod: { group }, profile: { schedulerName } }: QueuedPod, isScheduled: boolean): void {
     if (group === "") return;
+    this.#groups.enters(group, "");
     if (isScheduled) {
       this.#verdicts.set(group, { result: "scheduled", message: "", schedulerName, time: null });
-    } else if (!this.#verdicts.has(group)) {
+    } else if (!this.#verdicts.has(group) && !this.#groups.hasStarted(group)) {
       const message = GROUP_UNSCHEDULABLE;
       this.#verdicts.set(group, { result: "unschedulable", message, schedulerName, time: null });
     }
@@ -95,6 +96,7 @@ export class GroupCycles {
   /** Takes all waiting pods of a group out of the queue. */
   begin(first: QueuedPod): void {
     const { group } = first.pod;
+    this.#groups.enters(group, "");
     const others = this.#groups.waiting(group).filter((uid) => uid !== first.pod.uid)
       .flatMap((uid) => this.#queue.take(uid) ?? []);
     const entries = [first, ...others].filter(({ pod }) => !pod.terminating)
@@ -167,7 +169,10 @@ export class GroupCycles {
     this.#interruptions.delete(group);
     const [{ profile: { schedulerName } }] = entries.values();
     const time = { startedMillis, millis: this.#now() - startedMillis };
-    this.#verdicts.set(group, { result: RESULTS[result], message, schedulerName, time });
+    // Further pods that don't fit leave a group scheduled.
+    if (result === "starts" || result === "error" || !this.#groups.hasStarted(group)) {
+      this.#verdicts.set(group, { result: RESULTS[result], message, schedulerName, time });
+    }
     return { ended: { ...attempt, group } };
   }
 }

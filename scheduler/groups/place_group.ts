@@ -2,12 +2,13 @@
  * Places the pods of a group: all that it lacks get a node, or none keeps one. Never leaves a pod in
  * the table for a group that does not start. Proposes victims only if the group would start without
  * them.
- * Source: schedule_one_podgroup.go of Kubernetes v1.36 (default algorithm).
+ * Source: schedule_one_podgroup.go of Kubernetes v1.37 (default algorithm).
  */
 
 import { type Outcome, rejectorsOf } from "../decide/decide.ts";
 import { explain, NO_NODES_MESSAGE } from "../decide/message.ts";
 import type { Placer } from "../placer.ts";
+import { NO_PREEMPTION } from "../preemption/preempt.ts";
 import type { QueuedPod } from "../queue/queued_pod.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 
@@ -130,14 +131,18 @@ function* findVictims(
   try {
     for (const draft of drafts) {
       const { entry } = draft;
-      if (draft.isPlaced || !entry.profile.preemption || left === 0) continue;
+      if (draft.isPlaced || !entry.profile.groupPreemption || left === 0) continue;
       if (draft.outcome.decision.kind !== "unschedulable") continue;
       yield;
       // Pods that were placed since may have changed the verdicts of the draft's outcome.
       const narrowed = narrow(entry);
       const outcome = placer.decide(narrowed);
-      if (outcome.decision.kind !== "unschedulable") continue;
-      const { preemption, message } = placer.preempt(narrowed, outcome);
+      const { decision } = outcome;
+      if (decision.kind === "noNodes") continue;
+      // The victims of earlier pods can leave room for this one, too.
+      const { preemption, message } = decision.kind === "placed"
+        ? { preemption: { ...NO_PREEMPTION, nodeName: decision.nodeName }, message: "" }
+        : placer.preemptForGroup(narrowed, outcome);
       draft.message = message;
       // A pod whose victims are terminating keeps the node that they leave.
       const nodeName = preemption.keepsNomination ? entry.pod.nominatedNode : preemption.nodeName;

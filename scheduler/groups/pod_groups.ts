@@ -1,6 +1,6 @@
 /**
  * Pod groups: their policies, and which of their pods wait or have a node.
- * Source: Kubernetes v1.36 scheduling.k8s.io PodGroup and the GangScheduling plugin.
+ * Source: Kubernetes v1.37 scheduling.k8s.io PodGroup and the GangScheduling plugin.
  */
 
 import type { PodRow } from "../rows/pod_row.ts";
@@ -10,12 +10,18 @@ export interface GroupPolicy {
   readonly minCount: number;
   /** Node label that must have the same value for all pods of the group. Absent or "" = none. */
   readonly topologyKey?: string;
+  /** The priority that all its pods must have. Absent = any. */
+  readonly priority?: number;
+  /** True if preemption evicts all its pods or none. */
+  readonly isEvictedTogether?: boolean;
 }
 
 interface Group {
   policy: GroupPolicy | null;
   readonly waiting: Set<string>;
   readonly placed: Set<string>;
+  /** The queue that a pod entered last; "" = the group was tried since. */
+  queue: string;
 }
 
 const TOO_FEW = "waiting for minCount pods from a gang to appear in scheduling queue";
@@ -26,6 +32,8 @@ export class PodGroups {
   readonly #groupOf = new Map<string, string>();
   /** Groups that have fewer than minCount pods on nodes, but some. */
   readonly #partial = new Set<string>();
+  /** Groups that are evicted together and have pods on nodes. */
+  readonly #whole = new Set<string>();
 
   /** @param policy null = the group was deleted */
   setPolicy(name: string, policy: GroupPolicy | null): void {
@@ -72,6 +80,11 @@ export class PodGroups {
     return Math.max(0, (group?.policy?.minCount ?? 0) - (group?.placed.size ?? 0));
   }
 
+  /** True if enough pods of the group have a node. */
+  hasStarted(name: string): boolean {
+    return Boolean(this.#groups.get(name)?.placed.size) && this.missing(name) === 0;
+  }
+
   /** @returns the node label by which the group's pods stay together; "" = none */
   topologyOf(name: string): string {
     return this.#groups.get(name)?.policy?.topologyKey ?? "";
@@ -80,6 +93,34 @@ export class PodGroups {
   /** @returns whether the waiting pods of the group are placed together */
   isPlacedTogether(name: string): boolean {
     return name !== "" && (this.missing(name) > 0 || this.topologyOf(name) !== "");
+  }
+
+  /** @returns why the pod can't be a member as it is; "" = it can */
+  faultOf({ group, template: { spec: { priority } } }: PodRow): string {
+    const wanted = this.#groups.get(group)?.policy?.priority ?? priority;
+    if (wanted === priority) return "";
+    return "all pods in a single pod group should have the priority of the pod group, got: " +
+      `${priority} and ${wanted}`;
+  }
+
+  /** True if pods on nodes belong to a group that is evicted together. */
+  get hasWholeGroups(): boolean {
+    return this.#whole.size > 0;
+  }
+
+  isEvictedTogether(name: string): boolean {
+    return this.#whole.has(name);
+  }
+
+  /**
+   * Notes that a pod of the group enters a queue; "" = that the group is tried.
+   * @returns whether that counts as a move of the group
+   */
+  enters(name: string, queue: string): boolean {
+    const group = this.#groups.get(name);
+    if (group === undefined || group.queue === queue) return false;
+    group.queue = queue;
+    return true;
   }
 
   /** @returns uids of the group's pods that have a node */
@@ -116,7 +157,7 @@ export class PodGroups {
   #group(name: string): Group {
     let group = this.#groups.get(name);
     if (group === undefined) {
-      group = { policy: null, waiting: new Set(), placed: new Set() };
+      group = { policy: null, waiting: new Set(), placed: new Set(), queue: "" };
       this.#groups.set(name, group);
     }
     return group;
@@ -126,6 +167,8 @@ export class PodGroups {
     const { policy, waiting, placed } = this.#groups.get(name)!;
     if (placed.size > 0 && placed.size < (policy?.minCount ?? 0)) this.#partial.add(name);
     else this.#partial.delete(name);
+    if (placed.size > 0 && policy?.isEvictedTogether) this.#whole.add(name);
+    else this.#whole.delete(name);
     if (policy === null && waiting.size === 0 && placed.size === 0) this.#groups.delete(name);
   }
 }

@@ -1,9 +1,10 @@
 /**
  * THE list of plugins: order, default weight, how to make one. A plugin exists once it has a row.
- * Source: the default MultiPoint plugins of Kubernetes v1.36.
+ * Source: the default MultiPoint plugins of Kubernetes v1.37.
  */
 
 import { DeviceLedger } from "../devices/ledger.ts";
+import type { ShapePoint } from "./allocation.ts";
 import type { Plugin } from "./plugin.ts";
 import { createDynamicResources, DYNAMIC_RESOURCES } from "./dynamic_resources.ts";
 import { createGpuFragmentation, type GpuFragmentationArgs } from "./gpu_fragmentation.ts";
@@ -58,6 +59,8 @@ export interface DynamicResourcesArgs {
 export interface VolumeBindingArgs {
   /** How long a placed pod waits for its volumes. Default 600,000 ms. */
   readonly bindTimeoutMs?: number;
+  /** Score by the share of a node's storage that the claims use. Default: the less, the better. */
+  readonly shape?: readonly ShapePoint[];
 }
 
 const BIND_TIMEOUT_MS = 600_000;
@@ -93,7 +96,11 @@ export const PLUGINS: readonly PluginEntry[] = [
   },
   { name: "VolumeRestrictions", weight: 0, create: createVolumeRestrictions },
   { name: "NodeVolumeLimits", weight: 0, create: createNodeVolumeLimits },
-  { name: "VolumeBinding", weight: 0, create: createVolumeBinding },
+  {
+    name: "VolumeBinding",
+    weight: 1,
+    create: (args) => createVolumeBinding(args.VolumeBinding?.shape),
+  },
   { name: "VolumeZone", weight: 0, create: createVolumeZone },
   {
     name: "PodTopologySpread",
@@ -161,6 +168,8 @@ export interface ProfileConfig {
   readonly scores?: readonly { readonly name: string; readonly weight: number }[];
   /** True if a pod that fits nowhere may evict others. Default true. */
   readonly preemption?: boolean;
+  /** True if a pod group that does not fit may evict other pods. Default: as `preemption`. */
+  readonly groupPreemption?: boolean;
   /** True if a claim that idles in a pod's way is given up. Default true. */
   readonly deallocation?: boolean;
   readonly args?: PluginArgs;
@@ -183,6 +192,7 @@ export interface Profile {
   readonly filters: readonly Plugin[];
   readonly scores: readonly WeightedPlugin[];
   readonly preemption: boolean;
+  readonly groupPreemption: boolean;
   readonly deallocation: boolean;
   /** How long a placed pod waits for its volumes, milliseconds. */
   readonly bindTimeoutMs: number;
@@ -228,6 +238,7 @@ export function buildProfile(
       ({ name, weight }) => ({ plugin: named(name, "prepareScore"), weight }),
     ),
     preemption: config.preemption ?? true,
+    groupPreemption: config.groupPreemption ?? config.preemption ?? true,
     deallocation: config.deallocation ?? true,
     bindTimeoutMs: args.VolumeBinding?.bindTimeoutMs ?? BIND_TIMEOUT_MS,
     deviceTimeoutMs: deviceTimeoutOf(args),

@@ -2,7 +2,7 @@
  * The four volume plugins: VolumeRestrictions (ReadWriteOncePod claims, disks that pods name
  * themselves), NodeVolumeLimits (CSI attachments), VolumeBinding (node affinity of volumes),
  * VolumeZone (zone labels of volumes).
- * Source: the Kubernetes v1.36 scheduler plugins of these names.
+ * Source: the Kubernetes v1.37 scheduler plugins of these names.
  */
 
 import { ABSENT } from "../rows/intern.ts";
@@ -12,6 +12,8 @@ import type { ClusterEvent } from "../rows/cluster_event.ts";
 import type { NodeRow } from "../rows/node_row.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { NamedDisk, NodeTerm, PodRow } from "../rows/pod_row.ts";
+import { brokenLine, type ShapePoint } from "./allocation.ts";
+import { MOST_FREE_STORAGE, volumeScoreRun } from "./volume_score.ts";
 import { FEASIBLE, UNRESOLVABLE } from "./plugin.ts";
 import type { FilterRun, Plugin } from "./plugin.ts";
 import type { RowRange } from "../rows/selector.ts";
@@ -136,12 +138,16 @@ function attachesMore({ attachLimits: before }: NodeRow, { attachLimits: after }
     Object.keys(before).some((driver) => after[driver] === undefined);
 }
 
-/** A node attaches only so many volumes of a driver. */
+function gainsDriver(before: NodeRow, { csiDrivers = [] }: NodeRow): boolean {
+  return csiDrivers.some((driver) => !before.csiDrivers?.includes(driver));
+}
+
+/** A node attaches only so many volumes of a driver, and none of a required one that it lacks. */
 export function createNodeVolumeLimits(): Plugin {
   return {
     name: "NodeVolumeLimits",
     prepareFilter({ table, spec }) {
-      const { attachments } = spec.volumes;
+      const { attachments, requiredDrivers = [] } = spec.volumes;
       if (attachments.length === 0) return null;
       const demands = [...Map.groupBy(attachments, ({ driver }) => driver)].flatMap(
         ([name, volumes]): DriverDemand[] => {
@@ -151,16 +157,26 @@ export function createNodeVolumeLimits(): Plugin {
         },
       );
       // Limits change only with nodes, after which every run is prepared again.
-      if (demands.length === 0) return null;
+      if (demands.length + requiredDrivers.length === 0) return null;
+      /** @returns the place of the first missing driver, from 1; 0 = none is missing */
+      const missingAt = (row: number) =>
+        1 + requiredDrivers.findIndex((name) => !table.nodes[row]?.csiDrivers?.includes(name));
+      const texts = [
+        LIMIT_REASONS,
+        ...requiredDrivers.map((name) => [`${name} CSI driver is not installed on the node`]),
+      ];
       return {
         local: true,
         filter(verdicts, { from, to }, mark) {
           for (let row = from; row < to; row++) {
             if (verdicts[row] !== FEASIBLE) continue;
-            if (demands.some((demand) => exceedsLimit(demand, row))) verdicts[row] = mark;
+            const missing = requiredDrivers.length === 0 ? 0 : missingAt(row);
+            if (missing > 0 || demands.some((demand) => exceedsLimit(demand, row))) {
+              verdicts[row] = mark | missing;
+            }
           }
         },
-        reasons: () => LIMIT_REASONS,
+        reasons: (detail) => texts[detail],
         explain: (row) =>
           demands.filter((demand) => exceedsLimit(demand, row)).map(({ name, columns }) =>
             `${name}: ${columns.attached[row]} of ${columns.limits[row]} attached`
@@ -174,9 +190,13 @@ export function createNodeVolumeLimits(): Plugin {
             event.before!.template.spec.volumes.attachments.length > 0;
         case "persistentVolumeClaim":
           return event.change === "add";
+        case "csiDriver":
+          return true;
         case "node":
           return event.change === "add" || event.change === "detached" ||
-            (event.change === "attachLimits" && attachesMore(event.before!, event.after!));
+            (event.change === "attachLimits" &&
+              (attachesMore(event.before!, event.after!) ||
+                gainsDriver(event.before!, event.after!)));
         default:
           return false;
       }
@@ -185,7 +205,8 @@ export function createNodeVolumeLimits(): Plugin {
 }
 
 /** Bound volumes must be reachable from the node, waiting claims must find a volume there. */
-export function createVolumeBinding(): Plugin {
+export function createVolumeBinding(shape: readonly ShapePoint[] = MOST_FREE_STORAGE): Plugin {
+  const curve = brokenLine(shape);
   return {
     name: "VolumeBinding",
     isVolumeTopology: true,
@@ -206,6 +227,8 @@ export function createVolumeBinding(): Plugin {
       );
       return bindingRun(reachable, findable, withRoom);
     },
+    prepareScore: ({ table, spec: { volumes } }) =>
+      volumes.supplies === undefined ? null : volumeScoreRun(table, volumes, curve),
     hint(_pod, event) {
       switch (event.resource) {
         case "node":

@@ -1,7 +1,7 @@
 /**
  * Which pods to evict, and where, so that a pod that fits nowhere gets a node. Trying changes the
  * table and puts it back exactly.
- * Source: Kubernetes v1.36 scheduler plugin DefaultPreemption.
+ * Source: Kubernetes v1.37 scheduler plugin DefaultPreemption.
  */
 
 import { pickRank, reasonsOf } from "../decide/decide.ts";
@@ -33,7 +33,7 @@ export interface Preemption {
   /** "" when no node can be cleared. */
   readonly nodeName: string;
   readonly victims: readonly PodRow[];
-  /** "preemption: …", "" on success. */
+  /** "preemption: …"; "" if preemption is disabled. */
   readonly message: string;
   /** True if an earlier nomination of the pod remains. */
   readonly keepsNomination: boolean;
@@ -122,7 +122,10 @@ function tryRows(input: PreemptInput): Preemption {
   }
   if (best < 0) return hopeless(table.nodeCount, size, reasonsOfAll(input, tried));
   const { victims } = candidateOf(tried, best);
-  return { nodeName: table.nodeName(best), victims, message: "", keepsNomination: false };
+  const nodeName = table.nodeName(best);
+  const message = `preemption: found a potential placement for pod on node ${nodeName}, ` +
+    `preempting ${victims.length} victims`;
+  return { nodeName, victims, message, keepsNomination: false };
 }
 
 function candidateOf(tried: TriedRows, row: number): Candidate {

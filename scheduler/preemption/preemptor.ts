@@ -13,7 +13,7 @@ import type { SchedulerWatch } from "../scheduler_config.ts";
 import type { Nominations } from "../rows/nominations.ts";
 import { preempt, preemptWithoutVictims } from "./preempt.ts";
 import type { Preemption } from "./preempt.ts";
-import type { DisruptionBudget } from "./trial.ts";
+import type { DisruptionBudget, WholeGroups } from "./trial.ts";
 import type { TrialMemory } from "./tried_rows.ts";
 
 /** The result of a preemption, and its message. */
@@ -37,6 +37,7 @@ export interface RefusedPod {
 export class Preemptor {
   readonly #table: NodeTable;
   readonly #watch: SchedulerWatch | undefined;
+  readonly #groups: WholeGroups | undefined;
   readonly #budgetByKey = new Map<string, DisruptionBudget>();
   /** The same array for as long as no budget changes. */
   #budgets: readonly DisruptionBudget[] = [];
@@ -44,7 +45,8 @@ export class Preemptor {
   /** What was said of pods that fit nowhere; equal pods get the same outcome from the decider. */
   readonly #refused = new WeakMap<Outcome, TriedPreemption>();
 
-  constructor(table: NodeTable, watch?: SchedulerWatch) {
+  constructor(table: NodeTable, watch?: SchedulerWatch, groups?: WholeGroups) {
+    this.#groups = groups;
     this.#table = table;
     this.#watch = watch;
   }
@@ -74,6 +76,7 @@ export class Preemptor {
     const { decision, filtering, helpable } = outcome;
     if (decision.kind !== "unschedulable") throw new Error("preempt: the pod was not refused");
     const table = this.#table;
+    const groups = this.#groups?.hasWholeGroups ? this.#groups : undefined;
     const preemption = preemptWithoutVictims({ table, pod, helpable }) ?? preempt({
       table,
       filtering,
@@ -81,7 +84,9 @@ export class Preemptor {
       pod,
       nominations,
       budgets: this.#budgets,
-      memory: this.#trials,
+      groups,
+      // The victims of a row can then depend on other rows.
+      memory: groups === undefined ? this.#trials : undefined,
       seed,
     });
     const { message } = preemption;

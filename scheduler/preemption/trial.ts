@@ -1,7 +1,7 @@
 /**
  * What would have to go from one node, so that a pod fits there. Never leaves a trace; pods taken
  * off for the trial are put back before it ends.
- * Source: SelectVictimsOnNode of the Kubernetes v1.36 scheduler plugin DefaultPreemption.
+ * Source: SelectVictimsOnNode of the Kubernetes v1.37 scheduler plugin DefaultPreemption.
  */
 
 import { filterRow } from "../decide/decide.ts";
@@ -23,12 +23,22 @@ export interface DisruptionBudget {
   readonly disruptedPods: readonly string[];
 }
 
+/** Pod groups whose pods are evicted together. */
+export interface WholeGroups {
+  readonly hasWholeGroups: boolean;
+  isEvictedTogether(group: string): boolean;
+  /** @returns uids of the group's pods that have a node */
+  placed(group: string): Iterable<string>;
+}
+
 export interface TrialInput {
   readonly table: NodeTable;
   readonly filtering: Filtering;
   readonly pod: PodRow;
   readonly nominations: Nominations;
   readonly budgets: readonly DisruptionBudget[];
+  /** Absent = every pod is evicted on its own. */
+  readonly groups?: WholeGroups;
 }
 
 /** A row that evictions would make feasible, and what they cost. */
@@ -131,10 +141,13 @@ class Trial {
  * @param verdicts `Uint32Array[rows]` to work in; the row's entry is overwritten
  */
 export function tryRow(input: TrialInput, verdicts: Uint32Array, row: number): Tried {
-  const { table, pod, budgets } = input;
+  const { table, pod, budgets, groups } = input;
   const potential = table.podsAt(row).filter((other) => priorityOf(other) < priorityOf(pod));
   if (potential.length === 0) return NOBODY;
   const trial = new Trial(input, verdicts, row);
+  if (groups !== undefined && potential.some(({ group }) => groups.isEvictedTogether(group))) {
+    return tryUnits(trial, unitsOf(potential, input), budgets, row);
+  }
   for (const victim of potential) trial.takeOff(victim);
   const verdict = trial.verdict();
   if (verdict !== FEASIBLE) {
@@ -162,6 +175,67 @@ export function tryRow(input: TrialInput, verdicts: Uint32Array, row: number): T
   for (const other of free) reprieve(other);
   for (const victim of victims) trial.putBack(victim);
   victims.sort(byImportance);
+  return { row, victims, violations, costs: costsOf(victims, violations) };
+}
+
+/** Pods that are evicted together: a group, or a single pod. */
+interface Unit {
+  /** Most important first. */
+  readonly pods: readonly PodRow[];
+  /** Those on the row of the trial. */
+  readonly here: readonly PodRow[];
+  readonly isGroup: boolean;
+}
+
+/** @returns the units that may be evicted; of equal priority, groups are spared first, large first */
+function unitsOf(potential: readonly PodRow[], { table, pod, groups }: TrialInput): Unit[] {
+  const parts = Map.groupBy(
+    potential,
+    (one) => groups!.isEvictedTogether(one.group) ? one.group : one,
+  );
+  const units = [...parts].map(([key, here]): Unit => {
+    if (typeof key !== "string") return { pods: here, here, isGroup: false };
+    const pods = [...groups!.placed(key)].flatMap((uid) => table.pod(uid)?.pod ?? []);
+    return { pods: pods.sort(byImportance), here, isGroup: true };
+  });
+  return units
+    .filter(({ pods: [first], isGroup }) =>
+      priorityOf(first) < priorityOf(pod) && !(isGroup && first.group === pod.group)
+    )
+    .sort((a, b) =>
+      priorityOf(b.pods[0]) - priorityOf(a.pods[0]) || Number(b.isGroup) - Number(a.isGroup) ||
+      b.pods.length - a.pods.length || byImportance(a.pods[0], b.pods[0])
+    );
+}
+
+/** As `tryRow`, for a row with pods of whole groups: their pods on other rows are victims, too. */
+function tryUnits(
+  trial: Trial,
+  units: readonly Unit[],
+  budgets: readonly DisruptionBudget[],
+  row: number,
+): Tried {
+  if (units.length === 0) return NOBODY;
+  const takeOff = ({ here }: Unit) => here.forEach((pod) => trial.takeOff(pod));
+  const putBack = ({ here }: Unit) => here.forEach((pod) => trial.putBack(pod));
+  units.forEach(takeOff);
+  const verdict = trial.verdict();
+  if (verdict !== FEASIBLE) {
+    units.forEach(putBack);
+    return verdict;
+  }
+  const violating = new Set(splitByBudget(units.flatMap(({ pods }) => pods), budgets).violating);
+  const violates = ({ pods }: Unit) => Number(pods.some((pod) => violating.has(pod)));
+  const evicted: Unit[] = [];
+  for (const unit of units.toSorted((a, b) => violates(b) - violates(a))) {
+    putBack(unit);
+    if (trial.verdict() === FEASIBLE) continue;
+    takeOff(unit);
+    evicted.push(unit);
+  }
+  evicted.forEach(putBack);
+  const victims = evicted.flatMap(({ pods }) => pods).sort(byImportance);
+  const violations = victims.filter((pod) => violating.has(pod)).length;
   return { row, victims, violations, costs: costsOf(victims, violations) };
 }
 

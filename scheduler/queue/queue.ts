@@ -2,7 +2,7 @@
  * Pods waiting for a node: active, backing off, unschedulable until something changes, gated. A pod
  * is tried again after an event that the hints of its rejecting plugins find helpful, or after five
  * minutes. `tick` sets the time.
- * Source: the scheduling queue of Kubernetes v1.36, feature gates at their defaults.
+ * Source: the scheduling queue of Kubernetes v1.37, feature gates at their defaults.
  */
 
 import type { ClusterEvent } from "../rows/cluster_event.ts";
@@ -12,8 +12,8 @@ import { GANG_SCHEDULING } from "../plugins/gang_scheduling.ts";
 import { goesFirst } from "../plugins/priority_sort.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import type { Profile } from "../plugins/profile.ts";
-import { countRejections, QueueCounts } from "./queue_counts.ts";
-import type { RejectionCount } from "./queue_counts.ts";
+import { countEntities, countRejections, QueueCounts } from "./queue_counts.ts";
+import type { QueuedGroups, RejectionCount } from "./queue_counts.ts";
 import { KeyedHeap } from "../rows/heap.ts";
 import { ParkedPods } from "./parked_pods.ts";
 import type { QueuedPod } from "./queued_pod.ts";
@@ -63,19 +63,19 @@ export class SchedulingQueue {
   /** After errors; not popped before their time. */
   readonly #errorBackoff: KeyedHeap<QueuedPod>;
   readonly #parked = new ParkedPods();
-  readonly #counts = new QueueCounts();
-  readonly #groupGate: (pod: PodRow) => string;
+  readonly #counts: QueueCounts;
+  readonly #groups: QueuedGroups;
   /** Held back by name, whatever happens. */
   readonly #held = new Map<string, QueuedPod>();
 
-  /** @param groupGate why a pod's group holds it back, "" when it does not */
   constructor(
     table: NodeTable,
     config: QueueConfig = {},
-    groupGate: (pod: PodRow) => string = () => "",
+    groups: QueuedGroups = { gate: () => "", enters: () => true },
   ) {
     this.#table = table;
-    this.#groupGate = groupGate;
+    this.#groups = groups;
+    this.#counts = new QueueCounts(groups);
     this.#firstBackoffMs = config.firstBackoffMs ?? 1000;
     this.#longestBackoffMs = config.longestBackoffMs ?? 10_000;
     this.#patienceMs = config.patienceMs ?? 5 * 60_000;
@@ -100,6 +100,22 @@ export class SchedulingQueue {
   /** Pods that came into each queue so far, by the label of what brought them. */
   get arrivals(): QueueCounts["arrivals"] {
     return this.#counts.arrivals;
+  }
+
+  /** The same for single pods and for groups. */
+  get entityArrivals(): QueueCounts["entityArrivals"] {
+    return this.#counts.entityArrivals;
+  }
+
+  /** @returns how many single pods and how many groups wait where */
+  entities(): ReturnType<typeof countEntities> {
+    const parked = [...this.#parked.items()];
+    return countEntities({
+      active: this.#active.items(),
+      backoff: [...this.#backoff.items(), ...this.#errorBackoff.items()],
+      unschedulable: parked.filter(({ gate }) => gate === ""),
+      gated: [...parked.filter(({ gate }) => gate !== ""), ...this.#held.values()],
+    });
   }
 
   /** @returns how many waiting pods each plugin rejected. */
@@ -206,7 +222,9 @@ export class SchedulingQueue {
 
   #popBackoff(): QueuedPod | undefined {
     const entry = this.#backoff.pop();
-    if (entry !== undefined) this.#counts.arrive("active", ARRIVALS.backoffSkipped);
+    if (entry !== undefined) {
+      this.#counts.arrive("active", ARRIVALS.backoffSkipped, entry.pod.group);
+    }
     return entry;
   }
 
@@ -229,7 +247,7 @@ export class SchedulingQueue {
     if (isError) this.#requeue(failed, nowMs, ARRIVALS.failed);
     else if (hold === "") this.#park(failed, ARRIVALS.failed);
     else {
-      this.#counts.arrive("unschedulable", ARRIVALS.failed);
+      this.#counts.arrive("unschedulable", ARRIVALS.failed, entry.pod.group);
       this.#held.set(entry.pod.uid, { ...failed, gate: hold });
     }
   }
@@ -267,7 +285,7 @@ export class SchedulingQueue {
       for (let entry = heap.peek(); entry !== undefined; entry = heap.peek()) {
         if (this.#isBackingOff(entry, nowMs)) break;
         heap.pop();
-        this.#counts.arrive("active", ARRIVALS.backoffOver);
+        this.#counts.arrive("active", ARRIVALS.backoffOver, entry.pod.group);
         this.#active.add(entry);
       }
     }
@@ -319,7 +337,7 @@ export class SchedulingQueue {
     this.#parked.take(entry.pod.uid);
     if (!this.#isBackingOff(entry, nowMs)) return this.#activate(entry, nowMs, label);
     if (this.#holdBack(entry, label)) return;
-    this.#counts.arrive("backoff", label);
+    this.#counts.arrive("backoff", label, entry.pod.group);
     const free = { ...entry, gate: "", gatedBy: "" };
     this.#backoffOf(free).add(free);
   }
@@ -330,7 +348,7 @@ export class SchedulingQueue {
 
   #activate(entry: QueuedPod, nowMs: number, label: string): void {
     if (this.#holdBack(entry, label)) return;
-    this.#counts.arrive("active", label);
+    this.#counts.arrive("active", label, entry.pod.group);
     const { gatedBy, triableMs } = entry;
     const wasFree = gatedBy === "" && triableMs !== null;
     this.#active.add(
@@ -339,7 +357,7 @@ export class SchedulingQueue {
   }
 
   #park(entry: QueuedPod, label: string): void {
-    this.#counts.arrive("unschedulable", label);
+    this.#counts.arrive("unschedulable", label, entry.pod.group);
     this.#parked.park(entry);
   }
 
@@ -358,7 +376,7 @@ export class SchedulingQueue {
       const gate = plugin.gate!(pod.template.spec);
       if (gate !== null) return { gate, by: plugin.name };
     }
-    const gate = this.#groupGate(pod);
+    const gate = this.#groups.gate(pod);
     return gate === "" ? null : { gate, by: GANG_SCHEDULING };
   }
 }

@@ -1,30 +1,86 @@
 /**
  * Metrics of a queue: how many pods arrived where by which event, and how many wait because of
  * which plugin. An arrival costs one addition; the waiting pods are counted on read.
- * Source: queue_incoming_pods_total and unschedulable_pods of Kubernetes v1.36.
+ * Source: the queue's metrics in Kubernetes v1.37.
  */
 
+import type { PodRow } from "../rows/pod_row.ts";
 import type { QueuedPod } from "./queued_pod.ts";
 
 export type QueueName = "active" | "backoff" | "unschedulable";
 
+type Arrivals = Readonly<Record<QueueName, Map<string, number>>>;
+type EntityType = "pod" | "podgroup";
+
+/** The pod groups as a queue needs them. */
+export interface QueuedGroups {
+  /** @returns why a pod's group holds it back, "" if it does not */
+  gate(pod: PodRow): string;
+  /** @returns whether a pod that enters a queue counts as a move of its group */
+  enters(group: string, queue: QueueName): boolean;
+}
+
+function noArrivals(): Arrivals {
+  return { active: new Map(), backoff: new Map(), unschedulable: new Map() };
+}
+
+function add(counts: Map<string, number>, label: string): void {
+  counts.set(label, (counts.get(label) ?? 0) + 1);
+}
+
 /** Arrivals by queue and label of the event. */
 export class QueueCounts {
-  readonly #arrivals: Readonly<Record<QueueName, Map<string, number>>> = {
-    active: new Map(),
-    backoff: new Map(),
-    unschedulable: new Map(),
-  };
+  readonly #groups: QueuedGroups;
+  readonly #pods = noArrivals();
+  /** The part of the pods that belong to groups. */
+  readonly #members = noArrivals();
+  readonly #ofGroups = noArrivals();
 
-  /** @param label of the event that brought the pod */
-  arrive(queue: QueueName, label: string): void {
-    const counts = this.#arrivals[queue];
-    counts.set(label, (counts.get(label) ?? 0) + 1);
+  constructor(groups: QueuedGroups) {
+    this.#groups = groups;
+  }
+
+  /** @param label of the event that brought the pod @param group of the pod, "" = none */
+  arrive(queue: QueueName, label: string, group: string): void {
+    add(this.#pods[queue], label);
+    if (group === "") return;
+    add(this.#members[queue], label);
+    if (this.#groups.enters(group, queue)) add(this.#ofGroups[queue], label);
   }
 
   get arrivals(): Readonly<Record<QueueName, ReadonlyMap<string, number>>> {
-    return this.#arrivals;
+    return this.#pods;
   }
+
+  get entityArrivals(): Readonly<Record<EntityType, QueueCounts["arrivals"]>> {
+    const pod = noArrivals();
+    for (const queue of Object.keys(pod) as QueueName[]) {
+      for (const [label, all] of this.#pods[queue]) {
+        const single = all - (this.#members[queue].get(label) ?? 0);
+        if (single > 0) pod[queue].set(label, single);
+      }
+    }
+    return { pod, podgroup: this.#ofGroups };
+  }
+}
+
+/** @returns single pods and groups by queue; a group is in the first queue with one of its pods */
+export function countEntities(
+  queues: Readonly<Record<string, Iterable<QueuedPod>>>,
+): { readonly queue: string; readonly type: EntityType; readonly count: number }[] {
+  const groups = new Set<string>();
+  return Object.entries(queues).flatMap(([queue, entries]) => {
+    const before = groups.size;
+    let pods = 0;
+    for (const { pod: { group } } of entries) {
+      if (group === "") pods++;
+      else groups.add(group);
+    }
+    return [
+      { queue, type: "pod", count: pods },
+      { queue, type: "podgroup", count: groups.size - before },
+    ];
+  });
 }
 
 /** Pods of one profile that wait because of one plugin. */

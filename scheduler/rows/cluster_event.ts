@@ -55,7 +55,7 @@ export type StorageEvent =
     /** True if the class is new or allows other places than before. */
     readonly movesTopology: boolean;
   }
-  /** A driver stopped to keep count of its room. */
+  /** A driver no longer reports its capacity, or no longer has to be installed. */
   | { readonly resource: "csiDriver"; readonly change: "update" }
   /** There is more room for volumes somewhere. */
   | { readonly resource: "csiStorageCapacity"; readonly change: "add" | "update" };
@@ -147,7 +147,10 @@ export function nodeEvents(before: NodeRow, after: NodeRow): ClusterEvent[] {
     !sameJson(before.allocatable, after.allocatable) || before.allowedPods !== after.allowedPods ||
     !sameJson(before.gpus, after.gpus)
   ) changes.push("allocatable");
-  if (!sameJson(before.attachLimits, after.attachLimits)) changes.push("attachLimits");
+  if (
+    !sameJson(before.attachLimits, after.attachLimits) ||
+    !sameJson(before.csiDrivers, after.csiDrivers)
+  ) changes.push("attachLimits");
   if (losesVolume(before, after)) changes.push("detached");
   if (!sameLabels(before.labels, after.labels)) changes.push("labels");
   if (!sameJson(before.taints, after.taints)) changes.push("taints");

@@ -148,15 +148,16 @@ function keyOf({ defaultSpreadSelector, volumes, devices }: Surroundings): strin
 /** Names come with their lengths, so that no two lists read alike. */
 function keyOfVolumes(volumes: VolumeNeeds): string {
   const { attachments, exclusiveClaims, disks } = volumes;
-  const { boundTerms, waitingTerms, roomTerms, zones, rejection } = volumes;
+  const { boundTerms, waitingTerms, roomTerms, zones, rejection, supplies } = volumes;
   let key = "";
   for (const { driver, handle } of attachments) {
     key += `@${driver.length},${handle.length} ${driver}${handle}`;
   }
   for (const claim of exclusiveClaims) key += `!${claim.length} ${claim}`;
   for (const disk of disks) key += `#${disk.isReadOnly ? 0 : 1}${disk.name.length} ${disk.name}`;
+  if (volumes.requiredDrivers !== undefined) key += `^${JSON.stringify(volumes.requiredDrivers)}`;
   if (isAnywhere(volumes)) return key;
-  return key + JSON.stringify([boundTerms, waitingTerms, roomTerms, zones, rejection]);
+  return key + JSON.stringify([boundTerms, waitingTerms, roomTerms, zones, rejection, supplies]);
 }
 
 function isAnywhere(

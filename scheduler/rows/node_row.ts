@@ -32,6 +32,8 @@ export interface NodeRow {
   readonly attachLimits: Readonly<Record<string, number>>;
   /** Each volume attached to the node, whether a pod uses it or not. */
   readonly attached: readonly DriverVolume[];
+  /** CSI drivers that are installed. Absent = none. */
+  readonly csiDrivers?: readonly string[];
   /** What its kubelet says it can do beyond what all can. */
   readonly declaredFeatures: readonly string[];
   /** GPUs that pods may share. */

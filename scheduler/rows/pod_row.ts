@@ -116,6 +116,20 @@ export interface VolumeNeeds {
   readonly attachments: readonly DriverVolume[];
   /** A reason that holds on every node (claim missing, unbound immediate claim), "" when none. */
   readonly rejection: string;
+  /** CSI drivers that must be installed on the node. Absent = none. */
+  readonly requiredDrivers?: readonly string[];
+  /** Sizes for the score, one per waiting claim. Absent = all nodes would get the same score. */
+  readonly supplies?: readonly ClaimSupply[];
+}
+
+/** The storage that a waiting claim can get. */
+export interface ClaimSupply {
+  readonly storageClass: string;
+  readonly requestBytes: number;
+  /** Sizes of the existing volumes, which are the first of the claim's `waitingTerms`. */
+  readonly volumeBytes: readonly number[];
+  /** Pools with room for a new volume, and the nodes that reach them. */
+  readonly pools: readonly { readonly selector: readonly Requirement[]; readonly bytes: number }[];
 }
 
 export const NO_VOLUMES: VolumeNeeds = {
@@ -177,7 +191,7 @@ export interface PodSpecRow {
   readonly hostPorts: readonly HostPort[];
   /** Normalised image of each init container and container, then of each image volume. */
   readonly images: readonly string[];
-  /** Init containers plus containers. */
+  /** Init containers, containers and image volumes. */
   readonly containerCount: number;
   readonly spread: readonly SpreadConstraint[];
   /** Selector of the services and controllers of the pod; empty = the pod has none. */

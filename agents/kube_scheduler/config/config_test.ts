@@ -2,6 +2,7 @@
  * A KubeSchedulerConfiguration: defaults, profiles, arguments, and every problem with its path.
  */
 import assert from "node:assert/strict";
+import { buildProfile } from "../../../scheduler/mod.ts";
 import { parseSchedulerConfig } from "../config.ts";
 
 const HEAD = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n";
@@ -93,7 +94,8 @@ profiles:
   const argsOf = (document: typeof plain, plugin: string) =>
     document.profiles[0].pluginConfig.find(({ name }: { name: string }) => name === plugin)?.args;
   const header = { apiVersion: plain.apiVersion, kind: "VolumeBindingArgs" };
-  assert.deepEqual(argsOf(plain, "VolumeBinding"), { ...header, bindTimeoutSeconds: 600 });
+  const shape = [{ utilization: 0, score: 10 }, { utilization: 100, score: 0 }];
+  assert.deepEqual(argsOf(plain, "VolumeBinding"), { ...header, bindTimeoutSeconds: 600, shape });
   assert.deepEqual(argsOf(packing, "NodeResourcesFit").scoringStrategy, {
     type: "MostAllocated",
     resources: [{ name: "cpu", weight: 1 }, { name: "memory", weight: 1 }],
@@ -135,7 +137,7 @@ profiles: [{ pluginConfig: [{ name: ${name}, args: ${args} }] }]
   assert.equal(config("DynamicResources", "{ filterTimeout: 5s }").kind, "ok");
   const problems: readonly [string, string, string][] = [
     ["DefaultPreemption", "{ minCandidateNodesPercentage: 101 }", "minCandidateNodesPercentage"],
-    ["VolumeBinding", "{ shape: [{}] }", "is not supported"],
+    ["VolumeBinding", "{ shape: [{}] }", "shape.0..utilization"],
     ["ImageLocality", "{ x: 1 }", "pluginConfig\\[0\\]: plugin ImageLocality takes no arguments"],
     ["Nothing", "{}", "there is no plugin Nothing"],
     [
@@ -291,4 +293,20 @@ leaderElection: {leaseDuration: 1500ms, renewDeadline: soon, retryPeriod: -1s, r
     "leaderElection.resourceLock",
     "clientConnection.burst",
   ]);
+});
+
+Deno.test("podGroupPostFilter enables preemption for groups; without it, they follow postFilter", () => {
+  const off = '{disabled: [{name: "*"}]}';
+  const cases = [
+    ["", [true, true]],
+    [`podGroupPostFilter: ${off}`, [true, false]],
+    [`postFilter: ${off}`, [false, false]],
+    [`postFilter: ${off}, podGroupPostFilter: {}`, [false, true]],
+  ] as const;
+  for (const [plugins, expected] of cases) {
+    const result = parseSchedulerConfig(`${HEAD}profiles: [{plugins: {${plugins}}}]`);
+    assert.ok(result.kind === "ok");
+    const { preemption, groupPreemption } = buildProfile(result.config.profiles![0]);
+    assert.deepEqual([preemption, groupPreemption], expected, plugins);
+  }
 });

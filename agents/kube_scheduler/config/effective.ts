@@ -34,7 +34,10 @@ const DEFAULT_ARGS: Readonly<Record<string, object>> = {
   NodeResourcesBalancedAllocation: { resources: CPU_AND_MEMORY },
   NodeResourcesFit: { scoringStrategy: { type: "LeastAllocated", resources: CPU_AND_MEMORY } },
   PodTopologySpread: { defaultingType: "System" },
-  VolumeBinding: { bindTimeoutSeconds: 600 },
+  VolumeBinding: {
+    bindTimeoutSeconds: 600,
+    shape: [{ utilization: 0, score: 10 }, { utilization: 100, score: 0 }],
+  },
 };
 
 /** @returns the complete document for the given settings. */

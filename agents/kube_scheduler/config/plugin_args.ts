@@ -155,9 +155,12 @@ const balancedArgs = z.strictObject({ ...header, resources: equalResources.optio
 const bindingArgs = z.strictObject({
   ...header,
   bindTimeoutSeconds: z.int().min(0).default(600),
-  // Scoring by storage capacity is behind a feature gate that is disabled.
-  shape: z.array(z.unknown()).max(0, "is not supported").optional(),
-}).transform(({ bindTimeoutSeconds }) => ({ bindTimeoutMs: bindTimeoutSeconds * 1000 }));
+  shape: z.array(z.unknown()).transform((list) => list.length === 0 ? undefined : list)
+    .pipe(shape.optional()).optional(),
+}).transform(({ bindTimeoutSeconds, shape }) => ({
+  bindTimeoutMs: bindTimeoutSeconds * 1000,
+  ...(shape && { shape }),
+}));
 /** Limits of the search for victims; they have no effect, because every node is checked here. */
 const preemptionArgs = z.strictObject({
   ...header,

@@ -1,6 +1,6 @@
 /**
  * Which plugins a profile runs at which point: the defaults with its own lists worked in.
- * Source: runtime.expandMultiPointPlugins of Kubernetes v1.36.
+ * Source: runtime.expandMultiPointPlugins of Kubernetes v1.37.
  */
 import * as z from "zod";
 import { buildProfile, DEFAULT_PLUGINS, PLUGINS } from "../../../scheduler/mod.ts";
@@ -21,6 +21,7 @@ const POINTS = [
   "preFilter",
   "filter",
   "postFilter",
+  "podGroupPostFilter",
   "preScore",
   "score",
   "reserve",
@@ -88,6 +89,7 @@ const EXTENDING: Partial<Record<Point, (plugin: string) => boolean>> = {
   queueSort: (plugin) => plugin === "PrioritySort",
   filter: (plugin) => DEFAULTS.byName.get(plugin)?.prepareFilter !== undefined,
   postFilter: (plugin) => plugin === "DefaultPreemption" || plugin === "DynamicResources",
+  podGroupPostFilter: (plugin) => plugin === "DefaultPreemption",
   score: (plugin) => DEFAULTS.byName.get(plugin)?.prepareScore !== undefined,
   bind: (plugin) => plugin === "DefaultBinder",
 };

@@ -36,7 +36,7 @@ export class DeviceBinder {
   /** By claim: the pending write. */
   readonly #writing = new Map<string, Promise<unknown>>();
   /** Attempts to create claims for extended resources. */
-  readonly claimsMade = new Counter(
+  readonly #claimsMade = new Counter(
     "resourceclaim_creates_total",
     "Attempts to create ResourceClaims for extended resources, by result.",
   );
@@ -95,8 +95,18 @@ export class DeviceBinder {
       status = "success";
       return made;
     } finally {
-      this.claimsMade.add(`status="${status}"`);
+      this.#claimsMade.add(`status="${status}"`);
     }
+  }
+
+  /** @returns lines of /metrics: the count under its name until Kubernetes 1.36, and its new name */
+  metrics(): string[] {
+    const lines = this.#claimsMade.lines();
+    const labels = '{admin_access="false",owner_api_group="",owner_api_kind="Pod",';
+    const renamed = lines.map((line) =>
+      line.replace("scheduler_", "dynamic_resource_allocation_").replace("{", labels)
+    );
+    return lines.some((line) => !line.startsWith("#")) ? [...lines, ...renamed] : lines;
   }
 
   /** Deletes the claim that was created for a pod which will not be bound. */

@@ -1,23 +1,30 @@
 /**
  * Updates the scheduler's records of devices from the API.
- * Source: the event handlers of Kubernetes v1.36 for resource.k8s.io.
+ * Source: the event handlers of Kubernetes v1.37 for resource.k8s.io.
  */
 import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { deviceClasses, resourceClaims, resourceSlices } from "../../api/resources.ts";
+import {
+  deviceClasses,
+  deviceTaintRules,
+  resourceClaims,
+  resourceSlices,
+} from "../../api/resources.ts";
 import type {
   DeviceClass,
+  DeviceTaintRule,
   ResourceClaim,
   ResourceSlice,
 } from "../../api/schema/generated/resource_v1.ts";
 import type { Change } from "../../client/informer.ts";
 import type { InformerSet } from "../../client/informer_set.ts";
+import type { Lister } from "../../client/lister.ts";
 import type { ClusterEvent, DeviceLedger } from "../../../scheduler/mod.ts";
 import type { Pod } from "../../api/types.ts";
 import { DeviceSelector } from "./device_selector.ts";
 import { encodeClaim, keyOf } from "./encode_claims.ts";
-import { encodeClass, encodeSlice } from "./encode_devices.ts";
+import { encodeClass, encodeSlice, withRuleTaints } from "./encode_devices.ts";
 import { type ClaimLookup, claimNames, usesDevices } from "./pod_claims.ts";
 
 /** Receiver of changes. */
@@ -35,17 +42,33 @@ export class DeviceWatch {
   readonly #users = new Map<string, Pod>();
   /** Claims that changed since the last call of `takeChanged`. */
   readonly #changed = new Set<string>();
+  readonly #slices: Lister<ResourceSlice>;
+  readonly #rules: Lister<DeviceTaintRule>;
 
   constructor(informers: InformerSet) {
+    this.#slices = informers.of<ResourceSlice>(resourceSlices).lister;
+    this.#rules = informers.of<DeviceTaintRule>(deviceTaintRules).lister;
     const { lister } = informers.of<ResourceClaim>(resourceClaims);
     this.lookUp = (namespace, name) => lister.get({ namespace, name });
   }
 
   /** @returns resources to watch, with their handlers. */
   handlers({ ledger, notify }: DeviceSink): readonly (readonly [Resource, Observe])[] {
+    const setSlice = (object: ResourceSlice) => {
+      const tainted = withRuleTaints(object, this.#rules.list());
+      ledger.setSlice(encodeSlice(tainted, (row, device) => this.selector.know(row, device)));
+    };
+    const rule = ({ type, object, old }: Change<DeviceTaintRule>) => {
+      if (type === "update" && equalJson(old.spec, object.spec)) return;
+      const versions = old === undefined ? [object] : [object, old];
+      for (const one of this.#slices.list()) {
+        if (withRuleTaints(one, versions) !== one) setSlice(one);
+      }
+      notify({ resource: "devices" });
+    };
     const slice = ({ type, object }: Change<ResourceSlice>) => {
       if (type === "delete") ledger.removeSlice(object.metadata.name ?? "");
-      else ledger.setSlice(encodeSlice(object, (row, device) => this.selector.know(row, device)));
+      else setSlice(object);
       notify({ resource: "devices" });
     };
     const ofClass = ({ type, object }: Change<DeviceClass>) => {
@@ -62,6 +85,7 @@ export class DeviceWatch {
     };
     return [
       [resourceSlices, slice as Observe],
+      [deviceTaintRules, rule as Observe],
       [deviceClasses, ofClass as Observe],
       [resourceClaims, claim as Observe],
     ];

@@ -162,7 +162,7 @@ Deno.test("an allocation contains alternatives, tolerations, configuration and n
         },
       ],
       config: [
-        { ...opaque("class"), source: "FromClass", requests: ["r", "l/x"] },
+        { ...opaque("class"), source: "FromClass" },
         { ...opaque("all"), source: "FromClaim" },
         { ...opaque("l"), requests: ["l"], source: "FromClaim" },
       ],

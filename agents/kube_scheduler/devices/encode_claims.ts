@@ -167,7 +167,10 @@ function chosenAsks({ spec }: ResourceClaim, { devices }: Allocation) {
   });
 }
 
-/** Configuration of the classes first, each class once, then the claim's own. */
+/**
+ * Configuration of the classes first, each class once, then the claim's own. One that applies to
+ * all requests names none.
+ */
 function configOf(
   claim: ResourceClaim,
   allocation: Allocation,
@@ -191,7 +194,11 @@ function configOf(
     requests.length === 0 ||
     chosen.some(({ name, parent }) => requests.includes(name) || requests.includes(parent))
   ).map((config) => ({ ...config, source: "FromClaim" as const }));
-  return [...ofClasses, ...ofClaim];
+  return [...ofClasses, ...ofClaim].map(({ requests = [], ...config }) => {
+    const isForAll = requests.length === 0 ||
+      chosen.every(({ name, parent }) => requests.includes(name) || requests.includes(parent));
+    return isForAll ? config : { ...config, requests };
+  });
 }
 
 /** External input for writing an allocation. */

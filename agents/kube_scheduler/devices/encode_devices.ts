@@ -9,6 +9,7 @@ import type {
   DeviceCapacity,
   DeviceClass,
   DeviceSelector as Selector,
+  DeviceTaintRule,
   ResourceSlice,
 } from "../../api/schema/generated/resource_v1.ts";
 import { nanosOf } from "../../api/quantity.ts";
@@ -152,4 +153,27 @@ export function encodeClass({ metadata, spec }: DeviceClass): ClassRow {
     extendedResource: spec?.extendedResourceName ?? "",
     createdMs: Number.isNaN(createdMs) ? 0 : createdMs,
   };
+}
+
+/**
+ * A rule without a selector selects no device, one with an empty selector all.
+ * @returns the slice with the taints of the rules on its devices; the same object if none applies
+ */
+export function withRuleTaints(
+  slice: ResourceSlice,
+  rules: readonly DeviceTaintRule[],
+): ResourceSlice {
+  const { spec } = slice;
+  const applying = rules.filter(({ spec: { deviceSelector: selector } }) =>
+    selector !== undefined && (selector.driver ?? spec.driver) === spec.driver &&
+    (selector.pool ?? spec.pool.name) === spec.pool.name
+  );
+  if (applying.length === 0) return slice;
+  const devices = spec.devices?.map((device) => {
+    const added = applying.flatMap(({ spec: { deviceSelector, taint } }) =>
+      (deviceSelector!.device ?? device.name) === device.name ? taint ?? [] : []
+    );
+    return { ...device, taints: [...device.taints ?? [], ...added] };
+  });
+  return { ...slice, spec: { ...spec, devices } };
 }

@@ -6,6 +6,7 @@ import { findCondition } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import {
   deviceClasses,
+  deviceTaintRules,
   findResource,
   namespaces,
   nodes,
@@ -16,16 +17,18 @@ import {
 } from "../../api/resources.ts";
 import type {
   DeviceClass,
+  DeviceTaintRule,
   ResourceClaim,
   ResourceSlice,
 } from "../../api/schema/generated/resource_v1.ts";
 import type { Resource } from "../../api/resource.ts";
+import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { Scheduler } from "../../../scheduler/mod.ts";
 import type { PodRow, SchedulerConfig } from "../../../scheduler/mod.ts";
 import { DeviceSelector } from "../devices/device_selector.ts";
 import { encodeClaim, keyOf as claimKeyOf } from "../devices/encode_claims.ts";
-import { encodeClass, encodeSlice } from "../devices/encode_devices.ts";
+import { encodeClass, encodeSlice, withRuleTaints } from "../devices/encode_devices.ts";
 import { type ClaimLookup, resolveClaims } from "../devices/pod_claims.ts";
 import {
   encodeBudget,
@@ -52,9 +55,9 @@ import { defaultSelector } from "../spread_selector.ts";
 import type { Selectors } from "../spread_selector.ts";
 import {
   attachedBy,
-  attachLimitsOf,
   CSI_NODES,
   type CsiNode,
+  driversOf,
   VOLUME_ATTACHMENTS,
   type VolumeAttachment,
 } from "../storage/node_storage.ts";
@@ -130,7 +133,7 @@ async function readNodeStorage(
   const attachments = await read<VolumeAttachment>(VOLUME_ATTACHMENTS);
   const byNode = Map.groupBy(attachments, ({ spec }) => spec?.nodeName ?? "");
   return (name) => ({
-    attachLimits: attachLimitsOf(byName.get(name)),
+    ...driversOf(byName.get(name)),
     attached: attachedBy(byNode.get(name) ?? [], volume),
   });
 }
@@ -256,8 +259,14 @@ async function readDevices(
   { devices }: Scheduler,
   selector: DeviceSelector,
 ): Promise<ClaimLookup> {
+  const rules = await read<DeviceTaintRule>(deviceTaintRules).catch((error) => {
+    // Clusters before Kubernetes 1.37 have no rules.
+    if (error instanceof ApiError && error.code === 404) return [];
+    throw error;
+  });
   for (const slice of await read<ResourceSlice>(resourceSlices)) {
-    devices.setSlice(encodeSlice(slice, (row, device) => selector.know(row, device)));
+    const tainted = withRuleTaints(slice, rules);
+    devices.setSlice(encodeSlice(tainted, (row, device) => selector.know(row, device)));
   }
   for (const one of await read<DeviceClass>(deviceClasses)) {
     devices.setClass(one.metadata.name ?? "", encodeClass(one));

@@ -162,3 +162,25 @@ Deno.test("a change of a pod is labelled with the name of its event", () => {
     assert.deepEqual(labelsOf(change, new Map([[NAME, 0]])), expected);
   }
 });
+
+Deno.test("a pod group is one entity in the metrics of the queues", () => {
+  const scheduler = new Scheduler();
+  const values = (name: string) =>
+    new SchedulerMetrics().lines(scheduler)
+      .filter((line) => line.startsWith(`scheduler_${name}{`) && !line.endsWith(" 0"))
+      .map((line) => line.slice(line.indexOf("{")));
+  scheduler.setGroup("default/g", { minCount: 1 }, 0);
+  for (const uid of ["a", "b", "c"]) setPending(scheduler, uid, {}, "default/g");
+  for (const uid of ["d", "e"]) setPending(scheduler, uid);
+  assert.deepEqual(values("queued_entities"), [
+    '{queue="active",type="pod"} 2',
+    '{queue="active",type="podgroup"} 1',
+  ]);
+  scheduler.plan(0, 100);
+  assert.deepEqual(values("queue_incoming_entities_total"), [
+    '{queue="active",event="UnschedulablePodAdd",type="pod"} 2',
+    '{queue="unschedulable",event="ScheduleAttemptFailure",type="pod"} 2',
+    '{queue="active",event="UnschedulablePodAdd",type="podgroup"} 1',
+    '{queue="unschedulable",event="ScheduleAttemptFailure",type="podgroup"} 1',
+  ]);
+});

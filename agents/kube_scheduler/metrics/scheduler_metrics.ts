@@ -2,7 +2,7 @@
  * The scheduler's metrics under upstream's names and with upstream's meaning; others are absent.
  * Costs a few additions per pod. Durations of single plugins are measured with one waiting pod per
  * second, which is evaluated by all of them in addition to its decision.
- * Source: pkg/scheduler/metrics of Kubernetes v1.36 (names, labels, buckets).
+ * Source: pkg/scheduler/metrics of Kubernetes v1.37 (names, labels, buckets).
  */
 import { measureNext } from "../../../scheduler/mod.ts";
 import type {
@@ -231,12 +231,13 @@ export class SchedulerMetrics {
 
 /** @returns metrics of the scheduler's current state. */
 function stateLines({ queue, table, assumedCount }: Scheduler): string[] {
-  const arrivals = Object.entries(queue.arrivals).flatMap(([name, counts]) =>
-    [...counts].map(([event, value]): Sample => ({
-      labels: `queue="${name}",event="${event}"`,
-      value,
-    }))
-  );
+  const arrivals = arrivalSamples(queue.arrivals, "");
+  const entityArrivals = Object.entries(queue.entityArrivals)
+    .flatMap(([type, counts]) => arrivalSamples(counts, `,type="${type}"`));
+  const entities = queue.entities().map(({ queue, type, count }): Sample => ({
+    labels: `queue="${queue}",type="${type}"`,
+    value: count,
+  }));
   const rejections = queue.rejections().map(({ plugin, schedulerName, pods }): Sample => ({
     labels: `plugin="${plugin}",profile="${schedulerName}"`,
     value: pods,
@@ -263,11 +264,30 @@ function stateLines({ queue, table, assumedCount }: Scheduler): string[] {
       help: "Pods added to a queue, by queue and event.",
     }, arrivals),
     ...readings({
+      name: "queued_entities",
+      type: "gauge",
+      help: "Pending pod groups, and pending pods without a group, by queue.",
+    }, entities),
+    ...readings({
+      name: "queue_incoming_entities_total",
+      type: "counter",
+      help: "Pod groups, and pods without a group, added to a queue, by queue and event.",
+    }, entityArrivals),
+    ...readings({
       name: "cache_size",
       type: "gauge",
       help: "Nodes and assigned pods in the scheduler's cache.",
     }, labelled("type", cache)),
   ];
+}
+
+function arrivalSamples(arrivals: Scheduler["queue"]["arrivals"], more: string): Sample[] {
+  return Object.entries(arrivals).flatMap(([name, counts]) =>
+    [...counts].map(([event, value]) => ({
+      labels: `queue="${name}",event="${event}"${more}`,
+      value,
+    }))
+  );
 }
 
 function labelled(label: string, values: Readonly<Record<string, number>>): Sample[] {

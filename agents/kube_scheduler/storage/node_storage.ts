@@ -44,6 +44,12 @@ export function attachLimitsOf(csiNode: CsiNode | undefined): Record<string, num
   return limits;
 }
 
+/** @returns the drivers of a node and their limits */
+export function driversOf(csiNode: CsiNode | undefined): Omit<NodeStorageRow, "attached"> {
+  const csiDrivers = csiNode?.spec?.drivers?.map(({ name }) => name);
+  return { attachLimits: attachLimitsOf(csiNode), ...(csiDrivers && { csiDrivers }) };
+}
+
 /**
  * @param attachments of one node
  * @returns each volume once, in a fixed order
@@ -81,7 +87,7 @@ export class NodeStorage {
 
   of(nodeName: string): NodeStorageRow {
     return {
-      attachLimits: attachLimitsOf(this.#csiNodes?.get({ name: nodeName })),
+      ...driversOf(this.#csiNodes?.get({ name: nodeName })),
       attached: attachedBy(
         this.#attachments?.byIndex(BY_NODE, nodeName) ?? [],
         (name) => this.#volumes?.get({ name }),

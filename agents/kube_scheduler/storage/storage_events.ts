@@ -41,11 +41,20 @@ export function classEvent({ type, object, old }: Change<StorageClass>): Storage
   };
 }
 
-/** A driver that stops reporting its capacity can provision volumes anywhere. */
-export function driverEvent({ type, object, old }: Change<CsiDriver>): StorageEvent | null {
+/** @returns 1 if pods start to need the driver on their node, -1 if they stop, otherwise 0 */
+export function changeOfRequirement({ type, object, old }: Change<CsiDriver>): number {
+  const isRequired = (driver?: CsiDriver) =>
+    Number(driver?.spec?.preventPodSchedulingIfMissing === true);
+  return type === "delete" ? -isRequired(object) : isRequired(object) - isRequired(old);
+}
+
+/** A driver that stops reporting its capacity, or being required, makes more nodes feasible. */
+export function driverEvent(change: Change<CsiDriver>): StorageEvent | null {
+  const { type, object, old } = change;
   const stopsCounting = old?.spec?.storageCapacity === true &&
     object.spec?.storageCapacity !== true;
-  return type === "update" && stopsCounting ? { resource: "csiDriver", change: "update" } : null;
+  const helps = (type === "update" && stopsCounting) || changeOfRequirement(change) < 0;
+  return helps ? { resource: "csiDriver", change: "update" } : null;
 }
 
 function largestVolume({ maximumVolumeSize, capacity }: StorageCapacity): string | undefined {

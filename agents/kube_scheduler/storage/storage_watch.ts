@@ -11,6 +11,7 @@ import type { Pod } from "../../api/types.ts";
 import { VOLUME_RESOURCES } from "../volume_binder.ts";
 import {
   capacityEvent,
+  changeOfRequirement,
   claimEvent,
   classEvent,
   driverEvent,
@@ -60,11 +61,19 @@ export class StorageWatch {
       this.#change(change.object.metadata.name ?? "");
       ofVolume(change);
     };
+    const ofDriver = forOpen(driverEvent);
+    const driver: Observe = (change) => {
+      // Bound claims also depend on this.
+      if (changeOfRequirement(change) !== 0) {
+        for (const source of this.#users.keys()) this.#changed.add(source);
+      }
+      ofDriver(change);
+    };
     return [
       [VOLUME_RESOURCES.claims, claim],
       [VOLUME_RESOURCES.volumes, volume],
       [VOLUME_RESOURCES.classes, forOpen(classEvent)],
-      [VOLUME_RESOURCES.drivers, forOpen(driverEvent)],
+      [VOLUME_RESOURCES.drivers, driver],
       [VOLUME_RESOURCES.capacities, forOpen(capacityEvent)],
     ];
   }

@@ -88,3 +88,31 @@ schedulingTest("an attached volume that a pod on the node uses is counted once",
   await world.pass(15_000);
   assert.deepEqual(await world.placements(), ["second@n1"]);
 });
+
+schedulingTest(
+  "with preventPodSchedulingIfMissing a pod waits for its driver on a node",
+  async (world) => {
+    await world.node("n1");
+    const spec = { preventPodSchedulingIfMissing: true };
+    await world.post(`${STORAGE}/csidrivers`, { metadata: { name: DRIVER }, spec });
+    for (const name of ["first", "second"]) await makeVolume(world, name);
+    await makePod(world, "first");
+    await world.pass(1000);
+    assert.match(
+      await world.podMessage("first"),
+      /1 csi.example.com CSI driver is not installed on the node/,
+    );
+    const drivers = [{ name: DRIVER, nodeID: "n1" }];
+    await world.post(`${STORAGE}/csinodes`, { metadata: { name: "n1" }, spec: { drivers } });
+    await world.pass(2000);
+    assert.deepEqual(await world.placements(), ["first@n1"]);
+
+    await world.api.ask("DELETE", `${STORAGE}/csinodes/n1`);
+    await makePod(world, "second");
+    await world.pass(1000);
+    assert.deepEqual(await world.placements(), ["first@n1"]);
+    await world.api.ask("DELETE", `${STORAGE}/csidrivers/${DRIVER}`);
+    await world.pass(2000);
+    assert.deepEqual(await world.placements(), ["first@n1", "second@n1"]);
+  },
+);

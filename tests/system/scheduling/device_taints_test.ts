@@ -62,3 +62,41 @@ schedulingTest(
     }
   },
 );
+
+schedulingTest(
+  "a DeviceTaintRule evicts pods, reports that, and keeps others off its devices until it is deleted",
+  async (world) => {
+    const { client, clock } = world;
+    const config = { controllers: ["device-taint-eviction-controller"] };
+    const controllers = runControllerManager({ client, clock, config });
+    const rules = `${GROUP}/devicetaintrules`;
+    try {
+      await world.node("n1");
+      await makeClass(world);
+      await makeSlice(world, "n1", ["g0", "g1"]);
+      for (const name of ["user", "late"]) await makeClaim(world, name);
+      await makePod(world, "user", "user");
+      await world.pass(1000);
+      const spec = { deviceSelector: {}, taint: { key: "repair", effect: "NoExecute" } };
+      await world.post(rules, { metadata: { name: "repair" }, spec });
+      await world.pass(3000);
+      assert.notEqual((await world.get(`${PODS}/user`)).metadata.deletionTimestamp, undefined);
+      const [{ reason, message }] = (await world.get(`${rules}/repair`)).status.conditions;
+      assert.deepEqual([reason, message], [
+        "Completed",
+        "1 pod evicted since starting the controller.",
+      ]);
+      const claims = 'resource_claims{admin_access="false",allocated="true",source=""} 1';
+      assert.ok(controllers.metrics().includes(`dynamic_resource_allocation_${claims}`));
+
+      await makePod(world, "late", "late");
+      await world.pass(1000);
+      assert.match(await world.podMessage("late"), /1 cannot allocate all claims/);
+      assert.equal((await world.api.ask("DELETE", `${rules}/repair`)).status, 200);
+      await world.pass(2000);
+      assert.deepEqual(given(await world.get(`${CLAIMS}/late`)), ["n1/g1"]);
+    } finally {
+      await controllers.stop();
+    }
+  },
+);

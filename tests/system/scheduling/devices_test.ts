@@ -132,7 +132,7 @@ schedulingTest("a gang that can't get all its devices reserves none", async (wor
   await world.node("n1");
   await makeClass(world);
   await makeSlice(world, "n1", ["g0", "g1"]);
-  const groups = "/apis/scheduling.k8s.io/v1alpha2/namespaces/default/podgroups";
+  const groups = "/apis/scheduling.k8s.io/v1beta1/namespaces/default/podgroups";
   const spec = { schedulingPolicy: { gang: { minCount: 3 } } };
   await world.post(groups, { metadata: { name: "team" }, spec });
   for (const name of ["a", "b", "c"]) {

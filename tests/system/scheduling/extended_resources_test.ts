@@ -51,6 +51,9 @@ schedulingTest("a ResourceClaim is created for a pod's extended resources", asyn
   assert.deepEqual(held.sort(), ["n1/g0", "n1/g1", "n1/g2"]);
   const counted = 'scheduler_resourceclaim_creates_total{status="success"} 2';
   assert.ok(world.scheduler.metrics().includes(counted));
+  const labels = 'admin_access="false",owner_api_group="",owner_api_kind="Pod",status="success"';
+  const renamed = `dynamic_resource_allocation_resourceclaim_creates_total{${labels}} 2`;
+  assert.ok(world.scheduler.metrics().includes(renamed));
 
   await makePod(world, "late", GPU);
   await world.pass(1000);

@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import { PODS, schedulingTest, type SchedulingWorld } from "../../fakes/scheduling_world.ts";
 
-const GROUPS = "/apis/scheduling.k8s.io/v1alpha2/namespaces/default";
-const CONDITION = "PodGroupScheduled";
+const GROUPS = "/apis/scheduling.k8s.io/v1beta1/namespaces/default";
+const CONDITION = "PodGroupInitiallyScheduled";
 
 async function makeGroup(world: SchedulingWorld, name: string, policy: object): Promise<void> {
   await world.post(`${GROUPS}/podgroups`, {
@@ -127,19 +127,11 @@ schedulingTest(
 );
 
 schedulingTest(
-  "a PodGroup must refer to an existing template, and its pods to one scheduler",
+  "a PodGroup is scheduled although its Workload does not exist",
   async (w) => {
-    const reference = { workload: { workloadName: "train", podGroupTemplateName: "workers" } };
-    const spec = { schedulingPolicy: { gang: { minCount: 1 } }, podGroupTemplateRef: reference };
+    const reference = { workloadName: "train", templateName: "workers" };
+    const spec = { schedulingPolicy: { gang: { minCount: 1 } }, workloadRef: reference };
     const group = { metadata: { name: "g" }, spec };
-    const refused = await w.api.ask("POST", `${GROUPS}/podgroups`, group);
-    assert.equal(refused.status, 403);
-    assert.match(refused.text, /PodGroup rejected: Workload \\"train\\" not found/);
-    const schedulingPolicy = { gang: { minCount: 1 } };
-    await w.post(`${GROUPS}/workloads`, {
-      metadata: { name: "train" },
-      spec: { podGroupTemplates: [{ name: "workers", schedulingPolicy }] },
-    });
     await w.post(`${GROUPS}/podgroups`, group);
     await w.node("n1");
     await makePod(w, "a", "g");
@@ -172,5 +164,30 @@ schedulingTest(
     assert.equal((await world.placements()).length, 3, "there is room in the other rack only");
     assert.match(await world.podMessage("z"), /didn't match Pod's node affinity\/selector/);
     assert.equal((await conditionOf(world, "team"))?.status, "True");
+  },
+);
+
+schedulingTest(
+  "a group with disruptionMode all is preempted as a whole, and gets a condition",
+  async (world) => {
+    for (const name of ["n1", "n2"]) await world.node(name);
+    const spec = { schedulingPolicy: { gang: { minCount: 2 } }, disruptionMode: { all: {} } };
+    await world.post(`${GROUPS}/podgroups`, { metadata: { name: "team" }, spec });
+    for (const name of ["a", "b"]) await makePod(world, name, "team");
+    await world.post("/apis/scheduling.k8s.io/v1/priorityclasses", {
+      metadata: { name: "high" },
+      value: 9,
+    });
+    await world.pass(1000);
+    await world.pod("urgent", { priorityClassName: "high" });
+    await world.pass(1000);
+    for (const name of ["a", "b"]) {
+      assert.notEqual((await world.get(`${PODS}/${name}`)).metadata.deletionTimestamp, undefined);
+    }
+    const { status } = await world.get(`${GROUPS}/podgroups/team`);
+    assert.deepEqual(status.conditions.map(({ reason }: KubeObject) => reason).sort(), [
+      "PreemptionByScheduler",
+      "Scheduled",
+    ]);
   },
 );
