@@ -1,5 +1,5 @@
 /**
- * PURE. Publishes the CA of the API server's certificate as the only ClusterTrustBundle of the
+ * Publishes the CA of the API server's certificate as the only ClusterTrustBundle of the
  * signer kubernetes.io/kube-apiserver-serving.
  * Source: pkg/controller/certificates/clustertrustbundlepublisher (v1.37).
  */

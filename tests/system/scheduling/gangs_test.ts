@@ -60,7 +60,7 @@ schedulingTest(
     ]);
     const messages = await Promise.all(["a", "b", "c"].map((name) => world.podMessage(name)));
     assert.deepEqual(messages.sort(), [
-      "0/2 nodes are available: 2 Insufficient cpu. no new claims to deallocate, preemption: 0/2 " +
+      "0/2 nodes are available: 2 Insufficient cpu. preemption: 0/2 " +
       "nodes are available: 2 No preemption victims found for incoming pod.",
       ...Array(2).fill(
         "pod group is unschedulable, waiting for minCount pods from a gang to be scheduled",
