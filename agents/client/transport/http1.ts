@@ -106,7 +106,6 @@ export class Http1Transport implements Transport {
   ): http.ClientRequest {
     const { body } = request;
     const headers: Record<string, string | number | string[]> = {
-      accept: "application/json",
       "user-agent": this.#options.userAgent ?? DEFAULT_USER_AGENT,
       ...(authorization === undefined ? {} : { authorization }),
       ...(body === undefined ? {} : {
@@ -117,6 +116,7 @@ export class Http1Transport implements Transport {
     for (const [name, value] of this.#options.headers ?? []) {
       headers[name] = [...headers[name] as string[] | undefined ?? [], value];
     }
+    headers.accept ??= "application/json";
     const prefix = this.#base.pathname.replace(/\/$/, "");
     const settings = {
       method: request.method,

@@ -33,10 +33,11 @@ async function withServer(
     readonly clock?: ManualClock;
     readonly timeoutMillis?: number;
     readonly credentials?: CredentialSource;
+    readonly headers?: [string, string][];
   } = {},
 ): Promise<void> {
   const { ca, server: pair }: Identities = await identities;
-  const { clock, timeoutMillis, maxConcurrentStreams, credentials } = options;
+  const { clock, timeoutMillis, maxConcurrentStreams, credentials, headers } = options;
   const streams: Http2Stream[] = [];
   const server = new Http2Server({
     now: () => performance.now(),
@@ -49,7 +50,7 @@ async function withServer(
   const tls = { ...pair, ...(credentials && { ca, requestCert: true }) };
   const { port } = await server.listenTls({ hostname: "127.0.0.1", port: 0 }, tls);
   const transport = new Http2Transport(
-    { server: `https://127.0.0.1:${port}`, ca, timeoutMillis, credentials },
+    { server: `https://127.0.0.1:${port}`, ca, timeoutMillis, credentials, headers },
     clock && { now: () => clock.nowMillis(), after: (delay, action) => clock.after(delay, action) },
   );
   try {
@@ -264,3 +265,12 @@ Deno.test("http2 transport: a new certificate is used on new connections; pendin
     await until(() => server.connectionCount === 1);
   }, { clock, timeoutMillis: 1000, credentials });
 });
+
+Deno.test("http2 transport: an accept header of the options replaces the default", () =>
+  withServer(async ({ transport, streams }) => {
+    const response = transport.send(get("/pods"));
+    await until(() => streams.length === 1);
+    assert.equal(streams[0].headers.get("accept"), "application/json;as=Table");
+    reply(streams[0], {});
+    await response;
+  }, { headers: [["accept", "application/json;as=Table"]] }));

@@ -27,7 +27,10 @@ export class RequestHeads {
   ) {
     this.#prefix = base.pathname.replace(/\/$/, "");
     this.#pseudo = [":scheme", "https", ":authority", base.host];
-    this.#fixed = ["accept", "application/json", "user-agent", userAgent, ...headers.flat()];
+    const accept = headers.some(([name]) => name === "accept")
+      ? []
+      : ["accept", "application/json"];
+    this.#fixed = [...accept, "user-agent", userAgent, ...headers.flat()];
     this.#shared = this.#encodeShared(undefined);
   }
 
