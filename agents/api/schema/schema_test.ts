@@ -12,7 +12,7 @@ import {
 } from "../resources.ts";
 import { findDuplicates } from "./duplicates.ts";
 import { mustTypeInfo, typeOfKind } from "./fields.ts";
-import { parseGoTypes } from "./generate.ts";
+import { parseGoTypes } from "./release/parse_go.ts";
 import { buildOpenApiV2, encodeOpenApiV2 } from "./openapi_v2.ts";
 import { buildOpenApiV3, openApiV3Url, openApiV3Versions } from "./openapi_v3.ts";
 import { decodeEnvelope, decodeMessage, decodeObject } from "./protobuf.ts";
