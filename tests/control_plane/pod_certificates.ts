@@ -4,11 +4,17 @@ import { Pkcs10CertificateRequestGenerator, X509CertificateGenerator } from "@pe
 import { formatTime } from "../../agents/api/time.ts";
 
 const MINUTE = 60_000;
+const P256 = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 
 /** @param nowMillis the server's time; the certificate is valid for an hour from a minute before */
-export async function podCertificateParts(nowMillis: number) {
-  const signingAlgorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
-  const keys = await crypto.subtle.generateKey(signingAlgorithm, false, ["sign", "verify"]);
+export async function podCertificateParts(
+  nowMillis: number,
+  signingAlgorithm: Algorithm & { namedCurve?: string; hash?: string } = P256,
+) {
+  const keys = await crypto.subtle.generateKey(signingAlgorithm, false, [
+    "sign",
+    "verify",
+  ]) as CryptoKeyPair;
   const request = await Pkcs10CertificateRequestGenerator.create({ keys, signingAlgorithm });
   const start = nowMillis - nowMillis % 1000 - MINUTE;
   const certificate = await X509CertificateGenerator.createSelfSigned({

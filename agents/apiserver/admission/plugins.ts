@@ -34,6 +34,7 @@ import { podNodeSelector } from "./optional/pod_node_selector.ts";
 import { podTolerationRestriction } from "./optional/pod_toleration_restriction.ts";
 import { mutatingPolicies } from "./policies/mutating.ts";
 import { validatingPolicies } from "./policies/validating.ts";
+import { podGroupProtection } from "./pod_group_protection.ts";
 import { priority } from "./priority.ts";
 import { resourceQuota } from "./quota/resource_quota.ts";
 import { serviceAccount } from "./service_account.ts";
@@ -81,6 +82,7 @@ const rowsOf = ({ podSecurity: security, settings }: AdmissionSwitches): readonl
   { plugin: extendedResourceToleration, isOff: true },
   { plugin: defaultStorageClass },
   { plugin: storageObjectInUseProtection },
+  { plugin: podGroupProtection },
   { plugin: ownerReferences, isOff: true },
   { plugin: persistentVolumeClaimResize },
   { plugin: runtimeClass },

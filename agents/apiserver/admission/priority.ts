@@ -1,14 +1,16 @@
 /**
- * Turns a pod's priority class into its number, and keeps the classes consistent. Never lets a
+ * Turns the priority class of a pod or a PodGroup into its number, and keeps the classes consistent. Never lets a
  * client set a priority that its class does not have.
- * Source: plugin/pkg/admission/priority (v1.36).
+ * Source: plugin/pkg/admission/priority (v1.37).
  */
 import type { KubeObject } from "../../api/meta.ts";
+import { groupResourceOf } from "../../api/resource_names.ts";
 import { pods, priorityClasses } from "../../api/resources.ts";
 import { forbidden } from "../../api/status.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import { cacheOf, keyOf, prefixOf } from "../cache/lookup.ts";
 import type { AdmissionPlugin } from "./admission.ts";
+import { createsPodGroup } from "./pod_group_protection.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 
 const PODS = { group: "", resource: "pods" } as const;
@@ -22,7 +24,9 @@ export const priority: AdmissionPlugin = {
     if (resource === pods && operation === "CREATE" && subresource === "") {
       prioritize(request, deps.watchCache);
     }
-    if (resource === pods && operation === "UPDATE" && subresource === "") keepPriority(request);
+    if (createsPodGroup(request)) setPriority(request, deps.watchCache);
+    const hasPriority = resource === pods || resource.kind === "PodGroup" && !resource.custom;
+    if (hasPriority && operation === "UPDATE" && subresource === "") keepPriority(request);
   },
   validate(request, deps) {
     const { object, resource, subresource } = request;
@@ -32,7 +36,7 @@ export const priority: AdmissionPlugin = {
   },
 };
 
-/** A client that replaces a pod need not repeat what this plugin set. */
+/** A client that replaces an object need not repeat what this plugin set. */
 function keepPriority({ object, old }: AdmissionRequest): void {
   const [spec, before] = [object?.spec, old?.spec];
   if (spec === undefined || before === undefined) return;
@@ -41,20 +45,27 @@ function keepPriority({ object, old }: AdmissionRequest): void {
   }
 }
 
-function prioritize(request: AdmissionRequest, watchCache: WatchCache): void {
-  const pod = request.object!;
-  const spec = (pod.spec ??= {});
+/** @returns the class; null if the object names none and there is no default */
+function setPriority(request: AdmissionRequest, watchCache: WatchCache): KubeObject | null {
+  const spec = (request.object!.spec ??= {});
   const chosen = spec.priorityClassName
     ? classByName(watchCache, request, spec.priorityClassName)
     : defaultClass(watchCache);
   if (chosen !== null) spec.priorityClassName = chosen.metadata.name;
   const value = chosen?.value ?? 0;
   if (spec.priority !== undefined && spec.priority !== value) {
-    const reason = `the integer value of priority (${spec.priority}) must not be provided in pod ` +
-      `spec; priority admission controller computed ${value} from the given PriorityClass name`;
-    throw forbidden(PODS, request.name, reason);
+    const reason = `the integer value of priority (${spec.priority}) must not be provided in ` +
+      `${request.resource === pods ? "pod" : "pod group"} spec; priority admission controller ` +
+      `computed ${value} from the given PriorityClass name`;
+    throw forbidden(groupResourceOf(request.resource), request.name, reason);
   }
   spec.priority = value;
+  return chosen;
+}
+
+function prioritize(request: AdmissionRequest, watchCache: WatchCache): void {
+  const chosen = setPriority(request, watchCache);
+  const { spec } = request.object!;
   const policy = chosen?.preemptionPolicy ?? PREEMPT_LOWER;
   if (spec.preemptionPolicy !== undefined && spec.preemptionPolicy !== policy) {
     const reason = `the string value of PreemptionPolicy (${spec.preemptionPolicy}) must not be ` +
@@ -69,7 +80,8 @@ function classByName(watchCache: WatchCache, request: AdmissionRequest, name: st
   const key = keyOf({ resource: priorityClasses, namespace: "", name });
   const stored = cacheOf(watchCache, priorityClasses).get(key);
   if (stored !== undefined) return stored.object;
-  throw forbidden(PODS, request.name, `no PriorityClass with name ${name} was found`);
+  const reason = `no PriorityClass with name ${name} was found`;
+  throw forbidden(groupResourceOf(request.resource), request.name, reason);
 }
 
 /** The lowest of the classes that call themselves the default. */

@@ -25,7 +25,7 @@ const EXCLUDED = [
   "preconditions",
 ] as const;
 
-export function isUnsafe(options: DeleteOptions & { readonly [OPTION]?: boolean }): boolean {
+export function isUnsafe(options: DeleteOptions): boolean {
   return options[OPTION] === true;
 }
 

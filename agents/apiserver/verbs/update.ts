@@ -7,6 +7,7 @@ import type { CallTarget, WriteOptions } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { FieldError, Resource, RuleContext, Rules } from "../../api/resource.ts";
 import { type ApiError, badRequest, conflict, invalid, uidConflict } from "../../api/status.ts";
+import { isAllowedOnUpdate } from "../../api/kinds/pod/validate_security.ts";
 import { admit, releasing, validate } from "../admission/admission.ts";
 import { addKindWarnings } from "../admission/kind_warnings.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
@@ -173,7 +174,7 @@ function prepareUpdate(deps: WriteDependencies, parts: UpdateParts): void | Prom
   const { resource, subresource } = target;
   carryMeta(draft, old, parts.options.isApply);
   applyRules(deps, parts);
-  if (resource.rules.takesNumbers && subresource === "") refuseChange(parts);
+  if (resource.rules.takesNumbers && subresource === "") refuseChange(deps, parts);
   trackDraft(deps.clock, parts);
   const request: AdmissionRequest = {
     ...target,
@@ -189,7 +190,7 @@ function prepareUpdate(deps: WriteDependencies, parts: UpdateParts): void | Prom
     if (request.isRemade) applyRules(deps, parts);
     if (resource.custom === undefined) shareSpec(draft, old);
     if (subresource !== "status") moveGeneration(resource, draft, old);
-    refuseInvalid(parts);
+    refuseInvalid(deps, parts);
     addKindWarnings(request);
     return isAdmitted ? undefined : validate(deps, request);
   };
@@ -230,24 +231,30 @@ function applyRules(
  * Rejects an invalid change before admission allocates numbers to the object. Other validation runs
  * later, because admission also releases numbers that a service's new type does not use.
  */
-function refuseChange(parts: UpdateParts): void {
+function refuseChange(deps: WriteDependencies, parts: UpdateParts): void {
   const errors = parts.target.resource.rules.validateUpdate?.(parts.draft, parts.old) ?? [];
-  if (errors.length > 0) refuseInvalid(parts);
+  if (errors.length > 0) refuseInvalid(deps, parts);
 }
 
 /** Errors: throws ApiError 422. */
-function refuseInvalid(parts: UpdateParts): void {
+function refuseInvalid(deps: WriteDependencies, parts: UpdateParts): void {
   const { resource, name } = parts.target;
-  const errors = ruleErrors(parts);
+  const errors = ruleErrors(deps, parts);
   if (errors.length > 0) throw invalid(resource, name, errors);
 }
 
-function ruleErrors({ target, draft, old }: UpdateParts): readonly FieldError[] {
+function ruleErrors(
+  deps: WriteDependencies,
+  { target, draft, old }: UpdateParts,
+): readonly FieldError[] {
   const { resource, subresource } = target;
   const { rules } = resource;
   const errors = validateMeta(resource, draft, old);
-  if (subresource === "status") errors.push(...(rules.validateStatusUpdate?.(draft, old) ?? []));
-  else {
+  if (subresource === "status") {
+    errors.push(
+      ...rules.validateStatusUpdate?.(draft, old, ruleContextOf(deps, target.user)) ?? [],
+    );
+  } else {
     const { validateUpdate } = subresourceRulesOf(target) ?? rules;
     errors.push(...contentErrors(rules, draft, old), ...(validateUpdate?.(draft, old) ?? []));
   }
@@ -263,7 +270,9 @@ function contentErrors(rules: Rules, draft: KubeObject, old: KubeObject): readon
   const errors = rules.validate?.(draft) ?? [];
   if (errors.length === 0) return errors;
   const known = new Set((rules.validate?.(old) ?? []).map((error) => JSON.stringify(error)));
-  return errors.filter((error) => !known.has(JSON.stringify(error)));
+  return errors.filter((error) =>
+    !known.has(JSON.stringify(error)) && !isAllowedOnUpdate(error, old)
+  );
 }
 
 function keepAllButStatus(

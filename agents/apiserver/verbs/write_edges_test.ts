@@ -73,3 +73,25 @@ apiTest(
     assert.equal((await bind("n1", { labels: { a: "b" } })).status, 201);
   },
 );
+
+apiTest(
+  "pods: only an update can pair CAP_SYS_ADMIN with allowPrivilegeEscalation: false",
+  async (api) => {
+    const url = "/api/v1/namespaces/default/podtemplates";
+    const template = (name: string, more: object) => {
+      const securityContext = { capabilities: { add: ["CAP_SYS_ADMIN"] }, ...more };
+      const containers = [{ name: "c", image: "i", securityContext }];
+      return { metadata: { name }, template: { spec: { containers } } };
+    };
+    const paired = { allowPrivilegeEscalation: false };
+    assert.equal((await api.ask("POST", url, template("a", paired))).status, 422);
+    assert.equal((await api.ask("POST", url, template("a", {}))).status, 201);
+    assert.equal((await api.ask("PUT", `${url}/a`, template("a", paired))).status, 200);
+  },
+);
+
+apiTest("TokenRequest: attestations are dropped", async (api) => {
+  const url = "/api/v1/namespaces/default/serviceaccounts/default/token";
+  const { status, json } = await api.ask("POST", url, { spec: { attestations: { a: ["b"] } } });
+  assert.deepEqual([status, json.spec.attestations], [201, undefined]);
+});

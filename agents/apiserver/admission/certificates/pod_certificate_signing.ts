@@ -1,19 +1,25 @@
 /**
- * Requires the verb `sign` on the signer of a PodCertificateRequest to change its status. Part of
- * the kind's validation upstream, so it can't be disabled.
- * Source: pkg/registry/certificates/podcertificaterequest/strategy.go (v1.37).
+ * Checks of a PodCertificateRequest that need cryptography or the authorizer: the signature of a
+ * new one, and the verb `sign` on its signer for a change of its status. Part of the kind's
+ * validation upstream, so they can't be disabled.
+ * Source: pkg/registry/certificates/podcertificaterequest, pkg/apis/certificates/validation (v1.37).
  */
+import "reflect-metadata";
+import { Pkcs10CertificateRequest } from "@peculiar/x509";
 import { equalJson } from "../../../api/json_values.ts";
 import { podCertificateRequests } from "../../../api/resources.ts";
 import { invalid } from "../../../api/status.ts";
+import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import type { AdmissionPlugin } from "../admission.ts";
 import { mayActForSigner } from "./signer_access.ts";
 
 export const podCertificateSigning: AdmissionPlugin = {
   name: "PodCertificateSigning",
-  validate({ resource, subresource, object, old, user, name }, deps) {
-    if (resource !== podCertificateRequests || subresource !== "status") return;
-    if (equalJson(old!.status ?? {}, object!.status ?? {})) return;
+  validate(request, deps) {
+    const { operation, resource, subresource, object, old, user, name } = request;
+    if (resource !== podCertificateRequests) return;
+    if (operation === "CREATE") return verifyStub(request);
+    if (subresource !== "status" || equalJson(old!.status ?? {}, object!.status ?? {})) return;
     const signer: string = old!.spec.signerName;
     if (mayActForSigner(deps.authorizer, { user, verb: "sign", signer })) return;
     const detail = `User ${JSON.stringify(user.name)} is not permitted to "sign" for signer ` +
@@ -21,3 +27,14 @@ export const podCertificateSigning: AdmissionPlugin = {
     throw invalid(resource, name, [{ type: "forbidden", path: "spec.signerName", detail }]);
   },
 };
+
+/** The signature proves possession of the private key. Errors: rejects with ApiError 422. */
+async function verifyStub({ resource, object, name }: AdmissionRequest): Promise<void> {
+  const verify = async () =>
+    await new Pkcs10CertificateRequest(Uint8Array.fromBase64(object!.spec.stubPKCS10Request))
+      .verify();
+  if (await verify().catch(() => false)) return;
+  throw invalid(resource, name, [
+    { type: "invalid", path: "spec.stubPKCS10Request", detail: "invalid signature" },
+  ]);
+}

@@ -145,3 +145,30 @@ apiTest(
     assert.equal((await issue()).json.status.certificateChain, status.certificateChain);
   },
 );
+
+apiTest(
+  "PodCertificateRequest: its stub must be signed, and its certificate must be current",
+  async (api) => {
+    const { create } = await prepare(api);
+    const now = api.clock.nowMillis();
+    for (
+      const algorithm of [
+        { name: "Ed25519" },
+        { name: "ECDSA", namedCurve: "P-384", hash: "SHA-384" },
+        { name: "ECDSA", namedCurve: "P-521", hash: "SHA-512" },
+      ]
+    ) {
+      const { stubPKCS10Request } = await podCertificateParts(now, algorithm);
+      const damaged = Uint8Array.fromBase64(stubPKCS10Request);
+      damaged[damaged.length - 5] ^= 1;
+      const refused = await create({ stubPKCS10Request: damaged.toBase64() });
+      assert.match(refused.json.message, /spec.stubPKCS10Request: .*invalid signature/);
+      assert.equal((await create({ stubPKCS10Request })).status, 201, JSON.stringify(algorithm));
+      await api.ask("DELETE", `${REQUESTS}/r`);
+    }
+    const { stubPKCS10Request, status } = await podCertificateParts(now - 600_000);
+    await create({ stubPKCS10Request });
+    const late = await api.ask("PATCH", `${REQUESTS}/r/status`, { status }, { headers });
+    assert.match(late.json.message, /status.notBefore/);
+  },
+);

@@ -246,8 +246,7 @@ export function decodeDeleteOptions(
   if (preconditions) options.preconditions = preconditions;
   if (dryRun?.length) options.dryRun = dryRun;
   if (typeof orphanDependents === "boolean") options.orphanDependents = orphanDependents;
-  const { ignoreStoreReadErrorWithClusterBreakingPotential } = object;
-  return ignoreStoreReadErrorWithClusterBreakingPotential === true
-    ? { ...options, ...{ ignoreStoreReadErrorWithClusterBreakingPotential } }
+  return object.ignoreStoreReadErrorWithClusterBreakingPotential === true
+    ? { ...options, ignoreStoreReadErrorWithClusterBreakingPotential: true }
     : options;
 }

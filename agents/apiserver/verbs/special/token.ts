@@ -34,6 +34,8 @@ export async function createToken(
   const { namespace, name } = target;
   const account = serve(target.resource, await readStored(deps, { ...target, subresource: "" }));
   refuseOtherAccount(request, account);
+  // Its feature gate is off.
+  delete request.spec?.attestations;
   const spec = await admitRequest(deps, { target, request, account });
   const requestedSeconds = spec.expirationSeconds;
   const bound = boundObject(deps.watchCache, target, spec.boundObjectRef);

@@ -1,0 +1,25 @@
+/**
+ * Adds the finalizer that holds a PodGroup while pods use it; the controller of the same name
+ * removes it.
+ * Source: plugin/pkg/admission/scheduling/podgroupprotection (v1.37).
+ */
+import { podGroups, podGroupsV1alpha2 } from "../../api/resources.ts";
+import type { AdmissionPlugin } from "./admission.ts";
+import type { AdmissionRequest } from "../requests/admission_request.ts";
+
+const FINALIZER = "scheduling.k8s.io/podgroup-protection";
+
+/** In any version. */
+export function createsPodGroup({ operation, resource }: AdmissionRequest): boolean {
+  return operation === "CREATE" && (resource === podGroups || resource === podGroupsV1alpha2);
+}
+
+export const podGroupProtection: AdmissionPlugin = {
+  name: "PodGroupProtection",
+  admit(request) {
+    if (!createsPodGroup(request)) return;
+    const { metadata } = request.object!;
+    if (metadata.finalizers?.includes(FINALIZER)) return;
+    metadata.finalizers = [...metadata.finalizers ?? [], FINALIZER];
+  },
+};
