@@ -53,5 +53,8 @@ function isLeft(pod: Pod, view: View): boolean {
 }
 
 function podsLeft(job: KubeObject, view: View): string[] {
+  const { namespace, name = "", uid } = job.metadata;
+  const current = view.get<Job>(jobs, { namespace, name });
+  if (current !== undefined && current.metadata.uid === uid && !isFinished(current)) return [];
   return ownedBy<Pod>(job, pods, view).filter((pod) => isLeft(pod, view)).map(objectKey);
 }

@@ -2,6 +2,7 @@
  * PURE. The pods behind a service, with the addresses and ports by which it reaches them.
  * Source: k8s.io/endpointslice (v1.36): FindPort, endpoint conditions, membership.
  */
+import { equalJson } from "../../api/json_values.ts";
 import { pods, services } from "../../api/resources.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { View, Watch } from "../../runtime/controller.ts";
@@ -113,20 +114,12 @@ function servicesOf(pod: KubeObject, view: View): string[] {
 
 /** True if an update of a pod does not affect its endpoints. */
 function isSameBackend(pod: KubeObject, old: KubeObject): boolean {
-  const textOf = (object: KubeObject) => {
-    const one = object as Pod;
-    return JSON.stringify([
-      one.metadata.labels,
-      one.metadata.deletionTimestamp,
-      one.status?.phase,
-      one.status?.podIP,
-      one.status?.podIPs,
-      isReady(one),
-      one.spec.nodeName,
-      one.spec.hostname,
-    ]);
-  };
-  return textOf(pod) === textOf(old);
+  return pod.status?.phase === old.status?.phase && pod.spec.nodeName === old.spec.nodeName &&
+    pod.status?.podIP === old.status?.podIP && pod.spec.hostname === old.spec.hostname &&
+    pod.metadata.deletionTimestamp === old.metadata.deletionTimestamp &&
+    isReady(pod as Pod) === isReady(old as Pod) &&
+    equalJson(pod.metadata.labels, old.metadata.labels) &&
+    equalJson(pod.status?.podIPs, old.status?.podIPs);
 }
 
 /** Watch of pods for controllers of endpoints: maps a pod to the Services that select it. */
