@@ -82,7 +82,9 @@ function waitForSync(
   const history = memory.get(key) ?? { recommendations: [], changes: [] };
   memory.set(key, history);
   const { synced } = history;
-  const isEarly = synced !== undefined && nowMillis < synced.nextMillis &&
+  // After a conflict in the update of the scale, the sync is repeated.
+  const isEarly = synced !== undefined && history.tried === undefined &&
+    nowMillis < synced.nextMillis &&
     synced.autoscaler.metadata.uid === autoscaler.metadata.uid &&
     semanticEqual(synced.autoscaler.spec, autoscaler.spec);
   if (isEarly) return [{ kind: "requeue", afterMillis: synced.nextMillis - nowMillis }];
