@@ -163,7 +163,7 @@ export function controllerRows(
     claimProtectionController,
     volumeProtectionController,
     attributesProtectionController,
-    { ...podClaimController, ...(claimMetrics && { onCreate: claimMetrics.onCreate }) },
+    { ...podClaimController, onCreate: claimMetrics?.onCreate },
     podGroupProtectionController,
     claimReleaseController,
     certificateApprovingController,

@@ -96,8 +96,8 @@ export const CONTROLLER_BUGS: readonly PlantedBug[] = [
   {
     effect: "A StatefulSet updates the next pod before the last one is available.",
     file: "agents/controller_manager/apps/stateful_set/members.ts",
-    old: "      if (this.#isUnavailable(pod)) return [];",
-    new: "",
+    old: "    let left = allowed - places.filter(isDown).length;",
+    new: "    let left = allowed;",
     testFile: "agents/controller_manager/apps/stateful_set/stateful_set_test.ts",
     test:
       "stateful set: also a Parallel set updates the next pod only when the last one is available",

@@ -187,6 +187,10 @@ schedulingTest(
       assert.equal((await world.placements()).length, 2);
       const gone = await world.api.ask("GET", `${CLAIMS}/${resourceClaimName}`);
       assert.equal(gone.status, 404, gone.text);
+      const labels =
+        'admin_access="false",owner_api_group="",owner_api_kind="Pod",status="success"';
+      const counted = `dynamic_resource_allocation_resourceclaim_creates_total{${labels}} 2`;
+      assert.ok(controllers.metrics().includes(counted));
     } finally {
       await controllers.stop();
     }
