@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { cells, prepared, problems, updateProblems, worded } from "../../../tests/support/kinds.ts";
 import type { KubeObject } from "../meta.ts";
+import { validateObjectMeta } from "../object_meta.ts";
 import * as rows from "../resources.ts";
 import { isAllowedOnUpdate } from "./pod/validate_security.ts";
 
@@ -51,6 +52,10 @@ Deno.test("StatefulSet: maxUnavailable defaults to 1, and the strategy Recreate 
   const half = set({ rollingUpdate: { maxUnavailable: "50%" } });
   assert.equal(half.spec.updateStrategy.rollingUpdate.maxUnavailable, "50%");
   assert.match(problems(rows.statefulSets, set({ type: "Recreate" })).join(), /or 'OnDelete'$/);
+  const parallel = { ...half, spec: { ...half.spec, podManagementPolicy: "Parallel" } };
+  assert.deepEqual(updateProblems(rows.statefulSets, parallel, set()), [
+    'spec.podManagementPolicy: Invalid value: "Parallel": field is immutable',
+  ]);
 });
 
 Deno.test("CSIDriver: preventPodSchedulingIfMissing defaults to false", () => {
@@ -134,6 +139,20 @@ Deno.test("template: an image volume needs a reference", () => {
       "spec.template.spec.volumes[0].image.reference: Required value",
     ],
   );
+});
+
+Deno.test("Service: a name can begin with a digit", () => {
+  const service = { metadata: { name: "7eleven", namespace: "default" } };
+  assert.deepEqual(validateObjectMeta(service, rows.services), []);
+});
+
+Deno.test("Node: declared features are well formed, sorted and unique", () => {
+  const errorsOf = (...declaredFeatures: string[]) =>
+    problems(rows.nodes, prepared(rows.nodes, { status: { declaredFeatures } })).join();
+  assert.equal(errorsOf("A", "B/part"), "");
+  assert.match(errorsOf("a"), /must start with an UpperCamelCase segment/);
+  assert.match(errorsOf("B", "A"), /\[1\]: .*must be sorted alphabetically$/);
+  assert.match(errorsOf("A", "A"), /\[1\]: Duplicate value/);
 });
 
 Deno.test("Job: placement can change once it is suspended, before the condition is there", () => {

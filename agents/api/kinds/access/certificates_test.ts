@@ -156,6 +156,7 @@ Deno.test("PodCertificateRequest: defaults to a day, and validates lifetime, key
     [{ stubPKCS10Request: shortKey }, /"1024-bit modulus": RSA keys must have modulus size/],
     [{ stubPKCS10Request: "AAAA" }, /must be a valid PKCS#10 CSR$/],
     [{ stubPKCS10Request: "" }, /^spec.stubPKCS10Request: Required value$/],
+    [{ serviceAccountName: "A" }, /^spec.serviceAccountName: Invalid value/],
     [{ nodeUID: "" }, /^spec.nodeUID: .*must not be empty$/],
     [{ unverifiedUserAnnotations: { plain: "" } }, /must be a domain-prefixed key/],
   ];

@@ -51,11 +51,11 @@ function validate(draft: KubeObject): FieldError[] {
   validateSigner(problems, "spec.signerName", spec.signerName);
   const annotations = spec.unverifiedUserAnnotations;
   validateUserAnnotations(problems, "spec.unverifiedUserAnnotations", annotations);
-  for (const  of of["pod", "serviceAccount", "node"] as const) {
-    problems.checkName(`spec.${of}Name`, spec[`${of}Name`] ?? "", checkDns1123Subdomain);
-    const uid = spec[`${of}UID`] ?? "";
-    if (uid === "") problems.invalid(`spec.${of}UID`, uid, "must not be empty");
-    if (uid.length > MAX_UID_BYTES) problems.tooLong(`spec.${of}UID`, MAX_UID_BYTES);
+  for (const object of ["pod", "serviceAccount", "node"] as const) {
+    problems.checkName(`spec.${object}Name`, spec[`${object}Name`] ?? "", checkDns1123Subdomain);
+    const uid = spec[`${object}UID`] ?? "";
+    if (uid === "") problems.invalid(`spec.${object}UID`, uid, "must not be empty");
+    if (uid.length > MAX_UID_BYTES) problems.tooLong(`spec.${object}UID`, MAX_UID_BYTES);
   }
   const { maxExpirationSeconds: seconds = DAY_SECONDS } = spec;
   const most = maxLifetimeSeconds(spec.signerName);

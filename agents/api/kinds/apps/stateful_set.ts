@@ -1,8 +1,7 @@
 /**
  * The rules of stateful sets.
- * Source: pkg/registry/apps/statefulset/strategy.go, ValidateStatefulSetSpec (v1.36).
+ * Source: pkg/registry/apps/statefulset/strategy.go, ValidateStatefulSetSpec (v1.37).
  */
-import { semanticEqual } from "../../json_values.ts";
 import type { KubeObject } from "../../meta.ts";
 import { checkDns1123Label } from "../../names.ts";
 import type { FieldError, Rules } from "../../resource.ts";
@@ -26,15 +25,7 @@ export type {
 } from "../../schema/generated/apps_v1.ts";
 import { type ReplicaCounts, validateReplicaCounts } from "../replica_counts.ts";
 
-const MUTABLE: ReadonlySet<string> = new Set([
-  "minReadySeconds",
-  "ordinals",
-  "persistentVolumeClaimRetentionPolicy",
-  "replicas",
-  "revisionHistoryLimit",
-  "template",
-  "updateStrategy",
-]);
+const IMMUTABLE = ["selector", "volumeClaimTemplates", "serviceName", "podManagementPolicy"];
 
 function setDefaults(draft: KubeObject): void {
   const set = draft as StatefulSet;
@@ -140,17 +131,8 @@ function withClaims(spec: StatefulSetSpec): StatefulSetSpec {
 
 function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
   const problems = new Problems();
-  const names = new Set([...Object.keys(draft.spec ?? {}), ...Object.keys(old.spec ?? {})]);
-  const changed = [...names].some((name) =>
-    !MUTABLE.has(name) && !semanticEqual(draft.spec?.[name], old.spec?.[name])
-  );
-  if (changed) {
-    problems.forbidden(
-      "spec",
-      "updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', " +
-        "'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy' and " +
-        "'minReadySeconds' are forbidden",
-    );
+  for (const field of IMMUTABLE) {
+    problems.immutable(`spec.${field}`, draft.spec?.[field], old.spec?.[field]);
   }
   return problems.errors;
 }

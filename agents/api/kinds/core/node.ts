@@ -66,6 +66,7 @@ function validate(draft: KubeObject): FieldError[] {
   validateTaints(problems, taints);
   validatePodBlocks(problems, podCIDRs);
   validateResources(problems, draft as Node);
+  validateFeatures(problems, draft as Node);
   return problems.errors;
 }
 
@@ -78,6 +79,29 @@ function validateResources(problems: Problems, { status }: Node): void {
       }
     }
   }
+}
+
+const FEATURE = /^[A-Z][a-zA-Z0-9]*(\/[a-zA-Z][a-zA-Z0-9]*)*$/;
+const MAX_FEATURE_LENGTH = 253;
+
+function validateFeatures(problems: Problems, { status }: Node): void {
+  status?.declaredFeatures?.forEach((name, index, names) => {
+    const at = `status.declaredFeatures[${index}]`;
+    const reject = (rule: string) =>
+      problems.invalid(at, name, `invalid feature name ${JSON.stringify(name)}: must ${rule}`);
+    if (name.length > MAX_FEATURE_LENGTH) {
+      reject(`be no more than ${MAX_FEATURE_LENGTH} characters`);
+    } else if (!FEATURE.test(name)) {
+      reject(
+        "start with an UpperCamelCase segment, with subsequent segments separated by '/' (e.g., " +
+          "MyFeature or MyFeature/mySubFeature), and contain only alphanumeric characters and slashes",
+      );
+    }
+    if (name === names[index - 1]) problems.duplicate(at, name);
+    else if (name < names[index - 1]) {
+      problems.invalid(at, name, "list must be sorted alphabetically");
+    }
+  });
 }
 
 /** A node's pod CIDRs and provider ID can be set only once. */
@@ -182,6 +206,7 @@ export const nodeRules: Rules = {
   validateStatusUpdate: (draft) => {
     const problems = new Problems();
     validateResources(problems, draft as Node);
+    validateFeatures(problems, draft as Node);
     return problems.errors;
   },
   selectableFields: {

@@ -3,7 +3,7 @@
  * Source: ValidatePodStatusUpdate, ContainerShouldRestart (v1.36).
  */
 import { checkAddress, parseAddress } from "../../ip.ts";
-import { checkQualifiedName, rangeMessage } from "../../names.ts";
+import { checkDns1123Subdomain, checkQualifiedName, rangeMessage } from "../../names.ts";
 import type { FieldError } from "../../resource.ts";
 import type {
   Container,
@@ -28,15 +28,27 @@ export function validatePodStatusUpdate(pod: Pod, old: Pod): FieldError[] {
     problems.immutable("status.qosClass", status.qosClass, before.qosClass);
   }
   const { nominatedNodeName: nominated } = status;
-  if (old.spec.nodeName && nominated && nominated !== before.nominatedNodeName) {
-    problems.forbidden(
-      "status.nominatedNodeName",
-      "may not be set on pods that are already bound to a node",
-    );
+  if (nominated && nominated !== before.nominatedNodeName) {
+    const path = "status.nominatedNodeName";
+    problems.checkName(path, nominated, checkDns1123Subdomain);
+    if (old.spec.nodeName) {
+      problems.forbidden(path, "may not be set on pods that are already bound to a node");
+    }
   }
-  for (const { type } of status.conditions ?? []) {
+  const { observedGeneration = 0 } = status;
+  if (observedGeneration < 0) {
+    problems.invalid("status.observedGeneration", observedGeneration, NEGATIVE);
+  }
+  status.conditions?.forEach(({ type, observedGeneration = 0 }, index) => {
+    if (observedGeneration < 0) {
+      problems.invalid(
+        `status.conditions[${index}].observedGeneration`,
+        observedGeneration,
+        NEGATIVE,
+      );
+    }
     if (!SYSTEM_CONDITIONS.has(type)) validateConditionType(problems, pod, type);
-  }
+  });
   for (const list of STATUS_LISTS) {
     validateRestarts(problems, list, { pod, old });
     if (status[list] !== before[list]) validateUsers(problems, list, pod);
@@ -53,6 +65,8 @@ export function validatePodStatusUpdate(pod: Pod, old: Pod): FieldError[] {
   validateClaimStatuses(problems, pod);
   return problems.errors;
 }
+
+const NEGATIVE = "must be a non-negative integer";
 
 const SYSTEM_CONDITIONS: ReadonlySet<string> = new Set([
   "PodScheduled",

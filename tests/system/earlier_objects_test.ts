@@ -1,0 +1,100 @@
+/**
+ * Tests that objects which the release for Kubernetes 1.36 has stored are served in their old and
+ * their new versions, and can still be changed.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import type { KubeObject } from "../../agents/api/meta.ts";
+import * as rows from "../../agents/api/resources.ts";
+import type { Client } from "../../agents/client/mod.ts";
+import { freePort } from "../free_port.ts";
+import { clientOf, HOLLOW, SOURCES, startCluster, type StartWay } from "./cluster.ts";
+import { startWayOf } from "./releases.ts";
+import { withDirectory } from "./store/member_process.ts";
+import { systemTest } from "./tools.ts";
+
+const MERGE = "application/merge-patch+json";
+const metadata = { namespace: "default", name: "train" };
+const schedulingPolicy = { gang: { minCount: 2 } };
+const scheduled = {
+  status: "True",
+  reason: "Scheduled",
+  message: "",
+  lastTransitionTime: "2026-01-02T03:04:05Z",
+};
+
+async function withRelease<T>(way: StartWay, dataDir: string, use: (client: Client) => Promise<T>) {
+  const flags = [...HOLLOW, "--hollow-nodes", "1"];
+  const cluster = await startCluster({ dataDir, port: freePort(), flags, way });
+  const client = await clientOf(cluster);
+  try {
+    return await use(client);
+  } finally {
+    client.close();
+    assert.equal(await cluster.stop(), 0);
+  }
+}
+
+async function storeObjects(client: Client): Promise<readonly KubeObject[]> {
+  const podGroupTemplates = [{ name: "workers", schedulingPolicy, disruptionMode: "Pod" }];
+  const workload = await client.create(rows.workloadsV1alpha2, {
+    metadata,
+    spec: { podGroupTemplates },
+  });
+  const podGroupTemplateRef = {
+    workload: { workloadName: "train", podGroupTemplateName: "workers" },
+  };
+  const spec = { schedulingPolicy, podGroupTemplateRef, disruptionMode: "Pod" };
+  await client.create(rows.podGroupsV1alpha2, { metadata, spec });
+  const body = { status: { conditions: [{ type: "PodGroupScheduled", ...scheduled }] } };
+  const target = { ...metadata, subresource: "status" };
+  return [workload, await client.patch(rows.podGroupsV1alpha2, target, { type: MERGE, body })];
+}
+
+const contentOf = ({ apiVersion, metadata: { uid }, spec, status }: KubeObject) => ({
+  apiVersion,
+  uid,
+  spec,
+  status,
+});
+
+systemTest(
+  "PodGroups and Workloads of 381aeae3 are served as v1alpha2 and as v1beta1",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const dataDir = join(directory, "data");
+      const [workload, group] = await withRelease(
+        await startWayOf("381aeae3", directory),
+        dataDir,
+        storeObjects,
+      );
+      await withRelease(SOURCES, dataDir, async (client) => {
+        assert.deepEqual(
+          contentOf(await client.get(rows.workloadsV1alpha2, metadata)),
+          contentOf(workload),
+        );
+        assert.deepEqual(
+          contentOf(await client.get(rows.podGroupsV1alpha2, metadata)),
+          contentOf(group),
+        );
+        const disruptionMode = { single: {} };
+        const { items } = await client.list(rows.podGroups);
+        const workloadRef = { workloadName: "train", templateName: "workers" };
+        assert.deepEqual(items.map(contentOf), [{
+          apiVersion: "scheduling.k8s.io/v1beta1",
+          uid: group.metadata.uid,
+          spec: { schedulingPolicy, workloadRef, disruptionMode },
+          status: { conditions: [{ type: "PodGroupInitiallyScheduled", ...scheduled }] },
+        }]);
+        const { spec } = await client.get<KubeObject>(rows.workloads, metadata);
+        assert.deepEqual(spec.podGroupTemplates[0].disruptionMode, disruptionMode);
+        for (const [minCount, row] of [[3, rows.podGroupsV1alpha2], [4, rows.podGroups]] as const) {
+          const body = { spec: { schedulingPolicy: { gang: { minCount } } } };
+          await client.patch(row, metadata, { type: MERGE, body });
+          const changed = await client.get<KubeObject>(rows.podGroupsV1alpha2, metadata);
+          assert.deepEqual(changed.spec, { ...group.spec, ...body.spec });
+        }
+      });
+    }),
+);
