@@ -232,3 +232,25 @@ Deno.test("costs are the same as upstream's", () => {
   ];
   for (const [source, wanted] of table) assert.equal(cost(source), wanted, source);
 });
+
+Deno.test("lists that are sets or maps stay so after +, and duplicates make a list differ", () => {
+  const port = objectOf("Port", { name: STRING, number: INT });
+  const lists = environment({
+    tags: { ...listOf(STRING), listKind: "set" },
+    ports: { ...listOf(port), listKind: "map", mapKeys: ["name"] },
+  });
+  const data = { tags: ["a", "b"], ports: [{ name: "a", number: 1 }, { name: "b", number: 2 }] };
+  const sources = [
+    "tags + ['c', 'c'] == ['c', 'b', 'a'] && size(tags + ['c'] + ['a', 'c']) == 3",
+    "tags != ['a', 'a'] && ['a', 'a'] != tags",
+    "ports + [ports[0]] == [ports[1], ports[0]] && size(ports + ports + ports) == 2",
+    "ports != [ports[0], ports[0]] && [ports[0], ports[0]] != ports",
+    "[quantity('1')].all(q, q.add(q) == quantity('2') && q.add(2) == quantity('3'))",
+  ];
+  for (const source of sources) {
+    const compiled = compile(source, lists);
+    assert.ok(compiled.kind === "compiled", source);
+    const result = evaluate(compiled.program, data, { costLimit: 1000 });
+    assert.equal(result.kind === "value" && result.value, true, source);
+  }
+});

@@ -96,13 +96,15 @@ function order(a: bigint, b: bigint): number {
 
 function equalLists(a: ListValue, b: ListValue): boolean {
   if (a.size !== b.size) return false;
-  const kind = a.listKind ?? b.listKind;
+  // The left list must be the one without duplicates.
+  if (a.listKind === undefined && b.listKind !== undefined) return equalLists(b, a);
+  const kind = a.listKind;
   if (kind === "set") {
     const others = Array.from(b);
     return Array.from(a).every((item) => others.some((other) => equal(item, other)));
   }
   if (kind === "map") {
-    const keys = a.mapKeys.length > 0 ? a.mapKeys : b.mapKeys;
+    const keys = a.mapKeys;
     const others = new Map(Array.from(b, (item) => [identity(item, keys), item]));
     return Array.from(a).every((item) => {
       const other = others.get(identity(item, keys));

@@ -73,20 +73,30 @@ function modulo(a: bigint, b: bigint): bigint {
   return a % b;
 }
 
+/** The result of `+` on a list that is a set or a map, which is one, too. */
+class JoinedList extends ArrayList {
+  constructor(items: readonly Value[], readonly like: ListValue) {
+    super(items);
+  }
+  override get listKind(): "set" | "map" | undefined {
+    return this.like.listKind;
+  }
+  override get mapKeys(): readonly string[] {
+    return this.like.mapKeys;
+  }
+}
+
 /** Elements of both; of lists that are sets or maps, those of the second replace their twins. */
 function joined(a: ListValue, b: ListValue): ListValue {
   if (a.listKind === undefined) return new ChainedList(a, b);
-  const left = Array.from(a);
-  const right = Array.from(b);
   if (a.listKind === "set") {
-    return new ArrayList([
-      ...left,
-      ...right.filter((item) => !left.some((other) => equal(item, other))),
-    ]);
+    const items = Array.from(a);
+    for (const item of b) if (!items.some((other) => equal(item, other))) items.push(item);
+    return new JoinedList(items, a);
   }
   const merged = new Map<string, Value>();
-  for (const item of [...left, ...right]) merged.set(identity(item, a.mapKeys), item);
-  return new ArrayList([...merged.values()]);
+  for (const item of [...a, ...b]) merged.set(identity(item, a.mapKeys), item);
+  return new JoinedList([...merged.values()], a);
 }
 
 const copies: Cost = ([a, b]) => Math.ceil((a + b) * 0.1);

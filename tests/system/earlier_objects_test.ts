@@ -6,9 +6,9 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import * as rows from "../../agents/api/resources.ts";
-import type { Client } from "../../agents/client/mod.ts";
+import type { Client } from "../../agents/client/client.ts";
 import { freePort } from "../free_port.ts";
-import { clientOf, HOLLOW, SOURCES, startCluster, type StartWay } from "./cluster.ts";
+import { clientOf, HOLLOW, NO_NETWORK, SOURCES, startBalsa, type StartWay } from "./cluster.ts";
 import { startWayOf } from "./releases.ts";
 import { withDirectory } from "./store/member_process.ts";
 import { systemTest } from "./tools.ts";
@@ -24,9 +24,9 @@ const scheduled = {
 };
 
 async function withRelease<T>(way: StartWay, dataDir: string, use: (client: Client) => Promise<T>) {
-  const flags = [...HOLLOW, "--hollow-nodes", "1"];
-  const cluster = await startCluster({ dataDir, port: freePort(), flags, way });
-  const client = await clientOf(cluster);
+  const place = ["--data-dir", dataDir, "--port", String(freePort())];
+  const cluster = await startBalsa(["up", ...place, ...NO_NETWORK, ...HOLLOW], [], way);
+  const client = await clientOf({ kubeconfig: join(dataDir, "kubeconfig") });
   try {
     return await use(client);
   } finally {
