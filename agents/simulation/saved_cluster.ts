@@ -30,6 +30,19 @@ const SEALED = /^k8s:enc:/;
  * Errors: throws StartupError.
  */
 export function openSavedCluster(path: string): SavedCluster {
+  const { revision, objects, skipped } = readSnapshotObjects(path);
+  return { skipped, client: listingOf(objects, revision) };
+}
+
+/**
+ * The objects of an etcd snapshot, without Secrets.
+ * Errors: throws StartupError.
+ */
+export function readSnapshotObjects(path: string): {
+  readonly revision: number;
+  readonly objects: readonly KubeObject[];
+  readonly skipped: readonly SkippedRow[];
+} {
   const skipped: SkippedRow[] = [];
   const { revision, values } = readValues(path);
   const objects = values.flatMap((stored) => {
@@ -39,7 +52,7 @@ export function openSavedCluster(path: string): SavedCluster {
     if (NEEDED.test(key)) skipped.push({ file: `${path}: ${key}`, line, reason: read.reason });
     return [];
   });
-  return { skipped, client: listingOf(objects, revision) };
+  return { revision, objects, skipped };
 }
 
 /**

@@ -10,7 +10,12 @@ import type { Cancel, Clock } from "../../machine/clock.ts";
 import type { Change, Informer } from "../../client/informer.ts";
 import { nodeConditions } from "../../kubelet/hollow/node_conditions.ts";
 import { planPod } from "../../kubelet/hollow/plan_hollow_pod.ts";
-import { newUsageMemory, planUsage, type UsageMemory } from "../../kubelet/hollow/plan_usage.ts";
+import {
+  newUsageMemory,
+  planUsage,
+  type RuledUsage,
+  type UsageMemory,
+} from "../../kubelet/hollow/plan_usage.ts";
 import { formatResourceMetrics } from "../../kubelet/usage/resource_metrics.ts";
 import type { NodeRow } from "../../../scheduler/mod.ts";
 import { LEASE_NAMESPACE } from "../../kubelet/hollow/plan_hollow.ts";
@@ -21,6 +26,10 @@ export interface SimulatedNodesOptions {
   readonly clock: Clock;
   /** All pods, with the index `BY_NODE`. */
   readonly pods: Informer;
+  /** The pod as its node is to see it; null = the node leaves it as it is. Default: unchanged. */
+  readonly view?: (pod: KubeObject) => KubeObject | null;
+  /** Usage of containers without an annotation. Default: half of their requests. */
+  readonly usage?: RuledUsage;
 }
 
 interface SimulatedNode {
@@ -76,6 +85,40 @@ export class SimulatedNodes {
   }
 
   /**
+   * Runs the pods of a Node that exists.
+   * @param isNew whether it has yet to report that it is ready
+   */
+  async adopt({ metadata, status }: KubeObject, isNew: boolean): Promise<void> {
+    const { client, clock, pods } = this.#options;
+    const name = metadata.name!;
+    if (this.#nodes.has(name)) return;
+    const address = status?.addresses?.find(({ type }: KubeObject) => type === "InternalIP");
+    this.#nodes.set(name, {
+      address: address?.address ?? this.#nextAddress(false),
+      isSilent: false,
+    });
+    for (const pod of pods.lister.byIndex(BY_NODE, name)) this.#check(pod);
+    const nowMillis = clock.nowMillis();
+    // A copy of another node is ready, but has no lease.
+    const lease = { namespace: LEASE_NAMESPACE, name };
+    const create = () => client.create(leases, leaseObject(name, true, nowMillis));
+    await untilGone(client.get(leases, lease).catch(create));
+    if (!isNew) return;
+    const conditions = nodeConditions({ nowMillis, startedMillis: nowMillis });
+    await untilGone(this.#patchStatus(name, { conditions }));
+  }
+
+  /** Leaves the pods of a node as they are. */
+  release(name: string): void {
+    this.#nodes.delete(name);
+  }
+
+  stop(): void {
+    this.#nodes.clear();
+    for (const uid of this.#checks.keys()) this.#forget(uid);
+  }
+
+  /**
    * Stops a node's heartbeats, as if its machine failed.
    * Errors: rejects with ApiError.
    */
@@ -99,7 +142,7 @@ export class SimulatedNodes {
     const nowMillis = this.#options.clock.nowMillis();
     node.usage ??= newUsageMemory(nowMillis);
     const bound = this.#options.pods.lister.byIndex(BY_NODE, name);
-    const usage = planUsage(bound, node.usage, nowMillis);
+    const usage = planUsage(bound, node.usage, nowMillis, this.#options.usage);
     return formatResourceMetrics(usage.node, usage.containers);
   }
 
@@ -114,10 +157,12 @@ export class SimulatedNodes {
   #check(pod: KubeObject): void {
     const node = this.#nodes.get(pod.spec.nodeName ?? "");
     if (node === undefined || node.isSilent) return;
-    const { clock } = this.#options;
+    const { clock, view } = this.#options;
     const uid = pod.metadata.uid!;
     this.#forget(uid);
-    const action = planPod(pod, {
+    const seen = view === undefined ? pod : view(pod);
+    if (seen === null) return;
+    const action = planPod(seen, {
       hostAddress: node.address,
       podAddress: pod.status?.podIP ?? this.#nextAddress(true),
       nowMillis: clock.nowMillis(),

@@ -1,0 +1,89 @@
+/** `balsa fork`: copies a cluster into a simulation, which runs in a process of its own. */
+import { boolean, name, optional } from "../../../store/flags/flag_types.ts";
+import { FORK_NAME, NAME_RULE } from "../../simulation/fork/fork_files.ts";
+import { findSource, type SourceFlags } from "../../simulation/fork/remote.ts";
+import type { Source } from "../../simulation/fork/sources.ts";
+import { startCommand } from "../../up/machine/start_command.ts";
+import { defineCommand, type ExitCode } from "../command.ts";
+import { checkSource, SOURCE_FLAGS } from "./flags.ts";
+
+/** Set for the background process, whose first line of output is the result as JSON. */
+const IN_BACKGROUND = "BALSA_FORK_IN_BACKGROUND";
+
+export const command = defineCommand({
+  description:
+    "Copies a cluster into a simulation with the real API server, controllers and scheduler, and\n" +
+    "prints the kubeconfig for it. Works with any Kubernetes cluster, and only reads it. The fork's\n" +
+    "clock stands still until balsa fork advance; it runs in the background until balsa fork discard.\n" +
+    'Example: eval "$(balsa fork)"; kubectl drain node-7; balsa fork advance 2h; balsa fork diff',
+  sections: {
+    "Cluster": SOURCE_FLAGS,
+    "Flags": {
+      "name": [optional(name), "", "name of the new fork (default: fork-1, fork-2, …)"],
+      "foreground": [boolean, "false", "run in this process, until Ctrl-C"],
+    },
+  },
+  check: (flags) => [
+    ...checkSource(flags),
+    ...FORK_NAME.test(flags.name ?? "a") ? [] : [`--name ${NAME_RULE}`],
+  ],
+  async run(flags) {
+    const isInBackground = Deno.env.get(IN_BACKGROUND) !== undefined;
+    const { source } = await findSource(flags);
+    if (source.kind !== "fork") {
+      if (!isInBackground && !flags.foreground) return await startInBackground(flags);
+      return await serve(source, flags.name, isInBackground);
+    }
+    if (flags.foreground) {
+      console.error("balsa fork: a fork of a fork runs in its parent's process; omit --foreground");
+      return 1;
+    }
+    const { forkOfFork } = await import("../../simulation/fork/commands.ts");
+    await forkOfFork(source, flags.name);
+    return 0;
+  },
+});
+
+async function serve(source: Source, name: string | null, isQuiet: boolean): Promise<ExitCode> {
+  const { serveFork } = await import("../../simulation/fork/serve.ts" as string);
+  const { text, command, emptied, close } = await serveFork(source, name);
+  const stopped = new Promise((resolve) => {
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+      Deno.addSignalListener(signal, () => resolve(signal));
+    }
+  });
+  if (isQuiet) console.log(JSON.stringify({ text, command }));
+  else console.log(`${text}\n  kubectl  ${command}\n  stop     Ctrl-C`);
+  await Promise.race([stopped, emptied]);
+  await close();
+  return 0;
+}
+
+async function startInBackground(flags: SourceFlags & { name: string | null }): Promise<ExitCode> {
+  const { kubeconfig, snapshot, recording, manifests, name } = flags;
+  const args = [
+    ...Object.entries({ kubeconfig, snapshot, recording, name }),
+    ...manifests.map((file) => ["manifests", file]),
+  ].flatMap(([flag, value]) => value === null ? [] : [`--${flag}=${value}`]);
+  const { command: [program, ...rest], environment } = startCommand(["fork", ...args]);
+  const child = new Deno.Command(program, {
+    args: rest,
+    env: { ...environment, ...Deno.env.toObject(), [IN_BACKGROUND]: "1" },
+    ...{ stdin: "null", stdout: "piped", stderr: "piped", detached: true },
+  }).spawn();
+  // Without it, Ctrl-C would leave a fork that the user does not know of.
+  Deno.addSignalListener("SIGINT", () => child.kill("SIGTERM"));
+  const relayed = child.stderr.pipeTo(Deno.stderr.writable, { preventClose: true });
+  let line = "";
+  for await (const chunk of child.stdout.pipeThrough(new TextDecoderStream())) {
+    line += chunk;
+    if (!line.endsWith("\n")) continue;
+    const { text, command } = JSON.parse(line);
+    console.error(text);
+    console.log(command);
+    child.unref();
+    return 0;
+  }
+  await relayed;
+  return 1;
+}

@@ -1,0 +1,20 @@
+/** Answers one question about a cluster, without a listener or a kubeconfig. */
+
+import type { Report } from "../fork/reports.ts";
+import { advise, type Topic } from "../fork/routes.ts";
+import { firstFork, readOrigin, type Source } from "../fork/sources.ts";
+
+/** Errors: rejects with StartupError, TextFileError, ApiError. */
+export async function adviseOnce(
+  source: Source,
+  topic: Topic,
+  question: unknown,
+): Promise<{ readonly report: Report }> {
+  const origin = await readOrigin(source);
+  const pkiDirectory = await Deno.makeTempDir({ prefix: "balsa-fork-" });
+  try {
+    return await advise(await firstFork(source, origin, pkiDirectory), topic, question);
+  } finally {
+    await Deno.remove(pkiDirectory, { recursive: true });
+  }
+}

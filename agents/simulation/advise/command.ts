@@ -1,0 +1,79 @@
+/** `balsa advise`: sends the question to a fork, or answers it with a temporary one. */
+import { objectsIn } from "../../api/text/manifest_objects.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { readTextFile } from "../../machine/text_file.ts";
+import { formatResult, type ReportFormat } from "../fork/format_report.ts";
+import { findSource, type SourceFlags } from "../fork/remote.ts";
+import type { ApplyAdvice, NodesAdvice, Report, StartAdvice } from "../fork/reports.ts";
+import type { Topic } from "../fork/routes.ts";
+
+type Flags = SourceFlags & { readonly output: ReportFormat; readonly namespace?: string | null };
+
+const KINDS: Readonly<Record<string, string>> = {
+  ...{ po: "Pod", pod: "Pod", pods: "Pod" },
+  ...{ job: "Job", jobs: "Job", "job.batch": "Job" },
+};
+
+export async function nodesCommand(flags: Flags & { readonly prices: string | null }): Promise<0> {
+  const prices = flags.prices === null ? null : await readTextFile(flags.prices);
+  if (prices?.trim() === "") throw new StartupError(`--prices ${flags.prices}: the file is empty`);
+  await ask<NodesAdvice>(flags, "nodes", () => ({ prices }));
+  return 0;
+}
+
+/** @param target `NAME`, `pod/NAME` or `job/NAME` */
+export async function startCommand(flags: Flags, target: string): Promise<0 | 1> {
+  const [, type, name] = /^(?:([^/]*)\/)?(.*)$/s.exec(target)!;
+  if (name === "" || (type !== undefined && !Object.hasOwn(KINDS, type.toLowerCase()))) {
+    throw new StartupError(`${JSON.stringify(target)} is not NAME, pod/NAME or job/NAME`);
+  }
+  const kind = type === undefined ? null : KINDS[type.toLowerCase()];
+  const advice = await ask<StartAdvice>(flags, "start", (namespace) => ({ kind, namespace, name }));
+  return advice.verdict === "blocked" ? 1 : 0;
+}
+
+export async function applyCommand(flags: Flags & { files: readonly string[] }): Promise<0 | 1> {
+  const documents: string[] = [];
+  for (const file of await manifestFiles(flags.files)) {
+    const text = file === "-"
+      ? await new Response(Deno.stdin.readable).text()
+      : await readTextFile(file);
+    try {
+      for (const { object } of objectsIn(file, text)) documents.push(JSON.stringify(object));
+    } catch (error) {
+      throw error instanceof SyntaxError ? new StartupError(error.message) : error;
+    }
+  }
+  if (documents.length === 0) throw new StartupError(`${flags.files.join(", ")}: no objects`);
+  const manifests = documents.join("\n---\n");
+  const advice = await ask<ApplyAdvice>(flags, "apply", (namespace) => ({ manifests, namespace }));
+  return advice.succeeds ? 0 : 1;
+}
+
+/** Replaces directories by the manifests in them, as kubectl does. */
+async function manifestFiles(paths: readonly string[]): Promise<string[]> {
+  const lists = await Promise.all(paths.map(async (path) => {
+    if (!(await Deno.stat(path).catch(() => null))?.isDirectory) return [path];
+    const names = (await Array.fromAsync(Deno.readDir(path))).map(({ name }) => name).sort();
+    return names.filter((name) => /\.(ya?ml|json)$/i.test(name)).map((name) => `${path}/${name}`);
+  }));
+  return lists.flat();
+}
+
+/** Prints the answer. Errors: rejects with StartupError, TextFileError, ApiError. */
+async function ask<T extends { readonly report: Report }>(
+  flags: Flags,
+  topic: Topic,
+  questionOf: (namespace: string) => unknown,
+): Promise<T> {
+  const { source, namespace } = await findSource(flags);
+  const question = questionOf(flags.namespace ?? namespace);
+  let advice: T;
+  if (source.kind === "fork") advice = await source.call<T>("POST", `advise/${topic}`, question);
+  else {
+    const { adviseOnce } = await import("./advise_once.ts");
+    advice = await adviseOnce(source, topic, question) as T;
+  }
+  console.log(formatResult(advice, flags.output));
+  return advice;
+}

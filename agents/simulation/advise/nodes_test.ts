@@ -1,0 +1,150 @@
+/** Tests of the advice about nodes. */
+import assert from "node:assert/strict";
+import {
+  budget,
+  deployment,
+  node,
+  podsIn,
+  podSpec,
+  send,
+  withFork,
+} from "../../../tests/fork_objects.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { adviseNodes } from "./nodes.ts";
+import { parsePrices, priceOf } from "./prices.ts";
+
+/** One pod that starts on a node but could run elsewhere. */
+function startingOn(name: string, cpu = 1, more: Record<string, unknown> = {}, annotations = {}) {
+  const preference = { matchFields: [{ key: "metadata.name", operator: "In", values: [name] }] };
+  const nodeAffinity = {
+    preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }],
+  };
+  const object: KubeObject = deployment(
+    name,
+    1,
+    podSpec(cpu, { affinity: { nodeAffinity }, ...more }),
+  );
+  object.spec.template.metadata.annotations = annotations;
+  return object;
+}
+
+Deno.test("each node has the new nodes of its pods, or what prevents its removal", () => {
+  const term = {
+    matchExpressions: [{ key: "kubernetes.io/hostname", operator: "In", values: ["volume"] }],
+  };
+  const size = { storage: "1Gi" };
+  const storage = { accessModes: ["ReadWriteOnce"], storageClassName: "" };
+  const names = [
+    "free",
+    "budget",
+    "selector",
+    "volume",
+    "karpenter",
+    "autoscaler",
+    "bare",
+    "empty",
+  ];
+  return withFork([
+    ...names.map((name) => node(name, 4)),
+    node("marked", 4, { annotations: { "karpenter.sh/do-not-disrupt": "true" } }),
+    node("control", 4, { labels: { "node-role.kubernetes.io/control-plane": "" } }),
+    ...[node("large", 16), startingOn("large", 8), startingOn("free")],
+    ...[startingOn("budget"), budget("budget", { minAvailable: 1 })],
+    startingOn("selector", 1, { nodeSelector: { "kubernetes.io/hostname": "selector" } }),
+    startingOn("volume", 1, {
+      volumes: [{ name: "v", persistentVolumeClaim: { claimName: "c" } }],
+    }),
+    startingOn("karpenter", 1, {}, { "karpenter.sh/do-not-disrupt": "true" }),
+    startingOn("autoscaler", 1, {}, { "cluster-autoscaler.kubernetes.io/safe-to-evict": "false" }),
+    {
+      apiVersion: "v1",
+      kind: "Pod",
+      metadata: { name: "p" },
+      spec: podSpec(1, { nodeName: "bare" }),
+    },
+    { ...deployment("agent", 0, podSpec(0.1)), kind: "DaemonSet" },
+    {
+      ...{ apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "c" } },
+      spec: { ...storage, resources: { requests: size } },
+    },
+    {
+      ...{ apiVersion: "v1", kind: "PersistentVolume", metadata: { name: "v" } },
+      spec: {
+        ...storage,
+        capacity: size,
+        local: { path: "/v" },
+        nodeAffinity: { required: { nodeSelectorTerms: [term] } },
+      },
+    },
+  ], async (fork) => {
+    await fork.advance(60_000);
+    const { removals } = await adviseNodes(fork.origin, await fork.image());
+    const found = Object.fromEntries(removals.map(({ node, moves, blockers }) => [
+      node,
+      blockers.map(({ kind, message }) => `${kind}: ${message}`).join() || `${moves.length} moves`,
+    ]));
+    const expected = {
+      free: /^1 moves$/,
+      empty: /^0 moves$/,
+      budget: /^budget: .*needs 1 healthy pods and has 1/,
+      selector: /^noNode: .*didn't match Pod's node affinity/,
+      volume: /^noNode: .*PersistentVolume's node affinity/,
+      large: /^noNode: .*10 Insufficient cpu/,
+      karpenter: /^annotation: .*do-not-disrupt/,
+      marked: /^annotation: .*do-not-disrupt/,
+      autoscaler: /^annotation: .*safe-to-evict=false/,
+      bare: /^noController/,
+      control: /^controlPlane/,
+    };
+    for (const [name, pattern] of Object.entries(expected)) {
+      assert.match(found[name], pattern, name);
+    }
+  });
+});
+
+Deno.test("the cheapest set follows the prices, and its steps leave no pod without a node", () => {
+  const typed = (name: string, type: string) =>
+    node(name, 4, { labels: { "node.kubernetes.io/instance-type": type } });
+  const nodes = [
+    typed("a", "cheap"),
+    typed("b", "dear"),
+    typed("c", "cheap"),
+    typed("d", "dear"),
+    typed("e", "cheap"),
+  ];
+  const workload = [deployment("web", 10, podSpec(1)), budget("web", { maxUnavailable: 1 })];
+  return withFork([...nodes, ...workload], async (fork) => {
+    await fork.advance(60_000);
+    const image = await fork.image();
+    const reversed = await adviseNodes(fork.origin, image, parsePrices("nodes: {a: 9, e: 9}"));
+    assert.deepEqual(reversed.keep, ["b", "c", "d"]);
+    const prices = parsePrices("currency: EUR\r\ninstanceTypes: {cheap: 1, dear: 2}\r\n");
+    const { keep, steps, savingsPerMonth, costPerMonth, report } = await adviseNodes(
+      fork.origin,
+      image,
+      prices,
+    );
+    assert.deepEqual([keep, savingsPerMonth, costPerMonth], [["a", "c", "e"], 4 * 730, 7 * 730]);
+    assert.match(report.summary[1], /saves 2920.00 EUR/);
+    assert.deepEqual(steps[0].notes, ["waits for replacements because of default/web"]);
+    for (const { node } of steps) {
+      await send(fork, "PATCH", `/api/v1/nodes/${node}`, { spec: { unschedulable: true } });
+    }
+    for (const { node, moves } of steps) {
+      for (const { pod } of moves) {
+        const [namespace, name] = pod.split("/");
+        const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name } };
+        await send(fork, "POST", `/api/v1/namespaces/${namespace}/pods/${name}/eviction`, eviction);
+      }
+      await send(fork, "DELETE", `/api/v1/nodes/${node}`);
+    }
+    const placed = (await podsIn(fork)).filter(({ spec }) => keep.includes(spec.nodeName));
+    assert.equal(placed.length, 10);
+  });
+});
+
+Deno.test("a node without a price of its own costs its resources; a wrong table is rejected", () => {
+  assert.equal(priceOf(node("constructor", 2), parsePrices("resources: {cpu: 1, memory: 0.5}")), 6);
+  assert.throws(() => parsePrices("instancetypes: {}"), /instancetypes/);
+  assert.throws(() => parsePrices("nodes: {a: -1}"), /nodes\.a/);
+});

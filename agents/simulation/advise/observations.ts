@@ -1,0 +1,78 @@
+/** PURE. What the writes during a rollout show: budgets and quotas reached, pods preempted. */
+import { findCondition } from "../../api/conditions.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { compareQuantities } from "../../api/quantity.ts";
+import { disruptionBudgets, events, pods, resourceQuotas } from "../../api/resources.ts";
+import { storagePrefix } from "../../apiserver/registry.ts";
+import type { StoredChange } from "../fork/fork_store.ts";
+import { decodeEntry, nameOf } from "../fork/image.ts";
+
+const [BUDGETS, QUOTAS, PODS, EVENTS] = [disruptionBudgets, resourceQuotas, pods, events]
+  .map(storagePrefix);
+
+/** Each map has messages by the object's name. */
+export class Observations {
+  readonly budgets = new Map<string, string>();
+  readonly quotas = new Map<string, string>();
+  readonly evicted = new Map<string, string>();
+  /** Reasons why controllers could not create pods, by `Kind namespace/name`. */
+  readonly failures = new Map<string, string>();
+  /** The number of writes of pods. */
+  podWrites = 0;
+  readonly #fewestHealthy = new Map<string, number>();
+
+  observe({ key, before, after }: StoredChange): void {
+    if (key.startsWith(PODS)) this.podWrites++;
+    if (after === undefined) return;
+    const old = () => before && decodeEntry(before);
+    if (key.startsWith(PODS)) this.#pod(decodeEntry(after));
+    else if (key.startsWith(EVENTS)) this.#event(decodeEntry(after));
+    else if (key.startsWith(BUDGETS)) this.#budget(decodeEntry(after), old());
+    else if (key.startsWith(QUOTAS)) this.#quota(decodeEntry(after), old());
+  }
+
+  #pod(pod: KubeObject): void {
+    const target = findCondition(pod.status?.conditions, "DisruptionTarget");
+    if (target?.status !== "True") return;
+    this.evicted.set(nameOf(pod), `on ${pod.spec.nodeName}: ${target.message ?? target.reason}`);
+  }
+
+  #event({ reason, message = "", involvedObject: { kind, namespace, name } = {} }: KubeObject) {
+    if (reason !== "FailedCreate") return;
+    // The ReplicaSets of a Deployment have its name and a hash.
+    const owner = kind === "ReplicaSet"
+      ? [`Deployment ${namespace}/${name.replace(/-\w+$/, "")}`]
+      : [];
+    for (const object of [`${kind} ${namespace}/${name}`, ...owner]) {
+      this.failures.set(object, message);
+    }
+    const [, quota, detail] = /(?:exceeded|failed) quota: ([^,:]+)[,:] (.*)/.exec(message) ?? [];
+    if (quota !== undefined) this.quotas.set(`${namespace}/${quota}`, `rejects pods: ${detail}`);
+  }
+
+  #budget(budget: KubeObject, old: KubeObject | undefined): void {
+    const { currentHealthy = 0, desiredHealthy = 0, expectedPods = 0 } = budget.status ?? {};
+    const spareOf = ({ status }: KubeObject) =>
+      (status?.currentHealthy ?? 0) - (status?.desiredHealthy ?? 0);
+    const name = nameOf(budget);
+    const isWorse = old !== undefined && spareOf(budget) < spareOf(old);
+    const isNew = !old?.status?.observedGeneration;
+    if (spareOf(budget) > 0 || expectedPods === 0 || isNew || !isWorse) return;
+    if (currentHealthy > (this.#fewestHealthy.get(name) ?? Infinity)) return;
+    this.#fewestHealthy.set(name, currentHealthy);
+    const verdict = currentHealthy < desiredHealthy ? "violated" : "allows no eviction";
+    this.budgets.set(name, `${verdict}: ${currentHealthy} pods healthy, ${desiredHealthy} needed`);
+  }
+
+  #quota(quota: KubeObject, old: KubeObject | undefined): void {
+    const fullOf = ({ status: { hard = {}, used = {} } = {} }: Partial<KubeObject>) =>
+      Object.keys(used).filter((resource) =>
+        resource in hard && compareQuantities(used[resource], hard[resource]) >= 0 &&
+        compareQuantities(used[resource], 0) > 0
+      ).map((resource) => `${resource} ${used[resource]} of ${hard[resource]}`);
+    const before = fullOf(old ?? {});
+    const full = fullOf(quota).filter((it) => !before.includes(it));
+    if (full.length === 0 || this.quotas.has(nameOf(quota))) return;
+    this.quotas.set(nameOf(quota), `used up: ${full.join(", ")}`);
+  }
+}

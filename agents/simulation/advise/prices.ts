@@ -1,0 +1,48 @@
+/** PURE. The price table of `balsa advise nodes`. */
+import * as z from "zod";
+import type { KubeObject } from "../../api/meta.ts";
+import { milliOf } from "../../api/quantity.ts";
+import { parseConfigText } from "../../api/text/config_text.ts";
+
+const perHour = z.record(z.string(), z.number().min(0));
+const table = z.strictObject({
+  currency: z.string().default("USD"),
+  /** By name; they have priority over instance types, and those over resources. */
+  nodes: perHour.default({}),
+  instanceTypes: perHour.default({}),
+  /** Per core, per GiB, or per device. */
+  resources: perHour.default({ cpu: 0.03, memory: 0.004, "nvidia.com/gpu": 1 }),
+});
+
+export type Prices = z.infer<typeof table>;
+
+/** Of the order of list prices at large clouds. */
+export const EXAMPLE_PRICES: Prices = table.parse({});
+export const HOURS_PER_MONTH = 730;
+
+const INSTANCE_TYPE = "node.kubernetes.io/instance-type";
+const IN_BYTES = /^(memory|ephemeral-storage|hugepages-.*)$/;
+
+/** Errors: throws SyntaxError. */
+export function parsePrices(text: string): Prices {
+  const parsed = table.safeParse(parseConfigText(text));
+  if (parsed.success) return parsed.data;
+  const problems = parsed.error.issues.map(({ path, message }) =>
+    path.length === 0 ? message : `${path.join(".")}: ${message}`
+  );
+  throw new SyntaxError(problems.join("; "));
+}
+
+/** The price of a node per hour. */
+export function priceOf({ metadata, status }: KubeObject, prices: Prices): number {
+  const { name = "", labels: { [INSTANCE_TYPE]: type = "" } = {} } = metadata;
+  if (Object.hasOwn(prices.nodes, name)) return prices.nodes[name];
+  if (Object.hasOwn(prices.instanceTypes, type)) return prices.instanceTypes[type];
+  const amounts = new Map<string, string>(
+    Object.entries({ ...status?.allocatable, ...status?.capacity }),
+  );
+  return Object.entries(prices.resources).reduce((sum, [resource, price]) => {
+    const units = milliOf(amounts.get(resource)) / 1000;
+    return sum + price * (IN_BYTES.test(resource) ? units / 2 ** 30 : units);
+  }, 0);
+}

@@ -1,0 +1,55 @@
+/**
+ * PURE. The progress of a workload's rollout.
+ * Source: the rules of kubectl rollout status.
+ */
+import { findCondition } from "../../api/conditions.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import type { Rollout } from "../fork/reports.ts";
+
+export type Progress = Pick<Rollout, "state" | "detail">;
+
+/** @returns null for kinds without a rollout */
+export function progressOf(object: KubeObject): Progress | null {
+  const { kind, metadata, spec = {}, status = {} } = object;
+  const isCurrent = (status.observedGeneration ?? 0) >= (metadata.generation ?? 0);
+  const replicated = (wanted: number, updated = 0, available = 0, total = 0): Progress => ({
+    state: isCurrent && updated >= wanted && available >= wanted && total <= wanted
+      ? "complete"
+      : "running",
+    detail: `${updated} of ${wanted} pods updated, ${available} available`,
+  });
+  const { replicas, updatedReplicas, availableReplicas } = status;
+  const isManual = spec.updateStrategy?.type === "OnDelete";
+  switch (kind) {
+    case "Deployment": {
+      const progress = replicated(spec.replicas, updatedReplicas, availableReplicas, replicas);
+      const { reason } = findCondition(status.conditions, "Progressing") ?? {};
+      if (progress.state === "complete" || !isCurrent) return progress;
+      if (spec.paused) return { state: "stalled", detail: `${progress.detail}; it is paused` };
+      return reason === "ProgressDeadlineExceeded" ? { ...progress, state: "stalled" } : progress;
+    }
+    case "StatefulSet": {
+      const held = isManual ? spec.replicas : spec.updateStrategy?.rollingUpdate?.partition ?? 0;
+      const updated = Math.min(spec.replicas, (updatedReplicas ?? 0) + held);
+      return replicated(spec.replicas, updated, availableReplicas, replicas);
+    }
+    case "ReplicaSet":
+    case "ReplicationController":
+      return replicated(spec.replicas, replicas, availableReplicas, replicas);
+    case "DaemonSet": {
+      const { desiredNumberScheduled: wanted = 0, updatedNumberScheduled, numberAvailable } =
+        status;
+      return replicated(wanted, isManual ? wanted : updatedNumberScheduled, numberAvailable);
+    }
+    case "Job": {
+      const { ready = 0, succeeded = 0 } = status;
+      const wanted = spec.suspend ? 0 : Math.min(spec.parallelism, spec.completions ?? Infinity);
+      const state = ready + succeeded >= wanted ? "complete" : "running";
+      return { state, detail: `${Math.min(wanted, ready + succeeded)} of ${wanted} pods started` };
+    }
+    case "Pod":
+      return { state: spec.nodeName ? "complete" : "running", detail: status.phase ?? "" };
+    default:
+      return null;
+  }
+}

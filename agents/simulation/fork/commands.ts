@@ -1,0 +1,98 @@
+/** The commands for forks that run. Errors: all reject with StartupError, ApiError. */
+import { formatAge, parseMillis } from "../../api/time.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { ADVANCE_RULE, parseAdvance } from "./duration.ts";
+import { forkNames, forksDirectory, kubeconfigPath } from "./fork_files.ts";
+import {
+  counted,
+  formatColumns,
+  formatOmissions,
+  formatResult,
+  type ReportFormat,
+} from "./format_report.ts";
+import { chooseFork, openFork, type RemoteFork } from "./remote.ts";
+import type { ForkDiff, ForkInfo } from "./reports.ts";
+
+/** What a user needs to work with a new fork; a shell can evaluate `command`. */
+export function describeFork(info: ForkInfo, link: string): { text: string; command: string } {
+  const { name, parent, source, time, nodes, pods, omissions } = info;
+  const path = kubeconfigPath(forksDirectory(), name);
+  const word = /^[\w/.-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  const text = [
+    `${name}: fork of ${parent ?? source} at ${time}, with ${counted(nodes, "node")} and ` +
+    counted(pods, "pod"),
+    `\n${formatOmissions(omissions)}\n`,
+    `  browser  ${link}`,
+    "  next     kubectl …; balsa fork advance 2h; balsa fork diff; balsa fork discard",
+  ].join("\n");
+  return { text, command: `export KUBECONFIG=${word}` };
+}
+
+export async function forkOfFork(parent: RemoteFork, name: string | null): Promise<void> {
+  const info = await parent.call<ForkInfo>("POST", "forks", { name });
+  const { url } = await parent.call<{ url: string }>("POST", `forks/${info.name}/link`, {});
+  const { text, command } = describeFork(info, url);
+  console.error(text);
+  console.log(command);
+}
+
+export async function advanceCommand(name: string | null, duration: string): Promise<void> {
+  if (parseAdvance(duration) === null) {
+    throw new StartupError(`${JSON.stringify(duration)} ${ADVANCE_RULE}`);
+  }
+  const fork = await openFork(await chooseFork(name));
+  const info = await fork.call<ForkInfo>("POST", "advance", { duration });
+  console.log(`${info.name} is at ${info.time}, ${passedOf(info)} after it was forked`);
+}
+
+export async function diffCommand(
+  { name, against, output }: { name: string | null; against: string | null; output: ReportFormat },
+): Promise<void> {
+  const fork = await openFork(await chooseFork(name));
+  if (against !== null && (await openFork(against)).options.token !== fork.options.token) {
+    const advice = "compare forks that descend from the same one (balsa fork --from)";
+    throw new StartupError(`fork ${against} was created separately`, advice);
+  }
+  const route = against === null ? "diff" : `diff?against=${against}`;
+  console.log(formatResult(await fork.call<ForkDiff>("GET", route), output));
+}
+
+export async function listCommand(): Promise<void> {
+  const directory = forksDirectory();
+  const rows = await Promise.all((await forkNames(directory)).map(async (name) => {
+    const info = await openFork(name).then((fork) => fork.info()).catch(() => null);
+    const cells = info === null ? ["(ended)", "-", "-", "-", "-"] : [
+      ...[info.parent ?? info.source, info.time, passedOf(info)],
+      ...[String(info.nodes), String(info.pods)],
+    ];
+    return [name, ...cells, kubeconfigPath(directory, name)];
+  }));
+  const head = ["NAME", "FROM", "TIME", "ADVANCED", "NODES", "PODS", "KUBECONFIG"];
+  if (rows.length === 0) console.log("There are no forks; balsa fork creates one.");
+  else console.log(formatColumns([head, ...rows]).join("\n"));
+}
+
+export async function linkCommand(wanted: string | null): Promise<void> {
+  const name = await chooseFork(wanted);
+  const fork = await openFork(name);
+  console.log((await fork.call<{ url: string }>("POST", `forks/${name}/link`, {})).url);
+}
+
+export async function discardCommand(wanted: string | null, isAll: boolean): Promise<void> {
+  const directory = forksDirectory();
+  const existing = await forkNames(directory);
+  for (const name of isAll ? existing : [await chooseFork(wanted)]) {
+    try {
+      await (await openFork(name)).call("DELETE", `forks/${name}`);
+    } catch (error) {
+      if (!(error instanceof StartupError) || !existing.includes(name)) throw error;
+      // Its process has ended.
+      await Deno.remove(kubeconfigPath(directory, name));
+    }
+    console.log(`discarded ${name}`);
+  }
+}
+
+function passedOf({ time, createdAt }: ForkInfo): string {
+  return formatAge(parseMillis(time) - parseMillis(createdAt));
+}

@@ -1,0 +1,163 @@
+/** PURE. The differences between two states of a cluster. */
+import { findCondition } from "../../api/conditions.ts";
+import { equalJson } from "../../api/json_values.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { events, leases, pods } from "../../api/resources.ts";
+import type { Pod } from "../../api/types.ts";
+import { storagePrefix } from "../../apiserver/registry.ts";
+import { isFinished } from "../../kube_scheduler/encode.ts";
+import { workloadOf } from "./fork_pods.ts";
+import { counted, filterMessage, listed, section } from "./format_report.ts";
+import { decodeEntry, type Image, nameOf } from "./image.ts";
+import type { ForkDiff, ObjectChange, Omission, PodChange, Section } from "./reports.ts";
+
+/** An object in both states; absent = it does not exist. */
+interface Pair<T> {
+  readonly before?: T;
+  readonly after?: T;
+}
+
+const POD_PREFIX = storagePrefix(pods);
+/** Records of the server and of components. */
+const IGNORED = [
+  ...[events, leases].map(storagePrefix),
+  ...["/balsa/", "/registry/configmaps/kube-system/extension-apiserver-authentication"],
+];
+const ORDER = ["pending", "moved", "restarted", "started", "finished", "removed"] as const;
+
+export function diffImages(before: Image, after: Image): Omit<ForkDiff, "report"> {
+  const podPairs: Pair<Pod>[] = [];
+  const objects: ObjectChange[] = [];
+  const keys = new Set([...before.entries.keys(), ...after.entries.keys()]);
+  const differing = [...keys].filter((key) => before.entries.get(key) !== after.entries.get(key));
+  for (const key of differing.sort()) {
+    if (IGNORED.some((prefix) => key.startsWith(prefix))) continue;
+    const [old, next] = [before, after].map(({ entries }) => entries.get(key))
+      .map((entry) => entry && decodeEntry<Pod>(entry));
+    if (!key.startsWith(POD_PREFIX)) objects.push(...objectChange({ before: old, after: next }));
+    else if (old?.metadata.uid === next?.metadata.uid) podPairs.push({ before: old, after: next });
+    else podPairs.push(...old ? [{ before: old }] : [], ...next ? [{ after: next }] : []);
+  }
+  const changes = withReplacements(podPairs).flatMap(podChange);
+  return { pods: ORDER.flatMap((kind) => changes.filter((it) => it.change === kind)), objects };
+}
+
+export function reportDiff(
+  diff: Omit<ForkDiff, "report">,
+  title: string,
+  omissions: readonly Omission[],
+): ForkDiff {
+  const counts = [...Map.groupBy(diff.pods, ({ change }) => change)]
+    .map(([change, { length }]) => `${length} ${change}`);
+  const summary = diff.pods.length + diff.objects.length === 0 ? ["No differences."] : [
+    `Pods: ${counts.join(", ") || "no changes"}. ` +
+    `Changes of ${counted(diff.objects.length, "other object")}.`,
+  ];
+  const rows = diff.objects.map(({ change, kind, name, detail }) => [change, kind, name, detail]);
+  const sections = [
+    ...podSection(diff.pods),
+    ...section("Other objects", ["change", "kind", "name", "detail"], rows),
+  ];
+  return { ...diff, report: { title, summary, sections, omissions } };
+}
+
+export function podSection(changes: readonly PodChange[]): Section[] {
+  const rows = changes.map(({ change, pod, replaces, from, to, detail }) => {
+    const notes = [replaces !== "" && replaces !== pod ? `replaces ${replaces}` : "", detail];
+    return [change, pod, from || "-", to || "-", notes.filter(Boolean).join("; ")];
+  });
+  return section("Pods", ["change", "pod", "from", "to", "detail"], rows);
+}
+
+/** Pairs deleted pods with new ones of the same workload: by name, then by node, then in order. */
+function withReplacements(pairs: readonly Pair<Pod>[]): Pair<Pod>[] {
+  const result = pairs.filter(({ before, after }) => before && after);
+  const gone = new Set(pairs.flatMap(({ before, after }) => after ? [] : [before!]));
+  const added = new Set(pairs.flatMap(({ before, after }) => before ? [] : [after!]));
+  const byNode = (pod: Pod) => workloadOf(pod) && `${workloadOf(pod)} ${pod.spec.nodeName}`;
+  for (const keyOf of [nameOf, byNode, workloadOf]) {
+    const candidates = Map.groupBy([...gone].filter((pod) => !isFinished(pod)), keyOf);
+    candidates.delete("");
+    for (const after of added) {
+      const before = candidates.get(keyOf(after))?.pop();
+      if (before === undefined) continue;
+      result.push({ before, after });
+      gone.delete(before);
+      added.delete(after);
+    }
+  }
+  const alone = [
+    ...[...gone].map((before) => ({ before })),
+    ...[...added].map((after) => ({ after })),
+  ];
+  return [...result, ...alone];
+}
+
+function podChange({ before, after }: Pair<Pod>): PodChange[] {
+  const isReplaced = before && after && before.metadata.uid !== after.metadata.uid;
+  const [from, to] = [before?.spec.nodeName ?? "", after?.spec.nodeName ?? ""];
+  const pod = nameOf((after ?? before)!);
+  const as = (change: PodChange["change"], detail = "") => [
+    { change, pod, replaces: isReplaced ? nameOf(before) : "", from, to, detail },
+  ];
+  if (after === undefined) return as("removed", before!.status?.phase);
+  if (isFinished(after)) {
+    return before && !isReplaced && isFinished(before) ? [] : as("finished", after.status?.phase);
+  }
+  if (to === "") {
+    if (before && !isReplaced && from === "") return [];
+    return as(
+      "pending",
+      filterMessage(findCondition(after.status?.conditions, "PodScheduled")?.message),
+    );
+  }
+  if (before === undefined || from === "") return as("started");
+  if (from !== to) return as("moved");
+  if (isReplaced) return as("restarted");
+  if (after.metadata.deletionTimestamp && !before.metadata.deletionTimestamp) {
+    return as("removed", "terminating");
+  }
+  const restarts = restartsOf(after) - restartsOf(before);
+  return restarts > 0 ? as("restarted", counted(restarts, "container restart")) : [];
+}
+
+function restartsOf({ status }: KubeObject): number {
+  const containers: KubeObject[] = status?.containerStatuses ?? [];
+  return containers.reduce((sum, { restartCount = 0 }) => sum + restartCount, 0);
+}
+
+/** Changes of the status are left out: they follow from the others. */
+function objectChange({ before, after }: Pair<KubeObject>): ObjectChange[] {
+  const { kind = "" } = (after ?? before)!;
+  const name = nameOf((after ?? before)!);
+  if (before === undefined) return [{ change: "added", kind, name, detail: "" }];
+  if (after === undefined) return [{ change: "removed", kind, name, detail: "" }];
+  const [old, next] = [before, after].map(({ status: _status, metadata, ...rest }) => {
+    const { labels, annotations, deletionTimestamp } = metadata;
+    return { ...rest, metadata: { labels, annotations, deletionTimestamp } };
+  });
+  // The values of Secrets stay out of reports.
+  const fields = changedFields(old, next, "", kind !== "Secret" && kind !== "ConfigMap");
+  return fields.length === 0 ? [] : [{ change: "changed", kind, name, detail: listed(fields) }];
+}
+
+const LONGEST_VALUE = 60;
+
+function changedFields(old: unknown, next: unknown, path: string, hasValues: boolean): string[] {
+  if (equalJson(old, next)) return [];
+  const isNested = (value: unknown) => typeof value === "object" || value === undefined;
+  if (isNested(old) && isNested(next)) {
+    const [a, b] = [old ?? {}, next ?? {}] as Record<string, unknown>[];
+    const isList = Array.isArray(old ?? next);
+    if (isList && a.length !== b.length) return a.length || b.length ? [path] : [];
+    return [...new Set([...Object.keys(a), ...Object.keys(b)])].flatMap((key) => {
+      const inner = isList ? `${path}[${key}]` : path === "" ? key : `${path}.${key}`;
+      return changedFields(a[key], b[key], inner, hasValues);
+    });
+  }
+  const values = [old, next].map((it) =>
+    typeof it === "string" ? it : JSON.stringify(it) ?? "none"
+  );
+  const isShown = hasValues && values.every(({ length }) => length <= LONGEST_VALUE);
+  return [isShown ? `${path}: ${values.join(" → ")}` : path];
+}

@@ -1,0 +1,95 @@
+/**
+ * The behaviour of pods in a fork. Pods of the original keep their state, also a bad one; pods that
+ * can end run as long as similar ones did; the load of an autoscaled workload stays as it was.
+ */
+import { isConditionTrue } from "../../api/conditions.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { milliOf } from "../../api/quantity.ts";
+import { autoscalers, pods } from "../../api/resources.ts";
+import { parseMillis } from "../../api/time.ts";
+import type { Pod } from "../../api/types.ts";
+import { RUN_SECONDS } from "../../kubelet/hollow/plan_hollow_pod.ts";
+import type { RuledUsage } from "../../kubelet/hollow/plan_usage.ts";
+import { canEnd, declaredMillis, History } from "../advise/history.ts";
+import { objectsOf, type Origin } from "./image.ts";
+
+/** Duration of a pod that can end, in a cluster where none has ended. */
+const DEFAULT_RUN_MILLIS = 10 * 60_000;
+const FAILING = /BackOff|Err|Invalid/;
+
+/** Computed when the first pod needs it, once for all forks of an origin. */
+const histories = new WeakMap<Origin, History>();
+
+function historyOf(origin: Origin): History {
+  if (!histories.has(origin)) {
+    const all = [...objectsOf<Pod>(origin.image, pods), ...origin.pastPods];
+    histories.set(origin, new History(all, origin.image.nowMillis));
+  }
+  return histories.get(origin)!;
+}
+
+/** @returns the pod as a simulated node is to see it; null = its status stays as it is */
+export function simulatedPod(pod: KubeObject, origin: Origin): KubeObject | null {
+  let { metadata, spec, status = {} } = pod;
+  if (metadata.deletionTimestamp !== undefined) return pod;
+  const containers: KubeObject[] = status.containerStatuses ?? [];
+  const all: KubeObject[] = [...containers, ...status.initContainerStatuses ?? []];
+  if (all.some(({ state }) => FAILING.test(state?.waiting?.reason ?? ""))) return null;
+  const isReal = containers.some(({ containerID }) => !containerID?.startsWith("hollow://"));
+  if (isReal && status.phase === "Running") {
+    if (!isConditionTrue(status.conditions, "Ready")) return null;
+    // Older kubelets don't report it; a new report would restart containers with resolved images.
+    status = { ...status, observedGeneration: status.observedGeneration ?? metadata.generation };
+  } else if (isReal && status.phase === "Pending") {
+    status = { ...status, containerStatuses: undefined, initContainerStatuses: undefined };
+  }
+  // Third-party controllers would set them.
+  if (spec.readinessGates !== undefined) spec = { ...spec, readinessGates: undefined };
+  if (status.phase === "Running" && canEnd(pod as Pod)) {
+    const seconds = String(Math.ceil(runMillisOf(pod as Pod, origin) / 1000));
+    metadata = { ...metadata, annotations: { ...metadata.annotations, [RUN_SECONDS]: seconds } };
+  }
+  return { ...pod, metadata, spec, status };
+}
+
+function runMillisOf(pod: Pod, origin: Origin): number {
+  const ageMillis = Math.max(0, origin.image.nowMillis - parseMillis(pod.status?.startTime) || 0);
+  return declaredMillis(pod) ?? historyOf(origin).typicalRunMillis(pod, ageMillis) ??
+    Math.max(DEFAULT_RUN_MILLIS, 2 * ageMillis);
+}
+
+/** `namespace/Kind/name` of the workload that an autoscaler would refer to; "" = none. */
+export function workloadOf({ metadata: { namespace, labels, ownerReferences } }: KubeObject) {
+  const owner = ownerReferences?.find(({ controller }) => controller);
+  if (owner === undefined) return "";
+  const suffix = `-${labels?.["pod-template-hash"]}`;
+  return owner.kind === "ReplicaSet" && owner.name.endsWith(suffix)
+    ? `${namespace}/Deployment/${owner.name.slice(0, -suffix.length)}`
+    : `${namespace}/${owner.kind}/${owner.name}`;
+}
+
+/**
+ * Divides the load that the original's autoscalers measured among the current pods.
+ * @param podsOf the pods of a workload
+ */
+export function constantLoad(
+  origin: Origin,
+  podsOf: (workload: string) => readonly KubeObject[],
+): RuledUsage {
+  const totals = new Map<string, number>();
+  for (const { metadata, spec, status } of objectsOf(origin.image, autoscalers)) {
+    const { kind, name } = spec.scaleTargetRef;
+    for (const { resource } of status?.currentMetrics ?? []) {
+      if (resource?.current?.averageValue === undefined) continue;
+      const total = milliOf(resource.current.averageValue) / 1000 * (status.currentReplicas ?? 0);
+      totals.set(`${metadata.namespace}/${kind}/${name} ${resource.name}`, total);
+    }
+  }
+  return (resource, pod) => {
+    const workload = totals.size === 0 ? "" : workloadOf(pod);
+    const total = totals.get(`${workload} ${resource}`);
+    if (total === undefined) return null;
+    const running = podsOf(workload).filter(({ status }) => status?.phase === "Running");
+    return total / Math.max(1, running.length) / pod.spec.containers.length;
+  };
+}

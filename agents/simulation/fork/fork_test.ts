@@ -1,0 +1,234 @@
+/** Tests of forks in this process: virtual time, copies, determinism, and the state of real pods. */
+import assert from "node:assert/strict";
+import {
+  budget,
+  cronJob,
+  deployment,
+  HOUR_MILLIS,
+  node,
+  podsIn,
+  podSpec,
+  send,
+  withFork,
+} from "../../../tests/fork_objects.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { events, jobs, persistentVolumes } from "../../api/resources.ts";
+import { diffImages, reportDiff } from "./diff.ts";
+import type { Fork } from "./fork.ts";
+import { formatResult } from "./format_report.ts";
+import { objectsOf } from "./image.ts";
+
+const PODS = "/api/v1/namespaces/default/pods";
+const APPS = "/apis/apps/v1/namespaces/default";
+const NODES = [node("a", 4), node("b", 4), node("c", 4)];
+
+function autoscaler(name: string, averageValue: string, currentReplicas: number): KubeObject {
+  const target = { type: "Utilization", averageUtilization: 50 };
+  const currentMetrics = [{
+    type: "Resource",
+    resource: { name: "cpu", current: { averageValue } },
+  }];
+  return {
+    ...{ apiVersion: "autoscaling/v2", kind: "HorizontalPodAutoscaler", metadata: { name } },
+    spec: {
+      scaleTargetRef: { apiVersion: "apps/v1", kind: "Deployment", name },
+      maxReplicas: 10,
+      metrics: [{ type: "Resource", resource: { name: "cpu", target } }],
+    },
+    status: { currentReplicas, desiredReplicas: currentReplicas, currentMetrics },
+  };
+}
+
+async function contentOf(fork: Fork): Promise<unknown> {
+  const { entries, nowMillis } = await fork.image();
+  const decoder = new TextDecoder();
+  const values = [...entries].map(([key, it]) =>
+    `${key} ${it.modRevision} ${decoder.decode(it.value)}`
+  );
+  return { nowMillis, values: values.sort() };
+}
+
+async function evict(fork: Fork, { metadata: { name } }: KubeObject): Promise<void> {
+  const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name } };
+  await send(fork, "POST", `${PODS}/${name}/eviction`, eviction);
+}
+
+Deno.test("a drain moves pods within their budget, and the diff shows moved and pending pods", () =>
+  withFork(
+    [...NODES, deployment("web", 9, podSpec(1)), budget("web", { maxUnavailable: 1 })],
+    async (fork) => {
+      await fork.advance(1000);
+      const before = await fork.image();
+      await send(fork, "PATCH", "/api/v1/nodes/a", { spec: { unschedulable: true } });
+      const drained = (await podsIn(fork)).filter(({ spec }) => spec.nodeName === "a");
+      assert.equal(drained.length, 3);
+      for (const pod of drained) await evict(fork, pod);
+      const other = (await podsIn(fork)).find(({ spec }) => spec.nodeName === "b")!;
+      await assert.rejects(evict(fork, other), /disruption budget/);
+      const diff = diffImages(before, await fork.image());
+      assert.deepEqual(diff.pods.map(({ change, from }) => `${change} ${from}`), [
+        ...["pending a", "moved a", "moved a"],
+      ]);
+      assert.match(diff.pods[0].detail, /2 Insufficient cpu/);
+      assert.match(
+        diff.objects.find(({ name }) => name === "a")!.detail,
+        /unschedulable: none → true/,
+      );
+
+      await send(fork, "POST", "/api/v1/nodes", {
+        ...node("d", 4),
+        status: { allocatable: node("d", 4).status.allocatable },
+      });
+      await fork.advance(HOUR_MILLIS);
+      assert.deepEqual(diffImages(before, await fork.image()).pods.map(({ to }) => to).sort(), [
+        "b",
+        "c",
+        "d",
+      ]);
+    },
+  ));
+
+Deno.test("CronJobs run, autoscalers scale to the measured load, and Events expire", () =>
+  withFork([
+    ...[...NODES, cronJob("report", "0 * * * *", { "balsa.dev/duration": "20m" })],
+    ...[deployment("web", 2, podSpec(1)), autoscaler("web", "1500m", 2)],
+  ], async (fork) => {
+    await fork.advance(3 * HOUR_MILLIS + 600_000);
+    const image = await fork.image();
+    assert.deepEqual(objectsOf(image, jobs).map(({ status }) => status.succeeded ?? 0), [1, 1, 0]);
+    // 3 cores, at 50 % of the requests.
+    assert.equal((await podsIn(fork)).filter((it) => it.metadata.labels?.app === "web").length, 6);
+    const reasons = objectsOf(image, events).map(({ reason }) => reason);
+    assert(
+      reasons.includes("SuccessfulCreate") && !reasons.includes("SuccessfulRescale"),
+      `${reasons}`,
+    );
+  }));
+
+Deno.test("a fork and its forks are identical after a day, whatever was read meanwhile", () =>
+  withFork([
+    ...[...NODES, cronJob("report", "0 */2 * * *"), deployment("web", 5, podSpec(1))],
+  ], async (parent, keep) => {
+    await parent.advance(HOUR_MILLIS);
+    const [first, second, other] = [await parent.fork(), await parent.fork(), await parent.fork()]
+      .map(keep);
+    const change = { spec: { template: { spec: podSpec(1, {}, "app:2") } } };
+    const watch = await send(second, "GET", `${PODS}?watch=true`);
+    for (const fork of [parent, first, second]) {
+      await send(fork, "PATCH", `${APPS}/deployments/web`, change);
+    }
+    await parent.advance(24 * HOUR_MILLIS);
+    const inParts = async () => {
+      for (const hours of [0.3, 9.7, 14]) await second.advance(Math.round(hours * HOUR_MILLIS));
+    };
+    await Promise.all([first.advance(24 * HOUR_MILLIS), inParts(), send(first, "GET", PODS)]);
+    if (watch.body.kind === "stream") watch.body.stream.close();
+    assert.deepEqual(await contentOf(first), await contentOf(parent));
+    assert.deepEqual(await contentOf(second), await contentOf(parent));
+    assert.deepEqual(diffImages(other.start, await other.image()), { pods: [], objects: [] });
+    assert.equal(
+      diffImages(other.start, await first.image()).pods.filter(({ replaces }) =>
+        replaces.includes("web")
+      ).length,
+      5,
+    );
+  }));
+
+/** A pod as a real kubelet reports it. */
+function realPod(name: string, container: object, isReady: boolean, metadata = {}): KubeObject {
+  const status = isReady ? "True" : "False";
+  const image = "docker.io/library/app:1";
+  return {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { name, namespace: "default", uid: name, generation: 1, ...metadata },
+    spec: podSpec(1, { nodeName: "a" }),
+    status: {
+      phase: "Running",
+      conditions: [{ type: "Ready", status }, { type: "ContainersReady", status }],
+      containerStatuses: [
+        {
+          name: "c",
+          image,
+          imageID: "",
+          containerID: "containerd://1",
+          restartCount: 4,
+          ready: isReady,
+          ...container,
+        },
+      ],
+    },
+  };
+}
+
+Deno.test("pods of the original keep their state, also if they crash or their owner was not read", () => {
+  const running = { state: { running: { startedAt: "2026-01-01T00:00:00Z" } } };
+  const ownerReferences = [{ apiVersion: "v1", kind: "Secret", name: "s", uid: "s" }];
+  return withFork([
+    ...[...NODES, realPod("well", running, true), realPod("unready", running, false)],
+    realPod("crashing", { state: { waiting: { reason: "CrashLoopBackOff" } } }, false),
+    realPod("owned", running, true, { ownerReferences }),
+    { apiVersion: "v1", kind: "Secret", metadata: { name: "s" }, data: { key: "aGlkZGVu" } },
+  ], async (fork) => {
+    const before = await podsIn(fork);
+    await fork.advance(HOUR_MILLIS);
+    assert.deepEqual(await podsIn(fork), before);
+    assert.doesNotMatch(JSON.stringify(await contentOf(fork)), /aGlkZGVu/);
+    await send(fork, "DELETE", `${PODS}/crashing`);
+    assert.equal((await podsIn(fork)).length, 3);
+    for (const path of [`${PODS}/well/proxy/`, `${PODS}/well/%65xec`, "/api/v1/nodes/a/proxy"]) {
+      await assert.rejects(send(fork, "GET", path), /a fork has no containers/);
+    }
+  });
+});
+
+Deno.test("a claim of a cloud's storage class gets a volume in the zone of its pod", () => {
+  const zone = { labels: { "topology.kubernetes.io/zone": "east" } };
+  const claim = {
+    accessModes: ["ReadWriteOnce"],
+    storageClassName: "gp3",
+    resources: { requests: { storage: "1Gi" } },
+  };
+  const volumes = [{ name: "v", persistentVolumeClaim: { claimName: "data" } }];
+  return withFork([
+    ...[node("a", 4, zone), deployment("db", 1, podSpec(1, { volumes }))],
+    { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "data" }, spec: claim },
+    {
+      ...{ apiVersion: "storage.k8s.io/v1", kind: "StorageClass", metadata: { name: "gp3" } },
+      ...{ provisioner: "ebs.csi.aws.com", volumeBindingMode: "WaitForFirstConsumer" },
+    },
+  ], async (fork) => {
+    await fork.advance(60_000);
+    assert.deepEqual((await podsIn(fork)).map(({ status }) => status.phase), ["Running"]);
+    const [volume] = objectsOf(await fork.image(), persistentVolumes);
+    assert.match(JSON.stringify(volume.spec.nodeAffinity), /"east"/);
+  });
+});
+
+Deno.test("every format of a diff has the omissions, no values of Secrets, and text as text", () =>
+  withFork(NODES, async (fork) => {
+    const secrets = "/api/v1/namespaces/default/secrets";
+    await send(fork, "POST", secrets, { metadata: { name: "s" }, data: { key: "b25l" } });
+    const before = await fork.image();
+    await send(fork, "PATCH", `${secrets}/s`, { data: { key: "dHdv" } });
+    await send(fork, "PATCH", "/api/v1/nodes/a", {
+      metadata: { annotations: { x: "<b>\x1b[2J" } },
+    });
+    const diff = reportDiff(diffImages(before, await fork.image()), "t", fork.origin.omissions);
+    for (const format of ["text", "yaml", "json", "html"] as const) {
+      const text = formatResult(diff, format);
+      for (
+        const part of [
+          "containers",
+          "data in volumes",
+          "third-party controllers",
+          "webhooks",
+          "data.key",
+        ]
+      ) {
+        assert(text.includes(part), `${format} lacks ${part}`);
+      }
+      assert.doesNotMatch(text, /b25l|dHdv/);
+      assert(!text.includes(format === "html" ? "<b>" : "\x1b"), format);
+    }
+  }));

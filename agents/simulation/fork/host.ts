@@ -1,0 +1,177 @@
+/** The forks of one process. Each has a port of 127.0.0.1 and a kubeconfig; all share one token. */
+import { createHash, timingSafeEqual } from "node:crypto";
+import { nodes, pods } from "../../api/resources.ts";
+import { alreadyExists, ApiError, badRequest, internalError, notFound } from "../../api/status.ts";
+import { formatTime } from "../../api/time.ts";
+import { Authenticator, type TokenSource } from "../../apiserver/auth/authenticate.ts";
+import { ANONYMOUS } from "../../apiserver/auth/authorize.ts";
+import { SignIn } from "../../apiserver/auth/sign_in.ts";
+import { webSocketAuthorization } from "../../apiserver/auth/web_socket_token.ts";
+import { answerPage, isPage } from "../../apiserver/http/pages.ts";
+import {
+  issueCertificate,
+  makeAuthority,
+  type PemPair,
+} from "../../apiserver/auth/certificates.ts";
+import type { Pipeline } from "../../apiserver/pipeline/pipeline.ts";
+import { type ApiResponse, errorResponse } from "../../apiserver/requests/message.ts";
+import { listen, type Listener } from "../../apiserver/serving/listen.ts";
+import { systemClock } from "../../machine/clock.ts";
+import { messageOf } from "../../machine/log.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { type Fork, FORK_USER } from "./fork.ts";
+import * as files from "./fork_files.ts";
+import { type Image, keysOf } from "./image.ts";
+import type { ForkInfo } from "./reports.ts";
+import { answerRoute, type Forks, isForkRoute } from "./routes.ts";
+
+interface Hosted {
+  readonly fork: Fork;
+  readonly parent: string | null;
+  readonly listener: Listener;
+}
+
+const ADDRESS = "127.0.0.1";
+const LIFETIME_MILLIS = 365 * 86_400_000;
+const FORKS = { group: "", resource: "forks" };
+const MOST_FORKS = 200;
+
+export class ForkHost implements Forks {
+  /** For the API servers of the forks; deleted with the host. */
+  readonly pkiDirectory: string;
+  /** Called when the last fork was discarded. */
+  onEmpty: () => void = () => {};
+  readonly #directory: string;
+  readonly #tls: { readonly ca: string; readonly server: PemPair };
+  readonly #hosted = new Map<string, Hosted>();
+  readonly #closing = new Set<Promise<unknown>>();
+  readonly #signIn = new SignIn(() => Date.now());
+  readonly #token = files.TOKEN_PREFIX + crypto.getRandomValues(new Uint8Array(32)).toHex();
+
+  /** @param directory of the kubeconfigs */
+  static async open(directory: string): Promise<ForkHost> {
+    const validity = { nowMillis: Date.now(), lifetimeMillis: LIFETIME_MILLIS };
+    const authority = await makeAuthority({ commonName: "balsa fork", ...validity });
+    const server = await issueCertificate(authority, {
+      subject: { commonName: "balsa fork" },
+      usage: "server",
+      names: [ADDRESS, "localhost"],
+      ...validity,
+    });
+    await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
+    const pkiDirectory = await Deno.makeTempDir({ prefix: "balsa-fork-" });
+    return new ForkHost(directory, pkiDirectory, { ca: authority.certificate, server });
+  }
+
+  private constructor(directory: string, pki: string, tls: { ca: string; server: PemPair }) {
+    this.#directory = directory;
+    this.pkiDirectory = pki;
+    this.#tls = tls;
+  }
+
+  get names(): readonly string[] {
+    return [...this.#hosted.keys()];
+  }
+
+  async add(fork: Fork, wanted: string | null, parent: string | null): Promise<ForkInfo> {
+    if (wanted !== null && !files.FORK_NAME.test(wanted)) {
+      throw badRequest(`the name of a fork ${files.NAME_RULE}`);
+    }
+    if (this.#hosted.size >= MOST_FORKS) {
+      throw badRequest(`this cluster has ${MOST_FORKS} forks already; discard some`);
+    }
+    const name = await files.reserveName(this.#directory, wanted);
+    if (name === null) throw alreadyExists(FORKS, wanted!);
+    const { ca, server } = this.#tls;
+    const listener = await listen({
+      ...{ bindAddress: ADDRESS, port: 0, server, clientCa: ca },
+      ...{ pipeline: this.#pipelineOf(name, fork), clock: systemClock, log: () => {} },
+    });
+    this.#hosted.set(name, { fork, parent, listener });
+    const info = this.info(name);
+    const text = files.formatForkKubeconfig(name, { server: info.server, ca, token: this.#token });
+    await Deno.writeTextFile(files.kubeconfigPath(this.#directory, name), text);
+    return info;
+  }
+
+  info(name: string): ForkInfo {
+    const { fork: { origin, start, nowMillis, entries }, parent, listener } = this.#find(name);
+    return {
+      name,
+      source: origin.source,
+      parent,
+      server: `https://${ADDRESS}:${listener.port}`,
+      createdAt: formatTime(start.nowMillis),
+      time: formatTime(nowMillis),
+      nodes: keysOf(entries, nodes).length,
+      pods: keysOf(entries, pods).length,
+      omissions: origin.omissions,
+    };
+  }
+
+  imageOf(name: string): Promise<Image> {
+    return this.#find(name).fork.image();
+  }
+
+  link(name: string): string {
+    return `${this.info(name).server}/ui/#code=${this.#signIn.createCode(FORK_USER)}`;
+  }
+
+  async discard(name: string): Promise<void> {
+    const { fork, listener } = this.#find(name);
+    this.#hosted.delete(name);
+    await Deno.remove(files.kubeconfigPath(this.#directory, name)).catch(() => {});
+    // Not awaited: the listener waits for the response to this request.
+    const closed = fork.close().then(() => listener.close()).then(() => {
+      this.#closing.delete(closed);
+      if (this.#hosted.size === 0) this.onEmpty();
+    });
+    this.#closing.add(closed);
+  }
+
+  async close(): Promise<void> {
+    for (const name of this.names) await this.discard(name);
+    await Promise.all(this.#closing);
+    await Deno.remove(this.pkiDirectory, { recursive: true }).catch(() => {});
+  }
+
+  #find(name: string): Hosted {
+    const hosted = this.#hosted.get(name);
+    if (hosted === undefined) throw notFound(FORKS, name);
+    return hosted;
+  }
+
+  #pipelineOf(name: string, fork: Fork): Pipeline {
+    const digestOf = (text: string) => createHash("sha256").update(text).digest();
+    const own: TokenSource = {
+      verify: (token) =>
+        timingSafeEqual(digestOf(token), digestOf(this.#token))
+          ? { kind: "accepted", user: FORK_USER }
+          : null,
+    };
+    const sources = [own, this.#signIn];
+    const authenticator = new Authenticator({ sources, anonymous: "none", apiAudiences: [] });
+    const subject = { name, fork };
+    return {
+      async authenticate(head) {
+        if (isPage(head)) return ANONYMOUS;
+        const proof = head.header("authorization") ?? webSocketAuthorization(head.header);
+        const found = await authenticator.authenticate(null, proof, head.path);
+        return found.kind === "user" ? found.user : null;
+      },
+      handle: (request) => {
+        if (isPage(request)) return answerPage(request, this.#signIn);
+        const isOwn = isForkRoute(request.path);
+        return (isOwn ? answerRoute(request, this, subject) : fork.handle(request)).catch(failed);
+      },
+      isForwarded: () => false,
+    };
+  }
+}
+
+/** The response to a failure. */
+export function failed(error: unknown): ApiResponse {
+  if (error instanceof ApiError) return errorResponse(error);
+  if (!(error instanceof StartupError)) return errorResponse(internalError(messageOf(error)));
+  return errorResponse(badRequest([error.message, error.advice].filter(Boolean).join("; ")));
+}

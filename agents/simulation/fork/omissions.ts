@@ -1,0 +1,57 @@
+/** PURE. What a fork leaves out of a cluster, and how that affects results. */
+import type { KubeObject } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
+import * as rows from "../../api/resources.ts";
+import { resourceName } from "../../client/informer_set.ts";
+import { listed } from "./format_report.ts";
+import type { Omission } from "./reports.ts";
+
+export interface Gaps {
+  readonly denied: readonly Resource[];
+  /** Names of schedulers whose configuration is unknown. */
+  readonly schedulers: readonly string[];
+}
+
+export function omissionsOf(
+  objects: ReadonlyMap<Resource, readonly KubeObject[]>,
+  { denied, schedulers }: Gaps,
+): Omission[] {
+  const namesOf = (...resources: Resource[]) =>
+    resources.flatMap((it) => objects.get(it) ?? []).map(({ metadata }) => metadata.name!);
+  const groups = (objects.get(rows.customResourceDefinitions) ?? []).map(({ spec }) => spec.group);
+  const hooks = namesOf(rows.mutatingWebhookConfigurations, rows.validatingWebhookConfigurations);
+  const here = (names: readonly string[]) =>
+    names.length === 0 ? "" : ` (here: ${listed([...new Set(names)])})`;
+  const always = [{
+    what: "containers",
+    effect: "new pods are ready immediately and never crash, so rollouts are faster than real " +
+      "ones; Jobs run as long as similar pods did; autoscalers see a constant load",
+  }, {
+    what: "data in volumes",
+    effect: "volumes restrict where pods run, but are created and attached immediately, and " +
+      "lost data goes unnoticed",
+  }, {
+    what: `third-party controllers${here(groups)}`,
+    effect: "no operator reacts, and no node autoscaler adds a node: pods can stay pending that " +
+      "would get one",
+  }, {
+    what: `webhooks${here(hooks)}`,
+    effect: "nothing is rejected or injected by them: new pods lack sidecars and their requests",
+  }, {
+    what: "Secrets, Events, endpoints and aggregated APIs",
+    effect: "they are not read; a pod starts even if its Secret is missing",
+  }];
+  const unread = {
+    what: `objects that could not be read${here(denied.map(resourceName))}`,
+    effect: "their rules don't apply, and pods that they own are not replaced",
+  };
+  const unknown = {
+    what: `other schedulers${here(schedulers)}`,
+    effect: "their pods are placed by the rules of the default scheduler",
+  };
+  return [
+    ...always,
+    ...denied.length > 0 ? [unread] : [],
+    ...schedulers.length > 0 ? [unknown] : [],
+  ];
+}

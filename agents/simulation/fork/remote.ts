@@ -1,0 +1,112 @@
+/** The commands' side of forks: finds a fork or a cluster, and calls the routes of a fork. */
+import { ApiError } from "../../api/status.ts";
+import { loadKubeconfig } from "../../client/kubeconfig/load.ts";
+import { openTransport } from "../../client/transport/https.ts";
+import type { TransportOptions } from "../../client/transport/transport.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import {
+  FORK_NAME,
+  forkNames,
+  forksDirectory,
+  kubeconfigPath,
+  TOKEN_PREFIX,
+} from "./fork_files.ts";
+import type { ForkInfo } from "./reports.ts";
+import type { Source } from "./sources.ts";
+
+/** The flags that name a cluster; at most one is set. */
+export interface SourceFlags {
+  readonly kubeconfig: string | null;
+  readonly snapshot: string | null;
+  readonly recording: string | null;
+  readonly manifests: readonly string[];
+  readonly from: string | null;
+}
+
+/** A month of a large cluster takes long; the limit of timers. */
+const TIMEOUT_MILLIS = 2 ** 31 - 1;
+
+export class RemoteFork {
+  readonly kind = "fork";
+
+  constructor(readonly options: TransportOptions) {}
+
+  /** Errors: rejects with ApiError, or with StartupError if the fork's process has ended. */
+  async call<T>(method: string, route: string, body?: unknown): Promise<T> {
+    const { server, ca, token, credentials } = this.options;
+    const transport = openTransport({
+      server,
+      ca,
+      token,
+      credentials,
+      timeoutMillis: TIMEOUT_MILLIS,
+    });
+    try {
+      return await transport.send<T>({ method, path: `/balsa/v1/${route}`, body });
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.code !== 503) throw error;
+      const advice = "forks end with their process; balsa fork discard removes its kubeconfig";
+      throw new StartupError(`the fork at ${server} does not respond (${error.message})`, advice);
+    } finally {
+      transport.close();
+    }
+  }
+
+  async info(): Promise<ForkInfo> {
+    const { current, forks } = await this.call<{ current: string; forks: ForkInfo[] }>(
+      "GET",
+      "forks",
+    );
+    return forks.find(({ name }) => name === current)!;
+  }
+}
+
+/** Errors: rejects with StartupError. */
+export async function openFork(name: string): Promise<RemoteFork> {
+  const directory = forksDirectory();
+  const names = await forkNames(directory);
+  if (!FORK_NAME.test(name) || !names.includes(name)) {
+    const known = names.length === 0 ? "balsa fork creates one" : `forks: ${names.join(", ")}`;
+    throw new StartupError(`there is no fork ${JSON.stringify(name)}`, known);
+  }
+  const connection = await loadKubeconfig({ path: kubeconfigPath(directory, name) });
+  if (connection.kind === "problem") throw new StartupError(connection.message);
+  return new RemoteFork(connection.options);
+}
+
+/**
+ * @param name null = the fork of KUBECONFIG, otherwise the only one
+ * Errors: rejects with StartupError.
+ */
+export async function chooseFork(name: string | null): Promise<string> {
+  if (name !== null) return name;
+  const directory = forksDirectory();
+  const [used = ""] = (Deno.env.get("KUBECONFIG") ?? "").split(":");
+  const [, usedName] = /([^/]+)\.kubeconfig$/.exec(used) ?? [];
+  if (usedName !== undefined && used === kubeconfigPath(directory, usedName)) return usedName;
+  const names = await forkNames(directory);
+  if (names.length === 1) return names[0];
+  if (names.length === 0) throw new StartupError("there is no fork", "balsa fork creates one");
+  const advice = "choose one with --name or KUBECONFIG";
+  throw new StartupError(`there are several forks: ${names.join(", ")}`, advice);
+}
+
+/**
+ * @returns the cluster of the flags, and its default namespace
+ * Errors: rejects with StartupError.
+ */
+export async function findSource(
+  { kubeconfig, snapshot, recording, manifests, from }: SourceFlags,
+): Promise<{ readonly source: Source | RemoteFork; readonly namespace: string }> {
+  const saved = (source: Source | RemoteFork) => ({ source, namespace: "default" });
+  if (from !== null) return saved(await openFork(from));
+  if (snapshot !== null) return saved({ kind: "snapshot", file: snapshot });
+  if (recording !== null) return saved({ kind: "recording", file: recording });
+  if (manifests.length > 0) return saved({ kind: "manifests", files: manifests });
+  const { findCluster } = await import("../../kube_scheduler/explain/command.ts");
+  const connection = await findCluster(kubeconfig ?? undefined);
+  if (connection.kind === "problem") throw new StartupError(connection.message);
+  const { options, namespace } = connection;
+  const isFork = typeof options.token === "string" && options.token.startsWith(TOKEN_PREFIX);
+  return { source: isFork ? new RemoteFork(options) : { kind: "cluster", options }, namespace };
+}

@@ -1,0 +1,147 @@
+/** The results of forks and advice, as the routes send them and `-o json` prints them. */
+
+/** A part of a real cluster that a fork lacks. */
+export interface Omission {
+  readonly what: string;
+  /** How results can differ because of it. */
+  readonly effect: string;
+}
+
+export interface Section {
+  readonly title: string;
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+}
+
+/** A result for display; it has no empty sections. */
+export interface Report {
+  readonly title: string;
+  readonly summary: readonly string[];
+  readonly sections: readonly Section[];
+  readonly omissions: readonly Omission[];
+}
+
+export interface ForkInfo {
+  readonly name: string;
+  /** The address or file of the original cluster. */
+  readonly source: string;
+  /** null = forked from the original cluster. */
+  readonly parent: string | null;
+  readonly server: string;
+  /** Virtual times, RFC 3339. */
+  readonly createdAt: string;
+  readonly time: string;
+  readonly nodes: number;
+  readonly pods: number;
+  readonly omissions: readonly Omission[];
+}
+
+export interface PodChange {
+  /**
+   * moved: replaced by a pod on another node. restarted: replaced on the same node, or its
+   * containers restarted. started: new, or pending before.
+   */
+  readonly change: "pending" | "moved" | "restarted" | "started" | "finished" | "removed";
+  /** `namespace/name` */
+  readonly pod: string;
+  /** The pod that it replaces; "" = none. */
+  readonly replaces: string;
+  /** Nodes; "" = none. */
+  readonly from: string;
+  readonly to: string;
+  readonly detail: string;
+}
+
+export interface ObjectChange {
+  readonly change: "added" | "changed" | "removed";
+  readonly kind: string;
+  readonly name: string;
+  readonly detail: string;
+}
+
+export interface ForkDiff {
+  readonly pods: readonly PodChange[];
+  readonly objects: readonly ObjectChange[];
+  readonly report: Report;
+}
+
+export interface Move {
+  readonly pod: string;
+  readonly to: string;
+}
+
+export interface Blocker {
+  readonly kind: "annotation" | "controlPlane" | "noController" | "budget" | "noNode";
+  /** "" = the node itself. */
+  readonly pod: string;
+  readonly message: string;
+}
+
+/** The removal of one node, while all others stay. */
+export interface Removal {
+  readonly node: string;
+  readonly isRemovable: boolean;
+  readonly pricePerHour: number;
+  readonly moves: readonly Move[];
+  readonly blockers: readonly Blocker[];
+}
+
+export interface RemovalStep {
+  readonly node: string;
+  readonly moves: readonly Move[];
+  readonly commands: readonly string[];
+  /** Budgets that slow the drain down, and data that is lost. */
+  readonly notes: readonly string[];
+}
+
+export interface NodesAdvice {
+  readonly removals: readonly Removal[];
+  /** Nodes that can be removed together, in order; all are cordoned first. */
+  readonly steps: readonly RemovalStep[];
+  readonly keep: readonly string[];
+  readonly currency: string;
+  readonly costPerMonth: number;
+  readonly savingsPerMonth: number;
+  readonly report: Report;
+}
+
+export interface StartAdvice {
+  /** blocked: no end of a running pod lets it start. */
+  readonly verdict: "started" | "estimated" | "blocked";
+  /** From now: the median and the 90 % range; null = later than the simulated time, or no estimate. */
+  readonly seconds: {
+    readonly low: number | null;
+    readonly median: number | null;
+    readonly high: number | null;
+  };
+  /** The scheduler's reason why it has no node now; "" = it fits. */
+  readonly reason: string;
+  readonly report: Report;
+}
+
+export interface Rollout {
+  /** Such as `Deployment shop/web`. */
+  readonly object: string;
+  readonly state: "complete" | "stalled" | "running";
+  /** Virtual time until it was complete. */
+  readonly seconds: number | null;
+  readonly detail: string;
+}
+
+export interface Finding {
+  readonly object: string;
+  readonly message: string;
+}
+
+export interface ApplyAdvice {
+  /** False if an object is rejected, a rollout stalls, or a pod is left without a node. */
+  readonly succeeds: boolean;
+  readonly rejected: readonly Finding[];
+  readonly rollouts: readonly Rollout[];
+  readonly budgets: readonly Finding[];
+  readonly quotas: readonly Finding[];
+  /** Pods that the scheduler preempted. */
+  readonly evicted: readonly Finding[];
+  readonly pods: readonly PodChange[];
+  readonly report: Report;
+}

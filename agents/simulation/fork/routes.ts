@@ -1,0 +1,156 @@
+/** The JSON routes for forks and advice, for the commands and the web UI; README.md lists them. */
+import * as z from "zod";
+import { badRequest, unknownPath } from "../../api/status.ts";
+import { objectsIn } from "../../api/text/manifest_objects.ts";
+import { formatAge } from "../../api/time.ts";
+import {
+  type ApiRequest,
+  type ApiResponse,
+  jsonResponse,
+} from "../../apiserver/requests/message.ts";
+import { adviseApply } from "../advise/apply.ts";
+import { adviseNodes } from "../advise/nodes.ts";
+import { parsePrices } from "../advise/prices.ts";
+import { adviseStart } from "../advise/start.ts";
+import { diffImages, reportDiff } from "./diff.ts";
+import { ADVANCE_RULE, parseAdvance } from "./duration.ts";
+import type { Fork } from "./fork.ts";
+import type { Image } from "./image.ts";
+import type { ForkInfo, Report } from "./reports.ts";
+
+/** The forks of a process. Errors: all throw or reject with ApiError. */
+export interface Forks {
+  readonly names: readonly string[];
+  /** @param name null = any free one */
+  add(fork: Fork, name: string | null, parent: string | null): Promise<ForkInfo>;
+  info(name: string): ForkInfo;
+  imageOf(name: string): Promise<Image>;
+  /** The address of a fork's web UI, which signs in once. */
+  link(name: string): string;
+  discard(name: string): Promise<void>;
+}
+
+/** The cluster that requests are about: a fork, or a live cluster that is read for each. */
+export type Subject =
+  | { readonly name: string; readonly fork: Fork }
+  | { readonly name: null; readonly read: () => Promise<Fork> };
+
+const PREFIX = "/balsa/v1/";
+
+const QUESTIONS = {
+  nodes: z.strictObject({ prices: z.string().nullish() }),
+  start: z.strictObject({
+    kind: z.enum(["Pod", "Job"]).nullable().default(null),
+    namespace: z.string().default("default"),
+    name: z.string().min(1),
+  }),
+  apply: z.strictObject({ manifests: z.string(), namespace: z.string().default("default") }),
+};
+
+export type Topic = keyof typeof QUESTIONS;
+
+export function isForkRoute(path: string): boolean {
+  return path.startsWith(PREFIX);
+}
+
+/** Errors: rejects with ApiError, StartupError. */
+export async function answerRoute(
+  request: ApiRequest,
+  forks: Forks,
+  subject: Subject,
+): Promise<ApiResponse> {
+  return jsonResponse(200, await answer(request, forks, subject));
+}
+
+async function answer(request: ApiRequest, forks: Forks, subject: Subject): Promise<unknown> {
+  const [first, name, ...rest] = request.path.slice(PREFIX.length).split("/");
+  const route = `${request.method} ${
+    [first, ...name === undefined ? [] : ["*"], ...rest].join("/")
+  }`;
+  const body = () => syntaxChecked("the body", () => JSON.parse(textOf(request) || "{}"));
+  const current = () => subject.name === null ? subject.read() : Promise.resolve(subject.fork);
+  switch (route) {
+    case "GET forks":
+      return { current: subject.name, forks: forks.names.map((it) => forks.info(it)) };
+    case "POST forks": {
+      const { name } = checked(z.strictObject({ name: z.string().nullish() }), body());
+      const fork = subject.name === null ? await subject.read() : await subject.fork.fork();
+      if (subject.name === null) await fork.open();
+      return await forks.add(fork, name || null, subject.name);
+    }
+    case "POST forks/*/link":
+      return { url: forks.link(name) };
+    case "DELETE forks/*":
+      await forks.discard(name);
+      return {};
+    case "POST advise/*":
+      if (!Object.hasOwn(QUESTIONS, name)) throw unknownPath();
+      return await advise(await current(), name as Topic, body());
+  }
+  if (subject.name === null) throw unknownPath();
+  if (route === "GET diff") {
+    return await diff(forks, subject, new URLSearchParams(request.query).get("against"));
+  }
+  if (route !== "POST advance") throw unknownPath();
+  const millis = parseAdvance(checked(z.strictObject({ duration: z.string() }), body()).duration);
+  if (millis === null) throw badRequest(`duration ${ADVANCE_RULE}`);
+  await subject.fork.advance(millis);
+  return forks.info(subject.name);
+}
+
+async function diff(
+  forks: Forks,
+  { name, fork }: { name: string; fork: Fork },
+  against: string | null,
+) {
+  const after = await fork.image();
+  const before = against ? await forks.imageOf(against) : fork.start;
+  const { parent, source } = forks.info(name);
+  const passed = formatAge(after.nowMillis - fork.start.nowMillis);
+  const title = against
+    ? `Fork ${name}, compared with fork ${against}`
+    : `Fork ${name} after ${passed}, compared with ${parent ?? source} when it was forked`;
+  return reportDiff(diffImages(before, after), title, fork.origin.omissions);
+}
+
+/**
+ * Answers a question about the current state of a fork, which stays as it is.
+ * Errors: rejects with ApiError.
+ */
+export async function advise(fork: Fork, topic: Topic, body: unknown): Promise<{ report: Report }> {
+  const image = await fork.image();
+  switch (topic) {
+    case "nodes": {
+      const { prices: text } = checked(QUESTIONS.nodes, body);
+      const prices = text ? syntaxChecked("the price table", () => parsePrices(text)) : undefined;
+      return await adviseNodes(fork.origin, image, prices);
+    }
+    case "start":
+      return await adviseStart(fork.origin, image, checked(QUESTIONS.start, body));
+    case "apply": {
+      const { manifests, namespace } = checked(QUESTIONS.apply, body);
+      const found = syntaxChecked("", () => [...objectsIn("manifests", manifests)]);
+      return await adviseApply(fork.from(image), found.map(({ object }) => object), namespace);
+    }
+  }
+}
+
+function textOf({ body }: ApiRequest): string {
+  return new TextDecoder().decode(body);
+}
+
+function checked<T>(schema: z.ZodType<T>, value: unknown): T {
+  const parsed = schema.safeParse(value);
+  if (parsed.success) return parsed.data;
+  const [{ path, message }] = parsed.error.issues;
+  throw badRequest(`${path.join(".") || "the body"}: ${message}`);
+}
+
+function syntaxChecked<T>(what: string, parse: () => T): T {
+  try {
+    return parse();
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    throw badRequest(what === "" ? error.message : `${what}: ${error.message}`);
+  }
+}
