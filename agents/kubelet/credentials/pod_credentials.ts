@@ -13,10 +13,19 @@ import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { type Clock, within } from "../../machine/clock.ts";
 import type { EventRecorder } from "../../runtime/events.ts";
-import type { MountedCertificate, Source } from "../volumes/contract.ts";
 import { makeKeyRequest } from "./key_request.ts";
 import { certificatesOf, trustAnchors } from "./plan_trust_bundle.ts";
 import { PodWatch } from "./pod_watch.ts";
+
+/** A source of a projected volume. */
+type Source = KubeObject["spec"];
+
+export interface MountedCertificate {
+  /** This and the next are PEM. */
+  readonly key: string;
+  readonly chain: string;
+  readonly renewAtMillis: number;
+}
 
 export interface CredentialOptions {
   readonly client: Client;

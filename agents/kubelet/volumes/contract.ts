@@ -22,13 +22,6 @@ export interface MountedToken {
   readonly renewAtMillis: RenewAt;
 }
 
-export interface MountedCertificate {
-  /** This and the next are PEM. */
-  readonly key: string;
-  readonly chain: string;
-  readonly renewAtMillis: RenewAt;
-}
-
 export interface PodVolume {
   readonly pod: KubeObject;
   readonly name: string;
