@@ -13,6 +13,11 @@ export interface Cors {
   readonly exposed: string;
   readonly hasCredentials: boolean;
   readonly maxAgeSeconds: number;
+  /**
+   * As in Gateway API: `*` in a host matches several labels, and a response with credentials repeats
+   * the request's values instead of `*`, which browsers would take literally.
+   */
+  readonly hasGatewayWildcards?: boolean;
 }
 
 /** True if the request is a CORS preflight request. */
@@ -24,23 +29,37 @@ export function isPreflight(method: string, fields: readonly string[]): boolean 
 /** @returns fields for the response; none if the page's host is not allowed */
 export function corsFields(cors: Cors, request: readonly string[], isAsked: boolean): string[] {
   const origin = fieldOf(request, "origin");
-  if (origin === undefined || !cors.origins.some((one) => allows(one, origin))) return [];
-  const isAny = cors.origins.includes("*");
+  if (origin === undefined || !cors.origins.some((one) => allows(one, origin, cors))) return [];
+  const isRepeated = cors.hasGatewayWildcards === true && cors.hasCredentials;
+  const isAny = cors.origins.includes("*") && !isRepeated;
   const fields = ["access-control-allow-origin", isAny ? "*" : origin];
   if (!isAny) fields.push("vary", "Origin");
   if (cors.hasCredentials) fields.push("access-control-allow-credentials", "true");
-  if (cors.exposed !== "") fields.push("access-control-expose-headers", cors.exposed);
+  if (cors.exposed !== "" && !(isRepeated && cors.exposed === "*")) {
+    fields.push("access-control-expose-headers", cors.exposed);
+  }
   if (!isAsked) return fields;
-  fields.push("access-control-allow-methods", cors.methods);
-  fields.push("access-control-allow-headers", cors.headers);
+  for (
+    const [name, allowed, requested] of [["methods", cors.methods, "method"], [
+      "headers",
+      cors.headers,
+      "headers",
+    ]]
+  ) {
+    const value = isRepeated && allowed === "*"
+      ? fieldOf(request, `access-control-request-${requested}`)
+      : allowed;
+    if (value) fields.push(`access-control-allow-${name}`, value);
+  }
   fields.push("access-control-max-age", String(cors.maxAgeSeconds));
   return fields;
 }
 
-function allows(allowed: string, origin: string): boolean {
+function allows(allowed: string, origin: string, { hasGatewayWildcards }: Cors): boolean {
   const star = allowed.indexOf("*");
   if (allowed === "*" || star < 0) return allowed === "*" || allowed === origin;
   const [before, after] = [allowed.slice(0, star), allowed.slice(star + 1)];
   const between = origin.slice(before.length, origin.length - after.length);
-  return origin.startsWith(before) && origin.endsWith(after) && /^[\w-]+$/.test(between);
+  const labels = hasGatewayWildcards ? /^[\w.-]+$/ : /^[\w-]+$/;
+  return origin.startsWith(before) && origin.endsWith(after) && labels.test(between);
 }

@@ -16,22 +16,37 @@ import {
 } from "../api/resources.ts";
 import type { Ingress, IngressClass, Secret, Service } from "../api/types.ts";
 import type { Clock } from "../machine/clock.ts";
+import type { Client } from "../client/client.ts";
 import type { Change } from "../client/informer.ts";
 import type { InformerSet } from "../client/informer_set.ts";
 import { objectKey } from "../client/lister.ts";
+import { FollowedConfigMaps } from "./follow_config_maps.ts";
 import { planGateways, type PlannedGateways } from "./plan/gateway/plan_gateways.ts";
-import { GATEWAY_RESOURCES, type GatewayPlural, GROUP } from "./plan/gateway/types.ts";
+import {
+  GATEWAY_RESOURCES,
+  type GatewayPlural,
+  GROUP,
+  ROUTE_PLURALS,
+  type RouteObject,
+} from "./plan/gateway/types.ts";
 import type { Planned } from "./plan/plan_ingress.ts";
 import type { SecretOf } from "./plan/planned.ts";
 import { CONTROLLER, type PlannedTable, planTable } from "./plan/plan_table.ts";
 
 export interface RoutesOptions {
+  readonly client: Client;
   readonly clock: Clock;
   /** Addresses of the proxy in statuses. */
   readonly addresses: readonly string[];
   /** Those that listeners of gateways may name. */
   readonly ports: () => { readonly HTTP: readonly number[]; readonly HTTPS: readonly number[] };
-  readonly planned: (table: PlannedTable, secretOf: SecretOf) => void;
+  /** Why ports of listeners could not be opened, by `socketKey`. */
+  readonly portProblems: ReadonlyMap<string, string>;
+  readonly planned: (
+    table: PlannedTable,
+    secretOf: SecretOf,
+    streams: PlannedGateways["streams"],
+  ) => void;
 }
 
 /** Combines simultaneous changes into one table. */
@@ -41,13 +56,13 @@ const GATHER_MILLIS = 10;
  * If two controllers want different statuses, each corrects the other at this interval.
  */
 const REPAIR_MILLIS = 10_000;
-const NO_GATEWAYS: PlannedGateways = { routes: [], certificates: [], statuses: [] };
+const NO_GATEWAYS: PlannedGateways = { routes: [], streams: [], certificates: [], statuses: [] };
 
 /** @param informers of the component, not yet started */
 export function followRoutes(
   informers: InformerSet,
   options: RoutesOptions,
-): { plan(): void; stop(): void } {
+): { plan(): void; planSoon(): void; stop(): void } {
   const ingressInformer = informers.of<Ingress>(ingresses);
   const classInformer = informers.of<IngressClass>(ingressClasses);
   const secretInformer = informers.of<Secret>(secrets);
@@ -71,7 +86,7 @@ export function followRoutes(
       known,
       addresses: options.addresses,
     };
-    options.planned(planTable(input, gateways), secretOf);
+    options.planned(planTable(input, gateways), secretOf, gateways.streams);
   };
   const planSoon = () => {
     const isSynced = [ingressInformer, classInformer, secretInformer].every((one) => one.hasSynced);
@@ -94,8 +109,9 @@ export function followRoutes(
   const stop = () => {
     cancel?.();
     cancelRepair?.();
+    followed.stop();
   };
-  return { plan, stop };
+  return { plan, planSoon, stop };
 }
 
 /** Most changes of a status are our own. */
@@ -105,28 +121,18 @@ function isNews({ object, old }: Change<KubeObject>): boolean {
     !equalJson(annotations, old.metadata.annotations);
 }
 
-/** Follows the kinds of Gateway API as long as the cluster has them. */
-function followGateways(
+interface Planner {
+  readonly planAfter: (changes: readonly Change<KubeObject>[]) => void;
+  readonly planSoon: () => void;
+}
+
+/** Follows the kinds of Gateway API as long as the cluster has them. @returns those that it has */
+function followKinds(
   informers: InformerSet,
-  { addresses, clock, ports }: RoutesOptions,
-  { planAfter, planSoon }: {
-    readonly planAfter: (changes: readonly Change<KubeObject>[]) => void;
-    readonly planSoon: () => void;
-  },
-): { plan(secretOf: SecretOf): PlannedGateways } {
+  { planAfter, planSoon }: Planner,
+): ReadonlySet<GatewayPlural> {
   const definitions = informers.of<CustomResourceDefinition>(customResourceDefinitions);
-  const serviceInformer = informers.of<Service>(services);
-  const namespaceInformer = informers.of(namespaces);
   const known = new Set<GatewayPlural>();
-  /**
-   * Until the Services and Gateways of all routes are loaded, routes would return and report
-   * errors.
-   */
-  let planned = NO_GATEWAYS;
-  const isSynced = () =>
-    [serviceInformer, namespaceInformer, ...[...known].map(gatewayInformer)]
-      .every((one) => one.hasSynced);
-  const gatewayInformer = (plural: GatewayPlural) => informers.of(GATEWAY_RESOURCES[plural]);
   definitions.addHandler(() => {
     for (const plural of Object.keys(GATEWAY_RESOURCES) as GatewayPlural[]) {
       const resource = GATEWAY_RESOURCES[plural];
@@ -145,8 +151,29 @@ function followGateways(
       }
     }
   });
+  return known;
+}
+
+function followGateways(
+  informers: InformerSet,
+  { addresses, client, clock, portProblems, ports }: RoutesOptions,
+  { planAfter, planSoon }: Planner,
+): { plan(secretOf: SecretOf): PlannedGateways; stop(): void } {
+  const serviceInformer = informers.of<Service>(services);
+  const namespaceInformer = informers.of(namespaces);
+  const configMaps = new FollowedConfigMaps({ client, clock }, planSoon);
+  const known = followKinds(informers, { planAfter, planSoon });
+  /**
+   * Until the Services and Gateways of all routes are loaded, routes would return and report
+   * errors.
+   */
+  let planned = NO_GATEWAYS;
+  const isSynced = () =>
+    [serviceInformer, namespaceInformer, ...[...known].map(gatewayInformer)]
+      .every((one) => one.hasSynced);
+  const gatewayInformer = (plural: GatewayPlural) => informers.of(GATEWAY_RESOURCES[plural]);
   const relevant = (changes: readonly Change[]) => {
-    if (known.has("httproutes") && changes.some(isNews)) planSoon();
+    if (known.has("gateways") && changes.some(isNews)) planSoon();
   };
   serviceInformer.addHandler(relevant);
   namespaceInformer.addHandler(relevant);
@@ -156,20 +183,31 @@ function followGateways(
     plan(secretOf) {
       if (!known.has("gateways") || !known.has("gatewayclasses")) return planned = NO_GATEWAYS;
       if (!isSynced()) return planned;
-      return planned = planGateways({
+      planned = planGateways({
         controllerName: CONTROLLER,
         classes: listOf("gatewayclasses"),
         gateways: listOf("gateways"),
-        routes: listOf("httproutes"),
+        listenerSets: listOf("listenersets"),
+        routes: Object.fromEntries(
+          Object.entries(ROUTE_PLURALS).map((
+            [kind, plural],
+          ) => [kind, listOf<RouteObject>(plural)]),
+        ),
+        policies: listOf("backendtlspolicies"),
         grants: listOf("referencegrants"),
         ports: ports(),
         addresses,
         nowMillis: clock.nowMillis(),
-        hasSecret: (namespace, name) => secretOf(namespace, name) !== undefined,
+        portProblems,
+        secretOf,
+        configMapOf: (namespace, name) => configMaps.get(namespace, name),
         serviceOf: (namespace, name) => serviceInformer.lister.get({ namespace, name }),
         labelsOf: (name) => namespaceInformer.lister.get({ name })?.metadata.labels,
       });
+      configMaps.sweep();
+      return planned;
     },
+    stop: () => configMaps.sweep(),
   };
 }
 

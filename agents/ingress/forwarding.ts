@@ -16,6 +16,8 @@ import type {
 } from "./http/exchange.ts";
 import { answeredFields, fieldOf } from "./http/fields.ts";
 import type { EndpointTurns } from "./endpoints.ts";
+import type { BackendTls } from "./http/dial.ts";
+import type { Retry } from "./routes.ts";
 
 const REPEATABLE: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS", "TRACE"]);
 const MOST_TRIES = 4;
@@ -27,6 +29,8 @@ export interface ForwardingPlan {
   /** The endpoint that the client is to have again, if it is still there. */
   readonly preferred: string | undefined;
   readonly protocol: BackendProtocol;
+  readonly tls?: BackendTls;
+  readonly retry?: Retry;
   readonly timeouts: Timeouts;
   readonly maxBodyBytes: number;
   /** Changes the head of the answer. */
@@ -49,6 +53,10 @@ export class Forwarding implements ResponseSink {
   #status = 0;
   #isOver = false;
   #hasUpload = false;
+  /** Attempts that the route's `retry` has caused. */
+  #retries = 0;
+  /** Of the back-off, and of the time for all attempts. */
+  #timers: ReturnType<typeof setTimeout>[] | null = null;
 
   constructor(plan: ForwardingPlan, backends: Backends) {
     this.#plan = plan;
@@ -59,20 +67,23 @@ export class Forwarding implements ResponseSink {
       this.#backend?.abort();
     };
     request.onDrain = () => this.#backend?.resume();
+    const totalMillis = plan.retry?.totalMillis ?? Infinity;
+    if (totalMillis < Infinity) this.#after(totalMillis, () => this.#expire());
   }
 
   /** @param isFresh on a new connection, after one that was kept has failed */
   start(isFresh = false): void {
-    const { head, timeouts, preferred, protocol, turns } = this.#plan;
+    const { head, timeouts, preferred, protocol, retry, tls, turns } = this.#plan;
     const isPreferred = preferred !== undefined && !this.#tried.includes(preferred);
     const address = isPreferred ? preferred : turns.take(this.#tried);
     if (address === undefined) {
+      if (this.#tries > 0 && this.#retry()) return;
       return this.#giveUp(this.#tries === 0 ? 503 : 502, this.#problem);
     }
     this.#address = address;
     this.#tries++;
-    const sending = { head, sink: this, timeouts };
-    const target = { address, protocol, isExternal: turns.isExternal };
+    const sending = { head, sink: retry === undefined ? this : this.#attempt(retry), timeouts };
+    const target = { address, protocol, tls, isExternal: turns.isExternal };
     const backend = isFresh ? null : this.#backends.reuse(target, sending);
     if (backend !== null) return this.#sent(backend);
     this.#backends.send(target, sending).then(
@@ -83,7 +94,7 @@ export class Forwarding implements ResponseSink {
         this.#problem = error.message;
         if (this.#isOver) return;
         if (this.#tries < MOST_TRIES) this.start();
-        else this.#giveUp(502, error.message);
+        else if (!this.#retry()) this.#giveUp(502, error.message);
       },
     );
   }
@@ -123,8 +134,51 @@ export class Forwarding implements ResponseSink {
       return request.abort();
     }
     const mayRepeat = kind === "unsent" || (kind === "lost" && REPEATABLE.has(head.method));
-    if (mayRepeat && !this.#hasUpload && this.#tries < MOST_TRIES) return this.start(true);
-    this.#giveUp(kind === "late" ? 504 : 502, reason);
+    // With `retry`, only its attempts repeat a request that a backend has received.
+    const isFree = mayRepeat && (kind === "unsent" || this.#plan.retry === undefined);
+    if (isFree && !this.#hasUpload && this.#tries < MOST_TRIES) return this.start(true);
+    if (!this.#retry()) this.#giveUp(kind === "late" ? 504 : 502, reason);
+  }
+
+  /** A sink that drops the response if its status is a reason to try again. */
+  #attempt({ codes }: Retry): ResponseSink {
+    const retries = this.#retries;
+    const isCurrent = () => this.#retries === retries && !this.#isOver;
+    return {
+      head: (head) => {
+        if (!isCurrent()) return;
+        if (!codes.includes(head.status) || !this.#retry()) this.head(head);
+      },
+      data: (bytes) => !isCurrent() || this.data(bytes),
+      end: (trailers) => isCurrent() ? this.end(trailers) : undefined,
+      drained: () => this.drained(),
+      failed: (failure) => isCurrent() ? this.failed(failure) : undefined,
+    };
+  }
+
+  /** @returns whether another attempt follows after the route's back-off */
+  #retry(): boolean {
+    const { retry } = this.#plan;
+    if (retry === undefined || this.#hasUpload || this.#retries >= retry.attempts) return false;
+    this.#retries++;
+    this.#after(retry.backoffMillis, () => {
+      this.#backend?.abort();
+      this.#backend = null;
+      this.#tries = this.#tried.length = 0;
+      this.start();
+    });
+    return true;
+  }
+
+  /** The time for all attempts is over. */
+  #expire(): void {
+    if (this.#plan.request.isAnswered) return;
+    this.#giveUp(504, "the route's request timeout has passed");
+    this.#backend?.abort();
+  }
+
+  #after(millis: number, action: () => void): void {
+    (this.#timers ??= []).push(setTimeout(action, Math.min(millis, 2 ** 31 - 1)));
   }
 
   #sent(backend: BackendRequest): void {
@@ -154,6 +208,7 @@ export class Forwarding implements ResponseSink {
   #finish(): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    this.#timers?.forEach(clearTimeout);
     this.#plan.done(this.#status);
   }
 }

@@ -4,7 +4,8 @@
  * Never: ends a connection because the configuration changed; lets silent ones stay for ever.
  * Source: RFC 9113 section 3.3 for HTTP/2 without TLS.
  */
-import { createServer, type SecureContext, type TLSSocket } from "node:tls";
+import type { Socket } from "node:net";
+import { createServer, type SecureContext, type Server, type TLSSocket } from "node:tls";
 import { HANDSHAKE_LIMIT, keepAccepting } from "../../store/node_server.ts";
 import { ConnectionDriver } from "../../store/wire/http2/driver.ts";
 import { CLIENT_PREFACE } from "../../store/wire/http2/frames.ts";
@@ -15,14 +16,11 @@ import {
   type SocketUser,
 } from "../../store/wire/http2/socket.ts";
 import type { Clock } from "../machine/clock.ts";
+import type { CheckedHost, PemPair } from "./certificates.ts";
 import { Http1Client } from "./http/client_http1.ts";
 import { Http2Request, requestHeadOf } from "./http/client_http2.ts";
 import type { ClientPlace, ClientRequest } from "./http/exchange.ts";
-
-export interface PemPair {
-  readonly certificate: string;
-  readonly key: string;
-}
+import { peekServerName } from "./streams/connections.ts";
 
 export interface ListenOptions {
   readonly clock: Clock;
@@ -38,6 +36,11 @@ export interface TlsOptions {
   readonly fallback: PemPair;
   /** @returns undefined for a name without a certificate of its own */
   readonly contextOf: (serverName: string) => SecureContext | undefined;
+  /** True while the next two have to be called, for which the server name is read beforehand. */
+  readonly needsName: () => boolean;
+  /** @returns whether it took the connection, whose TLS then does not end here */
+  readonly divert: (socket: Socket, serverName: string) => boolean;
+  readonly checkOf: (serverName: string) => CheckedHost | undefined;
 }
 
 export interface OpenPort {
@@ -94,29 +97,36 @@ export function listenPlain(address: Address, options: ListenOptions): OpenPort 
 /** Errors: rejects with the platform's error where the port can't be had. */
 export async function listenTls(
   address: Address,
-  { contextOf, fallback }: TlsOptions,
+  { checkOf, contextOf, divert, fallback, needsName }: TlsOptions,
   options: ListenOptions,
 ): Promise<OpenPort> {
   const connections = new Connections(options);
   let port = address.port;
-  const server = createServer({
-    ...HANDSHAKE_LIMIT,
-    cert: fallback.certificate,
-    key: fallback.key,
-    minVersion: "TLSv1.2",
-    ALPNProtocols: ["h2", "http/1.1"],
+  const take = (socket: TLSSocket, verifiedBy?: string) =>
+    connections.takeTls(socket, port, verifiedBy);
+  const server = httpsServer(fallback, take, {
     SNICallback: (name, done) => done(null, contextOf(name.toLowerCase())),
-  }, (socket: TLSSocket & { readonly servername?: string | false | null }) => {
-    socket.on("error", () => socket.destroy());
-    const serverName = (socket.servername || "").toLowerCase();
-    const client = bareAddress(socket.remoteAddress ?? "");
-    const place = { address: client, isTls: true, port, serverName };
-    const wrapped = socketOfTls(socket);
-    if (socket.alpnProtocol === "h2") return connections.takeHttp2(wrapped, place).start();
-    const user = connections.takeHttp1(wrapped, place);
-    wrapped.start((bytes) => user.take(bytes), () => user.ended());
   });
-  server.on("tlsClientError", (_error: Error, socket: TLSSocket) => void socket.destroy());
+  const [handshake] = server.listeners("connection");
+  const checking = new WeakMap<CheckedHost, Server>();
+  const takeNamed = (socket: Socket, name: string) => {
+    if (divert(socket, name)) return;
+    const host = checkOf(name);
+    if (host === undefined) return handshake.call(server, socket);
+    if (!checking.has(host)) checking.set(host, checkingServer(host, take));
+    checking.get(host)!.emit("connection", socket);
+  };
+  server.removeAllListeners("connection").on("connection", (socket: Socket) => {
+    if (!needsName()) return handshake.call(server, socket);
+    peekServerName(socket, options.clock, (name) => {
+      try {
+        takeNamed(socket, name);
+      } catch {
+        // The platform rejects a CA that it can't parse.
+        socket.destroy();
+      }
+    });
+  });
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
     server.listen(address.port, address.hostname, resolve);
@@ -133,6 +143,30 @@ export async function listenTls(
       return connections.close(graceMillis);
     },
   };
+}
+
+function httpsServer(
+  { certificate, key }: PemPair,
+  onSecure: (socket: TLSSocket) => void,
+  more: Parameters<typeof createServer>[0],
+): Server {
+  const ALPNProtocols = ["h2", "http/1.1"];
+  return createServer(
+    { ...HANDSHAKE_LIMIT, cert: certificate, key, minVersion: "TLSv1.2", ALPNProtocols, ...more },
+    onSecure,
+  ).on("tlsClientError", (_error: Error, socket: TLSSocket) => void socket.destroy());
+}
+
+/** Handshakes of a host whose clients are verified; it does not listen by itself. */
+function checkingServer(
+  { check: { ca, id, isRequired }, pair }: CheckedHost,
+  take: (socket: TLSSocket, verifiedBy?: string) => void,
+): Server {
+  return httpsServer(pair, (socket) => {
+    const isVerified = socket.authorized && socket.getPeerCertificate()?.raw !== undefined;
+    if (isVerified || !isRequired) take(socket, isVerified ? id : undefined);
+    else socket.destroy();
+  }, { ca, requestCert: true, rejectUnauthorized: isRequired });
 }
 
 /** State of one port. */
@@ -178,6 +212,21 @@ class Connections {
         else user.ended();
       },
     );
+  }
+
+  takeTls(
+    socket: TLSSocket & { readonly servername?: string | false | null },
+    port: number,
+    verifiedBy: string | undefined,
+  ): void {
+    socket.on("error", () => socket.destroy());
+    const serverName = (socket.servername || "").toLowerCase();
+    const address = bareAddress(socket.remoteAddress ?? "");
+    const place = { address, isTls: true, port, serverName, verifiedBy };
+    const wrapped = socketOfTls(socket);
+    if (socket.alpnProtocol === "h2") return this.takeHttp2(wrapped, place).start();
+    const user = this.takeHttp1(wrapped, place);
+    wrapped.start((bytes) => user.take(bytes), () => user.ended());
   }
 
   takeHttp1(socket: ByteSocket, client: ClientPlace): SocketUser {
@@ -268,4 +317,12 @@ class Connections {
 export function bareAddress(address: string): string {
   const match = /^(?:::ffff:)?(\d+\.\d+\.\d+\.\d+)$/i.exec(address);
   return match === null ? address.replace(/^\[|\]$/g, "") : match[1];
+}
+
+/** Explains why a port can't be opened. */
+export function portProblem(port: number, error: Error & { readonly code?: string }): Error {
+  const isTaken = error instanceof Deno.errors.AddrInUse || error.code === "EADDRINUSE";
+  const isRefused = error instanceof Deno.errors.PermissionDenied || error.code === "EACCES";
+  const reason = isTaken ? "is in use" : isRefused ? "needs root" : `: ${error.message}`;
+  return new Error(`port ${port} ${reason}`);
 }

@@ -18,6 +18,7 @@ import { Passwords } from "./passwords.ts";
 import { normalizePath, rewritePath } from "./paths.ts";
 import { locationOf } from "./redirects.ts";
 import {
+  chooseBackend,
   findRoute,
   matchedBy,
   type Route,
@@ -94,13 +95,16 @@ export class Proxy {
   /** @returns whether the request may pass so far */
   #guard(found: Found): boolean {
     const { client, request: { head } } = found;
-    const { allow, deny, maxBodyBytes = Infinity, refusal } = found.route.policy;
+    const { allow, deny, maxBodyBytes = Infinity, refusal, verifiedBy } = found.route.policy;
     const refuse = (status: number, message: string) => {
       this.#refuse(found, status, message);
       return false;
     };
     if (refusal !== undefined) {
       return refuse(503, `closed, as the proxy can't apply what the ingress asks for: ${refusal}`);
+    }
+    if (verifiedBy !== undefined && client.verifiedBy !== verifiedBy) {
+      return refuse(421, "this host needs a connection of its own, with a client certificate");
     }
     if (allow !== undefined || deny !== undefined) {
       const address = parseAddress(client.address);
@@ -170,7 +174,7 @@ export class Proxy {
   #forward(found: Found): void {
     const { request, route } = found;
     const { policy } = route;
-    const chosen = this.#choose(route.backends);
+    const chosen = chooseBackend(route.backends, this.#parts.random);
     if (chosen === undefined || chosen.backend === null) {
       return this.#refuse(found, 500, "no valid backend for this route");
     }
@@ -182,7 +186,9 @@ export class Proxy {
       this.#parts.log("no endpoint", { route: route.owner, service: name, reason });
       return this.#refuse(found, 503, "the service has no endpoint that is ready");
     }
-    const protocol = policy.protocol ?? turns.protocol;
+    const { tls } = chosen;
+    const named = policy.protocol ?? turns.protocol;
+    const protocol = tls === undefined ? named : named === "h2c" || named === "h2" ? "h2" : "https";
     const preferred = policy.affinity === undefined
       ? undefined
       : this.#endpointOf(request, policy.affinity.cookie, turns);
@@ -192,6 +198,8 @@ export class Proxy {
       turns,
       preferred,
       protocol,
+      tls,
+      retry: policy.retry,
       timeouts: policy.timeouts === undefined
         ? DEFAULT_TIMEOUTS
         : { ...DEFAULT_TIMEOUTS, ...policy.timeouts },
@@ -205,13 +213,6 @@ export class Proxy {
       done: (status) => this.#count(found, status),
     }, this.#parts.backends);
     forwarding.start();
-  }
-
-  #choose(backends: readonly WeightedBackend[]): WeightedBackend | undefined {
-    if (backends.length === 1 && backends[0].weight > 0) return backends[0];
-    const total = backends.reduce((sum, { weight }) => sum + weight, 0);
-    let at = this.#parts.random() * total;
-    return backends.find(({ weight }) => weight > 0 && (at -= weight) < 0);
   }
 
   #endpointOf(
@@ -284,6 +285,10 @@ function answerOf(
 ): ResponseHead {
   const { affinity, cors, responseFields } = policy;
   let { fields } = head;
+  if (cors?.hasGatewayWildcards) {
+    // The route decides: browsers reject a response that has these fields twice.
+    fields = fields.filter((_, i, all) => !all[i - i % 2].startsWith("access-control-"));
+  }
   if (cors !== undefined) fields = [...fields, ...corsFields(cors, request.head.fields, false)];
   if (responseFields !== undefined) fields = changeFields(fields, responseFields);
   if (chosen.responseFields !== undefined) fields = changeFields(fields, chosen.responseFields);

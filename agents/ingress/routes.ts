@@ -1,11 +1,12 @@
 /**
  * PURE. The routing table: selects the backend for a request by host, then by path, then by the
  * route's other conditions. Text has one character for each byte, as in requests.
- * Source: networking/v1 Ingress (v1.36); Gateway API 1.4, HTTPRoute, for the order among routes.
+ * Source: networking/v1 Ingress (v1.36); Gateway API 1.7, HTTPRoute, for the order among routes.
  */
 import type { Block } from "../api/ip.ts";
 import type { Cors } from "./cors.ts";
 import type { BackendProtocol, Timeouts } from "./http/backends.ts";
+import type { BackendTls } from "./http/dial.ts";
 
 export type PathMatch =
   | { readonly kind: "exact" | "prefix"; readonly value: string }
@@ -34,8 +35,30 @@ export interface WeightedBackend {
   readonly weight: number;
   /** Null = a backend that does not exist or may not be used: answered with 500. */
   readonly backend: ServicePortRef | null;
+  readonly tls?: BackendTls;
   readonly requestFields?: FieldChanges;
   readonly responseFields?: FieldChanges;
+}
+
+/** How the clients of a host are verified. */
+export interface ClientCheck {
+  /** Differs if the CAs do. */
+  readonly id: string;
+  /** PEM. */
+  readonly ca: string;
+  /** False: a certificate is requested, but clients without a valid one are served too. */
+  readonly isRequired: boolean;
+}
+
+/** When a request without a body is sent again. */
+export interface Retry {
+  /** Statuses of responses, in addition to failed connections and timeouts. */
+  readonly codes: readonly number[];
+  /** After the first one. */
+  readonly attempts: number;
+  readonly backoffMillis: number;
+  /** Time for all attempts together. */
+  readonly totalMillis: number;
 }
 
 export interface FieldChanges {
@@ -81,6 +104,9 @@ export interface Affinity {
 export interface RoutePolicy {
   /** Reason why all requests are rejected: a required protection is not supported. */
   readonly refusal?: string;
+  /** The `id` of the ClientCheck that the connection must have passed. */
+  readonly verifiedBy?: string;
+  readonly retry?: Retry;
   readonly allow?: readonly Block[];
   readonly deny?: readonly Block[];
   readonly auth?: BasicAuth;
@@ -170,6 +196,16 @@ export function findRoute({ hosts }: RoutingTable, requested: Requested): Route 
   const anybodys = hosts.get("");
   if (anybodys === undefined) return undefined;
   return isKnown ? fallbackOf(anybodys, requested) : firstMatch(anybodys, requested);
+}
+
+/** @param random evenly spread, 0 <= x < 1 */
+export function chooseBackend(
+  backends: readonly WeightedBackend[],
+  random: () => number,
+): WeightedBackend | undefined {
+  if (backends.length === 1 && backends[0].weight > 0) return backends[0];
+  let at = random() * backends.reduce((sum, { weight }) => sum + weight, 0);
+  return backends.find(({ weight }) => weight > 0 && (at -= weight) < 0);
 }
 
 function firstMatch(routes: readonly Route[], requested: Requested): Route | undefined {

@@ -8,7 +8,7 @@ import type { Client } from "../client/client.ts";
 import type { Clock } from "../machine/clock.ts";
 import { InformerSet, resourceName } from "../client/informer_set.ts";
 import type { Log } from "../machine/log.ts";
-import { Certificates } from "./certificates.ts";
+import { Certificates, type PemPair } from "./certificates.ts";
 import { followEndpoints } from "./follow_endpoints.ts";
 import { followRoutes } from "./follow_routes.ts";
 import { Backends } from "./http/backends.ts";
@@ -17,13 +17,15 @@ import {
   listenPlain,
   listenTls,
   type OpenPort,
-  type PemPair,
+  portProblem,
+  type TlsOptions,
 } from "./listen.ts";
 import { IngressMetrics } from "./metrics.ts";
 import type { PlannedTable } from "./plan/plan_table.ts";
 import { Proxy } from "./proxy.ts";
 import { Reports } from "./reports.ts";
 import { NO_ROUTES } from "./routes.ts";
+import { StreamPorts } from "./streams/stream_ports.ts";
 
 export interface IngressOptions {
   readonly client: Client;
@@ -74,37 +76,32 @@ export async function runIngress(options: IngressOptions): Promise<RunningIngres
     onFailure: (resource, { message }) =>
       log("warn", `ingress: can't follow ${resourceName(resource)}`, { reason: message }),
   });
-  const backends = new Backends(clock);
-  const metrics = new IngressMetrics();
-  const certificates = new Certificates();
-  const endpoints = followEndpoints(informers, {
-    gone: (addresses) => backends.forget(addresses),
-    random: clock.random,
-  });
-  let httpsPort = options.httpsPort;
-  const proxy = new Proxy({
-    backends,
-    metrics,
-    endpointsOf: (port) => endpoints.of(port),
-    httpsPort: () => httpsPort,
-    log: seldom(clock, (message, fields) => log("warn", `ingress: ${message}`, fields)),
-    random: clock.random,
-    trusted: options.trusted,
-  }, NO_ROUTES);
+  const parts = makeParts(options, informers, () => following.planSoon());
+  const { backends, certificates, metrics, proxy, streamCertificates, streams } = parts;
   const reports = new Reports(options);
+  const listenerPorts = () => ({
+    HTTP: [80, ...portsOf(ports.http)],
+    HTTPS: [443, ...portsOf(ports.https)],
+  });
   const following = followRoutes(informers, {
+    client,
     clock,
     addresses: options.publishedAddresses,
-    ports: () => ({ HTTP: [80, ...portsOf(ports.http)], HTTPS: [443, ...portsOf(ports.https)] }),
-    planned(table, secretOf) {
-      const problems = certificates.use(table.certificates, secretOf);
+    ports: listenerPorts,
+    portProblems: streams.problems,
+    planned(table, secretOf, streamPorts) {
+      const ofKind = (isStream: boolean) =>
+        table.certificates.filter((one) => (one.isStream === true) === isStream);
+      const problems = certificates.use(ofKind(false), secretOf);
+      streamCertificates.use(ofKind(true), secretOf);
       proxy.use(table.table);
+      streams.use(streamPorts, listenerPorts().HTTPS);
       metrics.keep(ownersOf(table));
       reports.tell({ problems: withCertificates(table, problems), statuses: table.statuses });
     },
   });
-  const ports = await openPorts(options, { certificates, metrics, proxy });
-  if (ports.https !== null) httpsPort = ports.https.port;
+  const ports = await openPorts(options, parts);
+  if (ports.https !== null) parts.https.port = ports.https.port;
   informers.start();
   let isReady = false;
   const ready = informers.whenSynced().then(async () => {
@@ -127,19 +124,46 @@ export async function runIngress(options: IngressOptions): Promise<RunningIngres
       reports.stop();
       const open = [ports.http, ports.https].filter((one) => one !== null);
       await Promise.all(open.map((one) => one.close(CLOSE_GRACE_MILLIS)));
+      await streams.stop();
       backends.close();
     },
+  };
+}
+
+/** @param onProblems called when the ports that can't be opened have changed */
+function makeParts(options: IngressOptions, informers: InformerSet, onProblems: () => void) {
+  const { clock, listenAddress, trusted } = options;
+  const { random } = clock;
+  const backends = new Backends(clock);
+  const metrics = new IngressMetrics();
+  const endpoints = followEndpoints(informers, { gone: (gone) => backends.forget(gone), random });
+  const endpointsOf = endpoints.of;
+  const log = seldom(
+    clock,
+    (message, fields) => options.log("warn", `ingress: ${message}`, fields),
+  );
+  const https = { port: options.httpsPort };
+  const httpsPort = () => https.port;
+  const streamCertificates = new Certificates();
+  const contextOf = (name: string) => streamCertificates.contextOf(name);
+  return {
+    backends,
+    metrics,
+    https,
+    certificates: new Certificates(),
+    streamCertificates,
+    proxy: new Proxy(
+      { backends, metrics, endpointsOf, httpsPort, log, random, trusted },
+      NO_ROUTES,
+    ),
+    streams: new StreamPorts({ clock, listenAddress, endpointsOf, contextOf, log, onProblems }),
   };
 }
 
 /** Opens what can be opened: one port that is taken leaves the other. */
 async function openPorts(
   { clock, fallback, httpPort, httpsPort, idleMillis, listenAddress }: IngressOptions,
-  { certificates, metrics, proxy }: {
-    readonly certificates: Certificates;
-    readonly metrics: IngressMetrics;
-    readonly proxy: Proxy;
-  },
+  { certificates, metrics, proxy, streams }: ReturnType<typeof makeParts>,
 ): Promise<{
   readonly http: OpenPort | null;
   readonly https: OpenPort | null;
@@ -164,19 +188,17 @@ async function openPorts(
     return listenPlain({ hostname: listenAddress, port: httpPort }, serving);
   });
   const https = await open(httpsPort, () => {
-    const contextOf = (name: string) => certificates.contextOf(name);
-    const tls = { fallback, contextOf };
+    const tls: TlsOptions = {
+      fallback,
+      contextOf: (name) => certificates.contextOf(name),
+      needsName: () => streams.sharesHttps || certificates.hasChecks,
+      divert: (socket, name) => streams.takeShared(socket, name, (host) => certificates.has(host)),
+      checkOf: (name) => certificates.checkOf(name),
+    };
     return listenTls({ hostname: listenAddress, port: httpsPort }, tls, serving);
   });
   metrics.connections = () => (http?.connections() ?? 0) + (https?.connections() ?? 0);
   return { http, https, problems };
-}
-
-function portProblem(port: number, error: Error & { readonly code?: string }): Error {
-  const isTaken = error instanceof Deno.errors.AddrInUse || error.code === "EADDRINUSE";
-  const isRefused = error instanceof Deno.errors.PermissionDenied || error.code === "EACCES";
-  const reason = isTaken ? "is in use" : isRefused ? "needs root" : `: ${error.message}`;
-  return new Error(`port ${port} ${reason}`);
 }
 
 /** The default port refers to the configured one. */

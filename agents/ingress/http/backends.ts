@@ -7,6 +7,7 @@ import { type ByteSocket, socketOfConn, socketOfTls } from "../../../store/wire/
 import { GRPC_PING_REST_MILLIS, Http2Client } from "../../../store/wire/http2_client.ts";
 import { parseAddress } from "../../api/ip.ts";
 import type { Clock } from "../../machine/clock.ts";
+import { type BackendTls, connectBackendTls, splitAddress } from "./dial.ts";
 import { resolveExternal } from "./external_name.ts";
 import { type BackendOwner, Http1Backend, type OutgoingHead } from "./backend_http1.ts";
 import { sendHttp2 } from "./backend_http2.ts";
@@ -19,6 +20,8 @@ export interface BackendTarget {
   /** `10.42.0.7:8080`, `[fd00::7]:8080` */
   readonly address: string;
   readonly protocol: BackendProtocol;
+  /** Absent: a certificate is not verified. */
+  readonly tls?: BackendTls;
   /** The host is a name from outside of the cluster, which an author of Services chose. */
   readonly isExternal?: boolean;
 }
@@ -59,10 +62,10 @@ export class Backends implements BackendOwner {
    * @returns null where there is none
    */
   reuse(
-    { address, protocol }: BackendTarget,
+    target: BackendTarget,
     { head, sink, timeouts }: Sending,
   ): BackendRequest | null {
-    const connection = this.#idle.get(keyOf(address, protocol))?.pop();
+    const connection = this.#idle.get(keyOf(target))?.pop();
     if (connection === undefined) return null;
     connection.timeoutMillis = timeouts.readMillis;
     return connection.send(head, sink);
@@ -70,10 +73,10 @@ export class Backends implements BackendOwner {
 
   /** Errors: rejects if the backend refuses the connection; nothing was sent then. */
   async send(target: BackendTarget, { head, sink, timeouts }: Sending): Promise<BackendRequest> {
-    const { address, protocol } = target;
+    const { protocol } = target;
     const isTls = protocol === "https" || protocol === "h2";
     if (protocol === "h2c" || protocol === "h2") {
-      const key = keyOf(address, protocol);
+      const key = keyOf(target);
       for (let tries = 0; tries < MOST_CONNECTS; tries++) {
         const connecting = this.#connectHttp2(target, timeouts);
         const connection = await connecting;
@@ -86,7 +89,7 @@ export class Backends implements BackendOwner {
       throw new Error("takes no requests");
     }
     const socket = await this.#dial(target, timeouts.connectMillis);
-    const connection = new Http1Backend(keyOf(address, protocol), socket, this);
+    const connection = new Http1Backend(keyOf(target), socket, this);
     this.#open.add(connection);
     this.#stopChecks ??= this.#clock.every(CHECK_MILLIS, () => this.#check());
     connection.timeoutMillis = timeouts.readMillis;
@@ -139,7 +142,7 @@ export class Backends implements BackendOwner {
   }
 
   #connectHttp2(target: BackendTarget, { connectMillis }: Timeouts): Promise<Http2Client> {
-    const key = keyOf(target.address, target.protocol);
+    const key = keyOf(target);
     const known = this.#streams.get(key);
     if (known !== undefined) return known;
     const forget = () => {
@@ -159,10 +162,8 @@ export class Backends implements BackendOwner {
   }
 
   async #dial(target: BackendTarget, limitMillis: number): Promise<ByteSocket> {
-    const { address, protocol } = target;
-    const split = address.lastIndexOf(":");
-    const name = address.slice(0, split).replace(/^\[|\]$/g, "");
-    const port = Number(address.slice(split + 1));
+    const { address, protocol, tls } = target;
+    const { name, port } = splitAddress(address);
     const giveUp = new AbortController();
     const cancel = this.#clock.after(limitMillis, () => giveUp.abort());
     try {
@@ -175,7 +176,10 @@ export class Backends implements BackendOwner {
           await Deno.connect({ hostname, port, signal, autoSelectFamily: false }),
         );
       }
-      return await dialTls({ hostname, name, port, isHttp2: protocol === "h2" }, giveUp.signal);
+      return await dialTls(
+        { hostname, name, port, tls, isHttp2: protocol === "h2" },
+        giveUp.signal,
+      );
     } catch (error) {
       if (giveUp.signal.aborted) throw new Error("connection timed out");
       throw error;
@@ -195,29 +199,31 @@ export interface Sending {
   readonly timeouts: Timeouts;
 }
 
-function keyOf(address: string, protocol: BackendProtocol): string {
-  return `${protocol} ${address}`;
+/** Connections are shared only by requests that verify them in the same way. */
+function keyOf({ address, protocol, tls }: BackendTarget): string {
+  return tls === undefined ? `${protocol} ${address}` : `${protocol},${tls.id} ${address}`;
 }
 
-/** Certificates of pods are rarely anybody's: as with ingress-nginx, they only encrypt. */
+/** Without a BackendTLSPolicy, certificates of pods only encrypt, as with ingress-nginx. */
 function dialTls(
-  { hostname, name, port, isHttp2 }: {
+  { hostname, name, port, tls, isHttp2 }: {
     readonly hostname: string;
     /** The server finds its certificate by it. */
     readonly name: string;
     readonly port: number;
+    readonly tls: BackendTls | undefined;
     readonly isHttp2: boolean;
   },
   signal: AbortSignal,
 ): Promise<ByteSocket> {
   return new Promise((resolve, reject) => {
-    const socket = connectTls({
-      host: hostname,
-      port,
-      ALPNProtocols: isHttp2 ? ["h2"] : ["http/1.1"],
+    const place = { host: hostname, port, ALPNProtocols: isHttp2 ? ["h2"] : ["http/1.1"] };
+    const socket = tls !== undefined ? connectBackendTls(place, tls) : connectTls({
+      ...place,
       rejectUnauthorized: false,
       ...(parseAddress(name) === null ? { servername: name } : {}),
-    }, () => resolve(socketOfTls(socket)));
+    });
+    socket.once("secureConnect", () => resolve(socketOfTls(socket)));
     socket.once("error", reject);
     signal.addEventListener("abort", () => {
       socket.destroy();

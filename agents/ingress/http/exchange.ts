@@ -32,6 +32,8 @@ export interface ClientPlace {
   readonly port: number;
   /** Server name in the client's TLS handshake (SNI); "" = none. */
   readonly serverName: string;
+  /** The `id` of the ClientCheck that the client's certificate has passed. */
+  readonly verifiedBy?: string;
 }
 
 /** Receives the data of a body. */

@@ -273,6 +273,7 @@ const REASONS = new Map<number, string>([
   [408, "Request Timeout"],
   [409, "Conflict"],
   [413, "Content Too Large"],
+  [421, "Misdirected Request"],
   [429, "Too Many Requests"],
   [431, "Request Header Fields Too Large"],
   [500, "Internal Server Error"],

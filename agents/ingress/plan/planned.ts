@@ -1,6 +1,7 @@
 /** Results of planning other than routes: problems, certificates and status changes. */
 import type { Resource } from "../../api/resource.ts";
 import type { Secret } from "../../api/types.ts";
+import type { ClientCheck } from "../routes.ts";
 
 /** For an event about the object. */
 export interface Problem {
@@ -14,6 +15,9 @@ export interface CertificateRef {
   readonly host: string;
   readonly namespace: string;
   readonly secret: string;
+  readonly clientCheck?: ClientCheck;
+  /** True if it is for TLSRoutes, and not for HTTPS. */
+  readonly isStream?: boolean;
 }
 
 export type SecretOf = (namespace: string, name: string) => Secret | undefined;

@@ -1,4 +1,4 @@
-/** PURE. Filters of routes as policies. Source: Gateway API 1.4, HTTPRouteFilter. */
+/** PURE. Filters of routes as policies. Source: Gateway API 1.7, HTTPRouteFilter. */
 import { isFieldValue, isToken } from "../../http/message.ts";
 import { byteText } from "../../paths.ts";
 import type { FieldChanges, PathRewrite, RoutePolicy } from "../../routes.ts";
@@ -20,6 +20,10 @@ export function planFilters(filters: readonly HTTPRouteFilter[] = []): PlannedFi
     changes === undefined ? [] : [...changes.set, ...changes.add]
   );
   const bad = fields.find(([name, value]) => !isToken(name) || !isFieldValue(value));
+  const { methods = "", headers = "", exposed = "" } = policy.cors ?? {};
+  if (![methods, headers, exposed].every(isFieldValue)) {
+    return { kind: "problem", problem: "the CORS filter has an invalid method or header" };
+  }
   if (bad === undefined) return { kind: "policy", policy };
   return { kind: "problem", problem: `${bad[0]} is no header field, or its value is none` };
 }
@@ -49,6 +53,22 @@ function planFilter(filter: HTTPRouteFilter): RoutePolicy | null {
         ...(path === undefined ? {} : { path: rewriteOf(path) }),
       };
       return { redirect };
+    }
+    case "CORS": {
+      const { allowCredentials, allowHeaders, allowMethods, allowOrigins = [] } = filter.cors ?? {};
+      const list = (names: readonly string[] = []) => names.join(", ");
+      const cors = {
+        origins: allowOrigins.map((one) =>
+          one.toLowerCase().replace(/^(http:.*):80$|^(https:.*):443$/, "$1$2")
+        ),
+        methods: list(allowMethods),
+        headers: list(allowHeaders),
+        exposed: list(filter.cors?.exposeHeaders),
+        hasCredentials: allowCredentials === true,
+        maxAgeSeconds: filter.cors?.maxAge ?? 5,
+        hasGatewayWildcards: true,
+      };
+      return { cors };
     }
     default:
       return null;

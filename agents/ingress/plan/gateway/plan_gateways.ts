@@ -1,248 +1,269 @@
 /**
- * PURE. All gateways of our classes, and what hangs on them, as routes, certificates and statuses.
- * Source: Gateway API 1.4, GatewayClass, Gateway, RouteParentStatus, ReferenceGrant.
+ * PURE. All Gateways of our classes, and what is attached to them, as routes, ports, certificates
+ * and statuses.
+ * Source: Gateway API 1.7, GatewayClass, Gateway, ListenerSet, the routes, ReferenceGrant.
  */
-import { datedCondition } from "../../../api/conditions.ts";
-import { equalJson } from "../../../api/json_values.ts";
-import type { Route } from "../../routes.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import type { BackendTls } from "../../http/dial.ts";
+import type { Route, WeightedBackend } from "../../routes.ts";
+import { socketKey, type StreamPort, type StreamRoute } from "../../streams/stream_routes.ts";
 import type { CertificateRef, StatusChange } from "../planned.ts";
-import { planHttpRoute, type RouteContext, type Unresolved } from "./plan_http_route.ts";
+import { planBackend, planHttpRoute, type RouteContext } from "./plan_http_route.ts";
 import {
+  allowsNamespace,
   attach,
-  conditionOf,
   type ListenerContext,
-  planListener,
+  ownerKind,
+  planListeners,
   type PlannedListener,
 } from "./plan_listeners.ts";
+import { type RefStatus, type StatusContext, Statuses } from "./plan_statuses.ts";
+import { clientPairOf, planBackendPolicy, policiesFor } from "./plan_tls.ts";
 import {
-  type Condition,
+  type BackendTLSPolicy,
+  type Finding,
   type Gateway,
-  GATEWAY_RESOURCES,
   type GatewayClass,
   GROUP,
-  type HTTPRoute,
-  type ParentRef,
+  type ListenerSet,
+  type MayUse,
+  type ObjectRef,
   type ReferenceGrant,
-  type RouteParentStatus,
+  ROUTE_PLURALS,
+  type RouteKind,
+  type RouteObject,
 } from "./types.ts";
 
 export interface GatewayInput
-  extends Omit<ListenerContext, "mayUse">, Omit<RouteContext, "mayUse"> {
-  readonly controllerName: string;
+  extends Omit<ListenerContext, "mayUse">, Pick<RouteContext, "serviceOf">, StatusContext {
   readonly classes: readonly GatewayClass[];
   readonly gateways: readonly Gateway[];
-  readonly routes: readonly HTTPRoute[];
+  readonly listenerSets: readonly ListenerSet[];
+  readonly routes: Readonly<Partial<Record<RouteKind, readonly RouteObject[]>>>;
+  readonly policies: readonly BackendTLSPolicy[];
   readonly grants: readonly ReferenceGrant[];
-  /** Addresses of the proxy. */
-  readonly addresses: readonly string[];
-  /** Wall clock, milliseconds since 1970. */
-  readonly nowMillis: number;
 }
 
 export interface PlannedGateways {
   readonly routes: readonly Route[];
+  readonly streams: readonly StreamPort[];
   readonly certificates: readonly CertificateRef[];
   readonly statuses: readonly StatusChange[];
 }
 
+const NOT_ALLOWED: Finding = [
+  "NotAllowed",
+  "allowedListeners of the Gateway excludes this namespace",
+];
+const CONFLICTED: Finding = ["Conflicted", "an older policy has the same target"];
+/** Limit of `status.ancestors`. */
+const MAX_ANCESTORS = 16;
+
 export function planGateways(input: GatewayInput): PlannedGateways {
-  const ours = input.classes.filter(({ spec }) => spec.controllerName === input.controllerName);
-  const names = new Set(ours.map(({ metadata }) => metadata.name));
-  const gateways = input.gateways.filter(({ spec }) => names.has(spec.gatewayClassName));
-  const mayUse = (fromKind: string, toKind: string): RouteContext["mayUse"] => (from, target) =>
-    isGranted(input.grants, { from, fromKind, toKind, target });
-  const listening = { ...input, mayUse: mayUse("Gateway", "Secret") };
-  const listeners = gateways.flatMap((gateway) =>
-    gateway.spec.listeners.map((listener) => planListener(gateway, listener, listening))
-  );
-  const attached = new Map<PlannedListener, number>();
-  const routes: Route[] = [];
-  const statuses: StatusChange[] = ours.flatMap((one) => classStatus(one, input));
-  const context = { ...input, mayUse: mayUse("HTTPRoute", "Service") };
-  for (const route of [...input.routes].sort(byAge)) {
-    const planned = planHttpRoute(route, context);
-    const parents: RouteParentStatus[] = [];
-    for (const ref of route.spec.parentRefs ?? []) {
-      const candidates = listeners.filter((one) => isParent(ref, one.gateway, route));
-      if (candidates.length === 0) continue;
-      const accepted = hang(route, ref, candidates, listening);
-      for (const [listener, hosts] of accepted.hosts) {
-        attached.set(listener, (attached.get(listener) ?? 0) + 1);
-        if (!listener.isServed) continue;
-        const { isTls } = listener;
-        routes.push(
-          ...hosts.flatMap((host) => planned.routes.map((one) => ({ ...one, host, isTls }))),
-        );
-      }
-      parents.push(parentStatus(ref, accepted.refusal, planned.unresolved, input.controllerName));
-    }
-    statuses.push(...routeStatus(route, parents, input));
-  }
-  for (const gateway of gateways) {
-    const own = listeners.filter((one) => one.gateway === gateway);
-    statuses.push(...gatewayStatus(gateway, own, attached, input));
-  }
-  const certificates = listeners.filter((one) => one.isServed).flatMap((one) => one.certificates);
-  return { routes, certificates, statuses };
-}
-
-/** Lets a route hang on each listener that takes it. */
-function hang(
-  route: HTTPRoute,
-  ref: ParentRef,
-  candidates: readonly PlannedListener[],
-  context: ListenerContext,
-): {
-  readonly hosts: ReadonlyMap<PlannedListener, readonly string[]>;
-  /** Null = at least one took it. */
-  readonly refusal: string | null;
-} {
-  const hosts = new Map<PlannedListener, readonly string[]>();
-  let refusal = "NoMatchingParent";
-  for (const listener of candidates) {
-    const attachment = attach(route, ref, listener, context);
-    if (attachment.kind === "hosts") hosts.set(listener, attachment.hosts);
-    else if (attachment.kind === "refused") refusal = attachment.reason;
-  }
-  return { hosts, refusal: hosts.size > 0 ? null : refusal };
-}
-
-function isParent(ref: ParentRef, { metadata }: Gateway, route: HTTPRoute): boolean {
-  const { group = GROUP, kind = "Gateway", name, namespace = route.metadata.namespace } = ref;
-  return group === GROUP && kind === "Gateway" && name === metadata.name &&
-    namespace === metadata.namespace;
-}
-
-function isGranted(
-  grants: readonly ReferenceGrant[],
-  { from, fromKind, target, toKind }: {
-    readonly from: string;
-    readonly fromKind: string;
-    readonly toKind: string;
-    readonly target: { readonly namespace: string; readonly name: string };
-  },
-): boolean {
-  return grants.some(({ metadata, spec }) =>
-    metadata.namespace === target.namespace &&
-    spec.from.some((one) =>
-      one.group === GROUP && one.kind === fromKind && one.namespace === from
-    ) &&
-    spec.to.some((one) =>
-      one.group === "" && one.kind === toKind && (one.name ?? target.name) === target.name
-    )
-  );
-}
-
-function parentStatus(
-  parentRef: ParentRef,
-  refusal: string | null,
-  [first]: readonly Unresolved[],
-  controllerName: string,
-): RouteParentStatus {
-  const isAccepted = refusal === null;
-  const conditions = [
-    conditionOf("Accepted", isAccepted, [refusal ?? "Accepted", ""]),
-    first === undefined
-      ? conditionOf("ResolvedRefs", true, ["ResolvedRefs", ""])
-      : conditionOf("ResolvedRefs", false, [first.reason, first.message]),
-  ];
-  return { parentRef, controllerName, conditions };
-}
-
-function classStatus(gatewayClass: GatewayClass, { nowMillis }: GatewayInput): StatusChange[] {
-  const { metadata: { generation, name = "" }, status } = gatewayClass;
-  const wanted = [conditionOf("Accepted", true, ["Accepted", ""])];
-  const conditions = dated(wanted, status?.conditions, { generation, nowMillis });
-  const place = { name };
-  return changed(status, { conditions }, { resource: GATEWAY_RESOURCES.gatewayclasses, place });
-}
-
-function gatewayStatus(
-  gateway: Gateway,
-  listeners: readonly PlannedListener[],
-  attached: ReadonlyMap<PlannedListener, number>,
-  { addresses, nowMillis }: GatewayInput,
-): StatusChange[] {
-  const { metadata: { generation, name = "", namespace }, status } = gateway;
-  const dates = { generation, nowMillis };
-  const isServed = listeners.some((one) => one.isServed);
-  const areAll = listeners.every((one) => one.isServed);
-  const accepted = areAll ? "Accepted" : "ListenersNotValid";
-  const wanted = [
-    conditionOf("Accepted", isServed, [accepted, areAll ? "" : "see the conditions of listeners"]),
-    conditionOf("Programmed", isServed, [isServed ? "Programmed" : "Invalid", ""]),
-  ];
-  const next = {
-    addresses: addresses.map((value) => ({
-      type: /^[\d.]+$|:/.test(value) ? "IPAddress" : "Hostname",
-      value,
-    })),
-    conditions: dated(wanted, status?.conditions, dates),
-    listeners: listeners.map((one) => {
-      const { name } = one.listener;
-      const old = status?.listeners?.find((known) => known.name === name);
-      return {
-        name,
-        supportedKinds: one.takesRoutes ? [{ group: GROUP, kind: "HTTPRoute" }] : [],
-        attachedRoutes: attached.get(one) ?? 0,
-        conditions: dated(one.conditions, old?.conditions, dates),
-      };
-    }),
-  };
-  return changed(status, next, {
-    resource: GATEWAY_RESOURCES.gateways,
-    place: { namespace, name },
-  });
-}
-
-/** Statuses of other controllers are kept. */
-function routeStatus(
-  { metadata: { generation, name = "", namespace }, status }: HTTPRoute,
-  parents: readonly RouteParentStatus[],
-  { controllerName, nowMillis }: GatewayInput,
-): StatusChange[] {
-  const known = status?.parents ?? [];
-  const others = known.filter((one) => one.controllerName !== controllerName);
-  const ours = parents.map((one) => {
-    const old = known.find((before) =>
-      before.controllerName === controllerName && equalJson(before.parentRef, one.parentRef)
+  const context = { ...input, mayUse: grantedBy(input.grants) };
+  const classes = input.classes.filter(({ spec }) => spec.controllerName === input.controllerName);
+  const names = new Set(classes.map(({ metadata }) => metadata.name));
+  const gateways = byAge(input.gateways).filter(({ spec }) => names.has(spec.gatewayClassName));
+  const families = gateways.map((gateway) => {
+    const { metadata: { namespace: own }, spec } = gateway;
+    const sets = byAge(input.listenerSets).filter((set) =>
+      refersTo(set.spec.parentRef, set, "Gateway", gateway)
     );
-    return {
-      ...one,
-      conditions: dated(one.conditions, old?.conditions, { generation, nowMillis }),
-    };
+    const allowed = sets.filter(({ metadata: { namespace } }) =>
+      allowsNamespace(spec.allowedListeners?.namespaces ?? {}, { namespace, own }, input)
+    );
+    return { gateway, sets, allowed };
   });
-  const next = { parents: [...others, ...ours] };
-  if (known.length === 0 && ours.length === 0) return [];
-  return changed(status, next, {
-    resource: GATEWAY_RESOURCES.httproutes,
-    place: { namespace, name },
-  });
-}
-
-function dated(
-  conditions: readonly Condition[],
-  old: readonly Condition[] | undefined,
-  { generation = 0, nowMillis }: { readonly generation?: number; readonly nowMillis: number },
-): readonly Condition[] {
-  return conditions.map((one) =>
-    datedCondition(old, { ...one, observedGeneration: generation }, nowMillis)
+  const listeners = planListeners(
+    families.flatMap(({ allowed, gateway }) =>
+      [gateway, ...allowed].flatMap((owner) =>
+        owner.spec.listeners.map((listener) => ({ gateway, owner, listener }))
+      )
+    ),
+    context,
   );
+  const statuses = new Statuses(input);
+  for (const one of classes) statuses.addClass(one);
+  const draft = new Draft(listeners, context, statuses);
+  for (const kind of Object.keys(ROUTE_PLURALS) as RouteKind[]) {
+    for (const route of byAge(input.routes[kind] ?? [])) draft.addRoute(kind, route);
+  }
+  draft.addPolicyStatuses();
+  const byOwner = Map.groupBy(listeners, ({ owner }) => owner);
+  const of = (owner: Gateway | ListenerSet) => byOwner.get(owner) ?? [];
+  for (const { allowed, gateway, sets } of families) {
+    statuses.addGateway(gateway, of(gateway), {
+      sets: allowed.filter((set) => of(set).some((one) => one.isServed)).length,
+      unresolved: clientPairOf(gateway, context).problem,
+    });
+    for (const set of sets) {
+      statuses.addSet(set, of(set), allowed.includes(set) ? undefined : NOT_ALLOWED);
+    }
+  }
+  return {
+    routes: draft.routes,
+    streams: [...draft.streams.values()],
+    certificates: listeners.filter((one) => one.isServed).flatMap((one) => one.certificates),
+    statuses: statuses.changes,
+  };
 }
 
-function changed(
-  old: object | undefined,
-  next: object,
-  where: Omit<StatusChange, "status">,
-): StatusChange[] {
-  const before = Object.fromEntries(
-    Object.keys(next).map((key) => [key, (old as Record<string, unknown> | undefined)?.[key]]),
-  );
-  return equalJson(before, next) ? [] : [{ ...where, status: next }];
+/** The routes of all listeners, the older ones first. */
+class Draft {
+  readonly routes: Route[] = [];
+  /** By `socketKey`. */
+  readonly streams = new Map<string, StreamPort & { readonly routes: StreamRoute[] }>();
+  readonly #listeners: readonly PlannedListener[];
+  readonly #context: GatewayInput & ListenerContext;
+  readonly #statuses: Statuses;
+  readonly #policies: readonly BackendTLSPolicy[];
+  /** The Gateways whose routes reach a policy's target, and whether it applies there. */
+  readonly #ancestors = new Map<BackendTLSPolicy, Map<Gateway, boolean>>();
+
+  constructor(
+    listeners: readonly PlannedListener[],
+    context: GatewayInput & ListenerContext,
+    statuses: Statuses,
+  ) {
+    this.#listeners = listeners;
+    this.#context = context;
+    this.#statuses = statuses;
+    this.#policies = byAge(context.policies);
+    for (const { isServed, listener: { port, protocol } } of listeners) {
+      if (!isServed || (protocol !== "TCP" && protocol !== "TLS" && protocol !== "UDP")) continue;
+      this.streams.set(socketKey({ port, protocol }), { port, protocol, routes: [] });
+    }
+  }
+
+  addRoute(kind: RouteKind, route: RouteObject): void {
+    const hosts = new Map<PlannedListener, readonly string[]>();
+    const refs: RefStatus[] = [];
+    for (const ref of route.spec.parentRefs ?? []) {
+      const candidates = this.#listeners.filter((one) =>
+        refersTo(ref, route, ownerKind(one), one.owner)
+      );
+      if (candidates.length === 0) continue;
+      let reason: string | null = "NoMatchingParent";
+      for (const listener of candidates) {
+        const attachment = attach({ kind, route }, ref, listener, this.#context);
+        if (attachment.kind === "refused" && reason !== null) reason = attachment.reason;
+        if (attachment.kind !== "hosts") continue;
+        hosts.set(listener, attachment.hosts);
+        reason = null;
+      }
+      refs.push({ ref, refusal: reason === null ? undefined : [reason, ""] });
+    }
+    const { attached } = this.#statuses;
+    for (const listener of hosts.keys()) attached.set(listener, (attached.get(listener) ?? 0) + 1);
+    const served = [...hosts].filter(([{ isServed }]) => isServed);
+    const unresolved = kind === "HTTPRoute"
+      ? this.#addHttp(route, served)
+      : this.#addStream(kind, route, served);
+    this.#statuses.addRefs(ROUTE_PLURALS[kind], route, refs.map((one) => ({ ...one, unresolved })));
+  }
+
+  addPolicyStatuses(): void {
+    for (const policy of this.#policies) {
+      const ancestors = [...this.#ancestors.get(policy) ?? []].slice(0, MAX_ANCESTORS);
+      const { refusal, unresolved } = ancestors.length > 0
+        ? planBackendPolicy(policy, this.#context)
+        : {};
+      const refs = ancestors.map(([{ metadata: { name = "", namespace } }, applies]) => ({
+        ref: { group: GROUP, kind: "Gateway", namespace, name },
+        refusal: applies ? refusal : CONFLICTED,
+        unresolved,
+      }));
+      this.#statuses.addRefs("backendtlspolicies", policy, refs);
+    }
+  }
+
+  /** @returns the first reference that can't be resolved */
+  #addHttp(route: RouteObject, served: Served): Finding | undefined {
+    const { routes, unresolved: [first] } = planHttpRoute(route, this.#context);
+    for (const [{ clientCheck, gateway, listener }, hosts] of served) {
+      const isTls = listener.protocol === "HTTPS";
+      for (const rule of routes) {
+        const backends = this.#secured(rule.backends, gateway);
+        const policy = clientCheck?.isRequired
+          ? { ...rule.policy, verifiedBy: clientCheck.id }
+          : rule.policy;
+        for (const host of hosts) this.routes.push({ ...rule, backends, policy, host, isTls });
+      }
+    }
+    return first && [first.reason, first.message];
+  }
+
+  #addStream(kind: RouteKind, route: RouteObject, served: Served): Finding | undefined {
+    const { metadata: { name, namespace = "" }, spec: { rules = [] } } = route;
+    const planned = rules.flatMap((rule) => rule.backendRefs ?? [])
+      .map((ref) => planBackend(ref, { kind, namespace }, this.#context));
+    const plain = planned.map(({ backend }) => backend);
+    for (const [{ gateway, listener }, hosts] of served) {
+      const isTerminated = listener.protocol === "TLS" && listener.tls?.mode !== "Passthrough";
+      const backends = isTerminated ? this.#secured(plain, gateway) : plain;
+      const owner = `${kind} ${namespace}/${name}`;
+      const { routes } = this.streams.get(socketKey(listener))!;
+      for (const host of kind === "TLSRoute" ? hosts : [""]) {
+        routes.push({ owner, host, isTerminated, backends });
+      }
+    }
+    const problem = planned.find((one) => one.problem !== null)?.problem;
+    return problem ? [problem.reason, problem.message] : undefined;
+  }
+
+  /** Applies BackendTLSPolicies; a backend whose policy is invalid gets no requests. */
+  #secured(backends: readonly WeightedBackend[], gateway: Gateway): readonly WeightedBackend[] {
+    if (this.#policies.length === 0) return backends;
+    return backends.map((one) => {
+      if (one.backend === null) return one;
+      const { namespace, port, service: name } = one.backend;
+      const portName = this.#context.serviceOf(namespace, name)?.spec.ports
+        ?.find((known) => known.port === port || known.name === port)?.name;
+      const policies = policiesFor(this.#policies, { namespace, name, portName });
+      for (const [i, policy] of policies.entries()) {
+        const known = this.#ancestors.get(policy) ?? new Map<Gateway, boolean>();
+        this.#ancestors.set(policy, known.set(gateway, i === 0 || known.get(gateway) === true));
+      }
+      if (policies.length === 0) return one;
+      const tls = this.#tlsOf(policies[0], gateway);
+      return tls === null ? { ...one, backend: null } : { ...one, tls };
+    });
+  }
+
+  #tlsOf(policy: BackendTLSPolicy, gateway: Gateway): BackendTls | null {
+    const { tls } = planBackendPolicy(policy, this.#context);
+    const { pair, problem } = clientPairOf(gateway, this.#context);
+    if (tls === null || problem !== undefined) return null;
+    return pair === undefined ? tls : { ...tls, id: `${tls.id}${pair.id}`, clientPair: pair };
+  }
 }
 
-function byAge(a: HTTPRoute, b: HTTPRoute): number {
-  const key = ({ metadata: { creationTimestamp = "", name, namespace } }: HTTPRoute) =>
+/** Listeners of a route, each with its hosts. */
+type Served = readonly (readonly [PlannedListener, readonly string[]])[];
+
+/** True if a reference of `from` means this Gateway or ListenerSet. */
+function refersTo(ref: ObjectRef, from: KubeObject, kind: string, to: KubeObject): boolean {
+  const { group = GROUP, kind: named = "Gateway", name, namespace = from.metadata.namespace } = ref;
+  return group === GROUP && named === kind && name === to.metadata.name &&
+    namespace === to.metadata.namespace;
+}
+
+function grantedBy(grants: readonly ReferenceGrant[]): MayUse {
+  return (from, to) =>
+    from.namespace === to.namespace ||
+    grants.some(({ metadata, spec }) =>
+      metadata.namespace === to.namespace &&
+      spec.from.some((one) =>
+        one.group === GROUP && one.kind === from.kind && one.namespace === from.namespace
+      ) &&
+      spec.to.some((one) =>
+        one.group === "" && one.kind === to.kind && (one.name ?? to.name) === to.name
+      )
+    );
+}
+
+function byAge<T extends KubeObject>(objects: readonly T[]): T[] {
+  const key = ({ metadata: { creationTimestamp = "", name, namespace } }: T) =>
     `${creationTimestamp} ${namespace}/${name}`;
-  return key(a) < key(b) ? -1 : 1;
+  return objects.toSorted((a, b) => key(a) < key(b) ? -1 : 1);
 }

@@ -3,7 +3,7 @@ import type { Service } from "../../../api/types.ts";
 import { findRoute, tableOf } from "../../routes.ts";
 import { type GatewayInput, planGateways } from "./plan_gateways.ts";
 import { intersect } from "./plan_listeners.ts";
-import type { Condition, Gateway, GatewayClass, HTTPRoute, ReferenceGrant } from "./types.ts";
+import type { Condition, Gateway, GatewayClass, ReferenceGrant, RouteObject } from "./types.ts";
 
 const service = { spec: { ports: [{ port: 80 }] } } as unknown as Service;
 
@@ -12,10 +12,10 @@ function gatewayOf(listeners: readonly object[]): Gateway {
   return { metadata, spec: { gatewayClassName: "balsa", listeners } } as Gateway;
 }
 
-function routeOf(spec: object, namespace = "infra"): HTTPRoute {
+function routeOf(spec: object, namespace = "infra"): RouteObject {
   const metadata = { name: "web", namespace, generation: 1 };
   const parentRefs = [{ name: "main", namespace: "infra" }];
-  return { metadata, spec: { parentRefs, ...spec } } as HTTPRoute;
+  return { metadata, spec: { parentRefs, ...spec } } as RouteObject;
 }
 
 const HTTP = { name: "http", port: 80, protocol: "HTTP" };
@@ -27,7 +27,7 @@ const HTTPS = {
 };
 const to = (name: string, more: object = {}) => ({ name, port: 80, ...more });
 
-function plan(gateway: Gateway, routes: readonly HTTPRoute[], more: Partial<GatewayInput> = {}) {
+function plan(gateway: Gateway, routes: readonly RouteObject[], more: Partial<GatewayInput> = {}) {
   return planGateways({
     controllerName: "balsa.dev/ingress",
     classes: [{
@@ -35,12 +35,16 @@ function plan(gateway: Gateway, routes: readonly HTTPRoute[], more: Partial<Gate
       spec: { controllerName: "balsa.dev/ingress" },
     } as GatewayClass],
     gateways: [gateway],
-    routes,
+    listenerSets: [],
+    routes: { HTTPRoute: routes },
+    policies: [],
+    portProblems: new Map(),
+    configMapOf: () => undefined,
     grants: [],
     addresses: ["192.0.2.1"],
     nowMillis: 0,
     ports: { HTTP: [80, 8080], HTTPS: [443] },
-    hasSecret: (_, name) => name === "tls",
+    secretOf: (_, name) => name === "tls" ? { metadata: { name } } : undefined,
     labelsOf: (name) => ({ team: name }),
     serviceOf: (_, name) => name === "missing" ? undefined : service,
     ...more,
@@ -125,6 +129,12 @@ Deno.test("filters become policies, and an invalid backend gets no requests", ()
       [],
       "Accepted ResolvedRefs",
     ],
+    [
+      { timeouts: { request: "2s", backendRequest: "1s" } },
+      { timeouts: { readMillis: 1000 } },
+      [],
+      "Accepted ResolvedRefs",
+    ],
     [{ backendRefs: [to("web", { weight: 9 }), to("missing")] }, {}, [
       "web",
       undefined,
@@ -171,7 +181,15 @@ Deno.test("listeners report their conditions, and attach only the routes that th
     [HTTPS, "Accepted Programmed ResolvedRefs", 1],
     [{ ...HTTPS, tls: { certificateRefs: [{ name: "none" }] } }, "Accepted Programmed=Invalid ", 1],
     [{ ...HTTP, port: 81 }, "Accepted=PortUnavailable Programmed=Invalid", 1],
-    [{ ...HTTP, protocol: "TCP" }, "Accepted=UnsupportedProtocol Programmed=Invalid", 1],
+    [{ ...HTTP, protocol: "SCTP" }, "Accepted=UnsupportedProtocol Programmed=Invalid", 0],
+    [{ ...HTTP, protocol: "TCP" }, "Accepted=PortUnavailable Programmed=Invalid", 0],
+    [{ ...HTTP, protocol: "TCP", port: 10250 }, "Accepted=PortUnavailable Programmed=Invalid", 0],
+    [{ ...HTTP, protocol: "TCP", port: 5432 }, "Accepted Programmed ResolvedRefs", 0],
+    [
+      { ...HTTP, allowedRoutes: { kinds: [{ kind: "TCPRoute" }] } },
+      "Accepted Programmed ResolvedRefs=InvalidRouteKinds",
+      0,
+    ],
   ];
   for (const [listener, conditions, attachedRoutes] of cases) {
     const routes = [routeOf(rule), routeOf(rule, "shop")];

@@ -1,6 +1,6 @@
 /**
  * PURE. The rules of one HTTPRoute as routes.
- * Source: Gateway API 1.4, HTTPRouteRule; what can't be resolved is answered with 500, as it says.
+ * Source: Gateway API 1.7, HTTPRouteRule; what can't be resolved is answered with 500, as it says.
  */
 import { compileRegex } from "../../../api/regex.ts";
 import { parseDuration } from "../../../api/time.ts";
@@ -9,15 +9,19 @@ import { byteText, pathOfRule } from "../../paths.ts";
 import type { FieldMatch, PathMatch, Route, RoutePolicy, WeightedBackend } from "../../routes.ts";
 import { patternOf } from "../pattern.ts";
 import { planFilters } from "./plan_filters.ts";
-import type { BackendRef, HTTPRoute, HTTPRouteMatch, HTTPRouteRule, ValueMatch } from "./types.ts";
+import type {
+  BackendRef,
+  HTTPRouteMatch,
+  HTTPRouteRule,
+  MayUse,
+  RouteKind,
+  RouteObject,
+  ValueMatch,
+} from "./types.ts";
 
 export interface RouteContext {
   readonly serviceOf: (namespace: string, name: string) => Service | undefined;
-  /** Whether a route of one namespace can refer to a service of another. */
-  readonly mayUse: (
-    from: string,
-    service: { readonly namespace: string; readonly name: string },
-  ) => boolean;
+  readonly mayUse: MayUse;
 }
 
 /** Why references of a route could not be resolved. */
@@ -30,7 +34,7 @@ export interface Unresolved {
 export type RuleRoute = Omit<Route, "host" | "isTls">;
 
 export function planHttpRoute(
-  route: HTTPRoute,
+  route: RouteObject,
   context: RouteContext,
 ): { readonly routes: readonly RuleRoute[]; readonly unresolved: readonly Unresolved[] } {
   const { metadata: { name, namespace = "" }, spec } = route;
@@ -59,19 +63,34 @@ interface PlannedRule {
   readonly unresolved: readonly Unresolved[];
 }
 
+const BACKOFF_MILLIS = 25;
+/** Limits the load that one request can cause. */
+const MAX_ATTEMPTS = 10;
+
+function millisOf(duration = "0s"): number {
+  return (parseDuration(duration) ?? 0) / 1e6;
+}
+
 function planRule(rule: HTTPRouteRule, namespace: string, context: RouteContext): PlannedRule {
   const filters = planFilters(rule.filters);
   if (filters.kind === "problem") {
     const unresolved = [{ reason: "UnsupportedValue", message: filters.problem } as const];
     return { backends: [{ weight: 1, backend: null }], policy: {}, unresolved };
   }
-  const planned = (rule.backendRefs ?? []).map((ref) => planBackend(ref, namespace, context));
-  const limits = [rule.timeouts?.request, rule.timeouts?.backendRequest]
-    .map((text) => (parseDuration(text ?? "0s") ?? 0) / 1e6).filter((millis) => millis > 0);
-  const shortest = limits.length === 0 ? {} : { shortest: { readMillis: Math.min(...limits) } };
+  const from = { kind: "HTTPRoute", namespace } as const;
+  const planned = (rule.backendRefs ?? []).map((ref) => planBackend(ref, from, context));
+  const limits = [rule.timeouts?.request, rule.timeouts?.backendRequest].map(millisOf)
+    .filter((millis) => millis > 0);
+  const timeouts = limits.length === 0 ? {} : { timeouts: { readMillis: Math.min(...limits) } };
+  const retry = rule.retry && {
+    codes: rule.retry.codes ?? [],
+    attempts: Math.min(rule.retry.attempts ?? 1, MAX_ATTEMPTS),
+    backoffMillis: rule.retry.backoff === undefined ? BACKOFF_MILLIS : millisOf(rule.retry.backoff),
+    totalMillis: millisOf(rule.timeouts?.request) || Infinity,
+  };
   return {
     backends: planned.map(({ backend }) => backend),
-    policy: { ...filters.policy, ...shortest },
+    policy: { ...filters.policy, ...timeouts, ...(retry && { retry }) },
     unresolved: planned.flatMap(({ problem }) => problem === null ? [] : [problem]),
   };
 }
@@ -81,23 +100,30 @@ interface PlannedBackend {
   readonly problem: Unresolved | null;
 }
 
-function planBackend(
+export function planBackend(
   ref: BackendRef,
-  from: string,
+  route: { readonly kind: RouteKind; readonly namespace: string },
   { mayUse, serviceOf }: RouteContext,
 ): PlannedBackend {
+  const from = route.namespace;
   const { group = "", kind = "Service", name, namespace = from, port = 0, weight = 1 } = ref;
   const fail = (reason: Unresolved["reason"], message: string): PlannedBackend => ({
     backend: { weight, backend: null },
     problem: { reason, message },
   });
   if (group !== "" || kind !== "Service") return fail("InvalidKind", `${kind} ${name}: no Service`);
-  if (namespace !== from && !mayUse(from, { namespace, name })) {
+  if (!mayUse(route, { kind, namespace, name })) {
     return fail("RefNotPermitted", `no ReferenceGrant lets ${from} use ${namespace}/${name}`);
   }
-  const service = serviceOf(namespace, name);
-  if (service?.spec.ports?.some((one) => one.port === port) !== true) {
-    return fail("BackendNotFound", `there is no Service ${namespace}/${name} with port ${port}`);
+  const protocol = route.kind === "UDPRoute" ? "UDP" : "TCP";
+  const found = serviceOf(namespace, name)?.spec.ports?.find((one) =>
+    one.port === port && (one.protocol ?? "TCP") === protocol
+  );
+  if (found === undefined) {
+    return fail(
+      "BackendNotFound",
+      `there is no Service ${namespace}/${name} with ${protocol} port ${port}`,
+    );
   }
   const filters = planFilters(ref.filters);
   if (filters.kind === "problem") return fail("UnsupportedValue", filters.problem);
@@ -108,7 +134,8 @@ function planBackend(
   return {
     backend: {
       weight,
-      backend: { namespace, service: name, port },
+      // Ports of two protocols can have the same number, but not the same name.
+      backend: { namespace, service: name, port: found.name || port },
       ...(requestFields === undefined ? {} : { requestFields }),
       ...(responseFields === undefined ? {} : { responseFields }),
     },

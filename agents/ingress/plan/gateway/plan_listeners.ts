@@ -1,129 +1,213 @@
 /**
- * PURE. The listeners of gateways: which are served here, and which routes may use them.
- * Source: Gateway API 1.4, Listener, AllowedRoutes and ParentReference.
+ * PURE. The listeners of Gateways and their ListenerSets: which are served here, and which routes
+ * can use them.
+ * Source: Gateway API 1.7, Listener, ListenerSet, AllowedRoutes and ParentReference.
  */
 import { fromLabelSelector, type Labels, matchesLabels } from "../../../api/selector.ts";
+import type { ClientCheck } from "../../routes.ts";
+import { socketKey } from "../../streams/stream_routes.ts";
 import type { CertificateRef } from "../planned.ts";
+import { clientCheckOf, type TlsContext } from "./plan_tls.ts";
 import {
   type Condition,
+  type Finding,
+  type FromNamespaces,
   type Gateway,
   GROUP,
-  type HTTPRoute,
   type Listener,
-  type ObjectRef,
+  type ListenerSet,
   type ParentRef,
+  type RouteKind,
+  type RouteObject,
 } from "./types.ts";
 
-export interface ListenerContext {
-  /** Ports that plain and TLS listeners may name. */
+export interface ListenerContext extends TlsContext {
+  /** The proxy's own ports, as listeners can name them. */
   readonly ports: { readonly HTTP: readonly number[]; readonly HTTPS: readonly number[] };
-  readonly hasSecret: (namespace: string, name: string) => boolean;
-  /** Whether a Gateway of one namespace can refer to a Secret of another. */
-  readonly mayUse: (
-    from: string,
-    secret: { readonly namespace: string; readonly name: string },
-  ) => boolean;
+  /** Why ports of other listeners could not be opened, by `socketKey`. */
+  readonly portProblems: ReadonlyMap<string, string>;
   readonly labelsOf: (namespace: string) => Labels | undefined;
 }
 
-export interface PlannedListener {
+/** A listener, and where it is declared. */
+export interface OwnedListener {
   readonly gateway: Gateway;
+  /** The Gateway itself, or one of its ListenerSets. */
+  readonly owner: Gateway | ListenerSet;
   readonly listener: Listener;
-  readonly isServed: boolean;
-  readonly isTls: boolean;
-  readonly certificates: readonly CertificateRef[];
-  /** Without times. */
-  readonly conditions: readonly Condition[];
-  readonly takesRoutes: boolean;
 }
 
-type Finding = readonly [reason: string, message: string];
+export interface PlannedListener extends OwnedListener {
+  /** True if it is valid; its port might still be in use by another program. */
+  readonly isServed: boolean;
+  readonly certificates: readonly CertificateRef[];
+  readonly clientCheck?: ClientCheck;
+  /** Without times. */
+  readonly conditions: readonly Condition[];
+  /** The kind of routes that it takes, if any. */
+  readonly routeKind: RouteKind | undefined;
+}
 
-export function planListener(
-  gateway: Gateway,
-  listener: Listener,
+const ROUTE_KINDS: ReadonlyMap<string, RouteKind> = new Map([
+  ["HTTP", "HTTPRoute"],
+  ["HTTPS", "HTTPRoute"],
+  ["TLS", "TLSRoute"],
+  ["TCP", "TCPRoute"],
+  ["UDP", "UDPRoute"],
+]);
+
+/** A listener could take these while SSH, the store, the API server or a component restarts. */
+function isReserved(port: number): boolean {
+  return [22, 2379, 2380, 6443].includes(port) || (port >= 10_248 && port <= 10_259);
+}
+
+export function ownerKind({ gateway, owner }: OwnedListener): "Gateway" | "ListenerSet" {
+  return owner === gateway ? "Gateway" : "ListenerSet";
+}
+
+/** @param listeners of two that conflict, the earlier one is served */
+export function planListeners(
+  listeners: readonly OwnedListener[],
+  context: ListenerContext,
+): PlannedListener[] {
+  const bySocket = new Map<string, PlannedListener[]>();
+  return listeners.map((one) => {
+    const earlier = bySocket.get(socketKey(one.listener)) ?? [];
+    const planned = planListener(one, conflictOf(one, earlier), context);
+    bySocket.set(socketKey(one.listener), earlier);
+    if (planned.isServed) earlier.push(planned);
+    return planned;
+  });
+}
+
+function planListener(
+  owned: OwnedListener,
+  conflict: Finding | undefined,
   context: ListenerContext,
 ): PlannedListener {
-  const isTls = listener.protocol === "HTTPS";
-  const refused = refusalOf(listener, context);
-  const kinds = listener.allowedRoutes?.kinds;
-  const takesRoutes = kinds === undefined || kinds.length === 0 ||
-    kinds.some(({ group = GROUP, kind }) => group === GROUP && kind === "HTTPRoute");
-  const isOther = kinds?.some(({ group = GROUP, kind }) => group !== GROUP || kind !== "HTTPRoute");
-  const references = isTls ? certificatesOf(gateway, listener, context) : { certificates: [] };
-  const unresolved: Finding | undefined = isOther === true
-    ? ["InvalidRouteKinds", "only HTTPRoutes are served"]
-    : references.problem;
-  const isServed = refused === undefined && (unresolved === undefined || isOther === true);
-  const programmed: Finding = isServed
-    ? ["Programmed", ""]
-    : ["Invalid", "see the other conditions"];
+  const { gateway, listener } = owned;
+  const { allowedRoutes: { kinds = [] } = {}, port, protocol, tls } = listener;
+  const usual = ROUTE_KINDS.get(protocol);
+  const usable = kinds.filter(({ group = GROUP, kind }) => group === GROUP && kind === usual);
+  const clients = protocol === "HTTPS" ? clientCheckOf(gateway, port, context) : undefined;
+  const isTerminating = protocol === "HTTPS" || (protocol === "TLS" && tls?.mode !== "Passthrough");
+  const references = isTerminating ? certificatesOf(owned, context) : { certificates: [] };
+  const refused = conflict ?? refusalOf(listener, context) ??
+    (clients?.check.ca === "" ? ["NoValidCACertificate", clients.problem?.[1] ?? ""] : undefined);
+  const unresolved: Finding | undefined = references.problem ?? clients?.problem ??
+    (usable.length < kinds.length
+      ? ["InvalidRouteKinds", `${protocol} listeners take only the kind ${usual}`]
+      : undefined);
+  const isServed = refused === undefined && references.problem === undefined;
+  const closed = isServed ? context.portProblems.get(socketKey(listener)) : undefined;
+  const invalid: Finding | undefined = isServed
+    ? closed === undefined ? undefined : ["Pending", closed]
+    : conflict ?? ["Invalid", "see the other conditions"];
   return {
-    gateway,
-    listener,
-    isTls,
+    ...owned,
     isServed,
-    takesRoutes,
-    certificates: references.certificates,
+    routeKind: kinds.length === 0 || usable.length > 0 ? usual : undefined,
+    certificates: references.certificates.map((one) => ({
+      ...one,
+      ...(clients && { clientCheck: clients.check }),
+      ...(protocol === "TLS" && { isStream: true }),
+    })),
+    clientCheck: clients?.check,
     conditions: [
-      conditionOf("Accepted", refused === undefined, refused ?? ["Accepted", ""]),
-      conditionOf("Programmed", isServed, programmed),
-      conditionOf("ResolvedRefs", unresolved === undefined, unresolved ?? ["ResolvedRefs", ""]),
-      conditionOf("Conflicted", false, ["NoConflicts", ""]),
+      conditionOf("Accepted", closed === undefined ? refused : ["PortUnavailable", closed]),
+      conditionOf("Programmed", invalid),
+      conditionOf("ResolvedRefs", unresolved),
+      {
+        ...conditionOf("Conflicted", conflict ?? ["NoConflicts", ""]),
+        status: conflict === undefined ? "False" : "True",
+      },
     ],
   };
 }
 
-export function conditionOf(type: string, isTrue: boolean, [reason, message]: Finding): Condition {
-  return { type, status: isTrue ? "True" : "False", reason, message };
+/** True without a problem, with its type as the reason. */
+export function conditionOf(type: string, problem?: Finding): Condition {
+  const [reason, message] = problem ?? [type, ""];
+  return { type, status: problem === undefined ? "True" : "False", reason, message };
+}
+
+/** @param earlier the served listeners of the same socket; all Gateways share the proxy's addresses */
+function conflictOf(
+  { gateway, listener }: OwnedListener,
+  earlier: readonly PlannedListener[],
+): Finding | undefined {
+  const { hostname = "", port, protocol } = listener;
+  const isTls = (name: string) => name === "HTTPS" || name === "TLS";
+  for (const { gateway: itsGateway, listener: other } of earlier) {
+    const isExclusive = protocol === "TCP" || protocol === "UDP";
+    if (
+      isExclusive || (other.protocol !== protocol && !(isTls(protocol) && isTls(other.protocol)))
+    ) {
+      return ["ProtocolConflict", `an earlier listener uses port ${port} for ${other.protocol}`];
+    }
+    const isMerged = itsGateway !== gateway && protocol !== "TLS" && other.protocol !== "TLS";
+    if (!isMerged && (other.hostname ?? "") === hostname) {
+      return ["HostnameConflict", `an earlier listener has the same hostname on port ${port}`];
+    }
+  }
+  return undefined;
 }
 
 function refusalOf(
   { port, protocol, tls }: Listener,
   { ports }: ListenerContext,
 ): Finding | undefined {
-  if (protocol !== "HTTP" && protocol !== "HTTPS") {
-    return ["UnsupportedProtocol", `${protocol} is not served, HTTP and HTTPS are`];
+  if (!ROUTE_KINDS.has(protocol)) {
+    const served = [...ROUTE_KINDS.keys()].join(", ");
+    return ["UnsupportedProtocol", `${protocol} is not served; served: ${served}`];
   }
-  if (!ports[protocol].includes(port)) {
-    const served = ports[protocol].join(" and ") || "none";
-    return ["PortUnavailable", `port ${port} is not served for ${protocol}; served: ${served}`];
+  if (protocol === "HTTP" || protocol === "HTTPS") {
+    if (!ports[protocol].includes(port)) {
+      const served = ports[protocol].join(" and ") || "none";
+      return ["PortUnavailable", `port ${port} is not served for ${protocol}; served: ${served}`];
+    }
+    if (protocol === "HTTP" || tls?.mode !== "Passthrough") return undefined;
+    return ["UnsupportedProtocol", "HTTPS can't be passed through: use the protocol TLS"];
   }
-  if (protocol === "HTTPS" && tls?.mode === "Passthrough") {
-    return ["UnsupportedProtocol", "TLS can't be passed through"];
-  }
-  return undefined;
+  if (protocol === "UDP") return undefined;
+  const isOwn = ports.HTTP.includes(port) || (protocol === "TCP" && ports.HTTPS.includes(port));
+  if (!isOwn && !isReserved(port)) return undefined;
+  return ["PortUnavailable", `port ${port} is reserved for the node's own programs: use another`];
 }
 
 function certificatesOf(
-  { metadata: { namespace: own = "" } }: Gateway,
-  { hostname = "", tls }: Listener,
-  { hasSecret, mayUse }: ListenerContext,
+  owned: OwnedListener,
+  { mayUse, secretOf }: ListenerContext,
 ): { readonly certificates: readonly CertificateRef[]; readonly problem?: Finding } {
+  const { listener: { hostname = "", tls }, owner: { metadata: { namespace: own = "" } } } = owned;
+  const problem = (...finding: Finding) => ({ certificates: [], problem: finding });
   const refs = tls?.certificateRefs ?? [];
   if (refs.length === 0) {
-    return {
-      certificates: [],
-      problem: ["InvalidCertificateRef", "the listener names no certificate"],
-    };
+    return problem("InvalidCertificateRef", "the listener names no certificate");
   }
+  const from = { kind: ownerKind(owned), namespace: own };
   const certificates: CertificateRef[] = [];
-  for (
-    const { group = "", kind = "Secret", name, namespace = own } of refs as readonly ObjectRef[]
-  ) {
-    const problem = (reason: string, message: string) => ({
-      certificates: [],
-      problem: [reason, message] as const,
-    });
-    if (namespace !== own && !mayUse(own, { namespace, name })) {
+  for (const { group = "", kind = "Secret", name, namespace = own } of refs) {
+    if (!mayUse(from, { kind: "Secret", namespace, name })) {
       return problem("RefNotPermitted", `no ReferenceGrant lets ${own} use ${namespace}/${name}`);
     }
-    if (group !== "" || kind !== "Secret" || !hasSecret(namespace, name)) {
+    if (group !== "" || kind !== "Secret" || secretOf(namespace, name) === undefined) {
       return problem("InvalidCertificateRef", `there is no Secret ${namespace}/${name}`);
     }
     certificates.push({ host: hostname.toLowerCase(), namespace, secret: name });
   }
   return { certificates };
+}
+
+/** True if an object of `namespace` can attach to one of the namespace `own`. */
+export function allowsNamespace(
+  { from, selector }: FromNamespaces,
+  { namespace = "", own }: { readonly namespace?: string; readonly own?: string },
+  { labelsOf }: Pick<ListenerContext, "labelsOf">,
+): boolean {
+  const parsed = from === "Selector" ? fromLabelSelector(selector ?? {}) : null;
+  return from === "All" || (from === "Same" && namespace === own) ||
+    (parsed !== null && matchesLabels(parsed, labelsOf(namespace)));
 }
 
 export type Attachment =
@@ -137,20 +221,19 @@ export type Attachment =
 
 /** Checks whether a route can attach to a listener, and for which hosts; "" = any. */
 export function attach(
-  route: HTTPRoute,
+  { kind, route }: { readonly kind: RouteKind; readonly route: RouteObject },
   ref: ParentRef,
-  { gateway, listener, takesRoutes }: PlannedListener,
-  { labelsOf }: ListenerContext,
+  { owner, listener, routeKind }: PlannedListener,
+  context: ListenerContext,
 ): Attachment {
-  const { metadata: { namespace = "" }, spec: { hostnames = [] } } = route;
+  const { metadata: { namespace }, spec: { hostnames = [] } } = route;
   if (ref.sectionName !== undefined && ref.sectionName !== listener.name) return { kind: "other" };
   if (ref.port !== undefined && ref.port !== listener.port) return { kind: "other" };
-  const { from = "Same", selector } = listener.allowedRoutes?.namespaces ?? {};
-  const parsed = from === "Selector" ? fromLabelSelector(selector ?? {}) : null;
-  const isAllowed = from === "All" ||
-    (from === "Same" && namespace === gateway.metadata.namespace) ||
-    (parsed !== null && matchesLabels(parsed, labelsOf(namespace)));
-  if (!isAllowed || !takesRoutes) return { kind: "refused", reason: "NotAllowedByListeners" };
+  const allowed = { from: "Same" as const, ...listener.allowedRoutes?.namespaces };
+  const own = owner.metadata.namespace;
+  if (kind !== routeKind || !allowsNamespace(allowed, { namespace, own }, context)) {
+    return { kind: "refused", reason: "NotAllowedByListeners" };
+  }
   const hosts = intersect(listener.hostname?.toLowerCase() ?? "", hostnames);
   if (hosts.length === 0) return { kind: "refused", reason: "NoMatchingListenerHostname" };
   return { kind: "hosts", hosts };

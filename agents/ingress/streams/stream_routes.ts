@@ -1,0 +1,30 @@
+/** PURE. Routes of connections and datagrams, which are forwarded without being read. */
+import type { WeightedBackend } from "../routes.ts";
+
+export interface StreamRoute {
+  /** `TCPRoute shop/db`, for people. */
+  readonly owner: string;
+  /** Server name of a TLS client; "" = any, `*.example.com` = any name below it. */
+  readonly host: string;
+  /** True if TLS ends here. */
+  readonly isTerminated: boolean;
+  readonly backends: readonly WeightedBackend[];
+}
+
+export interface StreamPort {
+  readonly protocol: "TCP" | "TLS" | "UDP";
+  readonly port: number;
+  /** Of two with the same host, the first one applies. */
+  readonly routes: readonly StreamRoute[];
+}
+
+/** `tcp 5432`: the same for listeners that would need the same socket. */
+export function socketKey({ port, protocol }: { port: number; protocol: string }): string {
+  return `${protocol === "UDP" ? "udp" : "tcp"} ${port}`;
+}
+
+/** The hosts that match a name, the most specific one first. */
+export function hostsOf(name: string): string[] {
+  const labels = name.split(".");
+  return [name, ...labels.slice(1).map((_, i) => ["*", ...labels.slice(i + 1)].join(".")), ""];
+}
