@@ -1,5 +1,6 @@
 /** Tests of the names of controllers in `--controllers`. */
 import assert from "node:assert/strict";
+import { controllerSettings } from "../flags/controller_manager_flags.ts";
 import { canonicalName, isWanted } from "./controller_names.ts";
 import { signingBy } from "./certificates/plan_certificate_signing.ts";
 import { controllerRows, wholeRows } from "./run.ts";
@@ -29,4 +30,14 @@ Deno.test("--controllers: every controller has a name by which it can be selecte
   const rows = [...controllerRows(config), ...wholeRows(config, [])];
   const unknown = rows.map(({ name }) => name).filter((name) => canonicalName(name) === undefined);
   assert.deepEqual(unknown, []);
+});
+
+Deno.test("--concurrent-disruption-syncs sets the workers of the disruption controller", () => {
+  const workers = (concurrentDisruptionSyncs: number) => {
+    const config = controllerSettings(
+      { controllers: ["disruption"], concurrentDisruptionSyncs } as never,
+    );
+    return controllerRows(config)[0].workers;
+  };
+  assert.deepEqual([1, 7].map(workers), [1, 7]);
 });

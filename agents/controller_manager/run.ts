@@ -22,7 +22,7 @@ import {
   type SigningConfig,
 } from "./certificates/plan_certificate_signing.ts";
 import { podCertificateCleaner } from "./certificates/plan_pod_certificate_cleaning.ts";
-import { trustBundlePublisher } from "./certificates/plan_trust_bundle.ts";
+import { trustBundlePublisher } from "./certificates/trust_bundle_publisher.ts";
 import { isWanted } from "./controller_names.ts";
 import { deploymentController } from "./apps/plan_deployment.ts";
 import { disruptionController } from "./apps/plan_disruption_budget.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { ObjectWorld } from "../../../tests/fakes/object_world.ts";
 import { clusterTrustBundles, podCertificateRequests } from "../../api/resources.ts";
 import { podCertificateCleaner } from "./plan_pod_certificate_cleaning.ts";
-import { trustBundlePublisher } from "./plan_trust_bundle.ts";
+import { trustBundlePublisher } from "./trust_bundle_publisher.ts";
 
 Deno.test("the API server's CA is published under its hash, restored, and replaces earlier CAs", () => {
   const [first, second] = ["abc", "next"].map(trustBundlePublisher);
