@@ -1,7 +1,7 @@
 /** `balsa compare`: scheduling policies on one workload, figure by figure. */
 import { integer } from "../../store/flags/flag_types.ts";
 import { defineCommand } from "./command.ts";
-import { DEMAND_FLAG, EXPERIMENT_FLAGS } from "../flags/experiment_flags.ts";
+import { DEMAND_FLAG, EXPERIMENT_FLAGS, QUOTAS_FLAG } from "../flags/experiment_flags.ts";
 import {
   CONTROLLERS_FLAGS,
   NAME_ONE_WORKLOAD,
@@ -18,7 +18,7 @@ export const command = defineCommand({
     "with the reason. The runs are those of balsa simulate.\n" +
     "Example: balsa compare --trace openb --demand 100 --policy default,packed.yaml,mine.ts",
   sections: {
-    "Workload": { ...WORKLOAD_FLAGS, ...DEMAND_FLAG, ...CONTROLLERS_FLAGS },
+    "Workload": { ...WORKLOAD_FLAGS, ...QUOTAS_FLAG, ...DEMAND_FLAG, ...CONTROLLERS_FLAGS },
     "Experiment": { ...EXPERIMENT_FLAGS.Experiment, "seeds": [seeds[0], "42..46", seeds[2]] },
     "Results": {
       ...EXPERIMENT_FLAGS.Results,

@@ -1,6 +1,6 @@
 /** `balsa simulate`: what scheduling policies make of a workload. */
 import { defineCommand } from "./command.ts";
-import { DEMAND_FLAG, EXPERIMENT_FLAGS } from "../flags/experiment_flags.ts";
+import { DEMAND_FLAG, EXPERIMENT_FLAGS, QUOTAS_FLAG } from "../flags/experiment_flags.ts";
 import {
   CONTROLLERS_FLAGS,
   NAME_ONE_WORKLOAD,
@@ -14,7 +14,7 @@ export const command = defineCommand({
     "clusters, and compares policies. The same files, flags and seeds give identical results.\n" +
     "Example: balsa simulate --nodes nodes.csv --pods pods.csv --policy best-fit,fgd --demand 130",
   sections: {
-    "Workload": { ...WORKLOAD_FLAGS, ...DEMAND_FLAG, ...CONTROLLERS_FLAGS },
+    "Workload": { ...WORKLOAD_FLAGS, ...QUOTAS_FLAG, ...DEMAND_FLAG, ...CONTROLLERS_FLAGS },
     ...EXPERIMENT_FLAGS,
   },
   check: (flags) => sourceOf(flags) === null ? [NAME_ONE_WORKLOAD] : [],

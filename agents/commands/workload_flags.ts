@@ -16,8 +16,8 @@ export const WORKLOAD_FLAGS = {
   "trace": [
     repeatable(path),
     "",
-    "files of a published trace, or their directory: Alibaba 2018 or openb, Azure packing 2020, " +
-    "Google 2019, Philly, scheduler_perf; plain, gzip or zstd",
+    "files of a published trace, or their directory: Alibaba 2018, openb, GFS or ASI, " +
+    "Azure packing 2020, Google 2019, Philly, scheduler_perf; plain, gzip or zstd",
   ],
   "part": [percent, "100", "use this % of the trace's nodes and pods, chosen at random"],
   "machines": [

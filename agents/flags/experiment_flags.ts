@@ -1,19 +1,10 @@
 /** Flags of the commands that run experiments. */
 import { file, integer, list, optional, path, single } from "../../store/flags/flag_types.ts";
 import { POLICIES } from "../simulation/policies/policies.ts";
-
-const MOST_SEEDS = 10_000;
+import { parseSeeds } from "../simulation/seeds.ts";
 
 /** `42`, `42,43` or `42..51`. */
-const seeds = list(single<readonly number[]>("N..N", (text) => {
-  const match = /^(\d{1,10})(?:\.\.(\d{1,10}))?$/.exec(text);
-  if (match === null) return { problem: "must be numbers such as 42 or 42..51" };
-  const first = Number(match[1]);
-  const last = Number(match[2] ?? first);
-  if (last < first) return { problem: "must begin with the lower number" };
-  if (last - first >= MOST_SEEDS) return { problem: `contains more than ${MOST_SEEDS} seeds` };
-  return { value: Array.from({ length: last - first + 1 }, (_, at) => first + at) };
-}));
+export const seeds = list(single("N..N", parseSeeds));
 
 export const positive = single<number>("NUMBER", (text) => {
   const value = Number(text);
@@ -38,7 +29,7 @@ export const DEMAND_FLAG = {
 } as const;
 
 const names = POLICIES.map(({ name }) => name);
-const policy = { ...path, placeholder: "NAME|PATH", completion: names };
+export const policy = { ...path, placeholder: "NAME|PATH", completion: names };
 
 export const EXPERIMENT_FLAGS = {
   "Experiment": {
@@ -66,7 +57,37 @@ export const EXPERIMENT_FLAGS = {
     ],
     "json": [file, "", "write all results to this file"],
     "csv": [file, "", "write one line per run to this file"],
+    "latex": [file, "", "write the comparison to this file as a LaTeX table"],
     "html": [file, "", "write a self-contained report with charts to this file"],
     "svg": [file, "", "write the charts to this directory"],
   },
+} as const;
+
+const part = single<{ readonly number: number; readonly count: number }>("N/M", (text) => {
+  const [, number, count] = /^(\d{1,6})\/(\d{1,6})$/.exec(text)?.map(Number) ?? [];
+  // Jobs and batch systems count from 0.
+  return count > 0 && number <= count
+    ? { value: { number: number || count, count } }
+    : { problem: "must be a part and the number of parts, such as 3/16" };
+});
+
+export const PART_FLAG = {
+  "part": [optional(part), "", "run only one of M equal parts of the runs; 0/M is the same as M/M"],
+} as const;
+
+export const CORES_FLAG = {
+  "cores": [optional(integer(1, 1024)), "", "number of runs at the same time (default: all cores)"],
+} as const;
+
+export const QUOTAS_FLAG = {
+  "quotas": [file, "", "limits of the pods' tenants: CSV with the columns tenant, gpus, cpus"],
+} as const;
+
+export const DATA_FLAG = {
+  "data": [
+    file,
+    "",
+    "directory that the experiment's data paths are relative to (default: that of its file); for " +
+    "beware-of-fragmentation, a clone of hkust-adsl/kubernetes-scheduler-simulator",
+  ],
 } as const;

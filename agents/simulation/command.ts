@@ -14,11 +14,19 @@ import { type LoadedWorkload, loadWorkload, type WorkloadSource } from "./load_w
 import { findMoves, formatMoves } from "./moved.ts";
 import { findPolicySource, nameApart } from "./policies/load_policy.ts";
 import { Progress } from "./progress.ts";
+import {
+  describePolicy,
+  describeProgram,
+  describeWorkload,
+  type Provenance,
+} from "./report/provenance.ts";
 import { type ResultFiles, writeResults } from "./report/write_results.ts";
 import type { RunResult } from "./run.ts";
 
 export interface SimulateOptions extends ResultFiles {
   readonly source: WorkloadSource;
+  /** Table of quotas; absent or null = none. */
+  readonly quotas?: string | null;
   readonly demand: number | null;
   readonly scale: number;
   /** Number of pods to explain that the first two policies place differently; null = none. */
@@ -81,10 +89,30 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
   const moves = options.moved === null ? null : await findMoves(experiment, runs, options.moved);
   const { command } = options;
   const { assumptions } = workload;
-  await writeResults(options, { runs, skippedRows: skipped.length, assumptions, command, moves });
+  const skippedRows = skipped.length;
+  const provenance = (options.json ?? options.html) === null
+    ? undefined
+    : await provenanceOf(options, experiment, skippedRows);
+  await writeResults(options, { runs, skippedRows, assumptions, command, moves, provenance });
   console.log(escapeControls(formatTable(compare(runs), options.isFull)));
   if (moves !== null) console.log(`\n${escapeControls(formatMoves(moves))}`);
   return runs.some((run) => problemOf(run) !== "") ? 1 : 0;
+}
+
+async function provenanceOf(
+  { source, quotas, policies, controllers }: SimulateOptions,
+  experiment: Experiment,
+  skippedRows: number,
+): Promise<Provenance> {
+  const settings = controllers ? { controllers } : undefined;
+  const workload = { ...experiment, name: "workload", source, quotas, skippedRows, settings };
+  return {
+    program: await describeProgram(),
+    policies: await Promise.all(
+      experiment.policies.map((it, at) => describePolicy(policies[at], it)),
+    ),
+    workloads: [await describeWorkload(workload)],
+  };
 }
 
 interface Loaded extends LoadedWorkload {
@@ -93,8 +121,13 @@ interface Loaded extends LoadedWorkload {
 
 /** Errors: rejects with StartupError, TextFileError, ApiError. */
 async function load(options: SimulateOptions): Promise<Loaded> {
-  const { controllers = false, source, demand, scale, moved } = options;
-  if (!controllers) return await loadWorkload(source);
+  const { controllers = false, source, demand, scale, moved, quotas } = options;
+  if (!controllers) return await loadWorkload(source, quotas);
+  if (quotas) {
+    throw new StartupError(
+      "--quotas can't be combined with --controllers; add ResourceQuotas to the objects",
+    );
+  }
   const other = demand !== null ? "--demand" : scale !== 1 ? "--scale" : moved ? "--moved" : null;
   if (other !== null) {
     throw new StartupError(

@@ -4,7 +4,8 @@
  */
 import { type Figure, FIGURES, problemOf } from "./figures.ts";
 import type { RunResult } from "./run.ts";
-import { deviationOf, type Estimate, estimate } from "./statistics.ts";
+import { ALPHA, holm, pValueOf } from "./significance.ts";
+import { deviationOf, type Estimate, estimate, meanOf } from "./statistics.ts";
 
 export interface Difference {
   /** Difference from the first policy, estimated over the seeds. */
@@ -14,10 +15,11 @@ export interface Difference {
    * difference, apart from rounding.
    */
   readonly effect: number | null;
-  /**
-   * "same" if the range includes 0, if the difference is below the table's precision, or if there
-   * is one seed.
-   */
+  /** Of the paired t-test; 1 if the difference is below the table's precision, or for one seed. */
+  readonly pValue: number;
+  /** Corrected for all comparisons that were made together (Holm). */
+  readonly adjustedPValue: number;
+  /** "same" unless the corrected p-value is significant. */
   readonly verdict: "better" | "worse" | "same";
 }
 
@@ -27,6 +29,8 @@ export interface ComparedFigure {
   readonly estimates: readonly Estimate[];
   /** One per policy except the first. */
   readonly differences: readonly Difference[];
+  /** Mean over the seeds of the best value that any policy could reach; null = unknown. */
+  readonly bound: number | null;
 }
 
 export interface Comparison {
@@ -40,8 +44,35 @@ export interface Comparison {
 }
 
 export function compare(runs: readonly RunResult[]): Comparison {
+  return compareAll([runs])[0];
+}
+
+/**
+ * Compares the policies on each of several workloads. All differences are one family of tests,
+ * except those of metrics in which two policies are equal for every seed.
+ * @param figures default: all
+ */
+export function compareAll(
+  workloads: readonly (readonly RunResult[])[],
+  figures: readonly Figure[] = FIGURES,
+): Comparison[] {
+  const comparisons = workloads.map((runs) => compareOne(runs, figures));
+  const tests = comparisons.flatMap(({ figures }) => figures)
+    .flatMap(({ figure, differences }) => differences.map((it) => [figure, it] as const))
+    .filter(([, { estimate }]) => estimate.low !== 0 || estimate.high !== 0);
+  holm(tests.map(([, { pValue }]) => pValue)).forEach((adjustedPValue, at) => {
+    const [{ better }, difference] = tests[at];
+    const isBetter = difference.estimate.mean > 0 === (better === "higher");
+    const verdict = adjustedPValue > ALPHA ? "same" : isBetter ? "better" : "worse";
+    Object.assign(difference, { adjustedPValue, verdict });
+  });
+  return comparisons;
+}
+
+/** Without verdicts. */
+function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Comparison {
   const byPolicy = [...Map.groupBy(runs, ({ policy }) => policy)];
-  const figures = FIGURES.filter(({ of }) => runs.every((run) => of(run) !== undefined));
+  const figures = all.filter(({ of }) => runs.every((run) => of(run) !== undefined));
   return {
     policies: byPolicy.map(([policy]) => policy),
     seeds: byPolicy[0]?.[1].length ?? 0,
@@ -52,27 +83,45 @@ export function compare(runs: readonly RunResult[]): Comparison {
       return {
         figure,
         estimates: [first, ...others].map(estimate),
-        differences: others.map((values) => differ(figure, first, values)),
+        differences: others.map((values) => differ(first, values)),
+        bound: boundOf(figure, runs),
       };
     }),
   };
 }
 
+/** Metrics whose trivial bound, 0, would say nothing. */
+const UNBOUNDED = ["nodes_used", "energy_kwh", "completion_mean_seconds"];
+
+/** Of each seed, the bound that holds for all policies. */
+function boundOf({ name, better }: Figure, runs: readonly RunResult[]): number | null {
+  const otherwise = UNBOUNDED.includes(name) ? NaN : better === "higher" ? 100 : 0;
+  const loosest = better === "higher" ? Math.max : Math.min;
+  const bound = meanOf(
+    [...Map.groupBy(runs, ({ seed }) => seed).values()].map((runs) =>
+      loosest(...runs.map(({ bounds }) => bounds?.[name] ?? otherwise))
+    ),
+  );
+  return Number.isNaN(bound) ? null : bound;
+}
+
 /** Rounding error of sums of floating-point numbers, relative to the largest value. */
 const ROUNDING = 1e-9;
+/** Half of the last digit, by the number of decimals. */
+const PRECISIONS = [0.5, 0.05, 0.005, 0.0005];
 
-function differ(figure: Figure, first: readonly number[], values: readonly number[]): Difference {
+/** @returns the difference without a verdict */
+export function differ(first: readonly number[], values: readonly number[]): Difference {
   const differences = values.map((value, at) => value - first[at]);
   const range = estimate(differences);
   const size = Math.max(...values.map(Math.abs), ...first.map(Math.abs));
   const deviation = deviationOf(differences);
-  const isSame = differences.length < 2 || range.low <= 0 && range.high >= 0 ||
-    Math.abs(range.mean) < 10 ** -digitsOf(size) / 2;
-  const isHigher = range.mean > 0;
   return {
     estimate: range,
     effect: deviation <= size * ROUNDING ? null : range.mean / deviation,
-    verdict: isSame ? "same" : isHigher === (figure.better === "higher") ? "better" : "worse",
+    pValue: Math.abs(range.mean) < PRECISIONS[digitsOf(size)] ? 1 : pValueOf(differences),
+    adjustedPValue: 1,
+    verdict: "same",
   };
 }
 

@@ -81,8 +81,8 @@ Deno.test("names of policies are escaped in tables and pages", () => {
   assert.match(table, /^energy kWh +1 +1 =$/m);
   assert.doesNotMatch(table, /preemptions/);
   const full = formatTable(compare(runs), true);
-  assert.match(full, /^GPU allocated % .* ±\d\.\d\d +\+ \d+\.\d$/m);
-  assert.match(full, /^preemptions +0 +0 +=$/m);
+  assert.match(full, /^GPU allocated % .* ±\d\.\d\d +\+ \d+\.\d +100$/m);
+  assert.match(full, /^preemptions +0 +0 += +0$/m);
 });
 
 Deno.test("rounding errors and differences below the table's precision count as equal", () => {

@@ -1,21 +1,16 @@
 /** Several policies and seeds on one trace, on every core. Results don't depend on how many. */
 import type { TimedObject } from "./controllers/timeline.ts";
 import { loadPolicy, type PolicySource } from "./policies/load_policy.ts";
-import { resample, scale } from "./resample.ts";
+import { type Sampling, workloadOf } from "./resample.ts";
 import { type DecisionWatch, run, type RunResult, typicalPodsIn } from "./run.ts";
-import type { Workload } from "./workload.ts";
 
-export interface Experiment {
-  readonly trace: Workload;
+export { workloadOf };
+
+type ClusterModule = typeof import("./controllers/run.ts");
+
+export interface Experiment extends Sampling {
   readonly policies: readonly PolicySource[];
   readonly seeds: readonly number[];
-  /**
-   * GPUs to request, % of all: pods are sampled from the trace until then; null = use the trace
-   * unchanged.
-   */
-  readonly demandPercent: number | null;
-  /** Average number of copies of each pod. */
-  readonly scale: number;
   /**
    * Objects for the controllers, which replace the trace's pods; absent = run without controllers.
    */
@@ -51,19 +46,11 @@ export async function runTask(
   const typicalPods = typicalPodsIn(experiment.trace);
   if (experiment.cluster !== undefined) {
     // Imported on demand, because the API server and the controllers are most of the program.
-    const { runCluster } = await import("./controllers/run.ts");
+    const { runCluster } = await import("./controllers/run.ts" as string) as ClusterModule;
     const { trace: workload, cluster } = experiment;
     return await runCluster({ workload, ...cluster, policy, seed, typicalPods });
   }
   return run({ workload: workloadOf(experiment, seed), policy, seed, typicalPods, watch });
-}
-
-/** The workload of a seed, which is the same for all policies. */
-export function workloadOf(experiment: Experiment, seed: number): Workload {
-  const { trace, demandPercent } = experiment;
-  return demandPercent === null
-    ? scale(trace, experiment.scale, seed)
-    : resample(trace, demandPercent, seed);
 }
 
 /**
@@ -79,46 +66,58 @@ export async function runExperiment(
   kept: ResultStore | null = null,
 ): Promise<RunResult[]> {
   const tasks = tasksOf(experiment);
-  const results: RunResult[] = new Array(tasks.length);
-  let next = 0;
-  let done = 0;
-  const work = async () => {
-    const worker = new SimulationWorker(experiment);
-    try {
-      for (let at = next++; at < tasks.length; at = next++) {
-        const known = kept?.find(tasks[at]);
-        results[at] = known ?? await worker.run(tasks[at]);
-        if (known === undefined) await kept?.add(results[at]);
-        onProgress(++done);
-      }
-    } finally {
-      worker.stop();
-    }
-  };
-  await Promise.all(Array.from({ length: Math.min(cores, tasks.length) }, work));
-  return results;
+  const results = tasks.map((task) => kept?.find(task));
+  const open = [...results.keys()].filter((at) => results[at] === undefined);
+  let done = tasks.length - open.length;
+  using pool = new WorkerPool(cores);
+  await pool.run(experiment, open.map((at) => tasks[at]), async (result, at) => {
+    results[open[at]] = result;
+    await kept?.add(result);
+    onProgress(++done);
+  });
+  return results as RunResult[];
 }
 
-/** A thread that runs tasks one at a time. */
-class SimulationWorker {
-  readonly #worker = new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
+/** Threads that are reused from one experiment to the next, with the code that they compiled. */
+export class WorkerPool implements Disposable {
+  readonly #workers: Worker[] = [];
+  readonly #cores: number;
 
-  constructor(experiment: Experiment) {
-    this.#worker.postMessage(experiment);
+  constructor(cores: number) {
+    this.#cores = cores;
   }
 
-  run(task: Task): Promise<RunResult> {
-    return new Promise((resolve, reject) => {
-      this.#worker.onmessage = ({ data }) => resolve(data);
-      this.#worker.onerror = (event) => {
-        event.preventDefault();
-        reject(event.error ?? new Error(event.message));
-      };
-      this.#worker.postMessage(task);
-    });
+  /** @param onResult called in the order of completion, with the index of the task */
+  async run(
+    experiment: Experiment,
+    tasks: readonly Task[],
+    onResult: (result: RunResult, at: number) => void | Promise<void>,
+  ): Promise<void> {
+    let next = 0;
+    const work = async (_: unknown, index: number) => {
+      const worker = this.#workers[index] ??= new Worker(new URL("./worker.ts", import.meta.url), {
+        type: "module",
+      });
+      worker.postMessage(experiment);
+      for (let at = next++; at < tasks.length; at = next++) {
+        await onResult(await runOn(worker, tasks[at]), at);
+      }
+    };
+    await Promise.all(Array.from({ length: Math.min(this.#cores, tasks.length) }, work));
   }
 
-  stop(): void {
-    this.#worker.terminate();
+  [Symbol.dispose](): void {
+    for (const worker of this.#workers) worker.terminate();
   }
+}
+
+function runOn(worker: Worker, task: Task): Promise<RunResult> {
+  return new Promise((resolve, reject) => {
+    worker.onmessage = ({ data }) => resolve(data);
+    worker.onerror = (event) => {
+      event.preventDefault();
+      reject(event.error ?? new Error(event.message));
+    };
+    worker.postMessage(task);
+  });
 }

@@ -5,11 +5,18 @@ export interface Figure {
   /** Column name in CSV files. */
   readonly name: string;
   readonly title: string;
+  /** `figures_test.ts` has an example of each. */
+  readonly definition: string;
   readonly unit: string;
   readonly better: "higher" | "lower";
+  /** True if only workloads with spot pods have it. */
+  readonly isOfSpot?: true;
   /** Absent if the metric doesn't apply to a run, such as GPUs without GPU nodes. */
   readonly of: (run: RunResult) => number | undefined;
 }
+
+/** The definition of "over time" in those of the metrics. */
+export const TIME_OF_MEANS = "Time runs from the first arrival to the last event of a run.";
 
 const percent = (part: number) => 100 * part;
 
@@ -17,6 +24,9 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "gpu_allocated_percent",
     title: "GPU allocated",
+    definition: "Requested GPU capacity of the pods on nodes, divided by the capacity of all " +
+      "GPUs. Mean over time; with a demand, mean over the arrivals in its last whole " +
+      "percent.",
     unit: "%",
     better: "higher",
     of: ({ isUntimed, means, samples }) => {
@@ -27,6 +37,11 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "gpu_fragmented_percent",
     title: "GPU fragmented",
+    definition: "Free GPU capacity that a typical pod can't use, averaged over typical pods by " +
+      "their frequency, divided by the capacity of all GPUs. Of a node, a pod can't use" +
+      " GPUs with less room than its share; it can use none if it requests no GPU, or " +
+      "if the node lacks the CPUs, GPUs or model for it. Typical pods are the most " +
+      "frequent kinds that make up 95 % of the trace. Averaged like GPU allocated.",
     unit: "%",
     better: "lower",
     of: ({ isUntimed, means, samples }) => {
@@ -37,6 +52,8 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "cpu_allocated_percent",
     title: "CPU allocated",
+    definition: "CPU requests of the pods on nodes, divided by the allocatable CPUs of all nodes." +
+      " Mean over time; with a demand, the final value.",
     unit: "%",
     better: "higher",
     of: ({ means }) => percent(means.cpuAllocated),
@@ -44,6 +61,7 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "memory_allocated_percent",
     title: "memory allocated",
+    definition: "The same as CPU allocated, for memory.",
     unit: "%",
     better: "higher",
     of: ({ means }) => percent(means.memoryAllocated),
@@ -51,6 +69,8 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "unschedulable_pods",
     title: "unschedulable pods",
+    definition: "Pods that are pending when the run ends, including those that a quota holds " +
+      "back.",
     unit: "",
     better: "lower",
     of: ({ unschedulable }) => unschedulable,
@@ -58,6 +78,8 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "waiting_mean_seconds",
     title: "waiting, mean",
+    definition: "Mean time that a pod was pending before its last start, in total if it " +
+      "restarted. Pods that never started are not counted.",
     unit: "s",
     better: "lower",
     of: ({ waitingSeconds }) => waitingSeconds.mean,
@@ -65,6 +87,7 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "waiting_p50_seconds",
     title: "waiting, p50",
+    definition: "The smallest waiting time that 50 % of the started pods don't exceed.",
     unit: "s",
     better: "lower",
     of: ({ waitingSeconds }) => waitingSeconds.p50,
@@ -72,6 +95,7 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "waiting_p90_seconds",
     title: "waiting, p90",
+    definition: "The smallest waiting time that 90 % of the started pods don't exceed.",
     unit: "s",
     better: "lower",
     of: ({ waitingSeconds }) => waitingSeconds.p90,
@@ -79,6 +103,7 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "waiting_p99_seconds",
     title: "waiting, p99",
+    definition: "The smallest waiting time that 99 % of the started pods don't exceed.",
     unit: "s",
     better: "lower",
     of: ({ waitingSeconds }) => waitingSeconds.p99,
@@ -86,6 +111,7 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "completion_mean_seconds",
     title: "completion (arrival to end), mean",
+    definition: "Mean time from a pod's arrival to its end, of the pods that ended.",
     unit: "s",
     better: "lower",
     of: ({ completionSeconds }) => completionSeconds.count > 0 ? completionSeconds.mean : undefined,
@@ -93,6 +119,7 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "nodes_used",
     title: "nodes used (mean)",
+    definition: "Nodes with at least one pod. Mean over time; with a demand, the final value.",
     unit: "",
     better: "lower",
     of: ({ means }) => means.nodesUsed,
@@ -100,6 +127,8 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "imbalance_percent",
     title: "imbalance of CPU",
+    definition: "Population standard deviation of the nodes' CPU allocation, in percentage " +
+      "points. Mean over time; with a demand, the final value.",
     unit: "%",
     better: "lower",
     of: ({ means }) => percent(means.imbalance),
@@ -107,6 +136,8 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "preemptions",
     title: "preemptions",
+    definition: "Evictions of pods for pods with a higher priority. All pods of an evicted gang " +
+      "count.",
     unit: "",
     better: "lower",
     of: ({ preemptions }) => preemptions,
@@ -114,9 +145,49 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "energy_kwh",
     title: "energy",
+    definition: "Estimated power of all nodes, integrated over time. A processor has 32 CPUs and " +
+      "draws 120 W if requests need it, otherwise 15 W. A GPU with a pod draws the full" +
+      " power of its model, otherwise its idle power: 70 and 10 W for a T4, 250 and 25 " +
+      "W for unknown models.",
     unit: "kWh",
     better: "lower",
     of: ({ energyKwh, isUntimed }) => isUntimed ? undefined : energyKwh,
+  },
+  {
+    name: "guaranteed_waiting_mean_seconds",
+    title: "waiting of non-spot pods, mean",
+    definition: "Mean waiting time of the pods that are not spot pods.",
+    unit: "s",
+    better: "lower",
+    isOfSpot: true,
+    of: ({ spot }) => spot?.guaranteedWaitingSeconds,
+  },
+  {
+    name: "spot_waiting_mean_seconds",
+    title: "waiting of spot pods, mean",
+    definition: "Mean waiting time of the spot pods.",
+    unit: "s",
+    better: "lower",
+    isOfSpot: true,
+    of: ({ spot }) => spot?.waitingSeconds,
+  },
+  {
+    name: "spot_evicted_percent",
+    title: "spot pods evicted",
+    definition: "Spot pods that were evicted at least once, divided by those that started.",
+    unit: "%",
+    better: "lower",
+    isOfSpot: true,
+    of: ({ spot }) => spot && percent(spot.evicted),
+  },
+  {
+    name: "lost_gpu_hours",
+    title: "work lost to evictions",
+    definition: "GPUs of each evicted pod, times the hours that it had run since its last start.",
+    unit: "GPU h",
+    better: "lower",
+    isOfSpot: true,
+    of: ({ spot }) => spot?.lostGpuHours,
   },
 ];
 
@@ -135,4 +206,12 @@ export function problemOf(run: RunResult): string {
     } %: the policy placed pods on nodes without room for them`;
   }
   return "";
+}
+
+/** @returns the metrics that apply to a run, by name */
+export function metricsOf(run: RunResult): Record<string, number> {
+  return Object.fromEntries(FIGURES.flatMap(({ name, of }) => {
+    const value = of(run);
+    return value === undefined ? [] : [[name, value]];
+  }));
 }

@@ -6,7 +6,7 @@ import type { Estimate } from "./statistics.ts";
 /**
  * One line per metric, one column per policy; several seeds add ranges and differences from the
  * first policy.
- * @param isFull with effect sizes, and with metrics that are 0 for every policy or don't apply
+ * @param isFull with effect sizes and bounds, and with metrics that are 0 for every policy or don't apply
  */
 export function formatTable(comparison: Comparison, isFull = false): string {
   const { policies, problems, seeds, figures } = comparison;
@@ -22,28 +22,30 @@ export function formatTable(comparison: Comparison, isFull = false): string {
         ? [text, formatEffect(difference)]
         : [`${text} ${MARKS[difference.verdict]}`];
     }),
+    ...isFull ? [formatBound(it.bound)] : [],
   ]);
   if (isFull) {
     const known = new Set(figures.map(({ figure }) => figure));
     for (const [at, figure] of FIGURES.entries()) {
       const cells = policies.flatMap((_, at) => at > 0 && hasEffects ? ["-", ""] : ["-"]);
-      if (!known.has(figure)) rows.splice(at, 0, [nameOf(figure), ...cells]);
+      if (known.has(figure) || figure.isOfSpot) continue;
+      rows.splice(at, 0, [nameOf(figure), ...cells, "-"]);
     }
   }
   const heads = policies.flatMap((policy, at) => {
     const name = problems[at] === "" ? policy : `${policy} (failed)`;
     return at > 0 && hasEffects ? [name, "effect"] : [name];
   });
-  const table = alignColumns([["", ...heads], ...rows]);
+  const table = alignColumns([["", ...heads, ...isFull ? ["bound"] : []], ...rows]);
   if (!hasRanges) return table;
   const marks = `+ better, - worse than ${
     policies[0]
-  }, = no significant difference over ${seeds} seeds (95 %)`;
+  }, = no significant difference over ${seeds} seeds (95 %, with Holm's correction)`;
   const note = comparison.isSampled ? "" : `\n${SAME_WORKLOAD}`;
   return `${table}\n\n${marks}${hasEffects ? EFFECT : ""}${note}`;
 }
 
-function nameOf({ title, unit }: Figure): string {
+export function nameOf({ title, unit }: Figure): string {
   return `${title} ${unit}`.trimEnd();
 }
 
@@ -52,7 +54,8 @@ export const SAME_WORKLOAD =
   "all seeds run the same workload and only decide between equal nodes: " +
   "ranges do not show how results vary with the workload";
 
-const EFFECT = "\neffect: the mean difference from seed to seed, in standard deviations";
+const EFFECT = "\neffect: the mean difference from seed to seed, in standard deviations" +
+  "\nbound: no policy can be better";
 
 /** `+ 4.1`, or only a mark if every seed shows the same difference. */
 function formatEffect({ effect, verdict }: Difference): string {
@@ -60,7 +63,7 @@ function formatEffect({ effect, verdict }: Difference): string {
 }
 
 /** Aligns the first column to the left, the others to the right. */
-function alignColumns(lines: readonly (readonly string[])[]): string {
+export function alignColumns(lines: readonly (readonly string[])[]): string {
   const widths = lines[0].map((_, at) => Math.max(...lines.map((line) => line[at].length)));
   return lines.map((line) =>
     line.map((cell, at) => at === 0 ? cell.padEnd(widths[at]) : cell.padStart(widths[at]))
@@ -68,7 +71,11 @@ function alignColumns(lines: readonly (readonly string[])[]): string {
   ).join("\n");
 }
 
-const MARKS = { better: "+", worse: "-", same: "=" } as const;
+export const MARKS = { better: "+", worse: "-", same: "=" } as const;
+
+export function formatBound(bound: number | null): string {
+  return bound === null ? "-" : formatEstimate({ mean: bound, low: bound, high: bound });
+}
 
 /** True if any policy has a value other than 0. */
 export function isTelling({ estimates }: ComparedFigure): boolean {

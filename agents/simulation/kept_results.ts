@@ -70,6 +70,7 @@ async function fingerprintOf(experiment: Experiment): Promise<string> {
     demandPercent,
     scale,
     ...cluster ? [cluster] : [],
+    ...trace.quotas ? [[...trace.quotas]] : [],
   ]);
   const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text));
   return new Uint8Array(hash).toHex();

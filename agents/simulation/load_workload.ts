@@ -12,6 +12,7 @@ import { type ReadEvents, readEvents } from "./recording/format.ts";
 import { toWorkload } from "./recording/to_workload.ts";
 import { type ManifestFile, readManifests } from "./traces/manifests.ts";
 import { openb, OPENB_NODES, OPENB_PODS } from "./traces/openb.ts";
+import { readQuotas } from "./traces/quotas.ts";
 import { readTrace, type TraceOptions } from "./traces/read_trace.ts";
 import { type LoadedTrace, WorkloadBuilder } from "./traces/workload_builder.ts";
 import type { SkippedRow, Workload } from "./workload.ts";
@@ -40,8 +41,14 @@ export interface LoadedWorkload {
 const RECORDING_START_BYTES = 100;
 const LARGEST_MANIFEST = 1024 * 2 ** 20;
 
-/** Errors: rejects with StartupError, TextFileError, ApiError. */
-export async function loadWorkload(source: WorkloadSource): Promise<LoadedWorkload> {
+/**
+ * @param quotas table of quotas; null = none
+ * Errors: rejects with StartupError, TextFileError, ApiError.
+ */
+export async function loadWorkload(
+  source: WorkloadSource,
+  quotas: string | null = null,
+): Promise<LoadedWorkload> {
   const loaded = await load(source);
   const { nodes, nodeChanges = [], pods } = loaded.workload;
   const missing: "nodes" | "pods" | "" = nodes.length + nodeChanges.length === 0
@@ -52,7 +59,14 @@ export async function loadWorkload(source: WorkloadSource): Promise<LoadedWorklo
   if (missing !== "") {
     throw emptyWorkload(source, missing, loaded.skipped);
   }
-  return { ...loaded, workload: withSlices(loaded.workload) };
+  const workload = withSlices(loaded.workload);
+  if (quotas === null) return { ...loaded, workload };
+  const skipped = [...loaded.skipped];
+  const read = await named(
+    "--quotas",
+    () => readQuotas(quotas, workload, (it) => skipped.push(it)),
+  );
+  return { workload: { ...workload, quotas: read }, skipped };
 }
 
 export function emptyWorkload(
@@ -124,7 +138,7 @@ export async function readRecording(file: string): Promise<ReadEvents> {
 }
 
 /** True if a file has the format of `balsa record` and `balsa trace`. */
-async function isRecording(path: string): Promise<boolean> {
+export async function isRecording(path: string): Promise<boolean> {
   try {
     using file = await Deno.open(path);
     const start = new Uint8Array(RECORDING_START_BYTES);

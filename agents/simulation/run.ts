@@ -14,9 +14,12 @@ import {
   type TypicalPod,
   typicalPodsOf,
 } from "../../scheduler/mod.ts";
+import { Admission } from "./admission.ts";
+import { boundsOf } from "./bounds.ts";
 import { type ClusterMeans, ClusterMeter } from "./cluster_meter.ts";
 import { Departures } from "./departures.ts";
 import { type GpuSample, GpuSampler } from "./gpu_samples.ts";
+import { PodTimes, type SpotResult } from "./pod_times.ts";
 import type { Policy } from "./policies/policies.ts";
 import { gpuMilliOf } from "./resample.ts";
 import { type Spread, spreadOf } from "./statistics.ts";
@@ -45,7 +48,7 @@ export interface RunResult {
   readonly unschedulable: number;
   /** Pods evicted for ones with a higher priority; each arrives again. */
   readonly preemptions: number;
-  /** From a pod's arrival to its binding. */
+  /** The time that each pod was pending, for those that started. */
   readonly waitingSeconds: Spread;
   /** From the arrival of a pod to its end, for those that ended. */
   readonly completionSeconds: Spread;
@@ -63,16 +66,24 @@ export interface RunResult {
   /** See `Workload`; absent = false. */
   readonly isSampled?: boolean;
   readonly isUntimed?: boolean;
+  /** Absent without spot pods. */
+  readonly spot?: SpotResult;
+  /** See `boundsOf`. */
+  readonly bounds?: Readonly<Record<string, number>>;
 }
 
 const PROFILE = "default-scheduler";
 
+const typicalByPods = new WeakMap<Workload["pods"], readonly TypicalPod[]>();
+
 /** The most frequent pods of a trace. */
-export function typicalPodsIn({ pods }: Workload): TypicalPod[] {
-  return typicalPodsOf(pods.map(({ spec }) => ({
+export function typicalPodsIn({ pods }: Workload): readonly TypicalPod[] {
+  const typical = typicalByPods.get(pods) ?? typicalPodsOf(pods.map(({ spec }) => ({
     cpuMilli: spec.nonzeroCpuMilli,
     gpu: spec.gpu ?? null,
   })));
+  typicalByPods.set(pods, typical);
+  return typical;
 }
 
 export function run(input: RunInput): RunResult {
@@ -87,7 +98,8 @@ class Run {
   readonly #departures: Departures;
   /** Cached per spec: comparing specs costs more than a decision. */
   readonly #templates = new Map<PodSpecRow, PodTemplate>();
-  readonly #waited: number[] = [];
+  readonly #admission: Admission;
+  readonly #times: PodTimes;
   readonly #completed: number[] = [];
   readonly #unplaced = new Set<string>();
   readonly #placements: string[];
@@ -96,6 +108,8 @@ class Run {
   readonly #followers = new Map<string, number[]>();
   /** Arrival times of pods that waited for another pod's end. */
   readonly #arrivals = new Map<number, number>();
+  /** Pods that lost their node, and are not in the queue again yet. */
+  readonly #stopped: number[] = [];
   #preemptions = 0;
   #problem = "";
 
@@ -104,10 +118,12 @@ class Run {
     this.#input = input;
     this.#placements = new Array(workload.pods.length).fill("");
     this.#departures = new Departures(workload.pods.length);
+    this.#admission = new Admission(workload);
+    this.#times = new PodTimes(workload.pods);
     // Without changes, a retry has the same result.
     const queue = { patienceMs: Infinity };
     const onProblem = (message: string) => void (this.#problem ||= message);
-    const profile = policy.profile({ typicalPods, onProblem });
+    const profile = policy.profile({ typicalPods, onProblem, isPreemptive: workload.isPreemptive });
     this.#scheduler = new Scheduler({ profiles: [profile], seed, queue });
     for (const node of workload.nodes) this.#scheduler.setNode(node, 0);
     const everyNode = [...workload.nodes, ...workload.nodeChanges?.map(({ node }) => node) ?? []];
@@ -160,12 +176,17 @@ class Run {
     return this.#unplaced.size === 0 ? Infinity : this.#scheduler.queue.nextTickMs();
   }
 
-  /** Evictions free resources immediately, so the pod that caused them is retried. */
+  /**
+   * Evictions free resources immediately, so the pod that caused them is retried. Its victims
+   * return only after that: otherwise they could take the room again, without end.
+   */
   #schedule(now: number): void {
     for (;;) {
       const actions = this.#scheduler.plan(now, Infinity);
       for (const action of actions) this.#perform(action, now);
-      if (!actions.some((it) => it.kind === "reject" && it.victims.length > 0)) return;
+      if (actions.some((it) => it.kind === "reject" && it.victims.length > 0)) continue;
+      if (this.#stopped.length === 0) return;
+      this.#submit(this.#stopped.splice(0), now);
     }
   }
 
@@ -176,7 +197,7 @@ class Run {
     else if (table.rowOf(name) >= 0) {
       const pods = [...table.podsAt(table.rowOf(name))];
       this.#scheduler.removeNode(name, now);
-      for (const pod of pods) this.#startOver(pod, now);
+      for (const pod of pods) this.#startOver(this.#runningWith(pod), now);
     }
     this.#meter.checkAgain();
   }
@@ -190,12 +211,27 @@ class Run {
       watch.tell(at, account({ table, profile, pod: this.#rowOf(at), nominations, seed }));
     }
     this.#unplaced.add(uid);
-    this.#scheduler.setPending(this.#rowOf(at), PROFILE, now);
+    this.#times.pend(at, now);
+    this.#submit(this.#admission.arrive(at), now);
+  }
+
+  /** @param pods whole jobs */
+  #submit(pods: readonly number[], now: number): void {
+    let last: string | undefined;
+    for (const at of pods) {
+      const { gang } = this.#podAt(at);
+      if (gang !== undefined && gang !== last) {
+        this.#scheduler.setGroup(gang, { minCount: this.#admission.jobOf(at).length }, now);
+      }
+      last = gang;
+      this.#scheduler.setPending(this.#rowOf(at), PROFILE, now);
+    }
   }
 
   #depart(at: number, now: number): void {
     this.#completed.push(now - this.#arrivalOf(at));
     this.#scheduler.removePod(String(at), now);
+    this.#submit(this.#admission.end(at), now);
   }
 
   #perform(action: Action, now: number): void {
@@ -209,21 +245,31 @@ class Run {
     this.#scheduler.setAssigned(pod, action.nodeName, now);
     this.#unplaced.delete(pod.uid);
     this.#placements[at] = action.nodeName;
-    this.#waited.push(now - this.#arrivalOf(at));
+    this.#times.start(at, now);
     if (durationMillis !== null) this.#departures.add(at, now + durationMillis);
   }
 
   #evict(pod: PodRow, now: number): void {
-    this.#preemptions++;
-    this.#startOver(pod, now);
+    const pods = this.#runningWith(pod);
+    this.#preemptions += pods.length;
+    for (const at of pods) this.#times.evict(at, now);
+    this.#startOver(pods, now);
   }
 
-  /** Replaces the pod, like its controller would. */
-  #startOver({ uid }: PodRow, now: number): void {
-    this.#departures.remove(Number(uid));
-    this.#scheduler.removePod(uid, now);
-    this.#unplaced.add(uid);
-    this.#scheduler.setPending(this.#rowOf(Number(uid)), PROFILE, now);
+  /** @returns the pods of a pod's job; none if they have been restarted already */
+  #runningWith({ uid }: PodRow): readonly number[] {
+    return this.#unplaced.has(uid) ? [] : this.#admission.jobOf(Number(uid));
+  }
+
+  /** Replaces the pods of a job, like its controller would. */
+  #startOver(pods: readonly number[], now: number): void {
+    for (const at of pods) {
+      this.#departures.remove(at);
+      this.#scheduler.removePod(String(at), now);
+      this.#unplaced.add(String(at));
+      this.#times.pend(at, now);
+      this.#stopped.push(at);
+    }
   }
 
   #arrivalOf(at: number): number {
@@ -235,24 +281,25 @@ class Run {
   }
 
   #rowOf(at: number): PodRow {
-    const { name, spec } = this.#podAt(at);
+    const { name, spec, gang = "" } = this.#podAt(at);
     let template = this.#templates.get(spec);
     if (template === undefined) {
       template = this.#scheduler.templates.intern(spec);
       this.#templates.set(spec, template);
     }
-    return { ...EMPTY_POD, uid: String(at), name, template };
+    return { ...EMPTY_POD, uid: String(at), name, template, group: gang };
   }
 
   #result(): RunResult {
     const { policy, seed, workload } = this.#input;
-    return {
+    const spot = this.#times.spot();
+    const result = {
       policy: policy.name,
       seed,
       pods: workload.pods.length,
       unschedulable: this.#unplaced.size,
       preemptions: this.#preemptions,
-      waitingSeconds: spreadOf(this.#waited.map((millis) => millis / 1000)),
+      waitingSeconds: spreadOf(this.#times.waitingSeconds()),
       completionSeconds: spreadOf(this.#completed.map((millis) => millis / 1000)),
       means: workload.isUntimed ? this.#meter.current() : this.#meter.means(),
       mostNodesUsed: this.#meter.mostNodesUsed,
@@ -262,6 +309,8 @@ class Run {
       samples: this.#sampler?.samples() ?? [],
       isSampled: workload.isSampled ?? false,
       isUntimed: workload.isUntimed ?? false,
+      ...(spot && { spot }),
     };
+    return { ...result, bounds: boundsOf(workload, result) };
   }
 }

@@ -81,6 +81,6 @@ export function estimate(values: readonly number[]): Estimate {
 /** @returns the standard deviation of a sample */
 export function deviationOf(values: readonly number[]): number {
   const mean = meanOf(values);
-  const squares = values.reduce((sum, value) => sum + (value - mean) ** 2, 0);
+  const squares = values.reduce((sum, value) => sum + (value - mean) * (value - mean), 0);
   return values.length < 2 ? 0 : Math.sqrt(squares / (values.length - 1));
 }

@@ -10,6 +10,18 @@ export interface SimulatedPod {
   readonly durationMillis: number | null;
   /** Name of a pod that must end first: then a Job creates the next one. */
   readonly after?: string;
+  /** Pods of a gang start together, and restart together if one of them loses its node. */
+  readonly gang?: string;
+  /** Owner of the quota that the pod counts against. */
+  readonly tenant?: string;
+  /** True if the pod uses spare capacity: it has a low priority and counts against no quota. */
+  readonly isSpot?: boolean;
+}
+
+/** The most that a tenant's admitted pods can request together; Infinity = no limit. */
+export interface Quota {
+  readonly gpuMilli: number;
+  readonly cpuMilli: number;
 }
 
 export interface NodeChange {
@@ -26,6 +38,10 @@ export interface Workload {
   readonly nodeChanges?: readonly NodeChange[];
   /** Sorted by arrival. */
   readonly pods: readonly SimulatedPod[];
+  /** By tenant; other tenants have no limit. */
+  readonly quotas?: ReadonlyMap<string, Quota>;
+  /** True if policies that only score nodes preempt too, as priorities are part of the workload. */
+  readonly isPreemptive?: boolean;
   /** Values that the trace does not publish, and their replacements. */
   readonly assumptions?: readonly string[];
   /** True if the seed sampled these pods from a trace; otherwise all seeds share one workload. */

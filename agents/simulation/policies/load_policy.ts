@@ -8,9 +8,10 @@ import {
   type SchedulingPolicy,
 } from "../../../scheduler/mod.ts";
 import { readTextFile } from "../../machine/text_file.ts";
-import { parseSchedulerConfig } from "../../kube_scheduler/config.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { GPU_FILTERS, POLICIES, type Policy, withGpuShare } from "./policies.ts";
+
+type ConfigModule = typeof import("../../kube_scheduler/config.ts");
 
 /** Source of a policy, in a form that can be sent to another thread. */
 export type PolicySource =
@@ -24,17 +25,26 @@ export type PolicySource =
  * Errors: rejects with StartupError, TextFileError.
  */
 export async function findPolicySource(text: string): Promise<PolicySource> {
+  const source = await locatePolicy(text);
+  await loadPolicy(source);
+  return source;
+}
+
+/** Like `findPolicySource`, but runs no code of a module. */
+export async function locatePolicy(text: string): Promise<PolicySource> {
   if (POLICIES.some(({ name }) => name === text)) {
     return { kind: "builtIn", name: text, policy: text };
   }
   const extension = extname(text).toLowerCase();
   const name = basename(text, extname(text));
   if (/^\.(ts|js|mjs)$/.test(extension)) {
-    const source = { kind: "module", name, url: pathToFileURL(resolve(text)).href } as const;
-    await loadPolicy(source);
-    return source;
+    return { kind: "module", name, url: pathToFileURL(resolve(text)).href };
   }
   if (/^\.(ya?ml|json)$/.test(extension)) {
+    // Imported on demand: the processes of `balsa evaluate` start faster without it.
+    const { parseSchedulerConfig } = await import(
+      "../../kube_scheduler/config.ts" as string
+    ) as ConfigModule;
     const parsed = parseSchedulerConfig(await readTextFile(text));
     if (parsed.kind !== "ok") {
       throw new StartupError(`--policy ${text}: ${parsed.problems.join("; ")}`);
@@ -76,12 +86,12 @@ export async function loadPolicy(source: PolicySource): Promise<Policy> {
       return {
         name,
         description: "",
-        profile: ({ onProblem }) => ({
+        profile: ({ onProblem, isPreemptive = false }) => ({
           plugins: [createCustomPolicy(policy, ({ message }) => onProblem(message))],
           filters: policy.filter ? [...GPU_FILTERS, CUSTOM_POLICY] : GPU_FILTERS,
           scores: policy.score || policy.scoreRows ? [{ name: CUSTOM_POLICY, weight: 1 }] : [],
           ties: "first",
-          preemption: false,
+          preemption: isPreemptive,
         }),
       };
     }

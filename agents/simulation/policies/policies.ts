@@ -4,6 +4,8 @@ import { buildProfile, type ProfileConfig, type TypicalPod } from "../../../sche
 export interface PolicyInput {
   /** The most frequent pods of the workload. */
   readonly typicalPods: readonly TypicalPod[];
+  /** See `Workload`. */
+  readonly isPreemptive?: boolean;
   /** Called when a policy fails; its result is ignored then. */
   readonly onProblem: (message: string) => void;
 }
@@ -30,11 +32,11 @@ export const GPU_FILTERS: readonly string[] = withGpuShare();
 
 /** A single score decides; the first of equal nodes is selected. */
 function by(score: string): (input: PolicyInput) => ProfileConfig {
-  return ({ typicalPods }) => ({
+  return ({ typicalPods, isPreemptive = false }) => ({
     filters: GPU_FILTERS,
     scores: [{ name: score, weight: 1 }],
     ties: "first",
-    preemption: false,
+    preemption: isPreemptive,
     args: { GpuFragmentation: { typicalPods } },
   });
 }
@@ -57,10 +59,10 @@ export const POLICIES: readonly Policy[] = [
   {
     name: "random",
     description: "any node with sufficient resources, and any GPU",
-    profile: () => ({
+    profile: ({ isPreemptive = false }) => ({
       filters: GPU_FILTERS,
       scores: [],
-      preemption: false,
+      preemption: isPreemptive,
       args: { GpuShare: { selection: "random" } },
     }),
   },
@@ -89,7 +91,12 @@ export const POLICIES: readonly Policy[] = [
   {
     name: "first-fit",
     description: "the first node with sufficient resources",
-    profile: () => ({ filters: GPU_FILTERS, scores: [], ties: "first", preemption: false }),
+    profile: ({ isPreemptive = false }) => ({
+      filters: GPU_FILTERS,
+      scores: [],
+      ties: "first",
+      preemption: isPreemptive,
+    }),
   },
   {
     name: "fgd",

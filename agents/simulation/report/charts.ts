@@ -30,16 +30,21 @@ export function chartsOf(runs: readonly RunResult[]): NamedChart[] {
   ];
 }
 
-/** One line per policy: means over seeds, with their range. */
-function linesOf(runs: readonly RunResult[], valueOf: (sample: GpuSample) => number): Line[] {
+/** One line per policy, between two demands: means over seeds, with their range. */
+export function linesOf(
+  runs: readonly RunResult[],
+  valueOf: (sample: GpuSample) => number,
+  from = 0,
+  to = Infinity,
+): Line[] {
   return [...Map.groupBy(runs, ({ policy }) => policy)].map(([name, runs]) => {
-    const length = Math.min(...runs.map(({ samples }) => samples.length));
+    const length = Math.min(to + 1, ...runs.map(({ samples }) => samples.length));
     return {
       name,
       points: Array.from({ length }, (_, x) => {
         const { mean, low, high } = estimate(runs.map(({ samples }) => valueOf(samples[x])));
         return { x, y: mean, low, high };
-      }),
+      }).slice(from),
     };
   });
 }

@@ -11,11 +11,16 @@ export interface Line {
   }[];
 }
 
-export interface Chart {
+export interface Titles {
   readonly title: string;
   readonly xTitle: string;
   readonly yTitle: string;
+}
+
+export interface Chart extends Titles {
   readonly lines: readonly Line[];
+  /** True if the y axis includes 0. */
+  readonly fromZero?: boolean;
 }
 
 const WIDTH = 720;
@@ -25,48 +30,68 @@ const RIGHT = 150;
 const TOP = 36;
 const BOTTOM = 44;
 
+export const PLOT = { left: LEFT, right: WIDTH - RIGHT, top: TOP, bottom: HEIGHT - BOTTOM };
+
 /** Colours for readers with colour blindness (Okabe and Ito), and dashes for print. */
 const COLOURS = ["#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#999933"];
 const DASHES = ["", "6 3", "2 2", "8 3 2 3"];
 
 /** Text and grid use the reader's colour scheme. */
 const STYLE = "text{font:12px system-ui,sans-serif;fill:#222}.grid{stroke:#ddd}" +
-  "@media(prefers-color-scheme:dark){text{fill:#ddd}.grid{stroke:#444}}";
+  ".ink{stroke:#222}" +
+  "@media(prefers-color-scheme:dark){text{fill:#ddd}.grid{stroke:#444}.ink{stroke:#ddd}}";
 
-export function lineChart({ title, xTitle, yTitle, lines }: Chart): string {
-  const points = lines.flatMap((line) => line.points);
-  const xs = scaleOf(points.map(({ x }) => x), LEFT, WIDTH - RIGHT);
-  const ys = scaleOf(
-    points.flatMap(({ y, low = y, high = y }) => [low, high]),
-    HEIGHT - BOTTOM,
-    TOP,
-  );
-  const middle = (LEFT + WIDTH - RIGHT) / 2;
+export function lineChart(chart: Chart): string {
+  const points = chart.lines.flatMap((line) => line.points);
+  const xs = scaleOf(points.map(({ x }) => x), LEFT, PLOT.right);
+  const heights = points.flatMap(({ y, low = y, high = y }) => [low, high]);
+  const ys = scaleOf(chart.fromZero ? [0, ...heights] : heights, PLOT.bottom, TOP);
+  return frame(chart, ys, [
+    ...xs.ticks.map((x) =>
+      `<text x="${xs.at(x)}" y="${PLOT.bottom + 18}" text-anchor="middle">${x}</text>`
+    ),
+    ...chart.lines.map((line, at) => drawLine(line, at, xs.at, ys.at)),
+  ]);
+}
+
+/** The SVG document with titles and the y axis around some content. */
+export function frame(
+  { title, xTitle, yTitle }: Titles,
+  ys: Scale,
+  content: readonly string[],
+): string {
+  const middle = (LEFT + PLOT.right) / 2;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img">`,
     `<title>${escapeXml(title)}</title><style>${STYLE}</style>`,
-    `<text x="${LEFT}" y="20" font-weight="bold">${escapeXml(title)}</text>`,
+    `<text x="${LEFT}" y="20" style="font-weight:bold">${escapeXml(title)}</text>`,
     ...ys.ticks.map((y) =>
-      `<path class="grid" d="M${LEFT} ${ys.at(y)}H${WIDTH - RIGHT}"/>` +
+      `<path class="grid" d="M${LEFT} ${ys.at(y)}H${PLOT.right}"/>` +
       `<text x="${LEFT - 6}" y="${ys.at(y)}" dy="4" text-anchor="end">${y}</text>`
-    ),
-    ...xs.ticks.map((x) =>
-      `<text x="${xs.at(x)}" y="${HEIGHT - BOTTOM + 18}" text-anchor="middle">${x}</text>`
     ),
     `<text x="${middle}" y="${HEIGHT - 8}" text-anchor="middle">${escapeXml(xTitle)}</text>`,
     `<text transform="translate(14 ${HEIGHT / 2})rotate(-90)" text-anchor="middle">${
       escapeXml(yTitle)
     }</text>`,
-    ...lines.map((line, at) => drawLine(line, at, xs.at, ys.at)),
+    ...content,
     "</svg>",
   ].join("\n");
 }
 
 type Place = (value: number) => number;
 
+interface Scale {
+  readonly ticks: readonly number[];
+  readonly at: Place;
+}
+
+export function colourOf(index: number): string {
+  return COLOURS[index % COLOURS.length];
+}
+
 function drawLine({ name, points }: Line, index: number, x: Place, y: Place): string {
-  const colour = COLOURS[index % COLOURS.length];
-  const dash = DASHES[Math.floor(index / COLOURS.length) % DASHES.length];
+  const colour = colourOf(index);
+  const dash = DASHES[index % DASHES.length];
   const path = points.map((it, at) => `${at === 0 ? "M" : "L"}${x(it.x)} ${y(it.y)}`).join("");
   const upper = points.map((it) => `${x(it.x)} ${y(it.high ?? it.y)}`);
   const lower = points.toReversed().map((it) => `${x(it.x)} ${y(it.low ?? it.y)}`);
@@ -82,11 +107,11 @@ function drawLine({ name, points }: Line, index: number, x: Place, y: Place): st
 }
 
 /** Round ticks for all values, and the mapping from values to positions. */
-function scaleOf(values: readonly number[], from: number, to: number) {
+export function scaleOf(values: readonly number[], from: number, to: number): Scale {
   const least = values.reduce((a, b) => Math.min(a, b), Infinity);
   const most = values.reduce((a, b) => Math.max(a, b), -Infinity);
-  const [low, high] = least === Infinity ? [0, 1] : [least, Math.max(most, least + 1e-9)];
-  const step = niceStep((high - low) / 5);
+  const [low, high] = least === Infinity ? [0, 1] : [least, most - least > 1e-9 ? most : least + 1];
+  const step = niceStep((high - low) / 9);
   const first = Math.floor(low / step) * step;
   const last = Math.ceil(high / step) * step;
   const count = Math.round((last - first) / step);
@@ -101,7 +126,8 @@ function scaleOf(values: readonly number[], from: number, to: number) {
 
 /** @returns 1, 2 or 5 times a power of ten */
 function niceStep(least: number): number {
-  const power = 10 ** Math.floor(Math.log10(least));
+  // Without `**` and logarithms, whose last digit depends on the platform.
+  const power = Number(least.toExponential().replace(/.*e/, "1e"));
   return [1, 2, 5, 10].map((factor) => factor * power).find((step) => step >= least * 0.999)!;
 }
 

@@ -1,6 +1,7 @@
 /** Results of an experiment, as every kind of report takes them. */
 import type { Moves } from "../moved.ts";
 import type { RunResult } from "../run.ts";
+import type { Provenance } from "./provenance.ts";
 
 export interface Results {
   readonly runs: readonly RunResult[];
@@ -10,6 +11,7 @@ export interface Results {
   readonly assumptions?: readonly string[];
   /** The command line. */
   readonly command: string;
+  readonly provenance?: Provenance;
   /** null = not requested. */
   readonly moves?: Moves | null;
 }

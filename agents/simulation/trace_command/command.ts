@@ -41,6 +41,9 @@ export async function synthesiseCommand(
 async function load(source: WorkloadSource): Promise<Workload> {
   const { workload, skipped } = await loadWorkload(source);
   for (const line of describeSkipped(skipped)) console.error(line);
+  if (workload.pods.some(({ gang, tenant, isSpot }) => gang || tenant || isSpot)) {
+    console.error("note: the new file has priorities, but no gangs, tenants and spot pods");
+  }
   return workload;
 }
 

@@ -3,7 +3,7 @@
  * Source: Alibaba's cluster-trace-gpu-v2023; hkust-adsl/kubernetes-scheduler-simulator, data/.
  */
 import { GPU_MILLI, type ScalarAmount } from "../../../scheduler/mod.ts";
-import type { Row, TableLayout } from "./table.ts";
+import { type Row, type TableLayout, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat } from "./trace_format.ts";
 import { MEBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";
 
@@ -28,6 +28,11 @@ export const OPENB_PODS: TableLayout = {
     "creation_time",
     "deletion_time",
     "scheduled_time",
+    // Users can add these.
+    "gang",
+    "priority",
+    "spot",
+    "tenant",
   ],
   required: ["name", "cpu_milli", "memory_mib", "num_gpu", "gpu_milli"],
   hasHeader: true,
@@ -50,7 +55,11 @@ export const openb: TraceFormat = {
         count > 0 ? { gpus: { count, model: row.text("model") } } : {},
       ));
     });
-    await eachRow(input, OPENB_PODS, (row) => builder.addPod(podOf(row)));
+    await eachRow(input, OPENB_PODS, (row) => {
+      const pod = podOf(row);
+      builder.addPod(pod);
+      if (pod.priority !== undefined) builder.preempt();
+    });
   },
 };
 
@@ -61,6 +70,12 @@ function migAmounts(row: Row): readonly ScalarAmount[] {
     const name = `nvidia.com/mig-${profile.replaceAll("_", ".")}`;
     return amount === 0 ? [] : [{ name, amount }];
   });
+}
+
+function isSpot(text: string): boolean {
+  if (/^(|0|false|no)$/i.test(text)) return false;
+  if (/^(1|true|yes)$/i.test(text)) return true;
+  throw new Unreadable(`spot is ${JSON.stringify(text)}, not true or false`);
 }
 
 function podOf(row: Row): TracedPod {
@@ -76,6 +91,10 @@ function podOf(row: Row): TracedPod {
     memoryBytes: row.whole("memory_mib") * MEBIBYTE,
     scalars: migAmounts(row),
     ...(count > 0 && milli > 0 && { gpu: { count, milli, models } }),
+    gang: row.text("gang"),
+    tenant: row.text("tenant"),
+    priority: row.optionalWhole("priority") ?? undefined,
+    isSpot: isSpot(row.text("spot")),
     arrivalMillis: (arrivalSeconds ?? 0) * 1000,
     durationMillis: endSeconds === null || startSeconds === null
       ? null

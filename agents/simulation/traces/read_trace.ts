@@ -3,6 +3,8 @@ import { basename, join } from "node:path";
 import { fileProblem } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { alibaba2018 } from "./alibaba_2018.ts";
+import { alibabaAsi } from "./alibaba_asi.ts";
+import { alibabaGfs } from "./alibaba_gfs.ts";
 import { azurePacking2020 } from "./azure_packing_2020.ts";
 import { google2019 } from "./google_2019.ts";
 import { openb } from "./openb.ts";
@@ -16,6 +18,8 @@ import { type LoadedTrace, type ReadOptions, WorkloadBuilder } from "./workload_
 export const FORMATS: readonly TraceFormat[] = [
   openb,
   alibaba2018,
+  alibabaGfs,
+  alibabaAsi,
   azurePacking2020,
   google2019,
   philly,
@@ -45,6 +49,20 @@ export async function readTrace(
   paths: readonly string[],
   { machines, workload, ...options }: TraceOptions,
 ): Promise<LoadedTrace> {
+  const { format, files } = await findTrace(paths);
+  const builder = new WorkloadBuilder(options);
+  await format.read({ files, builder, machines, workload });
+  const { assumptions } = format;
+  return { ...builder.finish(), ...(assumptions && { assumptions }) };
+}
+
+/**
+ * @returns the format of a trace, and its files by the name of their table
+ * Errors: rejects with StartupError, TextFileError.
+ */
+export async function findTrace(
+  paths: readonly string[],
+): Promise<{ readonly format: TraceFormat; readonly files: ReadonlyMap<string, string[]> }> {
   const files = new Map<string, string[]>();
   const formats = new Map<TraceFormat, string>();
   for (const path of paths) {
@@ -71,22 +89,44 @@ export async function readTrace(
       }; choose one trace`,
     );
   }
-  const builder = new WorkloadBuilder(options);
-  await first[0].read({ files, builder, machines, workload });
-  const { assumptions } = first[0];
-  return { ...builder.finish(), ...(assumptions && { assumptions }) };
+  return { format: first[0], files };
 }
 
 const KNOWN = `files are recognised by their names: ${
   FORMATS.flatMap(({ tables }) => tables.map(({ name }) => name)).join(", ")
 }`;
 
+/**
+ * @returns the files in a directory and its subdirectories, sorted; for a file, itself
+ * Errors: rejects with StartupError.
+ */
+export async function filesBelow(path: string): Promise<string[]> {
+  try {
+    if (!(await Deno.stat(path)).isDirectory) return [path];
+    const files: string[] = [];
+    for await (const { name, isDirectory } of Deno.readDir(path)) {
+      files.push(...isDirectory ? await filesBelow(join(path, name)) : [join(path, name)]);
+    }
+    return files.sort();
+  } catch (error) {
+    if (error instanceof StartupError) throw error;
+    throw new StartupError(`${path}: ${fileProblem(error as Error)}`);
+  }
+}
+
+/** Subdirectories that are read too: those of partitioned tables. */
+const PARTITION = /^(asi_opensource_\w+_hourly|day=\d+|hour=\d+)$/;
+
 /** @returns null if the path is not a directory */
 async function filesIn(path: string): Promise<string[] | null> {
   try {
     if (!(await Deno.stat(path)).isDirectory) return null;
-    const names = (await Array.fromAsync(Deno.readDir(path))).filter((entry) => !entry.isDirectory);
-    return names.map(({ name }) => join(path, name)).sort();
+    const files: string[] = [];
+    for await (const { name, isDirectory } of Deno.readDir(path)) {
+      if (!isDirectory) files.push(join(path, name));
+      else if (PARTITION.test(name)) files.push(...await filesBelow(join(path, name)));
+    }
+    return files.sort();
   } catch (error) {
     throw new StartupError(`${path}: ${fileProblem(error as Error)}`);
   }
@@ -95,7 +135,9 @@ async function filesIn(path: string): Promise<string[] | null> {
 async function findTable(file: string): Promise<FoundTable | null> {
   const all = FORMATS.flatMap((format) => format.tables.map((table) => ({ format, table })));
   const name = basename(file).toLowerCase();
-  const byName = all.find(({ table }) => name.includes(table.name));
+  // A partition has the name of its table in a directory: TABLE/day=0/hour=00/part-000.parquet.
+  const partitioned = /([^/]+)(\/(day|hour)=\d+)+\/[^/._][^/]*$/.exec(file)?.[1] ?? "";
+  const byName = all.find(({ table }) => name.includes(table.name) || partitioned === table.name);
   if (byName !== undefined) return byName;
   for await (const chunk of readContent(file)) {
     if (begins(chunk, SQLITE)) return all.find(({ format }) => format === azurePacking2020)!;

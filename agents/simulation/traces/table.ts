@@ -1,11 +1,13 @@
 /**
- * Reads the tables of traces, CSV or JSON, as published or as saved by other programs: with other
+ * Reads the tables of traces, CSV, JSON or Parquet, as published or as saved by other programs: with other
  * separators, titles above the header, or reordered columns. Reports rows that it can't read.
  */
 import { readCsv } from "../../api/text/csv.ts";
 import type { SkippedRow } from "../workload.ts";
 import { type JsonObject, ObjectSplitter } from "./json_objects.ts";
 import { readLines } from "./trace_lines.ts";
+
+type ParquetModule = typeof import("./parquet.ts");
 
 export interface TableLayout {
   /** The publisher's file name; it identifies files whose names contain it. */
@@ -139,6 +141,15 @@ export async function readTable(
       onSkipped({ file, line, reason: error.message.replace(/^line \d+: /, "") });
     }
   };
+  if (/\.parquet$/i.test(file)) {
+    const { readParquet } = await import("./parquet.ts" as string) as ParquetModule;
+    const places = new Map(layout.columns.map((name, at) => [name, at]));
+    let line = 0;
+    for await (const rows of readParquet(file, layout)) {
+      for (const fields of rows) attempt(++line, () => new Row(places, fields));
+    }
+    return;
+  }
   let read: ((lines: readonly string[]) => void) | null = null;
   let isJson = false;
   const objects = new ObjectSplitter();

@@ -28,9 +28,9 @@ export interface TraceInput {
 export async function eachRow(
   { files, builder }: TraceInput,
   table: TableLayout,
-  onRow: (row: Row) => void,
+  onRow: (row: Row, path: string) => void,
 ): Promise<void> {
   for (const path of files.get(table.name) ?? []) {
-    await readTable(path, table, onRow, builder.skip);
+    await readTable(path, table, (row) => onRow(row, path), builder.skip);
   }
 }

@@ -1,0 +1,50 @@
+/** `balsa evaluate`: the score of one policy, as JSON. */
+import { boolean, choice, integer, optional } from "../../store/flags/flag_types.ts";
+import { policy, seeds } from "../flags/experiment_flags.ts";
+import { seconds } from "../flags/types.ts";
+import { FIGURES } from "../simulation/figures.ts";
+import { defineCommand } from "./command.ts";
+import { checkStudyFlags, STUDY_FLAGS, studyOf } from "./experiment/study_flags.ts";
+
+export const command = defineCommand({
+  description:
+    "Runs a policy in a process with time and memory limits, and prints one line of JSON: its score\n" +
+    "(higher is better), or why it failed; then the exit code is 1. Held-out workloads are used only\n" +
+    "with --held-out, so that a search can't adapt to them.\n" +
+    "Example: balsa evaluate mine.ts --experiment experiment.yaml --held-out --baseline fgd",
+  operands: ["POLICY"],
+  sections: {
+    "Workloads": {
+      ...STUDY_FLAGS,
+      "held-out": [boolean, "false", "use the held-out workloads instead of the others"],
+      "seeds": [seeds, "", "seeds of random choices (default: the experiment's, or 42..51)"],
+    },
+    "Score": {
+      "metric": [
+        optional(choice(FIGURES.map(({ name }) => name), "NAME")),
+        "",
+        "metric to score, a column of simulate --csv (default: the experiment's)",
+      ],
+      "baseline": [optional(policy), "", "also run this policy, and report the differences"],
+    },
+    "Limits": {
+      "time-limit": [seconds, "10m", "time for all runs of a policy", "timeSeconds"],
+      "memory-limit": [
+        integer(128, 1_000_000),
+        "2048",
+        "MiB of memory for the policy and the simulation",
+        "memoryMib",
+      ],
+    },
+  },
+  check: checkStudyFlags,
+  async run(flags, [policy]) {
+    const { evaluate } = await import("../simulation/evaluate/evaluate.ts");
+    const given = await studyOf(flags);
+    const seeds = flags.seeds.length > 0 ? [...new Set(flags.seeds.flat())] : given.seeds;
+    const study = { ...given, seeds, metric: flags.metric ?? given.metric };
+    const evaluation = await evaluate(policy, { ...flags, study });
+    console.log(JSON.stringify(evaluation));
+    return evaluation.failure === null ? 0 : 1;
+  },
+});

@@ -1,0 +1,48 @@
+/** Bar charts as standalone SVG: one group of bars per category, one bar per series. */
+import type { Estimate } from "../statistics.ts";
+import { colourOf, escapeXml, frame, PLOT, scaleOf, type Titles } from "./line_chart.ts";
+
+export interface BarChart extends Titles {
+  readonly categories: readonly string[];
+  readonly series: readonly {
+    readonly name: string;
+    /** One per category; `reference` is drawn as a diamond. */
+    readonly bars: readonly (Estimate & { readonly reference?: number })[];
+  }[];
+  /** Legend of the diamonds. */
+  readonly referenceName?: string;
+}
+
+export function barChart(chart: BarChart): string {
+  const { categories, series, referenceName } = chart;
+  const values = series.flatMap(({ bars }) => bars.flatMap((it) => [it.high, it.reference ?? 0]));
+  const ys = scaleOf([0, ...values], PLOT.bottom, PLOT.top);
+  const group = (PLOT.right - PLOT.left) / categories.length;
+  const width = group / (series.length + 1);
+  const round = (x: number) => Number(x.toFixed(1));
+  const legendY = (index: number) => PLOT.top + 8 + 20 * index;
+  const legend = (index: number, name: string) =>
+    `<text x="${PLOT.right + 38}" y="${legendY(index)}" dy="4">${escapeXml(name)}</text>`;
+  const diamond = (x: number, y: number) =>
+    `<path d="M${x} ${round(y - 4)}l4 4-4 4-4-4Z" fill="#fff" stroke="#000"/>`;
+  return frame(chart, ys, [
+    ...categories.map((name, at) =>
+      `<text x="${round(PLOT.left + group * (at + 0.5))}" y="${PLOT.bottom + 18}" ` +
+      `text-anchor="middle">${escapeXml(name)}</text>`
+    ),
+    ...series.flatMap(({ name, bars }, index) => [
+      ...bars.map(({ mean, low, high, reference }, at) => {
+        const x = round(PLOT.left + group * at + width * (index + 1));
+        return `<path d="M${x} ${ys.at(0)}V${ys.at(mean)}" stroke="${colourOf(index)}" ` +
+          `stroke-width="${round(0.9 * width)}"/>` +
+          `<path class="ink" d="M${x} ${ys.at(Math.max(0, low))}V${ys.at(high)}"/>` +
+          (reference === undefined ? "" : diamond(x, ys.at(reference)));
+      }),
+      `<path d="M${PLOT.right + 12} ${legendY(index)}h20" stroke="${colourOf(index)}" ` +
+      `stroke-width="10"/>${legend(index, name)}`,
+    ]),
+    ...referenceName === undefined ? [] : [
+      diamond(PLOT.right + 22, legendY(series.length)) + legend(series.length, referenceName),
+    ],
+  ]);
+}

@@ -1,0 +1,65 @@
+/** PURE. Tables of reports in each format. All cells are text, whatever characters they contain. */
+import { alignColumns } from "../format_table.ts";
+import { escapeXml } from "./line_chart.ts";
+
+export interface Table {
+  readonly caption: string;
+  readonly head: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+  /** Columns that are aligned to the left; default: the first. */
+  readonly textColumns?: readonly number[];
+}
+
+export function tableAsText({ caption, head, rows }: Table): string {
+  return `${alignColumns([head, ...rows])}\n\n${caption.replace(/(?<=\.) (?=[A-Z+])/g, "\n")}`;
+}
+
+export function tableAsHtml({ caption, head, rows, textColumns = [0] }: Table): string {
+  const line = (tag: string, cells: readonly string[]) =>
+    `<tr>${
+      cells.map((cell, at) =>
+        `<${tag}${textColumns.includes(at) ? ' class="text"' : ""}>${escapeXml(cell)}</${tag}>`
+      ).join("")
+    }</tr>`;
+  const lines = [line("th", head), ...rows.map((row) => line("td", row))];
+  return `<div class="scroll"><table>${lines.join("\n")}</table></div><p>${escapeXml(caption)}</p>`;
+}
+
+/** A floating table that needs no packages. */
+export function tableAsLatex({ caption, head, rows, textColumns = [0] }: Table): string {
+  // After `\\`, LaTeX would take `[` and `*` as options; `escapeLatex` puts them in braces.
+  const line = (cells: readonly string[]) => `${cells.map(escapeLatex).join(" & ")} \\\\`;
+  const columns = head.map((_, at) => textColumns.includes(at) ? "l" : "r").join("");
+  return [
+    "\\begin{table*}",
+    "\\centering\\footnotesize",
+    `\\caption{${escapeLatex(caption)}}`,
+    `\\begin{tabular}{${columns}}`,
+    "\\hline",
+    line(head),
+    "\\hline",
+    ...rows.map(line),
+    "\\hline",
+    "\\end{tabular}",
+    "\\end{table*}\n",
+  ].join("\n");
+}
+
+const LATEX: Readonly<Record<string, string>> = {
+  "\\": "\\textbackslash{}",
+  "~": "\\textasciitilde{}",
+  "^": "\\textasciicircum{}",
+  "<": "\\textless{}",
+  ">": "\\textgreater{}",
+  "|": "\\textbar{}",
+  "±": "$\\pm$",
+  "[": "{[}",
+  "]": "{]}",
+  "*": "{*}",
+};
+
+function escapeLatex(text: string): string {
+  return text.replace(/\p{Cc}/gu, " ")
+    .replace(/[\\~^<>|±[\]*&%$#_{}]/g, (mark) => LATEX[mark] ?? `\\${mark}`)
+    .replace(/(?<=^| )-(?=\d|$)/g, "$-$");
+}

@@ -1,0 +1,78 @@
+/** PURE. Checks whether the ranking of policies on the first workload holds on the others. */
+import { differ } from "../compare.ts";
+import type { Figure } from "../figures.ts";
+import type { Table } from "../report/tables.ts";
+import type { RunResult } from "../run.ts";
+import { ALPHA, holm } from "../significance.ts";
+import { meanOf } from "../statistics.ts";
+
+export interface Ranking {
+  readonly workload: string;
+  /** One per policy; 1 = the best. Policies with equal means share a rank. */
+  readonly ranks: readonly number[];
+  /** Kendall's tau-b with the first workload: 1 = the same order; null = all policies are equal. */
+  readonly tau: number | null;
+  /** Pairs in which the worse policy of the first workload is significantly better here. */
+  readonly reversals: readonly (readonly [better: string, worse: string])[];
+}
+
+/** @returns one for each workload that has the metric */
+export function rankingsOf(
+  workloads: ReadonlyMap<string, readonly RunResult[]>,
+  { of, better }: Figure,
+): Ranking[] {
+  const all = [...workloads].filter(([, runs]) => runs.every((run) => of(run) !== undefined))
+    .map(([workload, runs]) => {
+      const byPolicy = Map.groupBy(runs, ({ policy }) => policy);
+      const sign = better === "higher" ? 1 : -1;
+      const scores = [...byPolicy.values()].map((runs) => runs.map((run) => sign * of(run)!));
+      const means = scores.map(meanOf);
+      const ranks = means.map((mean) => 1 + means.filter((other) => other > mean).length);
+      return { workload, policies: [...byPolicy.keys()], scores, ranks };
+    });
+  if (all.length === 0) return [];
+  const { policies, ranks: first } = all[0];
+  const pairs = policies.flatMap((_, a) => policies.slice(0, a).map((_, b) => [b, a] as const));
+  const adjusted = holm(
+    all.slice(1).flatMap(({ scores }) =>
+      pairs.map(([a, b]) => differ(scores[a], scores[b]).pValue)
+    ),
+  );
+  const ordersOf = (ranks: readonly number[]) =>
+    pairs.map(([a, b]) => Math.sign(ranks[b] - ranks[a]));
+  const expected = ordersOf(first);
+  return all.map(({ workload, ranks }, index) => {
+    const orders = ordersOf(ranks);
+    const agreement = orders.reduce((sum, order, at) => sum + order * expected[at], 0);
+    const untied = Math.sqrt(orders.filter(Boolean).length * expected.filter(Boolean).length);
+    const reversals = pairs.flatMap(([a, b], at) => {
+      if (orders[at] * expected[at] >= 0) return [];
+      if (adjusted[(index - 1) * pairs.length + at] > ALPHA) return [];
+      const [winner, loser] = orders[at] > 0 ? [a, b] : [b, a];
+      return [[policies[winner], policies[loser]] as const];
+    });
+    return { workload, ranks, tau: untied === 0 ? null : agreement / untied, reversals };
+  });
+}
+
+export function formatReversals({ reversals }: Ranking): string {
+  return reversals.map((pair) => pair.join(" > ")).join(", ");
+}
+
+/** @param rankings at least two */
+export function rankingTable(rankings: readonly Ranking[], policies: readonly string[]): Table {
+  const [first, ...others] = rankings;
+  const holding = others.filter(({ reversals }) => reversals.length === 0).length;
+  return {
+    caption: `Ranks of the policies, and Kendall's tau with the ranking on ${first.workload}. ` +
+      `On ${holding} of ${others.length} other workloads no pair is significantly reversed ` +
+      "(paired t-tests, Holm's correction, 5 %).",
+    head: ["workload", ...policies, "tau", "reversed pairs"],
+    rows: rankings.map((it) => [
+      it.workload,
+      ...it.ranks.map(String),
+      it.tau?.toFixed(2) ?? "",
+      String(it.reversals.length),
+    ]),
+  };
+}
