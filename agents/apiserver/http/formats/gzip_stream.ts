@@ -1,16 +1,21 @@
 /**
- * Compresses a watch that begins with the state of a resource. Each piece is a gzip member of its
- * own, so a client can read it immediately and an idle watch holds no compressor.
- * Source: apiserver's endpoints/handlers/watch.go (v1.37).
+ * Compresses a watch that begins with the state of a resource. Each piece is compressed on its own,
+ * so a client can read it immediately and an idle watch holds no compressor. Upstream makes each
+ * piece a gzip member; here they are blocks of one member, because `fetch` of Deno reads only the
+ * first.
+ * Source: apiserver's endpoints/handlers/watch.go (v1.37); RFC 1951 and 1952.
  */
 import { promisify } from "node:util";
-import { gzip, gzipSync } from "node:zlib";
+import { constants, crc32, deflateRaw, deflateRawSync } from "node:zlib";
 import type { ApiRequest, ByteStream } from "../../requests/message.ts";
 
-const FASTEST = { level: 1 };
-/** Longer pieces are compressed in another thread. */
+/** Deflate, without a name or a time. */
+const HEADER = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff);
+/** Ends at a byte boundary, and not with a last block. */
+const BLOCKS = { level: 1, finishFlush: constants.Z_SYNC_FLUSH };
+/** Longer pieces are compressed asynchronously. */
 const SYNC_BYTES = 32 * 1024;
-const gzipAsync = promisify(gzip);
+const deflateAsync = promisify(deflateRaw);
 
 /** Messages of a WebSocket are never compressed here. */
 export function acceptsGzip({ header, upgrade }: ApiRequest): boolean {
@@ -22,15 +27,21 @@ export function gzipStream(source: ByteStream): ByteStream {
   return {
     close: () => source.close(),
     async *[Symbol.asyncIterator]() {
-      let isEmpty = true;
+      let [checksum, size] = [0, 0];
+      yield HEADER;
       for await (const piece of source) {
-        isEmpty = false;
+        checksum = crc32(piece, checksum);
+        size += piece.length;
         yield piece.length > SYNC_BYTES
-          ? await gzipAsync(piece, FASTEST)
-          : gzipSync(piece, FASTEST);
+          ? await deflateAsync(piece, BLOCKS)
+          : deflateRawSync(piece, BLOCKS);
       }
-      // An empty body is not valid gzip.
-      if (isEmpty) yield gzipSync(new Uint8Array(0));
+      // An empty last block, and the trailer.
+      const end = new DataView(new ArrayBuffer(10));
+      end.setUint8(0, 3);
+      end.setUint32(2, checksum, true);
+      end.setUint32(6, size, true);
+      yield new Uint8Array(end.buffer);
     },
   };
 }

@@ -1,6 +1,7 @@
 /** Tests of compressed watches. */
 import assert from "node:assert/strict";
-import { gunzipSync } from "node:zlib";
+import { Buffer } from "node:buffer";
+import { constants, gunzipSync } from "node:zlib";
 import { apiTest, type FakeApi } from "../../../../tests/fakes/api_server.ts";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
@@ -13,22 +14,32 @@ async function watch(api: FakeApi, query: string, encoding: string) {
   return { stream: response.body.stream, isGzip: response.headers.includes("content-encoding") };
 }
 
-apiTest("watch list: each piece is a complete gzip member", async (api) => {
-  await api.ask("POST", MAPS, { metadata: { name: "large" }, data: { a: "x".repeat(100_000) } });
-  const { stream, isGzip } = await watch(api, WATCH_LIST, "br, gzip");
-  assert.ok(isGzip);
-  const pieces = stream[Symbol.asyncIterator]();
-  const nextName = async () => {
-    const { value } = await pieces.next();
-    assert.ok(value.length < 5_000);
-    return JSON.parse(gunzipSync(value).toString()).object.metadata.name;
-  };
-  assert.equal(await nextName(), "large");
-  await api.ask("POST", MAPS, { metadata: { name: "later" } });
-  assert.equal(await nextName(), "later");
-  stream.close();
-  assert.equal((await pieces.next()).done, true);
-});
+apiTest(
+  "watch list: is one gzip member, of which each piece can be read immediately",
+  async (api) => {
+    await api.ask("POST", MAPS, { metadata: { name: "large" }, data: { a: "x".repeat(100_000) } });
+    const { stream, isGzip } = await watch(api, WATCH_LIST, "br, gzip");
+    assert.ok(isGzip);
+    const pieces = stream[Symbol.asyncIterator]();
+    const received: Uint8Array[] = [(await pieces.next()).value];
+    const readNames = async (finishFlush: number) => {
+      received.push((await pieces.next()).value);
+      const lines = gunzipSync(Buffer.concat(received), { finishFlush }).toString().trim();
+      return lines.split("\n").map((line) => JSON.parse(line).object.metadata.name);
+    };
+    assert.deepEqual(await readNames(constants.Z_SYNC_FLUSH), ["large"]);
+    await api.ask("POST", MAPS, { metadata: { name: "later" } });
+    assert.deepEqual(await readNames(constants.Z_SYNC_FLUSH), ["large", "later"]);
+    stream.close();
+    assert.deepEqual(await readNames(constants.Z_FINISH), ["large", "later"]);
+    assert.equal((await pieces.next()).done, true);
+    const whole = new Blob([Buffer.concat(received)]);
+    assert.ok(whole.size < 5_000);
+    // This decoder rejects a second member.
+    const text = new Response(whole.stream().pipeThrough(new DecompressionStream("gzip"))).text();
+    assert.match(await text, /"later"/);
+  },
+);
 
 apiTest(
   "watches: not compressed without initial events, or if the client declines",
