@@ -133,7 +133,7 @@ export async function createApiServer(
   const kubelets = openKubelets(config, ports, () => pki);
   const { encryption } = config;
   const encrypted = encryption === null ? null : await encryptStore(ports.store, encryption, ports);
-  const signIn = new SignIn(() => clock.nowMillis());
+  const signIn = new SignIn(() => clock.nowMillis(), () => pki.ca.key);
   const issuers = openIssuers(config, ports);
   const own = { encrypted, issuers, kubelets, serviceAccountKey: pki.serviceAccountKey, signIn };
   const deps = await openDependencies(config, { ...ports, ...own, manifests });
