@@ -63,7 +63,9 @@ export async function runSeed(options: RunOptions): Promise<RunOutcome> {
     await world.begin(settings);
     for (let at = 0; at < seconds; at++) await world.troubledSecond();
     const problems = await world.makePeace();
-    return { problems, history: api.writes };
+    // The CA's key is new in each run, and the name of its ClusterTrustBundle has its hash.
+    const history = api.writes.map((key) => key.replace(/(-serving:)[0-9a-f]{24}$/, "$1HASH"));
+    return { problems, history };
   } finally {
     await world.end();
     await api.close();
