@@ -90,7 +90,7 @@ spec:
   pool: {name: shelf, generation: 1, resourceSliceCount: 1}
   devices: [{name: wheel-1, attributes: {size: {int: 3}}}]
 ---
-apiVersion: scheduling.k8s.io/v1alpha2
+apiVersion: scheduling.k8s.io/v1beta1
 kind: Workload
 metadata: {name: training}
 spec: {podGroupTemplates: [{name: workers, schedulingPolicy: {gang: {minCount: 2}}}]}
@@ -111,3 +111,44 @@ apiVersion: storage.k8s.io/v1
 kind: VolumeAttachment
 metadata: {name: attached}
 spec: {attacher: driver.example.com, nodeName: elsewhere, source: {persistentVolumeName: disk}}
+---
+apiVersion: certificates.k8s.io/v1
+kind: ClusterTrustBundle
+metadata: {name: "example.com:mesh:roots"}
+spec:
+  signerName: example.com/mesh
+  trustBundle: |
+    -----BEGIN CERTIFICATE-----
+    MIIBOjCB7aADAgECAhQS9RB1RFttOlxhCyvShdkcp7fR4TAFBgMrZXAwEjEQMA4G
+    A1UEAwwHZXhhbXBsZTAgFw0yNjEyMjUxODU2MDNaGA8yMTI2MTIwMTE4NTYwM1ow
+    EjEQMA4GA1UEAwwHZXhhbXBsZTAqMAUGAytlcAMhAHOAP+kymnDbsH2CBedU7Ujp
+    biDVNXkj8yaqxaDKz4eno1MwUTAdBgNVHQ4EFgQU5Ql4luXm536vHfxj8C1CwXUw
+    TykwHwYDVR0jBBgwFoAU5Ql4luXm536vHfxj8C1CwXUwTykwDwYDVR0TAQH/BAUw
+    AwEB/zAFBgMrZXADQQC+CIciYPdeoUovoLXniZP7kpv1PbVPIrRVPsIdqUWmLxOm
+    zf8Zby6aBjI3MiJ4FABgV7TsFPOODJB7bZ8odZQB
+    -----END CERTIFICATE-----
+---
+apiVersion: certificates.k8s.io/v1
+kind: PodCertificateRequest
+metadata: {name: identity}
+spec:
+  signerName: example.com/mesh
+  podName: elsewhere
+  podUID: pod-1
+  serviceAccountName: default
+  serviceAccountUID: account-1
+  nodeName: elsewhere
+  nodeUID: node-1
+  stubPKCS10Request: MH8wMwIBADAAMCowBQYDK2VwAyEAc4A/6TKacNuwfYIF51TtSOluINU1eSPzJqrFoMrPh6egADAFBgMrZXADQQBAoVPPLRD54yuRcgGJyOwqKaS7qwa6SlGmEPTuNv51Jp9ZPo51LyS5sxCLkDbLFVFUZEqbsMXadTfnZg8Qs6IL
+---
+apiVersion: resource.k8s.io/v1
+kind: DeviceTaintRule
+metadata: {name: flat}
+spec:
+  deviceSelector: {driver: wheels.example.com}
+  taint: {key: example.com/flat, effect: NoSchedule}
+---
+apiVersion: storagemigration.k8s.io/v1
+kind: StorageVersionMigration
+metadata: {name: classes}
+spec: {resource: {group: resource.k8s.io, resource: deviceclasses}}
