@@ -72,6 +72,8 @@ async function main(): Promise<void> {
     console.log(`${USAGE}${unknown.includes("--help") ? "" : `\nunknown: ${unknown.join(" ")}`}`);
     Deno.exit(unknown.includes("--help") ? 0 : 2);
   }
+  // Programs that tests start in a network namespace can't download their packages.
+  await step("packages", ["install", ...LOCKED]);
   const sources = checkSources();
   if (Deno.args.length === 0) await ensureTools(say);
   const files = readSourceTree().map(({ path }) => path).filter((path) => /_test\.ts$/.test(path));
