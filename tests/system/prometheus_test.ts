@@ -262,7 +262,7 @@ function hasLabels(metric: Series["metric"], labels: Readonly<Record<string, Reg
   return Object.entries(labels).every(([name, pattern]) => pattern.test(metric[name] ?? ""));
 }
 
-async function checkNames(prometheus: TestPrometheus): Promise<void> {
+async function readNames(prometheus: TestPrometheus) {
   const series = await prometheus.query('count by (__name__) ({__name__!=""})');
   const names = new Set(
     series.map(({ metric }) => metric.__name__.replace(/_(bucket|count|sum)$/, "")),
@@ -272,6 +272,19 @@ async function checkNames(prometheus: TestPrometheus): Promise<void> {
     all.filter((name) => !names.has(name) || types.get(name) !== type)
       .map((name) => `${name}: ${names.has(name) ? types.get(name) : "no series"}, not ${type}`)
   );
+  return { names, wrong };
+}
+
+/** The kubelet measures volumes in the background, so their series can be the last to appear. */
+const LAST_SERIES_MILLIS = 90_000;
+
+async function checkNames(prometheus: TestPrometheus): Promise<void> {
+  const deadline = performance.now() + LAST_SERIES_MILLIS;
+  let { names, wrong } = await readNames(prometheus);
+  while (wrong.length > 0 && performance.now() < deadline) {
+    await new Promise((resolve) => setTimeout(resolve, 1_000));
+    ({ names, wrong } = await readNames(prometheus));
+  }
   assert.deepEqual(wrong, []);
   assert.deepEqual(ABSENT.filter((name) => names.has(name)), [], "these have series after all");
   const readme = await Deno.readTextFile(join(projectRoot(), "agents/up/README.md"));
