@@ -130,7 +130,9 @@ async function startScheduler(
   const profiles = [...running.scheduler.profiles.keys()].join(", ");
   return {
     detail: `running, profiles: ${profiles}`,
-    metrics: () => running.metrics(),
+    // The controller manager has metrics of this name, and one text must not list a name twice.
+    metrics: () =>
+      running.metrics().filter((line) => !line.includes("dynamic_resource_allocation_")),
     stop: () => running.stop(),
   };
 }
