@@ -27,7 +27,11 @@ const CLUSTER_RULES = [
 const GATEWAYS = "gateway.networking.k8s.io";
 const NETWORKING = "networking.k8s.io";
 const INGRESS_RULES = [
-  { apiGroups: [""], resources: ["namespaces", "nodes", "secrets", "services"], verbs: VERBS },
+  {
+    apiGroups: [""],
+    resources: ["configmaps", "namespaces", "nodes", "secrets", "services"],
+    verbs: VERBS,
+  },
   { apiGroups: ["discovery.k8s.io"], resources: ["endpointslices"], verbs: VERBS },
   { apiGroups: ["apiextensions.k8s.io"], resources: ["customresourcedefinitions"], verbs: VERBS },
   { apiGroups: [NETWORKING], resources: ["ingresses", "ingressclasses"], verbs: VERBS },
