@@ -12,6 +12,7 @@ import { loadWorkload } from "../agents/simulation/load_workload.ts";
 import { POLICIES } from "../agents/simulation/policies/policies.ts";
 import { run, type RunResult } from "../agents/simulation/run.ts";
 import { deviationOf, meanOf } from "../agents/simulation/statistics.ts";
+import { PUBLISHED_POLICIES } from "../agents/simulation/study/fragmentation_paper.ts";
 import { readCsv } from "../agents/api/text/csv.ts";
 import { EMPTY_NODE, EMPTY_SPEC } from "../scheduler/mod.ts";
 import { file, integer, list, name } from "../store/flags/flag_types.ts";
@@ -21,15 +22,6 @@ import { type DataItem, printTable, writeResult } from "./result.ts";
 const SEEDS = Array.from({ length: 10 }, (_, at) => 42 + at);
 /** GPU demand, % of all, at which the publication compares. */
 const DEMANDS = [100, 130];
-/** Our policies by their names there. */
-const PUBLISHED = {
-  "random": "01-Random",
-  "dot-product": "02-DotProd",
-  "gpu-clustering": "03-GpuClustering",
-  "gpu-packing": "04-GpuPacking",
-  "best-fit": "05-BestFit",
-  "fgd": "06-FGD",
-} as const;
 
 /** Where a clone of the publication's repository has its files. */
 const DIRECTORIES = ["", "data/csv", "experiments/analysis/expected_results"];
@@ -73,7 +65,7 @@ async function reproduce(directory: string, mixes: readonly string[]): Promise<D
       nodes: findFile(directory, "openb_node_list_gpu_node.csv"),
       pods: findFile(directory, `${trace}.csv`),
     });
-    for (const [policy, published] of Object.entries(PUBLISHED)) {
+    for (const [policy, published] of PUBLISHED_POLICIES) {
       const started = performance.now();
       const runs = await runExperiment(
         {

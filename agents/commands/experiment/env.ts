@@ -5,8 +5,8 @@ import { checkStudyFlags, STUDY_FLAGS, studyOf } from "./study_flags.ts";
 export const command = defineCommand({
   description:
     "Lets another program choose the node of each pod, for reinforcement learning: reads actions from\n" +
-    "the standard input and prints observations, one line of JSON each. agents/simulation/README.md\n" +
-    "has the protocol, agents/simulation/examples/agent.py an agent.\n" +
+    "the standard input and prints observations, one line of JSON each. The protocol is in\n" +
+    "agents/simulation/evaluate/README.md, an agent in agents/simulation/examples/agent.py.\n" +
     "Example: python3 agent.py balsa experiment env --nodes nodes.csv --pods pods.csv --demand 130",
   sections: { "Workloads": STUDY_FLAGS },
   check: checkStudyFlags,

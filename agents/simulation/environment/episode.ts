@@ -1,9 +1,10 @@
-/** One run in which an agent chooses the nodes; README.md describes the messages. */
-import type { Plugin } from "../../../scheduler/mod.ts";
+/** One run in which an agent chooses the nodes; `agents/simulation/evaluate/README.md` has the messages. */
+import { buildProfile, type Plugin } from "../../../scheduler/mod.ts";
 import { metricsOf } from "../figures.ts";
 import { GPU_FILTERS, type Policy } from "../policies/policies.ts";
 import { type Sampling, workloadOf } from "../resample.ts";
 import { run, typicalPodsIn } from "../run.ts";
+import { remembered } from "./remembered_filter.ts";
 
 type Cycle = Parameters<NonNullable<Plugin["prepareScore"]>>[0];
 type Table = Cycle["table"];
@@ -15,30 +16,31 @@ type Table = Cycle["table"];
  */
 export type Ask = (observation: object, isFeasible: (node: number) => boolean) => number;
 
+const COSTLY_FILTERS = ["NodeResourcesFit", "GpuShare"];
+
 /** @returns the last message */
 export function runEpisode(sampling: Sampling, seed: number, ask: Ask): object {
   const observer = new Observer();
   const plugin: Plugin = {
     name: "Agent",
-    prepareScore: (cycle, { rows, count }) => {
-      const isFeasible = (node: number) => rows.subarray(0, count).includes(node);
-      const chosen = count === 0 ? -1 : ask(observer.observe(cycle, rows, count), isFeasible);
-      return {
-        local: false,
-        normalise: "none",
-        score(out, _verdicts, { from, to }) {
-          out.fill(0, from, to);
-          out[chosen] = 1;
-        },
-      };
-    },
+    prepareScore: (cycle, { rows, count }) => ({
+      local: false,
+      normalise: "none",
+      score(out, verdicts, { from, to }) {
+        out.fill(0, from, to);
+        const isFeasible = (node: number) => node < to && verdicts[node] === 0;
+        out[ask(observer.observe(cycle, rows, count), isFeasible)] = 1;
+      },
+    }),
   };
+  const filters = buildProfile({ filters: GPU_FILTERS }).filters
+    .map((it) => COSTLY_FILTERS.includes(it.name) ? remembered(it) : it);
   const policy: Policy = {
     name: "agent",
     description: "",
     profile: ({ isPreemptive = false }) => ({
-      plugins: [plugin],
-      filters: GPU_FILTERS,
+      plugins: [plugin, ...filters.filter(({ name }) => !GPU_FILTERS.includes(name))],
+      filters: filters.map(({ name }) => name),
       scores: [{ name: plugin.name, weight: 1 }],
       ties: "first",
       preemption: isPreemptive,

@@ -154,7 +154,9 @@ function describeMissing(missing: readonly number[], total: number): string {
     const parts = new Set(missing.map((index) => index % count));
     const indexes = [...Array(total).keys()].filter((index) => parts.has(index % count));
     if (indexes.length !== isMissing.size) continue;
-    return [...parts].sort((a, b) => a - b).map((it) => `--part ${it + 1}/${count}`).join(", ");
+    const numbers = [...parts].map((it) => it + 1).sort((a, b) => a - b);
+    if (numbers.length === 1) return `--part ${numbers[0]}/${count}`;
+    return `--part N/${count} for N = ${numbers.join(", ")}`;
   }
   return "the incomplete parts";
 }

@@ -65,7 +65,7 @@ export function rankingTable(rankings: readonly Ranking[], policies: readonly st
   const holding = others.filter(({ reversals }) => reversals.length === 0).length;
   return {
     caption: `Ranks of the policies, and Kendall's tau with the ranking on ${first.workload}. ` +
-      `On ${holding} of ${others.length} other workloads no pair is significantly reversed ` +
+      `That ranking holds on ${holding} of ${others.length} other workloads: no pair is significantly reversed ` +
       "(paired t-tests, Holm's correction, 5 %).",
     head: ["workload", ...policies, "tau", "reversed pairs"],
     rows: rankings.map((it) => [
