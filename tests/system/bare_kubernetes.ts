@@ -1,0 +1,102 @@
+/** A real kube-apiserver with an audit log, two users with tokens, and the chosen components. */
+import { generateKeyPairSync } from "node:crypto";
+import { join } from "node:path";
+import { issueCertificate, makeAuthority } from "../../agents/apiserver/auth/certificates.ts";
+import { namespaces } from "../../agents/api/resources.ts";
+import type { Client } from "../../agents/client/client.ts";
+import { createHttpsClient } from "../../agents/client/https.ts";
+import { formatForkKubeconfig } from "../../agents/simulation/fork/fork_files.ts";
+import { freePort } from "../free_port.ts";
+import { requireTool } from "./tools.ts";
+
+export interface BareKubernetes {
+  readonly client: Client;
+  /** Of the administrator, and of the user `reader`, who has no roles. */
+  readonly kubeconfigs: Readonly<Record<"admin" | "reader", string>>;
+  /** The client URL of its etcd. */
+  readonly etcd: string;
+  /** One JSON line for each request of `reader`. */
+  readonly auditLog: string;
+  stop(): Promise<void>;
+}
+
+const START_MILLIS = 300_000;
+const AUDIT_POLICY = {
+  ...{ apiVersion: "audit.k8s.io/v1", kind: "Policy", omitStages: ["ResponseComplete"] },
+  rules: [{ level: "Metadata", users: ["reader"] }],
+};
+
+/** @param components flags by program */
+export async function startBareKubernetes(
+  components: Partial<Record<"kube-scheduler" | "kube-controller-manager", readonly string[]>>,
+): Promise<BareKubernetes> {
+  const directory = await Deno.makeTempDir({ prefix: "balsa-kubernetes-" });
+  const write = (name: string, text: string) => {
+    Deno.writeTextFileSync(join(directory, name), text, { mode: 0o600 });
+    return join(directory, name);
+  };
+  const validity = { nowMillis: Date.now(), lifetimeMillis: 86_400_000 };
+  const authority = await makeAuthority({ commonName: "test", ...validity });
+  const request = { subject: { commonName: "test" }, names: ["127.0.0.1"], ...validity };
+  const serving = await issueCertificate(authority, { ...request, usage: "server" });
+  const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
+  const signing = write("sa.key", privateKey.export({ type: "pkcs8", format: "pem" }).toString());
+  const [admin, reader] = [crypto.randomUUID(), crypto.randomUUID()];
+  const [etcd, peer, port] = [...[1, 2].map(() => `http://127.0.0.1:${freePort()}`), freePort()];
+  const cluster = { server: `https://127.0.0.1:${port}`, ca: authority.certificate };
+  const kubeconfigs = {
+    admin: write("admin", formatForkKubeconfig("real", { ...cluster, token: admin })),
+    reader: write("reader", formatForkKubeconfig("real", { ...cluster, token: reader })),
+  };
+  const children: Deno.ChildProcess[] = [];
+  const run = (tool: Parameters<typeof requireTool>[0], args: readonly string[]) => {
+    const options = {
+      args: args as string[],
+      env: { GOGC: "400" },
+      stdout: "null",
+      stderr: "null",
+    } as const;
+    children.push(new Deno.Command(requireTool(tool), options).spawn());
+  };
+  const client = createHttpsClient({ ...cluster, token: admin });
+  const stop = async () => {
+    client.close();
+    for (const child of children) {
+      await Promise.try(() => child.kill("SIGKILL")).catch(() => {});
+      await child.status;
+    }
+    await Deno.remove(directory, { recursive: true });
+  };
+  run("etcd-3.5", [
+    ...[`--data-dir=${directory}/etcd`, "--unsafe-no-fsync", `--initial-cluster=default=${peer}`],
+    ...[`--listen-client-urls=${etcd}`, `--advertise-client-urls=${etcd}`],
+    ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
+  ]);
+  const auditLog = join(directory, "audit.log");
+  run("kube-apiserver", [
+    ...[`--etcd-servers=${etcd}`, "--bind-address=127.0.0.1", `--secure-port=${port}`],
+    ...["--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none"],
+    `--tls-cert-file=${write("tls.crt", serving.certificate)}`,
+    `--tls-private-key-file=${write("tls.key", serving.key)}`,
+    `--token-auth-file=${write("tokens", `${admin},admin,1,system:masters\n${reader},reader,2\n`)}`,
+    ...["--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/16"],
+    "--disable-admission-plugins=ServiceAccount,TaintNodesByCondition",
+    ...["--service-account-issuer=https://kubernetes.default.svc", `--audit-log-path=${auditLog}`],
+    ...[`--service-account-key-file=${signing}`, `--service-account-signing-key-file=${signing}`],
+    `--audit-policy-file=${write("audit.json", JSON.stringify(AUDIT_POLICY))}`,
+  ]);
+  const endMillis = Date.now() + START_MILLIS;
+  while (await client.get(namespaces, { name: "default" }).catch(() => null) === null) {
+    if (Date.now() > endMillis) {
+      throw await stop().then(() => new Error("kube-apiserver is not ready"));
+    }
+    await new Promise((resolve) => setTimeout(resolve, 300));
+  }
+  for (const [tool, flags] of Object.entries(components)) {
+    run(tool as keyof typeof components, [
+      ...[`--kubeconfig=${kubeconfigs.admin}`, "--leader-elect=false", "--secure-port=0"],
+      ...["--kube-api-qps=5000", "--kube-api-burst=5000", ...flags],
+    ]);
+  }
+  return { client, kubeconfigs, etcd: String(etcd), auditLog, stop };
+}
