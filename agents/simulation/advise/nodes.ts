@@ -40,7 +40,11 @@ export async function adviseNodes(
 }
 
 export async function prepareTrials(origin: Origin, image: Image): Promise<NodeTrials> {
-  const snapshot = await readSnapshot(listingOf(image), { config: origin.scheduler });
+  // A removal must not cost other pods their place. It would also invalidate all shared columns.
+  const { profiles = [{}] } = origin.scheduler;
+  const plain = profiles.map((it) => ({ ...it, preemption: false, deallocation: false }));
+  const config = { ...origin.scheduler, profiles: plain, shareColumns: false };
+  const snapshot = await readSnapshot(listingOf(image), { config });
   return {
     snapshot,
     nodes: await snapshot.read(nodes),
@@ -83,8 +87,8 @@ function cheapestSteps(cluster: NodeTrials, removals: readonly Removal[]): Remov
     const ranked = candidates.map((it) => ({ it, gain: round(gainOf(it), 9), load: loadOf(it) }));
     return ranked.sort((a, b) => b.gain - a.gain || a.load - b.load).map(({ it }) => it);
   });
-  const plans = orders.map((order) => safeSteps(cluster, removeInOrder(cluster, order).removed));
-  return plans.reduce((best, plan) => plan.saved > best.saved ? plan : best).steps;
+  const sets = orders.map((order) => removeInOrder(cluster, order).removed);
+  return safeSteps(cluster, sets.reduce((a, b) => priceOfAll(b) > priceOfAll(a) ? b : a));
 }
 
 /** Leaves the cluster as it was. */
@@ -103,13 +107,14 @@ function removeInOrder(cluster: NodeTrials, order: readonly Removal[]) {
 
 /** Repeats the removals as a user would, with all nodes cordoned first, until every step works. */
 function safeSteps(cluster: NodeTrials, wanted: readonly Removal[]) {
+  cluster.trials.isExact = true;
   for (let order = wanted;;) {
     const uncordon = cluster.trials.cordon(order.map(({ node }) => node));
     const { done, removed } = removeInOrder(cluster, order);
     uncordon();
     if (removed.length === order.length) {
       const steps = done.map((it) => stepOf(cluster, it.removal.node, it.trial.moves, it.pods));
-      return { steps, saved: priceOfAll(removed) };
+      return steps;
     }
     // A node that stays takes pods of others, so some of those that failed can still be removed.
     const isRemoved = new Set(removed);

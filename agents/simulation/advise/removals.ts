@@ -5,7 +5,7 @@ import type { PodRow, PodTemplate, Scheduler } from "../../../scheduler/mod.ts";
 import { filterMessage } from "../fork/format_report.ts";
 import { nameOf } from "../fork/image.ts";
 import type { Blocker, Move } from "../fork/reports.ts";
-import { controllerOf, isActive, isEvictedByDrain } from "./blockers.ts";
+import { isEvictedByDrain } from "./blockers.ts";
 
 export interface Trial {
   readonly moves: readonly Move[];
@@ -16,11 +16,16 @@ export interface Trial {
 }
 
 export class Removals {
+  /**
+   * False leaves out the score that spreads the pods of a controller by default. It needs a count of
+   * all pods for each controller, which takes ten times as long as everything else.
+   */
+  isExact = false;
   readonly #scheduler: Scheduler;
   readonly #rowOf: ClusterSnapshot["rowOf"];
   /** The pods that a drain would evict, by node; the order is that of their replacements. */
   readonly #evicted = new Map<string, Pod[]>();
-  readonly #templates = new Map<string | Pod, PodTemplate>();
+  readonly #templates = new Map<Pod, PodTemplate>();
   #replacements = 0;
 
   /** Pending pods that fit are placed first, since they will use the room. */
@@ -31,7 +36,7 @@ export class Removals {
       if (pod.spec.nodeName && isEvictedByDrain(pod)) this.podsOn(pod.spec.nodeName).push(pod);
     }
     const pending = pods.filter((pod) => !pod.spec.nodeName && isEvictedByDrain(pod));
-    this.#place(pending.filter(isActive));
+    this.#place(pending);
   }
 
   podsOn(node: string): Pod[] {
@@ -98,27 +103,16 @@ export class Removals {
     };
   }
 
-  /** A removal must not cost other pods their place, so a replacement does not preempt. */
   #replacementOf(pod: Pod): PodRow {
-    const owner = controllerOf(pod);
-    const hasClaims = pod.spec.resourceClaims !== undefined ||
-      pod.spec.volumes?.some((volume) => volume.ephemeral !== undefined);
-    const isCopy = owner?.kind === "ReplicaSet" && !hasClaims;
-    const key = isCopy
-      ? JSON.stringify([
-        owner.uid,
-        pod.metadata.labels,
-        pod.spec.containers.map((it) => it.resources),
-      ])
-      : pod;
-    if (!this.#templates.has(key)) {
-      const { spec } = this.#rowOf(pod, true).template;
-      this.#templates.set(key, this.#scheduler.templates.intern({ ...spec, mayPreempt: false }));
+    // The row of a placed pod lacks only the default spreading, which is a score.
+    const placed = this.isExact ? undefined : this.#scheduler.table.pod(pod.metadata.uid!);
+    if (placed === undefined && !this.#templates.has(pod)) {
+      this.#templates.set(pod, this.#rowOf(pod, true).template);
     }
     return {
       uid: `replacement ${++this.#replacements}`,
       name: pod.metadata.name!,
-      template: this.#templates.get(key)!,
+      template: placed?.pod.template ?? this.#templates.get(pod)!,
       ...{ terminating: false, nominatedNode: "", startMs: 0, group: "" },
     };
   }

@@ -1,0 +1,235 @@
+/**
+ * Claim: a fork of 1,000 nodes and 10,000 pods answers within a second, a fork of it costs 50 ms and
+ * 10 MB, forks stay identical; 1,000 removals take a second and agree with kube-scheduler; ranges of
+ * start times hold 90 % of the real ones.
+ */
+import { Buffer } from "node:buffer";
+import { cpuUsage } from "node:process";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { adviseNodes, evaluateRemovals, prepareTrials } from "../agents/simulation/advise/nodes.ts";
+import { EXAMPLE_PRICES } from "../agents/simulation/advise/prices.ts";
+import { loadKubeconfig } from "../agents/client/kubeconfig/load.ts";
+import { Fork } from "../agents/simulation/fork/fork.ts";
+import { ForkHost } from "../agents/simulation/fork/host.ts";
+import type { Image, Origin } from "../agents/simulation/fork/image.ts";
+import { originOf, readOrigin } from "../agents/simulation/fork/sources.ts";
+import { SeededRandom } from "../agents/simulation/random.ts";
+import { file, integer } from "../store/flags/flag_types.ts";
+import { node, send } from "../tests/fork_objects.ts";
+import { type BareKubernetes, startBareKubernetes } from "../tests/system/bare_kubernetes.ts";
+import { balsaBy, run, SOURCES } from "../tests/system/cluster.ts";
+import { requireTool } from "../tests/system/tools.ts";
+import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
+import { copyTo, largeImage } from "./fork_cluster.ts";
+import { realVerdicts } from "./fork_removals.ts";
+import { coverageOf, readOpenb, replay } from "./fork_starts.ts";
+import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+
+const ROWS = [
+  { id: "forks", name: "forks of a fork: time, memory, and a day in two of them" },
+  { id: "removals", name: "the removal of every node, and the cheapest set" },
+  { id: "live", name: "balsa fork of a real kube-apiserver, until kubectl has its answer" },
+  { id: "verdicts", name: "removals compared with a real kube-scheduler" },
+  { id: "starts", name: "ranges of start times on the openb trace; needs --data" },
+];
+const ROUNDS = 5;
+/** Numbers of nodes with 8 GPUs on which the pods of openb have to queue. */
+const SMALL_CLUSTERS = [5, 6];
+
+const items: DataItem[] = [];
+
+function report(Metric: string, Name: string, unit: string, data: Record<string, number>): void {
+  items.push({ data, unit, labels: { Name, Metric } });
+}
+
+/** Reports the median of the rounds, and the CPU time of this process in each. */
+async function measure(metric: string, name: string, rounds: number, work: () => unknown) {
+  const [millis, cpu]: number[][] = [[], []];
+  for (let round = 0; round < rounds; round++) {
+    const [started, usage] = [performance.now(), cpuUsage()];
+    await work();
+    millis.push(performance.now() - started);
+    const { user, system } = cpuUsage(usage);
+    cpu.push((user + system) / 1000);
+  }
+  const { Perc50, Max } = summarize(millis);
+  report(metric, name, "ms", { Average: Perc50, Max, Cpu: summarize(cpu).Perc50 });
+}
+
+function heldMegabytes(): number {
+  setFlagsFromString("--expose-gc");
+  runInNewContext("gc")();
+  const { heapUsed, external } = Deno.memoryUsage();
+  return (heapUsed + external) / 1e6;
+}
+
+async function measureForks(origin: Origin, directory: string): Promise<void> {
+  const host = await ForkHost.open(directory);
+  const parent = new Fork(origin, origin.image, host.pkiDirectory);
+  await parent.advance(60_000);
+  await host.add(parent, null, null);
+  const forks: Fork[] = [];
+  const stage = async (
+    metric: string,
+    name: string,
+    count: number,
+    work: (at: number) => unknown,
+  ) => {
+    const before = heldMegabytes();
+    let at = 0;
+    await measure(`${metric}Time`, name, count, () => work(at++));
+    report(`${metric}Memory`, name, "MB", { Average: (heldMegabytes() - before) / count });
+  };
+  await stage("ForkOfFork", "a fork of a fork, with its port and kubeconfig", 20, async (at) => {
+    await host.add(forks[at] = await parent.fork(), null, "fork-1");
+  });
+  await stage(
+    "FirstRead",
+    "its first read",
+    ROUNDS,
+    (at) => send(forks[at], "GET", "/api/v1/nodes/node-0-0"),
+  );
+  await stage("FirstChange", "its first change", 2, (at) => forks[at].advance(0));
+  let next = 0;
+  await measure("DayTime", "a virtual day", 2, () => forks[next++].advance(86_400_000));
+  const [first, second] = [await forks[0].image(), await forks[1].image()];
+  if (first.revision === forks[0].start.revision) throw new Error("nothing happened in the day");
+  report("DayDifferences", "objects that differ between two forks after it", "objects", {
+    Average: differences(first, second),
+  });
+  await host.close();
+}
+
+function differences(first: Image, second: Image): number {
+  return [...new Set([...first.entries.keys(), ...second.entries.keys()])].filter((key) => {
+    const [a, b] = [first.entries.get(key), second.entries.get(key)];
+    return !a || !b || a.modRevision !== b.modRevision || Buffer.compare(a.value, b.value) !== 0;
+  }).length;
+}
+
+async function measureRemovals(origin: Origin): Promise<void> {
+  await measure("RemovalsTime", "the removal of every node", ROUNDS, async () => {
+    evaluateRemovals(await prepareTrials(origin, origin.image), EXAMPLE_PRICES);
+  });
+  await measure(
+    "AdviceTime",
+    "the same with the cheapest set",
+    1,
+    () => adviseNodes(origin, origin.image),
+  );
+}
+
+async function measureLive({ kubeconfigs }: BareKubernetes, directory: string): Promise<void> {
+  const way = { ...SOURCES, env: { XDG_STATE_HOME: directory } };
+  const kubectl = async (kubeconfig: string) => {
+    const args = ["--kubeconfig", kubeconfig, "--cache-dir", directory, "get", "nodes"];
+    const { code, stderr } = await run(requireTool("kubectl-1.36"), args);
+    if (code !== 0) throw new Error(stderr);
+  };
+  try {
+    await measure(
+      "LiveTime",
+      "balsa fork of a live cluster, and kubectl get nodes",
+      ROUNDS,
+      async () => {
+        const { stdout } = await balsaBy(way, [], ["fork", "--kubeconfig", kubeconfigs.admin]);
+        await kubectl(stdout.trim().replace("export KUBECONFIG=", ""));
+      },
+    );
+    await measure(
+      "ListTime",
+      "kubectl get --raw of the original's pods alone",
+      ROUNDS,
+      () =>
+        run(requireTool("kubectl-1.36"), [
+          "--kubeconfig",
+          kubeconfigs.admin,
+          "get",
+          "--raw=/api/v1/pods",
+        ]),
+    );
+  } finally {
+    await balsaBy(way, [], ["fork", "discard", "--all"]);
+  }
+}
+
+async function compareVerdicts(real: BareKubernetes, samples: number): Promise<void> {
+  const connection = await loadKubeconfig({ path: real.kubeconfigs.admin });
+  if (connection.kind === "problem") throw new Error(connection.message);
+  const origin = await readOrigin({ kind: "cluster", options: connection.options });
+  const all = evaluateRemovals(await prepareTrials(origin, origin.image), EXAMPLE_PRICES);
+  const sample = new SeededRandom(1).shuffled(all).slice(0, samples);
+  const theirs = await realVerdicts(real.client, sample.map(({ node }) => node));
+  const differing = sample.filter(({ isRemovable }, at) => isRemovable !== theirs[at]);
+  for (const { node, blockers } of differing) {
+    console.error(`${node}: ${blockers[0]?.message ?? "removable"}`);
+  }
+  report("Agreement", `verdicts of ${sample.length} removals that agree with kube-scheduler`, "%", {
+    Average: 100 - 100 * differing.length / sample.length,
+    Removable: 100 * theirs.filter(Boolean).length / sample.length,
+  });
+}
+
+async function checkStarts(directory: string, cuts: number): Promise<void> {
+  const { workload, scheduled } = await readOpenb(directory);
+  const large = workload.nodes.filter((it) =>
+    it.gpus?.count === 8 && it.allocatable.cpuMilli >= 96_000
+  );
+  const cases = [
+    {
+      name: "the trace's own start times",
+      replayed: replay(workload, ({ name }) => scheduled.get(name)!),
+    },
+    ...SMALL_CLUSTERS.map((count) => ({
+      name: `its pods queueing for ${count} nodes`,
+      replayed: replay({ ...workload, nodes: large.slice(0, count) }, (pod) => pod.arrivalMillis),
+    })),
+  ];
+  for (const { name, replayed } of cases) {
+    const { within, before, after, widthSeconds } = await coverageOf(replayed, cuts, 1);
+    const data = { Average: within, Before: before, After: after, WidthSeconds: widthSeconds };
+    report("StartCoverage", `starts within their 90 % range: ${name}`, "%", data);
+  }
+}
+
+if (import.meta.main) {
+  const options = readFlags("fork", {
+    "only": onlyFlag(ROWS),
+    "nodes": [integer(20), "1000", "nodes of the cluster"],
+    "pods": [integer(200), "10000", "pods of the cluster"],
+    "samples": [integer(1), "300", "removals that are compared with kube-scheduler"],
+    "data": [file, "", "directory with the CSV files of the openb trace"],
+    "cuts": [integer(1), "400", "random times at which the trace is cut"],
+    "json": jsonFlag("fork"),
+  }, ROWS);
+  const has = (id: string) => options.only.length === 0 || options.only.includes(id);
+  const directory = await Deno.makeTempDir();
+  if (["forks", "removals", "live", "verdicts"].some(has)) {
+    const image = await largeImage(options.nodes, options.pods);
+    const origin = { ...originOf([node("any", 1)], "bench"), image };
+    if (has("forks")) await measureForks(origin, directory);
+    if (has("removals")) await measureRemovals(origin);
+    if (has("live") || has("verdicts")) {
+      const real = await startBareKubernetes({ "kube-scheduler": [] });
+      try {
+        await copyTo(real.client, image);
+        if (has("live")) await measureLive(real, directory);
+        if (has("verdicts")) await compareVerdicts(real, options.samples);
+      } finally {
+        await real.stop();
+      }
+    }
+  }
+  if (has("starts") && options.data !== null) await checkStarts(options.data, options.cuts);
+  await Deno.remove(directory, { recursive: true });
+  printTable(items.map(({ data: { Average, ...others }, unit, labels }) => [
+    labels.Name,
+    `${Average.toFixed(1)} ${unit}`,
+    Object.entries(others).map(([name, value]) => `${name} ${value.toFixed(1)}`).join(", "),
+  ]));
+  const isComplete = options.only.length === 0 && options.data !== null;
+  if (isComplete || options.json !== null) {
+    console.log(await writeResult("fork", items, options.json ?? undefined));
+  }
+}

@@ -1,0 +1,99 @@
+/** A large, nearly full cluster with the usual constraints, for the bench of forks. */
+import type { KubeObject } from "../agents/api/meta.ts";
+import { deployments, nodes, pods, replicaSets } from "../agents/api/resources.ts";
+import type { Client } from "../agents/client/client.ts";
+import { type Image, objectsOf } from "../agents/simulation/fork/image.ts";
+import { SeededRandom } from "../agents/simulation/random.ts";
+import { cronJob, deployment, node, podSpec, withFork } from "../tests/fork_objects.ts";
+
+const ZONE = "topology.kubernetes.io/zone";
+const HOST = "kubernetes.io/hostname";
+const NODES_PER_POOL = 20;
+/** The mean CPU request of the pods is chosen so that pools are 75 to 98 % full. */
+const CORES = [8, 16, 16, 32];
+
+/** The scheduling constraints of a Deployment, by turns. */
+function constraintsOf(kind: number, app: string, port: number): Record<string, unknown> {
+  const labelSelector = { matchLabels: { app } };
+  const spread = {
+    maxSkew: 1,
+    topologyKey: ZONE,
+    whenUnsatisfiable: "DoNotSchedule",
+    labelSelector,
+  };
+  const apart = {
+    requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: HOST, labelSelector }],
+  };
+  if (kind === 0) return { topologySpreadConstraints: [spread] };
+  if (kind === 1) return { affinity: { podAntiAffinity: apart } };
+  if (kind !== 2) return {};
+  return {
+    initContainers: [{
+      name: "p",
+      image: "p",
+      restartPolicy: "Always",
+      ports: [{ containerPort: port, hostPort: port }],
+    }],
+  };
+}
+
+/** Pools of nodes, every other one with a taint, each with its own Deployments. */
+function manifestsOf(nodeCount: number, podCount: number): KubeObject[] {
+  const random = new SeededRandom(1);
+  const objects: KubeObject[] = [cronJob("hourly", "0 * * * *")];
+  for (let pool = 0; pool < nodeCount / NODES_PER_POOL; pool++) {
+    const taints = pool % 2 === 0 ? [] : [{ key: "pool", value: `p${pool}`, effect: "NoSchedule" }];
+    let cores = 0;
+    for (let at = 0; at < NODES_PER_POOL; at++) {
+      const cpu = CORES[random.below(CORES.length)];
+      const labels = { pool: `p${pool}`, [ZONE]: `zone-${at % 3}` };
+      objects.push({ ...node(`node-${pool}-${at}`, cpu, { labels }), spec: { taints } });
+      cores += cpu;
+    }
+    const count = Math.round(podCount / nodeCount * NODES_PER_POOL / 10);
+    const weights = Array.from({ length: count }, () => 1 + random.below(6));
+    const unit = cores * (0.75 + random.below(24) / 100) / 10 / weights.reduce((a, b) => a + b);
+    weights.sort((a, b) => b - a).forEach((weight, at) => {
+      const app = `app-${pool}-${String(at).padStart(2, "0")}`;
+      const place = { nodeSelector: { pool: `p${pool}` }, tolerations: taints };
+      const spec = { ...place, ...constraintsOf(at % 6, app, 9000 + at) };
+      objects.push(deployment(app, 10, podSpec(Math.round(weight * unit * 100) / 100, spec)));
+    });
+  }
+  return objects;
+}
+
+/** The cluster after Balsa's controllers and scheduler have placed its pods. */
+export async function largeImage(nodeCount: number, podCount: number): Promise<Image> {
+  let image: Image | undefined;
+  await withFork(manifestsOf(nodeCount, podCount), async (fork) => {
+    await fork.advance(60_000);
+    image = await fork.image();
+  });
+  return image!;
+}
+
+/** Copies nodes, workloads and running pods to a cluster without controllers. */
+export async function copyTo(client: Client, image: Image): Promise<void> {
+  const uids = new Map<string, string>();
+  for (const resource of [nodes, deployments, replicaSets, pods]) {
+    const waiting = objectsOf(image, resource).filter((it) =>
+      resource !== pods || it.spec.nodeName
+    );
+    const work = async () => {
+      for (let object = waiting.pop(); object !== undefined; object = waiting.pop()) {
+        const { uid, name, namespace, labels, annotations } = object.metadata;
+        const ownerReferences = object.metadata.ownerReferences?.map((it) => ({
+          ...it,
+          uid: uids.get(it.uid)!,
+        }));
+        const metadata = { name, namespace, labels, annotations, ownerReferences };
+        const created = await client.create(resource, { ...object, metadata });
+        uids.set(uid!, created.metadata.uid!);
+        if (resource !== pods) continue;
+        await client.update(pods, { ...created, status: object.status }, { subresource: "status" });
+      }
+    };
+    await Promise.all(Array.from({ length: 16 }, work));
+  }
+}
