@@ -243,3 +243,11 @@ Deno.test("blocks within other blocks are omitted, because nft rejects overlaps"
   assert.deepEqual(blocksOf(texts, 4), ["10.0.0.0/8", "192.0.2.0/24"]);
   assert.deepEqual(blocksOf(texts, 6), ["fd00::/8"]);
 });
+
+Deno.test("rules of Services have no comments, which nft would limit to 128 bytes", () => {
+  const name = `${"n".repeat(63)}/${"s".repeat(63)}`;
+  const rules = rulesOf(frontend({ affinitySeconds: 60, masquerade: true }));
+  const commands = commandsOf(new Ruleset(4), new Map([[name, rules]]));
+  assert.match(commands, /10\.96\.0\.1/);
+  assert.doesNotMatch(commands, /comment/);
+});
