@@ -17,7 +17,7 @@ export function trustAnchors(
   // An absent selector selects nothing, an empty one everything.
   const selector = fromLabelSelector(labelSelector);
   const selected = name !== undefined
-    ? [bundles.get(name)].filter((one) => one !== undefined)
+    ? [bundles.get({ name })].filter((one) => one !== undefined)
     : bundles.list().filter(({ metadata, spec }) =>
       spec.signerName === signerName && selector !== null &&
       matchesLabels(selector, metadata.labels)

@@ -165,3 +165,20 @@ Deno.test("a static pod that a shutdown terminated is created again, and an evic
     planStaticPods([wanted], [{ ...wanted, status: { phase: "Failed", reason } }]).remove.length;
   assert.deepEqual(["Terminated", "NodeShutdown", "Evicted"].map(removed), [1, 1, 0]);
 });
+
+Deno.test("a static pod that refers to a Secret, ConfigMap or certificate is not created", () =>
+  withApi((api) =>
+    withDirectory(api, async ({ logged, look, write }) => {
+      const volumes = [
+        "secret: {secretName: s}",
+        "configMap: {name: m}",
+        "projected: {sources: [{clusterTrustBundle: {name: b, path: p}}]}",
+        "projected: {sources: [{podCertificate: {signerName: a.b/s, keyType: ED25519, keyPath: p}}]}",
+      ];
+      for (const [i, volume] of volumes.entries()) {
+        await write(`${i}.yaml`, manifest(`p${i}`, "a:1", `  volumes: [{name: v, ${volume}}]\n`));
+      }
+      assert.deepEqual(await look(), []);
+      assert.equal(logged.filter((line) => /reference/.test(line)).length, 4, logged.join("\n"));
+    })
+  ));
