@@ -127,7 +127,7 @@ Deno.test("a kubelet exports metrics of its work with upstream's names", async (
   await using machine = await Machine.start();
   await machine.create({ volumes: [{ name: "scratch", emptyDir: {} }] });
   await machine.until(() => machine.pod?.status?.phase === "Running");
-  const lines = await machine.server!.workMetrics();
+  const lines = (await machine.server!.workMetrics())();
   const valueOf = (series: string) =>
     Number(lines.find((line) => line.startsWith(`${series} `))?.split(" ").at(-1));
   for (

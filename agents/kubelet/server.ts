@@ -44,7 +44,7 @@ export interface KubeletServerOptions {
   /** Lines of `/metrics/probes`. */
   readonly probeMetrics: () => readonly string[];
   /** Lines of `/metrics` about the kubelet's own work. */
-  readonly workMetrics: () => Promise<readonly string[]>;
+  readonly workMetrics: () => Promise<() => readonly string[]>;
 }
 
 /** What `/logs/` shows, on every machine. */
@@ -81,7 +81,7 @@ export class KubeletServer implements NodeServer {
     return this.#options.probeMetrics();
   }
 
-  workMetrics(): Promise<readonly string[]> {
+  workMetrics(): Promise<() => readonly string[]> {
     return this.#options.workMetrics();
   }
 

@@ -34,7 +34,7 @@ export function serveHollow(facts: () => HollowFacts): KubeletBehind {
       return Promise.resolve({ node, startedAtMillis, logDirectory: null, machine: null });
     },
     probeMetrics: () => [],
-    workMetrics: () => Promise.resolve([]),
+    workMetrics: () => Promise.resolve(() => []),
     logs: refuse,
     exec: refuse,
     attach: refuse,

@@ -18,18 +18,19 @@ export interface NodeMetricsOptions {
   readonly hasSandbox: (pod: KubeObject) => boolean;
 }
 
-/** @returns a function that writes the lines of now */
-export function nodeMetrics(options: NodeMetricsOptions): () => Promise<readonly string[]> {
+/** @returns a function that measures the volumes, and returns one that writes the lines */
+export function nodeMetrics(options: NodeMetricsOptions): () => Promise<() => readonly string[]> {
   const { desired, hasSandbox, others = () => [], work } = options;
   const uses = new ClaimUses(options);
   return async () => {
     const pods = desired();
     const actual = pods.filter(hasSandbox);
-    return [
+    const measured = await uses.read(actual);
+    return () => [
       ...work.lines(),
       ...others(),
       ...volumeCountMetrics(pods, actual),
-      ...claimMetrics(await uses.read(actual)),
+      ...claimMetrics(measured),
     ];
   };
 }

@@ -7,13 +7,14 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { ApiError } from "../../api/status.ts";
 import { queryFlag } from "../../api/text/query_flag.ts";
+import { negotiateMetrics } from "../../runtime/metrics_protobuf.ts";
 import { drained } from "../../spdy/drained.ts";
 import { socketLink } from "../../spdy/links.ts";
 import { EXEC_SPDY_PROTOCOL, openSpdyExec } from "../../spdy/serve_exec.ts";
 import { PORT_FORWARD_PROTOCOL, servePortForward } from "../../spdy/serve_port_forward.ts";
 import type { ExecRequest } from "../../spdy/streams.ts";
 import type { PodRequest } from "./node_server.ts";
-import { documentAt, healthAt, type KubeletDocument } from "./documents.ts";
+import { documentAt, healthAt, type KubeletDocument, metricsWriter } from "./documents.ts";
 import { serveLogFile } from "./log_files.ts";
 import type { KubeletBehind } from "./node_server.ts";
 
@@ -90,6 +91,11 @@ async function answer(
   if (path[0] === "containerLogs") return await sendLog(kubelet(), request, response);
   if (path[0] === "logs") return await sendLogFile(kubelet(), path.slice(1), response);
   const name = path.join("/").replace(/\/$/, "");
+  if (name === "metrics") {
+    const { accept } = request.headers;
+    const { bytes, contentType } = negotiateMetrics(accept, await metricsWriter(kubelet()));
+    return void response.setHeader("content-type", contentType).end(bytes);
+  }
   send(response, await documentAt(kubelet(), name, new URLSearchParams(query)));
 }
 

@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { request } from "node:http";
 import { join } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
+import { Histogram } from "../../runtime/series.ts";
+import { negotiateMetrics } from "../../runtime/metrics_protobuf.ts";
 import { serveHollow } from "../hollow/hollow_server.ts";
 import type { ContainerUsage } from "../usage/resource_metrics.ts";
 import { serveInProcess } from "./in_process.ts";
@@ -53,9 +55,9 @@ interface Answer {
 
 function asker(kubelet: KubeletBehind) {
   const connect = serveInProcess(kubelet, () => () => {});
-  return (path: string, method = "GET") =>
+  return (path: string, method = "GET", headers = {}) =>
     new Promise<Answer>((resolve, reject) => {
-      const asked = request({ createConnection: connect, path, method }, (response) => {
+      const asked = request({ createConnection: connect, path, method, headers }, (response) => {
         let text = "";
         response.setEncoding("utf8").on("data", (chunk: string) => text += chunk);
         const { location, "content-type": type = "" } = response.headers;
@@ -169,4 +171,21 @@ Deno.test("traffic and errors of each interface are read from /proc/net/dev", ()
   assert.deepEqual(parseInterfaces(text), [
     { name: "eth0", rxBytes: 100, rxErrors: 3, txBytes: 400, txErrors: 6 },
   ]);
+});
+
+Deno.test("/metrics has native histograms for a scraper that prefers protobuf", async () => {
+  const histogram = new Histogram("kubelet_test_seconds", "A test.", [1]);
+  histogram.observe("", 0.3);
+  const accept =
+    "application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited";
+  const family = negotiateMetrics(accept, () => histogram.lines().join("\n"));
+  const { server, ...kubelet } = kubeletOf();
+  const workMetrics = () => Promise.resolve(() => histogram.lines());
+  const answer = await asker({ ...kubelet, server: { ...server, workMetrics } })(
+    "/metrics",
+    "GET",
+    { accept },
+  );
+  assert.equal(answer.type, family.contentType);
+  assert.ok(answer.text.endsWith(new TextDecoder().decode(family.bytes.subarray(2))));
 });

@@ -56,11 +56,6 @@ const DOCUMENTS: Readonly<Record<string, Teller>> = {
     const isCpuAndMemoryOnly = queryFlag(query, "only_cpu_and_memory");
     return json(planSummary({ about, usage, before, pods: pods(), isCpuAndMemoryOnly }));
   },
-  metrics: async ({ pods, server }) => {
-    const [{ node }, work] = await Promise.all([server.describe(), server.workMetrics()]);
-    const own = processMetrics({ name: "kubelet", leads: null });
-    return metrics([...own, ...kubeletMetrics(node, pods(), server.containerStates()), ...work]);
-  },
   "metrics/resource": async ({ server }) => {
     const { node, containers } = await server.usage();
     return { code: 200, contentType: METRICS, text: formatResourceMetrics(node, containers) };
@@ -76,6 +71,16 @@ const DOCUMENTS: Readonly<Record<string, Teller>> = {
   },
   "metrics/probes": ({ server }) => Promise.resolve(metrics(server.probeMetrics())),
 };
+
+/** @returns a function that writes `/metrics` synchronously, as native histograms require */
+export async function metricsWriter({ pods, server }: KubeletBehind): Promise<() => string> {
+  const [{ node }, work] = await Promise.all([server.describe(), server.workMetrics()]);
+  return () => {
+    const own = processMetrics({ name: "kubelet", leads: null });
+    return metrics([...own, ...kubeletMetrics(node, pods(), server.containerStates()), ...work()])
+      .text;
+  };
+}
 
 /** @returns null where there is no such document */
 export async function documentAt(

@@ -52,7 +52,7 @@ export interface NodeServer {
   /** Lines of `/metrics/probes`. */
   probeMetrics(): readonly string[];
   /** Lines of `/metrics` about the kubelet's own work; none for a simulated node. */
-  workMetrics(): Promise<readonly string[]>;
+  workMetrics(): Promise<() => readonly string[]>;
   logs(request: PodRequest, signal: AbortSignal): Promise<ReadableStream<Uint8Array>>;
   exec(request: PodRequest, streams: ExecStreams): Promise<ExecOutcome>;
   attach(request: PodRequest, streams: ExecStreams): Promise<ExecOutcome>;
