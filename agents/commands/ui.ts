@@ -1,6 +1,7 @@
 /** `balsa ui`: the web UI for any Kubernetes cluster, on this machine. */
-import { integer } from "../../store/flags/flag_types.ts";
+import { file, integer } from "../../store/flags/flag_types.ts";
 import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
+import { StartupError } from "../machine/startup_error.ts";
 import { defineCommand } from "./command.ts";
 import { keepRunning } from "./keep_running.ts";
 
@@ -8,21 +9,26 @@ export const command = defineCommand({
   description:
     "Serves the web UI on this machine for the cluster of a kubeconfig, until Ctrl-C, and prints a\n" +
     "link that signs in once. Works with any Kubernetes cluster. The browser has the permissions of\n" +
-    "the kubeconfig's user, but not the credentials.",
+    "the kubeconfig's user, but not the credentials. Also forwards ports to pods and runs forks.",
   sections: {
     "Flags": {
       ...KUBECONFIG_FLAG,
+      "recording": [file, "", "show a file of balsa record instead of a cluster"],
       "port": [integer(0, 65_535), "0", "port on 127.0.0.1; 0 = any free port"],
     },
   },
-  async run({ kubeconfig, port }) {
+  async run({ kubeconfig, port, recording }) {
+    const { serveCluster, serveRecording } = await import("./ui_server.ts");
+    if (recording !== null) {
+      if (kubeconfig) throw new StartupError("set either --kubeconfig or --recording, not both");
+      return await keepRunning((print) => serveRecording(recording, port, print));
+    }
     const { findCluster } = await import("../kube_scheduler/explain/command.ts");
     const connection = await findCluster(kubeconfig ?? undefined);
     if (connection.kind === "problem") {
       console.error(`balsa ui: ${connection.message}`);
       return 1;
     }
-    const { serveWebUi } = await import("../up/web_ui.ts");
-    return await keepRunning((print) => serveWebUi(connection.options, port, print));
+    return await keepRunning((print) => serveCluster(connection.options, port, print));
   },
 });

@@ -180,7 +180,16 @@ systemTest(
         await kubectl.until("get deployment web", (text) => text.includes("2/2"));
 
         await visit(page, "#/object/deployments/default/web");
-        await shows(page, /ReplicaSet web-\w+\s+Pod web-\w+-\w+/);
+        await shows(page, /Deployment web\s+ReplicaSet web-\w+ 2 ready\s+Pod web-\S+ Running/);
+        await page.locator(".graph ul ul a").click();
+        await shows(page, /ReplicaSet web-\w+ 2 ready\s+Deployment web 2\/2 ready\s+Pod web-/);
+        await page.keyboard.press(":");
+        await page.keyboard.type("overview\n");
+        await shows(
+          page,
+          /Workloads 1\s+1 deployments[^]*Deployment default\/web created by balsa-ui/,
+        );
+        await page.locator("tr ::-p-text(Deployment) + a").click();
         await shows(page, /Available\s+True/);
         await edit(page, "nginx:1", "nginx:2");
         await press(page, "Preview");

@@ -45,7 +45,7 @@ const TERMINAL = "terminal.html";
 
 const compress = promisify(brotliCompress);
 /** Smaller than gzip, in less than a second. */
-const QUALITY = { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } };
+const QUALITY = { params: { [constants.BROTLI_PARAM_QUALITY]: 10 } };
 
 const loaded = new Map<string, Promise<UiFile>>();
 

@@ -1,11 +1,12 @@
 /** Buttons and keys for what the user can do with the chosen objects. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Action, ACTIONS } from "./actions.ts";
-import { useKeys, useShell } from "./context.ts";
-import type { ApiResource } from "./discovery.ts";
+import { type Shell, useKeys, useShell } from "./context.ts";
+import { type ApiResource, idOf, pathOf } from "./discovery.ts";
 import { describeProblem } from "./live_list.ts";
 import { allows, type ResourceRule, rulesIn } from "./permissions.ts";
-import { linkTo } from "./route.ts";
+import { linkTo, type Page } from "./route.ts";
+import { selectorText } from "./selectors.ts";
 
 const RETRY_MILLIS = 5_000;
 
@@ -22,7 +23,8 @@ export interface ActionBarProps {
 }
 
 export function ActionBar({ resource, rows, isSelected }: ActionBarProps) {
-  const { announce, at, session } = useShell();
+  const shell = useShell();
+  const { announce, at, session } = shell;
   const [asked, setAsked] = useState<Asked | null>(null);
   const rules = useRules(rows[0]?.namespace ?? "");
   // An earlier state can't be changed.
@@ -46,15 +48,15 @@ export function ActionBar({ resource, rows, isSelected }: ActionBarProps) {
     const done = `${action.label}: ${nameOf(rows)}`;
     announce(failed === undefined ? done : `${done}: ${describeProblem(failed.reason)}`);
   };
-  const pages = rows.length === 0 ? [] : podPages(resource, rows[0], rules);
+  const pages = rows.length === 0 ? [] : linksOf(shell, { resource, rows }, rules);
   useKeys({
     ...Object.fromEntries(usable.map((action) => [action.key, () => start(action)])),
-    ...Object.fromEntries(pages.map(({ key, open }) => [key, open])),
+    ...Object.fromEntries(pages.flatMap(({ keys, open }) => keys.map((key) => [key, open]))),
   });
   return (
     <div class="actions" role="toolbar" aria-label="Actions">
       {isSelected && <span>{rows.length} selected</span>}
-      {pages.map(({ key, label, open }) => (
+      {pages.map(({ keys: [key], label, open }) => (
         <button key={key} type="button" onClick={open}>
           {label} <kbd>{key}</kbd>
         </button>
@@ -86,32 +88,54 @@ interface Asked {
   readonly rows: readonly Chosen[];
 }
 
-interface PodPage {
+interface Link {
   readonly label: string;
-  readonly key: string;
+  /** The first one is shown. */
+  readonly keys: readonly string[];
   readonly open: () => void;
 }
 
-/** The pages about a pod that the user can open. */
-function podPages(
-  resource: ApiResource,
-  { namespace, name }: Chosen,
+/** Kinds whose `spec.selector` selects pods. */
+const SELECTING = /^(services|(deployments|(stateful|daemon|replica)sets)\.apps|jobs\.batch)$/;
+
+/** The pages about the chosen pods, or the pods of a workload, that the user can open. */
+function linksOf(
+  { announce, at, forks, session }: Shell,
+  { resource, rows }: Pick<ActionBarProps, "resource" | "rows">,
   rules: readonly ResourceRule[],
-): PodPage[] {
-  if (resource.group !== "" || resource.plural !== "pods") return [];
+): Link[] {
+  const [{ name, namespace }] = rows;
+  const isPod = idOf(resource) === "pods";
   const can = (verb: string, subresource: string) =>
-    allows(rules, { verb, resource, subresource, name });
-  const go = (page: "logs" | "explain") => () => location.hash = linkTo(page, [namespace, name]);
+    at === "" && allows(rules, { verb, resource: PODS, subresource, name: isPod ? name : "" });
+  const go = (page: Page) => () => location.hash = linkTo(page, [namespace, name]);
+  const logsOfRows = () => {
+    const pods = rows.map((row) => `${row.namespace}/${row.name}`).join();
+    location.hash = rows.length === 1
+      ? linkTo("logs", [namespace, name])
+      : linkTo("logs", [], { pods });
+  };
+  const logsOfSelected = () =>
+    session.json(pathOf(resource, namespace, name)).then(({ spec }) => {
+      const selector = selectorText(spec.selector);
+      if (selector === "") announce(`${name} selects no pods`);
+      else location.hash = linkTo("logs", [namespace], { selector });
+    }, (error) => announce(describeProblem(error)));
   const shell = () => open(`terminal.html#${new URLSearchParams({ namespace, pod: name })}`);
-  return [
-    ...can("get", "log") ? [{ label: "Logs", key: "l", open: go("logs") }] : [],
-    ...can("create", "exec") ? [{ label: "Terminal", key: "t", open: shell }] : [],
-    ...allows(rules, { verb: "list", resource: NODES })
-      ? [{ label: "Explain", key: "e", open: go("explain") }]
-      : [],
+  const hasStart = forks !== null && at === "" && (isPod || idOf(resource) === "jobs.batch");
+  const start = () => location.hash = linkTo("advise", ["start", resource.kind, namespace, name]);
+  const all: readonly (readonly [isOffered: boolean, ...link: [string, string[], () => void]])[] = [
+    [isPod && can("get", "log"), "Logs", ["l"], logsOfRows],
+    [SELECTING.test(idOf(resource)) && can("get", "log"), "Logs", ["l"], logsOfSelected],
+    [isPod && can("create", "exec"), "Terminal", ["s", "t"], shell],
+    [isPod && can("create", "portforward"), "Forward port", ["F"], go("forward")],
+    [isPod && allows(rules, { verb: "list", resource: NODES }), "Explain", ["e"], go("explain")],
+    [hasStart, "Start time", ["w"], start],
   ];
+  return all.flatMap(([isOffered, label, keys, open]) => isOffered ? [{ label, keys, open }] : []);
 }
 
+const PODS = { group: "", plural: "pods" };
 const NODES = { group: "", plural: "nodes" };
 
 const place = ({ name, namespace }: Chosen) => ({ name, namespace });

@@ -1,8 +1,18 @@
 /** What all pages need, and the hooks that connect them to live lists. */
 import { createContext } from "preact";
-import { useContext, useEffect, useReducer, useRef, useState } from "preact/hooks";
+import {
+  useContext,
+  useEffect,
+  useLayoutEffect,
+  useMemo,
+  useReducer,
+  useRef,
+  useState,
+} from "preact/hooks";
 import type { ApiResource } from "./discovery.ts";
-import { LiveList } from "./live_list.ts";
+import { type Forks, timeOfFork } from "./forks.ts";
+import { type ListSource, LiveList } from "./live_list.ts";
+import type { LocalFeatures } from "./local_features.ts";
 import type { Session } from "./session.ts";
 
 /** Not what was clicked with the mouse before. */
@@ -18,44 +28,70 @@ export interface Shell {
   readonly namespace: string;
   /** The revision that the pages show; "" = now. */
   readonly at: string;
+  /** The time of that revision; null = now, or not known. */
+  readonly atMillis: number | null;
+  /** Functions of `balsa ui`; none if the API server serves the pages. */
+  readonly local: LocalFeatures;
+  /** Null if the server has no forks. */
+  readonly forks: Forks | null;
+  readonly readForks: () => Promise<void>;
   /** Shows one line at the bottom of the page. */
   readonly announce: (text: string) => void;
   /** Reads the resources again, for custom ones that are new. */
-  readonly discoverAgain: () => void;
+  readonly discoverAgain: () => Promise<void>;
 }
 
 export const ShellContext = createContext<Shell>(null as unknown as Shell);
 
 export const useShell = () => useContext(ShellContext);
 
+export interface ListOptions extends Omit<ListSource, "resource" | "namespace" | "at"> {
+  /** True = the rows stay in memory until another such list opens, for a return without delay. */
+  readonly isKept?: boolean;
+}
+
+let kept: { readonly key: string; readonly list: LiveList } | null = null;
+
 /** Follows a resource while the component is shown. */
 export function useLiveList(
   resource: ApiResource | undefined,
   namespace: string,
-  fieldSelector = "",
-  isSized = false,
+  options: ListOptions = {},
 ): LiveList | null {
-  const { at, session } = useShell();
+  const { at, forks, session } = useShell();
   const [, redraw] = useReducer((count: number) => count + 1, 0);
-  const list = useRef<LiveList | null>(null);
-  useEffect(() => {
-    if (resource === undefined) return;
-    const source = {
-      resource,
-      namespace: resource.isNamespaced ? namespace : "",
-      fieldSelector,
-      isSized,
-      at,
-    };
-    const own = list.current = new LiveList(session, source, () => redraw(0));
-    redraw(0);
+  const place = resource?.isNamespaced ? namespace : "";
+  const serverMillis = timeOfFork(forks);
+  const source = resource && { ...options, resource, namespace: place, at, serverMillis };
+  const key = JSON.stringify([source, session.token]);
+  const list = useMemo(() => {
+    if (source === undefined) return null;
+    if (!options.isKept) return new LiveList(session, source);
+    if (kept?.key !== key) kept = { key, list: new LiveList(session, source) };
+    return kept.list;
+  }, [key]);
+  // Before the page is drawn, so that the request is already under way.
+  useLayoutEffect(() => {
+    if (list === null) return;
+    list.start(() => redraw(0));
     const clock = setInterval(() => document.hidden || redraw(0), REDRAW_MILLIS);
     return () => {
       clearInterval(clock);
-      own.stop();
+      list.stop();
     };
-  }, [resource, namespace, fieldSelector, isSized, at]);
-  return list.current;
+  }, [list]);
+  return list;
+}
+
+/** Forgets the rows of a user who signs out. */
+export function forgetLists(): void {
+  kept = null;
+}
+
+/** The time that the pages show: ages count up to it. */
+export function useNow(): number {
+  const { atMillis, forks } = useShell();
+  return atMillis ?? timeOfFork(forks) ?? Date.now();
 }
 
 /** The value, at most once per second: for requests about what changes often. */

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import type { Manifest } from "../scheduling/questions.ts";
 import { type Shell, useShell } from "./context.ts";
 import { type ApiResource, idOf, pathOf } from "./discovery.ts";
+import { FileChoice } from "./file_choice.tsx";
 import { describeProblem } from "./live_list.ts";
 import { linkTo } from "./route.ts";
 import { askScheduler } from "./scheduler_client.ts";
@@ -37,15 +38,7 @@ export function CreatePage() {
     <section>
       <header class="bar">
         <h1>Create objects</h1>
-        <label>
-          From files{" "}
-          <input
-            type="file"
-            multiple
-            onChange={async ({ currentTarget: { files } }) =>
-              setText((await Promise.all([...files!].map((file) => file.text()))).join("\n---\n"))}
-          />
-        </label>
+        <FileChoice setText={setText} />
       </header>
       <DeploymentForm setText={setText} />
       <form

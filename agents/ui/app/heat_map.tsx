@@ -30,10 +30,19 @@ export function HeatMap({ version }: { readonly version: string }) {
   const [nodes, setNodes] = useState<readonly NodeLoad[]>([]);
   const [problem, setProblem] = useState<string | null>(null);
   useEffect(() => {
-    askScheduler(session, "nodes", { at }).then((found) => {
-      setNodes(found);
-      setProblem(null);
-    }, (error) => setProblem(describeProblem(error)));
+    // The page reports a lost connection.
+    askScheduler(session, "nodes", { at }).then(
+      (found) => {
+        setNodes(found);
+        setProblem(null);
+      },
+      (error) =>
+        setProblem(
+          /failed to fetch|networkerror|load failed/i.test(error.message)
+            ? null
+            : describeProblem(error),
+        ),
+    );
   }, [version, at]);
   const measures = useMemo(() => measuresOf(nodes), [nodes]);
   const measure = measures.find((one) => idOf(one) === choice) ?? measures[0];
@@ -58,13 +67,7 @@ export function HeatMap({ version }: { readonly version: string }) {
         </label>
       </header>
       {problem && <p class="problem" role="status">{problem}</p>}
-      <p class="legend">
-        {values.filter((value) => typeof value === "string").map((value, at) => (
-          <span key={value}>
-            <i style={{ background: colourOf(at, values.length) }} /> {value || "none"}
-          </span>
-        ))}
-      </p>
+      <Legend values={values} hasClosed={nodes.some(({ isOpen }) => !isOpen)} />
       <ul class="heat">
         {measure && nodes.map((node) => {
           const value = valueOf(node, measure);
@@ -86,6 +89,33 @@ export function HeatMap({ version }: { readonly version: string }) {
         })}
       </ul>
     </section>
+  );
+}
+
+interface LegendProps {
+  readonly values: readonly (string | number)[];
+  readonly hasClosed: boolean;
+}
+
+function Legend({ hasClosed, values }: LegendProps) {
+  return (
+    <p class="legend">
+      {typeof values[0] === "number" && (
+        <span>
+          0 % <i class="scale" /> 100 %
+        </span>
+      )}
+      {hasClosed && (
+        <span>
+          <i class="closed" /> takes no pods
+        </span>
+      )}
+      {values.filter((value) => typeof value === "string").map((value, at) => (
+        <span key={value}>
+          <i style={{ background: colourOf(at, values.length) }} /> {value || "none"}
+        </span>
+      ))}
+    </p>
   );
 }
 

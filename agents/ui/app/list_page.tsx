@@ -1,8 +1,8 @@
 /** A live list of one resource with kubectl's columns. Draws only the rows that are visible. */
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { ActionBar } from "./action_bar.tsx";
-import { useKeys, useLiveList, useShell } from "./context.ts";
-import { findResource, idOf } from "./discovery.ts";
+import { useKeys, useLiveList, useNow, useShell } from "./context.ts";
+import { type ApiResource, findResource, idOf } from "./discovery.ts";
 import { formatAge, toneOf } from "./formats.ts";
 import type { Column, LiveList } from "./live_list.ts";
 import { linkTo, type Route } from "./route.ts";
@@ -12,7 +12,7 @@ import { BY_AGE, BY_NAMESPACE, type Row } from "./rows.ts";
 
 const ROW_HEIGHT = 28;
 /** Rows above and below the visible ones, for scrolling without gaps. */
-const OVERSCAN = 12;
+const OVERSCAN = 6;
 const [NARROWEST, WIDEST] = [6, 48];
 /** Of namespaces, and of all columns on a phone: the name stays visible. */
 const SHORT = 24;
@@ -33,26 +33,33 @@ interface Shown extends Column {
   readonly at: number;
   /** In characters. */
   readonly width: number;
+  /** Numbers are aligned at their last digit. */
+  readonly isNumber: boolean;
 }
 
 export function ListPage({ route }: { readonly route: Route }) {
-  const { namespace, resources } = useShell();
+  const [name = "pods"] = route.parts;
+  const resource = findResource(useShell().resources, name);
+  if (resource === undefined) return <UnknownResource name={name} />;
+  return <List key={idOf(resource)} {...{ resource, route }} />;
+}
+
+function List({ resource, route }: { readonly resource: ApiResource; readonly route: Route }) {
+  const { discoverAgain, namespace } = useShell();
   const { filter = "", sort = "" } = route.query;
-  const resource = findResource(resources, route.parts[0] ?? "pods");
   const metrics = useMetricsOf(resource);
-  const list = useLiveList(resource, namespace, "", metrics !== undefined);
+  const list = useLiveList(resource, namespace, { isSized: metrics !== undefined, isKept: true })!;
   const usageNote = useUsageColumns(list, metrics);
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const [cursor, setCursor] = useState(START);
   const column = sort === "" ? BY_NAMESPACE : Math.trunc(Math.abs(Number(sort))) - 10;
   const isDescending = sort.startsWith("-");
-  useMemo(() => list?.view.show({ filter, column, isDescending }), [list, filter, sort]);
+  useMemo(() => list.view.show({ filter, column, isDescending }), [list, filter, sort]);
   useEffect(() => {
     setSelected(new Set());
     setCursor(START);
-  }, [resource, namespace]);
-  if (resource === undefined) return <UnknownResource name={route.parts[0]} />;
-  if (list === null) return null;
+  }, [namespace]);
+  useEffect(() => void (list.isGone && discoverAgain()), [list.isGone]);
   const rows = list.view.shown;
   const at = placeOf(cursor, rows);
   const toggle = (uid: string) => {
@@ -103,6 +110,7 @@ export function ListPage({ route }: { readonly route: Route }) {
 
 /** The cursor stays on its object while others come and go. */
 function placeOf({ at, uid }: Cursor, rows: readonly Row[]): number {
+  if (uid === "") return 0;
   const found = rows[at]?.uid === uid ? at : rows.findIndex((row) => row.uid === uid);
   return found >= 0 ? found : Math.max(0, Math.min(rows.length - 1, at));
 }
@@ -126,6 +134,7 @@ function useListKeys(
     G: () => move(Infinity),
     Enter: open,
     d: open,
+    y: open,
     " ": toggle,
   });
 }
@@ -147,15 +156,13 @@ function Rows(props: RowsProps) {
   const { cursor, list, moved, open, order, selected, sortBy, toggle, withNamespace } = props;
   const viewport = useRef<HTMLDivElement>(null);
   const [top, setTop] = useState(0);
-  const height = viewport.current?.clientHeight ?? globalThis.innerHeight;
+  // Reading the size of the viewport would force a layout in each frame.
+  const height = globalThis.innerHeight;
   const rows = list.view.shown;
   const columns = useMemo(
     () => columnsOf(list.columns, rows, withNamespace),
     [list.columns, withNamespace, list.isComplete, rows.length > 0],
   );
-  const widths = `${columns.slice(0, -1).map(({ width }) => `${width}ch`).join(" ")} minmax(${
-    Math.min(columns.at(-1)?.width ?? 0, SHORT)
-  }ch, 1fr)`;
   useEffect(() => {
     const box = viewport.current;
     if (box === null) return;
@@ -165,9 +172,8 @@ function Rows(props: RowsProps) {
     else if (place > box.scrollTop + room) box.scrollTop = place - room;
   }, [moved]);
   const first = Math.max(0, Math.floor(top / ROW_HEIGHT) - OVERSCAN);
-  const last = Math.ceil((top + height) / ROW_HEIGHT) + OVERSCAN;
-  const nowMillis = Date.now();
-  const style = { gridTemplateColumns: widths };
+  const count = Math.ceil(height / ROW_HEIGHT) + OVERSCAN;
+  const nowMillis = useNow();
   return (
     <div
       class="grid"
@@ -177,13 +183,16 @@ function Rows(props: RowsProps) {
       aria-activedescendant={rows[cursor] && `row-${rows[cursor].uid}`}
       aria-rowcount={rows.length}
       ref={viewport}
+      style={useMemo(() => widthsOf(columns), [columns])}
+      onMouseOver={showWholeText}
       onScroll={({ currentTarget }) => setTop(currentTarget.scrollTop)}
     >
-      <div class="row head" role="row" style={style}>
-        {columns.map(({ at, name }) => (
+      <div class="row head" role="row">
+        {columns.map(({ at, isNumber, name }) => (
           <div
             key={at}
             role="columnheader"
+            class={isNumber ? "number" : undefined}
             aria-sort={order[0] !== at ? "none" : order[1] ? "descending" : "ascending"}
           >
             <button type="button" onClick={() => sortBy(at)}>{name}</button>
@@ -191,17 +200,17 @@ function Rows(props: RowsProps) {
         ))}
       </div>
       <div class="space" style={{ height: `${rows.length * ROW_HEIGHT}px` }}>
-        {rows.slice(first, last).map((row, index) => (
+        {rows.slice(first, first + count).map((row, index) => (
           <div
             // Rows that leave the window give their elements to those that enter it.
-            key={(first + index) % (last - first)}
+            key={(first + index) % count}
             id={`row-${row.uid}`}
             class="row"
             role="row"
             aria-rowindex={first + index + 1}
             aria-selected={selected.has(row.uid)}
             data-current={first + index === cursor}
-            style={{ ...style, top: `${(first + index) * ROW_HEIGHT}px` }}
+            style={{ top: `${(first + index) * ROW_HEIGHT}px` }}
             onClick={(event) => event.ctrlKey || event.metaKey ? toggle(row.uid) : open(row)}
           >
             <Cells {...{ columns, nowMillis, row }} />
@@ -210,6 +219,23 @@ function Rows(props: RowsProps) {
       </div>
     </div>
   );
+}
+
+/** Fixed sizes, so that the browser lays out each row by itself. The last column can grow. */
+function widthsOf(columns: readonly Shown[]): Record<string, string> {
+  const last = columns.at(-1);
+  const fixed = columns.slice(0, last?.isNumber ? undefined : -1).map(({ width }) => width);
+  const least = last?.isNumber ? 0 : Math.min(last?.width ?? 0, SHORT);
+  return {
+    "--columns": [...fixed.map((width) => `${width}ch`), "minmax(0, 1fr)"].join(" "),
+    "--width": `${fixed.reduce((sum, width) => sum + width, least)}ch`,
+  };
+}
+
+function showWholeText({ target }: MouseEvent): void {
+  if (target instanceof HTMLElement && target.role === "gridcell") {
+    target.title = target.scrollWidth > target.clientWidth ? target.textContent : "";
+  }
 }
 
 interface CellsProps {
@@ -221,11 +247,8 @@ interface CellsProps {
 function Cells({ columns, nowMillis, row }: CellsProps) {
   return columns.map((column) => {
     const text = cellText(row, column, nowMillis);
-    return (
-      <span key={column.at} role="gridcell" title={text} class={toneOf(column.name, text)}>
-        {text}
-      </span>
-    );
+    const kind = column.isNumber ? "number" : toneOf(column.name, text);
+    return <span key={column.at} role="gridcell" class={kind}>{text}</span>;
   });
 }
 
@@ -239,11 +262,22 @@ function columnsOf(
     ...column,
     at: column.name === "Age" ? BY_AGE : at,
   })).sort((a, b) => Math.sign(a.priority) - Math.sign(b.priority));
-  const all = (withNamespace ? [{ name: "Namespace", priority: 0, at: BY_NAMESPACE }, ...own] : own)
-    .map((column) => ({ ...column, width: widthOf(column, rows) }));
+  const namespace = withNamespace ? [{ name: "Namespace", priority: 0, at: BY_NAMESPACE }] : [];
+  // A phone has room for the name and the state.
+  const isState = ({ name }: Column) => name === "Status";
+  const rest = own.slice(1).filter((column) => !isState(column));
+  const first = [...own.slice(0, 1), ...own.slice(1).filter(isState)];
+  const all = (isPhone() ? [...first, ...namespace, ...rest] : [...namespace, ...own])
+    .map((column) => ({ ...column, width: widthOf(column, rows), isNumber: isNumber(column) }));
   let room = globalThis.innerWidth / CHARACTER_WIDTH;
   for (const { priority, width } of all) if (priority === 0) room -= width;
   return all.filter(({ priority, width }) => priority === 0 || (room -= width) >= 0);
+}
+
+const isPhone = () => globalThis.innerWidth < 700;
+
+function isNumber({ name, type = "" }: Column): boolean {
+  return ["integer", "number", "date"].includes(type) || ["Age", "Restarts"].includes(name);
 }
 
 function cellText(row: Row, { at }: Pick<Shown, "at">, nowMillis: number): string {
@@ -256,7 +290,7 @@ function cellText(row: Row, { at }: Pick<Shown, "at">, nowMillis: number): strin
 /** Wide enough for the first rows; text that is longer is shown on hover. */
 function widthOf(column: Column & Pick<Shown, "at">, rows: readonly Row[]): number {
   const lengths = rows.slice(0, 200).map((row) => cellText(row, column, Date.now()).length);
-  const isShort = column.at === BY_NAMESPACE || globalThis.innerWidth < 700;
+  const isShort = column.at === BY_NAMESPACE || isPhone();
   const widest = isShort ? SHORT : WIDEST;
   return Math.min(Math.max(column.width ?? NARROWEST, column.name.length + 2, ...lengths), widest) +
     3;

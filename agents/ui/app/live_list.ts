@@ -2,11 +2,15 @@
  * A list that follows the server: pages of rows, then one watch. Pauses while the tab is hidden, and
  * continues after lost connections and expired versions by itself.
  */
-import { type ApiResource, pathOf } from "./discovery.ts";
+import { type ApiResource, idOf, pathOf } from "./discovery.ts";
 import { timeOfAge } from "./formats.ts";
+import { lastChange, type ManagedFields } from "./last_change.ts";
+import { TABLE } from "./media_types.ts";
 import { type Row, RowView } from "./rows.ts";
 import { RequestProblem, type Session } from "./session.ts";
 import { type Sized, sizeOf } from "./usage_cells.ts";
+import { inWatchSlot } from "./watch_slots.ts";
+import { pause, retryMillis } from "./while_visible.ts";
 
 export interface Column {
   readonly name: string;
@@ -22,17 +26,19 @@ const TIMES = ["Last Seen", "First Seen", "Last Schedule"];
 const isTime = ({ name, type }: Column) => type === "date" || TIMES.includes(name);
 
 interface TableRow {
-  readonly cells: Row["cells"];
+  readonly cells: Row["cells"][number][];
   readonly object: Sized & { readonly metadata: Metadata };
 }
 
 interface Metadata {
-  readonly uid: string;
+  /** Absent in objects that are not stored, such as metrics. */
+  readonly uid?: string;
   readonly name: string;
   readonly namespace?: string;
   readonly creationTimestamp?: string;
   readonly resourceVersion: string;
   readonly labels?: Readonly<Record<string, string>>;
+  readonly managedFields?: readonly ManagedFields[];
 }
 
 interface Table {
@@ -45,12 +51,14 @@ interface Table {
   };
 }
 
-const TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io";
-/** The first page fills the screen, the others are large. */
-const [FIRST_PAGE, PAGE] = [200, 5_000];
+/** The first page fills the screen, and each of the others is parsed within a frame or two. */
+const [FIRST_PAGE, PAGE] = [100, 2_000];
+/** Pages compute counts over all rows: a list of 100,000 reports changes twice per second. */
+const ROWS_PER_MILLI = 200;
+const [FORBIDDEN, NOT_FOUND, GONE] = [403, 404, 410];
 /** Longer lists are read without sizes, which need the whole objects. */
 export const MOST_SIZED = 5_000;
-const LONGEST_PAUSE_MILLIS = 30_000;
+const FORBIDDEN_PAUSE_MILLIS = 30_000;
 
 /** Columns that the browser computes, after those of the server. */
 export interface AddedColumns {
@@ -63,8 +71,13 @@ export interface ListSource {
   /** Empty = all. */
   readonly namespace: string;
   readonly fieldSelector?: string;
+  readonly labelSelector?: string;
+  /** True = rows have a `change`. */
+  readonly withChanges?: boolean;
   /** True = rows have a `size`, unless there are more than `MOST_SIZED`. */
   readonly isSized?: boolean;
+  /** The time of a server with a clock of its own. */
+  readonly serverMillis?: number | null;
   /** A revision, which is not followed; "" = now. */
   readonly at: string;
 }
@@ -75,32 +88,50 @@ export class LiveList {
   /** One line about a lost connection or a missing permission; null = up to date. */
   problem: string | null = null;
   isComplete = false;
+  /** True while the server does not have the resource. */
+  isGone = false;
   /** True if rows have a `size`. */
   isSized = false;
   readonly #session: Session;
   readonly #source: ListSource;
-  readonly #changed: () => void;
+  #onChange = () => {};
+  #isPlanned = false;
+  #reportedMillis = -Infinity;
   #run = new AbortController();
   #version = "";
   #own: readonly Column[] = [];
+  /** Indexes of the columns with ages. */
+  #times: readonly number[] = [];
   #added: AddedColumns | null = null;
   #failures = 0;
 
-  /** @param changed is called after each change, at most once per frame */
-  constructor(session: Session, source: ListSource, changed: () => void) {
+  constructor(session: Session, source: ListSource) {
     this.#session = session;
     this.#source = source;
-    let isPlanned = false;
-    this.#changed = () => {
-      if (isPlanned) return;
-      isPlanned = true;
-      requestAnimationFrame(() => {
-        isPlanned = false;
-        changed();
-      });
-    };
+  }
+
+  /**
+   * Follows the server; after `stop`, from the last known version on.
+   * @param onChange is called after changes, at most once per frame
+   */
+  start(onChange: () => void): void {
+    this.#onChange = onChange;
     document.addEventListener("visibilitychange", this.#onVisibility);
-    void this.#follow();
+    this.#onVisibility();
+  }
+
+  #changed(): void {
+    if (this.#isPlanned) return;
+    this.#isPlanned = true;
+    const report = () =>
+      requestAnimationFrame(() => {
+        this.#isPlanned = false;
+        this.#reportedMillis = performance.now();
+        this.#onChange();
+      });
+    const waitMillis = this.#reportedMillis + this.view.size / ROWS_PER_MILLI - performance.now();
+    if (waitMillis > 0) setTimeout(report, waitMillis);
+    else report();
   }
 
   /** Of the newest change. */
@@ -138,36 +169,51 @@ export class LiveList {
   async #follow(): Promise<void> {
     const { signal } = this.#run;
     while (!signal.aborted) {
+      const startedMillis = performance.now();
       try {
         if (this.#version === "") await this.#load(signal);
-        if (this.#source.at !== "") return;
-        await this.#watch(signal);
+        if (this.#source.at !== "" || !this.#source.resource.verbs.includes("watch")) return;
+        await inWatchSlot(signal, () => this.#watch(signal));
+        this.#failures = 0;
+        // A server that ends each watch immediately must not cause a busy loop.
+        await pause(startedMillis + retryMillis(0) - performance.now(), signal);
       } catch (error) {
         if (signal.aborted) return;
-        if (error instanceof RequestProblem && error.code === 410) {
-          this.#version = "";
-          continue;
+        const code = error instanceof RequestProblem ? error.code : 0;
+        if (code === GONE && this.#source.at !== "") {
+          this.view.clear();
+          return this.#report(`The store no longer retains revision ${this.#source.at}.`);
         }
-        const isForbidden = error instanceof RequestProblem && error.code === 403;
-        const pause = isForbidden
-          ? LONGEST_PAUSE_MILLIS
-          : Math.min(1_000 * 2 ** this.#failures++, LONGEST_PAUSE_MILLIS);
-        this.#report(`${describeProblem(error)} Trying again in ${Math.round(pause / 1_000)} s.`);
-        await new Promise((resolve) => setTimeout(resolve, pause));
+        await pause(this.#failed(error, code), signal);
       }
     }
   }
 
+  /** @returns the time until the next attempt */
+  #failed(error: unknown, code: number): number {
+    // Also a version that is too new: the server was restored from a snapshot.
+    const isStale = code === GONE || /too large resource version/i.test(String(error));
+    if (isStale || code === NOT_FOUND) this.#version = "";
+    if (isStale) return this.#failures++ === 0 ? 0 : retryMillis(this.#failures);
+    const millis = code === FORBIDDEN ? FORBIDDEN_PAUSE_MILLIS : retryMillis(this.#failures++);
+    this.isGone = code === NOT_FOUND;
+    if (this.isGone) this.view.clear();
+    const problem = this.isGone
+      ? `This server has no resource "${idOf(this.#source.resource)}".`
+      : describeProblem(error);
+    this.#report(`${problem} Trying again in ${Math.round(millis / 1_000)} s.`);
+    return millis;
+  }
+
   #report(problem: string | null): void {
     this.problem = problem;
-    if (problem === null) this.#failures = 0;
     this.#changed();
   }
 
   #path(query: Readonly<Record<string, string | number>>): string {
-    const { fieldSelector = "", namespace, resource } = this.#source;
+    const { fieldSelector = "", labelSelector = "", namespace, resource } = this.#source;
     const search = new URLSearchParams(
-      Object.entries({ fieldSelector, ...query }).filter(([, value]) => value !== "")
+      Object.entries({ fieldSelector, labelSelector, ...query }).filter(([, value]) => value !== "")
         .map(([name, value]) => [name, String(value)]),
     );
     return `${pathOf(resource, namespace)}?${search}`;
@@ -199,6 +245,7 @@ export class LiveList {
       next = table.metadata?.continue ?? "";
       isFirst = false;
       this.isComplete = next === "";
+      this.isGone = false;
       this.#report(null);
     } while (next !== "");
     // Set last, as an interrupted list has to be read again.
@@ -223,36 +270,43 @@ export class LiveList {
       const { code, message, reason } = object as unknown as RequestProblem;
       throw new RequestProblem(code, reason, message);
     }
+    this.#failures = 0;
     this.#use(object.columnDefinitions);
+    if (type === "BOOKMARK") {
+      this.#version = object.metadata?.resourceVersion || this.#version;
+      return;
+    }
     for (const row of object.rows ?? []) {
       const { metadata } = row.object;
       this.#version = metadata.resourceVersion;
       if (type === "ADDED" || type === "MODIFIED") this.view.put(this.#rowOf(row));
-      if (type === "DELETED") this.view.delete(metadata.uid);
+      if (type === "DELETED") this.view.delete(metadata.uid!);
     }
-    if (type !== "BOOKMARK") this.#changed();
+    this.#changed();
   }
 
   #use(columns: readonly Column[] | undefined): void {
     if (columns === undefined || columns.length === 0) return;
+    if (JSON.stringify(columns) === JSON.stringify(this.#own)) return;
     this.#own = columns;
+    this.#times = columns.flatMap((column, at) => isTime(column) ? [at] : []);
     this.columns = [...columns, ...this.#added?.columns ?? []];
   }
 
   #rowOf({ cells, object }: TableRow): Row {
     const { metadata } = object;
-    const now = Date.now();
+    const nowMillis = this.#source.serverMillis ?? Date.now();
+    for (const at of this.#times) cells[at] = timeOfAge(cells[at], nowMillis);
     return this.#extended({
-      uid: metadata.uid,
+      uid: metadata.uid ?? `${metadata.namespace}/${metadata.name}`,
       version: metadata.resourceVersion,
       namespace: metadata.namespace ?? "",
       name: metadata.name,
       created: Date.parse(metadata.creationTimestamp ?? ""),
       labels: metadata.labels,
-      cells: cells.map((cell, at) =>
-        this.#own[at] && isTime(this.#own[at]) ? timeOfAge(cell, now) : cell
-      ),
-      ...(this.#source.isSized ? { size: sizeOf(object) } : {}),
+      cells,
+      size: this.#source.isSized && object.spec !== undefined ? sizeOf(object) : undefined,
+      change: this.#source.withChanges ? lastChange(metadata.managedFields) : undefined,
     });
   }
 }

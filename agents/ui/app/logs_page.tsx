@@ -1,102 +1,170 @@
-/** The log of a pod's container, as it is written. Keeps its text while the connection is lost. */
-import { useEffect, useRef, useState } from "preact/hooks";
-import { useBackKey, useShell } from "./context.ts";
-import { plainText } from "./formats.ts";
-import { describeProblem, linesOf } from "./live_list.ts";
+/**
+ * Logs as they are written: of one pod (`logs/NAMESPACE/POD`), of several (`?pods=NAMESPACE/POD,…`),
+ * or of all pods with some labels (`logs/NAMESPACE?selector=…`). Keeps its text while the connection
+ * is lost.
+ */
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useBackKey, useLiveList, useShell } from "./context.ts";
+import { type ApiResource, findResource, pathOf } from "./discovery.ts";
+import { describeProblem } from "./live_list.ts";
+import { type LogReader, type LogSource, LogStream } from "./log_stream.ts";
+import { LogView } from "./log_view.ts";
 import { linkTo, type Route } from "./route.ts";
 import type { Session } from "./session.ts";
+import { containersOf } from "./summary.tsx";
 
-const MOST_LINES = 10_000;
-const RETRY_MILLIS = 2_000;
+/** Each container has a request of its own, and servers limit those of a connection. */
+export const MOST_PODS = 20;
+const [TAIL_OF_ONE, TAIL_OF_EACH] = [1_000, 200];
+
+interface Pod {
+  readonly namespace: string;
+  readonly name: string;
+  /** A log that has ended is read again when this changes: its container may have restarted. */
+  readonly version?: string;
+}
 
 export function LogsPage({ route }: { readonly route: Route }) {
-  const { session } = useShell();
+  const { filter: _, ...query } = route.query;
+  return <Logs key={JSON.stringify([route.parts, query])} route={route} />;
+}
+
+function Logs({ route }: { readonly route: Route }) {
+  const { resources, session } = useShell();
   const [namespace = "", name = ""] = route.parts;
-  const { container = "" } = route.query;
-  const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${
-    encodeURIComponent(name)
-  }`;
-  const [containers, setContainers] = useState<readonly string[]>([]);
-  const [problem, setProblem] = useState<string | null>(null);
-  const box = useRef<HTMLPreElement>(null);
-  useBackKey(linkTo("object", ["pods", namespace, name]));
-  useEffect(() => {
-    session.json(path).then(({ spec }) => {
-      const all: { name: string }[] = [...spec.initContainers ?? [], ...spec.containers];
-      setContainers(all.map((one) => one.name));
-    }, (error) => setProblem(describeProblem(error)));
-  }, [path]);
-  const chosen = container || containers.at(-1);
-  useEffect(() => {
-    if (chosen === undefined || box.current === null) return;
-    box.current.textContent = "";
-    const run = new AbortController();
-    const source = { path, container: chosen, signal: run.signal };
-    void follow(session, source, box.current, setProblem);
-    return () => run.abort();
-  }, [path, chosen]);
+  const { container = "", filter = "", selector = "" } = route.query;
+  const resource = findResource(resources, "pods")!;
+  const pods = usePods(resource, route);
+  const [, setChanges] = useState(0);
+  const box = useRef<HTMLDivElement>(null);
+  const logs = useMemo(
+    () =>
+      new Logbook(session, resource, { container, isSingle: name !== "" }, () => {
+        setChanges((count) => count + 1);
+      }),
+    [],
+  );
+  useBackKey(name === "" ? linkTo("list", ["pods"]) : linkTo("object", ["pods", namespace, name]));
+  useEffect(() => logs.open(box.current!), []);
+  useEffect(() => logs.view?.filter(filter), [filter]);
+  const shown = pods.slice(0, MOST_PODS);
+  useEffect(() => logs.follow(shown), [shown.map((one) => `${one.name} ${one.version}`).join()]);
+  const [problem] = logs.problems.values();
   return (
     <section class="logs">
       <header class="bar">
         <h1>
-          Logs of <a href={linkTo("object", ["pods", namespace, name])}>{name}</a>
+          Logs of {name === ""
+            ? `${shown.length}${pods.length > MOST_PODS ? ` of ${pods.length}` : ""} pods`
+            : <a href={linkTo("object", ["pods", namespace, name])}>{name}</a>}{" "}
+          <small>{selector}</small>
         </h1>
         <label>
           Container{" "}
           <select
-            value={chosen}
+            value={container}
             onChange={({ currentTarget: { value } }) =>
-              location.hash = linkTo("logs", route.parts, { container: value })}
+              location.replace(linkTo("logs", route.parts, { ...route.query, container: value }))}
           >
-            {containers.map((one) => <option key={one}>{one}</option>)}
+            <option value="">all</option>
+            {[...logs.containers].map((one) => <option key={one}>{one}</option>)}
           </select>
         </label>
       </header>
       {problem && <p class="problem" role="status">{problem}</p>}
-      <pre ref={box} tabIndex={0} aria-label={`Log of ${chosen}`}></pre>
+      <div ref={box} class="log" role="log" aria-live="off" aria-label="Log" tabIndex={0}></div>
     </section>
   );
 }
 
-interface LogSource {
-  readonly path: string;
-  readonly container: string;
-  readonly signal: AbortSignal;
+/** Pods that start later are included. A user who may not list pods still gets the named ones. */
+function usePods(resource: ApiResource, { parts, query }: Route): readonly Pod[] {
+  const [namespace = "", name = ""] = parts;
+  const { pods = "", selector = "" } = query;
+  const list = useLiveList(pods === "" ? resource : undefined, namespace, {
+    labelSelector: selector,
+    fieldSelector: name && `metadata.name=${name}`,
+  });
+  if (pods !== "") {
+    return pods.split(",").map((key) => key.split("/"))
+      .map(([namespace, name = ""]) => ({ namespace, name }));
+  }
+  const rows = list?.view.shown ?? [];
+  return name !== "" && rows.length === 0 ? [{ namespace, name }] : rows;
 }
 
-/** Each line begins with its time, so that a new connection continues after the last one. */
-async function follow(
-  session: Session,
-  { path, container, signal }: LogSource,
-  box: HTMLPreElement,
-  report: (problem: string | null) => void,
-): Promise<void> {
-  let last = "";
-  while (!signal.aborted) {
-    const query = new URLSearchParams({ container, follow: "true", timestamps: "true" });
-    if (last === "") query.set("tailLines", "1000");
-    else query.set("sinceTime", last);
-    try {
-      const response = await session.request(`${path}/log?${query}`, { signal });
-      report(null);
-      for await (const line of linesOf(response)) {
-        const time = line.slice(0, line.indexOf(" "));
-        if (time <= last) continue;
-        last = time;
-        append(box, plainText(line.slice(time.length + 1)));
-      }
-      return;
-    } catch (error) {
-      if (signal.aborted) return;
-      report(describeProblem(error));
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MILLIS));
+/** The streams of all containers of some pods. Hidden tabs have none. */
+class Logbook implements LogReader {
+  readonly containers = new Set<string>();
+  readonly problems = new Map<string, string>();
+  view: LogView | null = null;
+  readonly #streams = new Map<string, Promise<readonly LogStream[]>>();
+  #pods: readonly Pod[] = [];
+
+  constructor(
+    readonly session: Session,
+    readonly resource: ApiResource,
+    readonly wanted: { readonly container: string; readonly isSingle: boolean },
+    readonly changed: () => void,
+  ) {}
+
+  /** @returns the function that ends all streams */
+  open(box: HTMLElement): () => void {
+    this.view = new LogView(box);
+    const again = () => this.follow(this.#pods);
+    document.addEventListener("visibilitychange", again);
+    return () => {
+      document.removeEventListener("visibilitychange", again);
+      this.follow([]);
+    };
+  }
+
+  follow(pods: readonly Pod[]): void {
+    this.#pods = pods;
+    const keys = pods.map(({ name, namespace }) => `${namespace}/${name}`);
+    keys.forEach((key, at) => {
+      if (!this.#streams.has(key)) this.#streams.set(key, this.#streamsOf(key, pods[at]));
+    });
+    for (const [key, streams] of this.#streams) {
+      const isWanted = keys.includes(key) && !document.hidden;
+      void streams.then((all) => all.forEach((one) => isWanted ? one.start() : one.stop()));
+    }
+    for (const key of this.problems.keys()) {
+      if (!keys.includes(key.split(" ")[0])) this.#set(key, null);
     }
   }
-}
 
-function append(box: HTMLPreElement, line: string): void {
-  const isAtEnd = box.scrollTop + box.clientHeight >= box.scrollHeight - 40;
-  box.append(`${line}\n`);
-  if (box.childNodes.length > MOST_LINES) box.firstChild!.remove();
-  if (isAtEnd) box.scrollTop = box.scrollHeight;
+  async #streamsOf(key: string, { name, namespace }: Pod): Promise<readonly LogStream[]> {
+    try {
+      const pod = await this.session.json(pathOf(this.resource, namespace, name));
+      const names = containersOf(pod).map((one) => one.name);
+      for (const one of names) this.containers.add(one);
+      this.problems.delete(key);
+      this.changed();
+      const tail = this.wanted.isSingle ? TAIL_OF_ONE : TAIL_OF_EACH;
+      return names.filter((one) => [one, ""].includes(this.wanted.container)).map((container) =>
+        new LogStream(this.session, { namespace, pod: name, container }, tail, this)
+      );
+    } catch (error) {
+      this.#streams.delete(key);
+      this.#set(key, describeProblem(error));
+      return [];
+    }
+  }
+
+  line({ container, pod }: LogSource, time: string, text: string): void {
+    const hasSeveral = this.wanted.container === "" && this.containers.size > 1;
+    const origin = [...this.wanted.isSingle ? [] : [pod], ...hasSeveral ? [container] : []];
+    this.view!.add(time, origin.join("/"), text);
+  }
+
+  report({ container, namespace, pod }: LogSource, problem: string | null): void {
+    this.#set(`${namespace}/${pod} ${container}`, problem);
+  }
+
+  #set(key: string, problem: string | null): void {
+    if (problem !== null) this.problems.set(key, problem);
+    else if (!this.problems.delete(key)) return;
+    this.changed();
+  }
 }

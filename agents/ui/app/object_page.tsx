@@ -1,33 +1,33 @@
-/** One object: its text, which can be changed, its owners and dependents, and its events. */
+/** One object: its state, usage, owners and dependents, its text, which can be changed, and events. */
 import { useEffect, useState } from "preact/hooks";
 import type { KubeObject } from "../../api/meta.ts";
 import { ActionBar } from "./action_bar.tsx";
-import { useBackKey, useLiveList, usePaced, useShell } from "./context.ts";
+import { useBackKey, useLiveList, useNow, usePaced, useShell } from "./context.ts";
 import { findResource, idOf, pathOf } from "./discovery.ts";
 import { formatAge, toneOf } from "./formats.ts";
+import { exactly } from "./live_list.ts";
 import { ObjectText, type ObjectTextProps } from "./object_text.tsx";
-import { RelatedObjects } from "./related.tsx";
+import { OwnerGraph } from "./owner_graph.tsx";
 import { linkTo, type Route } from "./route.ts";
+import { askScheduler } from "./scheduler_client.ts";
 import { Summary } from "./summary.tsx";
 import { UnknownResource } from "./unknown_resource.tsx";
+import { UsageCharts } from "./usage/charts.tsx";
 
-interface Owner {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly name: string;
-}
+type Place = Omit<ObjectTextProps, "version">;
 
 export function ObjectPage({ route }: { readonly route: Route }) {
-  const { resources } = useShell();
+  const { at, resources } = useShell();
   const [id = "", namespace = "", name = ""] = route.parts;
   const resource = findResource(resources, id);
-  useBackKey(linkTo("list", [id], { namespace }));
+  useBackKey(linkTo("list", [id], { at, namespace }));
   if (resource === undefined) return <UnknownResource name={id} />;
+  const Content = at === "" ? Current : Earlier;
   return (
     <section class="object">
       <header class="bar">
         <h1>
-          <a href={linkTo("list", [idOf(resource)])}>{resource.kind}</a>{" "}
+          <a href={linkTo("list", [idOf(resource)], { at })}>{resource.kind}</a>{" "}
           {namespace && <small>{namespace}/</small>}
           {name}
         </h1>
@@ -40,8 +40,8 @@ export function ObjectPage({ route }: { readonly route: Route }) {
 }
 
 /** Follows the object. */
-function Content({ resource, namespace, name }: Omit<ObjectTextProps, "version">) {
-  const list = useLiveList(resource, namespace, `metadata.name=${name}`);
+function Current({ resource, namespace, name }: Place) {
+  const list = useLiveList(resource, namespace, { fieldSelector: `metadata.name=${name}` });
   const [row] = list?.view.shown ?? [];
   // Reads the object again when a lost connection is back, too.
   const version = usePaced(`${row?.version} ${list?.problem === null}`);
@@ -50,43 +50,45 @@ function Content({ resource, namespace, name }: Omit<ObjectTextProps, "version">
   useEffect(() => {
     session.json(pathOf(resource, namespace, name)).then(setObject, () => {});
   }, [version]);
+  const node = { nodes: name, pods: object?.spec?.nodeName }[idOf(resource)];
   return (
     <>
       {object && <Summary object={object} />}
+      {node && <UsageCharts {...{ name, namespace, node }} />}
+      {object && <OwnerGraph {...{ object, resource }} />}
       <ObjectText {...{ resource, namespace, name, version }} />
-      {object && <Relations {...{ object, resource, version }} />}
     </>
   );
 }
 
-/** The object's controller, and what it owns itself. */
-function Relations({ object, resource, version }: RelationsProps) {
-  const { namespace = "", ownerReferences: owners = [], uid = "" } = object.metadata;
+/** Only lists can be read at a revision. */
+function Earlier({ resource, namespace, name }: Place) {
+  const { at, session } = useShell();
+  const [found, setFound] = useState<{ object?: KubeObject; text: string } | null>(null);
+  useEffect(() => {
+    let isCurrent = true;
+    const read = async () => {
+      const query = new URLSearchParams({ fieldSelector: `metadata.name=${name}`, ...exactly(at) });
+      const { apiVersion, items } = await session.json(`${pathOf(resource, namespace)}?${query}`);
+      if (items.length === 0) return { text: `${name} did not exist at revision ${at}.` };
+      const object = { apiVersion, kind: resource.kind, ...items[0] };
+      delete object.metadata.managedFields;
+      return { object, text: await askScheduler(session, "yaml", { object }) };
+    };
+    void read().catch((error) => ({ text: String(error.message) }))
+      .then((result) => isCurrent && setFound(result));
+    return () => void (isCurrent = false);
+  }, [at]);
+  if (found === null) return null;
+  const { object, text } = found;
+  if (object === undefined) return <p class="problem" role="status">{text}</p>;
   return (
     <>
-      {owners.length > 0 && (
-        <p>
-          Controlled by{" "}
-          {owners.map((owner) => <OwnerLink key={owner.name} {...{ owner, namespace }} />)}
-        </p>
-      )}
-      <RelatedObjects {...{ resource, namespace, uid, version }} />
+      <Summary object={object} />
+      <OwnerGraph {...{ object, resource }} />
+      <pre class="log" tabIndex={0} aria-label={`${resource.kind} ${name} as YAML`}>{text}</pre>
     </>
   );
-}
-
-interface RelationsProps extends Pick<ObjectTextProps, "resource" | "version"> {
-  readonly object: KubeObject;
-}
-
-function OwnerLink({ owner, namespace }: { readonly owner: Owner; readonly namespace: string }) {
-  const { resources } = useShell();
-  const group = owner.apiVersion.includes("/") ? owner.apiVersion.split("/")[0] : "";
-  const resource = resources.find((one) => one.group === group && one.kind === owner.kind);
-  const text = `${owner.kind} ${owner.name}`;
-  if (resource === undefined) return <span>{text}</span>;
-  const place = resource.isNamespaced ? namespace : "";
-  return <a href={linkTo("object", [idOf(resource), place, owner.name])}>{text}</a>;
 }
 
 interface About {
@@ -98,8 +100,9 @@ interface About {
 function Events({ kind, namespace, name }: About) {
   const { resources } = useShell();
   const events = resources.find(({ group, plural }) => group === "" && plural === "events");
-  const selector = `involvedObject.kind=${kind},involvedObject.name=${name}`;
-  const list = useLiveList(events, namespace, selector);
+  const fieldSelector = `involvedObject.kind=${kind},involvedObject.name=${name}`;
+  const list = useLiveList(events, namespace, { fieldSelector });
+  const nowMillis = useNow();
   if (list === null || list.view.size === 0) return null;
   const column = (wanted: string) => list.columns.findIndex((one) => one.name === wanted);
   const [seen, type, reason, message] = ["Last Seen", "Type", "Reason", "Message"].map(column);
@@ -111,7 +114,7 @@ function Events({ kind, namespace, name }: About) {
         <tbody>
           {newest.map(({ cells, uid }) => (
             <tr key={uid}>
-              <td>{formatAge(Number(cells[seen]), Date.now())}</td>
+              <td class="age">{formatAge(Number(cells[seen]), nowMillis)}</td>
               <td class={toneOf("Type", cells[type])}>{cells[reason]}</td>
               <td>{cells[message]}</td>
             </tr>

@@ -1,11 +1,12 @@
 /** The cluster's problems with their remedies, by the rules of `balsa status`, and its counts. */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import type { KubeObject } from "../../api/meta.ts";
 import { isReady, nodeProblem, podProblem, type Problem } from "../../api/diagnose.ts";
-import { useLiveList, useShell } from "./context.ts";
+import { useLiveList, useNow, useShell } from "./context.ts";
 import { type ApiResource, findResource, pathOf } from "./discovery.ts";
 import { formatAge, toneOf } from "./formats.ts";
-import type { LiveList } from "./live_list.ts";
+import { exactly, type LiveList } from "./live_list.ts";
+import { RecentChanges, useDeployed, Workloads } from "./recent_changes.tsx";
 import { linkTo } from "./route.ts";
 import type { Row } from "./rows.ts";
 
@@ -18,10 +19,13 @@ export function OverviewPage() {
     .map((name) => findResource(resources, name)!);
   const pods = useLiveList(podResource, namespace);
   const nodes = useLiveList(nodeResource, "");
-  const warnings = useLiveList(eventResource, namespace, "type=Warning");
+  const warnings = useLiveList(eventResource, namespace, { fieldSelector: "type=Warning" });
+  const deployed = useDeployed();
+  const nowMillis = useNow();
+  const [podStates, nodeStates] = [useStates(pods), useStates(nodes)];
   const problems = [
-    ...useProblems(nodeResource, nodes, (node) => isReady(node) ? [] : [nodeProblem(node)]),
-    ...useProblems(podResource, pods, podProblem),
+    ...useProblems(nodeResource, nodeStates, (node) => isReady(node) ? [] : [nodeProblem(node)]),
+    ...useProblems(podResource, podStates, podProblem),
   ];
   // Many users may not list nodes.
   const hasNodes = nodes !== null && (nodes.columns.length > 0 || nodes.problem === null);
@@ -31,53 +35,58 @@ export function OverviewPage() {
     <section class="overview">
       {lost && <p class="problem" role="status">{lost}</p>}
       <div class="counts">
-        <Counts title="Nodes" id="nodes" list={nodes} />
-        <Counts title="Pods" id="pods" list={pods} />
+        <Counts title="Nodes" id="nodes" list={nodes} states={nodeStates} />
+        <Counts title="Pods" id="pods" list={pods} states={podStates} />
+        <Workloads deployed={deployed} />
       </div>
       <h2>Problems</h2>
       {isLoaded && problems.length === 0 && <p>No {hasNodes && "node or "}pod needs attention.</p>}
       <ul class="problems">
         {problems.map(({ advice, what, link, since }) => (
           <li key={what}>
-            <a href={link}>{what}</a> <time>{formatAge(since, Date.now())}</time>
+            <a href={link}>{what}</a> <time>{formatAge(since, nowMillis)}</time>
             <code>{advice}</code>
           </li>
         ))}
       </ul>
+      <RecentChanges deployed={deployed} />
       <Warnings list={warnings} />
     </section>
   );
 }
 
-function statusColumn(list: LiveList): number {
-  return list.columns.findIndex(({ name }) => name === "Status");
+/** Rows by their status, the most frequent one first. */
+type States = readonly (readonly [status: string, rows: readonly Row[]])[];
+
+function useStates(list: LiveList | null): States {
+  return useMemo(() => {
+    if (list === null) return [];
+    const at = list.columns.findIndex(({ name }) => name === "Status");
+    return [...Map.groupBy(list.view.shown, ({ cells }) => String(cells[at]))]
+      .sort(([, a], [, b]) => b.length - a.length);
+  }, [list?.view.shown, list?.version]);
 }
 
-function Counts(
-  { title, id, list }: {
-    readonly title: string;
-    readonly id: string;
-    readonly list: LiveList | null;
-  },
-) {
+interface CountsProps {
+  readonly title: string;
+  readonly id: string;
+  readonly list: LiveList | null;
+  readonly states: States;
+}
+
+function Counts({ id, list, states, title }: CountsProps) {
+  const { at, namespace } = useShell();
   if (list === null || list.columns.length === 0) return null;
-  const at = statusColumn(list);
-  const counts = new Map<string, number>();
-  for (const { cells } of list.view.all()) {
-    const status = String(cells[at]);
-    counts.set(status, (counts.get(status) ?? 0) + 1);
-  }
-  const states = [...counts].sort(([, a], [, b]) => b - a);
   return (
     <article>
       <h2>
-        <a href={linkTo("list", [id])}>{title}</a> <b>{list.view.size}</b>
+        <a href={linkTo("list", [id], { at, namespace })}>{title}</a> <b>{list.view.size}</b>
       </h2>
       <ul>
-        {states.map(([status, count]) => (
+        {states.map(([status, rows]) => (
           <li key={status}>
-            <a href={linkTo("list", [id], { filter: status })}>
-              <b>{count}</b> <span class={toneOf("Status", status)}>{status}</span>
+            <a href={linkTo("list", [id], { at, namespace, filter: status })}>
+              <b>{rows.length}</b> <span class={toneOf("Status", status)}>{status}</span>
             </a>
           </li>
         ))}
@@ -94,21 +103,21 @@ interface FoundProblem extends Problem {
 /** Reads only the objects whose status shows a problem. */
 function useProblems(
   resource: ApiResource,
-  list: LiveList | null,
+  states: States,
   problemsOf: (object: KubeObject) => readonly Problem[],
 ): readonly FoundProblem[] {
-  const { session } = useShell();
+  const { at, session } = useShell();
   const [found, setFound] = useState<readonly FoundProblem[]>([]);
-  const at = list === null ? -1 : statusColumn(list);
-  const isSuspect = ({ cells }: Row) =>
-    ["bad", "waiting"].includes(toneOf("Status", cells[at])) && cells[at] !== "Terminating";
-  const suspects = list === null ? [] : [...list.view.all()].filter(isSuspect);
+  const suspects = ["bad", "waiting"].flatMap((tone) =>
+    states.filter(([status]) => toneOf("Status", status) === tone && status !== "Terminating")
+  ).flatMap(([, rows]) => rows);
   const shown = suspects.slice(0, MOST_PROBLEMS);
   const key = shown.map(({ uid, version }) => `${uid} ${version}`).join();
   useEffect(() => {
     let isCurrent = true;
     const read = async ({ created, name, namespace }: Row) => {
-      const object = await session.json(pathOf(resource, namespace, name));
+      const query = new URLSearchParams({ fieldSelector: `metadata.name=${name}`, ...exactly(at) });
+      const { items: [object] } = await session.json(`${pathOf(resource, namespace)}?${query}`);
       const link = linkTo("object", [resource.plural, namespace, name]);
       return problemsOf(object).map((one) => ({ ...one, link, since: one.sinceMillis ?? created }));
     };
@@ -118,15 +127,16 @@ function useProblems(
       if (isCurrent) setFound(good);
     });
     return () => void (isCurrent = false);
-  }, [key]);
+  }, [key, at]);
   const rest = suspects.length - shown.length;
   if (rest === 0) return found;
   const advice = `kubectl get ${resource.plural}${resource.isNamespaced ? " -A" : ""}`;
   const more = { what: `${rest} more ${resource.plural}`, advice, since: NaN };
-  return [...found, { ...more, link: linkTo("list", [resource.plural]) }];
+  return [...found, { ...more, link: linkTo("list", [resource.plural], { at }) }];
 }
 
 function Warnings({ list }: { readonly list: LiveList | null }) {
+  const nowMillis = useNow();
   if (list === null || list.view.size === 0) return null;
   const column = (wanted: string) => list.columns.findIndex(({ name }) => name === wanted);
   const [seen, reason, object, message] = ["Last Seen", "Reason", "Object", "Message"].map(column);
@@ -139,7 +149,7 @@ function Warnings({ list }: { readonly list: LiveList | null }) {
         <tbody>
           {newest.map(({ cells, uid }) => (
             <tr key={uid}>
-              <td>{formatAge(Number(cells[seen]), Date.now())}</td>
+              <td class="age">{formatAge(Number(cells[seen]), nowMillis)}</td>
               <td>{cells[reason]}</td>
               <td>{cells[object]}</td>
               <td>{cells[message]}</td>

@@ -4,10 +4,13 @@ const PAGES = [
   "list",
   "object",
   "logs",
+  "forward",
   "scheduler",
   "explain",
   "compare",
   "create",
+  "forks",
+  "advise",
 ] as const;
 export type Page = typeof PAGES[number];
 

@@ -8,6 +8,12 @@ export interface Amounts {
   readonly memory: number;
 }
 
+export interface Change {
+  /** The field manager, such as `kubectl-edit`. */
+  readonly by: string;
+  readonly atMillis: number;
+}
+
 export interface Row {
   readonly uid: string;
   /** Its resource version. */
@@ -21,7 +27,9 @@ export interface Row {
   readonly cells: readonly Cell[];
   /** Requests of a pod, or allocatable resources of a node; only in lists that need them. */
   readonly size?: Amounts;
-  /** The text that a filter searches, made by the first one. */
+  /** The last change by a client, other than of the status; only in lists that need it. */
+  readonly change?: Change;
+  /** The text that a filter searches; set by the view. */
   text?: string;
 }
 
@@ -52,7 +60,13 @@ export interface RowQuery {
 export const BY_NAMESPACE = -1;
 export const BY_AGE = -2;
 
+/** A column with more different values is sorted row by row. */
+const MOST_GROUPS = 8_192;
+
 type Compare = (a: Row, b: Row) => number;
+type Test = (row: Row) => boolean;
+
+const ALL: Test = () => true;
 
 /** The rows that match the current query, in its order. */
 export class RowView {
@@ -62,7 +76,7 @@ export class RowView {
   #ordered: Row[] = [];
   #shown: Row[] = [];
   #query: RowQuery = { filter: "", column: BY_NAMESPACE, isDescending: false };
-  #matches: (row: Row) => boolean = () => true;
+  #matches: Test = ALL;
   #compare = comparison(this.#query);
 
   get shown(): readonly Row[] {
@@ -88,27 +102,38 @@ export class RowView {
     this.#matches = matcher(query.filter);
     this.#compare = comparison(query);
     if (!isSameOrder) this.#ordered = inOrder(this.#named, query);
-    this.#shown = this.#ordered.filter(this.#matches);
+    this.#shown = this.#matches === ALL
+      ? this.#ordered.slice()
+      : this.#ordered.filter(this.#matches);
   }
 
   clear(): void {
     this.#rows.clear();
-    this.#named = this.#ordered = this.#shown = [];
+    [this.#named, this.#ordered, this.#shown] = [[], [], []];
   }
 
-  /** Adds or replaces many rows. */
+  /** Adds or replaces many rows. Sorts only them, and merges them with the others. */
   add(rows: readonly Row[]): void {
-    for (const row of rows) this.#rows.set(row.uid, row);
-    // Servers list objects in this order, so that little is left to sort.
-    this.#named = [...this.#rows.values()].sort(byName);
-    this.#ordered = inOrder(this.#named, this.#query);
-    this.#shown = this.#ordered.filter(this.#matches);
+    const before = this.#rows.size;
+    for (const row of rows) this.#keep(row);
+    const isCurrent = (row: Row) => this.#rows.get(row.uid) === row;
+    const hasReplaced = this.#rows.size < before + rows.length;
+    const current = (some: readonly Row[]) => hasReplaced ? some.filter(isCurrent) : some;
+    // A row can be given again unchanged.
+    const given = new Set(hasReplaced ? rows : []);
+    const others = (some: readonly Row[]) =>
+      hasReplaced ? current(some).filter((row) => !given.has(row)) : some;
+    const named = current(rows).toSorted(byName);
+    const ordered = inOrder(named, this.#query);
+    this.#named = merge(others(this.#named), named, byName);
+    this.#ordered = merge(others(this.#ordered), ordered, this.#compare);
+    this.#shown = merge(others(this.#shown), ordered.filter(this.#matches), this.#compare);
   }
 
   /** Adds or replaces one row. */
   put(row: Row): void {
     this.delete(row.uid);
-    this.#rows.set(row.uid, row);
+    this.#keep(row);
     this.#named.splice(place(this.#named, row, byName), 0, row);
     this.#ordered.splice(place(this.#ordered, row, this.#compare), 0, row);
     if (this.#matches(row)) this.#shown.splice(place(this.#shown, row, this.#compare), 0, row);
@@ -121,6 +146,14 @@ export class RowView {
     remove(this.#named, row, byName);
     remove(this.#ordered, row, this.#compare);
     remove(this.#shown, row, this.#compare);
+  }
+
+  /** The text is made while pages arrive, so that the first filter is as fast as later ones. */
+  #keep(row: Row): void {
+    let text = row.namespace;
+    for (const cell of row.cells) if (typeof cell !== "object") text += `\n${cell}`;
+    row.text = text.toLowerCase();
+    this.#rows.set(row.uid, row);
   }
 }
 
@@ -140,44 +173,64 @@ function remove(rows: Row[], row: Row, compare: Compare): void {
   if (rows[at] === row) rows.splice(at, 1);
 }
 
+/** Both lists are sorted. Servers list objects by name, so that most pages belong at the end. */
+function merge(rows: readonly Row[], added: readonly Row[], compare: Compare): Row[] {
+  if (added.length === 0 || place(rows, added[0], compare) === rows.length) {
+    return rows.concat(added);
+  }
+  const merged: Row[] = [];
+  let at = 0;
+  for (const row of added) {
+    for (const end = place(rows, row, compare); at < end; at++) merged.push(rows[at]);
+    merged.push(row);
+  }
+  return merged.concat(rows.slice(at));
+}
+
 /**
- * Sorts only the different values of the column; rows with the same value keep the order of their
- * names. Most columns have few values.
+ * Rows with the same value keep the order of their names. Most columns have few values, and only
+ * these are sorted.
  */
 function inOrder(named: readonly Row[], query: RowQuery): Row[] {
-  const groups = Map.groupBy(named, keyIn(query));
   const sign = query.isDescending ? -1 : 1;
-  return [...groups.keys()].sort((a, b) => sign * compare(a, b)).flatMap((key) => groups.get(key)!);
+  const keys = named.map(keyIn(query));
+  const groups = new Map<string | number, Row[]>();
+  for (let at = 0; at < keys.length && groups.size <= MOST_GROUPS; at++) {
+    const group = groups.get(keys[at]);
+    if (group === undefined) groups.set(keys[at], [named[at]]);
+    else group.push(named[at]);
+  }
+  if (groups.size > MOST_GROUPS) {
+    const places = keys.map((_, at) => at).sort((a, b) => sign * compare(keys[a], keys[b]));
+    return places.map((at) => named[at]);
+  }
+  const sorted = [...groups.keys()].sort((a, b) => sign * compare(a, b));
+  return ([] as Row[]).concat(...sorted.map((key) => groups.get(key)!));
 }
 
-function matcher(filter: string): (row: Row) => boolean {
+function matcher(filter: string): Test {
   const tests = filter.toLowerCase().split(/\s+/).filter((word) => word !== "").map(testOf);
-  return tests.length === 0 ? () => true : (row) => tests.every((test) => test(row));
+  return tests.length === 0 ? ALL : tests.reduce((a, b) => (row) => a(row) && b(row));
 }
 
-function testOf(word: string): (row: Row) => boolean {
+function testOf(word: string): Test {
   if (word.startsWith("!") && word.length > 1) {
     const test = testOf(word.slice(1));
     return (row) => !test(row);
   }
   const [, key, value] = /^([^=]+)=(.*)$/.exec(word) ?? [];
-  if (key !== undefined) {
-    return ({ labels = {} }) =>
-      Object.entries(labels).some(([name, text]) =>
-        name.toLowerCase() === key && text.toLowerCase() === value
-      );
-  }
-  return (row) => textOf(row).includes(word);
-}
-
-function textOf(row: Row): string {
-  return row.text ??= [row.namespace, ...row.cells.filter((cell) => typeof cell !== "object")]
-    .join("\n").toLowerCase();
+  if (key === undefined) return ({ text }) => text!.includes(word);
+  const is = (text: string, wanted: string) =>
+    text.length === wanted.length && text.toLowerCase() === wanted;
+  return ({ labels }) => {
+    for (const name in labels) if (is(name, key) && is(labels[name], value)) return true;
+    return false;
+  };
 }
 
 function keyIn({ column }: RowQuery): (row: Row) => string | number {
   if (column === BY_NAMESPACE) return ({ namespace }) => namespace;
-  if (column === BY_AGE) return ({ created }) => created;
+  if (column === BY_AGE) return ({ created }) => created || 0;
   return ({ cells }) => keyOfCell(cells[column]);
 }
 

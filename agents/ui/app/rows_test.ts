@@ -86,3 +86,43 @@ Deno.test("single changes give the same list as a new order of all rows", () => 
     assert.equal(one.size, rows.size);
   }));
 });
+
+Deno.test("pages in any order, also with known rows, give the same list as single changes", () => {
+  const page = fc.uniqueArray(
+    fc.tuple(fc.nat(30), fc.constantFrom("a", "b", "3", "12")),
+    { selector: ([id]) => id },
+  );
+  const query = fc.record({
+    filter: fc.constantFrom("", "a"),
+    column: fc.constantFrom(0, BY_NAMESPACE),
+    isDescending: fc.boolean(),
+  });
+  fc.assert(
+    fc.property(fc.array(page), query, (pages, wanted) => {
+      const [paged, single] = [new RowView(), new RowView()];
+      for (const view of [paged, single]) view.show(wanted);
+      for (const entries of pages) {
+        const rows = entries.map(([id, cell]) =>
+          row(`${id}`, { namespace: `${id % 2}`, cells: [cell] })
+        );
+        paged.add(rows);
+        paged.add(rows.slice(1));
+        for (const one of rows) single.put(one);
+      }
+      assert.deepEqual(paged.shown, single.shown);
+    }),
+    { seed: 1 },
+  );
+});
+
+Deno.test("a column with many different values is sorted, equal rows by name", () => {
+  const view = new RowView();
+  const valueOf = (id: number) => id * 7_919 % 10_000;
+  view.add(
+    Array.from({ length: 20_000 }, (_, id) => row(`${100_000 + id}`, { cells: [valueOf(id)] })),
+  );
+  view.show({ filter: "", column: 0, isDescending: true });
+  view.shown.forEach(({ cells, name }, at) => {
+    assert.deepEqual([cells[0], name >= "110000"], [9_999 - (at >> 1), at % 2 === 1]);
+  });
+});

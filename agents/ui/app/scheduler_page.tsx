@@ -1,6 +1,6 @@
 /** The pods that wait for a node, with the scheduler's reason, and a heat map of all nodes. */
 import { useEffect, useState } from "preact/hooks";
-import { useLiveList, usePaced, useShell } from "./context.ts";
+import { useLiveList, useNow, usePaced, useShell } from "./context.ts";
 import { findResource } from "./discovery.ts";
 import { formatAge } from "./formats.ts";
 import { HeatMap } from "./heat_map.tsx";
@@ -19,18 +19,20 @@ interface WaitingPod {
 
 export function SchedulerPage() {
   const { resources } = useShell();
-  const waiting = useLiveList(findResource(resources, "pods"), "", "spec.nodeName=");
+  const waiting = useLiveList(findResource(resources, "pods"), "", {
+    fieldSelector: "spec.nodeName=",
+  });
   const pods = useLiveList(findResource(resources, "pods"), "");
   const nodes = useLiveList(findResource(resources, "nodes"), "");
   // Changes when a pod gets a node or is deleted, and with the state of nodes.
   const placed = (pods?.view.size ?? 0) - (waiting?.view.size ?? 0);
   const isComplete = nodes?.isComplete && pods?.isComplete;
-  const version = usePaced(isComplete ? `${placed} ${statesOf(nodes)}` : "");
+  const version = usePaced(isComplete ? `${placed} ${statesOf(nodes)} ${!nodes.problem}` : "");
   const lost = [waiting, pods, nodes].find((list) => list?.problem && list.columns.length > 0);
   return (
     <section class="scheduler">
       {lost && <p class="problem" role="status">{lost.problem}</p>}
-      <Queue version={usePaced(waiting?.version)} />
+      <Queue version={usePaced(`${waiting?.version} ${lost === undefined}`)} />
       <HeatMap version={version} />
       <p>
         <a href={linkTo("compare")}>Compare scheduler configurations</a>{" "}
@@ -48,13 +50,15 @@ function statesOf(nodes: LiveList | null): string {
 /** @param version changes with the set of waiting pods */
 function Queue({ version }: { readonly version: unknown }) {
   const { at, session } = useShell();
+  const nowMillis = useNow();
   const [queue, setQueue] = useState<readonly WaitingPod[] | null>(null);
   const [problem, setProblem] = useState<string | null>(null);
   useEffect(() => {
+    // The page reports a lost connection.
     waitingPods(session, at).then((found) => {
       setQueue(found);
       setProblem(null);
-    }, (error) => setProblem(describeProblem(error)));
+    }, (error) => setProblem(error instanceof TypeError ? null : describeProblem(error)));
   }, [version, at]);
   return (
     <section>
@@ -70,7 +74,7 @@ function Queue({ version }: { readonly version: unknown }) {
               <td>
                 <a href={linkTo("explain", [namespace, name])}>{namespace}/{name}</a>
               </td>
-              <td>{formatAge(created, Date.now())}</td>
+              <td class="age">{formatAge(created, nowMillis)}</td>
               <td>{reason}</td>
             </tr>
           ))}

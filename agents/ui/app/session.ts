@@ -30,6 +30,9 @@ export interface RequestOptions {
 export class Session {
   /** Called when the server no longer accepts the token. */
   onSignedOut: () => void = () => {};
+  /** Called when another tab has signed in after the session of this one has expired. */
+  onSignedIn: () => void = () => {};
+  #hasExpired = false;
   #token = sessionStorage.getItem(TOKEN_KEY);
   readonly #tabs = new BroadcastChannel(CHANNEL);
 
@@ -37,6 +40,9 @@ export class Session {
     this.#tabs.onmessage = ({ data }) => {
       if (data === "request" && this.#token !== null) {
         this.#tabs.postMessage({ token: this.#token });
+      } else if (data.token && this.#hasExpired) {
+        this.use(data.token);
+        this.onSignedIn();
       }
     };
   }
@@ -47,6 +53,7 @@ export class Session {
 
   use(token: string | null): void {
     this.#token = token;
+    this.#hasExpired = false;
     if (token === null) sessionStorage.removeItem(TOKEN_KEY);
     else sessionStorage.setItem(TOKEN_KEY, token);
   }
@@ -71,7 +78,9 @@ export class Session {
     try {
       const { status } = await this.json(path, { method: "POST", body: review });
       const name: string = status.userInfo.username;
-      return name === "system:anonymous" ? null : name;
+      if (name === "system:anonymous") return null;
+      if (this.#token !== null) this.#tabs.postMessage({ token: this.#token });
+      return name;
     } catch (error) {
       if (error instanceof RequestProblem && [401, 403].includes(error.code)) return null;
       throw error;
@@ -83,13 +92,15 @@ export class Session {
     const { accept, body, contentType = "application/json", method = "GET", signal } = options;
     const headers = new Headers();
     if (accept !== undefined) headers.set("accept", accept);
-    if (this.#token !== null) headers.set("authorization", `Bearer ${this.#token}`);
+    const token = this.#token;
+    if (token !== null) headers.set("authorization", `Bearer ${token}`);
     if (body !== undefined) headers.set("content-type", contentType);
     const text = typeof body === "string" ? body : JSON.stringify(body);
     const response = await fetch(path, { method, headers, body: text, signal, redirect: "error" });
     if (response.ok) return response;
-    if (response.status === 401 && this.#token !== null) {
+    if (response.status === 401 && token !== null && token === this.#token) {
       this.use(null);
+      this.#hasExpired = true;
       this.onSignedOut();
     }
     throw await problemOf(response);

@@ -1,5 +1,6 @@
 /** The summary of an object: its conditions, and the containers of a pod. */
 import type { KubeObject } from "../../api/meta.ts";
+import { useNow, useShell } from "./context.ts";
 import { formatAge, toneOf } from "./formats.ts";
 import { linkTo } from "./route.ts";
 
@@ -57,10 +58,13 @@ interface Condition {
 export function Summary({ object }: { readonly object: KubeObject }) {
   const conditions: readonly Condition[] = object.status?.conditions ?? [];
   const containers = containersOf(object);
+  const [{ at }, nowMillis] = [useShell(), useNow()];
   const { namespace = "", name = "" } = object.metadata;
   return (
     <>
-      {object.kind === "Node" && <a href={linkTo("list", ["pods"], { filter: name })}>Its pods</a>}
+      {object.kind === "Node" && (
+        <a href={linkTo("list", ["pods"], { at, filter: name })}>Its pods</a>
+      )}
       {containers.length > 0 && (
         <table aria-label="Containers">
           <tbody>
@@ -84,7 +88,7 @@ export function Summary({ object }: { readonly object: KubeObject }) {
               <tr key={type}>
                 <td>{type}</td>
                 <td>{status}</td>
-                <td>{formatAge(Date.parse(lastTransitionTime ?? ""), Date.now())}</td>
+                <td class="age">{formatAge(Date.parse(lastTransitionTime ?? ""), nowMillis)}</td>
                 <td>{[reason, message].filter(Boolean).join(": ")}</td>
               </tr>
             ))}

@@ -1,4 +1,4 @@
-/** Shows an earlier state of the cluster: a slider over the revisions that the store retains. */
+/** Shows an earlier state of the cluster: a slider over the revisions of the store or a recording. */
 import { useEffect, useState } from "preact/hooks";
 import { useShell } from "./context.ts";
 import { describeProblem, exactly } from "./live_list.ts";
@@ -11,15 +11,11 @@ interface Range {
 }
 
 export function TimeControl({ route }: { readonly route: Route }) {
-  const { announce, at, namespace, session } = useShell();
+  const { announce, at, atMillis, local: { recording }, namespace, session } = useShell();
   const probe = `/api/v1/namespaces/${encodeURIComponent(namespace || "kube-system")}/events`;
-  const [range, setRange] = useState<Range | null>(null);
-  const [time, setTime] = useState("");
+  const [range, setRange] = useState<Range | null>(recording ?? null);
   useEffect(() => {
     if (at !== "" && range === null) retained(session, probe).then(setRange, () => {});
-    let isCurrent = true;
-    if (at !== "") timeOf(session, at).then((text) => isCurrent && setTime(text), () => {});
-    return () => void (isCurrent = false);
   }, [at]);
   const show = (revision: string) => {
     const { at: _, ...query } = route.query;
@@ -49,8 +45,11 @@ export function TimeControl({ route }: { readonly route: Route }) {
         value={at}
         onChange={({ currentTarget }) => show(currentTarget.value)}
       />
-      <output>revision {at}{time && `, ${time}`}</output>
-      <button type="button" onClick={() => show("")}>Now</button>
+      <output>
+        {recording && `${recording.file}, `}revision {at}
+        {atMillis !== null && `, ${timeText(atMillis)}`}
+      </output>
+      {!recording && <button type="button" onClick={() => show("")}>Now</button>}
     </div>
   );
 }
@@ -85,12 +84,29 @@ async function isRetained(session: Session, probe: string, revision: number): Pr
 }
 
 /** The leader of the controllers renews its lease every few seconds, so the lease holds the time. */
-async function timeOf(session: Session, at: string): Promise<string> {
+async function timeOf(session: Session, at: string): Promise<number | null> {
   const path = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
   const { items } = await session.json(`${path}?${new URLSearchParams(exactly(at))}`);
   const times: string[] = items.map((one: { spec?: { renewTime?: string } }) =>
     one.spec?.renewTime ?? ""
   );
-  const newest = times.sort().at(-1);
-  return newest ? new Date(newest).toLocaleTimeString() : "";
+  return Date.parse(times.sort().at(-1) ?? "") || null;
+}
+
+/** The time of a revision; null for the present, or if it is not known. */
+export function useTimeOf(session: Session, at: string): number | null {
+  const [millis, setMillis] = useState<number | null>(null);
+  useEffect(() => {
+    let isCurrent = true;
+    if (at === "") return;
+    void timeOf(session, at).catch(() => null).then((found) => isCurrent && setMillis(found));
+    return () => void (isCurrent = false);
+  }, [at]);
+  return at === "" ? null : millis;
+}
+
+function timeText(millis: number): string {
+  const time = new Date(millis);
+  const isToday = time.toDateString() === new Date().toDateString();
+  return isToday ? time.toLocaleTimeString() : time.toLocaleString();
 }

@@ -1,9 +1,15 @@
-/** The answer to a resource that the server had not when the page was loaded, or has not at all. */
+/** A resource that the server does not have. The page opens when the resource is added. */
 import { useEffect } from "preact/hooks";
 import { useShell } from "./context.ts";
+import { retryMillis, whileVisible } from "./while_visible.ts";
 
 export function UnknownResource({ name }: { readonly name: string }) {
   const { discoverAgain } = useShell();
-  useEffect(discoverAgain, [name]);
+  useEffect(() => {
+    const run = new AbortController();
+    let failures = 0;
+    void whileVisible(run.signal, discoverAgain, () => retryMillis(failures++));
+    return () => run.abort();
+  }, [name]);
   return <p class="problem" role="status">This server has no resource "{name}".</p>;
 }

@@ -4,11 +4,12 @@ import { useShell } from "./context.ts";
 import { type ApiResource, pathOf } from "./discovery.ts";
 import { type Column, type LiveList, MOST_SIZED } from "./live_list.ts";
 import { usageCells, usagesOf } from "./usage_cells.ts";
+import { recordListed } from "./usage/kept_history.ts";
 import { whileVisible } from "./while_visible.ts";
 
 const USAGE_COLUMNS: readonly Column[] = [
-  { name: "CPU", priority: 0, width: "999m 100%".length },
-  { name: "Memory", priority: 0, width: "1.25Gi 100%".length },
+  { name: "CPU", type: "number", priority: 0, width: "999m 100%".length },
+  { name: "Memory", type: "number", priority: 0, width: "1.25Gi 100%".length },
 ];
 
 /** @returns the resource of `metrics.k8s.io` with the usage of these objects, if the server has it */
@@ -38,6 +39,7 @@ export function useUsageColumns(
       try {
         const { items } = await session.json(pathOf(metrics!, namespace), { signal });
         const usages = usagesOf(items);
+        recordListed(usages);
         list!.extend({
           columns: USAGE_COLUMNS,
           cellsOf: ({ name, namespace, size }) =>
@@ -49,7 +51,7 @@ export function useUsageColumns(
       }
     });
     return () => run.abort();
-  }, [list, metrics, isShown]);
+  }, [list, isShown]);
   if (!isRead || isShown) return null;
   const most = MOST_SIZED.toLocaleString("en");
   return `CPU and memory are shown for up to ${most} objects: choose a namespace.`;

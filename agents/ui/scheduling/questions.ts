@@ -70,6 +70,7 @@ export interface Questions {
     readonly parameters: { readonly text: string };
     readonly answer: readonly Manifest[];
   };
+  yaml: { readonly parameters: { readonly object: unknown }; readonly answer: string };
   /** The text of the configuration that the cluster's scheduler has published; "" = defaults. */
   configuration: { readonly parameters: Record<never, never>; readonly answer: string };
   compare: {

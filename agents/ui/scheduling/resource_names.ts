@@ -15,11 +15,12 @@ export function findResource(group: string, version: string, plural: string): Re
 }
 
 export const deviceClasses = findResource("resource.k8s.io", "v1", "deviceclasses");
+export const deviceTaintRules = findResource("resource.k8s.io", "v1", "devicetaintrules");
 export const leases = findResource("coordination.k8s.io", "v1", "leases");
 export const namespaces = findResource("", "v1", "namespaces");
 export const nodeMetrics = findResource("metrics.k8s.io", "v1beta1", "nodes");
 export const nodes = findResource("", "v1", "nodes");
-export const podGroups = findResource("scheduling.k8s.io", "v1alpha2", "podgroups");
+export const podGroups = findResource("scheduling.k8s.io", "v1beta1", "podgroups");
 export const pods = findResource("", "v1", "pods");
 export const resourceClaims = findResource("resource.k8s.io", "v1", "resourceclaims");
 export const resourceSlices = findResource("resource.k8s.io", "v1", "resourceslices");

@@ -44,7 +44,8 @@ const HANDLERS: Handlers = {
     const [nodeList, podList, usage] = await Promise.all([
       client.list<Node>(nodes, options),
       client.list<Pod>(pods, options),
-      client.list(nodeMetrics).catch(() => ({ items: [] })),
+      // Usage is known only for the present.
+      at === "" ? client.list(nodeMetrics).catch(() => ({ items: [] })) : { items: [] },
     ]);
     return nodeLoads(nodeList.items, podList.items, usage.items as unknown as NodeUsage[]);
   },
@@ -60,6 +61,8 @@ const HANDLERS: Handlers = {
     });
     return Promise.resolve(manifests);
   },
+
+  yaml: (_client, { object }) => Promise.resolve(stringify(object)),
 
   async configuration(client) {
     const text = await publishedConfiguration(client);

@@ -9,11 +9,11 @@ const TOKEN_PREFIX = "base64url.bearer.authorization.k8s.io.";
 const [INPUT, OUTPUT, ERROR_OUTPUT, STATUS, SIZE] = [0, 1, 2, 3, 4];
 
 /** Browsers can't set headers of a WebSocket, so the token is one of its protocols. */
-export function protocolsOf(token: string | null): string[] {
-  if (token === null) return [PROTOCOL];
+export function protocolsOf(token: string | null, protocol = PROTOCOL): string[] {
+  if (token === null) return [protocol];
   const bytes = new TextEncoder().encode(token);
   return [
-    PROTOCOL,
+    protocol,
     TOKEN_PREFIX + bytes.toBase64({ alphabet: "base64url", omitPadding: true }),
   ];
 }

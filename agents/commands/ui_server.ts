@@ -1,0 +1,72 @@
+/** Assembles the server of `balsa ui`: for a cluster, or for a recording. */
+import { basename } from "node:path";
+import type { TransportOptions } from "../client/transport/transport.ts";
+import { StartupError } from "../machine/startup_error.ts";
+import type { ForkGateway } from "../simulation/fork/gateway.ts";
+import { FORKS } from "../ui/app/forks.ts";
+import type { LocalFeatures } from "../ui/app/local_features.ts";
+import { PortForwards } from "../ui/local/port_forwards.ts";
+import { RecordedCluster } from "../ui/local/recorded_cluster.ts";
+import { RemoteCluster } from "../ui/local/remote_cluster.ts";
+import { type Backend, serveLocalUi } from "../ui/local/serve.ts";
+import { Progress, type RunningCluster } from "../up/progress.ts";
+
+type Print = (line: string) => void;
+
+interface Served {
+  /** The first line that is printed. */
+  readonly subject: readonly [name: string, text: string];
+  readonly backends: readonly Backend[];
+  readonly features: LocalFeatures;
+}
+
+async function serve({ backends, features, subject }: Served, port: number, progress: Progress) {
+  const { link, stop } = await serveLocalUi(backends, features, port);
+  progress.ready([subject, ["browser", link], ["stop", "Ctrl-C"]]);
+  return { failed: new Promise<Error>(() => {}), stop };
+}
+
+/** @param port 0 = any free port */
+export function serveCluster(
+  cluster: TransportOptions,
+  port: number,
+  print: Print,
+): Promise<RunningCluster> {
+  const remote = new RemoteCluster(cluster);
+  const forwards = new PortForwards((path, protocol) => remote.openSocket(path, protocol));
+  const backends = [forwards, forksOf(cluster), remote];
+  const subject = ["cluster", cluster.server] as const;
+  const features = { canForward: true, canFork: true };
+  return serve({ subject, backends, features }, port, new Progress(print));
+}
+
+/** Loads the code of forks with the first request for them. */
+function forksOf(cluster: TransportOptions): Backend {
+  let gateway: Promise<ForkGateway> | null = null;
+  const open = async () => (await import("../simulation/fork/gateway.ts")).openForkGateway(cluster);
+  return {
+    prefix: `${FORKS}/`,
+    handle: async (request) => await (await (gateway ??= open())).handle(request),
+    close: async () => await (await gateway)?.close(),
+  };
+}
+
+/** Errors: rejects with StartupError if the file is not a recording. */
+export async function serveRecording(
+  file: string,
+  port: number,
+  print: Print,
+): Promise<RunningCluster> {
+  const progress = new Progress(print);
+  const { readEvents } = await import("../simulation/recording/format.ts");
+  const { Moments } = await import("../simulation/recording/moments.ts");
+  const moments = await Deno.readFile(file).then((bytes) => new Moments(readEvents(bytes).events))
+    .catch(({ message }) => Promise.reject(new StartupError(`${file}: ${message}`)));
+  const { newest, oldest } = moments;
+  const served = {
+    subject: ["recording", `${file}, ${newest - oldest} changes`] as const,
+    backends: [new RecordedCluster(moments)],
+    features: { recording: { file: basename(file), newest, oldest } },
+  };
+  return await serve(served, port, progress);
+}

@@ -1,0 +1,49 @@
+/** The routes of forks, which `balsa ui` and each fork serve: the parts that pages use. */
+import type { Session } from "./session.ts";
+
+export const FORKS = "/balsa/v1";
+
+/** A part of a real cluster that a fork lacks. */
+export interface Omission {
+  readonly what: string;
+  readonly effect: string;
+}
+
+export interface Report {
+  readonly title: string;
+  readonly summary: readonly string[];
+  readonly sections: readonly {
+    readonly title: string;
+    readonly columns: readonly string[];
+    readonly rows: readonly (readonly string[])[];
+  }[];
+  readonly omissions: readonly Omission[];
+}
+
+export interface ForkInfo {
+  readonly name: string;
+  readonly source: string;
+  readonly parent: string | null;
+  /** Of its own clock. */
+  readonly time: string;
+  readonly nodes: number;
+  readonly pods: number;
+  readonly omissions: readonly Omission[];
+}
+
+export interface Forks {
+  /** The fork that serves this page; null = a real cluster. */
+  readonly current: string | null;
+  readonly forks: readonly ForkInfo[];
+}
+
+/** @returns null if the server has no forks */
+export function readForks(session: Session): Promise<Forks | null> {
+  return session.json(`${FORKS}/forks`).catch(() => null);
+}
+
+/** The time of the fork that serves this page; null for a real cluster. */
+export function timeOfFork(all: Forks | null): number | null {
+  const current = all?.forks.find(({ name }) => name === all.current);
+  return current === undefined ? null : Date.parse(current.time);
+}

@@ -1,0 +1,29 @@
+/** The routes that `balsa ui` serves in addition to those of the cluster, and their contents. */
+
+export const LOCAL = "/ui/local/";
+
+export interface LocalFeatures {
+  /** True = `forwards` opens ports on the user's machine. */
+  readonly canForward?: boolean;
+  /** True = the routes of forks are served, although no page has requested them yet. */
+  readonly canFork?: boolean;
+  /** The revisions of a recording; absent for a cluster. */
+  readonly recording?: {
+    readonly file: string;
+    readonly oldest: number;
+    readonly newest: number;
+  };
+}
+
+export interface ForwardTarget {
+  readonly namespace: string;
+  readonly pod: string;
+  readonly port: number;
+}
+
+export interface Forward extends ForwardTarget {
+  /** On 127.0.0.1; in a request, 0 = any free port. */
+  readonly localPort: number;
+  /** Of the last connection; "" = none. */
+  readonly problem: string;
+}

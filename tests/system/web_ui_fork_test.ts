@@ -1,0 +1,82 @@
+/** Tests of forks and advice in the web UI, in Chromium. */
+import assert from "node:assert/strict";
+import type { Page } from "puppeteer-core";
+import { press, shows, visit, withBrowser } from "./browser.ts";
+import { HOLLOW, Kubectl, SOURCES, startBalsa, withCluster } from "./cluster.ts";
+import { systemTest } from "./tools.ts";
+import { deploymentOf, linkOf } from "./web_ui_helpers.ts";
+
+const asking = (cpu: number) => `image: x, resources: {requests: {cpu: ${cpu}}}`;
+
+async function advises(page: Page): Promise<void> {
+  await visit(page, "#/advise");
+  await press(page, "Simulate");
+  await shows(page, /Nodes of https:[^]*hollow-\d[^]*Not simulated/);
+  await page.locator("a::-p-text(What will this change do)").click();
+  await page.locator("textarea[required]").fill(deploymentOf("huge", 1, asking(999)));
+  await press(page, "Simulate");
+  await shows(page, /Applying 1 object[^]*Insufficient cpu/);
+  await visit(page, "#/object/pods/default/waiting");
+  await press(page, "Start time");
+  await shows(page, "Start of Pod default/waiting");
+}
+
+async function forks(page: Page): Promise<void> {
+  await visit(page, "#/forks");
+  await page.locator("input[placeholder=name]").fill("trial");
+  await press(page, "Fork the cluster");
+  await shows(page, /trial\s+of https:\S+ 3 nodes/);
+  await press(page, "Open");
+  const opened = await page.browser().waitForTarget((target) =>
+    target.url().includes("/ui/") && new URL(target.url()).port !== new URL(page.url()).port
+  );
+  const fork = await opened.asPage();
+  fork.setDefaultTimeout(page.getDefaultTimeout());
+  await shows(fork, /fork trial[^]*Nodes 3/);
+  await visit(fork, "#/object/deployments/default/web");
+  await press(fork, "Scale");
+  await fork.locator("dialog input").fill("3");
+  await fork.keyboard.press("Enter");
+  await shows(fork, "Scale: web");
+  await visit(fork, "#/forks");
+  await fork.locator("input[aria-label^=Duration]").fill("soon");
+  await press(fork, "Advance");
+  await fork.waitForSelector(".problem");
+  await fork.locator("input[aria-label^=Duration]").fill("20h");
+  await press(fork, "Advance");
+  await shows(fork, /started[^]*default\/web-[^]*Not simulated/);
+  await fork.waitForSelector("button.main:not(:disabled)");
+  await visit(fork, "#/list/deployments");
+  await shows(fork, /web\s+3\/3\s+3\s+3\s+20h/);
+  await fork.close();
+  await page.bringToFront();
+  await press(page, "Discard");
+  await page.waitForSelector("td", { hidden: true });
+}
+
+systemTest(
+  "balsa ui forks its cluster and gives advice, without a change to the cluster",
+  ["chromium", "kubectl-1.36"],
+  (test) =>
+    withCluster(HOLLOW, (cluster) =>
+      withBrowser(async (page) => {
+        const kubectl = new Kubectl("kubectl-1.36", cluster);
+        await kubectl.ok("apply -f -", deploymentOf("web", 2, asking(1)));
+        await kubectl.ok('run waiting --image=x --overrides={"spec":{"nodeSelector":{"a":"b"}}}');
+        await kubectl.until("get deployment web", (text) => text.includes("2/2"));
+        await page.goto(linkOf(cluster));
+        await page.locator("nav a::-p-text(forks)").click();
+        await shows(page, "Open this page with balsa ui");
+        const way = { ...SOURCES, env: { XDG_STATE_HOME: cluster.dataDir } };
+        const ui = await startBalsa(["ui", "--kubeconfig", cluster.kubeconfig], [], way);
+        try {
+          await page.goto(linkOf(ui));
+          await shows(page, "Nodes 3");
+          await test.step("advice", () => advises(page));
+          await test.step("a fork", () => forks(page));
+        } finally {
+          assert.equal(await ui.stop(), 0);
+        }
+        assert.match(await kubectl.ok("get deployments --no-headers"), /^web +2\/2 [^\n]*\n$/);
+      })),
+);

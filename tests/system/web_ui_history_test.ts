@@ -1,0 +1,84 @@
+/** Tests of the web UI on a file of `balsa record`, in Chromium. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import type { Page } from "puppeteer-core";
+import { readEvents } from "../../agents/simulation/recording/format.ts";
+import { press, shows, visit, withBrowser } from "./browser.ts";
+import { balsa, HOLLOW, Kubectl, SOURCES, startBalsa, withCluster } from "./cluster.ts";
+import { systemTest } from "./tools.ts";
+import { deploymentOf, linkOf, until } from "./web_ui_helpers.ts";
+
+const PICKY = JSON.stringify({ spec: { nodeSelector: { disk: "ssd" } } });
+
+/** @returns the revision at which the pod `picky` waits */
+async function record(kubectl: Kubectl, kubeconfig: string, file: string): Promise<number> {
+  const changes = async () =>
+    readEvents(await Deno.readFile(file)).events.filter(({ kind }) => kind !== "spec");
+  await kubectl.ok(
+    "apply -f -",
+    deploymentOf("web", 2, "image: x, resources: {requests: {cpu: 8}}"),
+  );
+  await kubectl.ok("rollout status deployment/web");
+  const [program, ...start] = SOURCES.command;
+  const args = [...start, "record", file, "--kubeconfig", kubeconfig];
+  const recorder = new Deno.Command(program, { args, stdout: "null" }).spawn();
+  try {
+    await until(async () => assert.ok((await changes()).some(({ kind }) => kind === "synced")));
+    await kubectl.ok(`run picky --image=x --overrides=${PICKY}`);
+    await kubectl.ok("label nodes --all disk=ssd");
+    await kubectl.ok("delete deployment web");
+    await kubectl.until("get pods", (text) => /Running/.test(text) && !/web-/.test(text));
+    await until(async () => {
+      assert.equal((await changes()).filter(({ kind }) => kind === "end").length, 2);
+    });
+  } finally {
+    recorder.kill("SIGTERM");
+    await recorder.status;
+  }
+  return (await changes()).findLastIndex(({ kind }) => kind === "pod") + 1;
+}
+
+async function explore(page: Page, waiting: number): Promise<void> {
+  await shows(page, /Nodes 3\s+3 Ready\s+Pods (\d+)\s+\1 Running/);
+  await visit(page, "#/list/pods?namespace=default");
+  await shows(page, /monday\.cbor, revision \d+, \d+:\d+[^]*picky\s+1\/1\s+Running/);
+  await page.locator("input[type=range]").fill(String(waiting));
+  await shows(page, /picky\s+0\/1\s+Pending[^]*web-\S+\s+1\/1\s+Running/);
+  assert.equal(await page.$("button::-p-text(Delete)"), null);
+  await page.locator("nav a::-p-text(scheduler)").click();
+  await shows(page, /Waiting pods 1\s+default\/picky/);
+  await page.waitForFunction(() =>
+    /: [1-9]\d %/.test(document.querySelector(".heat")!.textContent)
+  );
+  await page.locator("a::-p-text(default/picky)").click();
+  await shows(page, "0 of 3 nodes are feasible.");
+  await page.locator("h1 a").click();
+  await shows(page, /nodeSelector:\s+disk: ssd/);
+  await page.locator("input[type=range]").fill(String(waiting - 1));
+  await shows(page, `picky did not exist at revision ${waiting - 1}.`);
+  await page.locator("input[type=range]").fill(String(waiting + 3));
+  await press(page, "Explain");
+  await shows(page, /[1-3] of 3 nodes (is|are) feasible/);
+}
+
+systemTest(
+  "lists, heat map and explanations show each moment of a recording",
+  ["chromium", "kubectl-1.36"],
+  () =>
+    withCluster(HOLLOW, async (cluster) => {
+      const file = join(cluster.dataDir, "monday.cbor");
+      const waiting = await record(new Kubectl("kubectl-1.36", cluster), cluster.kubeconfig, file);
+      const ui = await startBalsa(["ui", "--recording", file]);
+      try {
+        await withBrowser(async (page) => {
+          await page.goto(linkOf(ui));
+          await explore(page, waiting);
+        });
+      } finally {
+        assert.equal(await ui.stop(), 0);
+      }
+      const { code, stderr } = await balsa("ui", "--recording", cluster.kubeconfig);
+      assert.equal(code, 1);
+      assert.match(stderr, /kubeconfig: this is not a recording of balsa record/);
+    }),
+);
