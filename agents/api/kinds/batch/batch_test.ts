@@ -141,7 +141,7 @@ Deno.test("StatefulSet: containers can mount claim templates, and serviceName is
   assert.deepEqual(problemsOf(statefulSets, old), []);
   const draft = structuredClone(old);
   draft.spec.serviceName = "other";
-  assert.match(statefulSets.rules.validateUpdate?.(draft, old)[0].detail ?? "", /are forbidden$/);
+  assert.match(statefulSets.rules.validateUpdate?.(draft, old)[0].detail ?? "", /is immutable$/);
   draft.spec.serviceName = "s";
   draft.spec.replicas = 3;
   assert.deepEqual(statefulSets.rules.validateUpdate?.(draft, old), []);
