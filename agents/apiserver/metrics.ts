@@ -8,7 +8,7 @@ import type { Dependencies } from "./dependencies.ts";
 /** @returns a function that writes the text of now */
 export function createMetrics(
   deps: Pick<Dependencies, "store" | "watchCache">,
-  others: readonly (() => readonly string[])[] = [],
+  others: readonly { readonly metrics?: () => readonly string[] }[] = [],
 ): () => string {
   return () => {
     const gauge = (name: string, help: string, samples: readonly Sample[]) =>
@@ -56,7 +56,7 @@ export function createMetrics(
       ),
       ...deps.watchCache.metrics.lines(),
       ...processLines(),
-      ...others.flatMap((other) => other()),
+      ...others.flatMap(({ metrics }) => metrics?.() ?? []),
     ];
     return lines.join("\n") + "\n";
   };

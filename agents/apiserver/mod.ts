@@ -124,7 +124,7 @@ export async function createApiServer(
   ports: ApiServerPorts,
 ): Promise<ApiServer> {
   refuseInvalid(config);
-  const { clock, metrics = () => [] } = ports;
+  const { clock, log } = ports;
   const manifests = await openManifests(config, ports);
   const serviceCidrs = config.serviceCidr.split(",");
   const clusterIp = firstAddress(serviceCidrs[0]);
@@ -154,12 +154,7 @@ export async function createApiServer(
       deps,
       aggregation,
       serverAddress: () => formatHostPort(config.advertiseAddress, listener?.port ?? config.port),
-      metrics: createMetrics(deps, [
-        guards.metrics,
-        aggregation.metrics,
-        manifests.metrics,
-        metrics,
-      ]),
+      metrics: createMetrics(deps, [guards, aggregation, manifests, ports]),
       checks: healthChecks(ports.store, encrypted, () => isClosing),
     }),
     connect: createConnect(deps, kubelets),
@@ -175,7 +170,6 @@ export async function createApiServer(
     async listen() {
       const listening = await listen({ ...listenerOptions(config, ports, pki), pipeline });
       listener = listening;
-      const { log } = ports;
       const use = (next: Pki) => showPki(pki = next, listening, deps);
       renewal = followPki(pkiOptions, pki, { clock, log, use });
       retire = await introduce(deps, config, { clusterIp, port: listening.port });
@@ -184,9 +178,7 @@ export async function createApiServer(
     async close() {
       isClosing = true;
       const renewed = renewal?.stop();
-      stopBookmarks();
-      stopChecks();
-      stopReloading();
+      for (const stop of [stopBookmarks, stopChecks, stopReloading]) stop();
       await renewed;
       await retire();
       deps.watchCache.close();

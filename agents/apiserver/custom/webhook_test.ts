@@ -172,6 +172,8 @@ Deno.test("conversion webhook: a failure or an invalid response fails the reques
       const head = "conversion webhook for example.com/v1, Kind=Widget failed: ";
       assert(answer.json.message.includes(head + wanted), answer.json.message);
       assert.equal((await api.ask("GET", `${WIDGETS}/w`)).status, 200);
+      const body = { ...widget({ extent: "small" }, "n"), apiVersion: "example.com/v2" };
+      assert.equal((await api.ask("POST", `${NEWER}?dryRun=All`, body)).status, 500);
     });
   }
 });

@@ -380,7 +380,7 @@ Deno.test("authorization: anonymous users can read health and version", async ()
     assert.equal((await api.ask("GET", path, undefined, { user })).status, 200, path);
   }
   const version = await api.ask("GET", "/version");
-  assert.match(version.json.gitVersion, /^v1\.36\./);
+  assert.match(version.json.gitVersion, /^v1\.37\./);
   await api.close();
 });
 

@@ -117,10 +117,7 @@ const CREATED: readonly Row[] = [
     422,
     [required("spec.behavior.scaleUp.policies")],
   ],
-  [AUTOSCALERS, autoscaler({ minReplicas: 0 }), 422, [
-    "spec.metrics FieldValueForbidden",
-    invalid("spec.minReplicas"),
-  ]],
+  [AUTOSCALERS, autoscaler({ minReplicas: 0 }), 422, ["spec.metrics FieldValueForbidden"]],
   // The metadata of budgets is validated once the spec is valid.
   [BUDGETS, { ...metadata(owner), spec: { minAvailable: -1 } }, 422, [
     invalid("spec.minAvailable"),

@@ -95,3 +95,15 @@ apiTest("TokenRequest: attestations are dropped", async (api) => {
   const { status, json } = await api.ask("POST", url, { spec: { attestations: { a: ["b"] } } });
   assert.deepEqual([status, json.spec.attestations], [201, undefined]);
 });
+
+apiTest("scale: a PUT must name the object, and its UID if it has one", async (api) => {
+  const url = "/api/v1/namespaces/default/replicationcontrollers";
+  const { metadata, spec } = podNamed("r", { app: "r" });
+  await api.ask("POST", url, { metadata, spec: { template: { metadata, spec } } });
+  for (
+    const [metadata, code] of [[{}, 400], [{ name: "r", uid: "x" }, 409], [{ name: "r" }, 200]]
+  ) {
+    const answer = await api.ask("PUT", `${url}/r/scale`, { metadata, spec: { replicas: 2 } });
+    assert.equal(answer.status, code, answer.text);
+  }
+});

@@ -154,7 +154,6 @@ const TEXT: Schema = { type: "string" };
 const HEADER: Readonly<Record<string, Schema>> = {
   apiVersion: TEXT,
   kind: TEXT,
-  metadata: { type: "object", properties: { name: TEXT, generateName: TEXT } },
 };
 
 /** The fields of an object with metadata: the schema's, if it describes all of them. */
@@ -163,7 +162,12 @@ function withHeader(properties: Readonly<Record<string, Schema>>): Record<string
   const { name, generateName } = metadata?.properties ?? {};
   const isWhole = metadata?.type === "object" &&
     [apiVersion, kind, name, generateName].every((part) => part?.type === "string");
-  return isWhole ? { ...properties } : { ...properties, ...HEADER };
+  if (isWhole) return { ...properties };
+  const atMost = (most: number, own: Schema | undefined): Schema => (
+    { type: "string", maxLength: Math.min(most, own?.maxLength ?? most) }
+  );
+  const names = { name: atMost(253, name), generateName: atMost(252, generateName) };
+  return { ...properties, ...HEADER, metadata: { type: "object", properties: names } };
 }
 
 let typeCount = 0;

@@ -523,3 +523,14 @@ Deno.test("validation rules: estimated and actual costs match upstream's", () =>
     assert.equal(result.kind === "error" ? "-" : String(result.cost), actual, rule);
   }
 });
+
+Deno.test("validation rules: a name costs as much as a text of 253 characters", () => {
+  const costOf = (field: string) => {
+    const rule = `self.${field}.contains('abcdefghijklmnopqrstuvwxyz')`;
+    const schema = { ...object({ s: text(253) }), "x-kubernetes-validations": [{ rule }] };
+    const { program } = compileRules(schema, true)[0];
+    return maxCostOf(program!, { root: () => program!.environment.variables.get("self")! });
+  };
+  // One more field is selected.
+  assert.equal(costOf("metadata.name"), costOf("s") + 1);
+});

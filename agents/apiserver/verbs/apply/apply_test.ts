@@ -165,7 +165,7 @@ apiTest("managedFields: in-process updates are recorded only for applied objects
 apiTest("apply: rejects an invalid configuration", async (api) => {
   const cases: [string, string, number, RegExp][] = [
     [WEB, yaml(1), 422, /fieldManager: Required value: is required for apply patch/],
-    [`${WEB}?fieldManager=a`, "[", 400, /YAML/],
+    [`${WEB}?fieldManager=a`, "[", 400, /^error encoding patch: yaml: line 1/],
     [`${WEB}?fieldManager=a`, "[]", 400, /not an object/],
     [
       `${WEB}?fieldManager=a`,
