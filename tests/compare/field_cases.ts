@@ -6,8 +6,9 @@ import { parse } from "yaml";
 import type { Resource } from "../../agents/api/resource.ts";
 import { findKind } from "../../agents/api/resources.ts";
 import { SimRandom } from "../sim/world/random.ts";
+import { hasEarlierVersion } from "./earlier_versions.ts";
 import { describeChange, fieldsOf, type FieldValues, schemaOfKind, withValue } from "./fields.ts";
-import type { Json, Peer } from "./peer.ts";
+import type { Json, Peers } from "./peer.ts";
 import type { Case } from "./play.ts";
 import type { Session } from "./session.ts";
 
@@ -69,15 +70,17 @@ export interface FieldOptions {
   readonly isNull: boolean;
 }
 
-/** @param peer whose OpenAPI documents name the fields */
-export async function fieldCases(peer: Peer, options: FieldOptions): Promise<Case[]> {
+/** The fields are those in the OpenAPI documents of Kubernetes, or Balsa's for a newer kind. */
+export async function fieldCases(peers: Peers, options: FieldOptions): Promise<Case[]> {
   const documents = new Map<string, Json>();
   const cases: Case[] = [];
   for (const least of await leastObjects()) {
     const { group, version, plural, namespaced } = least.row;
     const root = group === "" ? `/api/${version}` : `/apis/${group}/${version}`;
-    const document = documents.get(root) ?? (await peer.send("GET", `/openapi/v3${root}`)).json;
-    documents.set(root, document);
+    const peer = hasEarlierVersion(`${root}/${plural}`) ? peers.balsa : peers.kubernetes;
+    const document = documents.get(peer.name + root) ??
+      (await peer.send("GET", `/openapi/v3${root}`)).json;
+    documents.set(peer.name + root, document);
     const scope = namespaced ? "/namespaces/{namespace}" : "";
     const schema = schemaOfKind(document, `${root}${scope}/${plural}`);
     if (schema === null) throw new Error(`the OpenAPI document of ${root} has no ${plural}`);

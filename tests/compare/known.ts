@@ -40,7 +40,7 @@ const sameWithout = (pattern: RegExp, ignored = /$^/) => (theirs: Json, ours: Js
   return lists[0] === lists[1];
 };
 
-/** 1.34 answers, and 1.36 does as Balsa does: the source of 1.36 decides. */
+/** 1.34 answers, and a later release does as Balsa does: the source of 1.37 decides. */
 const NEWER: readonly Known[] = [
   {
     reason: "1.36 no longer shows how many secrets a service account has",
@@ -122,6 +122,51 @@ const NEWER: readonly Known[] = [
     step: /(updates|replacements) pods/,
     path: /^causes/,
     holds: sameWithout(/image\.reference FieldValueRequired/),
+  },
+  {
+    reason: "1.37 counts the generations of autoscalers",
+    step: /horizontalpodautoscalers|autoscal/,
+    path: /metadata\.generation$|observedGeneration$/,
+    holds: (theirs) => theirs === undefined,
+  },
+  {
+    reason: "1.37 counts the generations of autoscalers",
+    step: /horizontalpodautoscalers: .*metadata\.generation = /,
+  },
+  {
+    reason: "device taints have the effect None since 1.35",
+    step: /(devicetaintrules|resourceslices): .*effect = "None"/,
+  },
+  {
+    reason: "1.37 names each immutable field of a StatefulSet",
+    step: /statefulsets/,
+    path: /^causes/,
+    holds: sameWithout(
+      /^spec FieldValueForbidden|^spec\.(selector|serviceName|podManagementPolicy|volumeClaimTemplates) FieldValueInvalid/,
+    ),
+  },
+  {
+    reason: "1.37 sets the condition Unused of claims, and ScaledToZero of autoscalers",
+    path: /conditions\[(Unused|ScaledToZero)\]/,
+  },
+  {
+    reason: "1.37 gives a CSINode and a DeviceTaintRule a status",
+    step: /csinodes|devicetaintrules/,
+    path: /\.status$/,
+    holds: (theirs) => theirs === undefined,
+  },
+  {
+    reason: "1.37 gives a CSINode and a DeviceTaintRule a status",
+    step: /^lives \S+devicetaintrules: (get|replace) status/,
+  },
+  {
+    reason: "1.37 has a default for preventPodSchedulingIfMissing of CSI drivers",
+    path: /spec\.preventPodSchedulingIfMissing$/,
+    holds: (theirs, ours) => theirs === undefined && ours === false,
+  },
+  {
+    reason: "1.37 has more columns for CustomResourceDefinitions",
+    step: /customresourcedefinitions: table$/,
   },
 ];
 
@@ -236,17 +281,6 @@ const CHOSEN: readonly Known[] = [
     step: /^requests (custom resources|ratcheting|pod subresources)/,
     path: /^causes$/,
     holds: sameWithout(/^(status\.storedVersions|spec\.(name|nodeName|size)|<nil>) /),
-  },
-  {
-    reason:
-      "Balsa follows maxUnavailable of stateful sets, which upstream has behind a feature gate",
-    step: /statefulsets|StatefulSet|stateful/,
-    path: /rollingUpdate\.maxUnavailable/,
-  },
-  {
-    reason:
-      "Balsa follows maxUnavailable of stateful sets, which upstream has behind a feature gate",
-    step: /statefulsets.*rollingUpdate\.maxUnavailable/,
   },
   {
     reason: "Balsa has replaced the first pod before the second eviction is decided",

@@ -313,3 +313,19 @@
     pool: { name: "p", generation: 1, resourceSliceCount: 1 },
     devices: [],
   }
+- apiVersion: resource.k8s.io/v1
+  kind: DeviceTaintRule
+  spec: { taint: { key: "k", effect: "NoSchedule" } }
+- apiVersion: certificates.k8s.io/v1
+  kind: ClusterTrustBundle
+  spec:
+    trustBundle: |
+      -----BEGIN CERTIFICATE-----
+      MIIBNDCB56ADAgECAhROVTE0t6nrsX5xH9v0izQ+G/n67zAFBgMrZXAwDzENMAsG
+      A1UEAwwEdGVzdDAgFw0yNjEyMjUxODQ2NTJaGA8yMTI2MTIwMTE4NDY1MlowDzEN
+      MAsGA1UEAwwEdGVzdDAqMAUGAytlcAMhALoHMmUVb1bbqKUQszaWUXs6hsnMSLhE
+      Ee8f9EdJh4BCo1MwUTAdBgNVHQ4EFgQU09v3sWHZ7TMaFhYs/7QZqAQsT50wHwYD
+      VR0jBBgwFoAU09v3sWHZ7TMaFhYs/7QZqAQsT50wDwYDVR0TAQH/BAUwAwEB/zAF
+      BgMrZXADQQC63hXABlt3BMpJtkbrRogWGutRopvtZ+qgk7pdQhjghykdI1QO6haF
+      kxtIukj8vA+fNEzKj7+ynq8ofIbpveQK
+      -----END CERTIFICATE-----

@@ -10,7 +10,7 @@ const QUIET_MILLIS = 700;
 /** Most time that a busy controller takes to empty a namespace. */
 const GONE_MILLIS = 40_000;
 /** Ages and durations, which change while they are compared. */
-const AGES = ["Age", "Last Seen", "First Seen", "Last Schedule", "Duration"];
+const AGES = ["Age", "Last Seen", "First Seen", "Last Schedule", "Duration", "TimeAdded"];
 /** Deleting all of these would harm other cases. */
 const SHARED = new Set([
   ...["namespaces", "nodes", "apiservices", "events", "clusterroles", "clusterrolebindings"],

@@ -14,7 +14,7 @@ const AUTOSCALER_QUIET_MILLIS = 17_000;
 const FURNITURE = ["serviceaccounts", "configmaps", "leases", "events", "endpoints"];
 const COMPARED = resources.filter(({ namespaced, plural, verbs, version, group }) =>
   namespaced && verbs.includes("list") && !FURNITURE.includes(plural) &&
-  group !== "metrics.k8s.io" &&
+  group !== "metrics.k8s.io" && plural !== "podcertificaterequests" &&
   /^v\d$/.test(version)
 );
 /**

@@ -1,5 +1,6 @@
 /** One of the two API servers, and its answers to requests. */
 import { parse } from "yaml";
+import { rewritingFor } from "./earlier_versions.ts";
 
 // deno-lint-ignore no-explicit-any
 export type Json = any;
@@ -49,6 +50,7 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
     key: atob(user["client-key-data"]),
   });
   const anonymous = Deno.createHttpClient({ caCerts: [atob(ca)] });
+  const rewritingOf = (path: string) => rewritingFor(name === "kubernetes" ? path : "");
   const request = (
     method: string,
     path: string,
@@ -56,6 +58,7 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
     headers: Readonly<Record<string, string>>,
     signal?: AbortSignal,
   ) => {
+    const rewrite = rewritingOf(path).request;
     const isToken = Object.keys(headers).some((header) => /^authorization$/i.test(header));
     const options: RequestInit & { client: Deno.HttpClient } = {
       client: isToken ? anonymous : secure,
@@ -63,9 +66,11 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
       headers,
       redirect: "manual",
       signal,
-      body: body === undefined || typeof body === "string" ? body : JSON.stringify(body),
+      body: body === undefined
+        ? body
+        : rewrite(typeof body === "string" ? body : JSON.stringify(body)),
     };
-    return fetch(server + path, options);
+    return fetch(server + rewrite(path), options);
   };
   return {
     name,
@@ -77,7 +82,7 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
         if (!(error instanceof TypeError)) throw error;
         return new Response(NO_ANSWER, { status: 599 });
       });
-      return await answerOf(response);
+      return await answerOf(response, rewritingOf(path).answer);
     },
     watch: async (path, millis, headers = {}) => {
       const abort = new AbortController();
@@ -86,7 +91,9 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
       try {
         const response = await request("GET", path, undefined, headers, abort.signal);
         if (response.status !== 200) return [await response.json()];
-        for await (const line of linesOf(response.body!)) lines.push(JSON.parse(line));
+        for await (const line of linesOf(response.body!)) {
+          lines.push(JSON.parse(rewritingOf(path).answer(line)));
+        }
         lines.push("END");
       } catch (error) {
         if (!abort.signal.aborted) throw error;
@@ -98,8 +105,8 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
   };
 }
 
-async function answerOf(response: Response): Promise<Answer> {
-  const text = await response.text();
+async function answerOf(response: Response, rewrite: (text: string) => string): Promise<Answer> {
+  const text = rewrite(await response.text());
   const warnings = response.headers.get("warning");
   return {
     code: response.status,

@@ -15,7 +15,7 @@ import { connect, type Peer, type Peers } from "./peer.ts";
 const START_MILLIS = 120_000;
 const STOP_MILLIS = 5_000;
 
-/** On by default in 1.36, which Balsa follows; with them 1.34 gives the answers of 1.36. */
+/** On by default in 1.37, which Balsa follows; with them 1.34 gives most answers of 1.37. */
 const GATES = [
   ...["ClearingNominatedNodeNameAfterBinding", "ContainerRestartRules", "DRAConsumableCapacity"],
   ...["DRADeviceBindingConditions", "DRADeviceTaints", "DRAExtendedResource"],
@@ -24,10 +24,15 @@ const GATES = [
   ...["MutableCSINodeAllocatableCount", "MutatingAdmissionPolicy"],
   ...["NominatedNodeNameForExpectation", "PodTopologyLabelsAdmission"],
   ...["RelaxedServiceNameValidation", "ResourceHealthStatus", "StrictIPCIDRValidation"],
+  ...["AllowUnsafeMalformedObjectDeletion", "ClusterTrustBundle", "ClusterTrustBundleProjection"],
+  ...["HPAScaleToZero", "MaxUnavailableStatefulSet", "PodCertificateRequest", "SELinuxMount"],
+  "StorageCapacityScoring",
 ].map((name) => `${name}=true`).join(",");
 
 const OPTIONAL_VERSIONS = [
   "admissionregistration.k8s.io/v1beta1",
+  "certificates.k8s.io/v1beta1",
+  "certificates.k8s.io/v1alpha1",
   "resource.k8s.io/v1beta2",
   "resource.k8s.io/v1alpha3",
 ].map((version) => `${version}=true`).join(",");

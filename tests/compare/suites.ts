@@ -20,11 +20,11 @@ type Suite = (peers: Peers, options: SuiteOptions) => Promise<readonly Case[]>;
 /** Takes time, and is left out of short runs. */
 const SLOW_CASES = /^(controllers|kubectl)\.yaml$/;
 
-const fields = (isUpdate: boolean, isNull = false): Suite => ({ kubernetes }, { seed }) =>
-  fieldCases(kubernetes, { mixed: 0, seed, isUpdate, isNull });
+const fields = (isUpdate: boolean, isNull = false): Suite => (peers, { seed }) =>
+  fieldCases(peers, { mixed: 0, seed, isUpdate, isNull });
 
-const mixed = (isUpdate: boolean): Suite => ({ kubernetes }, { seed, isAll }) =>
-  fieldCases(kubernetes, { mixed: isAll ? 150 : 10, seed, isUpdate, isNull: false });
+const mixed = (isUpdate: boolean): Suite => (peers, { seed, isAll }) =>
+  fieldCases(peers, { mixed: isAll ? 150 : 10, seed, isUpdate, isNull: false });
 
 export const SUITES: Readonly<Record<string, Suite>> = {
   requests: (_peers, { isAll }) =>

@@ -1,0 +1,31 @@
+/**
+ * PURE. Kinds that 1.34 serves only in an earlier version with the same fields. Requests to the real
+ * Kubernetes and its answers are rewritten, so that cases name the stable version on both sides.
+ */
+
+/** Group, plural and the version of 1.34. */
+const EARLIER = [
+  ["certificates.k8s.io", "clustertrustbundles", "v1beta1"],
+  ["resource.k8s.io", "devicetaintrules", "v1alpha3"],
+] as const;
+
+export interface Rewriting {
+  /** Of a path or a body. */
+  readonly request: (text: string) => string;
+  readonly answer: (text: string) => string;
+}
+
+const UNCHANGED: Rewriting = { request: (text) => text, answer: (text) => text };
+
+export function rewritingFor(path: string): Rewriting {
+  const found = EARLIER.find(([group, plural]) => path.startsWith(`/apis/${group}/v1/${plural}`));
+  if (found === undefined) return UNCHANGED;
+  const [group, , version] = found;
+  const replacing = (from: string, to: string) => (text: string) =>
+    text.replace(new RegExp(`${group}/${from}\\b`, "g"), `${group}/${to}`);
+  return { request: replacing("v1", version), answer: replacing(version, "v1") };
+}
+
+export function hasEarlierVersion(path: string): boolean {
+  return rewritingFor(path) !== UNCHANGED;
+}
