@@ -9,26 +9,51 @@ import type { NodeTable } from "../rows/node_table.ts";
 import type { PodSpecRow } from "../rows/pod_row.ts";
 import { MAX_NODE_SCORE, type Plugin } from "./plugin.ts";
 
-/** The largest node that amounts are measured by. */
+/** The largest node of the paper. Amounts are measured by it, unless the cluster has a larger one. */
 const LARGEST_CPU_MILLI = 128_000;
 const LARGEST_GPU_MILLI = 8 * GPU_MILLI;
 
+interface Largest {
+  readonly cpuMilli: number;
+  readonly gpuMilli: number;
+}
+
 /** The score of one row for one pod, 0..100. */
-type RowScore = (table: NodeTable, spec: PodSpecRow, row: number) => number;
+type RowScore = (table: NodeTable, spec: PodSpecRow, row: number, largest: Largest) => number;
 
 function plugin(name: string, scoreRow: RowScore): () => Plugin {
   return () => ({
     name,
-    prepareScore: ({ table, spec }) => ({
-      local: true,
-      normalise: "none",
-      score(out, verdicts, { from, to }) {
-        for (let row = from; row < to; row++) {
-          if (verdicts[row] === 0) out[row] = scoreRow(table, spec, row);
-        }
-      },
-    }),
+    prepareScore({ table, spec }) {
+      const largest = largestOf(table);
+      return {
+        local: true,
+        normalise: "none",
+        score(out, verdicts, { from, to }) {
+          for (let row = from; row < to; row++) {
+            if (verdicts[row] !== 0) continue;
+            out[row] = Math.min(Math.max(scoreRow(table, spec, row, largest), 0), MAX_NODE_SCORE);
+          }
+        },
+      };
+    },
   });
+}
+
+const LARGEST = new WeakMap<NodeTable, Largest & { readonly generation: number }>();
+
+/** Reads all rows only after a node has changed. */
+function largestOf(table: NodeTable): Largest {
+  const { rows, alive, cpuAllocatable, gpus, structureGeneration: generation } = table;
+  const known = LARGEST.get(table);
+  if (known?.generation === generation) return known;
+  let cpuMilli = LARGEST_CPU_MILLI;
+  for (let row = 0; row < rows; row++) {
+    if (alive[row] !== 0) cpuMilli = Math.max(cpuMilli, cpuAllocatable[row]);
+  }
+  const gpuMilli = Math.max(LARGEST_GPU_MILLI, gpus.width * GPU_MILLI);
+  LARGEST.set(table, { cpuMilli, gpuMilli, generation });
+  return { cpuMilli, gpuMilli };
 }
 
 /** Amounts that a pod leaves free on a row, half CPU, half GPU, 0..1 of the largest node. */
@@ -36,10 +61,11 @@ function leftover(
   { cpuAllocatable, cpuRequested, gpus }: NodeTable,
   spec: PodSpecRow,
   row: number,
+  largest: Largest,
 ) {
   const cpu = cpuAllocatable[row] - cpuRequested[row] - spec.nonzeroCpuMilli;
   const gpu = gpus.freeOf(row) - gpuMilliOf(spec);
-  return cpu / LARGEST_CPU_MILLI * 0.5 + gpu / LARGEST_GPU_MILLI * 0.5;
+  return cpu / largest.cpuMilli * 0.5 + gpu / largest.gpuMilli * 0.5;
 }
 
 function gpuMilliOf({ gpu }: PodSpecRow): number {
@@ -49,32 +75,34 @@ function gpuMilliOf({ gpu }: PodSpecRow): number {
 /** Least left over. */
 export const createBestFit: () => Plugin = plugin(
   "BestFit",
-  (table, spec, row) => Math.trunc((1 - leftover(table, spec, row)) * MAX_NODE_SCORE),
+  (table, spec, row, largest) =>
+    Math.trunc((1 - leftover(table, spec, row, largest)) * MAX_NODE_SCORE),
 );
 
 /** Most left over. */
 export const createWorstFit: () => Plugin = plugin(
   "WorstFit",
-  (table, spec, row) => Math.trunc(leftover(table, spec, row) * MAX_NODE_SCORE),
+  (table, spec, row, largest) => Math.trunc(leftover(table, spec, row, largest) * MAX_NODE_SCORE),
 );
 
 /** Least alignment of the free amounts with the request. */
-export const createDotProduct: () => Plugin = plugin("DotProduct", (table, spec, row) => {
+export const createDotProduct: () => Plugin = plugin("DotProduct", (table, spec, row, largest) => {
   const cpuFree = table.cpuAllocatable[row] - table.cpuRequested[row];
-  const cpu = cpuFree / LARGEST_CPU_MILLI * (spec.nonzeroCpuMilli / LARGEST_CPU_MILLI);
-  const gpu = table.gpus.freeOf(row) / LARGEST_GPU_MILLI * (gpuMilliOf(spec) / LARGEST_GPU_MILLI);
+  const cpu = cpuFree / largest.cpuMilli * (spec.nonzeroCpuMilli / largest.cpuMilli);
+  const gpu = table.gpus.freeOf(row) / largest.gpuMilli * (gpuMilliOf(spec) / largest.gpuMilli);
   return Math.trunc(MAX_NODE_SCORE * (1 - (cpu + gpu) / 2));
 });
 
 /** Pods that request the same number of GPUs share nodes. */
 export const createGpuClustering: () => Plugin = plugin(
   "GpuClustering",
-  ({ gpus }, { gpu }, row) => gpu === undefined ? 0 : clusteringScore(gpus, gpu, row),
+  ({ gpus }, { gpu }, row, largest) =>
+    gpu === undefined ? 0 : clusteringScore(gpus, gpu, row, largest),
 );
 
 const QUARTER = MAX_NODE_SCORE / 4;
 
-function clusteringScore(gpus: GpuTable, demand: GpuDemand, row: number): number {
+function clusteringScore(gpus: GpuTable, demand: GpuDemand, row: number, largest: Largest): number {
   const { kinds, width } = gpus;
   const at = row * (width + 1);
   let present = 0;
@@ -82,8 +110,8 @@ function clusteringScore(gpus: GpuTable, demand: GpuDemand, row: number): number
   const isAtHome = kinds[at + (isShare(demand) ? 0 : demand.count)] > 0;
   let quarter = present === 0 ? 1 : 0;
   if (isAtHome) quarter = present === 1 ? 3 : 2;
-  const used = LARGEST_GPU_MILLI - gpus.freeOf(row);
-  return Math.trunc(QUARTER * used / LARGEST_GPU_MILLI) + quarter * QUARTER;
+  const used = largest.gpuMilli - gpus.freeOf(row);
+  return Math.trunc(QUARTER * used / largest.gpuMilli) + quarter * QUARTER;
 }
 
 /** GPUs in use first, then used nodes, then empty ones with few GPUs. */
