@@ -7,9 +7,12 @@
 
 import type { Labels, PodRow, PodSpecRow, PodTemplate, PodTerm, Requirement } from "./pod_row.ts";
 import { matchesLabels } from "./selector.ts";
+import { ByLabel, labelNames, requiredLabel } from "./by_label.ts";
 import { grown } from "./columns.ts";
 
 export const MAX_COUNTERS = 512;
+/** With more counters, pods are filed by template and label, and new counters read only those. */
+const FEW_COUNTERS = 16;
 
 /** Which pods a counter counts. */
 export interface PodQuery {
@@ -39,6 +42,8 @@ export interface TermColumn {
   readonly term: PodTerm;
   /** 1..100 for preferred terms, 0 for required ones. */
   readonly weight: number;
+  /** Increases with each new column. */
+  readonly order: number;
   counts: Int32Array;
   total: number;
 }
@@ -61,6 +66,10 @@ export function matchesTerm(term: PodTerm, spec: PodSpecRow, namespaceLabels: La
   const inNamespace = term.namespaces.includes(spec.namespace) ||
     (term.namespaceSelector !== null && matchesLabels(term.namespaceSelector, namespaceLabels));
   return inNamespace && matchesLabels(term.selector, spec.labels);
+}
+
+function labelOfQuery({ selectors }: PodQuery): string {
+  return requiredLabel(selectors.flat());
 }
 
 interface TemplateTerm {
@@ -103,6 +112,11 @@ export class PodIndex {
   #termsOf = new WeakMap<PodTemplate, readonly TemplateTerm[]>();
   /** Counters that match a template; emptied whenever the set of counters changes. */
   #countersOf = new WeakMap<PodTemplate, readonly PodCounter[]>();
+  readonly #countersByLabel = new ByLabel<PodCounter>();
+  readonly #termsByLabel = new ByLabel<TermColumn>();
+  readonly #templatesByLabel = new ByLabel<PodTemplate>();
+  /** Numbers of pods by template, then by twice the row, plus 1 for terminating pods. */
+  #places: Map<PodTemplate, Map<number, number>> | null = null;
 
   constructor(source: PodSource) {
     this.#source = source;
@@ -118,12 +132,15 @@ export class PodIndex {
       return counter;
     }
     counter = { key, query, counts: new Int32Array(this.#source.capacity), total: 0, live: true };
-    this.#countAll(counter);
+    if (this.#counters.size > FEW_COUNTERS) this.#countByTemplate(counter);
+    else this.#countAll(counter);
     this.#counters.set(key, counter);
+    this.#countersByLabel.add(labelOfQuery(query), counter);
     if (this.#counters.size > MAX_COUNTERS) {
       const oldest = this.#counters.values().next().value!;
       oldest.live = false;
       this.#counters.delete(oldest.key);
+      this.#countersByLabel.delete(labelOfQuery(oldest.query), oldest);
     }
     this.#countersOf = new WeakMap();
     return counter;
@@ -148,15 +165,15 @@ export class PodIndex {
 
   /** @returns the columns of terms that mean pods of this spec, in the order they came. */
   termsMeaning(spec: PodSpecRow, namespaceLabels: Labels): TermColumn[] {
-    const meaning: TermColumn[] = [];
-    for (const column of this.#terms.values()) {
-      if (matchesTerm(column.term, spec, namespaceLabels)) meaning.push(column);
-    }
-    return meaning;
+    if (this.#terms.size === 0) return [];
+    return this.#termsByLabel.of(labelNames(spec.labels)).filter(({ term }) =>
+      matchesTerm(term, spec, namespaceLabels)
+    ).sort((a, b) => a.order - b.order);
   }
 
   /** Called by the table when a pod is put on a row (1) or taken off it (-1). */
   change(pod: PodRow, row: number, sign: 1 | -1): void {
+    if (this.#places !== null) this.#changePlaces(pod, row, sign);
     for (const counter of this.#matching(pod.template)) {
       if (counter.query.skipTerminating && pod.terminating) continue;
       counter.counts[row] += sign;
@@ -178,7 +195,8 @@ export class PodIndex {
       let column = this.#terms.get(key);
       if (column === undefined) {
         const counts = new Int32Array(this.#source.capacity);
-        column = { key, kind, term, weight, counts, total: 0 };
+        column = { key, kind, term, weight, order: this.termSetGeneration, counts, total: 0 };
+        this.#termsByLabel.add(requiredLabel(term.selector), column);
         this.#terms.set(key, column);
         this.termSetGeneration++;
       }
@@ -186,7 +204,46 @@ export class PodIndex {
       column.total += sign;
       if (column.total !== 0) continue;
       this.#terms.delete(key);
+      this.#termsByLabel.delete(requiredLabel(term.selector), column);
       this.termSetGeneration++;
+    }
+  }
+
+  #changePlaces({ template, terminating }: PodRow, row: number, sign: 1 | -1): void {
+    const places = this.#places!;
+    const place = 2 * row + Number(terminating);
+    let own = places.get(template);
+    if (own === undefined) {
+      places.set(template, own = new Map());
+      for (const name of labelNames(template.spec.labels)) {
+        this.#templatesByLabel.add(name, template);
+      }
+    }
+    const count = (own.get(place) ?? 0) + sign;
+    if (count !== 0) own.set(place, count);
+    else own.delete(place);
+    if (own.size > 0) return;
+    places.delete(template);
+    for (const name of labelNames(template.spec.labels)) {
+      this.#templatesByLabel.delete(name, template);
+    }
+  }
+
+  #countByTemplate(counter: PodCounter): void {
+    if (this.#places === null) {
+      this.#places = new Map();
+      for (let row = 0; row < this.#source.rows; row++) {
+        for (const pod of this.#source.podsAt(row)) this.#changePlaces(pod, row, 1);
+      }
+    }
+    const { query, counts } = counter;
+    for (const template of this.#templatesByLabel.of([labelOfQuery(query)])) {
+      if (!matchesQuery(query, template.spec)) continue;
+      for (const [place, count] of this.#places.get(template)!) {
+        if (query.skipTerminating && (place & 1) === 1) continue;
+        counts[place >> 1] += count;
+        counter.total += count;
+      }
     }
   }
 
@@ -212,7 +269,7 @@ export class PodIndex {
     if (this.#counters.size === 0) return [];
     let counters = this.#countersOf.get(template);
     if (counters === undefined) {
-      counters = [...this.#counters.values()].filter(({ query }) =>
+      counters = this.#countersByLabel.of(labelNames(template.spec.labels)).filter(({ query }) =>
         matchesQuery(query, template.spec)
       );
       this.#countersOf.set(template, counters);

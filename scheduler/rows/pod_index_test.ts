@@ -1,0 +1,53 @@
+/** Compares the counters and terms of the pod index with a count of all pods. */
+import assert from "node:assert/strict";
+import { matchesQuery, matchesTerm, MAX_COUNTERS, PodIndex, type PodQuery } from "./pod_index.ts";
+import { EMPTY_POD, EMPTY_SPEC, type PodRow, type Requirement } from "./pod_row.ts";
+
+const ROWS = 8;
+
+Deno.test("more selectors than counters: every count and term is that of the pods", () => {
+  let seed = 1;
+  const below = (
+    count: number,
+  ) => (seed = Math.imul(seed, 1664525) + 1013904223 >>> 0, (seed >>> 8) % count);
+  const requirement = (): Requirement => ({
+    key: "ab"[below(2)],
+    operator: below(4) === 0 ? "NotIn" : "In",
+    values: Array.from({ length: 1 + below(2) }, () => `${below(6)}`),
+  });
+  const selector = () => Array.from({ length: below(3) }, requirement);
+  const templates = Array.from({ length: 60 }, (_, id) => {
+    const term = {
+      topologyKey: "k",
+      namespaces: ["default"],
+      namespaceSelector: null,
+      selector: selector(),
+    };
+    const labels = { a: `${below(6)}`, b: `${below(6)}` };
+    return { id, plain: null, spec: { ...EMPTY_SPEC, labels, requiredAntiAffinity: [term] } };
+  });
+  const rows = Array.from({ length: ROWS }, (): PodRow[] => []);
+  const index = new PodIndex({ capacity: ROWS, rows: ROWS, podsAt: (row) => rows[row] });
+  const queries: PodQuery[] = [];
+  for (let step = 0; step < 4 * MAX_COUNTERS; step++) {
+    const [row, template] = [below(ROWS), templates[below(templates.length)]];
+    const pod = { ...EMPTY_POD, uid: `${step}`, name: "", template, terminating: below(4) === 0 };
+    if (rows[row].length > below(12)) index.change(rows[row].shift()!, row, -1);
+    else index.change(rows[row][rows[row].push(pod) - 1], row, 1);
+    queries.push({ namespaces: null, selectors: [selector()], skipTerminating: below(2) === 0 });
+    for (const query of [queries[step], queries[below(step + 1)]]) {
+      const isCounted = (it: PodRow) =>
+        !(query.skipTerminating && it.terminating) && matchesQuery(query, it.template.spec);
+      assert.deepEqual(
+        [...index.counter(query).counts],
+        rows.map((pods) => pods.filter(isCounted).length),
+      );
+    }
+    const meaning = [...index.terms()].filter(({ term }) => matchesTerm(term, template.spec, {}));
+    assert.deepEqual(
+      index.termsMeaning(template.spec, {}).map(({ key }) => key),
+      meaning.map(({ key }) => key),
+    );
+  }
+  assert(new Set(queries.map((it) => JSON.stringify(it))).size > MAX_COUNTERS);
+});
