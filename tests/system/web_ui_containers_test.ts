@@ -10,14 +10,13 @@ import { deploymentOf, linkOf } from "./web_ui_helpers.ts";
 
 const LARGE_BYTES = 3_000_000;
 const SCRIPT = [
-  String.raw`printf '\033[2J\033]0;title\007<img src=x> I am %s\n' $HOSTNAME`,
-  "mkdir -p /www",
-  "echo '<h1>from the pod</h1>' > /www/index.html",
-  `head -c ${LARGE_BYTES} /dev/zero > /www/large`,
-  "exec httpd -f -p 8080 -h /www",
+  String.raw`busybox printf '\033[2J\033]0;title\007<img src=x> I am %s\n' $HOSTNAME`,
+  "echo '<h1>from the pod</h1>' > /tmp/index.html",
+  `head -c ${LARGE_BYTES} /dev/zero > /tmp/large`,
+  "exec httpd -f -p 8080 -h /tmp",
 ].join("; ");
 const CONTAINER = `image: "${TEST_IMAGE}", command: [sh, -c, ${JSON.stringify(SCRIPT)}], ` +
-  "ports: [{containerPort: 8080}], readinessProbe: {exec: {command: [pidof, httpd]}, periodSeconds: 1}";
+  "ports: [{containerPort: 8080}], readinessProbe: {exec: {command: [busybox, pidof, httpd]}, periodSeconds: 1}";
 
 async function logsOfSeveralPods(page: Page, kubectl: Kubectl): Promise<void> {
   await visit(page, "#/object/deployments/default/web");
@@ -73,7 +72,7 @@ systemTest(
     try {
       const kubectl = new Kubectl("kubectl-1.36", cluster);
       await kubectl.ok("apply -f -", deploymentOf("web", 1, CONTAINER));
-      await kubectl.ok("rollout status deployment/web --timeout=120s");
+      await kubectl.ok("rollout status deployment/web --timeout=60s");
       const pod = await kubectl.ok("get pods -o jsonpath={.items[0].metadata.name}");
       const node = await kubectl.ok("get nodes -o jsonpath={.items[0].metadata.name}");
       await withBrowser(async (page) => {
