@@ -7,7 +7,12 @@ import { Buffer } from "node:buffer";
 import { cpuUsage } from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { adviseNodes, evaluateRemovals, prepareTrials } from "../agents/simulation/advise/nodes.ts";
+import {
+  adviseNodes,
+  evaluateRemovals,
+  type NodeTrials,
+  prepareTrials,
+} from "../agents/simulation/advise/nodes.ts";
 import { EXAMPLE_PRICES } from "../agents/simulation/advise/prices.ts";
 import { loadKubeconfig } from "../agents/client/kubeconfig/load.ts";
 import { Fork } from "../agents/simulation/fork/fork.ts";
@@ -35,7 +40,7 @@ const ROWS = [
 ];
 const ROUNDS = 5;
 /** Numbers of nodes with 8 GPUs on which the pods of openb have to queue. */
-const SMALL_CLUSTERS = [5, 6];
+const SMALL_CLUSTERS = [5];
 
 const items: DataItem[] = [];
 
@@ -109,12 +114,19 @@ function differences(first: Image, second: Image): number {
 }
 
 async function measureRemovals(origin: Origin): Promise<void> {
-  await measure("RemovalsTime", "the removal of every node", ROUNDS, async () => {
-    evaluateRemovals(await prepareTrials(origin, origin.image), EXAMPLE_PRICES);
+  const clusters: NodeTrials[] = [];
+  await measure("TrialsTime", "decoding the cluster for the scheduler", ROUNDS, async () => {
+    clusters.push(await prepareTrials(origin, origin.image));
   });
   await measure(
+    "RemovalsTime",
+    "the removal of every node",
+    ROUNDS,
+    () => evaluateRemovals(clusters.pop()!, EXAMPLE_PRICES),
+  );
+  await measure(
     "AdviceTime",
-    "the same with the cheapest set",
+    "both, and the cheapest set with its steps",
     1,
     () => adviseNodes(origin, origin.image),
   );

@@ -1,5 +1,6 @@
 /** `balsa fork`: copies a cluster into a simulation, which runs in a process of its own. */
 import { boolean, name, optional } from "../../../store/flags/flag_types.ts";
+import { forkOfFork } from "../../simulation/fork/commands.ts";
 import { FORK_NAME, NAME_RULE } from "../../simulation/fork/fork_files.ts";
 import { findSource, type SourceFlags } from "../../simulation/fork/remote.ts";
 import type { Source } from "../../simulation/fork/sources.ts";
@@ -38,7 +39,7 @@ export const command = defineCommand({
       console.error("balsa fork: a fork of a fork runs in its parent's process; omit --foreground");
       return 1;
     }
-    const { forkOfFork } = await import("../../simulation/fork/commands.ts");
+
     await forkOfFork(source, flags.name);
     return 0;
   },

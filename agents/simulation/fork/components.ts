@@ -7,9 +7,11 @@ import { groupResourceOf } from "../../api/resource_names.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { type Change, Informer } from "../../client/informer.ts";
 import { resourceName } from "../../client/informer_set.ts";
+import { planPodGc, podGarbageCollector } from "../../controller_manager/nodes/plan_pod_gc.ts";
 import { runControllerManager } from "../../controller_manager/run.ts";
 import { runKubeScheduler } from "../../kube_scheduler/run.ts";
 import type { ManualClock } from "../../machine/manual_clock.ts";
+import type { Controller } from "../../runtime/controller.ts";
 import { BY_NODE, SimulatedNodes } from "../controllers/simulated_nodes.ts";
 import { constantLoad, simulatedPod, workloadOf } from "./fork_pods.ts";
 import type { Origin } from "./image.ts";
@@ -29,8 +31,9 @@ const WITHOUT = [
   ...["serviceaccount-token-controller", "legacy-serviceaccount-token-cleaner-controller"],
   ...["bootstrap-signer-controller", "attachdetach-controller", "ttl-controller"],
   "service-account-controller",
+  "pod-garbage-collector-controller",
 ];
-/** Interval at which the disruption of zones is evaluated. */
+/** Interval of the periodic checks of all nodes and pods. */
 const POLL_MILLIS = 10 * 60_000;
 const BY_WORKLOAD = "workload";
 
@@ -68,7 +71,7 @@ export function startComponents(server: ApiPort, clock: ManualClock, origin: Ori
     clock,
     config: {
       disabled: [...WITHOUT, ...binder],
-      others: [simulatedProvisioner],
+      others: [simulatedProvisioner, quietPodCollector()],
       timeZone: "UTC",
       nodeLifecycle: { pollMillis: POLL_MILLIS },
     },
@@ -83,6 +86,21 @@ export function startComponents(server: ApiPort, clock: ManualClock, origin: Ori
       simulated.stop();
       await Promise.all([manager.stop(), (await scheduler).stop()]);
     },
+  };
+}
+
+/** The collector of pods reads all of them every 20 s, even if nothing has changed. */
+function quietPodCollector(): Controller {
+  const missing = new Map<string, number>();
+  return {
+    ...podGarbageCollector(),
+    name: "pod-garbage-collector",
+    plan: (_key, input) =>
+      planPodGc(input, missing).map((action) =>
+        action.kind === "requeue" && missing.size === 0
+          ? { ...action, afterMillis: POLL_MILLIS }
+          : action
+      ),
   };
 }
 

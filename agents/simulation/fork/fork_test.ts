@@ -88,6 +88,15 @@ Deno.test("a drain moves pods within their budget, and the diff shows moved and 
     },
   ));
 
+Deno.test("the pods of a deleted node are replaced after a minute", () =>
+  withFork([...NODES, deployment("web", 3, podSpec(1))], async (fork) => {
+    await fork.advance(5 * 60_000);
+    await send(fork, "DELETE", "/api/v1/nodes/a");
+    await fork.advance(70_000);
+    const nodes = (await podsIn(fork)).map(({ spec }) => spec.nodeName);
+    assert(nodes.length === 3 && nodes.every((name) => name === "b" || name === "c"), `${nodes}`);
+  }));
+
 Deno.test("CronJobs run, autoscalers scale to the measured load, and Events expire", () =>
   withFork([
     ...[...NODES, cronJob("report", "0 * * * *", { "balsa.dev/duration": "20m" })],

@@ -1,6 +1,6 @@
 /** The commands' side of forks: finds a fork or a cluster, and calls the routes of a fork. */
 import { ApiError } from "../../api/status.ts";
-import { loadKubeconfig } from "../../client/kubeconfig/load.ts";
+import { loadKubeconfig, usualFiles } from "../../client/kubeconfig/load.ts";
 import { openTransport } from "../../client/transport/https.ts";
 import type { TransportOptions } from "../../client/transport/transport.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -103,8 +103,9 @@ export async function findSource(
   if (snapshot !== null) return saved({ kind: "snapshot", file: snapshot });
   if (recording !== null) return saved({ kind: "recording", file: recording });
   if (manifests.length > 0) return saved({ kind: "manifests", files: manifests });
-  const { findCluster } = await import("../../kube_scheduler/explain/command.ts");
-  const connection = await findCluster(kubeconfig ?? undefined);
+  // As `findCluster`, whose file would load the scheduler into every command.
+  const files = Deno.env.get("KUBECONFIG") ? undefined : [".balsa/kubeconfig", ...usualFiles()];
+  const connection = await loadKubeconfig(kubeconfig === null ? { files } : { path: kubeconfig });
   if (connection.kind === "problem") throw new StartupError(connection.message);
   const { options, namespace } = connection;
   const isFork = typeof options.token === "string" && options.token.startsWith(TOKEN_PREFIX);
