@@ -39,7 +39,7 @@ export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: Te
   });
 
   await test.step("version and nodes", async () => {
-    assert.match(await kubectl.ok("version"), /Server Version: v1\.36\./);
+    assert.match(await kubectl.ok("version"), /Server Version: v1\.37\./);
     const nodes = lines(await kubectl.ok("get nodes -o wide"));
     assert.equal(nodes.length, 4);
     for (const node of nodes.slice(1)) assert.match(node, / Ready .*hollow:\/\//);

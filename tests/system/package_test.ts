@@ -51,7 +51,7 @@ systemTest(
       const prefix = join(directory, "installed");
       await run([npm, "install", "--global", "--prefix", prefix, tarball], directory);
       const version = await run([join(prefix, "bin/balsa"), "version"], directory);
-      assert.match(version, /^balsa \d+\.\d+\.\d+ \(Kubernetes v1\.36/);
+      assert.match(version, /^balsa \d+\.\d+\.\d+ \(Kubernetes v1\.37/);
 
       const library = join(prefix, "lib/node_modules/@balsa/balsa/dist");
       const program = join(directory, "program.js");

@@ -21,7 +21,7 @@ systemTest("all invalid flags are reported at the same time, with exit code 1", 
 systemTest("help and version", [], async () => {
   assert.match((await balsa("help", "up")).stdout, /--data-dir/);
   assert.equal((await balsa("help", "up")).code, 0);
-  assert.match((await balsa("version")).stdout, /^balsa \d+\.\d+\.\d+ \(Kubernetes v1\.36\.\d+\)/);
+  assert.match((await balsa("version")).stdout, /^balsa \d+\.\d+\.\d+ \(Kubernetes v1\.37\.\d+\)/);
 });
 
 systemTest(
