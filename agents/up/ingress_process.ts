@@ -4,7 +4,7 @@ import type { IngressFlags } from "../flags/ingress_flags.ts";
 import { runIngress, type RunningIngress } from "../ingress/run.ts";
 import { machineAddress } from "../kubelet/node.ts";
 import { StartupError } from "../machine/startup_error.ts";
-import { metricsAnswer } from "../runtime/serving/component_server.ts";
+import { metricsResponse } from "./metrics_response.ts";
 import { processMetrics } from "../runtime/serving/process_metrics.ts";
 import { bringUpComponent, readKubeconfig, serveHealth } from "./component.ts";
 import { describeIngress, everyAddress, provideIngressClass, proxyOptions } from "./ingress.ts";
@@ -64,17 +64,17 @@ export async function bringUpIngress(
 }
 
 /** The same paths as in ingress-nginx. */
-function answerHttp({ url }: Request, ingress: RunningIngress): Response {
-  switch (new URL(url).pathname) {
+function answerHttp(request: Request, ingress: RunningIngress): Response {
+  switch (new URL(request.url).pathname) {
     case "/healthz":
       return ingress.isReady()
         ? new Response("ok")
         : new Response("no routes yet", { status: 503 });
-    case "/metrics": {
-      const lines = [...processMetrics({ name: NAME, leads: null }), ...ingress.metrics()];
-      const { contentType, text } = metricsAnswer(lines);
-      return new Response(text, { headers: { "content-type": contentType } });
-    }
+    case "/metrics":
+      return metricsResponse(
+        request,
+        () => [...processMetrics({ name: NAME, leads: null }), ...ingress.metrics()],
+      );
     default:
       return new Response("not found: use /healthz or /metrics\n", { status: 404 });
   }

@@ -2,7 +2,7 @@
 import type { Binding } from "../flags/kube_proxy_flags.ts";
 import { answerHealth, type HttpPort, servePort } from "../kube_proxy/health_ports.ts";
 import type { RunningKubeProxy } from "../kube_proxy/run.ts";
-import { metricsAnswer } from "../runtime/serving/component_server.ts";
+import { metricsResponse } from "./metrics_response.ts";
 import { processMetrics } from "../runtime/serving/process_metrics.ts";
 
 /** Null = disabled. */
@@ -35,19 +35,18 @@ export function openProxyPorts(
     proxy.metrics.answered(path, response.status);
     return response;
   };
-  const tell = (request: Request): Response => {
+  const report = (request: Request): Response => {
     const { pathname } = new URL(request.url);
     if (pathname === "/proxyMode") return new Response(mode);
     if (pathname !== "/metrics") return notFound();
-    const { text, contentType } = metricsAnswer([
+    return metricsResponse(request, () => [
       ...processMetrics({ name: "kube-proxy", leads: null }),
       ...proxy.metricLines(),
     ]);
-    return new Response(text, { headers: { "Content-Type": contentType } });
   };
   const serve = (binding: Binding | null, answer: (request: Request) => Response) =>
     binding === null ? [] : [servePort({ hostname: binding.address, port: binding.port }, answer)];
-  return [...serve(healthz, answer), ...serve(metrics, tell)];
+  return [...serve(healthz, answer), ...serve(metrics, report)];
 }
 
 function notFound(): Response {

@@ -22,6 +22,13 @@ Deno.test("a service proxy serves health checks, metrics and its proxy mode", as
     assert.deepEqual(answers, ["healthz 503", "livez 200"]);
     assert.deepEqual(await ask(1, "/proxyMode"), [200, "nftables"]);
     assert.match((await ask(1, "/metrics"))[1], /^kubeproxy_example 1$/m);
+    const accept = "application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;" +
+      "encoding=delimited";
+    const scrape = await fetch(`http://127.0.0.1:${ports[1].port}/metrics`, {
+      headers: { accept },
+    });
+    assert.match(scrape.headers.get("content-type")!, /protobuf/);
+    assert.match(await scrape.text(), /process_resident_memory_bytes/);
   } finally {
     for (const port of ports) await port.close();
   }
