@@ -80,11 +80,14 @@ export async function runLimited(work: Omit<Assignment, "mark">, limits: Limits)
   return { runs, problem: problem ?? { reason: "crash", message } };
 }
 
-function spawn(policy: PolicySource, { memoryMib }: Limits): Deno.ChildProcess {
+function spawn(policy: PolicySource, { timeSeconds, memoryMib }: Limits): Deno.ChildProcess {
   // Deno needs this permission to import the module, and the files that it imports.
   const directory = policy.kind === "module" ? dirname(fileURLToPath(policy.url)) : null;
-  return new Deno.Command(Deno.execPath(), {
+  // Ends a policy that loops, if this process is killed first.
+  const cpuSeconds = Math.ceil(timeSeconds * navigator.hardwareConcurrency) + 10;
+  return new Deno.Command("/bin/sh", {
     args: [
+      ...["-c", `ulimit -c 0; ulimit -t ${cpuSeconds}; exec "$@"`, "sh", Deno.execPath()],
       "run",
       "--quiet",
       "--no-config",

@@ -68,13 +68,15 @@ export async function runStudy(
     const tasks = tasksOf(experiment);
     const own = indexes.filter((index) => Math.floor(index / tasks.length) === at);
     await pool.run(experiment, own.map((index) => tasks[index % tasks.length]), (result, task) => {
+      // Without a demand there can be thousands, and reports only need to know that GPUs exist.
+      const samples = result.isUntimed ? result.samples : result.samples.slice(-1);
       const run: StoredRun = {
         kind: "run",
         experiment: manifest.experiment,
         index: own[task],
         workload: manifest.workloads[at].name,
         placementsSha256: sha256Of(result.placements),
-        result: { ...result, placements: [] },
+        result: { ...result, samples, placements: [] },
       };
       onRun(run);
       progress.show(runs.push(run));
