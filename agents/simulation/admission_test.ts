@@ -187,3 +187,13 @@ Deno.test("the bound of GPU allocation respects the models that pods accept", as
   const pods = trace.pods.map((pod) => ({ ...pod, durationMillis: null }));
   assert.equal(runWith({ ...trace, pods }).bounds!.gpu_allocated_percent, 100 * (4 + 2) / 12);
 });
+
+Deno.test("every policy works on nodes that are larger than those of openb", async () => {
+  const trace = await readTraceFiles({
+    "node_info_df.csv": "gpu_model,gpu_capacity_num,cpu_num,node_name\nH,16,384,a\nH,8,192,b\n",
+    "job_info_df.csv": `${JOBS}small,1,H,1,1,1,0,9,HP\nlarge,1,H,180,8,1,20,9,HP\n`,
+  });
+  for (const { name } of POLICIES) assert.equal(runWith(trace, name).unschedulable, 0, name);
+  assert.deepEqual(runWith(trace, "best-fit").placements, ["b", "b"]);
+  assert.deepEqual(runWith(trace, "worst-fit").placements, ["a", "a"]);
+});
