@@ -126,7 +126,7 @@ const NEWER: readonly Known[] = [
   {
     reason: "1.37 counts the generations of autoscalers",
     step: /horizontalpodautoscalers|autoscal/,
-    path: /metadata\.generation$|observedGeneration$/,
+    path: /metadata\.generation$|observedGeneration( \d+)?$/,
     holds: (theirs) => theirs === undefined,
   },
   {

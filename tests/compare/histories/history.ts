@@ -198,6 +198,8 @@ function rankOf({ metadata }: KubeObject): string {
 /** The number of steps in which an object reached its state is chance. */
 const CHANCE =
   /^\S+ \.(metadata\.generation|status\.observedGeneration|metadata\.annotations) (\d+|\{\})$/;
+/** 1.34 does not have these. */
+const NEWER = /^HorizontalPodAutoscaler\S+ \.status\.conditions\[(ScaledToZero|\w+\]\.observedGen)/;
 /** Go omits these from a status. */
 const ZERO = / \.status\S* (0|false|""|null|\[\]|\{\})$/;
 
@@ -210,5 +212,5 @@ function linesOf({ objects }: Place): string[] {
     const status = { ...object.status, startTime: undefined };
     return (isSuspended ? { ...object, status } : object) as KubeObject;
   });
-  return describe(all, []).filter((line) => !CHANCE.test(line) && !ZERO.test(line));
+  return describe(all, []).filter((line) => ![CHANCE, NEWER, ZERO].some((one) => one.test(line)));
 }
