@@ -87,6 +87,26 @@ Deno.test("ResourceSlice: rejects invalid devices with upstream's messages", () 
   }
 });
 
+Deno.test("ResourceSlice: drops attributes that are lists, unless the stored slice has some", () => {
+  const { rules } = rows.resourceSlices;
+  const context = { nowMillis: 0, newUid: () => "uid" };
+  const lists = { x: { ints: [1] }, y: { bool: true, bools: [], strings: ["a"], versions: [] } };
+  const written = (old?: KubeObject) => {
+    const draft = slice({ attributes: structuredClone(lists) });
+    if (old === undefined) rules.prepareForCreate!(draft, context);
+    else rules.prepareForUpdate!(draft, old, context);
+    return draft;
+  };
+  for (const draft of [written(), written(slice({ attributes: { x: { int: 1 } } }))]) {
+    assert.deepEqual(draft.spec.devices[0].attributes, { x: {}, y: { bool: true } });
+    assert.deepEqual(problems(rows.resourceSlices, draft), [
+      `${AT}.attributes[x]: Invalid value: "": exactly one value must be specified`,
+    ]);
+  }
+  const kept = written(slice({ attributes: { z: { strings: ["a"] } } }));
+  assert.deepEqual(kept.spec.devices[0].attributes, lists);
+});
+
 const RESULT = { request: "r", driver: DRIVER, pool: "p", device: "a" };
 const CONDITION = {
   type: "Ready",

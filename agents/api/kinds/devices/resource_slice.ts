@@ -17,7 +17,7 @@ import { validateNodeSelector } from "../pod/validate_placement.ts";
 import { Problems } from "../problems.ts";
 import { validateDriverName } from "../storage/volume_sources.ts";
 import { tooMany } from "./requests.ts";
-import { validateCounters, validateDevice, validatePoolName } from "./device.ts";
+import { LISTS, validateCounters, validateDevice, validatePoolName } from "./device.ts";
 
 export type { Device, ResourceSlice } from "../../schema/generated/resource_v1.ts";
 
@@ -81,11 +81,12 @@ function validateCounterSet(problems: Problems, at: string, set: CounterSet): vo
   validateCounters(problems, `${at}.counters`, Object.keys(set.counters ?? {}));
 }
 
+function hasLists({ attributes = {} }: Device): boolean {
+  return Object.values(attributes).some((attribute) => LISTS.some((field) => field in attribute));
+}
+
 function isRich(device: Device): boolean {
-  const hasLists = Object.values(device.attributes ?? {}).some((attribute) =>
-    ["bools", "ints", "strings", "versions"].some((field) => field in attribute)
-  );
-  return hasLists || (device.taints ?? []).length > 0 ||
+  return hasLists(device) || (device.taints ?? []).length > 0 ||
     (device.consumesCounters ?? []).length > 0;
 }
 
@@ -135,10 +136,26 @@ function stampTaints(draft: KubeObject, nowMillis: number): void {
   }
 }
 
+/** The feature gate DRAListTypeAttributes is off. A slice that has lists already can keep them. */
+function dropLists(draft: KubeObject, old?: KubeObject): void {
+  if ((old as ResourceSlice | undefined)?.spec?.devices?.some(hasLists)) return;
+  for (const { attributes = {} } of (draft as ResourceSlice).spec?.devices ?? []) {
+    for (const attribute of Object.values(attributes)) {
+      for (const field of LISTS) delete attribute[field];
+    }
+  }
+}
+
 export const resourceSliceRules: Rules = {
   returnDeletedObject: true,
-  prepareForCreate: (draft, { nowMillis }) => stampTaints(draft, nowMillis),
-  prepareForUpdate: (draft, _old, { nowMillis }) => stampTaints(draft, nowMillis),
+  prepareForCreate: (draft, { nowMillis }) => {
+    dropLists(draft);
+    stampTaints(draft, nowMillis);
+  },
+  prepareForUpdate: (draft, old, { nowMillis }) => {
+    dropLists(draft, old);
+    stampTaints(draft, nowMillis);
+  },
   validate,
   validateUpdate: (draft, old) => {
     const problems = new Problems();

@@ -99,10 +99,10 @@ resource.v1.DeviceAttribute Value of a device's attribute; exactly one field is 
  bool true or false.
  string A string, 64 characters at most.
  version A semantic version, such as 1.2.3.
- ints A list of integers.
- bools A list of true and false.
- strings A list of strings.
- versions A list of semantic versions.
+ ints A list of integers. Dropped unless the slice has lists already: the feature gate DRAListTypeAttributes is off.
+ bools A list of true and false. Dropped unless the slice has lists already: the feature gate DRAListTypeAttributes is off.
+ strings A list of strings. Dropped unless the slice has lists already: the feature gate DRAListTypeAttributes is off.
+ versions A list of semantic versions. Dropped unless the slice has lists already: the feature gate DRAListTypeAttributes is off.
 resource.v1.DeviceCapacity A capacity of a device, such as its memory.
  value Total amount.
  requestPolicy Amounts that claims can request of a shared device.
