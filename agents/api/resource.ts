@@ -61,6 +61,12 @@ export interface SubresourceRules {
 export interface Rules {
   /** Fills defaults as upstream's defaulting functions do. */
   readonly setDefaults?: (draft: KubeObject) => void;
+  /**
+   * Adds the defaults that earlier releases did not store, as upstream does when it reads an object.
+   * Otherwise the next writer would change the generation and own these fields.
+   * @returns a copy, or the same object if it has them.
+   */
+  readonly withNewDefaults?: (stored: KubeObject) => KubeObject;
   /** Defaults that also apply when only the status is written. */
   readonly setStatusDefaults?: (draft: KubeObject, old: KubeObject) => void;
   /** Clears fields that a client can't set on creation (status, generation…). */

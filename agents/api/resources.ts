@@ -362,13 +362,16 @@ export function findResource(group: string, version: string, plural: string): Re
 }
 
 /**
- * Converts an object that an earlier release has stored in another version of its kind.
+ * Converts an object that an earlier release has stored in another version of its kind, or with
+ * fewer defaults.
  * @param row the resource of the stored version.
- * @returns the same object if it has the version of the row.
+ * @returns the same object if it has the version and the defaults of the row.
  */
 export function inStoredVersion(row: Resource, object: KubeObject): KubeObject {
   const version = object.apiVersion?.slice(row.group.length + 1);
-  if (row.group === "" || version === undefined || version === row.version) return object;
+  if (row.group === "" || version === undefined || version === row.version) {
+    return row.rules.withNewDefaults?.(object) ?? object;
+  }
   return findResource(row.group, version, row.plural)?.storedAs?.toStored(object) ?? object;
 }
 

@@ -150,8 +150,17 @@ const COUNTS: ReplicaCounts = {
   bounded: ["readyReplicas", "currentReplicas", "updatedReplicas", "availableReplicas"],
 };
 
+function withNewDefaults(stored: KubeObject): KubeObject {
+  const strategy = (stored as StatefulSet).spec?.updateStrategy;
+  const rolling = strategy?.rollingUpdate;
+  if (rolling?.partition === undefined || rolling.maxUnavailable !== undefined) return stored;
+  const updateStrategy = { ...strategy, rollingUpdate: { ...rolling, maxUnavailable: 1 } };
+  return { ...stored, spec: { ...stored.spec, updateStrategy } };
+}
+
 export const statefulSetRules: Rules = {
   setDefaults,
+  withNewDefaults,
   ...ownStatus(),
   validateStatusUpdate: (draft, old) => validateReplicaCounts(draft, COUNTS, old),
   validate,

@@ -118,6 +118,11 @@ export const csiDriverRules: Rules = {
   allowUnconditionalUpdate: false,
   returnDeletedObject: true,
   setDefaults: setDriverDefaults,
+  withNewDefaults: (stored) => {
+    const { attachRequired, preventPodSchedulingIfMissing } = (stored as CSIDriver).spec ?? {};
+    if (attachRequired === undefined || preventPodSchedulingIfMissing !== undefined) return stored;
+    return { ...stored, spec: { ...stored.spec, preventPodSchedulingIfMissing: false } };
+  },
   // It has no generation until the first change.
   generationFields: [],
   isNewGeneration: (draft, old) => !semanticEqual(draft.spec, old.spec),
