@@ -4,8 +4,6 @@
  * and spares each command the sources of all others: 20 MB and a quarter of its start.
  */
 import type { CommandList } from "./command.ts";
-import { EXPERIMENT_COMMANDS } from "./experiment/list.ts";
-import { FORK_COMMANDS } from "./fork/list.ts";
 
 export const COMMANDS: CommandList = {
   up: {
@@ -194,8 +192,70 @@ export const COMMANDS: CommandList = {
     summary: "Generate a trace of any size that resembles another one",
     load: () => import("./trace/synthesise.ts" as string),
   },
-  ...FORK_COMMANDS,
-  ...EXPERIMENT_COMMANDS,
+  fork: {
+    summary: "Copy a cluster into a simulation that kubectl can change",
+    load: () => import("./fork/create.ts" as string),
+  },
+  "fork advance": {
+    summary: "Let virtual time pass in a fork",
+    load: () => import("./fork/advance.ts" as string),
+  },
+  "fork diff": {
+    summary: "Show the pending, moved and restarted pods of a fork",
+    load: () => import("./fork/diff.ts" as string),
+  },
+  "fork list": {
+    summary: "List the forks and their kubeconfigs",
+    load: () => import("./fork/list.ts" as string),
+  },
+  "fork ui": {
+    summary: "Print a link to the web UI of a fork",
+    load: () => import("./fork/ui.ts" as string),
+  },
+  "fork discard": {
+    summary: "End a fork and delete its kubeconfig",
+    load: () => import("./fork/discard.ts" as string),
+  },
+  "advise nodes": {
+    summary: "Find nodes that can be removed, the savings, and the steps",
+    load: () => import("./advise/nodes.ts" as string),
+  },
+  "advise start": {
+    summary: "Estimate when a pending pod or Job will start",
+    load: () => import("./advise/start.ts" as string),
+  },
+  "advise apply": {
+    summary: "Simulate the rollout of manifests in a copy of the cluster",
+    load: () => import("./advise/apply.ts" as string),
+  },
+  "experiment run": {
+    summary: "Run the policies of an experiment file on its workloads; write tables and figures",
+    load: () => import("./experiment/run.ts" as string),
+  },
+  "experiment merge": {
+    summary: "Join the parts of an experiment that ran on several machines",
+    load: () => import("./experiment/merge.ts" as string),
+  },
+  "experiment job": {
+    summary: "Print an Indexed Job that runs an experiment on a Kubernetes cluster",
+    load: () => import("./experiment/job.ts" as string),
+  },
+  "experiment pack": {
+    summary: "Create a directory with everything needed to reproduce an experiment",
+    load: () => import("./experiment/pack.ts" as string),
+  },
+  "experiment verify": {
+    summary: "Repeat a packed experiment, and compare its results bit for bit",
+    load: () => import("./experiment/verify.ts" as string),
+  },
+  "experiment env": {
+    summary: "Let a program choose nodes step by step, over JSON lines",
+    load: () => import("./experiment/env.ts" as string),
+  },
+  evaluate: {
+    summary: "Score a scheduling policy as JSON, within time and memory limits",
+    load: () => import("./evaluate.ts" as string),
+  },
   completion: {
     summary: "Print a script that completes commands and flags in bash, zsh or fish",
     load: async () => {
