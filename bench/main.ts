@@ -75,6 +75,11 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     name: "the web UI with 100,000 pods: first rows, filter, sort, scrolling, memory of the tab",
   },
   {
+    id: "fork",
+    file: "fork.ts",
+    name: "forks of 1,000 nodes, node removals beside kube-scheduler, estimates of start times",
+  },
+  {
     id: "soak",
     file: "soak.ts",
     name: "memory of a busy cluster over two hours, and after its objects are deleted",
