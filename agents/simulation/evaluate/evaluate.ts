@@ -93,6 +93,11 @@ type NamedSampling = Sampling & { readonly name: string };
 async function loadWorkloads({ study, heldOut }: EvaluateOptions): Promise<NamedSampling[]> {
   const workloads: NamedSampling[] = [];
   for (const entry of study.workloads.filter((it) => (it.heldOut ?? false) === heldOut)) {
+    if (entry.demand && study.metric.includes("waiting")) {
+      throw new StartupError(
+        `workload ${entry.name} has a demand, so its times have no meaning; set --metric to another one`,
+      );
+    }
     const { skipped, ...sampling } = await loadEntry(entry);
     for (const line of describeSkipped(skipped)) console.error(line);
     workloads.push({ name: entry.name, ...sampling });

@@ -18,7 +18,7 @@ function fail(reason: "load" | "error", message: string): never {
   Deno.exit(1);
 }
 
-const policy = await loadPolicy(source).catch(({ message }) => fail("load", message));
+const policy = await loadPolicy(source, true).catch(({ message }) => fail("load", message));
 for (const sampling of workloads) {
   for (const seed of seeds) {
     const workload = workloadOf(sampling, seed);

@@ -44,7 +44,7 @@ export default {
     const cpu = node.freeCpuMilli - pod.cpuMilli;
     const stranded = (cpus: number) =>
       (Math.max(0, after - cpu / cpus) - Math.max(0, before - node.freeCpuMilli / cpus)) / GPU;
-    return 50 +
+    const score = 50 +
       WEIGHTS.freeGpus * after / (8 * GPU) +
       WEIGHTS.freeCpu * cpu / node.cpuMilli +
       WEIGHTS.opensNode * Number(node.podCount === 0) +
@@ -55,5 +55,6 @@ export default {
       WEIGHTS.stranded8 * stranded(8) +
       WEIGHTS.stranded12 * stranded(12) +
       WEIGHTS.size * node.freeGpuMilli.length / 8;
+    return Math.min(Math.max(score, 0), 100);
   },
 };

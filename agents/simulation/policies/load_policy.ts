@@ -70,8 +70,11 @@ export function nameApart(sources: readonly PolicySource[]): PolicySource[] {
   });
 }
 
-/** Errors: rejects with StartupError if a module is not a policy. */
-export async function loadPolicy(source: PolicySource): Promise<Policy> {
+/**
+ * @param isStrict a result of `score` outside of 0..100 is an error, instead of being clamped
+ * Errors: rejects with StartupError if a module is not a policy.
+ */
+export async function loadPolicy(source: PolicySource, isStrict = false): Promise<Policy> {
   const { name } = source;
   switch (source.kind) {
     case "builtIn":
@@ -82,7 +85,8 @@ export async function loadPolicy(source: PolicySource): Promise<Policy> {
       return { name, description: "", profile: () => profile };
     }
     case "module": {
-      const policy = await importPolicy(source.url);
+      const imported = await importPolicy(source.url);
+      const policy = isStrict ? withStrictScore(imported) : imported;
       return {
         name,
         description: "",
@@ -96,6 +100,18 @@ export async function loadPolicy(source: PolicySource): Promise<Policy> {
       };
     }
   }
+}
+
+function withStrictScore({ filter, score, scoreRows }: SchedulingPolicy): SchedulingPolicy {
+  if (score === undefined) return { filter, scoreRows };
+  return {
+    filter,
+    score(pod, node) {
+      const value = score(pod, node);
+      if (typeof value === "number" && value >= 0 && value <= 100) return value;
+      throw new Error(`score must be a number from 0 to 100, not ${Deno.inspect(value)}`);
+    },
+  };
 }
 
 async function importPolicy(url: string): Promise<SchedulingPolicy> {

@@ -5,6 +5,7 @@ import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import { escapeControls } from "../escape_controls.ts";
 import { describeFile } from "../report/provenance.ts";
+import { filesBelow } from "../traces/read_trace.ts";
 import { isBelow, PACK } from "./pack.ts";
 import { describeRun, indexesOf, mergeParts, type Part, RUNS_FILE } from "./parts.ts";
 import { loadStudy, runStudy } from "./run_study.ts";
@@ -70,14 +71,19 @@ export async function verifyCommand(
 async function checkDigests(pack: string): Promise<boolean> {
   const lines = (await readTextFile(join(pack, PACK.digests))).split("\n").filter(Boolean);
   const problems: string[] = [];
+  const parts = [PACK.study, PACK.results, PACK.source, "inputs", "policies"];
+  const existing = parts.map((it) => join(pack, it)).filter((it) => existsSync(it));
+  const unlisted = new Set((await Promise.all(existing.map(filesBelow))).flat());
   for (const [at, line] of lines.entries()) {
     const [, sha256, name] = /^([0-9a-f]{64}) [ *](.+)$/.exec(line) ?? [];
     const path = join(pack, name ?? "..");
+    unlisted.delete(path);
     if (!isBelow(pack, path)) {
       problems.push(`${PACK.digests}: line ${at + 1} names no file of the pack`);
     } else if (!existsSync(path)) problems.push(`${path} is missing`);
     else if ((await describeFile(path)).sha256 !== sha256) problems.push(`${path} was changed`);
   }
+  for (const path of unlisted) problems.push(`${path} is not in ${PACK.digests}`);
   return report(`${lines.length} files match their digests`, problems);
 }
 

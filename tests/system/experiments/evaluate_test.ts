@@ -80,6 +80,7 @@ Deno.test("each kind of faulty policy has its reason; output of a policy is harm
     const written = join(directory, "written");
     const cases = [
       ["export default {", /^load: /],
+      ["export default { score: () => 101 };", /^error: score must be .* not 101/],
       ["export default { score: () => NaN };", /^error: score must be a number/],
       [
         `export default { score: () => Deno.writeTextFileSync("${written}", "") };`,
