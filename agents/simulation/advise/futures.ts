@@ -42,6 +42,8 @@ export const HORIZON_MILLIS = 30 * 86_400_000;
 const RECENT_MILLIS = 7 * 86_400_000;
 /** Fewer arrivals are not taken for a rate. */
 const LEAST_ARRIVALS = 10;
+/** Further arrivals are dropped: each end would retry them all, and these take any gap already. */
+const LONGEST_BACKLOG = 10;
 /** The least age of a pod whose remaining time follows from its age alone. */
 const LEAST_AGE_MILLIS = 60_000;
 
@@ -121,7 +123,9 @@ export class Futures {
       nowMillis = dueMillis;
       if (dueMillis < arrivalMillis) this.#end(ends.pop()!.uid);
       else {
-        this.#add(arrival.waiting ??= this.#waitingOf(arrival.pod, `arrival ${next}`));
+        if (this.#scheduler.queue.sizes.unschedulable < this.#pending.length + LONGEST_BACKLOG) {
+          this.#add(arrival.waiting ??= this.#waitingOf(arrival.pod, `arrival ${next}`));
+        }
         next++;
       }
     }

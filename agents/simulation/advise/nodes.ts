@@ -107,7 +107,6 @@ function removeInOrder(cluster: NodeTrials, order: readonly Removal[]) {
 
 /** Repeats the removals as a user would, with all nodes cordoned first, until every step works. */
 function safeSteps(cluster: NodeTrials, wanted: readonly Removal[]) {
-  cluster.trials.isExact = true;
   for (let order = wanted;;) {
     const uncordon = cluster.trials.cordon(order.map(({ node }) => node));
     const { done, removed } = removeInOrder(cluster, order);

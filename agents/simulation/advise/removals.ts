@@ -5,7 +5,7 @@ import type { PodRow, PodTemplate, Scheduler } from "../../../scheduler/mod.ts";
 import { filterMessage } from "../fork/format_report.ts";
 import { nameOf } from "../fork/image.ts";
 import type { Blocker, Move } from "../fork/reports.ts";
-import { isEvictedByDrain } from "./blockers.ts";
+import { controllerOf, isEvictedByDrain } from "./blockers.ts";
 
 export interface Trial {
   readonly moves: readonly Move[];
@@ -16,16 +16,11 @@ export interface Trial {
 }
 
 export class Removals {
-  /**
-   * False leaves out the score that spreads the pods of a controller by default. It needs a count of
-   * all pods for each controller, which takes ten times as long as everything else.
-   */
-  isExact = false;
   readonly #scheduler: Scheduler;
   readonly #rowOf: ClusterSnapshot["rowOf"];
   /** The pods that a drain would evict, by node; the order is that of their replacements. */
   readonly #evicted = new Map<string, Pod[]>();
-  readonly #templates = new Map<Pod, PodTemplate>();
+  readonly #templates = new Map<string, PodTemplate>();
   #replacements = 0;
 
   /** Pending pods that fit are placed first, since they will use the room. */
@@ -104,15 +99,16 @@ export class Removals {
   }
 
   #replacementOf(pod: Pod): PodRow {
-    // The row of a placed pod lacks only the default spreading, which is a score.
-    const placed = this.isExact ? undefined : this.#scheduler.table.pod(pod.metadata.uid!);
-    if (placed === undefined && !this.#templates.has(pod)) {
-      this.#templates.set(pod, this.#rowOf(pod, true).template);
+    // The row of a placed pod lacks only the default spreading, which follows from its controller.
+    const placed = this.#scheduler.table.pod(pod.metadata.uid!)?.pod.template;
+    const key = `${placed?.id ?? pod.metadata.uid} ${controllerOf(pod)?.uid}`;
+    if (!this.#templates.has(key)) {
+      this.#templates.set(key, this.#rowOf(pod, true).template);
     }
     return {
       uid: `replacement ${++this.#replacements}`,
       name: pod.metadata.name!,
-      template: placed?.pod.template ?? this.#templates.get(pod)!,
+      template: this.#templates.get(key)!,
       ...{ terminating: false, nominatedNode: "", startMs: 0, group: "" },
     };
   }

@@ -26,7 +26,7 @@ type Estimate = Omit<StartAdvice, "report"> & { summary: string[]; sections?: Se
 
 const FUTURES = 200;
 /** In a busy cluster there are fewer futures: as many as this number of decisions allows. */
-const MOST_WORK = 1_000_000;
+const MOST_WORK = 100_000;
 const LEAST_FUTURES = 40;
 const NO_ESTIMATE = { low: null, median: null, high: null };
 
