@@ -188,14 +188,16 @@ async function checkStarts(directory: string, cuts: number): Promise<void> {
   const large = workload.nodes.filter((it) =>
     it.gpus?.count === 8 && it.allocatable.cpuMilli >= 96_000
   );
+  // Larger pods would wait until the trace ends, and be pending at nearly every cut.
+  const pods = workload.pods.filter(({ spec }) => (spec.gpu?.count ?? 0) <= 1);
   const cases = [
     {
       name: "the trace's own start times",
       replayed: replay(workload, ({ name }) => scheduled.get(name)!),
     },
     ...SMALL_CLUSTERS.map((count) => ({
-      name: `its pods queueing for ${count} nodes`,
-      replayed: replay({ ...workload, nodes: large.slice(0, count) }, (pod) => pod.arrivalMillis),
+      name: `its pods with at most one GPU, queueing for ${count} nodes`,
+      replayed: replay({ pods, nodes: large.slice(0, count) }, (pod) => pod.arrivalMillis),
     })),
   ];
   for (const { name, replayed } of cases) {
