@@ -88,7 +88,7 @@ export async function copyTo(client: Client, image: Image): Promise<void> {
           uid: uids.get(it.uid)!,
         }));
         const metadata = { name, namespace, labels, annotations, ownerReferences };
-        const created = await client.create(resource, { ...object, metadata });
+        const created = await client.create<KubeObject>(resource, { ...object, metadata });
         uids.set(uid!, created.metadata.uid!);
         if (resource !== pods) continue;
         await client.update(pods, { ...created, status: object.status }, { subresource: "status" });

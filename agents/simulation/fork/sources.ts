@@ -8,12 +8,14 @@ import { objectsIn } from "../../api/text/manifest_objects.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { Client } from "../../client/client.ts";
 import { createHttpsClient } from "../../client/https.ts";
+import { openTransport } from "../../client/transport/https.ts";
 import type { TransportOptions } from "../../client/transport/transport.ts";
 import { runningConfig } from "../../kube_scheduler/explain/find_explanation.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { resourceOf } from "../controllers/timeline.ts";
 import { named, readManifest, readRecording } from "../load_workload.ts";
 import { readSnapshotObjects } from "../saved_cluster.ts";
+import { defaultProfileOf } from "./earlier_balance.ts";
 import { Fork } from "./fork.ts";
 import type { Origin } from "./image.ts";
 import { COPIED, customResourceOf, type ReadCluster, toOrigin } from "./import_objects.ts";
@@ -24,7 +26,7 @@ export type Source =
   | { readonly kind: "snapshot" | "recording"; readonly file: string }
   | { readonly kind: "manifests"; readonly files: readonly string[] };
 
-/** A fork's only access to the original cluster. */
+/** A fork's only access to the objects of the original cluster. */
 type Reader = Pick<Client, "list" | "get">;
 
 const PAGE_SIZE = 5_000;
@@ -41,7 +43,14 @@ export async function readOrigin(source: Source): Promise<Origin> {
     case "cluster": {
       const client = createHttpsClient(source.options);
       try {
-        return toOrigin(await readLive(client, source.options.server));
+        const [read, version] = await Promise.all([
+          readLive(client, source.options.server),
+          versionOf(source.options),
+        ]);
+        return toOrigin({
+          ...read,
+          scheduler: { profiles: [defaultProfileOf(version)], ...read.scheduler },
+        });
       } finally {
         client.close();
       }
@@ -115,6 +124,15 @@ function timesOf({ metadata, status }: KubeObject): string[] {
   const conditions: KubeObject[] = Array.isArray(status?.conditions) ? status.conditions : [];
   const times = conditions.flatMap((it) => [it?.lastHeartbeatTime, it?.lastTransitionTime]);
   return [metadata.creationTimestamp, ...times].filter((time) => typeof time === "string");
+}
+
+/** @returns "" if the server does not state it */
+async function versionOf(options: TransportOptions): Promise<string> {
+  const transport = openTransport(options);
+  const request = transport.send<{ gitVersion?: string }>({ method: "GET", path: "/version" });
+  const answer = await request.catch(() => null);
+  transport.close();
+  return answer?.gitVersion ?? "";
 }
 
 /** Lists all resources at one revision, as far as the user may. */

@@ -32,7 +32,11 @@ Deno.test("in a fork of a recording, servers are replaced and jobs run as long a
     { kind: "start", formatVersion: 1, atMillis: 0 },
     ...["a", "b"].map((
       name,
-    ) => ({ kind: "node", atMillis: 0, node: encodeNode(node(name, 4)) } as const)),
+    ) => ({
+      kind: "node",
+      atMillis: 0,
+      node: encodeNode({ ...node(name, 4), spec: {} }),
+    } as const)),
     ...[server, job].map((spec, id) => ({ kind: "spec", id, spec } as const)),
     { kind: "synced", atMillis: 0 },
     ...[
