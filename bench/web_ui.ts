@@ -71,7 +71,7 @@ async function timeOf(page: Page, hash: string, condition: string): Promise<numb
 
 type Add = (name: string, unit: string, samples: readonly number[]) => void;
 
-const COUNT = "document.querySelector('output').textContent";
+const COUNT = "document.querySelector('.list output').textContent";
 const ROWS = ".space .row";
 
 /** The longest frame of three seconds of scrolling through the whole list. */
