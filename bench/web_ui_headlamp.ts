@@ -54,7 +54,10 @@ export async function serveHeadlamp(directory: string, kubeconfig: string): Prom
       const file = extname(pathname) === "" ? "index.html" : pathname;
       const bytes = await Deno.readFile(join(directory, file)).catch(() => null);
       const type = TYPES[extname(file)] ?? "text/html";
-      response.writeHead(bytes === null ? 404 : 200, { "content-type": type }).end(bytes ?? "");
+      response.writeHead(bytes === null ? 404 : 200, {
+        "content-type": type,
+        "cache-control": "max-age=3600",
+      }).end(bytes ?? "");
     }
   });
   server.on("upgrade", (incoming, near: Socket) => {
