@@ -42,7 +42,7 @@ async function hiddenTabIsIdle(page: Page, traffic: Traffic, kubectl: Kubectl, i
   await shows(page, "ConfigMap default/seen created by kubectl-create");
   const other = await page.browser().newPage();
   await until(async () => assert.equal(await watchesAt(kubectl), idle));
-  await kubectl.ok("create configmap unseen");
+  await kubectl.ok("create configmap unseen --from-literal=a=b");
   assert.deepEqual(traffic.requests.slice(count), [], "no polling");
   await other.close();
   await page.bringToFront();
@@ -92,7 +92,7 @@ systemTest(
           await shows(page, "The server can't be reached.");
           assert.equal((await page.$$(".problem")).length, 1);
           cluster = await startCluster(place);
-          await kubectl.ok("create configmap restarted");
+          await kubectl.ok("create configmap restarted --from-literal=a=b");
           await shows(page, "default/restarted");
           await page.waitForSelector(".problem", { hidden: true });
         });
@@ -109,7 +109,7 @@ systemTest(
             await hasOneConnection(tab, own);
             await until(() => assert.equal(relay.sockets.size, 1));
             for (const socket of relay.sockets) socket.destroy();
-            await kubectl.ok("create configmap reconnected");
+            await kubectl.ok("create configmap reconnected --from-literal=a=b");
             await shows(tab, "default/reconnected");
           } finally {
             assert.equal(await ui.stop(), 0);

@@ -50,6 +50,14 @@ async function forwardsPort(page: Page, pod: string): Promise<void> {
   await assert.rejects(fetch(url));
 }
 
+async function terminalShowsText(page: Page, link: string, pod: string): Promise<void> {
+  await page.goto(link.replace(/#.*/, `terminal.html#namespace=default&pod=${pod}`));
+  await shows(page, /[#$] /);
+  await page.keyboard.type(String.raw`busybox printf '\033]0;title\007<img src=%s>\n' x` + "\n");
+  await shows(page, "<img src=x>");
+  assert.deepEqual([await page.title(), await page.$("img")], [`${pod} – Balsa`, null]);
+}
+
 async function sendsRequest(page: Page, pod: string): Promise<void> {
   await visit(page, `#/forward/default/${pod}`);
   await page.waitForSelector("#ports option");
@@ -90,6 +98,7 @@ systemTest(
         await shows(page, "Nodes 1");
         await test.step("a port of balsa ui", () => forwardsPort(page, pod));
         await test.step("a request through balsa ui", () => sendsRequest(page, pod));
+        await test.step("escapes in a terminal", () => terminalShowsText(page, linkOf(ui), pod));
       });
     } finally {
       assert.equal(await ui.stop(), 0);

@@ -1,5 +1,7 @@
 /** Tests of the web UI in Chromium, on a cluster that is started as users start it. */
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { join } from "node:path";
 import { freePort } from "../free_port.ts";
 import { edit, press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, makeDataDir, startBalsa, startCluster, withCluster } from "./cluster.ts";
@@ -156,7 +158,23 @@ systemTest(
         await kubectl.ok("label serviceaccount one tier=front");
         const isFollowed = () => document.querySelector("textarea")?.value.includes("tier: front");
         await page.waitForFunction(isFollowed, { polling: 100 });
+        await edit(page, "tier: front", "tier: mine");
+        await kubectl.ok("label --overwrite serviceaccount one tier=theirs");
+        await press(page, "Save");
+        await shows(page, /Changes of others[^]*- +tier: front[^]*\+ +tier: theirs/);
+        await press(page, "Discard changes");
+        await page.waitForSelector(".diff", { hidden: true });
+
+        await visit(page, "#/create");
+        const file = join(cluster.dataDir, "windows.yaml");
+        const text = "\ufeffapiVersion: v1\r\nkind: ConfigMap\r\nmetadata: {name: wide}\r\n";
+        await Deno.writeFile(file, Buffer.from(text, "utf16le"));
+        await (await page.waitForSelector("input[type=file]"))!.uploadFile(file);
+        await press(page, "Apply");
+        await shows(page, "ConfigMap wide applied");
+
         await kubectl.ok("delete serviceaccount one");
+        await visit(page, "#/list/services");
         await shows(page, /expired|not found/);
       })),
 );

@@ -1,5 +1,5 @@
 /** All nodes as tiles, coloured by a resource, a label or a taint. */
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { NodeLoad } from "../scheduling/questions.ts";
 import { useShell } from "./context.ts";
 import { describeProblem } from "./live_list.ts";
@@ -24,26 +24,37 @@ const TITLES: Readonly<Record<Kind, string>> = {
 const MOST_VALUES = 24;
 
 /** @param version changes when the nodes or their pods change */
-export function HeatMap({ version }: { readonly version: string }) {
+function useNodeLoads(version: string) {
   const { at, session } = useShell();
-  const [choice, setChoice] = useState("requests cpu");
   const [nodes, setNodes] = useState<readonly NodeLoad[]>([]);
   const [problem, setProblem] = useState<string | null>(null);
+  const reading = useRef(Promise.resolve());
   useEffect(() => {
+    let isCurrent = true;
     // The page reports a lost connection.
-    askScheduler(session, "nodes", { at }).then(
-      (found) => {
-        setNodes(found);
-        setProblem(null);
-      },
-      (error) =>
-        setProblem(
-          /failed to fetch|networkerror|load failed/i.test(error.message)
-            ? null
-            : describeProblem(error),
-        ),
-    );
+    const read = () =>
+      askScheduler(session, "nodes", { at }).then(
+        (found) => {
+          setNodes(found);
+          setProblem(null);
+        },
+        (error) =>
+          setProblem(
+            /failed to fetch|networkerror|load failed/i.test(error.message)
+              ? null
+              : describeProblem(error),
+          ),
+      );
+    // Each answer needs all pods: changes during a request cause only one more.
+    reading.current = reading.current.then(() => isCurrent ? read() : undefined);
+    return () => void (isCurrent = false);
   }, [version, at]);
+  return { nodes, problem };
+}
+
+export function HeatMap({ version }: { readonly version: string }) {
+  const { nodes, problem } = useNodeLoads(version);
+  const [choice, setChoice] = useState("requests cpu");
   const measures = useMemo(() => measuresOf(nodes), [nodes]);
   const measure = measures.find((one) => idOf(one) === choice) ?? measures[0];
   const values = [...new Set(nodes.map((node) => measure && valueOf(node, measure)))].sort();

@@ -17,6 +17,7 @@ export interface LogReader {
   readonly report: (source: LogSource, problem: string | null) => void;
 }
 
+const LIVE_MILLIS = 1_000;
 const TIME = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d) ?/;
 
 /** PURE. @returns the time with which the kubelet begins a line, in UTC ("" = none), and the rest */
@@ -59,7 +60,10 @@ export class LogStream {
         const response = await this.session.request(this.#path(), { signal });
         this.reader.report(this.source, null);
         failures = 0;
-        return await this.#read(response);
+        const startedMillis = performance.now();
+        await this.#read(response);
+        // A server that stops ends a log like a container that exits, whose log ends immediately.
+        if (performance.now() - startedMillis < LIVE_MILLIS) return;
       } catch (error) {
         if (signal.aborted) return;
         this.reader.report(this.source, describeProblem(error));

@@ -68,8 +68,7 @@ export function Workloads({ deployed }: { readonly deployed: readonly Followed[]
 export function RecentChanges({ deployed }: { readonly deployed: readonly Followed[] }) {
   const nowMillis = useNow();
   const changes = deployed.flatMap(({ list, resource }) =>
-    // An object without fields of its own has no manager.
-    list.view.shown.map((row) => ({ row, resource, by: "", atMillis: row.created, ...row.change }))
+    list.view.shown.flatMap((row) => row.change ? [{ row, resource, ...row.change }] : [])
   ).filter(({ by }) => !AUTOMATIC.test(by)).sort((a, b) => b.atMillis - a.atMillis).slice(
     0,
     MOST_CHANGES,
@@ -87,7 +86,7 @@ export function RecentChanges({ deployed }: { readonly deployed: readonly Follow
                 <small>{resource.kind}</small>{" "}
                 <a href={linkTo("object", [idOf(resource), namespace, name])}>{namespace}/{name}</a>
                 {" "}
-                {atMillis - created > CREATION_MILLIS ? "changed" : "created"} {by && `by ${by}`}
+                {atMillis - created > CREATION_MILLIS ? "changed" : "created"} by {by}
               </td>
             </tr>
           ))}
