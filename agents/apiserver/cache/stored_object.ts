@@ -45,6 +45,11 @@ export class StoredObject implements Replaced {
     return this.#value instanceof PackedValue ? this.#value.bytes : this.#value;
   }
 
+  /** True if an earlier release has stored it in another version, or with fewer fields. */
+  get isFilled(): boolean {
+    return !this.isUnreadable && this.#isFilled;
+  }
+
   /** The length of `value`. */
   get size(): number {
     return this.#value.length;
