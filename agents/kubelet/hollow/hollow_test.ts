@@ -1,6 +1,7 @@
 /** Tests of hollow nodes: registration, heartbeats, pods that run and are deleted. */
 import assert from "node:assert/strict";
 import { namespaces, nodes, pods } from "../../api/resources.ts";
+import { podSubresources } from "../../api/kinds/pod/subresources.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { type ApiError, serviceUnavailable } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
@@ -486,4 +487,34 @@ Deno.test("hollow: every problem of a configuration is reported by name", () => 
     "pods",
     "namePrefix",
   ]);
+});
+
+Deno.test("hollow: a running pod with resources can be resized, and reports its new size", () => {
+  const place = {
+    hostAddress: "172.16.0.1",
+    podAddress: "10.244.0.2",
+    nowMillis: 0,
+    startMillis: 0,
+  };
+  const reported = (one: KubeObject): KubeObject => {
+    const action = planPod(one, place);
+    assert.ok(action.kind === "report");
+    return { ...one, status: action.status };
+  };
+  const sized = (cpu: string, generation: number) =>
+    pod("p", { generation }, {
+      containers: [{ name: "a", image: "a" }, {
+        name: "b",
+        image: "b",
+        resources: { requests: { cpu } },
+      }],
+    });
+  const running = reported(sized("1", 1));
+  const resized = { ...sized("2", 2), status: running.status };
+  assert.deepEqual(podSubresources.resize.validateUpdate?.(resized, running), []);
+  const [before, after] = [running, reported(resized)].map((one) =>
+    one.status.containerStatuses[1]
+  );
+  assert.deepEqual(after, { ...before, resources: { requests: { cpu: "2" } } });
+  assert.equal(reported(pod("plain")).status.containerStatuses[0].resources, undefined);
 });

@@ -129,8 +129,14 @@ function runningStatus(pod: KubeObject, place: PodPlace): Record<string, unknown
   };
 }
 
-/** Running containers continue; a container with another image is a new run. */
+/** Running containers continue, also if resized; a container with another image is a new run. */
 function containerStatuses(pod: KubeObject, now: string): Record<string, unknown> {
+  const isSized = hasResources(pod.spec) || pod.spec.containers?.some(hasResources) ||
+    pod.spec.initContainers?.some(hasResources);
+  // The API server accepts a resize only if running containers report resources. A pod without
+  // any can't be resized, because its QoS class would change.
+  const sized = (status: KubeObject["status"], { resources = {} }: HollowContainer) =>
+    isSized && status.state?.running !== undefined ? { ...status, resources } : status;
   const statusesOf = (
     containers: readonly HollowContainer[] | undefined,
     known: readonly KubeObject["status"][] = [],
@@ -138,11 +144,11 @@ function containerStatuses(pod: KubeObject, now: string): Record<string, unknown
   ) =>
     containers?.map((container) => {
       const old = known.find(({ name }) => name === container.name);
-      if (old?.image === (container.image ?? "")) return old;
+      if (old?.image === (container.image ?? "")) return sized(old, container);
       const restartCount = old === undefined ? 0 : old.restartCount + 1;
       const run = runOf(pod, container, { now, restartCount });
       const lastState = old === undefined ? {} : { terminated: ended(old, { exitCode: 0, now }) };
-      return { ...run, ready: !isEphemeral, lastState };
+      return sized({ ...run, ready: !isEphemeral, lastState }, container);
     });
   const { containers, ephemeralContainers, initContainers } = pod.spec;
   const { status = {} } = pod;
@@ -167,6 +173,11 @@ interface HollowContainer {
   readonly name: string;
   readonly image?: string;
   readonly restartPolicy?: string;
+  readonly resources?: { readonly requests?: object; readonly limits?: object };
+}
+
+function hasResources({ resources }: Pick<HollowContainer, "resources">): boolean {
+  return resources?.requests !== undefined || resources?.limits !== undefined;
 }
 
 interface Run {
