@@ -113,6 +113,9 @@ Deno.test("ClusterTrustBundle: the name starts with the signer's, which is immut
   assert.match(errorsOf(bundle("plain", "example.com/mesh")), /with prefix example.com:mesh:$/);
   assert.match(errorsOf(bundle("example.com:mesh:one")), /must not have ":" in its name/);
   assert.match(errorsOf(bundle("example.com:mesh:A", "example.com/mesh")), /RFC 1123/);
+  const prefixed = (generateName: string) => errorsOf({ metadata: { name: "x", generateName } });
+  assert.equal(prefixed("a-"), "");
+  assert.match(prefixed("A_b!"), /^metadata.generateName: .*RFC 1123/);
   assert.match(problems(row, bundle("x", "mesh")).join(), /^spec.signerName: Invalid/);
   assert.match(
     updateProblems(row, bundle("plain"), signed).join(),

@@ -43,8 +43,13 @@ function validate(draft: KubeObject): FieldError[] {
   return problems.errors;
 }
 
-function validateMeta({ metadata: { name }, spec }: KubeObject): FieldError[] {
+function validateMeta({ metadata: { name, generateName }, spec }: KubeObject): FieldError[] {
   const problems = new Problems();
+  if (generateName) {
+    // A prefix can end in a dash, because a suffix follows.
+    const check = () => checkBundleName(generateName.replace(/-$/, "a"), spec?.signerName);
+    problems.checkName("metadata.generateName", generateName, check);
+  }
   if (name) {
     problems.checkName("metadata.name", name, () => checkBundleName(name, spec?.signerName));
   }
