@@ -131,3 +131,23 @@ Deno.test("disruption budget: a pod that becomes unready or is deleted is counte
   assert.equal(isIgnored({ going: true }, {}), false);
   assert.equal(isIgnored({ owner: "" }, {}), false);
 });
+
+Deno.test("disruption budget: a pod that several budgets select gets a warning", () => {
+  const warnings = (app: string, count: number) => {
+    const budget = (name: string, app: string) => ({
+      metadata: { namespace: "n", name },
+      spec: { selector: { matchLabels: { app } }, minAvailable: 1 },
+    });
+    const view = memoryView(disruptionController, [
+      [disruptionBudgets, [budget("a", app), budget("b", "web")]],
+      [pods, Array.from({ length: count }, (_, index) => podOf(`p${index}`, {}))],
+    ]);
+    return disruptionController.plan("n/b", { view, nowMillis: NOW })
+      .flatMap((one) =>
+        one.kind === "event" ? `${one.about.metadata.name} ${one.reason} ${one.message}` : []
+      );
+  };
+  assert.match(warnings("web", 1).join(), /^p0 MultiplePodDisruptionBudgets .*\(a, b\)/);
+  assert.equal(warnings("web", 30).length, 10);
+  assert.deepEqual(warnings("other", 1), []);
+});

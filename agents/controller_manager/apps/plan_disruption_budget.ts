@@ -82,7 +82,9 @@ export function planDisruptionBudget(key: string, { view, nowMillis }: PlanInput
     }, nowMillis),
   });
   // Recorded only with a change of the status; otherwise each plan would write Events.
-  const notes = update.length === 0 ? [] : notesOf(budget, selected, expected.unmanaged);
+  const notes = update.length === 0
+    ? []
+    : [...notesOf(budget, selected, expected.unmanaged), ...overlapsOf(budget, selected, view)];
   const again: Action[] = recheckMillis === undefined
     ? []
     : [{ kind: "requeue", afterMillis: recheckMillis }];
@@ -223,6 +225,34 @@ function notesOf(
     ...(selected.length === 0 ? [note("Normal", "NoPods", "No matching pods found")] : []),
     ...(unmanaged ? [note("Warning", "UnmanagedPods", UNMANAGED)] : []),
   ];
+}
+
+/** Limits the Events of one change of a large budget. */
+const MAX_OVERLAP_EVENTS = 10;
+
+/** Warnings about pods that another budget selects too: the API server refuses to evict them. */
+function overlapsOf(budget: PodDisruptionBudget, selected: readonly Pod[], view: View): Action[] {
+  const { namespace, name } = budget.metadata;
+  const others = view.list<PodDisruptionBudget>(disruptionBudgets, namespace)
+    .filter(({ metadata, spec }) => metadata.name !== name && spec.selector !== undefined)
+    .map(({ metadata, spec }) => ({
+      name: metadata.name,
+      selector: fromLabelSelector(spec.selector),
+    }));
+  const events: Action[] = [];
+  for (const pod of selected) {
+    const names = others
+      .filter(({ selector }) => selector !== null && matchesLabels(selector, pod.metadata.labels))
+      .map((other) => other.name);
+    if (names.length === 0) continue;
+    const message =
+      `Pod matches multiple PodDisruptionBudgets (${[name, ...names].sort().join(", ")}) ` +
+      "and can't be evicted; change their selectors so that only one matches";
+    const reason = "MultiplePodDisruptionBudgets";
+    events.push({ kind: "event", about: pod, type: "Warning", reason, message });
+    if (events.length === MAX_OVERLAP_EVENTS) break;
+  }
+  return events;
 }
 
 /** Allows no eviction until the count is known again. */
