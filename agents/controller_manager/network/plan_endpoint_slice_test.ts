@@ -257,6 +257,21 @@ Deno.test("endpoints: ready and unready addresses with the same ports share a su
   assert.equal(removal.kind, "delete");
 });
 
+Deno.test("endpoints: pods that differ in a named port are grouped by port", () => {
+  const ports = [{ name: "http", port: 80, targetPort: "http" }, { name: "admin", port: 90 }];
+  const containers = [{ name: "c", ports: [{ name: "http", containerPort: 8081 }] }];
+  const [action] = planEndpoints(service({ ports }), [pod(1), pod(2, { spec: { containers } })]);
+  assert.ok(action.kind === "create");
+  const subsets: { ports: { port: number }[]; addresses: { ip: string }[] }[] =
+    action.object.subsets;
+  assert.deepEqual(
+    subsets.map(({ ports, addresses }) =>
+      `${ports.map(({ port }) => port)} ${addresses.map(({ ip }) => ip)}`
+    ),
+    ["8080 10.0.0.1", "90 10.0.0.1,10.0.0.2", "8081 10.0.0.2"],
+  );
+});
+
 Deno.test("endpoints: more than 1,000 addresses are truncated, and annotated as such", () => {
   const members = Array.from({ length: 1005 }, (_, number) => pod(number));
   const [action] = planEndpoints(service(), members);

@@ -94,10 +94,36 @@ export function planEndpoints(key: string, input: PlanInput): Action[] {
   }];
 }
 
-/** Addresses with the same ports share a subset. */
+interface Group {
+  readonly ports: BackendPort[];
+  readonly ready: Address[];
+  readonly waiting: Address[];
+}
+
+/** Regroups addresses with the same ports, so that each port is in one group only. */
+function byPort(groups: readonly Group[]): readonly Group[] {
+  if (groups.length < 2) return groups;
+  const holders = new Map<string, { port: BackendPort; indexes: number[] }>();
+  for (const [index, { ports }] of groups.entries()) {
+    for (const port of ports) {
+      const id = JSON.stringify(port);
+      if (!holders.has(id)) holders.set(id, { port, indexes: [] });
+      holders.get(id)!.indexes.push(index);
+    }
+  }
+  return [...Map.groupBy(holders.values(), ({ indexes }) => indexes.join()).values()].map((
+    same,
+  ) => ({
+    ports: same.map(({ port }) => port),
+    ready: same[0].indexes.flatMap((index) => groups[index].ready),
+    waiting: same[0].indexes.flatMap((index) => groups[index].waiting),
+  }));
+}
+
+/** Ports with the same addresses share a subset. */
 function subsetsOf(service: Service, members: readonly Pod[]): Subset[] {
   const [family] = familiesOf(service);
-  const groups = new Map<string, { ports: BackendPort[]; ready: Address[]; waiting: Address[] }>();
+  const groups = new Map<string, Group>();
   for (const pod of members) {
     const leaving = pod.metadata.deletionTimestamp !== undefined;
     if (leaving && service.spec.publishNotReadyAddresses !== true) continue;
@@ -112,8 +138,8 @@ function subsetsOf(service: Service, members: readonly Pod[]): Subset[] {
     (isReadyFor(service, pod) ? group.ready : group.waiting).push(addressOf(service, pod, ip));
   }
   const byIp = (left: Address, right: Address) => left.ip < right.ip ? -1 : 1;
-  return [...groups.keys()].sort().map((id) => {
-    const { ports, ready, waiting } = groups.get(id)!;
+  const sorted = [...groups.keys()].sort().map((id) => groups.get(id)!);
+  return byPort(sorted).map(({ ports, ready, waiting }) => {
     return {
       ...(ready.length === 0 ? {} : { addresses: ready.sort(byIp) }),
       ...(waiting.length === 0 ? {} : { notReadyAddresses: waiting.sort(byIp) }),
