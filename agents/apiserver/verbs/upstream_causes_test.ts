@@ -134,6 +134,15 @@ const CREATED: readonly Row[] = [
   [DEFINITIONS, openDefinition("None"), 422, [invalid("spec.preserveUnknownFields")]],
   [core("pods"), imagePod({}), 422, [required("spec.volumes[0].image.reference")]],
   [core("pods"), imagePod({ emptyDir: {} }), 422, ["spec.volumes[0].image FieldValueForbidden"]],
+  [
+    core("podtemplates"),
+    {
+      ...metadata({}),
+      template: { spec: { containers: [{ name: "c", image: "x" }], runtimeClassName: "" } },
+    },
+    422,
+    [invalid("template.spec.runtimeClassName")],
+  ],
   [SLICES, pool("a".repeat(254)), 422, [invalid("spec.pool.name"), TOO_LONG]],
   [DEFINITIONS, definition({ type: "object", $ref: "" }), 422, [
     "spec.validation.openAPIV3Schema.$ref FieldValueForbidden",
@@ -338,5 +347,51 @@ Deno.test("namespace: a generated name is also in the name label", async () => {
     const { metadata } = (await api.ask("POST", "/api/v1/namespaces", body)).json;
     assert.match(metadata.name, /^gen-/);
     assert.deepEqual(metadata.labels, { "kubernetes.io/metadata.name": metadata.name });
+  });
+});
+
+Deno.test("event: one that was created as core/v1 can be updated as events.k8s.io/v1", async () => {
+  await withApi(async (api) => {
+    const involvedObject = { kind: "Pod", namespace: "default", name: "p" };
+    const made = await api.ask("POST", core("events"), { ...metadata({}), involvedObject });
+    assert.equal(made.status, 201, made.text);
+    const url = `${group("events.k8s.io", "events")}/x`;
+    const { json } = await api.ask("GET", url);
+    const answer = await api.ask("PUT", url, {
+      ...json,
+      metadata: { ...json.metadata, labels: { a: "b" } },
+    });
+    assert.deepEqual([answer.status, answer.json.metadata.labels], [200, { a: "b" }], answer.text);
+  });
+});
+
+Deno.test("apply: equal quantities in other units conflict", async () => {
+  await withApi(async (api) => {
+    const headers = { "content-type": "application/apply-patch+yaml" };
+    const apply = async (manager: string, memory: string) => {
+      const body = {
+        apiVersion: "v1",
+        kind: "ResourceQuota",
+        ...metadata({}),
+        spec: { hard: { memory } },
+      };
+      const url = `${core("resourcequotas")}/x?fieldManager=${manager}`;
+      return (await api.ask("PATCH", url, body, { headers })).status;
+    };
+    assert.deepEqual(
+      [await apply("a", "1Gi"), await apply("b", "1024Mi"), await apply("b", "1Gi")],
+      [201, 409, 200],
+    );
+  });
+});
+
+Deno.test("version: has the emulated and the oldest compatible version", async () => {
+  await withApi(async (api) => {
+    const { json } = await api.ask("GET", "/version");
+    assert.deepEqual([json.emulationMajor, json.emulationMinor], [json.major, json.minor]);
+    assert.deepEqual([json.minCompatibilityMajor, json.minCompatibilityMinor], [
+      json.major,
+      String(json.minor - 1),
+    ]);
   });
 });

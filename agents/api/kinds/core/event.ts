@@ -26,7 +26,6 @@ const FIXED = [
   "eventTime",
   "action",
   "related",
-  "reportingInstance",
 ] as const;
 const LIMITS = { reportingInstance: 128, action: 128, reason: 128, message: 1024 } as const;
 
@@ -102,7 +101,12 @@ function validateNewUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
   }
   for (const field of FIXED) problems.immutable(field, now[field], before[field]);
   const [reporter, reporterBefore] = [now.reportingComponent, before.reportingComponent];
-  // An event of core/v1 can omit it.
+  // Only core/v1 has these two fields if they are empty.
+  problems.immutable(
+    "reportingInstance",
+    now.reportingInstance ?? "",
+    before.reportingInstance ?? "",
+  );
   problems.immutable("reportingController", reporter ?? "", reporterBefore ?? "");
   return problems.errors;
 }
