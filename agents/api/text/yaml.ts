@@ -3,13 +3,13 @@
  * Source: sigs.k8s.io/yaml over go.yaml.in/yaml/v2, v1.36.
  */
 import {
+  Composer,
   Document,
   isAlias,
   isMap,
   isScalar,
   isSeq,
   LineCounter,
-  parseAllDocuments,
   Scalar,
   visit,
   type YAMLError,
@@ -18,6 +18,7 @@ import {
 } from "yaml";
 import { setOwn } from "../patch/merge_patch.ts";
 import { isMistakable, resolvePlain, resolvePlainKey } from "./yaml_scalar.ts";
+import { yamlTokens } from "./yaml_tokens.ts";
 
 export interface ParsedYaml {
   /** Of JSON's types only. */
@@ -54,15 +55,14 @@ export function parseYaml(text: string): ParsedYaml {
 
 /** Empty documents before and after it are ignored; they result from trailing `---` lines. */
 function onlyDocument(text: string, lines: LineCounter): unknown {
-  const stream = parseAllDocuments(text, {
-    lineCounter: lines,
-    prettyErrors: false,
+  const composer = new Composer({
     resolveKnownTags: false,
     schema: "failsafe",
     strict: false,
     uniqueKeys: false,
   });
-  const documents = "empty" in stream ? [stream] : stream;
+  const stream = [...composer.compose(yamlTokens(text, lines))];
+  const documents = stream.length === 0 ? [composer.streamInfo()] : stream;
   const full: Document[] = [];
   for (const document of documents) {
     const { errors, warnings } = document;

@@ -100,6 +100,19 @@ Deno.test("YAML: a block scalar ends with a line break only if the text does", (
   assert.deepEqual(read("a: |\n  x\nb: >\n  y"), { a: "x\n", b: "y" });
 });
 
+Deno.test("YAML: quoted text needs no indentation, and can escape an apostrophe", () => {
+  for (const quote of ['"', "'"]) {
+    const text = `a:\n  b: ${quote}one\n  two\n\nthree${quote}\n  c: 1\n`;
+    for (const end of ["\n", "\r\n"]) {
+      assert.deepEqual(read(text.replaceAll("\n", end)), { a: { b: "one two\nthree", c: 1 } });
+    }
+    assert.throws(() => read(`${text}d: .inf`), /yaml: line 7: /);
+    assert.throws(() => read(`a: ${quote}one\n---\ntwo${quote}`), /Missing closing/);
+  }
+  assert.deepEqual(read(String.raw`{"it\'s": "\\'\\\'", b: '\'}`), { "it's": "\\'\\'", b: "\\" });
+  assert.deepEqual(read(`a: "\\'"\nb: |\n  "\\'"`), { a: "'", b: `"\\'"` });
+});
+
 Deno.test("YAML: errors name the line and omit values", () => {
   const cases: readonly [string, RegExp][] = [
     ["a: 1\n\tb: hunter2", /^yaml: line 2: /],

@@ -1,0 +1,43 @@
+/**
+ * Tokens of a YAML text, with quoted scalars as Go's parser reads them: their further lines need no
+ * indentation, and `\'` is an escape in double quotes. Published CRDs rely on both.
+ */
+import { type CST, Lexer, type LineCounter, Parser } from "yaml";
+
+/** Private members of the library's lexer; it has no option for this. */
+interface QuoteLexer {
+  /** The indentation that further lines of a scalar need. */
+  indentNext: number;
+  parseQuotedScalar(): Generator<string, unknown>;
+}
+
+const { parseQuotedScalar } = Lexer.prototype as unknown as QuoteLexer;
+
+class GoLexer extends Lexer {}
+
+(GoLexer.prototype as unknown as QuoteLexer).parseQuotedScalar = function* (this: QuoteLexer) {
+  const { indentNext } = this;
+  this.indentNext = 0;
+  const lexemes = parseQuotedScalar.call(this);
+  let step = lexemes.next();
+  for (; !step.done; step = lexemes.next()) {
+    const source = step.value;
+    const hasEscape = source[0] === '"' && source.includes("\\'");
+    const read = hasEscape
+      ? source.replace(/\\./gs, (pair) => pair === "\\'" ? "'" : pair)
+      : source;
+    yield read;
+    // Keeps the offsets of the following tokens.
+    if (read.length < source.length) yield " ".repeat(source.length - read.length);
+  }
+  this.indentNext = indentNext;
+  return step.value;
+};
+
+/** @param lines gets the offset of each line */
+export function* yamlTokens(text: string, lines: LineCounter): Generator<CST.Token> {
+  const parser = new Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  for (const lexeme of new GoLexer().lex(text)) yield* parser.next(lexeme);
+  yield* parser.end();
+}
