@@ -1,6 +1,6 @@
 /** Tests of boolean query parameters in the spelling of the Python client, and of their effects. */
 import assert from "node:assert/strict";
-import { apiTest, podNamed } from "../../../tests/fakes/api_server.ts";
+import { apiTest, podNamed, readEvents } from "../../../tests/fakes/api_server.ts";
 import { deleteOptions, watchOptions } from "./query.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
@@ -76,4 +76,15 @@ apiTest("query: JSON is indented if pretty is set or the client is a browser", a
   assert.equal(await isPretty("?pretty=0", "curl/8.14.1"), false);
   assert.equal(await isPretty("", "curl/8.14.1"), true);
   assert.equal(await isPretty("?pretty=", "Mozilla/5.0 (X11; Linux x86_64)"), true);
+});
+
+apiTest("query: a watch from a revision that isn't reached in 3 s fails with 504", async (api) => {
+  const request = api.ask("GET", `${PODS}?watch=1&resourceVersion=99999`);
+  await new Promise((resolve) => setTimeout(resolve, 0));
+  api.clock.advance(3_000);
+  const [{ object }] = await readEvents(await request, 1);
+  assert.deepEqual([object.code, object.details.causes[0].reason], [
+    504,
+    "ResourceVersionTooLarge",
+  ]);
 });
