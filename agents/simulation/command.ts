@@ -12,7 +12,7 @@ import { formatTable } from "./format_table.ts";
 import { KeptResults } from "./kept_results.ts";
 import { type LoadedWorkload, loadWorkload, type WorkloadSource } from "./load_workload.ts";
 import { findMoves, formatMoves } from "./moved.ts";
-import { findPolicySource, nameApart } from "./policies/load_policy.ts";
+import { findPolicySources } from "./policies/load_policy.ts";
 import { Progress } from "./progress.ts";
 import {
   describePolicy,
@@ -71,7 +71,7 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
   }
   const experiment: Experiment = {
     trace: workload,
-    policies: nameApart(await Promise.all(options.policies.map(findPolicySource))),
+    policies: await findPolicySources(options.policies),
     seeds: options.seeds,
     demandPercent: options.demand,
     scale: options.scale,

@@ -25,10 +25,10 @@ export interface Difference {
 
 export interface ComparedFigure {
   readonly figure: Figure;
-  /** One per policy, in the order of the runs. */
-  readonly estimates: readonly Estimate[];
-  /** One per policy except the first. */
-  readonly differences: readonly Difference[];
+  /** One per policy, in the order of the runs; null = it failed. */
+  readonly estimates: readonly (Estimate | null)[];
+  /** One per policy except the first; null = it failed, or the first did. */
+  readonly differences: readonly (Difference | null)[];
   /** Mean over the seeds of the best value that any policy could reach; null = unknown. */
   readonly bound: number | null;
 }
@@ -58,7 +58,9 @@ export function compareAll(
 ): Comparison[] {
   const comparisons = workloads.map((runs) => compareOne(runs, figures));
   const tests = comparisons.flatMap(({ figures }) => figures)
-    .flatMap(({ figure, differences }) => differences.map((it) => [figure, it] as const))
+    .flatMap(({ figure, differences }) =>
+      differences.flatMap((it) => it ? [[figure, it] as const] : [])
+    )
     .filter(([, { estimate }]) => estimate.low !== 0 || estimate.high !== 0);
   holm(tests.map(([, { pValue }]) => pValue)).forEach((adjustedPValue, at) => {
     const [{ better }, difference] = tests[at];
@@ -73,17 +75,20 @@ export function compareAll(
 function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Comparison {
   const byPolicy = [...Map.groupBy(runs, ({ policy }) => policy)];
   const figures = all.filter(({ of }) => runs.every((run) => of(run) !== undefined));
+  const problems = byPolicy.map(([, runs]) => runs.map(problemOf).find((it) => it !== "") ?? "");
   return {
     policies: byPolicy.map(([policy]) => policy),
     seeds: byPolicy[0]?.[1].length ?? 0,
     isSampled: runs.every(({ isSampled }) => isSampled),
-    problems: byPolicy.map(([, runs]) => runs.map(problemOf).find((it) => it !== "") ?? ""),
+    problems,
     figures: figures.map((figure) => {
-      const [first, ...others] = byPolicy.map(([, runs]) => runs.map((run) => figure.of(run)!));
+      const [first, ...others] = byPolicy.map(([, runs], at) =>
+        problems[at] === "" ? runs.map((run) => figure.of(run)!) : null
+      );
       return {
         figure,
-        estimates: [first, ...others].map(estimate),
-        differences: others.map((values) => differ(first, values)),
+        estimates: [first, ...others].map((values) => values && estimate(values)),
+        differences: others.map((values) => first && values && differ(first, values)),
         bound: boundOf(figure, runs),
       };
     }),

@@ -4,7 +4,7 @@ import { compare } from "./compare.ts";
 import { FIGURES, problemOf } from "./figures.ts";
 import { formatTable } from "./format_table.ts";
 import { SeededRandom } from "./random.ts";
-import { formatCsv } from "./report/format_csv.ts";
+import { comparisonLines, formatCsv } from "./report/format_csv.ts";
 import { formatHtml } from "./report/format_html.ts";
 import type { RunResult } from "./run.ts";
 import { estimate, spreadOf } from "./statistics.ts";
@@ -46,7 +46,7 @@ function runsOf(policy: string, chance: number, more: number): RunResult[] {
 }
 
 const allocated = ({ figures }: ReturnType<typeof compare>) =>
-  figures.find(({ figure }) => figure.name === "gpu_allocated_percent")!.differences[0];
+  figures.find(({ figure }) => figure.name === "gpu_allocated_percent")!.differences[0]!;
 
 Deno.test("comparing a policy with itself finds no difference; a small real difference is found", () => {
   const found = SEEDS.map((at) => {
@@ -59,7 +59,8 @@ Deno.test("comparing a policy with itself finds no difference; a small real diff
   // With 95 % ranges, up to five of a hundred can differ by chance.
   assert(found.filter((verdict) => verdict !== "same").length <= 1, found.join());
   const twin = compare([...runsOf("a", 1, 0), ...runsOf("b", 1, 0)]);
-  assert(twin.figures.every(({ differences }) => differences[0].verdict === "same"));
+  assert.equal(comparisonLines(twin)[1].at(-2), "not significant");
+  assert(twin.figures.every(({ differences }) => differences[0]!.verdict === "same"));
 });
 
 Deno.test("ranges follow Student's t-distribution", () => {
@@ -96,7 +97,7 @@ Deno.test("rounding errors and differences below the table's precision count as 
     }));
   const differenceOf = (values: readonly number[]) =>
     compare([...imbalances("a", [0.1, 0.1, 0.1]), ...imbalances("b", values)]).figures
-      .find(({ figure }) => figure.name === "imbalance_percent")!.differences[0];
+      .find(({ figure }) => figure.name === "imbalance_percent")!.differences[0]!;
   const rounded = differenceOf([0.2, 0.1 + 0.1 + 1e-17, 0.3 - 0.1]);
   assert.deepEqual([rounded.effect, rounded.verdict], [null, "worse"]);
   assert.equal(differenceOf([0.100001, 0.100002, 0.100001]).verdict, "same");
@@ -109,6 +110,8 @@ Deno.test("tables mention that seeds share one workload, and that a policy faile
   assert.doesNotMatch(formatTable(compare(sampled)), /same workload/);
   const broken = sampled.map((run) => run.policy === "b" ? { ...run, problem: "it threw" } : run);
   assert.match(formatTable(compare(broken)), /b \(failed\)/);
+  assert.match(formatTable(compare(broken)), /^energy kWh +1 +-$/m);
+  assert.match(formatHtml({ runs: broken, command: "" }), /kWh<\/td><td>1<\/td><td>-</);
   assert.match(formatHtml({ runs: broken, command: "" }), /Policy b failed: it threw/);
   assert.match(formatCsv(broken), /,problem\n[^]*,it threw\n$/);
   const [run] = sampled;

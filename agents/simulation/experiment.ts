@@ -1,6 +1,8 @@
 /** Several policies and seeds on one trace, on every core. Results don't depend on how many. */
 import type { TimedObject } from "./controllers/timeline.ts";
+import { divertConsole } from "./policies/divert_console.ts";
 import { loadPolicy, type PolicySource } from "./policies/load_policy.ts";
+import type { Policy } from "./policies/policies.ts";
 import { type Sampling, workloadOf } from "./resample.ts";
 import { type DecisionWatch, run, type RunResult, typicalPodsIn } from "./run.ts";
 
@@ -11,6 +13,10 @@ type ClusterModule = typeof import("./controllers/run.ts");
 export interface Experiment extends Sampling {
   readonly policies: readonly PolicySource[];
   readonly seeds: readonly number[];
+  /** True if a score outside of 0..100 fails the policy; otherwise it is clamped, with a warning. */
+  readonly isStrict?: boolean;
+  /** True if messages of policies are discarded; otherwise they go to the standard error. */
+  readonly isQuiet?: boolean;
   /**
    * Objects for the controllers, which replace the trace's pods; absent = run without controllers.
    */
@@ -42,7 +48,22 @@ export async function runTask(
   { policy: source, seed }: Task,
   watch?: DecisionWatch,
 ): Promise<RunResult> {
-  const policy = await loadPolicy(source);
+  using _console = divertConsole(experiment.isQuiet);
+  let clamped: number | undefined;
+  const onClamped = experiment.isStrict ? undefined : (score: number) => void (clamped ??= score);
+  const result = await runPolicy(experiment, await loadPolicy(source, onClamped), seed, watch);
+  if (clamped === undefined) return result;
+  const warning = `policy ${source.name}: scores such as ${clamped} were clamped to 0..100, ` +
+    "which makes different nodes equal; scale the scores to that range";
+  return { ...result, warnings: [...result.warnings ?? [], warning] };
+}
+
+async function runPolicy(
+  experiment: Experiment,
+  policy: Policy,
+  seed: number,
+  watch?: DecisionWatch,
+): Promise<RunResult> {
   const typicalPods = typicalPodsIn(experiment.trace);
   if (experiment.cluster !== undefined) {
     // Imported on demand, because the API server and the controllers are most of the program.

@@ -82,7 +82,7 @@ export const FIGURES: readonly Figure[] = [
       "restarted. Pods that never started are not counted.",
     unit: "s",
     better: "lower",
-    of: ({ waitingSeconds }) => waitingSeconds.mean,
+    of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.mean,
   },
   {
     name: "waiting_p50_seconds",
@@ -90,7 +90,7 @@ export const FIGURES: readonly Figure[] = [
     definition: "The smallest waiting time that 50 % of the started pods don't exceed.",
     unit: "s",
     better: "lower",
-    of: ({ waitingSeconds }) => waitingSeconds.p50,
+    of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.p50,
   },
   {
     name: "waiting_p90_seconds",
@@ -98,7 +98,7 @@ export const FIGURES: readonly Figure[] = [
     definition: "The smallest waiting time that 90 % of the started pods don't exceed.",
     unit: "s",
     better: "lower",
-    of: ({ waitingSeconds }) => waitingSeconds.p90,
+    of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.p90,
   },
   {
     name: "waiting_p99_seconds",
@@ -106,7 +106,7 @@ export const FIGURES: readonly Figure[] = [
     definition: "The smallest waiting time that 99 % of the started pods don't exceed.",
     unit: "s",
     better: "lower",
-    of: ({ waitingSeconds }) => waitingSeconds.p99,
+    of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.p99,
   },
   {
     name: "completion_mean_seconds",
@@ -160,7 +160,7 @@ export const FIGURES: readonly Figure[] = [
     unit: "s",
     better: "lower",
     isOfSpot: true,
-    of: ({ spot }) => spot?.guaranteedWaitingSeconds,
+    of: ({ spot, isUntimed }) => isUntimed ? undefined : spot?.guaranteedWaitingSeconds,
   },
   {
     name: "spot_waiting_mean_seconds",
@@ -169,7 +169,7 @@ export const FIGURES: readonly Figure[] = [
     unit: "s",
     better: "lower",
     isOfSpot: true,
-    of: ({ spot }) => spot?.waitingSeconds,
+    of: ({ spot, isUntimed }) => isUntimed ? undefined : spot?.waitingSeconds,
   },
   {
     name: "spot_evicted_percent",
@@ -187,7 +187,7 @@ export const FIGURES: readonly Figure[] = [
     unit: "GPU h",
     better: "lower",
     isOfSpot: true,
-    of: ({ spot }) => spot?.lostGpuHours,
+    of: ({ spot, isUntimed }) => isUntimed ? undefined : spot?.lostGpuHours,
   },
 ];
 
@@ -206,6 +206,12 @@ export function problemOf(run: RunResult): string {
     } %: the policy placed pods on nodes without room for them`;
   }
   return "";
+}
+
+/** @returns the runs of the policies that failed in none of them */
+export function validRuns(runs: readonly RunResult[]): RunResult[] {
+  const failed = new Set(runs.filter((run) => problemOf(run) !== "").map(({ policy }) => policy));
+  return runs.filter(({ policy }) => !failed.has(policy));
 }
 
 /** @returns the metrics that apply to a run, by name */

@@ -118,7 +118,7 @@ Deno.test("with a demand, metrics are those of the final state", async () => {
     nodes_used: 3,
     imbalance_percent: 100 * DEVIATIONS[2],
   });
-  assert.equal(metricsOf(result).energy_kwh, undefined);
+  assert.deepEqual(Object.keys(metricsOf(result)).filter((it) => /seconds|hours|kwh/.test(it)), []);
   // After q and after r, 4.5 of 4 GPUs are requested: the sample is the mean of both states.
   assertClose({ ...result.samples[113] }, { fragmentedPercent: 100 * (1.2 + 1.4) / 2 / 4 });
   // The pods request 8.5 GPUs, 104 CPUs and 210 MiB; 0, 0.5 and 2 GPUs fit into 4, 2 more don't.

@@ -18,6 +18,7 @@ export function formatTable(comparison: Comparison, isFull = false): string {
       const text = formatEstimate(value);
       if (at === 0 || !hasRanges) return [text];
       const difference = it.differences[at - 1];
+      if (difference === null) return hasEffects ? [text, ""] : [text];
       return hasEffects
         ? [text, formatEffect(difference)]
         : [`${text} ${MARKS[difference.verdict]}`];
@@ -38,6 +39,7 @@ export function formatTable(comparison: Comparison, isFull = false): string {
   });
   const table = alignColumns([["", ...heads, ...isFull ? ["bound"] : []], ...rows]);
   if (!hasRanges) return table;
+  if (problems[0] !== "") return `${table}\n\n${NO_BASELINE}`;
   const marks = `+ better, - worse than ${
     policies[0]
   }, = no significant difference over ${seeds} seeds (95 %, with Holm's correction)`;
@@ -53,6 +55,8 @@ export function nameOf({ title, unit }: Figure): string {
 export const SAME_WORKLOAD =
   "all seeds run the same workload and only decide between equal nodes: " +
   "ranges do not show how results vary with the workload";
+
+export const NO_BASELINE = "The first policy failed, so no differences are tested.";
 
 const EFFECT = "\neffect: the mean difference from seed to seed, in standard deviations" +
   "\nbound: no policy can be better";
@@ -79,11 +83,13 @@ export function formatBound(bound: number | null): string {
 
 /** True if any policy has a value other than 0. */
 export function isTelling({ estimates }: ComparedFigure): boolean {
-  return estimates.some(({ low, high }) => low !== 0 || high !== 0);
+  return estimates.some((it) => it !== null && (it.low !== 0 || it.high !== 0));
 }
 
-/** `95.39 ±0.06`: the mean, and half the width of the range. */
-export function formatEstimate({ mean, high }: Estimate): string {
+/** `95.39 ±0.06`: the mean, and half the width of the range; a dash for a failed policy. */
+export function formatEstimate(estimate: Estimate | null): string {
+  if (estimate === null) return "-";
+  const { mean, high } = estimate;
   const half = high - mean;
   const digits = half === 0 && Number.isInteger(mean) ? 0 : digitsOf(Math.abs(mean));
   return half === 0 ? mean.toFixed(digits) : `${mean.toFixed(digits)} ±${half.toFixed(digits)}`;

@@ -57,7 +57,7 @@ export interface RunResult {
   readonly energyKwh: number;
   /** Error in the policy itself, "" = none. */
   readonly problem: string;
-  /** Problems of controllers; absent if none ran. */
+  /** Problems of controllers, and clamped scores; absent = none. */
   readonly warnings?: readonly string[];
   /** The last node of each pod, by its index in the workload; "" = none. */
   readonly placements: readonly string[];

@@ -69,8 +69,8 @@ Deno.test("among many equal policies, few tables show a difference", () => {
         differences
       ),
   );
-  const corrected = tables.filter((all) => all.some(({ verdict }) => verdict !== "same")).length;
-  const uncorrected = tables.filter((all) => all.some(({ pValue }) => pValue < 0.05)).length;
+  const corrected = tables.filter((all) => all.some((it) => it!.verdict !== "same")).length;
+  const uncorrected = tables.filter((all) => all.some((it) => it!.pValue < 0.05)).length;
   assert(corrected <= 8 && uncorrected > 30, `${corrected} and ${uncorrected} of 100`);
 });
 

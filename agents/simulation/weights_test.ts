@@ -52,7 +52,7 @@ const DEFAULTS = buildProfile().scores.map(({ plugin, weight }) => ({ name: plug
 const WEIGHED = ["NodeResourcesFit", "NodeResourcesBalancedAllocation"];
 
 const differing = (runs: readonly RunResult[]) =>
-  compare(runs).figures.filter(({ differences }) => differences[0].verdict !== "same")
+  compare(runs).figures.filter(({ differences }) => differences[0]!.verdict !== "same")
     .map(({ figure }) => figure.name);
 
 Deno.test("comparing weights with themselves finds no difference, for any choice between equal nodes", () => {

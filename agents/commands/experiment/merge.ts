@@ -9,7 +9,7 @@ export const command = defineCommand({
     "Example: balsa experiment merge parts --out results",
   operands: ["PARTS"],
   sections: { "Results": { "out": [path, "results", "directory for the results"] } },
-  async run({ out }, [parts]) {
+  async run({ out }, parts) {
     const { mergeCommand } = await import("../../simulation/study/commands.ts");
     return await mergeCommand(parts, out);
   },

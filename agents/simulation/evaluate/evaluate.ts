@@ -50,8 +50,12 @@ export interface Evaluation {
 
 interface Baseline {
   readonly score: number;
-  /** The policy's score minus the baseline's, over the seeds. */
-  readonly difference: Estimate;
+  /** The policy's score minus the baseline's, over the seeds; one seed gives no interval. */
+  readonly difference: Estimate | {
+    readonly mean: number;
+    readonly low: null;
+    readonly high: null;
+  };
 }
 
 /** Errors: rejects with StartupError, TextFileError if something other than the policy is wrong. */
@@ -73,7 +77,8 @@ export async function evaluate(policy: string, options: EvaluateOptions): Promis
     const scores = scoresOf(ours.slice(from, to));
     if (theirs === null) return { score: meanOf(scores) };
     const others = scoresOf(theirs.slice(from, to));
-    const difference = estimate(scores.map((score, at) => score - others[at]));
+    const range = estimate(scores.map((score, at) => score - others[at]));
+    const difference = seeds.length > 1 ? range : { mean: range.mean, low: null, high: null };
     return { score: meanOf(scores), baseline: { score: meanOf(others), difference } };
   };
   return {

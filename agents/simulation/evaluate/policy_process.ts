@@ -18,9 +18,9 @@ function fail(reason: "load" | "error", message: string): never {
   Deno.exit(1);
 }
 
-const policy = await loadPolicy(source, true).catch(({ message }) => fail("load", message));
 for (const sampling of workloads) {
   for (const seed of seeds) {
+    const policy = await loadPolicy(source).catch(({ message }) => fail("load", message));
     const workload = workloadOf(sampling, seed);
     const result = run({ workload, policy, seed, typicalPods: typicalPodsIn(sampling.trace) });
     if (problemOf(result) !== "") fail("error", problemOf(result));

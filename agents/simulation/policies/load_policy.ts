@@ -2,13 +2,15 @@
 import { basename, extname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import {
-  createCustomPolicy,
   CUSTOM_POLICY,
   type ProfileConfig,
   type SchedulingPolicy,
 } from "../../../scheduler/mod.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { createCheckedPolicy } from "./checked_scores.ts";
+import { divertConsole } from "./divert_console.ts";
+import { importAfresh } from "./import_afresh.ts";
 import { GPU_FILTERS, POLICIES, type Policy, withGpuShare } from "./policies.ts";
 
 type ConfigModule = typeof import("../../kube_scheduler/config.ts");
@@ -26,8 +28,17 @@ export type PolicySource =
  */
 export async function findPolicySource(text: string): Promise<PolicySource> {
   const source = await locatePolicy(text);
+  using _console = divertConsole();
   await loadPolicy(source);
   return source;
+}
+
+/** Like `findPolicySource`, with unique names. */
+export async function findPolicySources(texts: readonly string[]): Promise<PolicySource[]> {
+  const sources: PolicySource[] = [];
+  // One after the other, because each replaces `console` for a while.
+  for (const text of texts) sources.push(await findPolicySource(text));
+  return nameApart(sources);
 }
 
 /** Like `findPolicySource`, but runs no code of a module. */
@@ -71,10 +82,14 @@ export function nameApart(sources: readonly PolicySource[]): PolicySource[] {
 }
 
 /**
- * @param isStrict a result of `score` outside of 0..100 is an error, instead of being clamped
+ * Each call evaluates a module again: call it for each run, so that no state is carried over.
+ * @param onClamped called for each score outside of 0..100; absent = such a score is a failure
  * Errors: rejects with StartupError if a module is not a policy.
  */
-export async function loadPolicy(source: PolicySource, isStrict = false): Promise<Policy> {
+export async function loadPolicy(
+  source: PolicySource,
+  onClamped?: (score: number) => void,
+): Promise<Policy> {
   const { name } = source;
   switch (source.kind) {
     case "builtIn":
@@ -85,13 +100,12 @@ export async function loadPolicy(source: PolicySource, isStrict = false): Promis
       return { name, description: "", profile: () => profile };
     }
     case "module": {
-      const imported = await importPolicy(source.url);
-      const policy = isStrict ? withStrictScore(imported) : imported;
+      const policy = await importPolicy(source.url);
       return {
         name,
         description: "",
         profile: ({ onProblem, isPreemptive = false }) => ({
-          plugins: [createCustomPolicy(policy, ({ message }) => onProblem(message))],
+          plugins: [createCheckedPolicy(policy, onProblem, onClamped)],
           filters: policy.filter ? [...GPU_FILTERS, CUSTOM_POLICY] : GPU_FILTERS,
           scores: policy.score || policy.scoreRows ? [{ name: CUSTOM_POLICY, weight: 1 }] : [],
           ties: "first",
@@ -102,23 +116,11 @@ export async function loadPolicy(source: PolicySource, isStrict = false): Promis
   }
 }
 
-function withStrictScore({ filter, score, scoreRows }: SchedulingPolicy): SchedulingPolicy {
-  if (score === undefined) return { filter, scoreRows };
-  return {
-    filter,
-    score(pod, node) {
-      const value = score(pod, node);
-      if (typeof value === "number" && value >= 0 && value <= 100) return value;
-      throw new Error(`score must be a number from 0 to 100, not ${Deno.inspect(value)}`);
-    },
-  };
-}
-
 async function importPolicy(url: string): Promise<SchedulingPolicy> {
   const path = new URL(url).pathname;
   let module: { readonly default?: SchedulingPolicy };
   try {
-    module = await import(url);
+    module = await importAfresh(url);
   } catch (error) {
     throw new StartupError(`--policy ${path} can't be loaded: ${(error as Error).message}`);
   }

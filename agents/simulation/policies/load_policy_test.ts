@@ -65,8 +65,26 @@ Deno.test("the result of a failing policy is ignored", async () => {
   const broken = await pathOf("broken.js", "export default { score: () => { throw Error('no') } }");
   assert.deepEqual(await placementsWith(broken), { placements: "a a a", problem: "no" });
   const odd = await pathOf("odd.js", "export default { score: () => 'much' }");
-  const problem = "score must be a number from 0 to 100, not much";
+  const problem = 'score must be a number from 0 to 100, not "much"';
   assert.deepEqual(await placementsWith(odd), { placements: "a a a", problem });
+});
+
+Deno.test("scoreRows fails with a score out of range, unless a filter rejected the node", async () => {
+  const code = "scoreRows(pod, nodes, scores) { scores.set([1, 100 + 1e-12, -7]); }";
+  const { problem } = await placementsWith(await pathOf("low.js", `export default { ${code} }`));
+  assert.equal(problem, "score must be a number from 0 to 100, not -7");
+  const filtered = `export default { filter: (pod, node) => node.name !== "c", ${code} }`;
+  assert.deepEqual(await placementsWith(await pathOf("filtered.js", filtered)), {
+    placements: "b b b",
+    problem: "",
+  });
+});
+
+Deno.test("later runs use the same code, also if the file was edited", async () => {
+  const code = (name: string) =>
+    `export default { filter: (_: unknown, node: { name: string }) => node.name === "${name}" }`;
+  const before = await placementsWith(await pathOf("edited.ts", code("b")));
+  assert.deepEqual(await placementsWith(await pathOf("edited.ts", code("c"))), before);
 });
 
 Deno.test("a scheduler configuration can be used as a policy", async () => {

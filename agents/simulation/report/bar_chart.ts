@@ -6,8 +6,8 @@ export interface BarChart extends Titles {
   readonly categories: readonly string[];
   readonly series: readonly {
     readonly name: string;
-    /** One per category; `reference` is drawn as a diamond. */
-    readonly bars: readonly (Estimate & { readonly reference?: number })[];
+    /** One per category; `reference` is drawn as a diamond; null = no bar. */
+    readonly bars: readonly ((Estimate & { readonly reference?: number }) | null)[];
   }[];
   /** Legend of the diamonds. */
   readonly referenceName?: string;
@@ -15,7 +15,9 @@ export interface BarChart extends Titles {
 
 export function barChart(chart: BarChart): string {
   const { categories, series, referenceName } = chart;
-  const values = series.flatMap(({ bars }) => bars.flatMap((it) => [it.high, it.reference ?? 0]));
+  const values = series.flatMap(({ bars }) =>
+    bars.flatMap((it) => it ? [it.high, it.reference ?? 0] : [])
+  );
   const ys = scaleOf([0, ...values], PLOT.bottom, PLOT.top);
   const group = (PLOT.right - PLOT.left) / categories.length;
   const width = group / (series.length + 1);
@@ -31,7 +33,9 @@ export function barChart(chart: BarChart): string {
       `text-anchor="middle">${escapeXml(name)}</text>`
     ),
     ...series.flatMap(({ name, bars }, index) => [
-      ...bars.map(({ mean, low, high, reference }, at) => {
+      ...bars.flatMap((bar, at) => {
+        if (bar === null) return [];
+        const { mean, low, high, reference } = bar;
         const x = round(PLOT.left + group * at + width * (index + 1));
         return `<path d="M${x} ${ys.at(0)}V${ys.at(mean)}" stroke="${colourOf(index)}" ` +
           `stroke-width="${round(0.9 * width)}"/>` +

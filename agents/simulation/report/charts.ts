@@ -1,4 +1,5 @@
 /** The charts of an experiment: allocated and unusable GPU capacity by demand. */
+import { validRuns } from "../figures.ts";
 import type { RunResult } from "../run.ts";
 import type { GpuSample } from "../gpu_samples.ts";
 import { estimate } from "../statistics.ts";
@@ -30,14 +31,14 @@ export function chartsOf(runs: readonly RunResult[]): NamedChart[] {
   ];
 }
 
-/** One line per policy, between two demands: means over seeds, with their range. */
+/** One line per policy that did not fail, between two demands: means over seeds, with their range. */
 export function linesOf(
   runs: readonly RunResult[],
   valueOf: (sample: GpuSample) => number,
   from = 0,
   to = Infinity,
 ): Line[] {
-  return [...Map.groupBy(runs, ({ policy }) => policy)].map(([name, runs]) => {
+  return [...Map.groupBy(validRuns(runs), ({ policy }) => policy)].map(([name, runs]) => {
     const length = Math.min(to + 1, ...runs.map(({ samples }) => samples.length));
     return {
       name,

@@ -1,7 +1,7 @@
 /** PURE. Comparisons of policies as tables for papers. */
 import type { ComparedFigure, Comparison } from "../compare.ts";
 import { formatBound, formatEstimate, isTelling, MARKS, nameOf } from "../format_table.ts";
-import { SAME_WORKLOAD } from "../format_table.ts";
+import { NO_BASELINE, SAME_WORKLOAD } from "../format_table.ts";
 import type { Table } from "./tables.ts";
 
 /** One row per metric. */
@@ -9,7 +9,9 @@ export function comparisonTable(comparison: Comparison, subject = "Metrics by po
   return {
     caption: `${subject} ${legendOf([comparison])}`,
     head: ["metric", ...headsOf([comparison]), "bound"],
-    rows: comparison.figures.filter(isTelling).map((it) => [nameOf(it.figure), ...cellsOf(it)]),
+    rows: comparison.figures.filter(isTelling).map((
+      it,
+    ) => [nameOf(it.figure), ...cellsOf(it, comparison.seeds)]),
   };
 }
 
@@ -21,8 +23,11 @@ export function headsOf(comparisons: readonly Comparison[]): string[] {
 }
 
 /** One per policy, then the bound. */
-export function cellsOf({ estimates, differences, bound }: ComparedFigure): string[] {
-  const marks = ["", ...differences.map(({ verdict }) => ` ${MARKS[verdict]}`)];
+export function cellsOf(
+  { estimates, differences, bound }: ComparedFigure,
+  seeds: number,
+): string[] {
+  const marks = ["", ...differences.map((it) => it && seeds > 1 ? ` ${MARKS[it.verdict]}` : "")];
   return [...estimates.map((it, at) => formatEstimate(it) + marks[at]), formatBound(bound)];
 }
 
@@ -31,11 +36,18 @@ export function legendOf(comparisons: readonly Comparison[]): string {
   return [
     seeds > 1
       ? `Means of ${seeds} seeds with 95 % confidence intervals.`
-      : "One seed, so no difference can be significant.",
-    ...policies.length < 2 ? [] : [
-      `Against ${policies[0]}: + better, - worse, = no significant difference ` +
-      "(paired t-tests, Holm's correction, 5 %).",
-    ],
+      : "One seed, so there are no confidence intervals and no tests.",
+    ...policies.length < 2 || seeds < 2
+      ? []
+      : comparisons.every(({ problems }) => problems[0] !== "")
+      ? [NO_BASELINE]
+      : [
+        `Against ${policies[0]}: + better, - worse, = no significant difference ` +
+        "(paired t-tests, Holm's correction, 5 %).",
+      ],
+    ...comparisons.some(({ problems }) => problems.some(Boolean))
+      ? ["A dash alone: the policy failed."]
+      : [],
     "No policy can be better than the bound.",
     ...seeds < 2 || comparisons.every(({ isSampled }) => isSampled)
       ? []

@@ -2,6 +2,7 @@
 import type { Comparison } from "../compare.ts";
 import { FIGURES, problemOf } from "../figures.ts";
 import type { RunResult } from "../run.ts";
+import type { Estimate } from "../statistics.ts";
 
 export type CsvLine = readonly (string | number)[];
 
@@ -20,7 +21,9 @@ export const RUN_COLUMNS = [
 
 export function runLine(run: RunResult): CsvLine {
   const { policy, seed, pods } = run;
-  return [policy, seed, pods, ...FIGURES.map(({ of }) => of(run) ?? ""), problemOf(run)];
+  const problem = problemOf(run);
+  const values = FIGURES.map(({ of }) => problem === "" ? of(run) ?? "" : "");
+  return [policy, seed, pods, ...values, problem];
 }
 
 export const COMPARISON_COLUMNS = [
@@ -28,17 +31,24 @@ export const COMPARISON_COLUMNS = [
   ...["difference_high", "gap_closed_percent", "effect", "p", "adjusted_p", "verdict", "problem"],
 ];
 
-/** One line per metric and policy. */
-export function comparisonLines({ figures, policies, problems }: Comparison): CsvLine[] {
+const VERDICTS = { better: "better", worse: "worse", same: "not significant" } as const;
+
+/** One line per metric and policy. One seed gives no intervals and no tests. */
+export function comparisonLines({ figures, policies, problems, seeds }: Comparison): CsvLine[] {
+  const rangeOf = (it: Estimate | null) =>
+    it && seeds > 1 ? [it.mean, it.low, it.high] : [it?.mean ?? "", "", ""];
   return figures.flatMap(({ figure, estimates, differences, bound }) =>
-    estimates.map(({ mean, low, high }, at): CsvLine => {
-      const start = [figure.name, policies[at], mean, low, high, bound ?? ""];
-      if (at === 0) return [...start, ...Array(8).fill(""), problems[at]];
-      const { estimate, effect, pValue, adjustedPValue, verdict } = differences[at - 1];
-      const gap = bound === null ? 0 : bound - estimates[0].mean;
+    estimates.map((own, at): CsvLine => {
+      const start = [figure.name, policies[at], ...rangeOf(own), bound ?? ""];
+      const difference = differences[at - 1];
+      if (!difference) return [...start, ...Array(8).fill(""), problems[at]];
+      const { estimate, effect, pValue, adjustedPValue, verdict } = difference;
+      const gap = bound === null ? 0 : bound - estimates[0]!.mean;
       const closed = Math.abs(gap) < 1e-9 ? "" : 100 * estimate.mean / gap;
-      const test = [effect ?? "", pValue, adjustedPValue, verdict];
-      return [...start, estimate.mean, estimate.low, estimate.high, closed, ...test, problems[at]];
+      const test = seeds > 1
+        ? [effect ?? "", pValue, adjustedPValue, VERDICTS[verdict]]
+        : ["", "", "", ""];
+      return [...start, ...rangeOf(estimate), closed, ...test, problems[at]];
     })
   );
 }

@@ -18,7 +18,9 @@ pre{overflow-x:auto}p{overflow-wrap:anywhere}td{white-space:nowrap}dt{font-weigh
 
 const MARKS = { better: "▲", worse: "▼", same: "=" } as const;
 
-function formatMark({ effect, verdict }: Difference): string {
+function formatMark(difference: Difference | null): string {
+  if (difference === null) return "";
+  const { effect, verdict } = difference;
   const size = effect === null || verdict === "same" ? "" : ` ${Math.abs(effect).toFixed(1)}`;
   return ` <span class="${verdict}">${MARKS[verdict]}${size}</span>`;
 }
@@ -37,7 +39,7 @@ export function formatHtml(
       formatBound(bound)
     }</td></tr>`;
   });
-  const legend = seeds > 1 && policies.length > 1
+  const legend = seeds > 1 && policies.length > 1 && problems[0] === ""
     ? `<p>Means over ${seeds} seeds with their 95 % range. ▲ better, ▼ worse than ${
       escapeXml(policies[0])
     }, by how many standard deviations of the difference from seed to seed; = no significant difference (paired t-tests, Holm's correction). No policy can be better than the bound.${

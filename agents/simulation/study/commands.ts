@@ -28,7 +28,8 @@ export interface RunOptions {
 
 /** @returns the exit code: 1 if a policy failed in a whole experiment */
 export async function runCommand(study: Study, { out, part, cores }: RunOptions): Promise<0 | 1> {
-  const loaded = await loadStudy(study);
+  // Messages of policies would fill the log that has the results.
+  const loaded = await loadStudy(study, out === "-");
   const { manifest } = loaded;
   const indexes = indexesOf(manifest, part ?? undefined);
   if (out === "-") {
@@ -81,8 +82,8 @@ async function runInto(
 }
 
 /** @returns the exit code: 1 if a policy failed */
-export async function mergeCommand(path: string, out: string): Promise<0 | 1> {
-  return await writeReport(await mergeParts(path), out);
+export async function mergeCommand(paths: readonly string[], out: string): Promise<0 | 1> {
+  return await writeReport(await mergeParts(...paths), out);
 }
 
 /** @returns the exit code: 1 if a policy failed */

@@ -1,4 +1,5 @@
 /** PURE. The seven figures of "Beware of Fragmentation", and deviations from its results. */
+import { validRuns } from "../figures.ts";
 import type { GpuSample } from "../gpu_samples.ts";
 import { barChart } from "../report/bar_chart.ts";
 import { linesOf } from "../report/charts.ts";
@@ -52,7 +53,9 @@ export function paperFigures(workloads: RunsByWorkload, published: Published): M
       bars: shown.map(([mix]) => {
         const theirs = findPublished(published, ALLOCATED.name, mix, policy, FULL_DEMAND);
         const ours = samplesAt(workloads.get(mix)!, policy, FULL_DEMAND).map(unallocated);
-        return { ...estimate(ours), reference: theirs && 100 - theirs.mean };
+        return ours.length === 0
+          ? null
+          : { ...estimate(ours), reference: theirs && 100 - theirs.mean };
       }),
     }));
     const chart = barChart({
@@ -69,7 +72,9 @@ export function paperFigures(workloads: RunsByWorkload, published: Published): M
 }
 
 function samplesAt(runs: readonly RunResult[], policy: string, demand: number): GpuSample[] {
-  return runs.filter((run) => run.policy === policy).flatMap((run) => run.samples[demand] ?? []);
+  return validRuns(runs.filter((run) => run.policy === policy)).flatMap((run) =>
+    run.samples[demand] ?? []
+  );
 }
 
 function findPublished(

@@ -99,11 +99,14 @@ function parseOrNull(text: string): unknown {
 
 /**
  * Joins parts; a run can be in several, as after a retry.
- * @param path a file, or a directory with `.jsonl` and `.log` files
+ * @param paths files, or directories with `.jsonl` and `.log` files
  * Errors: rejects with StartupError, TextFileError.
  */
-export async function mergeParts(path: string): Promise<StudyResults> {
-  const files = (await filesBelow(path)).filter((it) => it === path || /\.(jsonl|log)$/i.test(it));
+export async function mergeParts(...paths: readonly string[]): Promise<StudyResults> {
+  const path = paths.join(", ");
+  const files = (await Promise.all(paths.map((it) => filesBelow(it)))).flat().filter((it) =>
+    paths.includes(it) || /\.(jsonl|log)$/i.test(it)
+  );
   let manifest: Manifest | undefined;
   let first: { readonly file: string; readonly experiment: string } | undefined;
   const runs = new Map<number, StoredRun>();

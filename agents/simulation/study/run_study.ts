@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { describeSkipped } from "../describe_skipped.ts";
 import { escapeControls } from "../escape_controls.ts";
 import { type Experiment, tasksOf, WorkerPool } from "../experiment.ts";
-import { findPolicySource, nameApart } from "../policies/load_policy.ts";
+import { findPolicySources } from "../policies/load_policy.ts";
 import { Progress } from "../progress.ts";
 import {
   describePolicy,
@@ -21,16 +21,19 @@ export interface LoadedStudy {
   readonly experiments: readonly Experiment[];
 }
 
-/** Errors: rejects with StartupError, TextFileError. */
-export async function loadStudy(study: Study): Promise<LoadedStudy> {
+/**
+ * @param isQuiet see `Experiment`
+ * Errors: rejects with StartupError, TextFileError.
+ */
+export async function loadStudy(study: Study, isQuiet = false): Promise<LoadedStudy> {
   const { title, metric, seeds } = study;
-  const policies = nameApart(await Promise.all(study.policies.map(findPolicySource)));
+  const policies = await findPolicySources(study.policies);
   const experiments: Experiment[] = [];
   const workloads: WorkloadFacts[] = [];
   for (const entry of study.workloads) {
     const { skipped, ...sampling } = await loadEntry(entry);
     for (const line of describeSkipped(skipped)) console.error(escapeControls(line));
-    experiments.push({ ...sampling, policies, seeds });
+    experiments.push({ ...sampling, policies, seeds, isStrict: true, isQuiet });
     const { name, origin, quotas, heldOut } = entry;
     const facts = { name, origin, quotas, source: sourceOf(entry), skippedRows: skipped.length };
     const settings = heldOut ? { "held out": true } : undefined;

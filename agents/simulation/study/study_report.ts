@@ -55,10 +55,10 @@ export function reportOf({ manifest, runs }: StudyResults): StudyReport {
   const rankings = rankingsOf(workloads, metric);
   const policies = headsOf([...compared.values()]);
   if (rankings.length > 1 && policies.length > 1) {
-    tables.set("ranking", rankingTable(rankings, policies));
+    tables.set("ranking", rankingTable(rankings, policies, manifest.seeds.length));
     const lines = rankings.map((
       it,
-    ) => [it.workload, ...it.ranks, it.tau ?? "", formatReversals(it)]);
+    ) => [it.workload, ...it.ranks.map((rank) => rank ?? ""), it.tau ?? "", formatReversals(it)]);
     files.set(
       "tables/ranking.csv",
       toCsv([["workload", ...policies, "tau", "reversed"], ...lines]),
@@ -112,9 +112,9 @@ function metricTable(compared: Compared, metric: Figure): Table {
   return {
     caption: `${nameOf(metric)}, ${metric.better} is better. ${legendOf(comparisons)}`,
     head,
-    rows: [...compared].map(([name, { figures: [first] }]) => [
+    rows: [...compared].map(([name, { figures: [first], seeds }]) => [
       name,
-      ...first.figure === metric ? cellsOf(first) : head.slice(1).map(() => "n/a"),
+      ...first.figure === metric ? cellsOf(first, seeds) : head.slice(1).map(() => "n/a"),
     ]),
   };
 }
