@@ -10,12 +10,17 @@ const loaded = new Map<string, LoadFnOutput>();
  * Modules can't be unloaded, so each copy stays in memory.
  */
 export async function importAfresh<Module>(url: string): Promise<Module> {
+  // Only an import without hooks fetches packages, and names missing files.
+  await import(url);
   const query = `?copy=${++imports}`;
   const hooks = registerHooks({
     resolve(specifier, context, next) {
-      const found = next(specifier, context);
-      const isLocal = context.parentURL?.endsWith(query) && /^(\.{0,2}\/|file:)/.test(specifier);
-      return isLocal ? { ...found, url: found.url + query } : found;
+      if (!context.parentURL?.endsWith(query)) return next(specifier, context);
+      if (!/^(\.{0,2}\/|file:)/.test(specifier)) {
+        // `next` knows no import map.
+        return { url: import.meta.resolve(specifier), shortCircuit: true };
+      }
+      return { url: next(specifier, context).url + query, shortCircuit: true };
     },
     load(url, context, next) {
       if (!url.endsWith(query)) return next(url, context);

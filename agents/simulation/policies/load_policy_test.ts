@@ -87,6 +87,12 @@ Deno.test("later runs use the same code, also if the file was edited", async () 
   assert.deepEqual(await placementsWith(await pathOf("edited.ts", code("c"))), before);
 });
 
+Deno.test("a custom policy can import modules that use packages", async () => {
+  const study = new URL("../study/study.ts", import.meta.url);
+  const path = await pathOf("packages.ts", `import "${study}"; export default { score: () => 1 }`);
+  assert.deepEqual(await placementsWith(path), { placements: "a a a", problem: "" });
+});
+
 Deno.test("a scheduler configuration can be used as a policy", async () => {
   const path = await pathOf(
     "packed.yaml",
@@ -103,6 +109,7 @@ Deno.test("an invalid policy is rejected with the reason", async () => {
     ["fastest", /fastest is neither a file .* nor one of default, .*fgd/],
     [await pathOf("none.js", "export const x = 1"), /no default export with a function filter/],
     [await pathOf("wrong.js", "export default ("), /can't be loaded/],
+    [await pathOf("lost.js", 'import "./nowhere.js"'), /not found .*nowhere\.js/],
     [await pathOf("wrong.yaml", "kind: Pod"), /wrong\.yaml: /],
   ];
   for (const [path, message] of cases) await assert.rejects(findPolicySource(path), message);

@@ -32,10 +32,10 @@ Deno.test("each run has a fresh policy, whose messages stay out of the results",
     const run = ["experiment", "run", at("state.yaml"), "--cores", "1"];
     const whole = await balsa(...run, "--out", at("whole"));
     assert.doesNotMatch(whole.stdout, /loaded|scoring/);
-    assert.equal(whole.stderr, `loaded\n${"loaded\nscoring\n".repeat(4)}`);
+    assert.match(whole.stderr, /^(loaded\n)+(loaded\nscoring\n){4}$/);
     const runs = Deno.readTextFileSync(at("whole/runs.jsonl")).trimEnd().split("\n");
     const part = await balsa(...run, "--part", "2/2", "--out", "-");
-    assert.equal(part.stderr, "loaded\n");
+    assert.match(part.stderr, /^(loaded\n)+$/);
     assert.deepEqual(part.stdout.trimEnd().split("\n"), runs.filter((_, at) => at % 2 === 0));
 
     const [first, second] = runs.slice(3, 5).map((it) =>
