@@ -154,6 +154,10 @@ systemTest(
         await shows(page, "Delete: m");
         assert.match(await kubectl.ok("get configmaps"), /^a /m);
 
+        await visit(page, "#/object/configmaps/default");
+        await shows(page, "This link names no ConfigMap.");
+        assert.equal(await page.$("button::-p-text(Delete)"), null);
+
         await visit(page, "#/object/serviceaccounts/default/one");
         await kubectl.ok("label serviceaccount one tier=front");
         const isFollowed = () => document.querySelector("textarea")?.value.includes("tier: front");
@@ -228,7 +232,7 @@ systemTest(
 
         const node = "get pods -l app=web -o jsonpath={.items[0].spec.nodeName}";
         const name = await kubectl.ok(node);
-        await visit(page, `#/object/nodes/-/${name}`);
+        await visit(page, `#/object/nodes/${name}`);
         await press(page, "Drain");
         await page.locator("dialog button.main").click();
         await kubectl.until(

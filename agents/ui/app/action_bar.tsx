@@ -2,8 +2,9 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Action, ACTIONS } from "./actions.ts";
 import { type Shell, useKeys, useShell } from "./context.ts";
-import { type ApiResource, idOf, pathOf } from "./discovery.ts";
+import { type ApiResource, idOf } from "./discovery.ts";
 import { describeProblem } from "./live_list.ts";
+import { objectPath, PODS } from "./paths.ts";
 import { allows, type ResourceRule, rulesIn } from "./permissions.ts";
 import { linkTo, type Page } from "./route.ts";
 import { selectorText } from "./selectors.ts";
@@ -116,7 +117,7 @@ function linksOf(
       : linkTo("logs", [], { pods });
   };
   const logsOfSelected = () =>
-    session.json(pathOf(resource, namespace, name)).then(({ spec }) => {
+    session.json(objectPath(resource, namespace, name)).then(({ spec }) => {
       const selector = selectorText(spec.selector);
       if (selector === "") announce(`${name} selects no pods`);
       else location.hash = linkTo("logs", [namespace], { selector });
@@ -135,7 +136,6 @@ function linksOf(
   return all.flatMap(([isOffered, label, keys, open]) => isOffered ? [{ label, keys, open }] : []);
 }
 
-const PODS = { group: "", plural: "pods" };
 const NODES = { group: "", plural: "nodes" };
 
 const place = ({ name, namespace }: Chosen) => ({ name, namespace });

@@ -1,6 +1,7 @@
 /** Changes that the UI offers for objects, each as the requests that kubectl sends. */
-import { type ApiResource, pathOf } from "./discovery.ts";
+import type { ApiResource } from "./discovery.ts";
 import { drain } from "./drain.ts";
+import { objectPath } from "./paths.ts";
 import { rollBack } from "./roll_back.ts";
 import type { Session } from "./session.ts";
 
@@ -99,7 +100,7 @@ export const ACTIONS: readonly Action[] = [
     confirm: "Delete {}?",
     run: async (session, { resource, namespace, name }) => {
       const body = { kind: "DeleteOptions", apiVersion: "v1", propagationPolicy: "Background" };
-      await session.request(pathOf(resource, namespace, name), { method: "DELETE", body });
+      await session.request(objectPath(resource, namespace, name), { method: "DELETE", body });
     },
   },
 ];
@@ -110,6 +111,6 @@ async function patch(
   body: object,
   subresource = "",
 ): Promise<void> {
-  const path = pathOf(resource, namespace, name) + subresource;
+  const path = objectPath(resource, namespace, name) + subresource;
   await session.request(path, { method: "PATCH", body, contentType: MERGE });
 }

@@ -2,9 +2,10 @@
 import { useState } from "preact/hooks";
 import type { Manifest } from "../scheduling/questions.ts";
 import { type Shell, useShell } from "./context.ts";
-import { type ApiResource, idOf, pathOf } from "./discovery.ts";
+import { type ApiResource, idOf } from "./discovery.ts";
 import { FileChoice } from "./file_choice.tsx";
 import { describeProblem } from "./live_list.ts";
+import { objectPath } from "./paths.ts";
 import { linkTo } from "./route.ts";
 import { askScheduler } from "./scheduler_client.ts";
 import { YamlEditor } from "./yaml_editor.tsx";
@@ -83,7 +84,7 @@ async function apply(
     const resource = resourceOf(resources, manifest);
     const place = resource.isNamespaced ? manifest.namespace || namespace || "default" : "";
     await session.request(
-      `${pathOf(resource, place, manifest.name)}?fieldManager=balsa-ui`,
+      `${objectPath(resource, place, manifest.name)}?fieldManager=balsa-ui`,
       { method: "PATCH", body: manifest.json, contentType: "application/apply-patch+yaml" },
     );
     const link = linkTo("object", [idOf(resource), place, manifest.name]);

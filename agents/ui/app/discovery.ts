@@ -69,19 +69,6 @@ export function findResource(all: readonly ApiResource[], name: string): ApiReso
     all.find((one) => one.shortNames.includes(wanted));
 }
 
-/** The path of a resource, or of one object. */
-export function pathOf(
-  { group, version, plural, isNamespaced }: ApiResource,
-  namespace = "",
-  name = "",
-): string {
-  const root = group === "" ? `/api/${version}` : `/apis/${group}/${version}`;
-  const place = isNamespaced && namespace !== "" ? `/namespaces/${segment(namespace)}` : "";
-  return `${root}${place}/${plural}${name === "" ? "" : `/${segment(name)}`}`;
-}
-
-const segment = encodeURIComponent;
-
 export async function discover(session: Session): Promise<ApiResource[]> {
   const [core, others] = await Promise.all(
     ["/api", "/apis"].map((path) => session.json(path, { accept: AGGREGATED })),

@@ -1,4 +1,5 @@
 /** Evicts the pods of a node, as `kubectl drain --ignore-daemonsets --delete-emptydir-data` does. */
+import { objectPath, PODS } from "./paths.ts";
 import { RequestProblem, type Session } from "./session.ts";
 
 const RETRY_MILLIS = 5_000;
@@ -45,10 +46,10 @@ export async function drain(
 
 /** A PodDisruptionBudget can delay the eviction; it is tried again later. */
 async function evict(session: Session, { name, namespace }: DrainedPod["metadata"]): Promise<void> {
-  const path = ["namespaces", namespace, "pods", name].map(encodeURIComponent).join("/");
+  const path = objectPath(PODS, namespace, name);
   const body = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name, namespace } };
   try {
-    await session.request(`/api/v1/${path}/eviction`, { method: "POST", body });
+    await session.request(`${path}/eviction`, { method: "POST", body });
   } catch (error) {
     const isExpected = error instanceof RequestProblem &&
       [NOT_FOUND, TOO_MANY_REQUESTS].includes(error.code);

@@ -3,6 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { useShell } from "./context.ts";
 import { type ForkInfo, FORKS, type Forks } from "./forks.ts";
 import { describeProblem } from "./live_list.ts";
+import { segment } from "./paths.ts";
 import { Omissions, ReportView, useReport } from "./report_view.tsx";
 import { linkTo } from "./route.ts";
 
@@ -78,7 +79,7 @@ const factsOf = ({ nodes, parent, pods, source, time }: ForkInfo) =>
 
 function Other({ fork, send }: { readonly fork: ForkInfo; readonly send: Send }) {
   const { announce, session } = useShell();
-  const path = `forks/${encodeURIComponent(fork.name)}`;
+  const path = `forks/${segment(fork.name)}`;
   const visit = () =>
     session.json(`${FORKS}/${path}/link`, { method: "POST" }).then(
       ({ url }) => /^https:/.test(url) && open(url, "_blank", "noopener"),

@@ -6,10 +6,10 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { KubeObject } from "../../api/meta.ts";
 import { protocolsOf } from "../terminal/channels.ts";
 import { useBackKey, useShell } from "./context.ts";
-import { findResource, pathOf } from "./discovery.ts";
 import { plainText } from "./formats.ts";
 import { describeProblem } from "./live_list.ts";
 import { type Forward, type ForwardTarget, LOCAL } from "./local_features.ts";
+import { objectPath, PODS } from "./paths.ts";
 import { dataMessage, forwardPath, PORT_PROTOCOL, PortReader } from "./port_channel.ts";
 import { linkTo, type Route } from "./route.ts";
 
@@ -17,14 +17,14 @@ const MOST_CHARACTERS = 200_000;
 const FORWARDS = `${LOCAL}forwards`;
 
 export function ForwardPage({ route }: { readonly route: Route }) {
-  const { local, resources, session } = useShell();
+  const { local, session } = useShell();
   const [namespace = "", pod = ""] = route.parts;
   const [declared, setDeclared] = useState<readonly number[]>([]);
   const [chosen, setChosen] = useState<number | null>(null);
   const parent = linkTo("object", ["pods", namespace, pod]);
   useBackKey(parent);
   useEffect(() => {
-    session.json(pathOf(findResource(resources, "pods")!, namespace, pod))
+    Promise.try(() => session.json(objectPath(PODS, namespace, pod)))
       .then((found) => setDeclared(portsOf(found)), () => {});
   }, [namespace, pod]);
   const port = chosen ?? declared[0] ?? 80;

@@ -2,10 +2,11 @@
  * A list that follows the server: pages of rows, then one watch. Pauses while the tab is hidden, and
  * continues after lost connections and expired versions by itself.
  */
-import { type ApiResource, idOf, pathOf } from "./discovery.ts";
+import { type ApiResource, idOf } from "./discovery.ts";
 import { timeOfAge } from "./formats.ts";
 import { lastChange, type ManagedFields } from "./last_change.ts";
 import { TABLE } from "./media_types.ts";
+import { listPath } from "./paths.ts";
 import { type Row, RowView } from "./rows.ts";
 import { RequestProblem, type Session } from "./session.ts";
 import { type Sized, sizeOf } from "./usage_cells.ts";
@@ -216,7 +217,7 @@ export class LiveList {
       Object.entries({ fieldSelector, labelSelector, ...query }).filter(([, value]) => value !== "")
         .map(([name, value]) => [name, String(value)]),
     );
-    return `${pathOf(resource, namespace)}?${search}`;
+    return `${listPath(resource, namespace)}?${search}`;
   }
 
   async #load(signal: AbortSignal): Promise<void> {

@@ -1,6 +1,7 @@
 /** Follows the log of one container. Continues after its last line when the connection is back. */
 import { plainText } from "./formats.ts";
 import { describeProblem, linesOf } from "./live_list.ts";
+import { objectPath, PODS } from "./paths.ts";
 import { RequestProblem, type Session } from "./session.ts";
 import { pause, retryMillis } from "./while_visible.ts";
 
@@ -78,8 +79,8 @@ export class LogStream {
     const query = new URLSearchParams({ container, follow: "true", timestamps: "true" });
     if (this.#last === "") query.set("tailLines", String(this.tailLines));
     else query.set("sinceTime", this.#last.replace(/\.\d+/, ""));
-    const path = ["namespaces", namespace, "pods", pod].map(encodeURIComponent).join("/");
-    return `/api/v1/${path}/log?${query}`;
+    const path = objectPath(PODS, namespace, pod);
+    return `${path}/log?${query}`;
   }
 
   /** `sinceTime` has whole seconds, so the server repeats lines. */

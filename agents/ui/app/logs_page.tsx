@@ -5,10 +5,11 @@
  */
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { useBackKey, useLiveList, useShell } from "./context.ts";
-import { type ApiResource, findResource, pathOf } from "./discovery.ts";
+import { type ApiResource, findResource } from "./discovery.ts";
 import { describeProblem } from "./live_list.ts";
 import { type LogReader, type LogSource, LogStream } from "./log_stream.ts";
 import { LogView } from "./log_view.ts";
+import { objectPath } from "./paths.ts";
 import { linkTo, type Route } from "./route.ts";
 import type { Session } from "./session.ts";
 import { containersOf } from "./summary.tsx";
@@ -136,7 +137,7 @@ class Logbook implements LogReader {
 
   async #streamsOf(key: string, { name, namespace }: Pod): Promise<readonly LogStream[]> {
     try {
-      const pod = await this.session.json(pathOf(this.resource, namespace, name));
+      const pod = await this.session.json(objectPath(this.resource, namespace, name));
       const names = containersOf(pod).map((one) => one.name);
       for (const one of names) this.containers.add(one);
       this.problems.delete(key);

@@ -3,11 +3,12 @@ import { useEffect, useState } from "preact/hooks";
 import type { KubeObject } from "../../api/meta.ts";
 import { ActionBar } from "./action_bar.tsx";
 import { useBackKey, useLiveList, useNow, usePaced, useShell } from "./context.ts";
-import { findResource, idOf, pathOf } from "./discovery.ts";
+import { findResource, idOf } from "./discovery.ts";
 import { formatAge, toneOf } from "./formats.ts";
 import { exactly } from "./live_list.ts";
 import { ObjectText, type ObjectTextProps } from "./object_text.tsx";
 import { OwnerGraph } from "./owner_graph.tsx";
+import { isName, listPath, objectPath } from "./paths.ts";
 import { linkTo, type Route } from "./route.ts";
 import { askScheduler } from "./scheduler_client.ts";
 import { Summary } from "./summary.tsx";
@@ -18,24 +19,44 @@ type Place = Omit<ObjectTextProps, "version">;
 
 export function ObjectPage({ route }: { readonly route: Route }) {
   const { at, resources } = useShell();
-  const [id = "", namespace = "", name = ""] = route.parts;
+  const [id = "", ...rest] = route.parts;
   const resource = findResource(resources, id);
+  // A link that was written by hand can omit the `-` for no namespace.
+  const [namespace = "", name = ""] = resource?.isNamespaced ? rest : ["", rest[1] || rest[0]];
   useBackKey(linkTo("list", [id], { at, namespace }));
   if (resource === undefined) return <UnknownResource name={id} />;
+  if (!isName(name) || (resource.isNamespaced && !isName(namespace))) {
+    return (
+      <p class="problem" role="alert">
+        This link names no {resource.kind}. Choose one from{" "}
+        <a href={linkTo("list", [id], { at })}>the list</a>.
+      </p>
+    );
+  }
   const Content = at === "" ? Current : Earlier;
   return (
     <section class="object">
-      <header class="bar">
-        <h1>
-          <a href={linkTo("list", [idOf(resource)], { at })}>{resource.kind}</a>{" "}
-          {namespace && <small>{namespace}/</small>}
-          {name}
-        </h1>
-        <ActionBar resource={resource} rows={[{ namespace, name }]} isSelected={false} />
-      </header>
       <Content key={`${id}/${namespace}/${name}`} {...{ resource, namespace, name }} />
       <Events kind={resource.kind} {...{ namespace, name }} />
     </section>
+  );
+}
+
+/** Offers actions only for an object that was read. */
+function Heading(
+  { name, namespace, object, resource }: Place & { readonly object?: KubeObject | null },
+) {
+  const { at } = useShell();
+  const rows = object ? [{ namespace, name }] : [];
+  return (
+    <header class="bar">
+      <h1>
+        <a href={linkTo("list", [idOf(resource)], { at })}>{resource.kind}</a>{" "}
+        {namespace && <small>{namespace}/</small>}
+        {name}
+      </h1>
+      <ActionBar resource={resource} rows={rows} isSelected={false} />
+    </header>
   );
 }
 
@@ -48,11 +69,12 @@ function Current({ resource, namespace, name }: Place) {
   const { session } = useShell();
   const [object, setObject] = useState<KubeObject | null>(null);
   useEffect(() => {
-    session.json(pathOf(resource, namespace, name)).then(setObject, () => {});
+    session.json(objectPath(resource, namespace, name)).then(setObject, () => {});
   }, [version]);
   const node = { nodes: name, pods: object?.spec?.nodeName }[idOf(resource)];
   return (
     <>
+      <Heading {...{ resource, namespace, name, object }} />
       {object && <Summary object={object} />}
       {node && <UsageCharts {...{ name, namespace, node }} />}
       {object && <OwnerGraph {...{ object, resource }} />}
@@ -69,7 +91,7 @@ function Earlier({ resource, namespace, name }: Place) {
     let isCurrent = true;
     const read = async () => {
       const query = new URLSearchParams({ fieldSelector: `metadata.name=${name}`, ...exactly(at) });
-      const { apiVersion, items } = await session.json(`${pathOf(resource, namespace)}?${query}`);
+      const { apiVersion, items } = await session.json(`${listPath(resource, namespace)}?${query}`);
       if (items.length === 0) return { text: `${name} did not exist at revision ${at}.` };
       const object = { apiVersion, kind: resource.kind, ...items[0] };
       delete object.metadata.managedFields;
@@ -79,14 +101,15 @@ function Earlier({ resource, namespace, name }: Place) {
       .then((result) => isCurrent && setFound(result));
     return () => void (isCurrent = false);
   }, [at]);
-  if (found === null) return null;
-  const { object, text } = found;
-  if (object === undefined) return <p class="problem" role="status">{text}</p>;
+  const { object, text } = found ?? {};
   return (
     <>
-      <Summary object={object} />
-      <OwnerGraph {...{ object, resource }} />
-      <pre class="log" tabIndex={0} aria-label={`${resource.kind} ${name} as YAML`}>{text}</pre>
+      <Heading {...{ resource, namespace, name, object }} />
+      {object && <Summary object={object} />}
+      {object && <OwnerGraph {...{ object, resource }} />}
+      {object
+        ? <pre class="log" tabIndex={0} aria-label={`${resource.kind} ${name} as YAML`}>{text}</pre>
+        : text && <p class="problem" role="status">{text}</p>}
     </>
   );
 }

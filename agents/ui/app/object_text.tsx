@@ -5,10 +5,11 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useRules } from "./action_bar.tsx";
 import { useShell } from "./context.ts";
-import { type ApiResource, pathOf } from "./discovery.ts";
+import type { ApiResource } from "./discovery.ts";
 import { withoutManagedFields } from "./formats.ts";
 import { changedParts, lineDiff, mergeChanges } from "./line_diff.ts";
 import { describeProblem } from "./live_list.ts";
+import { objectPath } from "./paths.ts";
 import { allows } from "./permissions.ts";
 import { RequestProblem } from "./session.ts";
 import { YamlEditor } from "./yaml_editor.tsx";
@@ -67,7 +68,7 @@ function useObjectText({ resource, namespace, name, version }: ObjectTextProps) 
   const [text, setText] = useState("");
   const [problem, setProblem] = useState<string | null>(null);
   const [preview, setPreview] = useState<Preview | null>(null);
-  const path = pathOf(resource, namespace, name);
+  const path = objectPath(resource, namespace, name);
   const read = async () => withoutManagedFields(await session.text(path, { accept: YAML }));
   const load = async () => {
     const own = await read();

@@ -3,9 +3,10 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import type { KubeObject } from "../../api/meta.ts";
 import { isReady, nodeProblem, podProblem, type Problem } from "../../api/diagnose.ts";
 import { useLiveList, useNow, useShell } from "./context.ts";
-import { type ApiResource, findResource, pathOf } from "./discovery.ts";
+import { type ApiResource, findResource } from "./discovery.ts";
 import { formatAge, toneOf } from "./formats.ts";
 import { exactly, type LiveList } from "./live_list.ts";
+import { listPath } from "./paths.ts";
 import { RecentChanges, useDeployed, Workloads } from "./recent_changes.tsx";
 import { linkTo } from "./route.ts";
 import type { Row } from "./rows.ts";
@@ -117,7 +118,7 @@ function useProblems(
     let isCurrent = true;
     const read = async ({ created, name, namespace }: Row) => {
       const query = new URLSearchParams({ fieldSelector: `metadata.name=${name}`, ...exactly(at) });
-      const { items: [object] } = await session.json(`${pathOf(resource, namespace)}?${query}`);
+      const { items: [object] } = await session.json(`${listPath(resource, namespace)}?${query}`);
       const link = linkTo("object", [resource.plural, namespace, name]);
       return problemsOf(object).map((one) => ({ ...one, link, since: one.sinceMillis ?? created }));
     };

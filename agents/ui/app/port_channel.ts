@@ -4,14 +4,15 @@
  * Source: kubelet/pkg/cri/streaming/portforward/websocket.go (v1.36).
  */
 import type { ForwardTarget } from "./local_features.ts";
+import { objectPath, PODS } from "./paths.ts";
 
 export const PORT_PROTOCOL = "v4.channel.k8s.io";
 const [DATA, ERROR] = [0, 1];
 const GREETING_BYTES = 2;
 
 export function forwardPath({ namespace, pod, port }: ForwardTarget): string {
-  const path = ["namespaces", namespace, "pods", pod].map(encodeURIComponent).join("/");
-  return `/api/v1/${path}/portforward?ports=${port}`;
+  const path = objectPath(PODS, namespace, pod);
+  return `${path}/portforward?ports=${port}`;
 }
 
 export function dataMessage(bytes: Uint8Array): Uint8Array<ArrayBuffer> {

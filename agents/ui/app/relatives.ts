@@ -1,8 +1,9 @@
 /** Finds the owners of an object and the objects that it owns, by their owner references. */
 import type { KubeObject } from "../../api/meta.ts";
-import { type ApiResource, findResource, pathOf } from "./discovery.ts";
+import { type ApiResource, findResource } from "./discovery.ts";
 import { type Column, exactly } from "./live_list.ts";
 import { TABLE } from "./media_types.ts";
+import { listPath } from "./paths.ts";
 import { selectorText } from "./selectors.ts";
 import type { Session } from "./session.ts";
 
@@ -94,7 +95,7 @@ export class Relatives {
 
   #list(resource: ApiResource, namespace: string, selectors: Record<string, string>) {
     const query = new URLSearchParams({ ...selectors, limit: `${MOST_READ}`, ...exactly(this.at) });
-    const path = `${pathOf(resource, namespace)}?${query}`;
+    const path = `${listPath(resource, namespace)}?${query}`;
     const found = this.#read.get(path) ??
       this.session.json(path, { accept: TABLE }).then(listedIn).catch(() => []);
     this.#read.set(path, found);

@@ -1,5 +1,6 @@
 /** Returns a workload to its previous revision, as `kubectl rollout undo` does. */
-import { type ApiResource, pathOf } from "./discovery.ts";
+import type { ApiResource } from "./discovery.ts";
+import { listPath, objectPath } from "./paths.ts";
 import type { Session } from "./session.ts";
 
 const REVISION = "deployment.kubernetes.io/revision";
@@ -36,12 +37,11 @@ export async function rollBack(
   resource: ApiResource,
   { namespace, name }: { readonly namespace: string; readonly name: string },
 ): Promise<void> {
-  const path = pathOf(resource, namespace, name);
+  const path = objectPath(resource, namespace, name);
   const { metadata } = await session.json(path);
   const isDeployment = resource.plural === "deployments";
   const kept = isDeployment ? "replicasets" : "controllerrevisions";
-  const root = `/apis/apps/v1/namespaces/${encodeURIComponent(namespace)}`;
-  const { items } = await session.json(`${root}/${kept}`);
+  const { items } = await session.json(listPath({ ...resource, plural: kept }, namespace));
   const previous = previousOf(items, metadata.uid);
   if (previous === undefined) throw new Error("there is no earlier revision");
   await session.request(path, {

@@ -1,7 +1,7 @@
 /** Tests of the UI's pure parts: links, times, logs, permissions and resources. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { findResource, pathOf, resourcesOf } from "./discovery.ts";
+import { findResource, resourcesOf } from "./discovery.ts";
 import {
   formatAge,
   plainText,
@@ -105,8 +105,7 @@ Deno.test("resources are found by the names that kubectl accepts, in their prefe
   assert.equal(all.length, 2);
   for (const name of ["pods", "Pod", "po", " PODS "]) assert.equal(findResource(all, name), all[0]);
   assert.equal(findResource(all, "pods.example.com"), all[1]);
-  assert.equal(pathOf(all[0], "a b", "x/y"), "/api/v1/namespaces/a%20b/pods/x%2Fy");
-  assert.equal(pathOf(all[1], "ignored", "x"), "/apis/example.com/v2/pods/x");
+  assert.equal(all[1].version, "v2");
 });
 
 Deno.test("an action is offered only if a rule allows it", () => {

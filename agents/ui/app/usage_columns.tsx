@@ -1,8 +1,9 @@
 /** CPU and memory columns in the lists of pods and nodes: one request for all rows. */
 import { useEffect } from "preact/hooks";
 import { useShell } from "./context.ts";
-import { type ApiResource, pathOf } from "./discovery.ts";
+import type { ApiResource } from "./discovery.ts";
 import { type Column, type LiveList, MOST_SIZED } from "./live_list.ts";
+import { listPath } from "./paths.ts";
 import { usageCells, usagesOf } from "./usage_cells.ts";
 import { recordListed } from "./usage/kept_history.ts";
 import { whileVisible } from "./while_visible.ts";
@@ -37,7 +38,7 @@ export function useUsageColumns(
     list!.extend({ columns: USAGE_COLUMNS, cellsOf: () => usageCells(undefined, undefined) });
     void whileVisible(signal, async () => {
       try {
-        const { items } = await session.json(pathOf(metrics!, namespace), { signal });
+        const { items } = await session.json(listPath(metrics!, namespace), { signal });
         const usages = usagesOf(items);
         recordListed(usages);
         list!.extend({

@@ -3,6 +3,7 @@ import { ApiError } from "../../api/status.ts";
 import type { KubeList, KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import type { Client } from "../../client/client.ts";
+import { segment } from "../app/paths.ts";
 
 export class ApiReader implements Pick<Client, "get" | "list"> {
   readonly #token: string | null;
@@ -17,7 +18,8 @@ export class ApiReader implements Pick<Client, "get" | "list"> {
     resource: Resource,
     { namespace, name }: { readonly namespace?: string; readonly name: string },
   ): Promise<T> {
-    return this.#read(`${rootOf(resource)}/namespaces/${namespace}/${resource.plural}/${name}`);
+    const place = `namespaces/${segment(namespace ?? "")}`;
+    return this.#read(`${rootOf(resource)}/${place}/${resource.plural}/${segment(name)}`);
   }
 
   /** Reads each list once, so that two configurations are compared on the same state. */

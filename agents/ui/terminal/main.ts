@@ -5,6 +5,7 @@
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 import "@xterm/xterm/css/xterm.css";
+import { objectPath, PODS } from "../app/paths.ts";
 import { Session } from "../app/session.ts";
 import "./page.css";
 import { inputMessage, protocolsOf, readMessage, sizeMessage } from "./channels.ts";
@@ -26,8 +27,8 @@ fit.fit();
 function urlOf(): string {
   const query = new URLSearchParams({ stdin: "true", stdout: "true", tty: "true", container });
   for (const word of ["sh", "-c", SHELL]) query.append("command", word);
-  const path = ["namespaces", namespace, "pods", pod].map(encodeURIComponent).join("/");
-  return `${location.origin.replace(/^http/, "ws")}/api/v1/${path}/exec?${query}`;
+  const path = objectPath(PODS, namespace, pod);
+  return `${location.origin.replace(/^http/, "ws")}${path}/exec?${query}`;
 }
 
 /** The text of earlier sessions stays. */

@@ -3,6 +3,7 @@
  * GPU exporters and Prometheus. A source that is missing or forbidden is left out.
  */
 import type { KubeObject } from "../../../api/meta.ts";
+import { segment } from "../paths.ts";
 import { RequestProblem, type Session } from "../session.ts";
 import { usagesOf } from "../usage_cells.ts";
 import { ALL_MEASURES, type History, queryOf, type Subject, type Values } from "./measures.ts";
@@ -20,8 +21,6 @@ const GPU_PORT = 9400;
 const POINTS = 120;
 /** Four scrapes at Prometheus' usual interval. */
 const LEAST_WINDOW_SECONDS = 120;
-
-const segment = encodeURIComponent;
 
 async function listed(session: Session, plural: string, labels: readonly string[], fields = "") {
   const lists = await Promise.all(labels.map((labelSelector) => {
