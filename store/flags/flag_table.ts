@@ -94,7 +94,7 @@ export type ParsedFlags<Sections extends FlagSections> =
   | { readonly kind: "problems"; readonly problems: readonly string[] };
 
 export interface ParseOptions {
-  /** Names of the arguments that must be there beside flags. Default none. */
+  /** Names of the arguments that must be there beside flags; a last `NAME...` can repeat. */
   readonly operands?: readonly string[];
   /** A flag's value from elsewhere, by its first name; the command line wins. */
   readonly environment?: (name: string) => string | readonly string[] | undefined;
@@ -124,7 +124,8 @@ export function parseFlags<const Sections extends FlagSections>(
   }
   const missing = wanted.slice(operands.length);
   if (missing.length > 0) problems.push(`${missing.join(" ")} is missing`);
-  for (const word of operands.slice(wanted.length)) problems.push(`unexpected argument "${word}"`);
+  const extra = wanted.at(-1)?.endsWith("...") ? [] : operands.slice(wanted.length);
+  for (const word of extra) problems.push(`unexpected argument "${word}"`);
   if (problems.length > 0) return { kind: "problems", problems };
   return { kind: "values", values: values as FlagValues<Sections>, operands };
 }

@@ -56,6 +56,9 @@ Deno.test("an experiment gives the same files at once, in parts, and from a pack
       const resumed = await balsa(...experiment, "--part", "0/2", "--out", at("parts"));
       assert.match(resumed.stderr, /resuming: .* has 1 runs/);
       await balsaOk(...merge);
+      const files = [1, 2].map((it) => at(`parts/part-${it}-of-2.jsonl`));
+      await balsaOk("experiment", "merge", ...files, "--out", at("listed"));
+      assert.deepEqual(await readFiles(at("listed")), whole);
       assert.deepEqual(await readFiles(at("merged")), whole);
       await writeFiles(at("parts"), {
         "other.log": `${second.replace(/"experiment":"/, "$&x")}\n`,
