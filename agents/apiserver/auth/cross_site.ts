@@ -14,10 +14,19 @@ export function isForged(method: string, header: Header): boolean {
   const origin = header("origin");
   // Browsers send WebSocket handshakes of every site, and describe them by this header only.
   if (header("upgrade") !== undefined && origin !== undefined) {
-    return URL.parse(origin)?.host !== header("host");
+    return isBrowser(header) && URL.parse(origin)?.host !== header("host");
   }
   const site = header("sec-fetch-site");
   if (site === undefined || SAFE_SITES.has(site)) return false;
   const isLink = header("sec-fetch-mode") === "navigate" && method === "GET";
   return !isLink;
+}
+
+/**
+ * WebSocket libraries send an arbitrary origin, such as `http://localhost` in Kubernetes' own tests.
+ * A page can't remove any of these headers from a handshake.
+ */
+function isBrowser(header: Header): boolean {
+  return header("user-agent")?.startsWith("Mozilla/") === true ||
+    header("accept-language") !== undefined || header("sec-fetch-site") !== undefined;
 }
