@@ -31,10 +31,13 @@ export async function fitCommand(options: FitOptions): Promise<0 | 1> {
     name,
     text: await readTextFile(name),
   })));
-  const saved = await savedCluster(options);
-  const fits = saved === null
-    ? await fitLive(files, options)
-    : await fitManifests(saved, files, options.namespace ?? "default");
+  const fits = await savedCluster(options).then((saved) =>
+    saved === null
+      ? fitLive(files, options)
+      : fitManifests(saved, files, options.namespace ?? "default")
+  ).catch((error) => {
+    throw error instanceof SyntaxError ? new StartupError(error.message) : error;
+  });
   console.log(options.output === "json" ? JSON.stringify(fits, null, 2) : formatFits(fits));
   return fits.every(({ placements, wanted }) => placements.length === wanted) ? 0 : 1;
 }
@@ -62,7 +65,7 @@ export async function fitInto(
   return await fitManifests(await liveCluster(client), files, namespace);
 }
 
-/** Errors: rejects with StartupError, ApiError. */
+/** Errors: rejects with StartupError, ApiError, SyntaxError. */
 export async function fitManifests(
   cluster: FitCluster,
   files: readonly ManifestFile[],

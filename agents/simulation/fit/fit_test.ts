@@ -4,9 +4,10 @@
 import assert from "node:assert/strict";
 import { EMPTY_SPEC } from "../../../scheduler/mod.ts";
 import { encodeNode } from "../../kube_scheduler/encode.ts";
+import { StartupError } from "../../machine/startup_error.ts";
 import type { RecordedEvent } from "../recording/format.ts";
 import { atItsEnd, savedCluster } from "./clusters.ts";
-import { fitManifests } from "./command.ts";
+import { fitCommand, fitManifests } from "./command.ts";
 import { formatFits } from "./format_fits.ts";
 
 const node = (name: string, cpu: string, labels = {}, spec = {}) => ({
@@ -132,4 +133,22 @@ Deno.test("a file without nodes is rejected", async () => {
   const asked = savedCluster({ manifests: [path], snapshot: null, recording: null });
   await assert.rejects(asked, /they contain no Node/);
   await Deno.remove(path);
+});
+
+Deno.test("a YAML error in the pods or the cluster is reported with its file and line", async () => {
+  const directory = await Deno.makeTempDir();
+  const [good, bad] = [`${directory}/good.json`, `${directory}/bad.yaml`];
+  try {
+    await Deno.writeTextFile(good, CLUSTER);
+    await Deno.writeTextFile(bad, "apiVersion: v1\nkind: Pod\nmetadata:\n\tname: x\n");
+    const unset = { snapshot: null, recording: null, kubeconfig: null, namespace: null };
+    for (const [file, cluster] of [[bad, good], [good, bad]]) {
+      await assert.rejects(
+        fitCommand({ ...unset, files: [file], manifests: [cluster], output: "table" }),
+        (error) => error instanceof StartupError && /bad.yaml: yaml: line 4/.test(error.message),
+      );
+    }
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
 });
