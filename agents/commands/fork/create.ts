@@ -5,18 +5,26 @@ import { FORK_NAME, NAME_RULE } from "../../simulation/fork/fork_files.ts";
 import { findSource, type SourceFlags } from "../../simulation/fork/remote.ts";
 import type { Source } from "../../simulation/fork/sources.ts";
 import { startCommand } from "../../up/machine/start_command.ts";
-import { defineCommand, type ExitCode } from "../command.ts";
+import { type Command, defineCommand, type ExitCode } from "../command.ts";
 import { checkSource, SOURCE_FLAGS } from "./flags.ts";
 
 /** Set for the background process, whose first line of output is the result as JSON. */
 const IN_BACKGROUND = "BALSA_FORK_IN_BACKGROUND";
 
-export const command = defineCommand({
+/**
+ * For a shell that evaluates the output. The path can't be opened, so clients fail; for a file that
+ * is only missing, they would use their default cluster.
+ */
+const AFTER_FAILURE = "export KUBECONFIG=/dev/null/balsa-fork-failed; false";
+
+const create = defineCommand({
   description:
     "Copies a cluster into a simulation with the real API server, controllers and scheduler, and\n" +
     "prints the kubeconfig for it. Works with any Kubernetes cluster, and only reads it. The fork's\n" +
     "clock stands still until balsa fork advance; it runs in the background until balsa fork discard.\n" +
-    'Example: eval "$(balsa fork)"; kubectl drain node-7; balsa fork advance 2h; balsa fork diff',
+    "If it fails within eval, it sets KUBECONFIG to a path that kubectl rejects. The context has the\n" +
+    "fork's name: with --context, kubectl can't reach the original by mistake.\n" +
+    'Example: eval "$(balsa fork --name my-fork)" && kubectl --context my-fork drain node-7',
   sections: {
     "Cluster": SOURCE_FLAGS,
     "Flags": {
@@ -44,6 +52,19 @@ export const command = defineCommand({
     return 0;
   },
 });
+
+export const command: Command = {
+  ...create,
+  async run(name, args) {
+    let code: ExitCode = 1;
+    try {
+      return code = await create.run(name, args);
+    } finally {
+      const isEvaluated = !Deno.stdout.isTerminal() && Deno.env.get(IN_BACKGROUND) === undefined;
+      if (code !== 0 && isEvaluated) console.log(AFTER_FAILURE);
+    }
+  },
+};
 
 async function serve(source: Source, name: string | null, isQuiet: boolean): Promise<ExitCode> {
   const { serveFork } = await import("../../simulation/fork/serve.ts" as string);

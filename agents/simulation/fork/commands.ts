@@ -1,8 +1,8 @@
 /** The commands for forks that run. Errors: all reject with StartupError, ApiError. */
-import { formatAge, parseMillis } from "../../api/time.ts";
+import { parseMillis } from "../../api/time.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { ADVANCE_RULE, parseAdvance } from "./duration.ts";
-import { forkNames, forksDirectory, kubeconfigPath } from "./fork_files.ts";
+import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
+import { forkNames, forksDirectory, keysPath, kubeconfigPath } from "./fork_files.ts";
 import {
   counted,
   formatColumns,
@@ -12,6 +12,9 @@ import {
 } from "./format_report.ts";
 import { chooseFork, openFork, type RemoteFork } from "./remote.ts";
 import type { ForkDiff, ForkInfo } from "./reports.ts";
+
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+const REPEAT_MILLIS = 200;
 
 /** What a user needs to work with a new fork; a shell can evaluate `command`. */
 export function describeFork(info: ForkInfo, link: string): { text: string; command: string } {
@@ -23,7 +26,7 @@ export function describeFork(info: ForkInfo, link: string): { text: string; comm
     counted(pods, "pod"),
     `\n${formatOmissions(omissions)}\n`,
     `  browser  ${link}`,
-    "  next     kubectl …; balsa fork advance 2h; balsa fork diff; balsa fork discard",
+    `  next     kubectl --context ${name} …; balsa fork advance 2h; balsa fork diff; balsa fork discard`,
   ].join("\n");
   return { text, command: `export KUBECONFIG=${word}` };
 }
@@ -36,13 +39,30 @@ export async function forkOfFork(parent: RemoteFork, name: string | null): Promi
   console.log(command);
 }
 
-export async function advanceCommand(name: string | null, duration: string): Promise<void> {
+/** @returns 1 if a signal stopped the clock */
+export async function advanceCommand(name: string | null, duration: string): Promise<0 | 1> {
   if (parseAdvance(duration) === null) {
     throw new StartupError(`${JSON.stringify(duration)} ${ADVANCE_RULE}`);
   }
   const fork = await openFork(await chooseFork(name));
-  const info = await fork.call<ForkInfo>("POST", "advance", { duration });
-  console.log(`${info.name} is at ${info.time}, ${passedOf(info)} after it was forked`);
+  let stopping: ReturnType<typeof setInterval> | undefined;
+  const stop = () => {
+    // Repeated, because it can arrive before the request that it ends.
+    stopping ??= setInterval(() => fork.call("DELETE", "advance").catch(() => {}), REPEAT_MILLIS);
+    if (++signals > 2) Deno.exit(1);
+  };
+  // `timeout` sends its signal twice; a third one ends the wait for a fork that does not respond.
+  let signals = 0;
+  for (const signal of SIGNALS) Deno.addSignalListener(signal, stop);
+  try {
+    const info = await fork.call<ForkInfo>("POST", "advance", { duration });
+    const state = signals === 0 ? "is" : "was stopped";
+    console.log(`${info.name} ${state} at ${info.time}, ${passedOf(info)} after it was forked`);
+    return signals === 0 ? 0 : 1;
+  } finally {
+    clearInterval(stopping);
+    for (const signal of SIGNALS) Deno.removeSignalListener(signal, stop);
+  }
 }
 
 export async function diffCommand(
@@ -82,17 +102,23 @@ export async function discardCommand(wanted: string | null, isAll: boolean): Pro
   const directory = forksDirectory();
   const existing = await forkNames(directory);
   for (const name of isAll ? existing : [await chooseFork(wanted)]) {
+    let fork: RemoteFork | undefined;
     try {
-      await (await openFork(name)).call("DELETE", `forks/${name}`);
+      fork = await openFork(name);
+      await fork.call("DELETE", `forks/${name}`);
     } catch (error) {
       if (!(error instanceof StartupError) || !existing.includes(name)) throw error;
       // Its process has ended.
       await Deno.remove(kubeconfigPath(directory, name));
+      const token = fork?.options.token;
+      if (typeof token === "string") {
+        await Deno.remove(keysPath(directory, token), { recursive: true }).catch(() => {});
+      }
     }
     console.log(`discarded ${name}`);
   }
 }
 
 function passedOf({ time, createdAt }: ForkInfo): string {
-  return formatAge(parseMillis(time) - parseMillis(createdAt));
+  return formatPassed(parseMillis(time) - parseMillis(createdAt));
 }

@@ -74,6 +74,21 @@ function withReplacements(pairs: readonly Pair<Pod>[]): Pair<Pod>[] {
   const result = pairs.filter(({ before, after }) => before && after);
   const gone = new Set(pairs.flatMap(({ before, after }) => after ? [] : [before!]));
   const added = new Set(pairs.flatMap(({ before, after }) => before ? [] : [after!]));
+  // Two forks run the same Job with pods of different names.
+  const resultOf = (pod: Pod) => {
+    const owner = pod.metadata.ownerReferences?.[0];
+    return owner && isFinished(pod)
+      ? `${pod.metadata.namespace}/${owner.name} ${pod.status!.phase}`
+      : "";
+  };
+  const results = Map.groupBy(gone, resultOf);
+  results.delete("");
+  for (const after of added) {
+    const before = results.get(resultOf(after))?.pop();
+    if (before === undefined) continue;
+    gone.delete(before);
+    added.delete(after);
+  }
   const byNode = (pod: Pod) => workloadOf(pod) && `${workloadOf(pod)} ${pod.spec.nodeName}`;
   for (const keyOf of [nameOf, byNode, workloadOf]) {
     const candidates = Map.groupBy([...gone].filter((pod) => !isFinished(pod)), keyOf);
@@ -144,7 +159,8 @@ function objectChange({ before, after }: Pair<KubeObject>): ObjectChange[] {
 const LONGEST_VALUE = 60;
 
 function changedFields(old: unknown, next: unknown, path: string, hasValues: boolean): string[] {
-  if (equalJson(old, next)) return [];
+  // The labels with a Job's UID differ between any two forks.
+  if (equalJson(old, next) || path.endsWith("controller-uid")) return [];
   const isNested = (value: unknown) => typeof value === "object" || value === undefined;
   if (isNested(old) && isNested(next)) {
     const [a, b] = [old ?? {}, next ?? {}] as Record<string, unknown>[];

@@ -11,3 +11,11 @@ export function parseAdvance(text: string): number | null {
   const millis = Number(days ?? 0) * DAY_MILLIS + (parseDuration(rest || "0") ?? NaN) / 1e6;
   return millis <= 31 * DAY_MILLIS ? Math.round(millis) : null;
 }
+
+/** Whole seconds, such as `1d2h5m` or `0s`. */
+export function formatPassed(millis: number): string {
+  const seconds = Math.floor(millis / 1000);
+  const parts = [seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60, seconds % 60];
+  return parts.map((part, at) => part < 1 ? "" : `${Math.floor(part)}${"dhms"[at]}`).join("") ||
+    "0s";
+}

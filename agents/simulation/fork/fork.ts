@@ -78,6 +78,7 @@ export class Fork {
   #mustRestart = false;
   #turn: Promise<unknown> = Promise.resolve();
   #isClosed = false;
+  #interruptions = 0;
 
   /** @param pkiDirectory keys of the API server; forks can share them */
   constructor(origin: Origin, image: Image, pkiDirectory: string) {
@@ -156,20 +157,27 @@ export class Fork {
 
   /** Runs the cluster for a virtual time. */
   advance(millis: number): Promise<void> {
+    const interruptions = this.#interruptions;
+    const isStopped = () => this.#isClosed || this.#interruptions !== interruptions;
     return this.#change(async ({ store }) => {
       const endMillis = this.nowMillis + millis;
       const clock = this.#clock;
-      while (!this.#isClosed && clock.nowMillis() < endMillis) {
+      while (!isStopped() && clock.nowMillis() < endMillis) {
         const hourMillis = (Math.floor(clock.nowMillis() / EVENT_MILLIS) + 1) * EVENT_MILLIS;
         const untilMillis = Math.min(hourMillis, endMillis);
-        while (!this.#isClosed && clock.nextMillis <= untilMillis) await clock.tick();
-        if (this.#isClosed) return;
+        while (!isStopped() && clock.nextMillis <= untilMillis) await clock.tick();
+        if (isStopped()) break;
         await clock.advance(untilMillis - clock.nowMillis());
         if (untilMillis < hourMillis) break;
         store.expire(storagePrefix(events), hourMillis - EVENT_MILLIS);
       }
-      await clock.advance(0);
+      if (!this.#isClosed) await clock.advance(0);
     });
+  }
+
+  /** Ends the calls of `advance` that run or wait, at the time that they have reached. */
+  interrupt(): void {
+    this.#interruptions++;
   }
 
   /** Ends a running `advance`, and all watches. */

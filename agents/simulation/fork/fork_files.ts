@@ -2,6 +2,7 @@
  * The kubeconfigs of a user's forks: the only files that describe them. They contain an address and
  * a token, and nothing of the cluster.
  */
+import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
 import { formatYaml } from "../../api/text/yaml.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -21,6 +22,11 @@ export function forksDirectory(): string {
 
 export function kubeconfigPath(directory: string, name: string): string {
   return join(directory, name + SUFFIX);
+}
+
+/** The directory with the keys of the process whose forks have a token. */
+export function keysPath(directory: string, token: string): string {
+  return join(directory, `keys-${createHash("sha256").update(token).digest("hex").slice(0, 16)}`);
 }
 
 /** The names of all forks, running or not. */

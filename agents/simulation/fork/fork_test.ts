@@ -241,3 +241,15 @@ Deno.test("every format of a diff has the omissions, no values of Secrets, and t
       assert(!text.includes(format === "html" ? "<b>" : "\x1b"), format);
     }
   }));
+
+Deno.test("Jobs that ran in both of two forks are no difference", () =>
+  withFork([...NODES, cronJob("report", "30 * * * *")], async (fork, keep) => {
+    const other = keep(await fork.fork());
+    await send(other, "PATCH", "/api/v1/nodes/a", { metadata: { labels: { x: "y" } } });
+    await send(other, "POST", "/api/v1/namespaces", { metadata: { name: "shop" } });
+    for (const it of [fork, other]) await it.advance(HOUR_MILLIS);
+    const [[first], [second]] = [await podsIn(fork), await podsIn(other)];
+    assert.notEqual(first.metadata.uid, second.metadata.uid);
+    const { pods, objects } = diffImages(await fork.image(), await other.image());
+    assert.deepEqual([pods, objects.filter(({ kind }) => kind === "Job")], [[], []]);
+  }));

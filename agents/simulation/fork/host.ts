@@ -1,7 +1,7 @@
 /** The forks of one process. Each has a port of 127.0.0.1 and a kubeconfig; all share one token. */
 import { createHash, timingSafeEqual } from "node:crypto";
 import { nodes, pods } from "../../api/resources.ts";
-import { alreadyExists, ApiError, badRequest, internalError, notFound } from "../../api/status.ts";
+import { ApiError, badRequest, internalError, notFound } from "../../api/status.ts";
 import { formatTime } from "../../api/time.ts";
 import { Authenticator, type TokenSource } from "../../apiserver/auth/authenticate.ts";
 import { ANONYMOUS } from "../../apiserver/auth/authorize.ts";
@@ -58,14 +58,14 @@ export class ForkHost implements Forks {
       names: [ADDRESS, "localhost"],
       ...validity,
     });
-    await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
-    const pkiDirectory = await Deno.makeTempDir({ prefix: "balsa-fork-" });
-    return new ForkHost(directory, pkiDirectory, { ca: authority.certificate, server });
+    const host = new ForkHost(directory, { ca: authority.certificate, server });
+    await Deno.mkdir(host.pkiDirectory, { recursive: true, mode: 0o700 });
+    return host;
   }
 
-  private constructor(directory: string, pki: string, tls: { ca: string; server: PemPair }) {
+  private constructor(directory: string, tls: { ca: string; server: PemPair }) {
     this.#directory = directory;
-    this.pkiDirectory = pki;
+    this.pkiDirectory = files.keysPath(directory, this.#token);
     this.#tls = tls;
   }
 
@@ -81,7 +81,12 @@ export class ForkHost implements Forks {
       throw badRequest(`this cluster has ${MOST_FORKS} forks already; discard some`);
     }
     const name = await files.reserveName(this.#directory, wanted);
-    if (name === null) throw alreadyExists(FORKS, wanted!);
+    if (name === null) {
+      throw new StartupError(
+        `there is already a fork "${wanted}"`,
+        "discard it, or choose another name",
+      );
+    }
     const { ca, server } = this.#tls;
     const listener = await listen({
       ...{ bindAddress: ADDRESS, port: 0, server, clientCa: ca },

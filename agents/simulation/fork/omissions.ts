@@ -12,6 +12,12 @@ export interface Gaps {
   readonly schedulers: readonly string[];
 }
 
+/** The resources that decide most about where pods can run, in the order of their importance. */
+export const DECISIVE: readonly Resource[] = [
+  ...[rows.disruptionBudgets, rows.persistentVolumeClaims, rows.persistentVolumes],
+  ...[rows.replicaSets, rows.statefulSets, rows.jobs, rows.storageClasses, rows.csiNodes],
+];
+
 export function omissionsOf(
   objects: ReadonlyMap<Resource, readonly KubeObject[]>,
   { denied, schedulers }: Gaps,
@@ -41,8 +47,9 @@ export function omissionsOf(
     what: "Secrets, Events, endpoints and aggregated APIs",
     effect: "they are not read; a pod starts even if its Secret is missing",
   }];
+  const ranked = new Set([...DECISIVE.filter((it) => denied.includes(it)), ...denied]);
   const unread = {
-    what: `objects that could not be read${here(denied.map(resourceName))}`,
+    what: `objects that could not be read${here([...ranked].map(resourceName))}`,
     effect: "their rules don't apply, and pods that they own are not replaced",
   };
   const unknown = {

@@ -71,7 +71,7 @@ export interface Move {
 }
 
 export interface Blocker {
-  readonly kind: "annotation" | "controlPlane" | "noController" | "budget" | "noNode";
+  readonly kind: "annotation" | "controlPlane" | "noController" | "pinned" | "budget" | "noNode";
   /** "" = the node itself. */
   readonly pod: string;
   readonly message: string;

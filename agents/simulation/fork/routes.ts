@@ -2,7 +2,7 @@
 import * as z from "zod";
 import { badRequest, unknownPath } from "../../api/status.ts";
 import { objectsIn } from "../../api/text/manifest_objects.ts";
-import { formatAge } from "../../api/time.ts";
+import { formatTime } from "../../api/time.ts";
 import {
   type ApiRequest,
   type ApiResponse,
@@ -13,7 +13,7 @@ import { adviseNodes } from "../advise/nodes.ts";
 import { parsePrices } from "../advise/prices.ts";
 import { adviseStart } from "../advise/start.ts";
 import { diffImages, reportDiff } from "./diff.ts";
-import { ADVANCE_RULE, parseAdvance } from "./duration.ts";
+import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
 import type { Fork } from "./fork.ts";
 import type { Image } from "./image.ts";
 import type { ForkInfo, Report } from "./reports.ts";
@@ -91,6 +91,10 @@ async function answer(request: ApiRequest, forks: Forks, subject: Subject): Prom
   if (route === "GET diff") {
     return await diff(forks, subject, new URLSearchParams(request.query).get("against"));
   }
+  if (route === "DELETE advance") {
+    subject.fork.interrupt();
+    return {};
+  }
   if (route !== "POST advance") throw unknownPath();
   const millis = parseAdvance(checked(z.strictObject({ duration: z.string() }), body()).duration);
   if (millis === null) throw badRequest(`duration ${ADVANCE_RULE}`);
@@ -106,9 +110,10 @@ async function diff(
   const after = await fork.image();
   const before = against ? await forks.imageOf(against) : fork.start;
   const { parent, source } = forks.info(name);
-  const passed = formatAge(after.nowMillis - fork.start.nowMillis);
+  const passed = formatPassed(after.nowMillis - fork.start.nowMillis);
   const title = against
-    ? `Fork ${name}, compared with fork ${against}`
+    ? `Fork ${name} at ${formatTime(after.nowMillis)}, compared with fork ${against} at ` +
+      formatTime(before.nowMillis)
     : `Fork ${name} after ${passed}, compared with ${parent ?? source} when it was forked`;
   return reportDiff(diffImages(before, after), title, fork.origin.omissions);
 }
