@@ -1,6 +1,8 @@
 /** `balsa advise apply`: applies manifests to a temporary fork, and follows the rollouts. */
 import { Buffer } from "node:buffer";
-import type { KubeObject } from "../../api/meta.ts";
+import type { KubeObject, ManagedFieldsEntry } from "../../api/meta.ts";
+import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
+import { EMPTY_SET, formatFields, parseFields, union } from "../../api/patch/apply/field_set.ts";
 import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions, namespaces } from "../../api/resources.ts";
 import { badRequest } from "../../api/status.ts";
@@ -29,6 +31,16 @@ const STALL_MILLIS = 11 * 60_000;
 const LIMIT_MILLIS = 2 * 3_600_000;
 /** Kinds that other objects need. */
 const FIRST = [namespaces.kind, customResourceDefinitions.kind, "PriorityClass"];
+
+const QUERY = "fieldManager=kubectl&fieldValidation=Strict";
+const CREATE = { method: "POST", type: "application/json", query: QUERY };
+const APPLY = {
+  method: "PATCH",
+  type: "application/apply-patch+yaml",
+  query: `${QUERY}&force=true`,
+};
+const TRY_APPLY = { ...APPLY, query: "fieldManager=kubectl&force=true&dryRun=All" };
+const MERGE = { method: "PATCH", type: "application/merge-patch+json", query: QUERY };
 
 /**
  * @param fork is closed afterwards
@@ -84,20 +96,62 @@ async function apply(fork: Fork, given: KubeObject, fallback: string): Promise<A
     ...namespace === "" ? [] : ["namespaces", namespace],
     ...name === "" ? [resource.plural] : [resource.plural, name],
   ];
-  const type = name === "" ? "application/json" : "application/apply-patch+yaml";
-  const { status, body } = await fork.handle({
-    method: name === "" ? "POST" : "PATCH",
-    path: `/${parts.map(encodeURIComponent).join("/")}`,
-    query: `fieldManager=kubectl&fieldValidation=Strict${name === "" ? "" : "&force=true"}`,
-    header: (header) => header === "content-type" ? type : undefined,
-    body: encodeUtf8(JSON.stringify(given)),
-    user: FORK_USER,
-  });
-  if (body.kind !== "bytes") throw new Error(`unexpected response to the write of ${object}`);
-  const answer = JSON.parse(Buffer.from(body.bytes).toString());
+  const path = `/${parts.map(encodeURIComponent).join("/")}`;
+  const live = fork.entries.get(storageKey(storagePrefix(resource), namespace, name));
+  if (live !== undefined) await adoptClientSideFields(fork, path, decodeEntry(live));
+  const { status, answer } = await write(fork, name === "" ? CREATE : APPLY, path, given);
   if (status >= 300) return { object, message: answer.message };
   const key = storageKey(storagePrefix(resource), namespace, answer.metadata.name);
   return { object: `${kind} ${nameOf(answer)}`, key };
+}
+
+/**
+ * Gives the fields of a client-side `kubectl apply` to the server-side manager, as kubectl does.
+ * Otherwise fields that the manifest no longer has would stay.
+ */
+async function adoptClientSideFields(fork: Fork, path: string, live: KubeObject): Promise<void> {
+  const { annotations, managedFields: entries = [] } = live.metadata;
+  const isOwn = (it: ManagedFieldsEntry) => it.manager === "kubectl" && it.operation === "Apply";
+  const isClientSide = (it: ManagedFieldsEntry) =>
+    it.operation === "Update" && !it.subresource &&
+    JSON.stringify(it.fieldsV1 ?? {}).includes(`"f:${LAST_APPLIED}"`);
+  const last = annotations?.[LAST_APPLIED];
+  let earlier = entries.find(isClientSide);
+  if (earlier === undefined && last !== undefined && !entries.some(isOwn)) {
+    // `kubectl get -o yaml` omits the managers; the annotation has the same fields.
+    const { answer } = await write(fork, TRY_APPLY, path, last);
+    earlier = answer.metadata?.managedFields?.find(isOwn);
+  }
+  if (earlier === undefined) return;
+  const own = [earlier, ...entries.filter(isOwn)].map((it) =>
+    parseFields(it.fieldsV1) ?? EMPTY_SET
+  );
+  const managedFields = [
+    ...entries.filter((it) => it !== earlier && !isOwn(it)),
+    {
+      ...earlier,
+      manager: "kubectl",
+      operation: "Apply",
+      fieldsV1: formatFields(own.reduce(union)),
+    },
+  ];
+  await write(fork, MERGE, path, { metadata: { managedFields } });
+}
+
+/** @param content an object, or its JSON */
+async function write(
+  fork: Fork,
+  { method, type, query }: typeof CREATE,
+  path: string,
+  content: unknown,
+) {
+  const { status, body } = await fork.handle({
+    ...{ method, path, query, user: FORK_USER },
+    header: (header) => header === "content-type" ? type : undefined,
+    body: encodeUtf8(typeof content === "string" ? content : JSON.stringify(content)),
+  });
+  if (body.kind !== "bytes") throw new Error(`unexpected response to the write of ${path}`);
+  return { status, answer: JSON.parse(Buffer.from(body.bytes).toString()) };
 }
 
 async function customResource(fork: Fork, object: KubeObject): Promise<Resource | undefined> {
@@ -149,8 +203,11 @@ function reportOf(
   const pending = pods.filter(({ change }) => change === "pending").length;
   const inState = (wanted: Rollout["state"]) =>
     rollouts.filter(({ state }) => state === wanted).length;
+  const violated = budgets.filter(({ message }) => message.startsWith("violated")).length;
+  const [verdict, joint] = advice.succeeds ? ["succeeds", "but"] : ["does not succeed", "and"];
+  const violation = `, ${joint} violates ${counted(violated, "disruption budget")}`;
   const summary = [
-    advice.succeeds ? "The change succeeds." : "The change does not succeed.",
+    `The change ${verdict}${violated > 0 ? violation : ""}.`,
     `${counted(rejected.length, "object")} rejected; ${inState("complete")} of ` +
     `${counted(rollouts.length, "rollout")} complete, ${inState("stalled")} stalled; ` +
     `${counted(pending, "pod")} without a node, ${evicted.length} evicted.`,

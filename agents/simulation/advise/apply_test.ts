@@ -1,7 +1,8 @@
 /** Tests of the advice about a change. */
 import assert from "node:assert/strict";
-import { budget, deployment, node, podSpec, withFork } from "../../../tests/fork_objects.ts";
+import { budget, deployment, node, podSpec, send, withFork } from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
 import type { ApplyAdvice } from "../fork/reports.ts";
 import { adviseApply } from "./apply.ts";
 
@@ -18,11 +19,12 @@ async function adviceFor(cluster: KubeObject[], change: KubeObject[]): Promise<A
 
 Deno.test("a rollout that fits completes, and reaches a budget that it ignores", async () => {
   const more = { minReadySeconds: 60, strategy: { type: "Recreate" } };
-  const { succeeds, rollouts: [rollout], budgets, pods } = await adviceFor(
+  const { succeeds, rollouts: [rollout], budgets, pods, report } = await adviceFor(
     [deployment("web", 4, podSpec(1), more), budget("web", { minAvailable: 3 })],
     [deployment("web", 4, podSpec(1, {}, "app:2"), more)],
   );
   assert(succeeds);
+  assert.equal(report.summary[0], "The change succeeds, but violates 1 disruption budget.");
   assert(
     rollout.state === "complete" && rollout.seconds! >= 60 && rollout.seconds! < 70,
     JSON.stringify(rollout),
@@ -74,4 +76,22 @@ Deno.test("preempted pods and rejected objects are named; objects are created in
   assert.match(evicted[0].object, /^default\/web-/);
   assert.match(rejected[0].message, /spec.replicas: Invalid value/);
   assert.match(rejected[1].message, /no kind Widget/);
+});
+
+Deno.test("fields of a client-side apply are removed if the manifest lacks them", async () => {
+  const old = deployment("web", 2, podSpec(2));
+  const annotations = { [LAST_APPLIED]: JSON.stringify(old) };
+  const applied = { ...old, metadata: { name: "web", annotations } };
+  const containers = [{ name: "web", image: "app:2", resources: { requests: { cpu: "3" } } }];
+  const change = [
+    deployment("web", 2, { containers }, { strategy: { rollingUpdate: { maxUnavailable: 1 } } }),
+  ];
+  const withoutManagers = await adviceFor([applied], change);
+  assert(withoutManagers.succeeds, JSON.stringify(withoutManagers.report.sections));
+  await withFork(NODES, async (fork) => {
+    const path = "/apis/apps/v1/namespaces/default/deployments";
+    await send(fork, "POST", `${path}?fieldManager=kubectl-client-side-apply`, applied);
+    const { succeeds, report } = await adviseApply(await fork.fork(), change, "default");
+    assert(succeeds, JSON.stringify(report.sections));
+  });
 });

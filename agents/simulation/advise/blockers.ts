@@ -63,11 +63,15 @@ export function budgetFinder(budgets: readonly PodDisruptionBudget[]) {
   };
 }
 
-/** @param pods all pods of the node */
+/**
+ * @param pods all pods of the node
+ * @param pinning UIDs of the controllers whose template has a nodeName
+ */
 export function blockersOf(
   node: KubeObject,
   pods: readonly Pod[],
   budgetsOf: ReturnType<typeof budgetFinder>,
+  pinning: ReadonlySet<string>,
 ): Blocker[] {
   const blockers = annotationBlockers(node, ON_NODES, "");
   if (CONTROL_PLANE.some((label) => node.metadata.labels?.[label] !== undefined)) {
@@ -77,7 +81,12 @@ export function blockersOf(
     const name = nameOf(pod);
     blockers.push(...annotationBlockers(pod, ON_PODS, name));
     if (!isEvictedByDrain(pod)) continue;
-    if (controllerOf(pod) === undefined && pod.metadata.annotations?.[SAFE_TO_EVICT] !== "true") {
+    const owner = controllerOf(pod);
+    if (owner !== undefined && pinning.has(owner.uid)) {
+      const message = `the template of ${owner.kind} ${owner.name} sets nodeName`;
+      blockers.push({ kind: "pinned", pod: name, message });
+    }
+    if (owner === undefined && pod.metadata.annotations?.[SAFE_TO_EVICT] !== "true") {
       blockers.push({ kind: "noController", pod: name, message: "no controller would replace it" });
     }
     const verdict = evaluateEviction(pod, isPastBudgets(pod) ? [] : budgetsOf(pod), 0);

@@ -39,7 +39,14 @@ export async function applyCommand(flags: Flags & { files: readonly string[] }):
       ? await new Response(Deno.stdin.readable).text()
       : await readTextFile(file);
     try {
-      for (const { object } of objectsIn(file, text)) documents.push(JSON.stringify(object));
+      for (const { object } of objectsIn(file, text)) {
+        const { name, namespace } = object.metadata ?? {};
+        if (namespace && flags.namespace && namespace !== flags.namespace) {
+          const problem = `${file}: ${object.kind} ${name} is in the namespace ${namespace}`;
+          throw new StartupError(problem, `omit --namespace ${flags.namespace}`);
+        }
+        documents.push(JSON.stringify(object));
+      }
     } catch (error) {
       throw error instanceof SyntaxError ? new StartupError(error.message) : error;
     }

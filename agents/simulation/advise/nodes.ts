@@ -1,13 +1,16 @@
 /** `balsa advise nodes`: which nodes can be removed, alone and together, and what that saves. */
 import type { KubeObject } from "../../api/meta.ts";
-import { disruptionBudgets, nodes } from "../../api/resources.ts";
+import * as rows from "../../api/resources.ts";
+import { badRequest } from "../../api/status.ts";
 import type { Pod, PodDisruptionBudget } from "../../api/types.ts";
+import { resourceName } from "../../client/informer_set.ts";
 import { type ClusterSnapshot, readSnapshot } from "../../kube_scheduler/explain/cluster.ts";
 import { counted, listed, section } from "../fork/format_report.ts";
 import { type Image, listingOf, nameOf, type Origin } from "../fork/image.ts";
+import { DECISIVE } from "../fork/omissions.ts";
 import type { Move, NodesAdvice, Removal, RemovalStep, Report } from "../fork/reports.ts";
 import { blockersOf, budgetFinder, controllerOf } from "./blockers.ts";
-import { EXAMPLE_PRICES, HOURS_PER_MONTH, priceOf, type Prices } from "./prices.ts";
+import { EXAMPLE_PRICES, hasPrice, HOURS_PER_MONTH, priceOf, type Prices } from "./prices.ts";
 import { Removals, type Trial } from "./removals.ts";
 
 /** A cluster, ready for trials. */
@@ -15,15 +18,22 @@ export interface NodeTrials {
   readonly snapshot: ClusterSnapshot;
   readonly nodes: readonly KubeObject[];
   readonly budgetsOf: ReturnType<typeof budgetFinder>;
+  /** UIDs of the controllers whose template has a nodeName. */
+  readonly pinning: ReadonlySet<string>;
+  readonly unread: Origin["unread"];
   readonly trials: Removals;
 }
 
+const OWNERS = [rows.replicaSets, rows.statefulSets, rows.jobs, rows.replicationControllers];
+
+/** Errors: rejects with ApiError if the prices don't match the nodes. */
 export async function adviseNodes(
   origin: Origin,
   image: Image,
   prices: Prices = EXAMPLE_PRICES,
 ): Promise<NodesAdvice> {
   const cluster = await prepareTrials(origin, image);
+  const examples = countExamplePrices(cluster.nodes, prices);
   const removals = evaluateRemovals(cluster, prices);
   const steps = cheapestSteps(cluster, removals);
   const removed = new Set(steps.map(({ node }) => node));
@@ -36,7 +46,24 @@ export async function adviseNodes(
     costPerMonth: perMonth(removals),
     savingsPerMonth: perMonth(removals.filter(({ node }) => removed.has(node))),
   };
-  return { ...advice, report: reportOf(advice, origin, prices === EXAMPLE_PRICES) };
+  return { ...advice, report: reportOf(advice, origin, examples) };
+}
+
+/** Errors: throws ApiError for an unknown node, or for example prices in another currency. */
+function countExamplePrices(nodes: readonly KubeObject[], prices: Prices): number {
+  const names = new Set(nodes.map(nameOf));
+  const unknown = Object.keys(prices.nodes).filter((name) => !names.has(name));
+  if (unknown.length > 0) {
+    throw badRequest(`the price table: the cluster has no node ${listed(unknown)}`);
+  }
+  const without = nodes.filter((node) => !hasPrice(node, prices)).map(nameOf);
+  if (without.length > 0 && prices.currency !== EXAMPLE_PRICES.currency) {
+    throw badRequest(
+      `the price table: no price in ${prices.currency} for ${listed(without)}; ` +
+        "add them to nodes or instanceTypes, or set resources",
+    );
+  }
+  return without.length;
 }
 
 export async function prepareTrials(origin: Origin, image: Image): Promise<NodeTrials> {
@@ -45,23 +72,36 @@ export async function prepareTrials(origin: Origin, image: Image): Promise<NodeT
   const plain = profiles.map((it) => ({ ...it, preemption: false, deallocation: false }));
   const config = { ...origin.scheduler, profiles: plain, shareColumns: false };
   const snapshot = await readSnapshot(listingOf(image), { config });
+  const owners = (await Promise.all(OWNERS.map((it) => snapshot.read(it)))).flat();
+  const pinning = owners.filter(({ spec }) => spec?.template?.spec?.nodeName);
   return {
     snapshot,
-    nodes: await snapshot.read(nodes),
-    budgetsOf: budgetFinder(await snapshot.read<PodDisruptionBudget>(disruptionBudgets)),
+    pinning: new Set(pinning.map(({ metadata }) => metadata.uid!)),
+    unread: origin.unread,
+    nodes: await snapshot.read(rows.nodes),
+    budgetsOf: budgetFinder(await snapshot.read<PodDisruptionBudget>(rows.disruptionBudgets)),
     trials: new Removals(snapshot),
   };
 }
 
 /** Evaluates the removal of each node while all others stay. */
 export function evaluateRemovals(cluster: NodeTrials, prices: Prices): Removal[] {
-  const { snapshot, nodes, budgetsOf, trials } = cluster;
+  const { snapshot, nodes, budgetsOf, pinning, unread, trials } = cluster;
+  const missing = unread.has("persistentvolumeclaims") || unread.has("persistentvolumes")
+    ? "could not be read"
+    : "not found";
   const podsByNode = Map.groupBy(snapshot.pods, ({ spec }) => spec.nodeName);
   return nodes.map((object) => {
     const node = object.metadata.name!;
     const { moves, blockers: unplaced, undo } = trials.remove(node);
     undo();
-    const blockers = [...blockersOf(object, podsByNode.get(node) ?? [], budgetsOf), ...unplaced];
+    const blockers = [
+      ...blockersOf(object, podsByNode.get(node) ?? [], budgetsOf, pinning),
+      ...unplaced.map((it) => ({
+        ...it,
+        message: it.message.replace(/(?<=persistentvolume\w* "[^"]*" )not found/, missing),
+      })),
+    ];
     const pricePerHour = round(priceOf(object, prices), 6);
     return { node, isRemovable: blockers.length === 0, pricePerHour, moves, blockers };
   });
@@ -163,16 +203,21 @@ function quoted(name: string): string {
   return /^\w[\w.-]*$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
 }
 
-function reportOf(advice: Omit<NodesAdvice, "report">, origin: Origin, isExample: boolean): Report {
+function reportOf(advice: Omit<NodesAdvice, "report">, origin: Origin, examples: number): Report {
   const { removals, steps, keep, currency, costPerMonth, savingsPerMonth } = advice;
   const removable = removals.filter(({ isRemovable }) => isRemovable);
   const money = (amount: number) => `${amount.toFixed(2)} ${currency}`;
+  const unread = DECISIVE.map(resourceName).filter((name) => origin.unread.has(name));
+  const warning = `Incomplete: ${unread.join(", ")} could not be read, and can prevent ` +
+    "removals. Repeat with permission to list them before you follow the steps.";
+  const forSome = examples < removals.length ? ` for ${counted(examples, "node")}` : "";
   const summary = [
+    ...unread.length > 0 ? [warning] : [],
     `${removable.length} of ${counted(removals.length, "node")} can be removed one at a time, ` +
     `${steps.length} together.`,
     `The cheapest set found has ${counted(keep.length, "node")}: it saves ` +
     `${money(savingsPerMonth)} of ${money(costPerMonth)} per month` +
-    (isExample ? ", at example prices (--prices sets others)." : "."),
+    (examples > 0 ? `, at example prices${forSome} (--prices sets others).` : "."),
   ];
   const formatMoves = (moves: readonly Move[]) =>
     listed(moves.map(({ pod, to }) => `${pod} → ${to}`)) || "no pods to move";
@@ -193,7 +238,7 @@ function reportOf(advice: Omit<NodesAdvice, "report">, origin: Origin, isExample
       ),
     ),
     ...section(
-      "Steps",
+      unread.length > 0 ? "Steps, not checked against the objects that could not be read" : "Steps",
       ["step", "command"],
       steps.length === 0 ? [] : [
         ["1", cordon],

@@ -10,6 +10,9 @@ import {
   withFork,
 } from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import * as rows from "../../api/resources.ts";
+import { objectsOf } from "../fork/image.ts";
+import { toOrigin } from "../fork/import_objects.ts";
 import { adviseNodes } from "./nodes.ts";
 import { parsePrices, priceOf } from "./prices.ts";
 
@@ -43,12 +46,14 @@ Deno.test("each node has the new nodes of its pods, or what prevents its removal
     "autoscaler",
     "bare",
     "empty",
+    "pinned",
   ];
   return withFork([
     ...names.map((name) => node(name, 4)),
     node("marked", 4, { annotations: { "karpenter.sh/do-not-disrupt": "true" } }),
     node("control", 4, { labels: { "node-role.kubernetes.io/control-plane": "" } }),
     ...[node("large", 16), startingOn("large", 8), startingOn("free")],
+    deployment("pinned", 1, podSpec(1, { nodeName: "pinned" })),
     ...[startingOn("budget"), budget("budget", { minAvailable: 1 })],
     startingOn("selector", 1, { nodeSelector: { "kubernetes.io/hostname": "selector" } }),
     startingOn("volume", 1, {
@@ -89,10 +94,11 @@ Deno.test("each node has the new nodes of its pods, or what prevents its removal
       budget: /^budget: .*needs 1 healthy pods and has 1/,
       selector: /^noNode: .*didn't match Pod's node affinity/,
       volume: /^noNode: .*PersistentVolume's node affinity/,
-      large: /^noNode: .*10 Insufficient cpu/,
+      large: /^noNode: .*11 Insufficient cpu/,
       karpenter: /^annotation: .*do-not-disrupt/,
       marked: /^annotation: .*do-not-disrupt/,
       autoscaler: /^annotation: .*safe-to-evict=false/,
+      pinned: /^pinned: the template of ReplicaSet pinned-\w+ sets nodeName$/,
       bare: /^noController/,
       control: /^controlPlane/,
     };
@@ -118,6 +124,10 @@ Deno.test("the cheapest set follows the prices, and its steps leave no pod witho
     const image = await fork.image();
     const reversed = await adviseNodes(fork.origin, image, parsePrices("nodes: {a: 9, e: 9}"));
     assert.deepEqual(reversed.keep, ["b", "c", "d"]);
+    assert.match(reversed.report.summary[1], /at example prices for 3 nodes/);
+    const adviceAt = (table: string) => adviseNodes(fork.origin, image, parsePrices(table));
+    await assert.rejects(adviceAt("nodes: {z: 1}"), /has no node z/);
+    await assert.rejects(adviceAt("{currency: EUR, nodes: {a: 1}}"), /no price in EUR for b, c/);
     const prices = parsePrices("currency: EUR\r\ninstanceTypes: {cheap: 1, dear: 2}\r\n");
     const { keep, steps, savingsPerMonth, costPerMonth, report } = await adviseNodes(
       fork.origin,
@@ -147,4 +157,22 @@ Deno.test("a node without a price of its own costs its resources; a wrong table 
   assert.equal(priceOf(node("constructor", 2), parsePrices("resources: {cpu: 1, memory: 0.5}")), 6);
   assert.throws(() => parsePrices("instancetypes: {}"), /instancetypes/);
   assert.throws(() => parsePrices("nodes: {a: -1}"), /nodes\.a/);
+});
+
+Deno.test("the summary begins with the budgets and volumes that could not be read", () => {
+  const volumes = [{ name: "v", persistentVolumeClaim: { claimName: "c" } }];
+  const spec = podSpec(1, { nodeName: "a", volumes });
+  const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "p" }, spec };
+  return withFork([node("a", 4), node("b", 4), pod], async ({ start }) => {
+    const origin = toOrigin({
+      ...{ source: "test", nowMillis: start.nowMillis },
+      objects: new Map([rows.nodes, rows.pods].map((it) => [it, objectsOf(start, it)])),
+      denied: [rows.configMaps, rows.persistentVolumeClaims, rows.disruptionBudgets],
+    });
+    const { removals, report } = await adviseNodes(origin, origin.image);
+    const names = "poddisruptionbudgets.policy, persistentvolumeclaims";
+    assert(report.summary[0].startsWith(`Incomplete: ${names} could not`), report.summary[0]);
+    assert(report.omissions.at(-1)!.what.includes(`(here: ${names}, configmaps)`));
+    assert.match(removals[0].blockers.at(-1)!.message, /claim "c" could not be read/);
+  });
 });

@@ -4,19 +4,20 @@ import type { KubeObject } from "../../api/meta.ts";
 import { milliOf } from "../../api/quantity.ts";
 import { parseConfigText } from "../../api/text/config_text.ts";
 
-const perHour = z.record(z.string(), z.number().min(0));
+const perHour = z.record(z.string(), z.number().min(0, "a price must not be negative"));
 const table = z.strictObject({
   currency: z.string().default("USD"),
   /** By name; they have priority over instance types, and those over resources. */
   nodes: perHour.default({}),
   instanceTypes: perHour.default({}),
   /** Per core, per GiB, or per device. */
-  resources: perHour.default({ cpu: 0.03, memory: 0.004, "nvidia.com/gpu": 1 }),
+  resources: perHour.optional(),
 });
 
 export type Prices = z.infer<typeof table>;
 
-/** Of the order of list prices at large clouds. */
+/** In USD; of the order of list prices at large clouds. */
+const EXAMPLE_RESOURCES = { cpu: 0.03, memory: 0.004, "nvidia.com/gpu": 1 };
 export const EXAMPLE_PRICES: Prices = table.parse({});
 export const HOURS_PER_MONTH = 730;
 
@@ -33,6 +34,12 @@ export function parsePrices(text: string): Prices {
   throw new SyntaxError(problems.join("; "));
 }
 
+/** False if the example prices apply to a node. */
+export function hasPrice({ metadata: { name = "", labels } }: KubeObject, prices: Prices): boolean {
+  return prices.resources !== undefined || Object.hasOwn(prices.nodes, name) ||
+    Object.hasOwn(prices.instanceTypes, labels?.[INSTANCE_TYPE] ?? "");
+}
+
 /** The price of a node per hour. */
 export function priceOf({ metadata, status }: KubeObject, prices: Prices): number {
   const { name = "", labels: { [INSTANCE_TYPE]: type = "" } = {} } = metadata;
@@ -41,7 +48,7 @@ export function priceOf({ metadata, status }: KubeObject, prices: Prices): numbe
   const amounts = new Map<string, string>(
     Object.entries({ ...status?.allocatable, ...status?.capacity }),
   );
-  return Object.entries(prices.resources).reduce((sum, [resource, price]) => {
+  return Object.entries(prices.resources ?? EXAMPLE_RESOURCES).reduce((sum, [resource, price]) => {
     const units = milliOf(amounts.get(resource)) / 1000;
     return sum + price * (IN_BYTES.test(resource) ? units / 2 ** 30 : units);
   }, 0);
