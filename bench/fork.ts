@@ -39,6 +39,8 @@ const ROWS = [
   { id: "starts", name: "ranges of start times on the openb trace; needs --data" },
 ];
 const ROUNDS = 5;
+/** Of a removal whose verdict differs. */
+const REPETITIONS = 10;
 /** Numbers of nodes with 8 GPUs on which the pods of openb have to queue. */
 const SMALL_CLUSTERS = [5];
 
@@ -174,8 +176,13 @@ async function compareVerdicts(real: BareKubernetes, samples: number): Promise<v
   const sample = new SeededRandom(1).shuffled(all).slice(0, samples);
   const theirs = await realVerdicts(real.client, sample.map(({ node }) => node));
   const differing = sample.filter(({ isRemovable }, at) => isRemovable !== theirs[at]);
+  // kube-scheduler chooses randomly among equal nodes. The repetitions don't change the result.
   for (const { node, blockers } of differing) {
-    console.error(`${node}: ${blockers[0]?.message ?? "removable"}`);
+    const again = await realVerdicts(real.client, Array(REPETITIONS).fill(node));
+    console.error(
+      `${node}: ${blockers[0]?.message ?? "removable"}; removable for kube-scheduler in ` +
+        `${again.filter(Boolean).length} of ${REPETITIONS} repetitions`,
+    );
   }
   report("Agreement", `verdicts of ${sample.length} removals that agree with kube-scheduler`, "%", {
     Average: 100 - 100 * differing.length / sample.length,
