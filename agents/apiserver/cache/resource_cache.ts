@@ -62,6 +62,8 @@ export class ResourceCache {
   /** The stored bytes of Events; null for other resources. */
   readonly #packed: PackedBytes | null;
   #lastChange: number;
+  /** False while the index lacks loaded objects: they are decoded when it is first read. */
+  #isIndexComplete = true;
 
   constructor(options: ResourceCacheOptions) {
     this.prefix = options.prefix;
@@ -123,7 +125,7 @@ export class ResourceCache {
     const stored = new StoredObject(key, this.pack(value), revision);
     this.#objects.set(key, stored);
     this.#keys.add(key);
-    this.#reindex(null, stored);
+    this.#isIndexComplete = false;
   }
 
   /** The current keys, which the watch cache compares after a gap. */
@@ -139,6 +141,7 @@ export class ResourceCache {
     const { matches, indexValue, keyPrefix } = selection;
     const out: StoredObject[] = [];
     if (indexValue !== undefined && this.#options.indexOf !== undefined && page === undefined) {
+      this.#completeIndex();
       for (const key of [...(this.#index.get(indexValue) ?? [])].sort()) {
         const stored = this.#objects.get(key)!;
         if (key.startsWith(keyPrefix) && matches?.(stored.object) !== false) out.push(stored);
@@ -324,9 +327,16 @@ export class ResourceCache {
     for (const watcher of watchers) watcher.offer(change);
   }
 
+  #completeIndex(): void {
+    if (this.#isIndexComplete) return;
+    this.#isIndexComplete = true;
+    this.#index.clear();
+    for (const stored of this.#objects.values()) this.#reindex(null, stored);
+  }
+
   #reindex(before: StoredObject | null, now: StoredObject | null): void {
     const { indexOf } = this.#options;
-    if (indexOf === undefined || this.#isSameSpec(before, now)) return;
+    if (indexOf === undefined || !this.#isIndexComplete || this.#isSameSpec(before, now)) return;
     const old = before === null || before.isUnreadable ? null : indexOf(before.object);
     const fresh = now === null || now.isUnreadable ? null : indexOf(now.object);
     if (old === fresh) return;

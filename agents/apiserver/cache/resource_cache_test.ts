@@ -1,0 +1,29 @@
+/** Tests of the index of a resource's cache. */
+import assert from "node:assert/strict";
+import { encodeUtf8 } from "../../api/text/utf8.ts";
+import { ResourceCache } from "./resource_cache.ts";
+import { StoredObject } from "./stored_object.ts";
+
+Deno.test("the index is built when it is first read, with the changes since the load", () => {
+  const prefix = "/registry/pods/";
+  let calls = 0;
+  const cache = new ResourceCache({
+    ...{ prefix, ringCapacity: 10, watcherCapacity: 10, revision: 1 },
+    indexOf: ({ spec }) => (calls++, spec.nodeName),
+  });
+  const valueOf = (name: string, nodeName: string) =>
+    encodeUtf8(
+      JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata: { name }, spec: { nodeName } }),
+    );
+  const put = (name: string, node: string, revision: number) =>
+    cache.put(new StoredObject(prefix + name, valueOf(name, node), revision));
+  const namesOn = (indexValue: string) =>
+    cache.select({ keyPrefix: prefix, indexValue }).map(({ object }) => object.metadata.name);
+  for (const name of ["a", "b", "c"]) cache.load(prefix + name, valueOf(name, "one"), 1);
+  put("b", "two", 2);
+  cache.delete(`${prefix}c`, 3);
+  assert.equal(calls, 0);
+  assert.deepEqual([namesOn("one"), namesOn("two")], [["a"], ["b"]]);
+  put("a", "two", 4);
+  assert.deepEqual([namesOn("one"), namesOn("two")], [[], ["a", "b"]]);
+});
