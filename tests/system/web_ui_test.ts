@@ -37,6 +37,22 @@ systemTest(
           }),
         );
         await shows(page, /pod default\/too-big has no node: 0\/3 nodes are available/);
+        await page.evaluateOnNewDocument(() =>
+          new MutationObserver(() => {
+            if (document.body?.textContent.includes("needs attention")) sessionStorage.wasClear = 1;
+          }).observe(document, { subtree: true, childList: true })
+        );
+        await page.reload();
+        await shows(page, "pod default/too-big has no node");
+        assert.equal(
+          await page.evaluate(() => sessionStorage.wasClear),
+          undefined,
+          "while loading",
+        );
+        await visit(page, "#/logs/default/too-big");
+        await shows(page, "too-big has no log yet");
+        await visit(page, "#/list/pods?at=99999999");
+        await shows(page, "This cluster has no revision 99999999.");
 
         await visit(page, "#/list/pods");
         await kubectl.ok("apply -f -", DEPLOYMENT);
@@ -69,7 +85,10 @@ systemTest(
         await visit(page, "#/compare");
         await press(page, "Compare");
         await shows(page, /Pods without a node\s+1\s+1/);
-        await shows(page, /Pods on different nodes \d+\s+default\/web/);
+        await shows(
+          page,
+          /Pods that would move \d+\s+Pod\s+Current node\s+A\s+B\s+default\/web\S+\s+hollow/,
+        );
 
         await visit(page, "#/list/pods?namespace=default");
         await shows(page, /web-\w+-\w+\s+1\/1\s+Running/);
@@ -138,21 +157,33 @@ systemTest(
           "create rolebinding one --clusterrole=edit --serviceaccount=default:one",
         );
         await kubectl.ok("create configmap m");
-        await page.goto(`${new URL(linkIn(cluster.printed())).origin}/ui/#/list/configmaps`);
+        await page.goto(`${new URL(linkIn(cluster.printed())).origin}/ui/`);
         await page.locator("input[type=password]").fill(await kubectl.ok("create token one"));
         await press(page, "Sign in");
-        await shows(page, "configmaps is forbidden");
+        await shows(page, /default\/one\s+Sign out[^]*No pod needs attention/);
+        await visit(page, "#/list/configmaps");
+        await shows(page, /configmaps is forbidden.* Choose a namespace/);
         await page.locator("input[aria-label=Namespace]").fill("default");
         await page.keyboard.press("Enter");
         await shows(page, /m\s+0/);
         await page.keyboard.press("G");
         await press(page, "Delete");
-        await shows(page, "Delete m?");
+        await shows(page, "Delete ConfigMap default/m?");
         await kubectl.ok("create configmap a");
         await shows(page, /a\s+0/);
         await page.locator("dialog button.main").click();
-        await shows(page, "Delete: m");
+        await shows(page, "Delete: ConfigMap default/m");
         assert.match(await kubectl.ok("get configmaps"), /^a /m);
+
+        await page.keyboard.press("g");
+        await page.waitForSelector("[aria-rowindex='1'][data-current=true]");
+        await page.keyboard.press("Space");
+        await shows(page, "1 selected");
+        await visit(page, "#/list/configmaps?namespace=default&filter=root");
+        await shows(page, "1 of 2");
+        await press(page, "Delete");
+        await shows(page, "Delete ConfigMap default/kube-root-ca.crt?");
+        await press(page, "Cancel");
 
         await visit(page, "#/object/configmaps/default");
         await shows(page, "This link names no ConfigMap.");
@@ -175,7 +206,9 @@ systemTest(
         await Deno.writeFile(file, Buffer.from(text, "utf16le"));
         await (await page.waitForSelector("input[type=file]"))!.uploadFile(file);
         await press(page, "Apply");
-        await shows(page, "ConfigMap wide applied");
+        await shows(page, "ConfigMap wide created");
+        await press(page, "Apply");
+        await shows(page, "ConfigMap wide already existed and was updated");
 
         await kubectl.ok("delete serviceaccount one");
         await visit(page, "#/list/services");
@@ -198,7 +231,7 @@ systemTest(
         }
         await press(page, "Write Deployment");
         await press(page, "Apply");
-        await shows(page, "Service web applied");
+        await shows(page, "Service web created");
         await kubectl.until("get deployment web", (text) => text.includes("2/2"));
 
         await visit(page, "#/object/deployments/default/web");
@@ -209,11 +242,16 @@ systemTest(
         await page.keyboard.type("overview\n");
         await shows(
           page,
-          /Workloads 1\s+1 deployments[^]*Deployment default\/web created by balsa-ui/,
+          /Workloads 1\s+1 deployment\b[^]*Deployment default\/web created by balsa-ui/,
         );
         await page.locator("tr ::-p-text(Deployment) + a").click();
         await shows(page, /Available\s+True/);
         await edit(page, "nginx:1", "nginx:2");
+        await visit(page, "#/list/pods");
+        await shows(page, /web-\w+-\w+\s+1\/1/);
+        await kubectl.ok("delete pods -l app=web");
+        await kubectl.until("get deployment web", (text) => text.includes("2/2"));
+        await visit(page, "#/object/deployments/default/web");
         await press(page, "Preview");
         await shows(page, /- .*image: nginx:1\s+\+ .*image: nginx:2/);
         await press(page, "Save");
@@ -229,17 +267,24 @@ systemTest(
         await press(page, "Roll back");
         await page.locator("dialog button.main").click();
         await kubectl.until(image, (text) => text === "nginx:1");
+        const managers = "get deployment web -o jsonpath={..manager} --show-managed-fields";
+        assert.doesNotMatch(await kubectl.ok(managers), /Mozilla/);
 
         const node = "get pods -l app=web -o jsonpath={.items[0].spec.nodeName}";
         const name = await kubectl.ok(node);
         await visit(page, `#/object/nodes/${name}`);
+        await kubectl.ok("create pdb all --selector app=web --min-available 100%");
         await press(page, "Drain");
         await page.locator("dialog button.main").click();
+        await shows(page, /still on \S+ default\/web-\S+ The disruption budget all /);
+        await kubectl.ok("delete pdb all");
         await kubectl.until(
           `get pods -A --field-selector spec.nodeName=${name}`,
           (text) => !text.includes("web-"),
         );
-        await shows(page, `Drain: ${name}`);
+        await shows(page, `Drain: Node ${name}`);
+        await shows(page, /Uncordon[^]*Cordoned/);
+        assert.equal(await page.$("button::-p-text(Cordon)"), null);
       })),
 );
 

@@ -10,10 +10,12 @@ import { linkTo, type Page } from "./route.ts";
 import { selectorText } from "./selectors.ts";
 
 const RETRY_MILLIS = 5_000;
+const MOST_NAMED = 10;
 
-interface Chosen {
+export interface Chosen {
   readonly namespace: string;
   readonly name: string;
+  readonly isCordoned: boolean;
 }
 
 export interface ActionBarProps {
@@ -31,8 +33,8 @@ export function ActionBar({ resource, rows, isSelected }: ActionBarProps) {
   // An earlier state can't be changed.
   const usable = rows.length === 0 || at !== ""
     ? []
-    : ACTIONS.filter(({ applies, subresource, verb }) =>
-      applies(resource) &&
+    : ACTIONS.filter(({ applies, cordons, subresource, verb }) =>
+      applies(resource) && rows.some(({ isCordoned }) => isCordoned !== cordons) &&
       rows.every(({ name }) => allows(rules, { verb, resource, subresource, name }))
     );
   const start = (action: Action) => {
@@ -46,7 +48,7 @@ export function ActionBar({ resource, rows, isSelected }: ActionBarProps) {
       rows.map((row) => action.run(session, { resource, ...place(row) }, value, announce)),
     );
     const failed = results.find((result) => result.status === "rejected");
-    const done = `${action.label}: ${nameOf(rows)}`;
+    const done = `${action.label}: ${nameOf(resource, rows)}`;
     announce(failed === undefined ? done : `${done}: ${describeProblem(failed.reason)}`);
   };
   const pages = rows.length === 0 ? [] : linksOf(shell, { resource, rows }, rules);
@@ -74,7 +76,7 @@ export function ActionBar({ resource, rows, isSelected }: ActionBarProps) {
       {asked && (
         <Question
           action={asked.action}
-          object={nameOf(asked.rows)}
+          object={nameOf(resource, asked.rows)}
           onAnswer={(value) => run(asked, value)}
           onCancel={() => setAsked(null)}
         />
@@ -140,8 +142,12 @@ const NODES = { group: "", plural: "nodes" };
 
 const place = ({ name, namespace }: Chosen) => ({ name, namespace });
 
-const nameOf = (rows: readonly Chosen[]) =>
-  rows.length === 1 ? rows[0].name : `${rows.length} objects`;
+function nameOf({ kind, plural }: ApiResource, rows: readonly Chosen[]): string {
+  const names = rows.slice(0, MOST_NAMED)
+    .map(({ name, namespace }) => namespace === "" ? name : `${namespace}/${name}`).join(", ");
+  if (rows.length === 1) return `${kind} ${names}`;
+  return `${rows.length} ${plural} (${names}${rows.length > MOST_NAMED ? ", …" : ""})`;
+}
 
 /** The user's permissions in a namespace; none until they are known. */
 export function useRules(namespace: string): readonly ResourceRule[] {
@@ -178,17 +184,19 @@ function Question({ action, object, onAnswer, onCancel }: QuestionProps) {
           onAnswer(value);
         }}
       >
-        {action.question === undefined ? <p>{action.confirm!.replace("{}", object)}</p> : (
-          <label>
-            {action.question} of {object}
-            <input
-              autofocus
-              required
-              value={value}
-              onInput={(event) => setValue(event.currentTarget.value)}
-            />
-          </label>
-        )}
+        {action.question === undefined
+          ? <p>{action.confirm!.replace("{}", () => object)}</p>
+          : (
+            <label>
+              {action.question} of {object}
+              <input
+                autofocus
+                required
+                value={value}
+                onInput={(event) => setValue(event.currentTarget.value)}
+              />
+            </label>
+          )}
         <div class="buttons">
           <button type="button" onClick={onCancel}>Cancel</button>
           <button type="submit" class="main">{action.label}</button>

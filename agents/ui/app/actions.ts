@@ -1,7 +1,7 @@
 /** Changes that the UI offers for objects, each as the requests that kubectl sends. */
 import type { ApiResource } from "./discovery.ts";
 import { drain } from "./drain.ts";
-import { objectPath } from "./paths.ts";
+import { MANAGER, objectPath } from "./paths.ts";
 import { rollBack } from "./roll_back.ts";
 import type { Session } from "./session.ts";
 
@@ -17,7 +17,9 @@ export interface Action {
   readonly verb: string;
   readonly subresource?: string;
   readonly applies: (resource: ApiResource) => boolean;
-  /** Text of the question before the action; {} is the number of objects. */
+  /** The state that it gives a node; it is offered only for nodes in the other one. */
+  readonly cordons?: boolean;
+  /** Text of the question before the action; {} names the objects. */
   readonly confirm?: string;
   /** Text of a question for a value. */
   readonly question?: string;
@@ -70,6 +72,7 @@ export const ACTIONS: readonly Action[] = [
   {
     label: "Cordon",
     key: "c",
+    cordons: true,
     verb: "patch",
     applies: isNode,
     run: (session, target) => patch(session, target, { spec: { unschedulable: true } }),
@@ -77,6 +80,7 @@ export const ACTIONS: readonly Action[] = [
   {
     label: "Uncordon",
     key: "u",
+    cordons: false,
     verb: "patch",
     applies: isNode,
     run: (session, target) => patch(session, target, { spec: { unschedulable: null } }),
@@ -89,7 +93,7 @@ export const ACTIONS: readonly Action[] = [
     confirm: "Evict all pods of {}, except those of DaemonSets?",
     run: async (session, target, _value, report) => {
       await patch(session, target, { spec: { unschedulable: true } });
-      await drain(session, target.name, (left) => report(`${left} pods left on ${target.name}`));
+      await drain(session, target.name, report);
     },
   },
   {
@@ -111,6 +115,6 @@ async function patch(
   body: object,
   subresource = "",
 ): Promise<void> {
-  const path = objectPath(resource, namespace, name) + subresource;
+  const path = `${objectPath(resource, namespace, name)}${subresource}?${MANAGER}`;
   await session.request(path, { method: "PATCH", body, contentType: MERGE });
 }

@@ -48,8 +48,9 @@ export function ComparePage() {
     <section class="compare">
       <h1>Compare scheduler configurations</h1>
       <p>
-        Places all pods again on empty nodes, in the order of their creation. Changes nothing in the
-        cluster. An empty text stands for the defaults.
+        Places all pods again on empty nodes, in the order of their creation, so the cluster's own
+        configuration can move pods, too. Changes nothing in the cluster. An empty text stands for
+        the defaults.
       </p>
       <form
         onSubmit={(event) => {
@@ -86,6 +87,7 @@ export function ComparePage() {
 const percent = (share: number) => `${Math.round(share * 100)} %`;
 
 const MEASURES: readonly (readonly [name: string, text: (side: Side) => string | number])[] = [
+  ["Pods that would leave their node", ({ leaving }) => leaving],
   ["Nodes in use", ({ usedNodes }) => usedNodes],
   ["Pods without a node", ({ pending }) => pending],
   ["CPU requests of the fullest node", ({ fullest }) => percent(fullest.cpu)],
@@ -112,16 +114,22 @@ function Result({ moved, sides }: Comparison) {
         </tbody>
       </table>
       <h2>
-        Pods on different nodes <b>{moved.length}</b>
+        Pods that would move <b>{moved.length}</b>
       </h2>
-      <table>
+      <table aria-label="Pods that would move">
+        <thead>
+          <tr>{["Pod", "Current node", ...NAMES].map((name) => <th key={name}>{name}</th>)}</tr>
+        </thead>
         <tbody>
-          {moved.slice(0, MOST_MOVED).map(({ nodes, pod }) => (
+          {moved.slice(0, MOST_MOVED).map(({ current, nodes, pod }) => (
             <tr key={pod}>
               <td>
                 <a href={linkTo("object", ["pods", ...pod.split("/")])}>{pod}</a>
               </td>
-              {nodes.map((node, at) => <td key={at}>{node || "no node"}</td>)}
+              <td>{current || "no node"}</td>
+              {nodes.map((node, at) => (
+                <td key={at}>{node === current ? <small>stays</small> : node || "no node"}</td>
+              ))}
             </tr>
           ))}
         </tbody>

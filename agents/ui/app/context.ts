@@ -23,6 +23,7 @@ const PACE_MILLIS = 1_000;
 
 export interface Shell {
   readonly session: Session;
+  readonly user: string;
   readonly resources: readonly ApiResource[];
   /** Empty = all namespaces. */
   readonly namespace: string;

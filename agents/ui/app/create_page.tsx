@@ -5,15 +5,18 @@ import { type Shell, useShell } from "./context.ts";
 import { type ApiResource, idOf } from "./discovery.ts";
 import { FileChoice } from "./file_choice.tsx";
 import { describeProblem } from "./live_list.ts";
-import { objectPath } from "./paths.ts";
+import { MANAGER, objectPath } from "./paths.ts";
 import { linkTo } from "./route.ts";
 import { askScheduler } from "./scheduler_client.ts";
 import { YamlEditor } from "./yaml_editor.tsx";
 
+const CREATED = 201;
+
 interface Result {
   readonly name: string;
   readonly link: string | null;
-  readonly problem: string | null;
+  /** What was done; without a link, the problem. */
+  readonly outcome: string;
 }
 
 export function CreatePage() {
@@ -60,11 +63,11 @@ export function CreatePage() {
       </form>
       {problem && <p class="problem" role="alert">{problem}</p>}
       <ul>
-        {results.map(({ link, name, problem }) => (
+        {results.map(({ link, name, outcome }) => (
           <li key={name}>
             {link === null
-              ? <span class="problem">{name}: {problem}</span>
-              : <a href={link}>{name} applied</a>}
+              ? <span class="problem">{name}: {outcome}</span>
+              : <a href={link}>{name} {outcome}</a>}
           </li>
         ))}
       </ul>
@@ -83,14 +86,18 @@ async function apply(
   try {
     const resource = resourceOf(resources, manifest);
     const place = resource.isNamespaced ? manifest.namespace || namespace || "default" : "";
-    await session.request(
-      `${objectPath(resource, place, manifest.name)}?fieldManager=balsa-ui`,
+    const { status } = await session.request(
+      `${objectPath(resource, place, manifest.name)}?${MANAGER}`,
       { method: "PATCH", body: manifest.json, contentType: "application/apply-patch+yaml" },
     );
     const link = linkTo("object", [idOf(resource), place, manifest.name]);
-    return { name, link, problem: null };
+    return {
+      name,
+      link,
+      outcome: status === CREATED ? "created" : "already existed and was updated",
+    };
   } catch (error) {
-    return { name, link: null, problem: describeProblem(error) };
+    return { name, link: null, outcome: describeProblem(error) };
   }
 }
 

@@ -25,34 +25,43 @@ export function isEvictable({ metadata, status }: DrainedPod): boolean {
   return isFinished || !ownerReferences.some(({ kind }) => kind === "DaemonSet");
 }
 
-/** @param report receives the number of pods that are left */
+/** @param report receives the pods that are left, and what delays them */
 export async function drain(
   session: Session,
   node: string,
-  report: (left: number) => void,
+  report: (text: string) => void,
 ): Promise<void> {
   const selector = encodeURIComponent(`spec.nodeName=${node}`);
   const deadline = Date.now() + LONGEST_MILLIS;
   for (;;) {
     const { items } = await session.json(`/api/v1/pods?fieldSelector=${selector}`);
     const left = (items as DrainedPod[]).filter(isEvictable);
-    report(left.length);
     if (left.length === 0) return;
-    if (Date.now() > deadline) throw new Error(`${left.length} pods are still on ${node}`);
-    for (const { metadata } of left) await evict(session, metadata);
+    const delays = [];
+    for (const { metadata } of left) delays.push(await evict(session, metadata));
+    const at = Math.max(0, delays.findIndex((delay) => delay !== ""));
+    const { name, namespace } = left[at].metadata;
+    const pods = left.length === 1 ? "1 pod is" : `${left.length} pods are`;
+    const text = `${pods} still on ${node}. ${namespace}/${name}: ${delays[at] || "terminating"}`;
+    if (Date.now() > deadline) throw new Error(text);
+    report(text);
     await new Promise((resolve) => setTimeout(resolve, RETRY_MILLIS));
   }
 }
 
-/** A PodDisruptionBudget can delay the eviction; it is tried again later. */
-async function evict(session: Session, { name, namespace }: DrainedPod["metadata"]): Promise<void> {
+/** @returns why a PodDisruptionBudget delays the eviction; "" if none does */
+async function evict(
+  session: Session,
+  { name, namespace }: DrainedPod["metadata"],
+): Promise<string> {
   const path = objectPath(PODS, namespace, name);
   const body = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name, namespace } };
   try {
     await session.request(`${path}/eviction`, { method: "POST", body });
   } catch (error) {
-    const isExpected = error instanceof RequestProblem &&
-      [NOT_FOUND, TOO_MANY_REQUESTS].includes(error.code);
-    if (!isExpected) throw error;
+    if (!(error instanceof RequestProblem)) throw error;
+    if (error.code === TOO_MANY_REQUESTS) return error.causes[0]?.message ?? error.message;
+    if (error.code !== NOT_FOUND) throw error;
   }
+  return "";
 }

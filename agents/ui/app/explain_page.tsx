@@ -31,6 +31,7 @@ export function ExplainPage({ route }: { readonly route: Route }) {
       <h1>
         Scheduling of <a href={linkTo("object", ["pods", namespace, name])}>{namespace}/{name}</a>
       </h1>
+      {!found && !problem && <p role="status">Checking the nodes…</p>}
       {problem && <p class="problem" role="alert">{problem}</p>}
       <ul>{found?.sentences.map((text) => <li key={text}>{text}</li>)}</ul>
       {found && found.relaxations.length > 0 && <Relaxations rows={found.relaxations} />}
@@ -44,7 +45,7 @@ function Relaxations({ rows }: { readonly rows: ExplainedPod["relaxations"] }) {
   return (
     <>
       <h2>What would make it fit</h2>
-      <table>
+      <table aria-label="What would make it fit">
         <thead>
           <tr>
             <th>Without</th>

@@ -11,7 +11,8 @@ export function NoForks() {
   return (
     <p>
       Forks run on your machine, not in the control plane. Open this page with{" "}
-      <code>balsa ui</code>, or open the link that <code>balsa fork</code> prints.
+      <code>balsa ui</code>, or open the link that <code>balsa fork</code>{" "}
+      prints. For a recording, run <code>balsa fork --recording FILE</code>.
     </p>
   );
 }
@@ -55,6 +56,7 @@ export function ForkPage() {
           </button>
           <a href={linkTo("advise")}>Advice on nodes, start times and changes</a>
         </form>
+        {isBusy && <p role="status">Waiting for the fork…</p>}
         {problem && <p class="problem" role="alert">{problem}</p>}
         <p>
           A fork is a copy with simulated nodes and a clock of its own. Nothing is written to the

@@ -34,7 +34,7 @@ const GOOD =
   /^(Running|Ready|Active|Bound|Complete(d)?|Available|True|Succeeded|Established|Normal)\b/;
 const BAD =
   /(BackOff|Err|Error|Failed|NotReady|Evicted|OOMKilled|Unknown|Lost|Invalid|Warning|Unschedulable)/;
-const WAITING = /^(Pending|ContainerCreating|Terminating|Init:|PodInitializing|SchedulingDisabled)/;
+const WAITING = /^(Pending|ContainerCreating|Terminating|Init:|PodInitializing)|SchedulingDisabled/;
 
 export type Tone = "good" | "bad" | "waiting" | "";
 
@@ -50,8 +50,11 @@ export function toneOf(column: string, cell: unknown): Tone {
 
 /** Removes what would control a terminal, so that logs can't hide or imitate lines. */
 export function plainText(text: string): string {
-  // deno-lint-ignore no-control-regex
-  return text.replace(/\x1b(\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(\x07|\x1b\\)?|.?)/g, "")
+  return withVisibleMarks(text).replace(
+    // deno-lint-ignore no-control-regex
+    /\x1b(\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(\x07|\x1b\\)?|.?)/g,
+    "",
+  )
     // deno-lint-ignore no-control-regex
     .replace(/[\x00-\x08\x0b-\x1f\x7f]/g, "");
 }
@@ -68,4 +71,21 @@ export function yamlMessage(text: string): string | undefined {
   const line = value.replace(/^[|>][+-]?\n/, "").replace(/\s*\n\s*/g, " ").trim();
   if (line.startsWith("'")) return line.slice(1, -1).replaceAll("''", "'");
   return line.startsWith('"') ? line.slice(1, -1).replace(/\\(["\\])/g, "$1") : line;
+}
+
+/** What users write: an object's text without the parts that change by themselves. */
+export function withoutStatus(yaml: string): string {
+  return yaml.replace(/^status:.*\n(?: .*\n|\n)*/m, "")
+    .replace(
+      /^metadata:\n(?: .*\n|\n)*/m,
+      (metadata) => metadata.replace(/^ {2}(generation|resourceVersion): .*\n/gm, ""),
+    );
+}
+
+/** Shows the characters that would reverse the text after them. */
+export function withVisibleMarks(text: string): string {
+  return text.replace(
+    /[\u202a-\u202e\u2066-\u2069]/g,
+    (mark) => `<U+${mark.charCodeAt(0).toString(16).toUpperCase()}>`,
+  );
 }

@@ -26,7 +26,7 @@ const MOST_VALUES = 24;
 /** @param version changes when the nodes or their pods change */
 function useNodeLoads(version: string) {
   const { at, session } = useShell();
-  const [nodes, setNodes] = useState<readonly NodeLoad[]>([]);
+  const [nodes, setNodes] = useState<readonly NodeLoad[] | null>(null);
   const [problem, setProblem] = useState<string | null>(null);
   const reading = useRef(Promise.resolve());
   useEffect(() => {
@@ -49,11 +49,11 @@ function useNodeLoads(version: string) {
     reading.current = reading.current.then(() => isCurrent ? read() : undefined);
     return () => void (isCurrent = false);
   }, [version, at]);
-  return { nodes, problem };
+  return { count: nodes?.length, nodes: nodes ?? [], problem };
 }
 
 export function HeatMap({ version }: { readonly version: string }) {
-  const { nodes, problem } = useNodeLoads(version);
+  const { count, nodes, problem } = useNodeLoads(version);
   const [choice, setChoice] = useState("requests cpu");
   const measures = useMemo(() => measuresOf(nodes), [nodes]);
   const measure = measures.find((one) => idOf(one) === choice) ?? measures[0];
@@ -62,7 +62,7 @@ export function HeatMap({ version }: { readonly version: string }) {
     <section>
       <header class="bar">
         <h1>
-          Nodes <b>{nodes.length}</b>
+          Nodes <b>{count}</b>
         </h1>
         <label>
           Colour by{" "}

@@ -1,9 +1,9 @@
 /** A live list of one resource with kubectl's columns. Draws only the rows that are visible. */
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { ActionBar } from "./action_bar.tsx";
+import { ActionBar, type Chosen } from "./action_bar.tsx";
 import { useKeys, useLiveList, useNow, useShell } from "./context.ts";
 import { type ApiResource, findResource, idOf } from "./discovery.ts";
-import { formatAge, toneOf } from "./formats.ts";
+import { formatAge, toneOf, withVisibleMarks } from "./formats.ts";
 import type { Column, LiveList } from "./live_list.ts";
 import { linkTo, type Route } from "./route.ts";
 import { UnknownResource } from "./unknown_resource.tsx";
@@ -67,9 +67,10 @@ function List({ resource, route }: { readonly resource: ApiResource; readonly ro
     if (!next.delete(uid)) next.add(uid);
     setSelected(next);
   };
-  // Some may be deleted by now.
-  const marked = [...selected].flatMap((uid) => list.view.get(uid) ?? []);
-  const chosen = marked.length > 0 ? marked : rows.slice(at, at + 1);
+  // Some may be deleted by now, or hidden by the filter.
+  const marked = [...selected].flatMap((uid) => list.view.get(uid) ?? [])
+    .filter((row) => list.view.isShown(row));
+  const chosen = (marked.length > 0 ? marked : rows.slice(at, at + 1)).map(chosenOf);
   const open = (row: Row) =>
     location.hash = linkTo("object", [idOf(resource), row.namespace, row.name]);
   const move = (by: number) => {
@@ -106,6 +107,14 @@ function List({ resource, route }: { readonly resource: ApiResource; readonly ro
       />
     </section>
   );
+}
+
+function chosenOf({ cells, name, namespace }: Row): Chosen {
+  return {
+    name,
+    namespace,
+    isCordoned: cells.some((cell) => /SchedulingDisabled/.test(`${cell}`)),
+  };
 }
 
 /** The cursor stays on its object while others come and go. */
@@ -284,7 +293,9 @@ function cellText(row: Row, { at }: Pick<Shown, "at">, nowMillis: number): strin
   if (at === BY_NAMESPACE) return row.namespace;
   if (at === BY_AGE) return formatAge(row.created, nowMillis);
   const cell = row.cells[at] ?? "";
-  return cell instanceof Date ? formatAge(cell.getTime(), nowMillis) : String(cell);
+  return cell instanceof Date
+    ? formatAge(cell.getTime(), nowMillis)
+    : withVisibleMarks(String(cell));
 }
 
 /** Wide enough for the first rows; text that is longer is shown on hover. */

@@ -26,6 +26,8 @@ const TIMES = ["Last Seen", "First Seen", "Last Schedule"];
 
 const isTime = ({ name, type }: Column) => type === "date" || TIMES.includes(name);
 
+const isTooNew = (error: unknown) => /too large resource version/i.test(String(error));
+
 interface TableRow {
   readonly cells: Row["cells"][number][];
   readonly object: Sized & { readonly metadata: Metadata };
@@ -91,6 +93,8 @@ export class LiveList {
   isComplete = false;
   /** True while the server does not have the resource. */
   isGone = false;
+  /** True while the user may not list the resource in all namespaces, but perhaps in one. */
+  needsNamespace = false;
   /** True if rows have a `size`. */
   isSized = false;
   readonly #session: Session;
@@ -185,6 +189,10 @@ export class LiveList {
           this.view.clear();
           return this.#report(`The store no longer retains revision ${this.#source.at}.`);
         }
+        if (isTooNew(error) && this.#source.at !== "") {
+          this.view.clear();
+          return this.#report(`This cluster has no revision ${this.#source.at}. Choose "Now".`);
+        }
         await pause(this.#failed(error, code), signal);
       }
     }
@@ -193,7 +201,7 @@ export class LiveList {
   /** @returns the time until the next attempt */
   #failed(error: unknown, code: number): number {
     // Also a version that is too new: the server was restored from a snapshot.
-    const isStale = code === GONE || /too large resource version/i.test(String(error));
+    const isStale = code === GONE || isTooNew(error);
     if (isStale || code === NOT_FOUND) this.#version = "";
     if (isStale) return this.#failures++ === 0 ? 0 : retryMillis(this.#failures);
     const millis = code === FORBIDDEN ? FORBIDDEN_PAUSE_MILLIS : retryMillis(this.#failures++);
@@ -202,7 +210,12 @@ export class LiveList {
     const problem = this.isGone
       ? `This server has no resource "${idOf(this.#source.resource)}".`
       : describeProblem(error);
-    this.#report(`${problem} Trying again in ${Math.round(millis / 1_000)} s.`);
+    const { namespace, resource } = this.#source;
+    this.needsNamespace = code === FORBIDDEN && resource.isNamespaced && namespace === "";
+    const next = this.needsNamespace
+      ? "Choose a namespace in the menu."
+      : `Trying again in ${Math.round(millis / 1_000)} s.`;
+    this.#report(`${problem} ${next}`);
     return millis;
   }
 
@@ -246,7 +259,7 @@ export class LiveList {
       next = table.metadata?.continue ?? "";
       isFirst = false;
       this.isComplete = next === "";
-      this.isGone = false;
+      this.isGone = this.needsNamespace = false;
       this.#report(null);
     } while (next !== "");
     // Set last, as an interrupted list has to be read again.

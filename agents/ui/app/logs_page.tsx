@@ -140,6 +140,7 @@ class Logbook implements LogReader {
       const pod = await this.session.json(objectPath(this.resource, namespace, name));
       const names = containersOf(pod).map((one) => one.name);
       for (const one of names) this.containers.add(one);
+      if (!pod.spec.nodeName) throw new Error(`${name} has no log yet: it waits for a node`);
       this.problems.delete(key);
       this.changed();
       const tail = this.wanted.isSingle ? TAIL_OF_ONE : TAIL_OF_EACH;

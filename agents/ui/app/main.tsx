@@ -18,6 +18,7 @@ import { Help, Menu } from "./navigation.tsx";
 import { ObjectPage } from "./object_page.tsx";
 import { OverviewPage } from "./overview_page.tsx";
 import { finishIssuerSignIn } from "./issuer_sign_in.ts";
+import { forgetDrafts } from "./object_text.tsx";
 import { linkTo, parseRoute, type Route } from "./route.ts";
 import { SchedulerPage } from "./scheduler_page.tsx";
 import { Session } from "./session.ts";
@@ -103,6 +104,7 @@ function App() {
     session.use(null);
     forgetLists();
     forgetHistory();
+    forgetDrafts();
     setProblem(null);
     setOffer(null);
   };
@@ -178,6 +180,7 @@ function Frame({ discoverAgain, forks: first, local, resources, signOut, user }:
   const shell: Shell = useMemo(
     () => ({
       session,
+      user,
       resources,
       at,
       atMillis,
@@ -187,7 +190,7 @@ function Frame({ discoverAgain, forks: first, local, resources, signOut, user }:
       discoverAgain,
       ...forks,
     }),
-    [resources, at, atMillis, namespace, forks.forks],
+    [user, resources, at, atMillis, namespace, forks.forks],
   );
   useKeys({ "?": () => setHelp(true) });
   return (
@@ -195,6 +198,7 @@ function Frame({ discoverAgain, forks: first, local, resources, signOut, user }:
       <nav>
         <Menu route={route} />
         <TimeControl route={route} />
+        <small class="user">{user.replace(/^system:serviceaccount:(.*):/, "$1/")}</small>
         <button type="button" title={`Signed in as ${user}`} onClick={signOut}>Sign out</button>
       </nav>
       <main>{pageOf(route)}</main>

@@ -47,7 +47,7 @@ function Heading(
   { name, namespace, object, resource }: Place & { readonly object?: KubeObject | null },
 ) {
   const { at } = useShell();
-  const rows = object ? [{ namespace, name }] : [];
+  const rows = object ? [{ namespace, name, isCordoned: object.spec?.unschedulable === true }] : [];
   return (
     <header class="bar">
       <h1>

@@ -6,16 +6,31 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { useRules } from "./action_bar.tsx";
 import { useShell } from "./context.ts";
 import type { ApiResource } from "./discovery.ts";
-import { withoutManagedFields } from "./formats.ts";
+import { withoutManagedFields, withoutStatus } from "./formats.ts";
 import { changedParts, lineDiff, mergeChanges } from "./line_diff.ts";
 import { describeProblem } from "./live_list.ts";
-import { objectPath } from "./paths.ts";
+import { MANAGER, objectPath } from "./paths.ts";
 import { allows } from "./permissions.ts";
-import { RequestProblem } from "./session.ts";
+import { RequestProblem, type Session } from "./session.ts";
 import { YamlEditor } from "./yaml_editor.tsx";
 
 const YAML = "application/yaml";
 const CONFLICT = 409;
+const MOST_ATTEMPTS = 5;
+
+interface Draft {
+  readonly stored: string;
+  readonly text: string;
+}
+
+/** Unsaved changes by token and path: they wait for the user's return from other pages. */
+const drafts = new Map<string, Draft>();
+
+export function forgetDrafts(): void {
+  drafts.clear();
+}
+
+const isConflict = (error: unknown) => error instanceof RequestProblem && error.code === CONFLICT;
 
 export interface ObjectTextProps {
   readonly resource: ApiResource;
@@ -64,12 +79,11 @@ export function ObjectText(props: ObjectTextProps) {
 /** The text with its changes, and what the server says about them. */
 function useObjectText({ resource, namespace, name, version }: ObjectTextProps) {
   const { announce, session } = useShell();
-  const [stored, setStored] = useState<string | null>(null);
-  const [text, setText] = useState("");
+  const path = objectPath(resource, namespace, name);
+  const { isChanged, setStored, setText, stored, text } = useDraft(`${session.token} ${path}`);
   const [problem, setProblem] = useState<string | null>(null);
   const [preview, setPreview] = useState<Preview | null>(null);
-  const path = objectPath(resource, namespace, name);
-  const read = async () => withoutManagedFields(await session.text(path, { accept: YAML }));
+  const read = () => readText(session, path);
   const load = async () => {
     const own = await read();
     setStored(own);
@@ -82,12 +96,16 @@ function useObjectText({ resource, namespace, name, version }: ObjectTextProps) 
       await action();
     } catch (error) {
       setProblem(describeProblem(error));
-      if (!(error instanceof RequestProblem) || error.code !== CONFLICT) return;
+      if (!isConflict(error)) return;
       const latest = await read();
       const title = "Changes of others since you opened the object";
-      setPreview({ title, from: stored!, to: latest });
+      setPreview({ title, from: withoutStatus(stored!), to: withoutStatus(latest) });
       const merged = mergeChanges(stored!, text, latest);
-      if (merged === null) return;
+      if (merged === null) {
+        return setProblem(
+          "Others have changed the same lines. Discard your changes and make them again.",
+        );
+      }
       setStored(latest);
       setText(merged);
       setProblem(
@@ -95,8 +113,6 @@ function useObjectText({ resource, namespace, name, version }: ObjectTextProps) 
       );
     }
   };
-  const isChanged = useRef(false);
-  isChanged.current = stored !== null && text !== stored;
   const follow = async () => {
     const own = await read();
     if (isChanged.current) return;
@@ -105,19 +121,54 @@ function useObjectText({ resource, namespace, name, version }: ObjectTextProps) 
     setProblem(null);
   };
   useEffect(() => void attempt(follow)(), [path, version]);
-  const send = (query: string) =>
-    session.text(path + query, { method: "PUT", body: text, accept: YAML, contentType: YAML });
   const show = attempt(async () => {
-    const to = withoutManagedFields(await send("?dryRun=All"));
-    setPreview({ title: "What the server would change", from: stored!, to });
+    const texts = await replace(session, `${path}?${MANAGER}&dryRun=All`, {
+      stored: stored!,
+      text,
+    });
+    setPreview({ title: "What the server would change", ...texts });
     setProblem(null);
   });
   const save = attempt(async () => {
-    await send("");
+    await replace(session, `${path}?${MANAGER}`, { stored: stored!, text });
     announce(`Saved ${name}`);
     await load();
   });
   return { discard: attempt(load), preview, problem, save, setText, show, stored, text };
+}
+
+function useDraft(key: string) {
+  const [stored, setStored] = useState(drafts.get(key)?.stored ?? null);
+  const [text, setText] = useState(drafts.get(key)?.text ?? "");
+  const isChanged = useRef(false);
+  isChanged.current = stored !== null && text !== stored;
+  if (isChanged.current) drafts.set(key, { stored: stored!, text });
+  else drafts.delete(key);
+  return { isChanged, setStored, setText, stored, text };
+}
+
+async function readText(session: Session, path: string): Promise<string> {
+  return withoutManagedFields(await session.text(path, { accept: YAML }));
+}
+
+/**
+ * Sends the text again if only the object's status has changed meanwhile.
+ * @returns the object before and after
+ */
+async function replace(session: Session, url: string, { stored, text }: Draft) {
+  let [from, body] = [stored, text];
+  for (let attempt = 1;; attempt++) {
+    try {
+      const to = await session.text(url, { method: "PUT", body, accept: YAML, contentType: YAML });
+      return { from, to: withoutManagedFields(to) };
+    } catch (error) {
+      if (!isConflict(error) || attempt === MOST_ATTEMPTS) throw error;
+      from = await readText(session, url.split("?")[0]);
+      const merged = mergeChanges(stored, text, from);
+      if (merged === null || withoutStatus(from) !== withoutStatus(stored)) throw error;
+      body = merged;
+    }
+  }
 }
 
 interface Preview {

@@ -5,7 +5,7 @@ import { isReady, nodeProblem, podProblem, type Problem } from "../../api/diagno
 import { useLiveList, useNow, useShell } from "./context.ts";
 import { type ApiResource, findResource } from "./discovery.ts";
 import { formatAge, toneOf } from "./formats.ts";
-import { exactly, type LiveList } from "./live_list.ts";
+import { describeProblem, exactly, type LiveList } from "./live_list.ts";
 import { listPath } from "./paths.ts";
 import { RecentChanges, useDeployed, Workloads } from "./recent_changes.tsx";
 import { linkTo } from "./route.ts";
@@ -15,7 +15,7 @@ import type { Row } from "./rows.ts";
 const MOST_PROBLEMS = 8;
 
 export function OverviewPage() {
-  const { namespace, resources } = useShell();
+  const { at, namespace, resources, user } = useShell();
   const [podResource, nodeResource, eventResource] = ["pods", "nodes", "events"]
     .map((name) => findResource(resources, name)!);
   const pods = useLiveList(podResource, namespace);
@@ -24,14 +24,24 @@ export function OverviewPage() {
   const deployed = useDeployed();
   const nowMillis = useNow();
   const [podStates, nodeStates] = [useStates(pods), useStates(nodes)];
-  const problems = [
-    ...useProblems(nodeResource, nodeStates, (node) => isReady(node) ? [] : [nodeProblem(node)]),
-    ...useProblems(podResource, podStates, podProblem),
+  const checks = [
+    useProblems(nodeResource, nodeStates, (node) => isReady(node) ? [] : [nodeProblem(node)]),
+    useProblems(podResource, podStates, podProblem),
   ];
+  const problems = checks.flatMap((check) => check.problems);
+  useEffect(() => {
+    // A service account often has permissions only in its own namespace.
+    const [, own] = /^system:serviceaccount:([^:]+):/.exec(user) ?? [];
+    if (own && pods?.needsNamespace) {
+      location.replace(linkTo("overview", [], { at, namespace: own }));
+    }
+  }, [pods?.needsNamespace]);
   // Many users may not list nodes.
   const hasNodes = nodes !== null && (nodes.columns.length > 0 || nodes.problem === null);
   const isLoaded = pods?.isComplete && (!hasNodes || nodes.isComplete);
   const lost = pods?.problem ?? (hasNodes ? nodes.problem : null);
+  const isClear = isLoaded && !lost && problems.length === 0 &&
+    checks.every(({ isDone }) => isDone);
   return (
     <section class="overview">
       {lost && <p class="problem" role="status">{lost}</p>}
@@ -40,8 +50,8 @@ export function OverviewPage() {
         <Counts title="Pods" id="pods" list={pods} states={podStates} />
         <Workloads deployed={deployed} />
       </div>
-      <h2>Problems</h2>
-      {isLoaded && problems.length === 0 && <p>No {hasNodes && "node or "}pod needs attention.</p>}
+      {(!lost || problems.length > 0) && <h2>Problems</h2>}
+      {isClear && <p>No {hasNodes && "node or "}pod needs attention.</p>}
       <ul class="problems">
         {problems.map(({ advice, what, link, since }) => (
           <li key={what}>
@@ -101,16 +111,24 @@ interface FoundProblem extends Problem {
   readonly since: number;
 }
 
+interface Check {
+  readonly problems: readonly FoundProblem[];
+  /** True if the rules have run for the current rows. */
+  readonly isDone: boolean;
+}
+
 /** Reads only the objects whose status shows a problem. */
 function useProblems(
   resource: ApiResource,
   states: States,
   problemsOf: (object: KubeObject) => readonly Problem[],
-): readonly FoundProblem[] {
+): Check {
   const { at, session } = useShell();
-  const [found, setFound] = useState<readonly FoundProblem[]>([]);
+  const [found, setFound] = useState({ key: "", problems: [] as readonly FoundProblem[] });
   const suspects = ["bad", "waiting"].flatMap((tone) =>
-    states.filter(([status]) => toneOf("Status", status) === tone && status !== "Terminating")
+    states.filter(([status]) =>
+      toneOf("Status", status) === tone && !/^(Terminating|Ready,)/.test(status)
+    )
   ).flatMap(([, rows]) => rows);
   const shown = suspects.slice(0, MOST_PROBLEMS);
   const key = shown.map(({ uid, version }) => `${uid} ${version}`).join();
@@ -120,20 +138,27 @@ function useProblems(
       const query = new URLSearchParams({ fieldSelector: `metadata.name=${name}`, ...exactly(at) });
       const { items: [object] } = await session.json(`${listPath(resource, namespace)}?${query}`);
       const link = linkTo("object", [resource.plural, namespace, name]);
+      // An object that was deleted meanwhile has no problem any more.
+      if (object === undefined) return [];
       return problemsOf(object).map((one) => ({ ...one, link, since: one.sinceMillis ?? created }));
     };
-    Promise.allSettled(shown.map(read)).then((results) => {
-      // An object that was deleted meanwhile has no problem any more.
-      const good = results.flatMap((one) => one.status === "fulfilled" ? one.value : []);
-      if (isCurrent) setFound(good);
-    });
+    const unread = ({ name, namespace }: Row, error: unknown) => [{
+      what: `${resource.kind} ${name} can't be checked`,
+      advice: describeProblem(error),
+      link: linkTo("object", [resource.plural, namespace, name]),
+      since: NaN,
+    }];
+    Promise.all(shown.map((row) => read(row).catch((error) => unread(row, error))))
+      .then((all) => isCurrent && setFound({ key, problems: all.flat() }));
     return () => void (isCurrent = false);
   }, [key, at]);
   const rest = suspects.length - shown.length;
-  if (rest === 0) return found;
+  const isDone = found.key === key;
+  if (rest === 0) return { problems: found.problems, isDone };
   const advice = `kubectl get ${resource.plural}${resource.isNamespaced ? " -A" : ""}`;
   const more = { what: `${rest} more ${resource.plural}`, advice, since: NaN };
-  return [...found, { ...more, link: linkTo("list", [resource.plural], { at }) }];
+  const link = linkTo("list", [resource.plural], { at });
+  return { problems: [...found.problems, { ...more, link }], isDone };
 }
 
 function Warnings({ list }: { readonly list: LiveList | null }) {

@@ -9,6 +9,9 @@ type Located = Pick<ApiResource, "group" | "version" | "plural" | "isNamespaced"
 
 export const PODS: Located = { group: "", version: "v1", plural: "pods", isNamespaced: true };
 
+/** The parameter of each write: without it, the server names the browser as the author. */
+export const MANAGER = "fieldManager=balsa-ui";
+
 /** Kubernetes allows neither `/` nor `%` in any name, and a proxy could decode them. */
 export function isName(text: string): boolean {
   return !/^\.{0,2}$|[/%]/.test(text);

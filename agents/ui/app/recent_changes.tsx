@@ -54,7 +54,8 @@ export function Workloads({ deployed }: { readonly deployed: readonly Followed[]
           return (
             <li key={resource.plural}>
               <a href={linkTo("list", [idOf(resource)], { at, namespace })}>
-                <b>{list.view.size}</b> {resource.plural}
+                <b>{list.view.size}</b>{" "}
+                {list.view.size === 1 ? resource.kind.toLowerCase() : resource.plural}
                 {unready > 0 && <span class="waiting">, {unready} not ready</span>}
               </a>
             </li>

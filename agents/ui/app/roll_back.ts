@@ -1,6 +1,6 @@
 /** Returns a workload to its previous revision, as `kubectl rollout undo` does. */
 import type { ApiResource } from "./discovery.ts";
-import { listPath, objectPath } from "./paths.ts";
+import { listPath, MANAGER, objectPath } from "./paths.ts";
 import type { Session } from "./session.ts";
 
 const REVISION = "deployment.kubernetes.io/revision";
@@ -44,7 +44,7 @@ export async function rollBack(
   const { items } = await session.json(listPath({ ...resource, plural: kept }, namespace));
   const previous = previousOf(items, metadata.uid);
   if (previous === undefined) throw new Error("there is no earlier revision");
-  await session.request(path, {
+  await session.request(`${path}?${MANAGER}`, {
     method: "PATCH",
     ...isDeployment
       ? {

@@ -91,6 +91,11 @@ export class RowView {
     return this.#rows.get(uid);
   }
 
+  /** True if the filter lets the row pass. */
+  isShown(row: Row): boolean {
+    return this.#matches(row);
+  }
+
   all(): Iterable<Row> {
     return this.#rows.values();
   }

@@ -13,7 +13,12 @@ const HANDOVER_MILLIS = 150;
 export class RequestProblem extends Error {
   override name = "RequestProblem";
 
-  constructor(readonly code: number, readonly reason: string, message: string) {
+  constructor(
+    readonly code: number,
+    readonly reason: string,
+    message: string,
+    readonly causes: readonly { readonly message?: string }[] = [],
+  ) {
     super(message);
   }
 }
@@ -119,8 +124,8 @@ export class Session {
 async function problemOf(response: Response): Promise<RequestProblem> {
   const text = await response.text();
   try {
-    const { message, reason } = JSON.parse(text);
-    if (message) return new RequestProblem(response.status, reason ?? "", message);
+    const { details, message, reason } = JSON.parse(text);
+    if (message) return new RequestProblem(response.status, reason ?? "", message, details?.causes);
   } catch {
     // A Status as YAML, or the text of a proxy between browser and server.
   }

@@ -1,7 +1,10 @@
 /** The summary of an object: its conditions, and the containers of a pod. */
 import type { KubeObject } from "../../api/meta.ts";
+import { useRules } from "./action_bar.tsx";
 import { useNow, useShell } from "./context.ts";
 import { formatAge, toneOf } from "./formats.ts";
+import { PODS } from "./paths.ts";
+import { allows } from "./permissions.ts";
 import { linkTo } from "./route.ts";
 
 export interface ContainerLine {
@@ -60,10 +63,19 @@ export function Summary({ object }: { readonly object: KubeObject }) {
   const containers = containersOf(object);
   const [{ at }, nowMillis] = [useShell(), useNow()];
   const { namespace = "", name = "" } = object.metadata;
+  const hasLogs = allows(useRules(namespace), {
+    verb: "get",
+    resource: PODS,
+    subresource: "log",
+    name,
+  });
   return (
     <>
       {object.kind === "Node" && (
-        <a href={linkTo("list", ["pods"], { at, filter: name })}>Its pods</a>
+        <p>
+          {object.spec?.unschedulable && <span class="waiting">Cordoned: takes no new pods.</span>}
+          <a href={linkTo("list", ["pods"], { at, filter: name })}>Its pods</a>
+        </p>
       )}
       {containers.length > 0 && (
         <table aria-label="Containers">
@@ -71,7 +83,9 @@ export function Summary({ object }: { readonly object: KubeObject }) {
             {containers.map(({ image, name: container, restarts, state }) => (
               <tr key={container}>
                 <td>
-                  <a href={linkTo("logs", [namespace, name], { container })}>{container}</a>
+                  {hasLogs
+                    ? <a href={linkTo("logs", [namespace, name], { container })}>{container}</a>
+                    : container}
                 </td>
                 <td class={toneOf("Status", state)}>{state}</td>
                 <td>{restarts === 0 ? "" : `${restarts} restarts`}</td>

@@ -8,6 +8,7 @@ import {
   timeOfAge,
   toneOf,
   withoutManagedFields,
+  withoutStatus,
   yamlMessage,
 } from "./formats.ts";
 import { allows } from "./permissions.ts";
@@ -123,4 +124,21 @@ Deno.test("an action is offered only if a rule allows it", () => {
   const sets = { group: "apps", plural: "statefulsets" };
   assert.ok(allows(rules, { verb: "patch", resource: sets, subresource: "scale" }));
   assert.ok(!allows(rules, { verb: "patch", resource: sets }));
+});
+
+Deno.test("text can't reverse its direction unnoticed", () => {
+  assert.equal(plainText("\u202eabc\u2066"), "<U+202E>abc<U+2066>");
+});
+
+Deno.test("status and versions are not among the changes of users", () => {
+  const metadata = 'metadata:\n  generation: 2\n  name: a\n  resourceVersion: "7"\n';
+  const spec = "spec:\n  generation: 1\n  status: on\n";
+  assert.equal(
+    withoutStatus(`${metadata}${spec}status:\n  conditions:\n  - type: Ready\ntype: x\n`),
+    `metadata:\n  name: a\n${spec}type: x\n`,
+  );
+});
+
+Deno.test("a cordoned node is not green", () => {
+  assert.equal(toneOf("Status", "Ready,SchedulingDisabled"), "waiting");
 });

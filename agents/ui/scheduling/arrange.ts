@@ -11,6 +11,8 @@ import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 export interface Arrangement {
   /** Node by pod; "" = none. */
   readonly nodes: ReadonlyMap<string, string>;
+  /** The same for the cluster as it is. */
+  readonly current: ReadonlyMap<string, string>;
   readonly pending: number;
   readonly usedNodes: number;
   /** Share of the fullest node's CPU and memory that is requested, 0 to 1. */
@@ -42,6 +44,7 @@ export async function arrange(
   used.delete("");
   return {
     nodes,
+    current: new Map(wanted.map((pod) => [keyOf(pod), pod.spec.nodeName ?? ""])),
     pending: [...nodes.values()].filter((node) => node === "").length,
     usedNodes: used.size,
     fullest: fullestOf(wanted, nodes, snapshot),

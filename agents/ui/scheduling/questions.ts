@@ -23,11 +23,17 @@ export interface ExplainedNode {
 
 export interface Comparison {
   readonly sides: readonly Side[];
-  /** Pods that the two configurations place on different nodes. */
-  readonly moved: readonly { readonly pod: string; readonly nodes: readonly string[] }[];
+  /** Pods that a configuration places elsewhere than the cluster has; "" = no node. */
+  readonly moved: readonly {
+    readonly pod: string;
+    readonly current: string;
+    readonly nodes: readonly string[];
+  }[];
 }
 
 export interface Side {
+  /** Number of pods that would leave their current node. */
+  readonly leaving: number;
   readonly pending: number;
   readonly usedNodes: number;
   readonly fullest: { readonly cpu: number; readonly memory: number };

@@ -20,8 +20,9 @@ import { findExplanation, runningConfig } from "../../kube_scheduler/explain/fin
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { ApiReader } from "./api_reader.ts";
 import { arrange } from "./arrange.ts";
+import { comparisonOf } from "./comparison.ts";
 import { nodeLoads, type NodeUsage } from "./node_loads.ts";
-import type { Answer, Comparison, ExplainedPod, Question, Questions } from "./questions.ts";
+import type { Answer, ExplainedPod, Question, Questions } from "./questions.ts";
 
 type Handlers = {
   readonly [Name in keyof Questions]: (
@@ -74,16 +75,7 @@ const HANDLERS: Handlers = {
     for (const text of configurations) {
       sides.push(await arrange(client, { at, config: configOf(text) }));
     }
-    const [first, second] = sides;
-    const moved: Comparison["moved"][0][] = [];
-    for (const [pod, node] of first.nodes) {
-      const other = second.nodes.get(pod) ?? "";
-      if (node !== other) moved.push({ pod, nodes: [node, other] });
-    }
-    return {
-      moved,
-      sides: sides.map(({ fullest, pending, usedNodes }) => ({ fullest, pending, usedNodes })),
-    };
+    return comparisonOf(sides);
   },
 };
 
