@@ -89,6 +89,7 @@ systemTest(
           page,
           /Pods that would move \d+\s+Pod\s+Current node\s+A\s+B\s+default\/web\S+\s+hollow/,
         );
+        assert.equal(await page.$("a::-p-text(kube-system/etcd)"), null, "a static pod stays");
 
         await visit(page, "#/list/pods?namespace=default");
         await shows(page, /web-\w+-\w+\s+1\/1\s+Running/);

@@ -73,7 +73,7 @@ Deno.test("an object's text has no field ownership", () => {
 
 Deno.test("colours mark states only in columns that have them", () => {
   assert.equal(toneOf("Status", "CrashLoopBackOff"), "bad");
-  assert.equal(toneOf("Status", "Ready,SchedulingDisabled"), "good");
+  assert.equal(toneOf("Status", "Ready,SchedulingDisabled"), "waiting");
   assert.equal(toneOf("Status", "NotReady"), "bad");
   assert.equal(toneOf("Name", "Failed"), "");
 });
@@ -137,8 +137,4 @@ Deno.test("status and versions are not among the changes of users", () => {
     withoutStatus(`${metadata}${spec}status:\n  conditions:\n  - type: Ready\ntype: x\n`),
     `metadata:\n  name: a\n${spec}type: x\n`,
   );
-});
-
-Deno.test("a cordoned node is not green", () => {
-  assert.equal(toneOf("Status", "Ready,SchedulingDisabled"), "waiting");
 });

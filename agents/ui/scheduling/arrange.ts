@@ -24,15 +24,17 @@ export async function arrange(
   client: ListingClient,
   { at, config }: { readonly at: string; readonly config: SchedulerConfig },
 ): Promise<Arrangement> {
-  const snapshot = await readSnapshot(client, { at, config, isLeftOut: () => true });
+  const snapshot = await readSnapshot(client, { at, config, isLeftOut: (pod) => !isStatic(pod) });
   const { pods, read, rowOf, scheduler } = snapshot;
   for (const group of await read<PodGroup>(podGroups)) {
     scheduler.setGroup(keyOf(group), encodeGroup(group), 0);
   }
   const wanted = pods.filter((pod) => !isFinished(pod)).sort(byCreation);
-  const nodes = new Map(wanted.map((pod) => [keyOf(pod), ""]));
+  const nodes = new Map(
+    wanted.map((pod) => [keyOf(pod), isStatic(pod) ? pod.spec.nodeName ?? "" : ""]),
+  );
   const keys = new Map<string, string>();
-  for (const pod of wanted) {
+  for (const pod of wanted.filter((pod) => !isStatic(pod))) {
     const row = { ...rowOf(pod, true), nominatedNode: "" };
     keys.set(row.uid, keyOf(pod));
     scheduler.setPending(row, pod.spec.schedulerName ?? "default-scheduler", 0);
@@ -71,6 +73,11 @@ function fullestOf(
     memory = Math.max(memory, sum.memory / (allocatable.memoryBytes || Infinity));
   }
   return { cpu, memory };
+}
+
+/** A kubelet runs it from a file, so no scheduler can move it. */
+function isStatic({ metadata }: Pod): boolean {
+  return metadata.annotations?.["kubernetes.io/config.mirror"] !== undefined;
 }
 
 function byCreation({ metadata: a }: Pod, { metadata: b }: Pod): number {
