@@ -15,10 +15,11 @@ import {
 } from "../agents/simulation/advise/nodes.ts";
 import { EXAMPLE_PRICES } from "../agents/simulation/advise/prices.ts";
 import { loadKubeconfig } from "../agents/client/kubeconfig/load.ts";
+import { originOf } from "../agents/simulation/fork/file_sources.ts";
 import { Fork } from "../agents/simulation/fork/fork.ts";
 import { ForkHost } from "../agents/simulation/fork/host.ts";
 import type { Image, Origin } from "../agents/simulation/fork/image.ts";
-import { originOf, readOrigin } from "../agents/simulation/fork/sources.ts";
+import { readOrigin } from "../agents/simulation/fork/sources.ts";
 import { SeededRandom } from "../agents/simulation/random.ts";
 import { file, integer } from "../store/flags/flag_types.ts";
 import { node, send } from "../tests/fork_objects.ts";

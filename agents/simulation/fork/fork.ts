@@ -19,7 +19,7 @@ import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.t
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { NO_KUBELETS } from "../controllers/api_in_memory.ts";
 import { withoutTimeSlices } from "../controllers/time_slices.ts";
-import { type Components, startComponents } from "./components.ts";
+import type { Components } from "./components.ts";
 import { ForkStore, type StoredChange } from "./fork_store.ts";
 import type { Image, Origin } from "./image.ts";
 
@@ -209,9 +209,11 @@ export class Fork {
 
   async #restart({ server, store }: Running): Promise<void> {
     this.#mustRestart = false;
+    // Loaded with the first change, so that a new fork answers sooner.
+    const { startComponents } = await import("./components.ts" as string);
     if (this.#components !== null) await this.#drive(this.#components.stop());
     this.#clock.source = seeded(`${store.revision} ${this.nowMillis}`);
-    this.#components = startComponents(server.port, this.#clock, this.origin);
+    this.#components = startComponents(server.port, this.#clock, this.origin) as Components;
     await this.#drive(this.#components.ready);
     await this.#clock.advance(0);
   }

@@ -6,7 +6,8 @@ import type { Pod } from "../../api/types.ts";
 import { encodeNode, encodeSpec } from "../../kube_scheduler/encode.ts";
 import { EventEncoder, type RecordedEvent } from "../recording/format.ts";
 import { objectsOf } from "./image.ts";
-import { firstFork, originOf, readOrigin } from "./sources.ts";
+import { originOf } from "./file_sources.ts";
+import { firstFork, readOrigin } from "./sources.ts";
 
 const MINUTE = 60_000;
 
