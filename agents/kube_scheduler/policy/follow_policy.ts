@@ -65,7 +65,7 @@ export class FollowedPolicy {
     this.#thread = null;
   }
 
-  #ask(question: Omit<PolicyQuestion, "number">): readonly unknown[] | null {
+  #ask(question: Omit<PolicyQuestion, "number" | "timeoutMillis">): readonly unknown[] | null {
     if (this.#thread === null) return null;
     const { path, log, deadlineMillis = 500 } = this.#options;
     const answer = this.#thread.ask(question, deadlineMillis);

@@ -94,3 +94,19 @@ Deno.test("whole columns of scores are accepted, and an invalid policy is reject
   await assert.rejects(checkPolicy(await fileOf("odd.js", "export default (")), /can't be loaded/);
   await assert.rejects(checkPolicy(join(directory, "absent.js")), /can't be loaded/);
 });
+
+Deno.test("the endless loop of a policy ends, so that its process can exit", async () => {
+  const path = await fileOf("loops.js", "export default { score() { for (;;); } };");
+  const program = `
+    import { PolicyThread } from "${import.meta.resolve("./policy_thread.ts")}";
+    const thread = await PolicyThread.start("file://${path}");
+    console.log(thread.ask({ kind: "score", pod: {}, nodes: [{}] }, 100));
+    thread.stop();`;
+  const signal = AbortSignal.timeout(60_000);
+  const { code, stdout } = await new Deno.Command(Deno.execPath(), {
+    args: ["eval", program],
+    env: { NO_COLOR: "1" },
+    signal,
+  }).output();
+  assert.deepEqual([code, new TextDecoder().decode(stdout)], [0, "null\n"]);
+});

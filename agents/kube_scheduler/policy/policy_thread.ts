@@ -16,6 +16,8 @@ export interface PolicyQuestion {
   readonly kind: "filter" | "score";
   /** From 1 up. */
   readonly number: number;
+  /** The thread abandons the query after this time. */
+  readonly timeoutMillis: number;
   readonly pod: PolicyPod;
   readonly nodes: readonly PolicyNode[];
 }
@@ -77,9 +79,13 @@ export class PolicyThread {
    * Blocks the caller's thread until the result is available.
    * @returns null = timeout
    */
-  ask(question: Omit<PolicyQuestion, "number">, deadlineMillis: number): PolicyAnswer | null {
+  ask(
+    question: Omit<PolicyQuestion, "number" | "timeoutMillis">,
+    deadlineMillis: number,
+  ): PolicyAnswer | null {
     const before = this.#number++;
-    this.#worker.postMessage({ ...question, number: this.#number });
+    const timeoutMillis = Math.max(1, Math.ceil(deadlineMillis));
+    this.#worker.postMessage({ ...question, number: this.#number, timeoutMillis });
     if (Atomics.wait(this.#signal, 0, before, deadlineMillis) === "timed-out") return null;
     const length = Atomics.load(this.#signal, 1);
     return JSON.parse(new TextDecoder().decode(this.#bytes.slice(0, length)));

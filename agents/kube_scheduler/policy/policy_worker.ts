@@ -1,10 +1,15 @@
 /** The thread of a scheduling policy: loads its module, then answers one question after the other. */
+import { createContext, Script } from "node:vm";
 import type { PolicyColumns, PolicyNode, SchedulingPolicy } from "../../../scheduler/mod.ts";
 import type { PolicyAnswer, PolicyQuestion, PolicyStart } from "./policy_thread.ts";
 
 const scope = self as unknown as Worker;
 /** Maximum length of a reason. */
 const MOST_CHARACTERS = 200;
+
+/** `Worker.terminate` does not end an endless loop, but the timeout of a script does. */
+const CALL = new Script("call()");
+const caller = createContext();
 
 let policy: SchedulingPolicy | null = null;
 let answers: { readonly signal: Int32Array; readonly bytes: Uint8Array } | null = null;
@@ -32,7 +37,15 @@ async function load(url: string): Promise<string> {
 
 function answer(question: PolicyQuestion): void {
   const { signal, bytes } = answers!;
-  const { written } = new TextEncoder().encodeInto(JSON.stringify(answerOf(question)), bytes);
+  caller.call = () => JSON.stringify(answerOf(question));
+  let text: string;
+  try {
+    text = CALL.runInContext(caller, { timeout: question.timeoutMillis });
+  } catch {
+    // The scheduler has stopped waiting, or is about to.
+    return;
+  }
+  const { written } = new TextEncoder().encodeInto(text, bytes);
   Atomics.store(signal, 1, written);
   Atomics.store(signal, 0, question.number);
   Atomics.notify(signal, 0);
