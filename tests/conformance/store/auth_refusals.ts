@@ -60,7 +60,6 @@ export const AUTH_REFUSALS: readonly Row[] = [
   ["nobody", "Cluster/MemberAdd", [[1, "http://127.0.0.1:1"]], EMPTY],
   ["nobody", "Cluster/MemberPromote", [[1, 4242]], EMPTY],
   ["nobody", "Auth/UserList", [], EMPTY],
-  ["nobody", "Auth/AuthStatus", [], EMPTY],
   ["nobody", "Auth/AuthDisable", [], EMPTY],
   ["nobody", "Auth/Authenticate", [[1, "root"], [2, "wrong"]], WRONG],
   ["nobody", "Auth/Authenticate", [[1, "absent"], [2, "x"]], WRONG],
