@@ -73,7 +73,7 @@ export function replay({ nodes, pods }: Workload, startOf: (pod: SimulatedPod) =
   return { nodes, lives };
 }
 
-/** What `balsa record` would have written until the cut. */
+/** The recording that `balsa record` would have written until the cut. */
 function recordingOf({ nodes, lives }: Replay, cutMillis: number): RecordedEvent[] {
   const ids = new Map([...new Set(lives.map(({ pod }) => pod.spec))].map((spec, id) => [spec, id]));
   const timed = lives.flatMap(({ pod, boundMillis, node }) => {

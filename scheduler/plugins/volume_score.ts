@@ -26,7 +26,7 @@ interface Offer {
   readonly terms: readonly NodeTerm[];
 }
 
-/** What a claim gets on each row, in bytes. */
+/** The capacity available to a claim on each row, in bytes. */
 interface ClaimColumns {
   readonly supply: ClaimSupply;
   /** The smallest volume, which is the one that would be bound. */

@@ -72,7 +72,7 @@ async function textStaysText(page: Page, kubectl: Kubectl): Promise<void> {
   assert.equal(await page.$("img"), null);
 }
 
-/** What a fault of the UI would allow. */
+/** Simulates a fault of the UI. */
 async function policyBlocksCode(page: Page, elsewhere: string): Promise<void> {
   const blocked = await page.evaluate(
     async (markup, url) => {

@@ -54,7 +54,7 @@ export async function adviseApply(
 ): Promise<ApplyAdvice> {
   try {
     if (objects.length === 0) throw badRequest("the manifests contain no objects");
-    // What the cluster would do anyway is not a result of the change.
+    // Changes that would happen without the manifests are not their result.
     await fork.advance(STEP_MILLIS);
     const before = await fork.image();
     const seen = new Observations();

@@ -16,7 +16,7 @@ import type { ForkDiff, ForkInfo } from "./reports.ts";
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const REPEAT_MILLIS = 200;
 
-/** What a user needs to work with a new fork; a shell can evaluate `command`. */
+/** Instructions for using a new fork; a shell can evaluate `command`. */
 export function describeFork(info: ForkInfo, link: string): { text: string; command: string } {
   const { name, parent, source, time, nodes, pods, omissions } = info;
   const path = kubeconfigPath(forksDirectory(), name);

@@ -15,7 +15,7 @@ const CREATED = 201;
 interface Result {
   readonly name: string;
   readonly link: string | null;
-  /** What was done; without a link, the problem. */
+  /** The result; without a link, the problem. */
   readonly outcome: string;
 }
 

@@ -73,7 +73,7 @@ export function yamlMessage(text: string): string | undefined {
   return line.startsWith('"') ? line.slice(1, -1).replace(/\\(["\\])/g, "$1") : line;
 }
 
-/** What users write: an object's text without the parts that change by themselves. */
+/** The editable text of an object, without the parts that change by themselves. */
 export function withoutStatus(yaml: string): string {
   return yaml.replace(/^status:.*\n(?: .*\n|\n)*/m, "")
     .replace(

@@ -44,7 +44,7 @@ async function redeemCode(): Promise<string | null> {
   }
 }
 
-/** What the server offers to a user. */
+/** Resources and features that the server offers to a user. */
 interface Offer {
   readonly user: string;
   readonly resources: readonly ApiResource[];

@@ -70,7 +70,7 @@ function Search({ route }: { readonly route: Route }) {
   const filter = useRef<HTMLInputElement>(null);
   const change = (query: Record<string, string>) =>
     location.replace(linkTo(route.page, route.parts, { ...route.query, ...query }));
-  /** An object has its own namespace: another one leads to the list. */
+  /** An object has its own namespace: choosing another one opens the list. */
   const choose = (next: string) => {
     if (route.page !== "object") change({ namespace: next });
     else location.hash = linkTo("list", route.parts.slice(0, 1), { namespace: next });

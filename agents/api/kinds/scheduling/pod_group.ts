@@ -27,7 +27,7 @@ import { Problems } from "../problems.ts";
 
 export type { PodGroup } from "../../schema/generated/scheduling_v1beta1.ts";
 
-/** The condition that tells whether a group has been placed. */
+/** The condition that is true once a group has been placed. */
 export const SCHEDULED = "PodGroupInitiallyScheduled";
 
 const MAX_PRIORITY = 1_000_000_000;

@@ -23,7 +23,7 @@ const KINDS: Readonly<Record<string, string>> = {
   storagemigration: "storage",
 };
 
-/** Upstream's group `core` has three directories here; the name of a type or function tells which. */
+/** Upstream's group `core` has three directories here; the name of a type or function selects one. */
 const OF_VOLUMES = /PersistentVolume|PVC/;
 const OF_PODS = /Pod|Container|Volume|Probe|Action|Env|Affinity|Projection|KeyToPath|Toleration/;
 
