@@ -53,7 +53,7 @@ function report(name: string, runs: readonly TestRun[]): void {
 /** Format, lint and types, which need no other programs. */
 async function checkSources(): Promise<void> {
   // The type check uses one processor for a minute.
-  const types = step("types", ["check", ...LOCKED]);
+  const types = step("types", ["check", "--quiet", ...LOCKED]);
   await step("format", ["fmt", "--check"]);
   await step("lint", ["lint"]);
   await types;

@@ -29,7 +29,7 @@ Deno.test("metrics: protobuf is sent only to clients that prefer it to text", ()
     ] as const
   ) {
     const { contentType } = negotiateMetrics(accept, () => "up 1\n");
-    assert.equal(contentType.includes("protobuf"), isProtobuf, accept);
+    assert.equal(contentType.includes("protobuf"), isProtobuf, String(accept));
   }
 });
 
