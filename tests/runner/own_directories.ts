@@ -27,9 +27,14 @@ const COMMAND = ["unshare", "--mount", "sh", "-c", SCRIPT, "/mnt"];
  * @returns words before a command that is to run with its own directories; none if this user can't
  *   have them
  */
-export async function ownDirectories(): Promise<readonly string[]> {
-  const [program, ...args] = [...COMMAND, "true"];
+export function ownDirectories(): Promise<readonly string[]> {
+  return ifPermitted(COMMAND);
+}
+
+/** @returns the words if this user can run a command after them, otherwise none */
+export async function ifPermitted(words: readonly string[]): Promise<readonly string[]> {
+  const [program, ...args] = [...words, "true"];
   const { success } = await new Deno.Command(program, { args, stderr: "null" }).output()
     .catch(() => ({ success: false }));
-  return success ? COMMAND : [];
+  return success ? words : [];
 }

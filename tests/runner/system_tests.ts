@@ -2,7 +2,10 @@
  * Runs the files of system tests. They mostly wait, so several run at a time; the longest start
  * first, so that none is left over at the end.
  */
+import { join } from "node:path";
+import { projectRoot } from "../source_tree.ts";
 import { ownDirectories } from "./own_directories.ts";
+import { ownNetwork, usesBrowser } from "./own_network.ts";
 import { runTests, type TestRun } from "./test_run.ts";
 
 /** Files that run at a time. With more, the timeouts of tests expire on two cores. */
@@ -33,12 +36,14 @@ export function orderFiles(files: readonly string[]): readonly string[] {
 
 /** Runs each file in a process of its own. */
 export async function runSystemTests(files: readonly string[]): Promise<readonly TimedRun[]> {
-  const inside = await ownDirectories();
+  const [directories, network] = [await ownDirectories(), await ownNetwork()];
   const waiting = [...orderFiles(files)];
   const runs: TimedRun[] = [];
   const runLane = async () => {
     for (let path = waiting.shift(); path !== undefined; path = waiting.shift()) {
       const start = performance.now();
+      const isAlone = usesBrowser(await Deno.readTextFile(join(projectRoot(), path)));
+      const inside = isAlone ? [...network, ...directories] : directories;
       const run = await runTests(["--no-check", path], inside);
       runs.push({ ...run, path, seconds: (performance.now() - start) / 1000 });
     }
