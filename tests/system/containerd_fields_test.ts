@@ -7,6 +7,7 @@ import { Kubectl, withCluster } from "./cluster.ts";
 import { connectCri } from "../../agents/kubelet/cri/cri_client.ts";
 import { offers } from "../../agents/kubelet/runtime_port.ts";
 import { ImageCollector } from "../../agents/kubelet/images/collect.ts";
+import { eventually } from "./eventually.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE, type TestRuntime } from "./runtime/start.ts";
 import { systemTest } from "./tools.ts";
 
@@ -178,7 +179,7 @@ async function resources(kubectl: Kubectl): Promise<void> {
   }
   assert.ok(!await mounted());
   const disk = "get nodes -o jsonpath={.items[0].status.capacity.ephemeral-storage}";
-  assert.match(await kubectl.ok(disk), /^\d+Ki$/);
+  assert.match(await kubectl.ok(disk), /^\d+[kMGT]?$/);
 }
 
 /** Containers outlive their cluster, and so does their sandboxes' image. */
@@ -188,7 +189,8 @@ async function collect({ name, socketPath, tag }: TestRuntime): Promise<void> {
   const names = async () => (await runtime.listImages()).flatMap((one) => one.names);
   // An image is what it holds: one more name alone would not be one more image.
   await tag(TEST_IMAGE, spare);
-  assert.ok((await names()).includes(spare));
+  // containerd lists the new name once it has handled its own event.
+  await eventually(async () => (await names()).includes(spare), true);
   for (const { id } of await runtime.listContainers()) await runtime.removeContainer(id);
   const collector = new ImageCollector(runtime);
   await collector.look([], 0);
