@@ -23,6 +23,7 @@ export class StoredObject implements Replaced {
   #isUnreadable = false;
   /** True if the object has fields that are missing in its bytes. */
   #isFilled = false;
+  #isConverted = false;
 
   /**
    * @param key full key in the store
@@ -45,9 +46,9 @@ export class StoredObject implements Replaced {
     return this.#value instanceof PackedValue ? this.#value.bytes : this.#value;
   }
 
-  /** True if an earlier release has stored it in another version, or with fewer fields. */
-  get isFilled(): boolean {
-    return !this.isUnreadable && this.#isFilled;
+  /** True if an earlier release has stored it in another version, or without new defaults. */
+  get isConverted(): boolean {
+    return !this.isUnreadable && this.#isConverted;
   }
 
   /** The length of `value`. */
@@ -65,6 +66,7 @@ export class StoredObject implements Replaced {
     if (read !== null) {
       this.#retain(read.object);
       this.#isFilled = read.isFilled;
+      this.#isConverted = read.isConverted;
     }
     return this.#isUnreadable = read === null;
   }

@@ -20,6 +20,8 @@ export interface ReadObject {
   readonly object: KubeObject;
   /** True if the bytes differ from the object: earlier releases omitted empty fields, or stored another version. */
   readonly isFilled: boolean;
+  /** True if the bytes have another version, or lack defaults of a later Kubernetes. */
+  readonly isConverted: boolean;
 }
 
 /** @returns null for bytes that are not the JSON of an object of this kind */
@@ -41,7 +43,7 @@ export function readStored(key: string, value: Uint8Array, revision: number): Re
     if (isLean && !Object.hasOwn(read.metadata, "__proto__")) {
       read.metadata = leaveManagedFields(read.metadata, value, revision);
     }
-    return { object: sealStored(read, revision), isFilled };
+    return { object: sealStored(read, revision), isFilled, isConverted: read !== parsed };
   } catch (error) {
     // Nesting that is too deep for the stack causes a RangeError.
     if (error instanceof SyntaxError || error instanceof RangeError) return null;

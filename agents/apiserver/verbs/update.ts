@@ -321,9 +321,9 @@ function writeUpdate(
   return commitPut(deps, parts).then(storedAnswer);
 }
 
-/** True if an object is stored in another version than the storage version, or lacks fields. */
-function isOutdated({ storedAs }: Resource, { object, isFilled }: StoredObject): boolean {
-  return isFilled || (storedAs !== undefined && object.apiVersion !== apiVersionOf(storedAs));
+/** True if an object is stored in another version than the storage version, or lacks defaults. */
+function isOutdated({ storedAs }: Resource, { object, isConverted }: StoredObject): boolean {
+  return isConverted || (storedAs !== undefined && object.apiVersion !== apiVersionOf(storedAs));
 }
 
 /** True if a terminating object can be deleted now. */
