@@ -61,6 +61,20 @@ function hierarchyOf(directory: string, version: 1 | 2): Hierarchy {
   return { version, directories, counters, all: [] };
 }
 
+async function ownInterfaces() {
+  const text = await Deno.readTextFile("/proc/self/net/dev");
+  return [...text.matchAll(/^ *([^:\n]+):/gm)].map(([, name]) => name).filter((it) => it !== "lo");
+}
+
+/** Reads again while other programs add or remove interfaces of this machine. */
+async function linesWithInterfaces(files: Readonly<Record<string, string>>, version: 1 | 2) {
+  for (;;) {
+    const own = await ownInterfaces();
+    const lines = await linesOf(files, version);
+    if (String(await ownInterfaces()) === String(own)) return { lines, own };
+  }
+}
+
 async function linesOf(files: Readonly<Record<string, string>>, version: 1 | 2) {
   const directory = await Deno.makeTempDir();
   try {
@@ -89,7 +103,7 @@ async function linesOf(files: Readonly<Record<string, string>>, version: 1 | 2) 
 
 for (const [version, files] of [[1, VERSION_1], [2, VERSION_2]] as const) {
   Deno.test(`cgroups of version ${version} provide cAdvisor's metrics`, async () => {
-    const lines = await linesOf(files, version);
+    const { lines, own } = await linesWithInterfaces(files, version);
     const group = version === 1 ? ID : `cri-containerd-${ID}.scope`;
     const labels = `container="c",id="${PARENT}/${group}",image="web:1",name="${ID}",` +
       'namespace="default",pod="web"';
@@ -115,8 +129,6 @@ for (const [version, files] of [[1, VERSION_1], [2, VERSION_2]] as const) {
     }
     // The interfaces are those of this test's own process.
     const received = lines.filter((line) => line.startsWith("container_network_receive_bytes"));
-    const own = (await Deno.readTextFile("/proc/self/net/dev")).split("\n")
-      .filter((line) => /^ *[^:]+:/.test(line) && !/^ *lo:/.test(line));
     assert.equal(received.length, own.length);
     for (const line of received) {
       assert.match(line, /container="",id="[^"]*podu1\/sandbox".*pod="web",interface="[^"]+"/);
