@@ -253,6 +253,8 @@ systemTest(
         await kubectl.ok("delete pods -l app=web");
         await kubectl.until("get deployment web", (text) => text.includes("2/2"));
         await visit(page, "#/object/deployments/default/web");
+        // The graph moves the buttons down when it appears, and a click would miss them.
+        await shows(page, /web-\w+ 2 ready(\s+Pod web-\S+ Running){2}[^]*ScalingReplicaSet/);
         await press(page, "Preview");
         await shows(page, /- .*image: nginx:1\s+\+ .*image: nginx:2/);
         await press(page, "Save");
