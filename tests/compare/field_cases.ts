@@ -19,6 +19,8 @@ const REQUESTS_AT_ONCE = 32;
 /** Names of objects that have none in their file: suites can run at the same time. */
 const NAMES = { least: "least", rich: "rich", dryRun: "new" } as const;
 
+const AFFECTING = ["priorityclasses", "storageclasses", "ingressclasses", "apiservices"];
+
 /** Controllers would keep writing to these if they had work to do. */
 const IDLE: Readonly<Record<string, FieldValues>> = {
   pods: { path: ["spec", "nodeSelector"], values: [{ never: "there" }] },
@@ -179,6 +181,8 @@ function caseOf(least: LeastObject, changes: readonly Change[], isUpdate: boolea
   const { place, object } = least;
   return {
     name: place,
+    leavesNothing: true,
+    runsAlone: isUpdate && affectsOthers(least),
     run: isUpdate ? (session) => updateEach(session, least, changes) : async (session) => {
       const { name } = object.metadata;
       const isNamed = name !== NAMES.least && name !== NAMES.rich;
@@ -188,6 +192,11 @@ function caseOf(least: LeastObject, changes: readonly Change[], isUpdate: boolea
       });
     },
   };
+}
+
+/** True for kinds whose objects take part in the admission of other objects. */
+export function affectsOthers({ row }: LeastObject): boolean {
+  return row.group === "admissionregistration.k8s.io" || AFFECTING.includes(row.plural);
 }
 
 /** The object without work for controllers. */

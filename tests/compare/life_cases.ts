@@ -1,5 +1,5 @@
 /** The life of one object of every kind, by every verb, with the mistakes that clients make. */
-import { idle, type LeastObject, leastObjects } from "./field_cases.ts";
+import { affectsOthers, idle, type LeastObject, leastObjects } from "./field_cases.ts";
 import type { Json } from "./peer.ts";
 import type { Case } from "./play.ts";
 import type { Session } from "./session.ts";
@@ -21,6 +21,8 @@ const SHARED = new Set([
 export async function lifeCases(): Promise<Case[]> {
   return (await leastObjects()).map((least) => ({
     name: least.place,
+    leavesNothing: true,
+    runsAlone: affectsOthers(least),
     run: async (session) => {
       await refuseMistakes(session, least);
       await live(session, least);

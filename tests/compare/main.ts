@@ -3,7 +3,8 @@
  * See README.md for the suites.
  *
  *     deno run -A tests/compare/main.ts [SUITE ...] [--all] [--case TEXT] [--step TEXT] [--seed N]
- *     deno run -A tests/compare/main.ts serve
+ *       [--programs DIRECTORY | --servers DIRECTORY] [--recording DIRECTORY] [--strict]
+ *     deno run -A tests/compare/main.ts serve [--programs DIRECTORY]
  *
  * `serve` keeps both clusters running and prints the directory for `--servers`, which saves their
  * start; SIGHUP restarts Balsa with its current source. The exit code is 1 if there is a difference
@@ -53,19 +54,26 @@ export interface PlayedPart {
   readonly isAll?: boolean;
   readonly parallel?: number;
   readonly minutes?: number;
+  readonly recording?: string;
+  readonly isStrict?: boolean;
+  /** Receives a line with the numbers of each suite. */
+  readonly log?: (line: string) => void;
 }
 
 /** Plays suites one after the other. */
 export async function playSuites(peers: Peers, part: PlayedPart): Promise<Tally> {
   const { isAll = false, selection = {}, seed = 1 } = part;
   const { suites = isAll ? Object.keys(SUITES) : SHORT_SUITES } = part;
-  const { parallel = 3, minutes = DAY_MINUTES } = part;
+  const { parallel = 3, minutes = DAY_MINUTES, recording, isStrict } = part;
   const tally = newTally();
   const endMillis = performance.now() + minutes * 60_000;
   for (const suite of suites) {
     const cases = await SUITES[suite](peers, { seed, isAll });
     const flags = `${isAll ? " --all" : ""} --seed ${seed}`;
-    await play(peers, cases, tally, { suite, flags, selection, parallel, endMillis });
+    const { compared, equal } = tally;
+    const options = { suite, flags, selection, parallel, endMillis, recording, isStrict };
+    await play(peers, cases, tally, options);
+    part.log?.(`${suite}: ${tally.compared - compared} answers, ${tally.equal - equal} equal`);
   }
   return tally;
 }
@@ -80,12 +88,16 @@ async function main(): Promise<number> {
       step: { type: "string" },
       seed: { type: "string", default: "1" },
       servers: { type: "string" },
+      programs: { type: "string" },
+      recording: { type: "string" },
+      strict: { type: "boolean", default: false },
       parallel: { type: "string", default: "3" },
       minutes: { type: "string", default: String(DAY_MINUTES) },
     },
   });
+  const { servers, programs } = values;
   if (positionals[0] === "serve") {
-    await serve();
+    await serve({ programs });
     return 0;
   }
   const unknown = positionals.filter((name) => SUITES[name] === undefined);
@@ -93,7 +105,7 @@ async function main(): Promise<number> {
     console.error(`unknown suite: ${unknown.join(", ")}; known: ${Object.keys(SUITES).join(", ")}`);
     return 2;
   }
-  const clusters = await (values.servers ? joinClusters(values.servers) : startClusters());
+  const clusters = await (servers ? joinClusters(servers) : startClusters({ programs }));
   try {
     const tally = await playSuites(clusters.peers, {
       suites: positionals.length > 0 ? positionals : undefined,
@@ -102,6 +114,9 @@ async function main(): Promise<number> {
       isAll: values.all,
       parallel: Number(values.parallel),
       minutes: Number(values.minutes),
+      recording: values.recording,
+      isStrict: values.strict,
+      log: console.log,
     });
     console.log(report(tally));
     return tally.faults.size === 0 ? 0 : 1;

@@ -3,6 +3,7 @@ import { namespaces } from "../../agents/api/resources.ts";
 import { type Difference, differences } from "./essence.ts";
 import { reasonFor } from "./known.ts";
 import type { Json, Peer, Peers } from "./peer.ts";
+import { readSteps, writeSteps } from "./recording.ts";
 import { Session, type Step } from "./session.ts";
 
 const COMMAND = "deno run -A tests/compare/main.ts";
@@ -15,6 +16,13 @@ export interface Case {
   readonly name: string;
   /** Runs once per server. Both runs have to record the same steps. */
   readonly run: (session: Session) => Promise<void>;
+  /**
+   * True if the case leaves nothing in its namespace, which is then not deleted: that costs the
+   * real Kubernetes more than a hundred requests.
+   */
+  readonly leavesNothing?: boolean;
+  /** True if its objects change the answers to other cases: it runs while no other one does. */
+  readonly runsAlone?: boolean;
 }
 
 export interface Selection {
@@ -27,7 +35,7 @@ export interface Selection {
 export interface Tally {
   compared: number;
   equal: number;
-  /** Steps that differ for a known reason only, by reason. */
+  /** Steps that differ for known reasons only, by the first of their reasons. */
   readonly known: Map<string, number>;
   /** Faults by their sort: one example each, and the number of steps. */
   readonly faults: Map<string, { readonly text: string; count: number }>;
@@ -47,6 +55,10 @@ export interface PlayOptions {
   readonly parallel: number;
   /** No case starts after this moment of `performance.now()`. */
   readonly endMillis: number;
+  /** The directory of `recording.ts`. */
+  readonly recording?: string;
+  /** Reports the differences that `known.ts` explains as faults too. */
+  readonly isStrict?: boolean;
 }
 
 export async function play(
@@ -56,19 +68,40 @@ export async function play(
   options: PlayOptions,
 ): Promise<void> {
   const { suite, selection, parallel, endMillis } = options;
-  const waiting = cases.filter(({ name }) => name.includes(selection.case ?? ""));
-  const work = async () => {
+  const chosen = cases.filter(({ name }) => name.includes(selection.case ?? ""));
+  const together = chosen.filter(({ runsAlone }) => !runsAlone);
+  const alone = chosen.filter(({ runsAlone }) => runsAlone);
+  const work = async (waiting: Case[]) => {
     while (waiting.length > 0 && performance.now() < endMillis) {
       const one = waiting.shift()!;
       const namespace = namespaceFor(suite, one.name);
-      const [theirs, ours] = await Promise.all(
-        [peers.kubernetes, peers.balsa].map((peer) => runOn(peer, one, namespace, selection)),
-      );
+      const [theirs, ours] = await Promise.all([
+        recallOrRun(peers.kubernetes, one, namespace, options),
+        runOn(peers.balsa, one, namespace, selection),
+      ]);
       compareSteps(theirs, ours, one.name, tally, options);
     }
   };
-  await Promise.all(Array.from({ length: parallel }, work));
-  tally.unplayed.push(...waiting.map(({ name }) => `${suite} ${name}`));
+  await Promise.all(Array.from({ length: parallel }, () => work(together)));
+  await work(alone);
+  tally.unplayed.push(...[...together, ...alone].map(({ name }) => `${suite} ${name}`));
+}
+
+/** The steps of the real Kubernetes. Only whole cases are recorded. */
+async function recallOrRun(
+  peer: Peer,
+  one: Case,
+  namespace: string,
+  { suite, flags, selection, recording: directory }: PlayOptions,
+): Promise<Step[]> {
+  const run = () => runOn(peer, one, namespace, selection);
+  if (directory === undefined || selection.step !== undefined) return await run();
+  const recording = { directory, key: `${suite}${flags} ${one.name}`, namespace };
+  const recorded = await readSteps(recording);
+  if (recorded !== undefined) return recorded;
+  const steps = await run();
+  if (steps.at(-1)?.label !== ENDED_EARLY) await writeSteps(recording, steps);
+  return steps;
 }
 
 /** The same name on both servers, and another one in every run. */
@@ -94,7 +127,9 @@ async function runOn(
   }
   session.headers = {};
   const namespacePath = `/api/v1/namespaces/${namespace}`;
-  session.cleanups.unshift(() => session.send("DELETE", namespacePath, { isQuiet: true }));
+  if (!one.leavesNothing) {
+    session.cleanups.unshift(() => session.send("DELETE", namespacePath, { isQuiet: true }));
+  }
   // A server that is gone was reported above.
   for (const clean of session.cleanups.reverse()) await clean().catch(() => {});
   return session.steps;
@@ -127,14 +162,12 @@ function compareSteps(
     // Several objects of one kind are cases with a number.
     const where = `${options.suite} ${name.replace(/#\d+$/, "")}: ${label}`;
     const found = differences(left?.value, right?.value);
-    const reasons = found.map((one) => reasonFor(where, one));
+    const reasons = found.map((one) => options.isStrict ? undefined : reasonFor(where, one));
     const faults = found.filter((_, at) => reasons[at] === undefined);
     tally.compared++;
     if (found.length === 0) tally.equal++;
     else if (faults.length === 0) {
-      for (const reason of new Set(reasons)) {
-        tally.known.set(reason!, (tally.known.get(reason!) ?? 0) + 1);
-      }
+      tally.known.set(reasons[0]!, (tally.known.get(reasons[0]!) ?? 0) + 1);
     } else addFault(tally, { name, label, faults }, options);
   }
 }

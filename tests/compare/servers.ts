@@ -15,7 +15,7 @@ import { connect, type Peer, type Peers } from "./peer.ts";
 const START_MILLIS = 120_000;
 const STOP_MILLIS = 5_000;
 
-/** On by default in 1.37, which Balsa follows; with them 1.34 gives most answers of 1.37. */
+/** On in Balsa, which follows 1.37; with them an earlier release gives most answers of 1.37. */
 const GATES = [
   ...["ClearingNominatedNodeNameAfterBinding", "ContainerRestartRules", "DRAConsumableCapacity"],
   ...["DRADeviceBindingConditions", "DRADeviceTaints", "DRAExtendedResource"],
@@ -26,8 +26,9 @@ const GATES = [
   ...["RelaxedServiceNameValidation", "ResourceHealthStatus", "StrictIPCIDRValidation"],
   ...["AllowUnsafeMalformedObjectDeletion", "ClusterTrustBundle", "ClusterTrustBundleProjection"],
   ...["HPAScaleToZero", "MaxUnavailableStatefulSet", "PodCertificateRequest", "SELinuxMount"],
-  "StorageCapacityScoring",
-].map((name) => `${name}=true`).join(",");
+  ...["StorageCapacityScoring", "DRADeviceTaintRules", "PersistentVolumeClaimUnusedSinceTime"],
+  "VolumeLimitScaling",
+];
 
 const OPTIONAL_VERSIONS = [
   "admissionregistration.k8s.io/v1beta1",
@@ -57,6 +58,11 @@ export interface ClusterOptions {
    * services can be registered under external names. `balsa up` has both anyway.
    */
   readonly runsPods?: boolean;
+  /**
+   * A directory with kube-apiserver, kube-controller-manager and kube-scheduler. Default: those of
+   * conda-forge.
+   */
+  readonly programs?: string;
 }
 
 export interface Clusters {
@@ -113,7 +119,7 @@ export async function joinClusters(directory: string): Promise<Clusters> {
  */
 async function startKubernetes(
   { directory, pki, ourKubeconfig }: Record<"directory" | "pki" | "ourKubeconfig", string>,
-  { runsPods = true }: ClusterOptions,
+  { runsPods = true, programs }: ClusterOptions,
   stops: Stop[],
 ): Promise<Peer> {
   const port = freePort();
@@ -133,10 +139,12 @@ async function startKubernetes(
     ...["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl],
     ...["--initial-cluster", `default=${peerUrl}`],
   ]);
-  const api = requireTool("kube-apiserver");
-  run("kube-apiserver", api, [
+  const find = (name: `kube-${"apiserver" | "controller-manager" | "scheduler"}`) =>
+    programs === undefined ? requireTool(name) : join(programs, name);
+  const gates = await gatesOf(find("kube-apiserver"));
+  run("kube-apiserver", find("kube-apiserver"), [
     ...await apiServerFlags(directory, pki, port, etcd),
-    `--enable-aggregator-routing=${runsPods}`,
+    ...["--feature-gates", gates, `--enable-aggregator-routing=${runsPods}`],
   ]);
   const peer = await connect("kubernetes", kubeconfig);
   await untilReady(peer, join(directory, "kube-apiserver.log"));
@@ -144,10 +152,10 @@ async function startKubernetes(
   await peer.send("POST", "/apis/storage.k8s.io/v1/storageclasses", LOCAL_PATH, headers);
   const common = [
     ...["--kubeconfig", kubeconfig, "--authentication-kubeconfig", kubeconfig],
-    ...["--authorization-kubeconfig", kubeconfig, "--feature-gates", GATES],
+    ...["--authorization-kubeconfig", kubeconfig, "--feature-gates", gates],
     ...["--leader-elect=false", "--bind-address", "127.0.0.1"],
   ];
-  run("kube-controller-manager", requireTool("kube-controller-manager"), [
+  run("kube-controller-manager", find("kube-controller-manager"), [
     ...[...common, "--secure-port", String(freePort())],
     ...["--service-account-private-key-file", join(pki, "sa.key")],
     ...["--root-ca-file", join(pki, "ca.crt"), "--use-service-account-credentials"],
@@ -157,7 +165,7 @@ async function startKubernetes(
     ...["--controllers", "*,bootstrapsigner,tokencleaner"],
   ]);
   if (!runsPods) return peer;
-  run("kube-scheduler", requireTool("kube-scheduler"), [
+  run("kube-scheduler", find("kube-scheduler"), [
     ...[...common, "--secure-port", String(freePort())],
   ]);
   const client = await clientOf({ kubeconfig });
@@ -169,6 +177,14 @@ async function startKubernetes(
   const provisioner = runControllerManager({ client, clock: systemClock, config });
   stops.push(() => provisioner.stop());
   return peer;
+}
+
+/** The value of `--feature-gates`, without the gates that this release does not know. */
+async function gatesOf(apiServer: string): Promise<string> {
+  const { stdout } = await new Deno.Command(apiServer, { args: ["--help"] }).output();
+  const help = new TextDecoder().decode(stdout);
+  return GATES.filter((name) => help.includes(`:${name}=true|false`))
+    .map((name) => `${name}=true`).join(",");
 }
 
 async function apiServerFlags(
@@ -200,7 +216,7 @@ async function apiServerFlags(
     ...["--requestheader-extra-headers-prefix", "X-Remote-Extra-"],
     ...["--proxy-client-cert-file", file("front-proxy-client.crt")],
     ...["--proxy-client-key-file", file("front-proxy-client.key")],
-    ...["--feature-gates", GATES, "--runtime-config", OPTIONAL_VERSIONS],
+    ...["--runtime-config", OPTIONAL_VERSIONS],
   ];
 }
 
