@@ -82,6 +82,8 @@ export class SnapshotWriter {
   #position = 0;
   #flushed = 0;
   #sequence = 0;
+  /** Holds each frame in turn. */
+  #buffer = new Uint8Array(0);
 
   /** Errors: throws the platform's error when the file can't be created. */
   constructor(disk: Disk, directory: string, head: SnapshotHead) {
@@ -103,7 +105,9 @@ export class SnapshotWriter {
    * Errors: throws the platform's error; call `discard` then.
    */
   write(chunk: Uint8Array): void {
-    const frame = new Uint8Array(alignFrame(FRAME_HEADER_BYTES + chunk.length));
+    const length = alignFrame(FRAME_HEADER_BYTES + chunk.length);
+    if (length > this.#buffer.length) this.#buffer = new Uint8Array(length + (length >> 2));
+    const frame = this.#buffer.subarray(0, length);
     frame.set(chunk, FRAME_HEADER_BYTES);
     const view = new DataView(frame.buffer);
     const seal = { sequence: this.#sequence++, salt: 0 };

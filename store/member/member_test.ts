@@ -239,7 +239,8 @@ Deno.test("a snapshot that finds the disk full rests a second, though a follower
   const head = { index: 7, term: 1, conf, membership: bytes("members") };
   const attempt = async () => {
     const chunks = [bytes("state of the store")];
-    snapshotter.start(head, { revision: 7, next: () => chunks.shift(), close() {} });
+    const next = () => chunks.shift();
+    snapshotter.start(head, { revision: 7, next, view: next, close() {} });
     let marker = null;
     while (snapshotter.isRunning) marker = await snapshotter.step(false);
     return marker;

@@ -12,7 +12,7 @@ import {
 } from "../disk/snapshot_file.ts";
 import type { Wal } from "../disk/wal.ts";
 import type { SnapshotMarker } from "../disk/wal_record.ts";
-import type { SnapshotReader } from "../mvcc/api.ts";
+import type { SnapshotViewer } from "../mvcc/snapshot.ts";
 import type { Disk, Log, Timer } from "../interfaces.ts";
 import type { SnapshotMeta } from "../raft/types.ts";
 
@@ -31,7 +31,7 @@ export interface SnapshotPolicy {
 
 interface Running {
   readonly head: SnapshotHead & SnapshotMeta;
-  readonly reader: SnapshotReader;
+  readonly reader: SnapshotViewer;
   readonly writer: SnapshotWriter;
 }
 
@@ -104,7 +104,7 @@ export class Snapshotter {
   }
 
   /** Starts writing; `reader` shows the state machine as of `head.index`. */
-  start(head: SnapshotHead & SnapshotMeta, reader: SnapshotReader): void {
+  start(head: SnapshotHead & SnapshotMeta, reader: SnapshotViewer): void {
     try {
       const writer = new SnapshotWriter(this.#disk, this.#directory, head);
       this.#running = { head, reader, writer };
@@ -128,7 +128,7 @@ export class Snapshotter {
     const running = this.#running;
     if (running === null || this.#syncing) return null;
     try {
-      const chunk = running.reader.next(isBusy ? BUSY_SLICE_BYTES : SLICE_BYTES);
+      const chunk = running.reader.view(isBusy ? BUSY_SLICE_BYTES : SLICE_BYTES);
       if (chunk === undefined) return this.#finish(running);
       running.writer.write(chunk);
       return running.writer.unflushed < FLUSH_BYTES ? null : this.#flush(running);

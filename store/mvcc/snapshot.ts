@@ -31,12 +31,18 @@ const FRAME_HEADER = 5;
 const TOMBSTONE = 1;
 const BASE = 2;
 
+/** For callers that write each chunk at once: copies would be garbage of the store's size. */
+export interface SnapshotViewer extends SnapshotReader {
+  /** Like `next`, but the chunk is valid only until the next call. */
+  view(budgetBytes: number): Uint8Array | undefined;
+}
+
 /** @returns a reader of the state as it is now. */
-export function openSnapshot(state: MachineState): SnapshotReader {
+export function openSnapshot(state: MachineState): SnapshotViewer {
   return new StateReader(state);
 }
 
-class StateReader implements SnapshotReader {
+class StateReader implements SnapshotViewer {
   readonly revision: number;
   readonly #kv: Kv;
   readonly #encoder = new SnapshotEncoder();
@@ -62,13 +68,17 @@ class StateReader implements SnapshotReader {
   }
 
   next(budgetBytes: number): Uint8Array | undefined {
+    return this.view(budgetBytes)?.slice();
+  }
+
+  view(budgetBytes: number): Uint8Array | undefined {
     const encoder = this.#encoder;
     if (this.#ended && encoder.length === 0) return undefined;
     while (!this.#ended && encoder.length < budgetBytes) {
       if (this.#lease < this.#leases.count) encoder.lease(this.#leases.at(this.#lease++));
       else this.#writeRecord();
     }
-    return encoder.take();
+    return encoder.takeView();
   }
 
   #writeRecord(): void {
@@ -144,7 +154,12 @@ export class SnapshotEncoder {
   }
 
   take(): Uint8Array {
-    const chunk = this.#writer.finish();
+    return this.takeView().slice();
+  }
+
+  /** Like `take`, but valid only until more is encoded. */
+  takeView(): Uint8Array {
+    const chunk = this.#writer.view();
     this.#writer.reset();
     return chunk;
   }

@@ -60,3 +60,18 @@ Deno.test("a cut snapshot is refused and changes nothing", () => {
   assert.equal(restore.finish()?.kind, "invalidRequest");
   assert.equal(other.machine.revision, 1);
 });
+
+Deno.test("views of a snapshot have the bytes of its copies, and reuse one buffer", () => {
+  const drive = new Drive();
+  for (let i = 0; i < 100; i++) drive.put(`k${i}`, `${i}`);
+  const reader = drive.machine.openSnapshot();
+  const viewed: number[] = [];
+  const buffers = new Set();
+  for (let chunk = reader.view(100); chunk !== undefined; chunk = reader.view(100)) {
+    viewed.push(...chunk);
+    buffers.add(chunk.buffer);
+  }
+  reader.close();
+  assert.deepEqual(Uint8Array.from(viewed), drive.snapshot());
+  assert.equal(buffers.size, 1);
+});

@@ -10,7 +10,6 @@ import type {
   OutcomeListener,
   RangeCursor,
   SizeStatus,
-  SnapshotReader,
   SnapshotWriter,
   StateMachineOptions,
   WatchAccess,
@@ -41,7 +40,7 @@ import {
 } from "./request_check.ts";
 import { decodeDeleteRange, decodePut, decodeTxn } from "./request_codec.ts";
 import { encodePoint, encodeSelection, HeaderEncoder } from "./response_codec.ts";
-import { openSnapshot, StateRestore } from "./snapshot.ts";
+import { openSnapshot, type SnapshotViewer, StateRestore } from "./snapshot.ts";
 import type { MachineState } from "./machine_state.ts";
 import { Kv } from "./storage/kv.ts";
 import { selectRange } from "./storage/range.ts";
@@ -279,7 +278,7 @@ export class StateMachine {
     return openHash(this.#state.kv, revision);
   }
 
-  openSnapshot(): SnapshotReader {
+  openSnapshot(): SnapshotViewer {
     return openSnapshot(this.#state);
   }
 
