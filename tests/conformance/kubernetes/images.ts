@@ -20,6 +20,8 @@ interface Recipe {
   readonly isSetuid?: boolean;
   /** Gets to `/` if it lies beside the suite. */
   readonly extra?: string;
+  /** Becomes `/bin/sh` if it lies beside the suite. */
+  readonly shell?: string;
   readonly files?: Readonly<Record<string, string>>;
   readonly config: TestImage["config"];
 }
@@ -39,7 +41,7 @@ const picture = (name: string): Recipe => ({
 /** By the last part of an image's name. */
 const RECIPES: Readonly<Record<string, Recipe>> = {
   agnhost,
-  busybox: { base: "debian", config: { Cmd: ["sh"] } },
+  busybox: { base: "debian", shell: "busybox", config: { Cmd: ["sh"] } },
   "distroless-iptables": { base: "debian", config: { Cmd: ["sh"] } },
   etcd: { base: "debian", program: "etcd", programPath: "usr/local/bin", config: {} },
   "glibc-dns-testing": { base: "debian", config: { Cmd: ["bash"] } },
@@ -97,9 +99,10 @@ export async function makeSuiteImages(
 
 /** @returns nothing to add, one directory, or null where the program is missing */
 async function makeLayer(
-  { program, programPath = "", isSetuid = false, extra, files = {} }: Recipe,
+  { program, programPath = "", isSetuid = false, extra, shell, files = {} }: Recipe,
   { directory, programs }: { readonly directory: string; readonly programs: string },
 ): Promise<readonly string[] | null> {
+  if (shell !== undefined) return await makeShell(join(programs, shell), directory);
   if (program === undefined) return [];
   const source = join(programs, program);
   if (!await isThere(source)) return null;
@@ -116,6 +119,14 @@ async function makeLayer(
   for (const [name, text] of Object.entries(files)) {
     await Deno.writeTextFile(join(layer, name), text);
   }
+  return [layer];
+}
+
+async function makeShell(source: string, directory: string): Promise<readonly string[]> {
+  if (!await isThere(source)) return [];
+  const layer = await makeDirectory(directory);
+  await Deno.mkdir(join(layer, "bin"));
+  await Deno.copyFile(source, join(layer, "bin/sh"));
   return [layer];
 }
 
@@ -157,7 +168,7 @@ async function makeDebian(directory: string): Promise<string> {
     await Deno.remove(join(files, part), { recursive: true });
   }
   await Deno.symlink("nc.openbsd", join(files, "bin/nc"));
-  // Others drop variables whose names have dots or dashes, which the suite looks for.
+  // Debian's dash and busybox drop variables whose names have dots or dashes; the suite uses some.
   await Deno.remove(join(files, "bin/sh")).catch(() => {});
   await Deno.symlink("bash", join(files, "bin/sh"));
   await addBusybox(files);
