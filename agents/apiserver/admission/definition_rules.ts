@@ -5,6 +5,7 @@
  */
 import { namePlacesOnce } from "../../api/kinds/extensions/shared_places.ts";
 import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom_resource_definition.ts";
+import { faultyPlaces } from "../../api/kinds/extensions/structural_schema.ts";
 import type { FieldError } from "../../api/resource.ts";
 import { customResourceDefinitions } from "../../api/resources.ts";
 import { invalid } from "../../api/status.ts";
@@ -13,8 +14,16 @@ import type { AdmissionPlugin } from "./admission.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 import { copyJson, equalJson } from "../../api/json_values.ts";
 import { TimeSlice } from "../time_slice.ts";
+import { ObjectChecks } from "../custom/object_checks.ts";
 import { leastBytesOf, MAX_REQUEST } from "../custom/schema/cel_types.ts";
-import { hasDefault, itemsOf, pruneObject, type Schema, valuesOf } from "../custom/schema/prune.ts";
+import {
+  hasDefault,
+  isEmbedded,
+  itemsOf,
+  pruneObject,
+  type Schema,
+  valuesOf,
+} from "../custom/schema/prune.ts";
 import { type CompiledRule, compileRules } from "../custom/schema/rules.ts";
 import { validateValue } from "../custom/schema/validate.ts";
 
@@ -28,30 +37,39 @@ export const definitionRules: AdmissionPlugin = {
     const { resource, subresource, operation } = request;
     const isWrite = operation === "CREATE" || operation === "UPDATE";
     const isDefinition = resource === customResourceDefinitions && subresource === "";
-    return isWrite && isDefinition ? checkDefinition(request) : undefined;
+    if (!isWrite || !isDefinition) return undefined;
+    return definitionErrors(request, []).then((errors) => {
+      if (errors.length > 0) throw invalid(resource, request.name, errors);
+    });
   },
 };
 
 /**
- * Checks a schema in time slices: hundreds of rules take longer than one turn.
- * Errors: rejects with the problems.
+ * Checks the schemas in time slices: hundreds of rules take longer than one turn.
+ * @param found the errors of the kind's rules. A schema that is not structural has no types for
+ *   its rules, and is skipped.
  */
-async function checkDefinition(request: AdmissionRequest): Promise<void> {
-  const { resource, object, old, name } = request;
+export async function definitionErrors(
+  { object, old }: AdmissionRequest,
+  found: readonly FieldError[],
+): Promise<FieldError[]> {
   const slice = new TimeSlice();
   const before = (old as CustomResourceDefinition | null)?.spec;
+  const versions = (object as CustomResourceDefinition).spec?.versions ?? [];
   const errors: FieldError[] = [];
-  for (const [index, version] of (object as CustomResourceDefinition).spec!.versions.entries()) {
+  for (const [index, version] of versions.entries()) {
     const schema = version.schema?.openAPIV3Schema;
     const known = before?.versions.find((one) => one.name === version.name)?.schema;
     if (schema === undefined || equalJson(schema, known?.openAPIV3Schema)) continue;
-    const check = new SchemaCheck(schema, `spec.versions[${index}].schema.openAPIV3Schema`);
+    const at = `spec.versions[${index}].schema.openAPIV3Schema`;
+    // A valid schema is not walked again.
+    const faults = found.length === 0 ? [] : faultyPlaces(schema, at);
+    if (faults === null) continue;
+    const check = new SchemaCheck(schema, at, faults);
     while (check.step()) if (slice.isOver) await slice.next();
     errors.push(...check.result());
   }
-  if (errors.length === 0) return;
-  const { versions } = (object as CustomResourceDefinition).spec!;
-  throw invalid(resource, object!.metadata.name ?? name, namePlacesOnce(errors, versions));
+  return namePlacesOnce(errors, versions);
 }
 
 /** Problems of a schema's rules and defaults. */
@@ -94,17 +112,20 @@ interface Part {
 /** Checks a schema part by part. */
 class SchemaCheck {
   readonly #errors: FieldError[] = [];
+  readonly #ofDefaults: FieldError[] = [];
   #total = 0;
   readonly #costs: { readonly path: string; readonly cost: number }[] = [];
   /** Parts that are not checked yet; the last one is next. */
   readonly #pending: Part[];
 
-  constructor(schema: Schema, readonly at: string) {
+  /** @param faults paths of other errors; the rules of parts that contain one are not compiled */
+  constructor(schema: Schema, readonly at: string, readonly faults: readonly string[] = []) {
     this.#pending = [{ schema, at, place: { isRoot: true, count: 1, uncorrelatable: null } }];
   }
 
-  /** The problems, after all parts were checked. */
+  /** The problems, after all parts were checked. Those of rules count only if all defaults are valid. */
   result(): FieldError[] {
+    if (this.#ofDefaults.length > 0) return this.#ofDefaults;
     if (this.#total <= SCHEMA_LIMIT) return this.#errors;
     const dearest = this.#costs.filter(({ cost }) => cost >= SCHEMA_LIMIT / 100)
       .sort((a, b) => b.cost - a.cost).slice(0, MOST_NAMED);
@@ -137,13 +158,18 @@ class SchemaCheck {
     const { isRoot, count } = place;
     // Without other limits, the size of a request limits them.
     const most = count ?? Math.floor(MAX_REQUEST / (leastBytesOf(schema, isRoot) + 1));
-    compileRules(schema, isRoot).forEach((rule, index) =>
+    const isFaulty = this.faults.some((path) => path.startsWith(`${at}.`));
+    const rules = isFaulty ? [] : compileRules(schema, isRoot);
+    rules.forEach((rule, index) =>
       this.#rule(rule, `${at}.x-kubernetes-validations[${index}]`, {
         count: most,
         uncorrelatable: place.uncorrelatable,
       })
     );
-    if (hasDefault(schema)) this.#default(schema, `${at}.default`);
+    if (hasDefault(schema)) {
+      const whole = isRoot ? { ...schema, "x-kubernetes-embedded-resource": true } : schema;
+      this.#default(whole, `${at}.default`);
+    }
     const limit = declaredCount(schema);
     const inner = {
       isRoot: false,
@@ -205,9 +231,11 @@ class SchemaCheck {
   /** A default has to be what the schema around it allows. */
   #default(schema: Schema, path: string): void {
     const value = copyJson(schema.default);
-    for (const error of validateValue(schema, value)) {
+    const errors = validateValue(schema, value);
+    if (errors.length === 0 && isEmbedded(schema)) errors.push(...objectErrors(schema, value));
+    for (const error of errors) {
       const inside = error.path === "<nil>" || error.path === "" ? path : `${path}.${error.path}`;
-      this.#errors.push({ ...error, path: inside });
+      this.#ofDefaults.push({ ...error, path: inside });
     }
     const pruned = { value: copyJson(value) };
     let unknown = "";
@@ -215,13 +243,21 @@ class SchemaCheck {
       unknown ||= one.replace(/^value\.?/, "");
     });
     if (unknown === "") return;
-    this.#errors.push({
+    this.#ofDefaults.push({
       type: "invalid",
       path,
       value,
       detail: `must not have unknown fields: ${unknown}`,
     });
   }
+}
+
+/** The default of a whole object also needs a valid apiVersion, kind and metadata. */
+function objectErrors(schema: Schema, value: unknown): FieldError[] {
+  const checks = new ObjectChecks({ type: "object", properties: { value: schema } }, undefined);
+  return checks.check({ metadata: {}, value }, undefined)
+    .filter(({ path }) => path.startsWith("value"))
+    .map((error) => ({ ...error, path: error.path.replace(/^value\.?/, "") }));
 }
 
 /** Values below `at` can't be matched with old ones; only the outermost such part is reported. */

@@ -23,7 +23,8 @@ import { approvalOf, APPROVED_ANNOTATION } from "./approval.ts";
 import { definitionColumns } from "./definition_columns.ts";
 import { findField } from "./field_path.ts";
 import { namePlacesOnce } from "./shared_places.ts";
-import { validateStructuralSchema } from "./structural_schema.ts";
+import { validateRoot } from "./structural_rules.ts";
+import { unsupportedIn, validateStructuralSchema } from "./structural_schema.ts";
 
 export type {
   CustomResourceDefinition,
@@ -209,9 +210,10 @@ function validateSchemas(
   versions.forEach(({ name, schema, subresources }, index) => {
     const root = schema?.openAPIV3Schema;
     const before = known.find((version) => version.name === name)?.schema?.openAPIV3Schema;
-    if (root === undefined || before !== undefined && semanticEqual(root, before)) return;
+    if (root === undefined) return;
     const at = `spec.versions[${index}].schema.openAPIV3Schema`;
-    validateStructuralSchema(problems, root, { at, hasStatus: subresources?.status !== undefined });
+    validateRoot(problems, at, root, subresources?.status !== undefined);
+    if (!semanticEqual(root, before)) validateStructuralSchema(problems, root, at);
   });
 }
 
@@ -222,11 +224,16 @@ function validateSelectableFields(
   at: string,
   { selectableFields = [], schema }: CustomResourceDefinitionVersion,
 ): void {
+  const root = schema?.openAPIV3Schema ?? {};
+  const unsupported = selectableFields.length === 0 ? undefined : unsupportedIn(root);
+  if (unsupported !== undefined) {
+    return problems.invalid(`${at}.schema.openAPIV3Schema`, "", unsupported);
+  }
   const seen = new Set<string>();
   selectableFields.forEach(({ jsonPath }, index) => {
     const place = `${at}.selectableFields[${index}].jsonPath`;
     if (!jsonPath) return problems.required(place);
-    const found = findField(schema?.openAPIV3Schema ?? {}, jsonPath, false);
+    const found = findField(root, jsonPath, false);
     if (found.kind === "invalid") {
       return problems.invalid(place, jsonPath, `is an invalid path: ${found.message}`);
     }

@@ -6,10 +6,10 @@
  */
 import { compileRegex } from "../../regex.ts";
 import type { JSONSchemaProps } from "../../schema/generated/apiextensions_v1.ts";
-import type { Problems } from "../problems.ts";
+import { Problems } from "../problems.ts";
 import { nestedParts, validateNestedParts } from "./nested_schema.ts";
 import { schemaIn, validateList } from "./schema_lists.ts";
-import { validateRoot, validateRules } from "./structural_rules.ts";
+import { validateRules } from "./structural_rules.ts";
 
 const TYPES = ["array", "boolean", "integer", "number", "object", "string"];
 const MAP_TYPES = ["atomic", "granular"];
@@ -39,41 +39,71 @@ interface Place {
   readonly noDefault?: string;
 }
 
+/** The errors of one schema. Upstream finds them in separate passes. */
+interface Findings {
+  /** Of the rules for all OpenAPI schemas of definitions. */
+  readonly general: Problems;
+  /** Reasons why the schema is not structural. */
+  readonly structure: Problems;
+  /** The first field that a structural schema can't represent; `structure` is not reported then. */
+  unsupported?: string;
+}
+
 /** apiVersion, kind and metadata are the API server's. */
 const HEADER = ["apiVersion", "kind", "metadata"];
 
 /**
  * The whole schema of a version.
- * @param parts.at its path, ending in `openAPIV3Schema`
- * @param parts.hasStatus whether the version has the status subresource
+ * @param at its path, ending in `openAPIV3Schema`
  */
 export function validateStructuralSchema(
   problems: Problems,
   schema: JSONSchemaProps,
-  { at, hasStatus }: { readonly at: string; readonly hasStatus: boolean },
+  at: string,
 ): void {
-  validateRoot(problems, at, schema, hasStatus);
-  validateSchema(problems, at, schema, { level: "root" });
+  const { general, structure, unsupported } = inspect(schema, at);
+  if (unsupported === undefined) problems.errors.push(...structure.errors);
+  else if (general.errors.length === 0) problems.invalid(at, "", unsupported);
+  problems.errors.push(...general.errors);
+}
+
+/** @returns the paths of a structural schema's errors; null if the schema is not structural */
+export function faultyPlaces(schema: JSONSchemaProps, at: string): string[] | null {
+  const { general, structure, unsupported } = inspect(schema, at);
+  if (unsupported !== undefined || structure.errors.length > 0) return null;
+  return general.errors.map(({ path }) => path);
+}
+
+/** @returns the message about a field that no structural schema has, undefined if there is none */
+export function unsupportedIn(schema: JSONSchemaProps): string | undefined {
+  return inspect(schema, "").unsupported;
+}
+
+function inspect(schema: JSONSchemaProps, at: string): Findings {
+  const findings = { general: new Problems(), structure: new Problems() };
+  validateSchema(findings, at, schema, { level: "root" });
+  return findings;
 }
 
 function validateSchema(
-  problems: Problems,
+  findings: Findings,
   at: string,
   schema: JSONSchemaProps,
   place: Place,
 ): void {
   const { level } = place;
-  validateAnywhere(problems, at, schema, place);
+  const problems = findings.structure;
+  validateAnywhere(findings, at, schema, place);
   validateType(problems, at, schema, level);
-  validateObject(problems, at, schema, place);
+  validateObject(findings, at, schema, place);
   const item = schemaIn(schema.items);
   if (item !== undefined) {
-    validateSchema(problems, `${at}.items`, item, { ...place, level: "item" });
+    validateSchema(findings, `${at}.items`, item, { ...place, level: "item" });
   } else if (schema.type === "array") problems.required(`${at}.items`, "must be specified");
   // Upstream checks only at the root that the schema itself defines the fields of its nested parts.
   validateNestedParts(problems, at, schema, level === "root" ? { schema, at } : undefined);
   for (const [path, part] of nestedParts(schema, at)) {
-    validateNestedAnywhere(problems, path, part, place);
+    validateNestedAnywhere(findings, path, part, place);
   }
   if (level === "root" || schema["x-kubernetes-embedded-resource"] === true) {
     validateHeader(problems, at, schema, level);
@@ -82,12 +112,14 @@ function validateSchema(
 
 /** Validation that applies to every schema, also inside allOf, anyOf, oneOf and not. */
 function validateAnywhere(
-  problems: Problems,
+  findings: Findings,
   at: string,
   schema: JSONSchemaProps,
   { isHeader, noDefault }: Place,
 ): void {
   const { type, pattern, additionalProperties } = schema;
+  const problems = findings.general;
+  findings.unsupported ??= unsupportedField(schema);
   for (const field of UNSUPPORTED) {
     const value = schema[field];
     // Upstream has pointers and maps for these, which an empty value sets.
@@ -95,7 +127,6 @@ function validateAnywhere(
     const isThere = isNullable ? (value ?? null) !== null : isSet(value);
     if (isThere) problems.forbidden(`${at}.${field}`, `${field} is not supported`);
   }
-  if (schema.$schema) problems.invalid(at, "", "OpenAPIV3Schema 'schema' is not supported");
   if (Array.isArray(schema.items) && schema.items.length > 0) {
     problems.forbidden(`${at}.items`, "items must be a schema object and not an array");
   }
@@ -117,7 +148,7 @@ function validateAnywhere(
       "uniqueItems cannot be set to true since the runtime complexity becomes quadratic",
     );
   }
-  if (pattern) validatePattern(problems, at, pattern);
+  if (pattern) validatePattern(findings.structure, at, pattern);
   const isOpen = additionalProperties === undefined || additionalProperties === true;
   if (!isOpen && Object.keys(schema.properties ?? {}).length > 0) {
     const detail = "additionalProperties and properties are mutual exclusive";
@@ -131,20 +162,34 @@ function validateAnywhere(
   validateRules(problems, at, schema);
 }
 
+function unsupportedField(schema: JSONSchemaProps): string | undefined {
+  const field = [...UNSUPPORTED, "$schema" as const].find((name) =>
+    name === "additionalItems" ? (schema[name] ?? null) !== null : isSet(schema[name])
+  );
+  if (field !== undefined) {
+    return `OpenAPIV3Schema '${field === "$schema" ? "schema" : field}' is not supported`;
+  }
+  if (Array.isArray(schema.items) && schema.items.length > 0) {
+    return "OpenAPIV3Schema 'items' must be a schema, but is an array";
+  }
+  if (schema["x-kubernetes-preserve-unknown-fields"] !== false) return undefined;
+  return "internal error: 'x-kubernetes-preserve-unknown-fields' must be true or undefined";
+}
+
 function validateNestedAnywhere(
-  problems: Problems,
+  findings: Findings,
   at: string,
   schema: JSONSchemaProps,
   place: Place,
 ): void {
-  validateAnywhere(problems, at, schema, place);
+  validateAnywhere(findings, at, schema, place);
   for (const [name, property] of Object.entries(schema.properties ?? {})) {
-    validateNestedAnywhere(problems, `${at}.properties[${name}]`, property, place);
+    validateNestedAnywhere(findings, `${at}.properties[${name}]`, property, place);
   }
   const item = schemaIn(schema.items);
-  if (item !== undefined) validateNestedAnywhere(problems, `${at}.items`, item, place);
+  if (item !== undefined) validateNestedAnywhere(findings, `${at}.items`, item, place);
   for (const [path, part] of nestedParts(schema, at)) {
-    validateNestedAnywhere(problems, path, part, place);
+    validateNestedAnywhere(findings, path, part, place);
   }
 }
 
@@ -196,11 +241,12 @@ function validatePattern(problems: Problems, at: string, pattern: string): void 
 }
 
 function validateObject(
-  problems: Problems,
+  findings: Findings,
   at: string,
   schema: JSONSchemaProps,
   place: Place,
 ): void {
+  const { general, structure: problems } = findings;
   const { additionalProperties } = schema;
   const isEmbedded = schema["x-kubernetes-embedded-resource"] === true;
   const isRoot = place.level === "root";
@@ -223,16 +269,16 @@ function validateObject(
   if (mapType !== undefined) {
     if (schema.type !== "object") {
       const detail = "must be object if x-kubernetes-map-type is specified";
-      if (schema.type) problems.invalid(`${at}.type`, schema.type, detail);
-      else problems.required(`${at}.type`, detail);
+      if (schema.type) general.invalid(`${at}.type`, schema.type, detail);
+      else general.required(`${at}.type`, detail);
     }
     if (!MAP_TYPES.includes(mapType)) {
-      problems.notSupported(`${at}.x-kubernetes-map-type`, mapType, MAP_TYPES);
+      general.notSupported(`${at}.x-kubernetes-map-type`, mapType, MAP_TYPES);
     }
   }
   for (const [name, property] of properties) {
     const isHeader = (isRoot || isEmbedded) && HEADER.includes(name);
-    validateSchema(problems, `${at}.properties[${name}]`, property, {
+    validateSchema(findings, `${at}.properties[${name}]`, property, {
       ...place,
       level: "field",
       ...(isHeader ? { isHeader } : {}),
@@ -242,7 +288,7 @@ function validateObject(
   const values = schemaIn(additionalProperties);
   if (values === undefined) return;
   const inside = "inside additionalProperties applying to object metadata";
-  validateSchema(problems, path, values, {
+  validateSchema(findings, path, values, {
     ...place,
     level: "field",
     ...(place.isHeader ? { noDefault: inside } : {}),

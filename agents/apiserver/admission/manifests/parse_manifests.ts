@@ -126,7 +126,7 @@ function objectProblems(row: Resource, object: KubeObject): string[] {
     ...validateObjectMeta(object, row),
     ...(rules.validateCreate ?? rules.validate)?.(object) ?? [],
   ];
-  if (errors.length === 0) errors.push(...expressionErrors(row, object, null));
+  errors.push(...expressionErrors(row, object, null, errors));
   const problems = errors.map((error) => `${error.path}: ${fieldErrorBody(error)}`);
   if (!object.metadata.name?.endsWith(STATIC_SUFFIX)) {
     problems.push(`the name must end with "${STATIC_SUFFIX}"`);

@@ -32,22 +32,22 @@ const VERBS = ["update", "patch"];
 export const deviceAccessCheck: AdmissionPlugin = {
   name: "DeviceAccessCheck",
   validate(request, deps) {
-    const { resource, name, subresource, operation, object } = request;
-    if (object === null || (resource !== resourceClaims && resource !== resourceClaimTemplates)) {
-      return;
-    }
-    const errors = subresource === "status"
-      ? statusErrors(request, deps)
-      : subresource === "" && operation === "CREATE"
-      ? adminErrors(
-        request,
-        deps.watchCache,
-        requestedPath(object, resource === resourceClaimTemplates),
-      )
-      : [];
-    if (errors.length > 0) throw invalid(resource, name, errors);
+    const errors = request.object === null ? [] : deviceAccessErrors(request, deps);
+    if (errors.length > 0) throw invalid(request.resource, request.name, errors);
   },
 };
+
+export function deviceAccessErrors(
+  request: AdmissionRequest,
+  deps: Pick<Dependencies, "authorizer" | "watchCache">,
+): FieldError[] {
+  const { resource, subresource, operation, object } = request;
+  const isTemplate = resource === resourceClaimTemplates;
+  if (resource !== resourceClaims && !isTemplate) return [];
+  if (subresource === "status") return statusErrors(request, deps);
+  if (operation !== "CREATE") return [];
+  return adminErrors(request, deps.watchCache, requestedPath(object!, isTemplate));
+}
 
 /** @returns the path of the request for admin access, undefined if there is none */
 function requestedPath({ spec }: KubeObject, isTemplate: boolean): string | undefined {

@@ -1,6 +1,6 @@
 /**
- * Device classes and claims whose selectors do not compile are not taken. Never minds a selector
- * that stood before; it may be older than this server's language.
+ * Compiles the selectors of device classes and claims. Accepts a selector that the old object has:
+ * it may be older than this server's language.
  * Source: validateCELSelector of pkg/apis/resource/validation (v1.36).
  */
 import type { KubeObject } from "../../../api/meta.ts";
@@ -14,26 +14,37 @@ import type {
 import { invalid } from "../../../api/status.ts";
 import { compileDeviceSelector } from "../../../cel/device.ts";
 import type { AdmissionPlugin } from "../admission.ts";
+import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
 type Placed = readonly [path: string, source: string];
 
 export const deviceSelectorCheck: AdmissionPlugin = {
   name: "DeviceSelectorCheck",
-  validate({ resource, object, old, subresource, name }) {
-    if (object === null || subresource !== "" || resource.group !== deviceClasses.group) return;
-    const placesOf = PLACES.get(resource);
-    if (placesOf === undefined) return;
-    const existing = new Set(old === null ? [] : placesOf(old).map(([, source]) => source));
-    const errors = placesOf(object).flatMap(([path, value]): FieldError[] => {
-      if (existing.has(value)) return [];
-      const compiled = compileDeviceSelector(value);
-      return typeof compiled === "string"
-        ? [{ type: "invalid", path, value, detail: compiled }]
-        : [];
-    });
-    if (errors.length > 0) throw invalid(resource, name, errors);
+  validate(request) {
+    const errors = request.object === null ? [] : deviceSelectorErrors(request, []);
+    if (errors.length > 0) throw invalid(request.resource, request.name, errors);
   },
 };
+
+/** @param found the errors of the kind's rules; selectors that they reject are skipped */
+export function deviceSelectorErrors(
+  { resource, object, old, subresource }: AdmissionRequest,
+  found: readonly FieldError[],
+): FieldError[] {
+  const placesOf = PLACES.get(resource);
+  // The spec of a claim is immutable, and not validated again.
+  const isFinal = resource === resourceClaims && old !== null;
+  if (placesOf === undefined || subresource !== "" || isFinal) return [];
+  const existing = new Set(old === null ? [] : placesOf(old).map(([, source]) => source));
+  const tooLarge = found.filter(({ type }) => type === "tooLong" || type === "tooMany");
+  return placesOf(object!).flatMap(([path, value]): FieldError[] => {
+    if (
+      value === "" || existing.has(value) || tooLarge.some((error) => path.startsWith(error.path))
+    ) return [];
+    const compiled = compileDeviceSelector(value);
+    return typeof compiled === "string" ? [{ type: "invalid", path, value, detail: compiled }] : [];
+  });
+}
 
 const PLACES = new Map([
   [deviceClasses, ({ spec }: KubeObject) => selectorsOf("spec.selectors", spec?.selectors)],
@@ -50,6 +61,8 @@ function selectorsOf(path: string, selectors: readonly DeviceSelector[] = []): P
 function claimOf(path: string, spec: ResourceClaimSpec | undefined): Placed[] {
   return (spec?.devices?.requests ?? []).flatMap((request: DeviceRequest, index) => {
     const at = `${path}.devices.requests[${index}]`;
+    // Neither part of a request with both is validated.
+    if (request.exactly !== undefined && request.firstAvailable !== undefined) return [];
     return [
       ...selectorsOf(`${at}.exactly.selectors`, request.exactly?.selectors),
       ...(request.firstAvailable ?? []).flatMap(({ selectors }, sub) =>

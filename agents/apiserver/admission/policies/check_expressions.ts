@@ -26,15 +26,17 @@ export const expressionCheck: AdmissionPlugin = {
   name: "ExpressionCheck",
   validate({ resource, object, old, subresource, name }) {
     if (object === null || subresource !== "" || resource.group !== GROUP) return;
-    const errors = expressionErrors(resource, object, old);
+    const errors = expressionErrors(resource, object, old, []);
     if (errors.length > 0) throw invalid(resource, name, errors);
   },
 };
 
+/** @param found the errors of the kind's rules; an expression that they reject is not reported again */
 export function expressionErrors(
   resource: Resource,
   object: KubeObject,
   old: KubeObject | null,
+  found: readonly FieldError[],
 ): FieldError[] {
   const placesOf = PLACES.get(resource);
   if (placesOf === undefined) return [];
@@ -43,7 +45,9 @@ export function expressionErrors(
   const failing = (old === null ? [] : placesOf(old))
     .filter(([, expression]) => compileProblem(expression) !== null);
   const known = new Set(failing.map(([, { source }]) => source));
+  const rejected = new Set(found.map(({ path }) => path));
   return placesOf(object).flatMap(([path, expression]): FieldError[] => {
+    if (rejected.has(path) || expression.source.trim() === "") return [];
     const problem = compileProblem(expression);
     if (problem === null || known.has(expression.source)) return [];
     return [{ type: "invalid", path, value: expression.source, detail: problem }];
@@ -57,6 +61,11 @@ const PLACES = new Map([
   [mutatingAdmissionPolicies, mutationsOf],
   [validatingWebhookConfigurations, hooksOf],
   [mutatingWebhookConfigurations, hooksOf],
+]);
+
+const PATCH_FIELDS = new Map([
+  ["JSONPatch", "jsonPatch"],
+  ["ApplyConfiguration", "applyConfiguration"],
 ]);
 
 function hooksOf({ webhooks = [] }: KubeObject): readonly Placed[] {
@@ -96,9 +105,9 @@ function mutationsOf(object: KubeObject): readonly Placed[] {
   const policy = compileMutating(object);
   return [
     ...sharedOf(policy),
-    ...policy.mutations.map(({ patchType, expression }, at): Placed => {
-      const field = patchType === "JSONPatch" ? "jsonPatch" : "applyConfiguration";
-      return [`spec.mutations[${at}].${field}.expression`, expression];
+    ...policy.mutations.flatMap(({ patchType, expression }, at): Placed[] => {
+      const field = PATCH_FIELDS.get(patchType);
+      return field === undefined ? [] : [[`spec.mutations[${at}].${field}.expression`, expression]];
     }),
   ];
 }
