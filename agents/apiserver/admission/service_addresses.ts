@@ -25,6 +25,7 @@ import { NumberPool } from "./number_pool.ts";
 
 /** The request that numbers are claimed for. */
 interface Claimant {
+  readonly dryRun: boolean;
   readonly key: string;
   readonly errors: FieldError[];
   /** Functions that release the claims if the request is rejected or was a dry run. */
@@ -120,7 +121,7 @@ export class ServiceAddresses implements AdmissionPlugin {
     if (errors.length > 0) throw invalid(services, object.metadata.name ?? "", errors);
     const key = keyOf({ ...request, name: object.metadata.name ?? "" });
     const releases: (() => void)[] = [];
-    const claimant = { key, errors, releases };
+    const claimant = { key, errors, releases, dryRun: request.dryRun };
     if (spec.type !== "ExternalName") this.#giveIps(spec, claimant);
     this.#givePorts(spec, claimant);
     if (request.dryRun || errors.length > 0) releases.forEach((release) => release());
@@ -217,6 +218,8 @@ export class ServiceAddresses implements AdmissionPlugin {
     const refuse = (detail: string) =>
       claimant.errors.push({ type: "invalid", path, value, detail });
     if (!this.#ports.contains(value)) {
+      // As upstream, a dry run only checks that the port is free.
+      if (claimant.dryRun) return;
       refuse(
         `provided port is not in the valid range. The range of valid ports is ${low}-${high}`,
       );
