@@ -219,7 +219,7 @@ export function validateTemplateMeta(
   for (const [field, value] of Object.entries(others)) {
     // An unset number is 0, except for the one field that distinguishes unset from 0.
     const isUnset = field === "deletionGracePeriodSeconds" ? value === undefined : !value;
-    if (isUnset || (Array.isArray(value) && value.length === 0)) continue;
+    if (isUnset) continue;
     // As upstream writes the name of its struct's field.
     problems.forbidden(`${path}.${field === "uid" ? "uID" : field}`, "cannot be set");
   }

@@ -5,6 +5,7 @@
 import type { KubeObject } from "./meta.ts";
 import { scaleColumns } from "./kinds/autoscaling/scale.ts";
 import { dropDisabledFields } from "./schema/disabled_fields.ts";
+import { noteEmptyFields } from "./schema/empty_fields.ts";
 import { fullTypeName } from "./schema/fields.ts";
 import { fillZeroValues } from "./schema/zero_values.ts";
 import type { Resource, Rules, Subresource, Verb } from "./resource.ts";
@@ -71,7 +72,7 @@ export function defineResource(parts: RowParts): Resource {
     typeName,
     verbs: parts.verbs ?? ALL_VERBS,
     subresources: parts.subresources?.({ group, version, kind, typeName }) ?? [],
-    rules: droppingDisabled(parts.rules ?? {}, typeName),
+    rules: droppingFields(parts.rules ?? {}, kind, typeName),
     ...(parts.deprecation === undefined ? {} : { deprecation: parts.deprecation }),
     ...(parts.storedAs === undefined
       ? {}
@@ -79,11 +80,14 @@ export function defineResource(parts: RowParts): Resource {
   };
 }
 
-function droppingDisabled(rules: Rules, typeName: string): Rules {
+/** Disabled and empty fields are dropped before the defaults of a kind are set. */
+function droppingFields(rules: Rules, kind: string, typeName: string): Rules {
+  const dropEmptyFields = noteEmptyFields(kind, typeName);
   return {
     ...rules,
     setDefaults: (draft) => {
       dropDisabledFields(typeName, draft);
+      dropEmptyFields?.(draft);
       rules.setDefaults?.(draft);
     },
     setStatusDefaults: (draft, old) => {

@@ -5,6 +5,7 @@
  */
 import { canonicalQuantity, parseQuantity } from "../quantity.ts";
 import { formatInstant, parseDuration, parseTime } from "../time.ts";
+import { type FieldPlace, keepsEmpty } from "./empty_fields.ts";
 import { type Field, mustTypeInfo, type TypeInfo } from "./fields.ts";
 import { isNullWhenUnset } from "./zero_values.ts";
 
@@ -28,12 +29,10 @@ const MAX_REPORTED = 100;
 
 class DecodeError extends Error {}
 
-interface Walk {
+interface Walk extends FieldPlace {
   readonly unknown: string[];
   depth: number;
-  /** JSON names from the root, without indexes: the counterpart of Go's field stack. */
   readonly names: string[];
-  /** Names, indexes and keys from the root; converted to text only for an unknown field. */
   readonly steps: (string | number)[];
 }
 
@@ -43,8 +42,8 @@ interface Walk {
  * @param value from JSON.parse; it is tidied in place.
  */
 export function checkDecoded(typeName: string, value: Json): CheckedDecode {
-  const walk: Walk = { unknown: [], depth: 0, names: [], steps: [] };
   const type = mustTypeInfo(typeName);
+  const walk: Walk = { rootType: type, root: value, unknown: [], depth: 0, names: [], steps: [] };
   try {
     if (typeOfJson(value) !== "object") {
       throw new DecodeError(
@@ -147,11 +146,6 @@ function pathOf(steps: readonly (string | number)[]): string {
     .join("");
 }
 
-/** True if an empty list is rejected. An absent one gets a default here. */
-function isRefusedEmpty(owner: TypeInfo, field: Field): boolean {
-  return owner.name === "HPAScalingRules" && field.name === "policies";
-}
-
 /** @returns undefined if the field is to be omitted. */
 function checkField(owner: TypeInfo, field: Field, value: Json, walk: Walk): Json {
   // A caller in this process can pass an undefined member, which JSON would omit.
@@ -162,7 +156,7 @@ function checkField(owner: TypeInfo, field: Field, value: Json, walk: Walk): Jso
     if (!Array.isArray(value)) {
       mismatch({ found: typeOfJson(value), owner, goType: goFieldType(field), walk });
     }
-    if (value.length === 0 && dropsEmpty && !isRefusedEmpty(owner, field)) return undefined;
+    if (value.length === 0 && dropsEmpty && !keepsEmpty(owner, field, walk)) return undefined;
     for (let index = 0; index < value.length; index++) {
       value[index] = checkItem(owner, field, index, value[index], walk);
     }
@@ -173,7 +167,7 @@ function checkField(owner: TypeInfo, field: Field, value: Json, walk: Walk): Jso
       mismatch({ found: typeOfJson(value), owner, goType: goFieldType(field), walk });
     }
     const keys = Object.keys(value);
-    if (keys.length === 0 && dropsEmpty) return undefined;
+    if (keys.length === 0 && dropsEmpty && !keepsEmpty(owner, field, walk)) return undefined;
     for (const key of keys) {
       const item = checkItem(owner, field, key, value[key], walk);
       if (item !== value[key]) value[key] = item;

@@ -3,6 +3,7 @@
  * Source: pkg/apis/admissionregistration (defaults and validation), apiserver's util/webhook
  * (v1.36).
  */
+import { equalJson } from "../../json_values.ts";
 import type { KubeObject } from "../../meta.ts";
 import { checkDns1035Label, checkDns1123Subdomain, checkPortNumber } from "../../names.ts";
 import { validateLabelSelector } from "../../object_meta.ts";
@@ -12,6 +13,7 @@ import type {
   ValidatingWebhook,
   WebhookClientConfig,
 } from "../../schema/generated/admissionregistration_v1.ts";
+import { hadEmptyField } from "../../schema/empty_fields.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { Problems } from "../problems.ts";
 import {
@@ -206,6 +208,8 @@ function webhookRules(isMutating: boolean): Rules {
     },
     validate,
     generationFields: ["webhooks"],
+    isNewGeneration: (draft, old) =>
+      hadEmptyField(draft) || !equalJson(draft.webhooks, old.webhooks),
     columns: [
       nameColumn,
       column("Webhooks", "Number of webhooks.", (item) => (item.webhooks ?? []).length, {

@@ -7,6 +7,7 @@ import type { KubeObject } from "../../meta.ts";
 import { checkConfigKey } from "../../names.ts";
 import type { FieldError, Rules } from "../../resource.ts";
 import type { ConfigMap, Secret, ServiceAccount } from "../../schema/generated/core_v1.ts";
+import { hadEmptyField } from "../../schema/empty_fields.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { Problems } from "../problems.ts";
 
@@ -44,12 +45,21 @@ function validateConfigMap(draft: KubeObject): FieldError[] {
   return problems.errors;
 }
 
-/** `immutable: true` freezes the data and itself. */
-function validateFrozen(problems: Problems, now: KubeObject, old: KubeObject): void {
+/**
+ * `immutable: true` freezes the data and itself.
+ * @param strict the field in which an empty map differs from none
+ */
+function validateFrozen(
+  problems: Problems,
+  now: KubeObject,
+  old: KubeObject,
+  strict: string,
+): void {
   if (old.immutable !== true) return;
   if (now.immutable !== true) problems.forbidden("immutable", IMMUTABLE);
   for (const field of ["data", "binaryData"]) {
-    if (!semanticEqual(now[field], old[field])) problems.forbidden(field, IMMUTABLE);
+    const isEmpty = field === strict && now[field] === undefined && hadEmptyField(now);
+    if (isEmpty || !semanticEqual(now[field], old[field])) problems.forbidden(field, IMMUTABLE);
   }
 }
 
@@ -57,7 +67,7 @@ export const configMapRules: Rules = {
   validate: validateConfigMap,
   validateUpdate: (draft, old) => {
     const problems = new Problems();
-    validateFrozen(problems, draft, old);
+    validateFrozen(problems, draft, old, "binaryData");
     return problems.errors;
   },
   generationFields: [],
@@ -139,7 +149,7 @@ export const secretRules: Rules = {
   validateUpdate: (draft, old) => {
     const problems = new Problems();
     problems.immutable("type", draft.type, old.type);
-    validateFrozen(problems, draft, old);
+    validateFrozen(problems, draft, old, "data");
     return problems.errors;
   },
   generationFields: [],

@@ -3,6 +3,7 @@
  * Source: ValidateNetworkPolicySpec, SetDefaults_NetworkPolicy (v1.36).
  */
 import { checkBlock, contains, parseBlock } from "../../ip.ts";
+import { equalJson } from "../../json_values.ts";
 import type { KubeObject } from "../../meta.ts";
 import { checkPortName, checkPortNumber } from "../../names.ts";
 import { validateLabelSelector } from "../../object_meta.ts";
@@ -14,6 +15,7 @@ import type {
   NetworkPolicyPeer,
   NetworkPolicyPort,
 } from "../../schema/generated/networking_v1.ts";
+import { hadEmptyField } from "../../schema/empty_fields.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { Problems } from "../problems.ts";
 
@@ -125,6 +127,7 @@ function selectorCell(object: KubeObject): string {
 export const networkPolicyRules: Rules = {
   setDefaults,
   validate,
+  isNewGeneration: (draft, old) => hadEmptyField(draft) || !equalJson(draft.spec, old.spec),
   columns: [
     nameColumn,
     column("Pod-Selector", "Pods that the policy applies to.", selectorCell),

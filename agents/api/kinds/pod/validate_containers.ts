@@ -113,9 +113,9 @@ function validateEphemeralContainer(
   if (target && !known.has(target)) problems.notFound(`${at}.targetContainerName`, target);
   for (const field of NOT_FOR_EPHEMERAL) {
     const value = container[field];
-    // Resources are always there; empty lists are none.
+    // Resources are always there.
     const isNone = value === undefined ||
-      ((Array.isArray(value) || field === "resources") && Object.keys(value).length === 0);
+      (field === "resources" && Object.keys(value).length === 0);
     if (!isNone) problems.forbidden(`${at}.${field}`, forbidden);
   }
   (container.volumeMounts ?? []).forEach(({ subPath, subPathExpr }, index) => {

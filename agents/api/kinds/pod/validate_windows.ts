@@ -81,8 +81,6 @@ function refuseWindowsOptions(problems: Problems, path: string, spec: PodSpec): 
 
 function refuseLinuxFields(problems: Problems, path: string, spec: PodSpec): void {
   const detail = "cannot be set for a windows pod";
-  const isSet = (value: unknown) =>
-    value !== undefined && value !== false && !(Array.isArray(value) && value.length === 0);
   for (const field of LINUX_POD) {
     // The first and the last count even when false.
     const isOptional = field === "hostUsers" || field === "shareProcessNamespace";
@@ -90,7 +88,7 @@ function refuseLinuxFields(problems: Problems, path: string, spec: PodSpec): voi
     if (isOptional ? value !== undefined : value) problems.forbidden(`${path}.${field}`, detail);
   }
   for (const field of LINUX_POD_SECURITY) {
-    if (!isSet(spec.securityContext?.[field])) continue;
+    if (spec.securityContext?.[field] === undefined) continue;
     problems.forbidden(`${path}.securityContext.${field}`, detail);
   }
   for (const [at, { securityContext }] of placedContainers(path, spec)) {

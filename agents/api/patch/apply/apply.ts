@@ -5,6 +5,7 @@
  */
 import type { KubeObject, ManagedFieldsEntry } from "../../meta.ts";
 import { copyJson, equalJson } from "../../json_values.ts";
+import { withoutNotedFields } from "../../schema/empty_fields.ts";
 import { typeInfo } from "../../schema/fields.ts";
 import { checkDecoded } from "../../schema/strict.ts";
 import { fillZeroValues } from "../../schema/zero_values.ts";
@@ -128,9 +129,14 @@ function apply(parts: ApplyParts): ApplyOutcome {
   }
   takeFromOthers(managers, id, compared);
   const stored = parts.isTidy && !isPruned ? next : decoded(parts, next);
-  const isSame = live !== null && equalJson(base, stored);
+  const tidy = parts.shape === undefined ? withoutNotedFields(parts.typeName, stored) : stored;
+  const isSame = live !== null && equalJson(base, tidy);
   const isOwned = last === undefined ? isEmptySet(fields) : equalSets(last.fields, fields);
-  if (isSame && isOwned && conflicts.length === 0) return { kind: "unchanged" };
+  if (isSame && isOwned && conflicts.length === 0) {
+    if (tidy === stored) return { kind: "unchanged" };
+    // The rules of the kind see the empty fields; the managers keep their times.
+    return { kind: "applied", object: { ...stored, metadata: live.metadata } };
+  }
   return { kind: "applied", object: withManagers(stored, managers, parts) };
 }
 

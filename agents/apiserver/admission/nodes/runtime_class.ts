@@ -6,6 +6,7 @@
 import { equalJson } from "../../../api/json_values.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { pods, runtimeClasses } from "../../../api/resources.ts";
+import { hadEmptyField } from "../../../api/schema/empty_fields.ts";
 import type { Toleration } from "../../../api/schema/generated/core_v1.ts";
 import { forbidden } from "../../../api/status.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
@@ -35,7 +36,8 @@ export const runtimeClass: AdmissionPlugin = {
       ? undefined
       : find(deps.watchCache, runtimeClassName);
     const fixed = found?.overhead?.podFixed;
-    if (fixed === undefined && overhead !== undefined) {
+    const isEmpty = found?.overhead === undefined && hadEmptyField(request.object!);
+    if (isEmpty || (fixed === undefined && overhead !== undefined)) {
       throw refused(
         request,
         "pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead",
