@@ -62,6 +62,19 @@ Deno.test("job: labels default to those of the PodTemplate", () => {
   assert.deepEqual(named.metadata.labels, named.spec.template.metadata.labels);
 });
 
+Deno.test("job: the generated labels can't be created with other values", () => {
+  const job = created(jobs, { template: { ...once, metadata: { labels: { "job-name": "y" } } } });
+  const paths = jobs.rules.validateCreate?.(job).map(({ path }) => path);
+  assert.deepEqual(paths, ["spec.template.metadata.labels[job-name]"]);
+});
+
+Deno.test("job: an invalid name is not copied to labels that the client did not send", () => {
+  const job: KubeObject = { metadata: { name: "A_b!" }, spec: { template: structuredClone(once) } };
+  jobs.rules.setDefaults?.(job);
+  jobs.rules.prepareForCreate?.(job, context);
+  assert.equal(job.metadata.labels, undefined);
+});
+
 Deno.test("CronJob: the job template gets its defaults on create", () => {
   const spec = { schedule: "@daily", jobTemplate: { spec: { template: once } } };
   const job = created(cronJobs, spec).spec.jobTemplate.spec;

@@ -4,6 +4,7 @@
  */
 import { isConditionTrue } from "../../conditions.ts";
 import type { KubeObject } from "../../meta.ts";
+import { checkLabelValue } from "../../names.ts";
 import { validateLabelSelector } from "../../object_meta.ts";
 import type { FieldError, RuleContext, Rules } from "../../resource.ts";
 import { matchesLabelSelector } from "../../selector.ts";
@@ -66,22 +67,25 @@ function prepareForCreate(draft: KubeObject, context: RuleContext): void {
   job.status = {};
   if (job.spec.manualSelector || job.spec.template === undefined) return;
   const uid = job.metadata.uid ??= context.newUid();
-  const name = job.metadata.name ?? "";
   const { template } = job.spec;
-  if (job.metadata.labels === template.metadata?.labels) delete job.metadata.labels;
+  const own = template.metadata?.labels;
+  if (job.metadata.labels === own) delete job.metadata.labels;
+  // Validation rejects other values of the client.
   template.metadata = {
     ...template.metadata,
-    labels: {
-      ...template.metadata?.labels,
-      [UID_LABEL]: uid,
-      [NAME_LABEL]: name,
-      "controller-uid": uid,
-      "job-name": name,
-    },
+    labels: { ...generatedLabels(job.metadata), ...own },
   };
   job.spec.selector ??= {};
-  job.spec.selector.matchLabels = { ...job.spec.selector.matchLabels, [UID_LABEL]: uid };
-  labelLikeTemplate(job, job);
+  job.spec.selector.matchLabels = { [UID_LABEL]: uid, ...job.spec.selector.matchLabels };
+  // Upstream copies a new map only after validation: an invalid name is not reported for it.
+  const isValid = checkLabelValue(job.metadata.name ?? "").length === 0;
+  if (own !== undefined || isValid) labelLikeTemplate(job, job);
+}
+
+function validateCreate(draft: KubeObject): FieldError[] {
+  const problems = new Problems();
+  validateKeptLabels(problems, draft as Job, draft as Job);
+  return [...problems.errors, ...validate(draft)];
 }
 
 function validate(draft: KubeObject): FieldError[] {
@@ -117,7 +121,7 @@ function generatedLabels({ uid = "", name = "" }: Job["metadata"]): Record<strin
 }
 
 /**
- * An update must keep the labels that the server generated. Those with a prefix can be missing if
+ * A job must have the labels that the server generates. Those with a prefix can be missing if
  * the job never had them. Source: validateGeneratedSelector (v1.36).
  */
 function validateKeptLabels(problems: Problems, { metadata, spec }: Job, old: Job): void {
@@ -237,6 +241,7 @@ export const jobRules: Rules = {
   setStatusDefaults: (draft, old) => labelLikeTemplate(draft, old as Job),
   ...ownStatus(),
   prepareForCreate,
+  validateCreate,
   validate,
   validateUpdate,
   validateStatusUpdate: validateJobStatusUpdate,
