@@ -6,8 +6,8 @@ import type { CallTarget } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { FieldError, Resource } from "../../api/resource.ts";
 import { alreadyExists, badRequest, generateNameConflict, invalid } from "../../api/status.ts";
-import { admit, releasing, validate, warn } from "../admission/admission.ts";
-import { addKindWarnings } from "../admission/kind_warnings.ts";
+import { admit, releasing, warn } from "../admission/admission.ts";
+import { validateDraft } from "../admission/validate_draft.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 import type { Random } from "../interfaces.ts";
 import { copyJson } from "../../api/json_values.ts";
@@ -204,10 +204,8 @@ function evaluateDraft(
   if (errors.length === 0 || !rules.validatesMetaLast) {
     errors.unshift(...validateMeta(resource, draft, null));
   }
-  if (errors.length > 0) throw invalid(resource, metadata.name ?? "", errors);
-  addKindWarnings(request);
   request.name = metadata.name ?? "";
-  return validate(deps, request);
+  return validateDraft(deps, request, errors);
 }
 
 /**

@@ -8,8 +8,8 @@ import type { KubeObject } from "../../api/meta.ts";
 import type { FieldError, Resource, RuleContext, Rules } from "../../api/resource.ts";
 import { type ApiError, badRequest, conflict, invalid, uidConflict } from "../../api/status.ts";
 import { isAllowedOnUpdate } from "../../api/kinds/pod/validate_security.ts";
-import { admit, releasing, validate } from "../admission/admission.ts";
-import { addKindWarnings } from "../admission/kind_warnings.ts";
+import { admit, releasing } from "../admission/admission.ts";
+import { validateDraft } from "../admission/validate_draft.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 import type { StoredObject } from "../cache/stored_object.ts";
 import { copyJson, deepFreeze, equalJson } from "../../api/json_values.ts";
@@ -190,9 +190,7 @@ function prepareUpdate(deps: WriteDependencies, parts: UpdateParts): void | Prom
     if (request.isRemade) applyRules(deps, parts);
     if (resource.custom === undefined) shareSpec(draft, old);
     if (subresource !== "status") moveGeneration(resource, draft, old);
-    refuseInvalid(deps, parts);
-    addKindWarnings(request);
-    return isAdmitted ? undefined : validate(deps, request);
+    return validateDraft(deps, request, ruleErrors(deps, parts), isAdmitted);
   };
   return releasing(request, () => {
     const pending = isAdmitted ? undefined : admit(deps, request);
@@ -233,14 +231,9 @@ function applyRules(
  */
 function refuseChange(deps: WriteDependencies, parts: UpdateParts): void {
   const errors = parts.target.resource.rules.validateUpdate?.(parts.draft, parts.old) ?? [];
-  if (errors.length > 0) refuseInvalid(deps, parts);
-}
-
-/** Errors: throws ApiError 422. */
-function refuseInvalid(deps: WriteDependencies, parts: UpdateParts): void {
+  if (errors.length === 0) return;
   const { resource, name } = parts.target;
-  const errors = ruleErrors(deps, parts);
-  if (errors.length > 0) throw invalid(resource, name, errors);
+  throw invalid(resource, name, ruleErrors(deps, parts));
 }
 
 function ruleErrors(
