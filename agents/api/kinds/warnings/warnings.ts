@@ -14,6 +14,7 @@ import {
 } from "./cluster.ts";
 import { addressWarnings } from "./addresses.ts";
 import type { Warnings } from "./contract.ts";
+import { definitionWarnings } from "./definitions.ts";
 import {
   endpointSliceWarnings,
   endpointsWarnings,
@@ -61,6 +62,7 @@ const WARNINGS: Readonly<Record<string, Warnings>> = {
   "/serviceaccounts": serviceAccountWarnings,
   "admissionregistration.k8s.io/mutatingwebhookconfigurations": webhookConfigurationWarnings,
   "admissionregistration.k8s.io/validatingwebhookconfigurations": webhookConfigurationWarnings,
+  "apiextensions.k8s.io/customresourcedefinitions": definitionWarnings,
   "apps/daemonsets": daemonSetWarnings,
   "apps/deployments": replicatedWarnings,
   "apps/replicasets": replicatedWarnings,

@@ -141,3 +141,21 @@ Deno.test("services, policies, quotas and storage: warnings", () => {
     assert.deepEqual(about(resource, object), [wanted]);
   }
 });
+
+Deno.test("definitions: formats that don't fit their types, unless the old one has them", () => {
+  const definition = (properties: Json) => ({
+    spec: { versions: [{ schema: { openAPIV3Schema: { type: "object", properties } } }] },
+  });
+  const known = {
+    a: { type: "string", format: "date-time" },
+    b: { type: "integer", format: "int32" },
+  };
+  const old = { c: { type: "array", items: { type: "integer", format: "uint8" } } };
+  const next = definition({ ...known, ...old, d: { type: "string", format: "url" } });
+  const resource = "apiextensions.k8s.io/customresourcedefinitions";
+  assert.deepEqual(about(resource, next), [
+    'unrecognized format "uint8"',
+    'unrecognized format "url"',
+  ]);
+  assert.deepEqual(about(resource, next, definition(old)), ['unrecognized format "url"']);
+});
