@@ -40,7 +40,7 @@ export function validateObjectMeta(object: KubeObject, resource: Resource): Fiel
   const problems = new Problems();
   const { metadata } = object;
   const check = NAME_CHECKS[resource.rules.validateName ?? "dns1123Subdomain"];
-  if (metadata.generateName) {
+  if (metadata.generateName && !resource.rules.hasFreePrefix) {
     // A prefix can end in a dash, because a suffix follows.
     const prefix = metadata.generateName.replace(/-$/, "a");
     for (const detail of check(prefix)) {

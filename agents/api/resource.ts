@@ -86,6 +86,8 @@ export interface Rules {
   readonly validateMeta?: (draft: KubeObject) => FieldError[];
   /** True if the metadata of a new object is validated only once the rest is valid. */
   readonly validatesMetaLast?: boolean;
+  /** True if `generateName` is not validated, only the name that it results in. */
+  readonly hasFreePrefix?: boolean;
   /** Runs on create instead of `validate`. */
   readonly validateCreate?: (draft: KubeObject) => FieldError[];
   /** Only what the change itself breaks; `validate` runs on every update as well. */

@@ -31,7 +31,7 @@ function exercise(row: Resource, object: KubeObject, older: KubeObject): void {
   const old = draftOf(older);
   const created = draftOf(object);
   rules.prepareForCreate?.(created, context);
-  rules.validate?.(created);
+  (rules.validateCreate ?? rules.validate)?.(created);
   const updated = draftOf(object);
   rules.prepareForUpdate?.(updated, old, context);
   rules.validate?.(updated);

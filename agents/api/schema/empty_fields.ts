@@ -74,6 +74,8 @@ const NOTED: ReadonlyMap<string, readonly string[]> = new Map([
   ["MutatingWebhookConfiguration", ["webhooks"]],
   ["NetworkPolicy", ["spec"]],
   ["ValidatingWebhookConfiguration", ["webhooks"]],
+  // An error message shows it.
+  ["Ingress", ["spec", "rules"]],
   // It needs a RuntimeClass with an overhead.
   ["Pod", ["spec", "overhead"]],
 ]);

@@ -161,3 +161,12 @@ apiTest("empty fields: schemas of definitions", async (api) => {
     `${root}.default.kind`,
   ]);
 });
+
+apiTest("empty fields: a message shows the rules of an Ingress as they were sent", async (api) => {
+  const url = "/apis/networking.k8s.io/v1/namespaces/default/ingresses";
+  const create = async (spec: object) => (await api.ask("POST", url, { metadata, spec })).json;
+  assert.match((await create({ rules: [] })).message, /Invalid value: \[\]: either/);
+  assert.match((await create({})).message, /Invalid value: null: either/);
+  const defaultBackend = { service: { name: "s", port: { number: 80 } } };
+  assert.deepEqual((await create({ rules: [], defaultBackend })).spec, { defaultBackend });
+});

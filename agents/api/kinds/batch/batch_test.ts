@@ -178,7 +178,8 @@ Deno.test("job: scheduling directives and resources are mutable while it is susp
     [({ template: { spec } }) => spec!.nodeSelector = { a: "b" }, ""],
     [({ template: { spec } }) => spec!.affinity!.nodeAffinity = nodeAffinity, ""],
     [({ template: { spec } }) => spec!.containers[0].resources = resources, ""],
-    [({ template: { spec } }) => spec!.containers[0].image = "y", "spec.template"],
+    [({ template: { spec } }) => spec!.containers[0].image = "y", "spec.template.spec"],
+    [({ template }) => template.metadata!.finalizers = ["a.b/c"], ""],
     [(spec) => spec.managedBy = "a.b/c", "spec.managedBy"],
     [(spec) => spec.completions = 9, "spec.completions"],
   ];
@@ -188,7 +189,9 @@ Deno.test("job: scheduling directives and resources are mutable while it is susp
       const draft = structuredClone(old);
       change(draft.spec);
       const found = (jobs.rules.validateUpdate?.(draft, old) ?? []).map(({ path }) => path);
-      const expected = isSuspended || refused !== "" ? refused : "spec.template";
+      const expected = isSuspended
+        ? refused
+        : refused.replace(/^(spec.template.spec)?$/, "spec.template");
       assert.deepEqual(found, expected === "" ? [] : [expected], `${change}`);
     }
   }

@@ -9,7 +9,7 @@ import { validateLabelSelector } from "../../object_meta.ts";
 import type { FieldError, RuleContext, Rules } from "../../resource.ts";
 import { matchesLabelSelector } from "../../selector.ts";
 import type { Job, JobSpec } from "../../schema/generated/batch_v1.ts";
-import type { Affinity, PodSpec, PodTemplateSpec } from "../../schema/generated/core_v1.ts";
+import type { Affinity, PodSpec } from "../../schema/generated/core_v1.ts";
 import { formatAge, parseMillis } from "../../time.ts";
 import { selectorCell } from "../apps/replica_set.ts";
 import { ageColumn, column, containerColumns, nameColumn } from "../columns.ts";
@@ -159,8 +159,10 @@ function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
     if (completions !== undefined) problems.invalid("spec.completions", completions, detail);
   }
   for (const field of FIXED) problems.immutable(`spec.${field}`, now[field], before[field]);
-  const kept = isIdle(old as Job) ? withOpenParts(before.template, now.template) : before.template;
-  problems.immutable("spec.template", now.template, kept);
+  if (isIdle(old as Job)) {
+    const [was, is] = [before.template?.spec, now.template?.spec];
+    problems.immutable("spec.template.spec", is, withOpenParts(was, is));
+  } else problems.immutable("spec.template", now.template, before.template);
   return problems.errors;
 }
 
@@ -172,29 +174,20 @@ function isIdle({ spec, status }: Job): boolean {
 }
 
 /**
- * The old template with those new values that may change before pods are created: their placement
+ * The old pod spec with those new values that may change before pods are created: their placement
  * and resources.
  */
-function withOpenParts(old: PodTemplateSpec, next: PodTemplateSpec): PodTemplateSpec {
-  const [was, is] = [old.spec ?? {} as PodSpec, next.spec ?? {} as PodSpec];
+function withOpenParts(was = {} as PodSpec, is = {} as PodSpec): PodSpec {
   const resized = (field: "containers" | "initContainers") =>
     was[field]?.map((one, index) => ({ ...one, resources: is[field]?.[index]?.resources }));
   return {
-    ...old,
-    metadata: {
-      ...old.metadata,
-      labels: next.metadata?.labels,
-      annotations: next.metadata?.annotations,
-    },
-    spec: {
-      ...was,
-      affinity: withOpenAffinity(was.affinity, is.affinity),
-      nodeSelector: is.nodeSelector,
-      tolerations: is.tolerations,
-      schedulingGates: is.schedulingGates,
-      containers: resized("containers") ?? [],
-      initContainers: resized("initContainers"),
-    },
+    ...was,
+    affinity: withOpenAffinity(was.affinity, is.affinity),
+    nodeSelector: is.nodeSelector,
+    tolerations: is.tolerations,
+    schedulingGates: is.schedulingGates,
+    containers: resized("containers") ?? [],
+    initContainers: resized("initContainers"),
   };
 }
 

@@ -5,6 +5,7 @@
 import type { KubeObject } from "../../meta.ts";
 import type { Rules } from "../../resource.ts";
 import type { Namespace } from "../../schema/generated/core_v1.ts";
+import { checkLabelValue } from "../../names.ts";
 import { validateFinalizer } from "../../object_meta.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { restoreFields } from "../prepare.ts";
@@ -26,8 +27,8 @@ function labelName(draft: KubeObject): void {
 }
 
 function prepareForCreate(draft: KubeObject): void {
-  // The name can be generated after the defaults were set.
-  labelName(draft);
+  // The name can be generated after the defaults were set; an invalid one is only reported once.
+  if (checkLabelValue(draft.metadata.name ?? "").length === 0) labelName(draft);
   const namespace = draft as Namespace;
   namespace.status = { phase: "Active" };
   const finalizers = namespace.spec?.finalizers ?? [];

@@ -77,6 +77,7 @@ const COUNTS: ReplicaCounts = { counts: ["replicas", ...BOUNDED], bounded: BOUND
 const asInteger = { type: "integer" } as const;
 
 export const replicationControllerRules: Rules = {
+  hasFreePrefix: true,
   setDefaults,
   setStatusDefaults: (draft, old) => labelLikeTemplate(draft, old as ReplicationController),
   ...ownStatus(),

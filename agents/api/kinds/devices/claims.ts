@@ -114,7 +114,7 @@ function validateRequest(problems: Problems, at: string, request: DeviceRequest)
   const detail = "exactly one of `exactly` or `firstAvailable` is required";
   if (exactly === undefined && firstAvailable.length === 0) problems.required(at, detail);
   else if (exactly !== undefined && firstAvailable.length > 0) {
-    problems.invalid(at, null, `${detail}, but multiple fields are set`);
+    return problems.invalid(at, null, `${detail}, but multiple fields are set`);
   }
   if (exactly !== undefined) validateExact(problems, `${at}.exactly`, exactly);
   const path = `${at}.firstAvailable`;
@@ -142,10 +142,13 @@ function validateConstraint(
     return problems.required(at, detail);
   }
   const field = matchAttribute === undefined ? "distinctAttribute" : "matchAttribute";
-  if (!attribute) return problems.required(`${at}.${field}`);
   validateProperty(problems, `${at}.${field}`, attribute);
   if (!attribute.includes("/")) {
-    problems.invalid(`${at}.${field}`, attribute, "must include a domain");
+    problems.invalid(
+      `${at}.${field}`,
+      attribute,
+      "a fully qualified name must be a domain and a name separated by a slash",
+    );
   }
 }
 
@@ -208,7 +211,8 @@ export const resourceClaimRules: Rules = {
   returnDeletedObject: true,
   setDefaults: (draft) => setClaimDefaults((draft as ResourceClaim).spec),
   ...ownStatus(),
-  validate: (draft) => {
+  // An update can't change the spec.
+  validateCreate: (draft) => {
     const problems = new Problems();
     validateClaimSpec(problems, "spec", (draft as ResourceClaim).spec ?? {});
     return problems.errors;
@@ -261,6 +265,7 @@ function validateClass(draft: KubeObject): FieldError[] {
 }
 
 export const deviceClassRules: Rules = {
+  hasFreePrefix: true,
   returnDeletedObject: true,
   validate: validateClass,
   columns: [nameColumn, ageColumn],

@@ -226,9 +226,7 @@ function validateSelectableFields(
 ): void {
   const root = schema?.openAPIV3Schema ?? {};
   const unsupported = selectableFields.length === 0 ? undefined : unsupportedIn(root);
-  if (unsupported !== undefined) {
-    return problems.invalid(`${at}.schema.openAPIV3Schema`, "", unsupported);
-  }
+  if (unsupported !== undefined) problems.invalid(`${at}.schema.openAPIV3Schema`, "", unsupported);
   const seen = new Set<string>();
   selectableFields.forEach(({ jsonPath }, index) => {
     const place = `${at}.selectableFields[${index}].jsonPath`;
@@ -357,7 +355,12 @@ function validate(draft: KubeObject): FieldError[] {
   validateNames(problems, names);
   validateConversion(problems, spec);
   validateStoredVersions(problems, spec, status?.storedVersions ?? []);
-  return namePlacesOnce(problems.errors, spec.versions ?? []);
+  // Upstream has this path for the error that selectable fields cause about a shared schema.
+  return namePlacesOnce(problems.errors, spec.versions ?? []).map((error) =>
+    error.path === "spec.validation.openAPIV3Schema" && error.type === "invalid"
+      ? { ...error, path: "spec.schema.openAPIV3Schema" }
+      : error
+  );
 }
 
 function validateStoredVersions(
@@ -370,8 +373,10 @@ function validateStoredVersions(
     return problems.invalid(path, stored, "must have at least one stored version");
   }
   const versions = spec.versions ?? [];
+  // As upstream, a stored version counts for only one of several versions with its name.
+  const unused = new Set(stored);
   for (const { name, storage } of versions) {
-    if (storage && !stored.includes(name)) {
+    if (!unused.delete(name) && storage) {
       problems.invalid(path, stored, `must have the storage version ${name}`);
     }
   }

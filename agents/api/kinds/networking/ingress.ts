@@ -22,6 +22,7 @@ import type {
   IngressRule,
   IngressTLS,
 } from "../../schema/generated/networking_v1.ts";
+import { hadEmptyField } from "../../schema/empty_fields.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { validateIngressAddress } from "../core/load_balancer_status.ts";
 import { ownStatus } from "../prepare.ts";
@@ -139,7 +140,7 @@ function validate(draft: KubeObject): FieldError[] {
   const rules = spec.rules ?? [];
   if (rules.length === 0 && spec.defaultBackend === undefined) {
     const detail = "either `defaultBackend` or `rules` must be specified";
-    problems.invalid("spec", spec.rules ?? null, detail);
+    problems.invalid("spec", hadEmptyField(draft) ? [] : null, detail);
   }
   if (spec.defaultBackend !== undefined) {
     validateBackend(problems, "spec.defaultBackend", spec.defaultBackend);

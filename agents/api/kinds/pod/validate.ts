@@ -38,9 +38,8 @@ export function validatePod(pod: Pod): FieldError[] {
   const problems = new Problems();
   validatePodSpec(problems, "spec", pod.spec);
   validateOnlyOfPods(problems, pod.spec);
-  if (
-    (pod.spec.ephemeralContainers ?? []).length > 0 && pod.metadata.resourceVersion === undefined
-  ) {
+  if (pod.metadata.resourceVersion !== undefined) return problems.errors;
+  if ((pod.spec.ephemeralContainers ?? []).length > 0) {
     problems.forbidden("spec.ephemeralContainers", "cannot be set on create");
   }
   if (pod.spec.nodeName && (pod.spec.schedulingGates ?? []).length > 0) {

@@ -262,10 +262,10 @@ export function validateDriverName(
   path: string,
   name: string | undefined,
 ): void {
-  if (!name) problems.required(path);
-  if ((name ?? "").length > DRIVER_LIMIT) problems.tooLong(path, DRIVER_LIMIT);
-  for (const detail of checkDns1123Subdomain((name ?? "").toLowerCase())) {
-    problems.invalid(path, name ?? "", detail);
+  if (!name) return problems.required(path);
+  if (name.length > DRIVER_LIMIT) problems.tooLong(path, DRIVER_LIMIT);
+  for (const detail of checkDns1123Subdomain(name.toLowerCase())) {
+    problems.invalid(path, name, detail);
   }
 }
 
