@@ -1,6 +1,6 @@
 /** GET of one object, or of its scale. Reads the cache, never the store. */
 import type { CallTarget } from "../../api/call.ts";
-import { badRequest, notFound, tooLargeResourceVersion } from "../../api/status.ts";
+import { notFound, tooLargeResourceVersion } from "../../api/status.ts";
 import type { StoredObject } from "../cache/stored_object.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import { type ConversionDependencies, convertStored } from "../custom/webhook.ts";
@@ -9,6 +9,7 @@ import type { VerbAnswer } from "../storage/answers.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { waitFresh } from "../storage/store_errors.ts";
 import { cacheOf, keyOf } from "../cache/lookup.ts";
+import { malformedVersion } from "./malformed_version.ts";
 
 /**
  * The stored object of a target.
@@ -62,14 +63,9 @@ export async function waitForVersion(
 ): Promise<void> {
   if (resourceVersion === "") return waitFresh(watchCache);
   const revision = parseResourceVersion(resourceVersion);
-  if (revision === null) throw badRequest(invalidVersion(resourceVersion));
+  if (revision === null) throw malformedVersion(resourceVersion, "query");
   if (revision <= watchCache.revision) return;
   if (!await watchCache.waitFor(revision)) {
     throw tooLargeResourceVersion(revision, watchCache.revision);
   }
-}
-
-export function invalidVersion(text: string): string {
-  return `Invalid value: ${JSON.stringify(text)}: strconv.ParseUint: ` +
-    `parsing ${JSON.stringify(text)}: invalid syntax`;
 }

@@ -25,7 +25,8 @@ import { groupResourceOf } from "../../api/resource_names.ts";
 import { storeError } from "../storage/store_errors.ts";
 import { cacheOf, prefixOf } from "../cache/lookup.ts";
 import type { VerbAnswer } from "../storage/answers.ts";
-import { invalidVersion, waitForVersion } from "./get.ts";
+import { waitForVersion } from "./get.ts";
+import { malformedVersion } from "./malformed_version.ts";
 import { selectionOf } from "./selection.ts";
 
 /** Number of objects between two checks of the time. */
@@ -135,10 +136,9 @@ function exactRevision(options: ListOptions, limit: number): number | null {
   if (!text || text === "0") return null;
   const isExact = options.resourceVersionMatch === "Exact" ||
     (options.resourceVersionMatch === undefined && limit > 0);
-  if (!isExact) return null;
   const revision = parseResourceVersion(text);
-  if (revision === null) throw badRequest(invalidVersion(text));
-  return revision;
+  if (revision === null) throw malformedVersion(text, "list");
+  return isExact ? revision : null;
 }
 
 interface ListParts {

@@ -14,9 +14,9 @@ const PLURALS_WITH_FREE_PREFIX: ReadonlySet<string> = new Set([
   ...["certificatesigningrequests", "clusterroles", "clusterrolebindings", "cronjobs"],
   ...["csidrivers", "customresourcedefinitions", "daemonsets", "deployments", "events"],
   "devicetaintrules",
-  ...["horizontalpodautoscalers", "leases", "poddisruptionbudgets", "podtemplates"],
-  ...["priorityclasses", "replicasets", "resourcequotas", "resourceslices", "roles"],
-  ...["rolebindings", "services", "servicecidrs", "statefulsets"],
+  ...["horizontalpodautoscalers", "leases", "networkpolicies", "poddisruptionbudgets"],
+  ...["podtemplates", "priorityclasses", "replicasets", "resourcequotas", "resourceslices"],
+  ...["roles", "rolebindings", "services", "servicecidrs", "statefulsets"],
 ]);
 
 /** The last formatted second; nearly every write is within the same one. */

@@ -27,6 +27,7 @@ import { apiVersionOf, groupResourceOf } from "../../api/resource_names.ts";
 import { adoptIdentity } from "./create.ts";
 import { readNow } from "./get.ts";
 import { type ChangeOptions, trackDraft } from "./apply/managed.ts";
+import { malformedVersion } from "./malformed_version.ts";
 import { carryMeta, fillDraft, moveGeneration, validateMeta } from "./meta_rules.ts";
 import { subresourceRulesOf } from "./subresource_rules.ts";
 
@@ -148,7 +149,7 @@ function namesVersion({ resourceVersion = "" }: KubeObject["metadata"]): boolean
   return resourceVersion !== "" && resourceVersion !== "0";
 }
 
-/** @returns whether the draft names the version that it replaces. Errors: throws ApiError 409. */
+/** @returns whether the draft names the version that it replaces. Errors: throws ApiError. */
 function refuseStale(target: CallTarget, draft: KubeObject, stored: StoredObject): boolean {
   const of = groupResourceOf(target.resource);
   const found = stored.object.metadata;
@@ -157,8 +158,9 @@ function refuseStale(target: CallTarget, draft: KubeObject, stored: StoredObject
     throw uidConflict(of, target.name, { wanted: uid, found: found.uid ?? "" });
   }
   if (!namesVersion(draft.metadata)) return false;
-  if (draft.metadata.resourceVersion !== found.resourceVersion) throw conflict(of, target.name);
-  return true;
+  const version = draft.metadata.resourceVersion!;
+  if (version === found.resourceVersion) return true;
+  throw /^\d+$/.test(version) ? conflict(of, target.name) : malformedVersion(version, "object");
 }
 
 interface UpdateParts {

@@ -148,3 +148,19 @@ apiTest("update: a missing spec has the defaults of an empty one", async (api) =
     assert.equal(found.length, count, found.join());
   }
 });
+
+apiTest("a resourceVersion that is not a number: 400 for a list, otherwise 500", async (api) => {
+  const url = `${core("configmaps")}/a`;
+  await api.ask("POST", core("configmaps"), { metadata: { name: "a" } });
+  const body = { metadata: { name: "a", resourceVersion: "x" }, data: { a: "b" } };
+  const answers = [
+    await api.ask("GET", `${core("configmaps")}?resourceVersion=x`),
+    await api.ask("GET", `${core("configmaps")}?resourceVersion=x&watch=1`),
+    await api.ask("GET", `${url}?resourceVersion=x`),
+    await api.ask("PUT", url, body),
+    await api.ask("PATCH", url, body, MERGE),
+  ];
+  assert.deepEqual(answers.map(({ status }) => status), [400, 500, 500, 500, 500]);
+  for (const { json } of answers) assert.match(json.message, /parsing "x": invalid syntax$/);
+  assert.equal((await api.ask("GET", url)).json.data, undefined);
+});

@@ -5,12 +5,7 @@
 import type { CallTarget, WatchOptions } from "../../api/call.ts";
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import type { FieldError, Resource } from "../../api/resource.ts";
-import {
-  badRequest,
-  invalid,
-  tooLargeResourceVersion,
-  tooOldResourceVersion,
-} from "../../api/status.ts";
+import { invalid, tooLargeResourceVersion, tooOldResourceVersion } from "../../api/status.ts";
 import type { WatchStart } from "../cache/resource_cache.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import type { Prepare, Watcher } from "../cache/watcher.ts";
@@ -19,7 +14,8 @@ import type { Dependencies } from "../dependencies.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
 import { waitFresh } from "../storage/store_errors.ts";
 import { cacheOf } from "../cache/lookup.ts";
-import { invalidVersion, waitForVersion } from "./get.ts";
+import { waitForVersion } from "./get.ts";
+import { malformedVersion } from "./malformed_version.ts";
 import { selectionOf } from "./selection.ts";
 
 /** Marks the bookmark that ends the initial events of a watch-list. */
@@ -76,7 +72,7 @@ async function watchStart(watchCache: WatchCache, options: WatchOptions): Promis
     return { kind: "state" };
   }
   const revision = parseResourceVersion(text);
-  if (revision === null) throw badRequest(invalidVersion(text));
+  if (revision === null) throw malformedVersion(text, "query");
   if (revision > watchCache.revision && !await watchCache.waitFor(revision)) {
     throw tooLargeResourceVersion(revision, watchCache.revision);
   }

@@ -1,0 +1,22 @@
+/**
+ * Errors for a resourceVersion that is not a number. Only a list is rejected with 400; the other
+ * verbs pass on the error of the storage layer, which has code 500 and no reason.
+ * Source: apiserver's storage/api_object_versioner.go (v1.36).
+ */
+import { ApiError, badRequest } from "../../api/status.ts";
+
+/** @param place of the version: the query of a list, the query of another read, or an object */
+export function malformedVersion(text: string, place: "list" | "query" | "object"): ApiError {
+  const quoted = JSON.stringify(text);
+  const cause = `strconv.ParseUint: parsing ${quoted}: invalid syntax`;
+  const ofQuery = `Invalid value: ${quoted}: ${cause}`;
+  if (place === "list") return badRequest(ofQuery);
+  return new ApiError({
+    kind: "Status",
+    apiVersion: "v1",
+    metadata: {},
+    status: "Failure",
+    message: place === "query" ? `resourceVersion: ${ofQuery}` : cause,
+    code: 500,
+  });
+}
