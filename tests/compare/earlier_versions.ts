@@ -1,6 +1,7 @@
 /**
- * PURE. Kinds that 1.34 serves only in an earlier version with the same fields. Requests to the real
- * Kubernetes and its answers are rewritten, so that cases name the stable version on both sides.
+ * PURE. Kinds that 1.34 to 1.36 serve only in an earlier version with the same fields. Requests to
+ * the real Kubernetes and its answers are rewritten, so that cases name the stable version on both
+ * sides.
  */
 
 /** Group, plural and the version of 1.34. */
@@ -13,9 +14,15 @@ export interface Rewriting {
   /** Of a path or a body. */
   readonly request: (text: string) => string;
   readonly answer: (text: string) => string;
+  /** True for the warning that the earlier version is deprecated, which the rewriting causes. */
+  readonly causes: (warning: string) => boolean;
 }
 
-const UNCHANGED: Rewriting = { request: (text) => text, answer: (text) => text };
+const UNCHANGED: Rewriting = {
+  request: (text) => text,
+  answer: (text) => text,
+  causes: () => false,
+};
 
 export function rewritingFor(path: string): Rewriting {
   const found = EARLIER.find(([group, plural]) => path.startsWith(`/apis/${group}/v1/${plural}`));
@@ -23,7 +30,12 @@ export function rewritingFor(path: string): Rewriting {
   const [group, , version] = found;
   const replacing = (from: string, to: string) => (text: string) =>
     text.replace(new RegExp(`${group}/${from}\\b`, "g"), `${group}/${to}`);
-  return { request: replacing("v1", version), answer: replacing(version, "v1") };
+  const deprecation = new RegExp(`"${group}/${version} \\w+ is deprecated in `);
+  return {
+    request: replacing("v1", version),
+    answer: replacing(version, "v1"),
+    causes: (warning) => deprecation.test(warning),
+  };
 }
 
 export function hasEarlierVersion(path: string): boolean {

@@ -40,6 +40,8 @@ const CONTROLLED = new Set([
 /** The same in the spec of a node. */
 const CONTROLLED_SPEC = new Set(["taints", "podCIDR", "podCIDRs"]);
 const CONTROLLED_ANNOTATIONS = [
+  // A part of the status, in autoscaling/v1.
+  "autoscaling.alpha.kubernetes.io/conditions",
   "deployment.kubernetes.io/revision",
   "node.alpha.kubernetes.io/ttl",
 ];
@@ -91,8 +93,10 @@ export function clean(value: Json, name = ""): Json {
   }
   if (CONTROLLED.has(value.kind) && "spec" in value) {
     delete out.status;
-    for (const name of CONTROLLED_ANNOTATIONS) delete out.metadata?.annotations?.[name];
     if (value.kind === "Node") { for (const name of CONTROLLED_SPEC) delete out.spec?.[name]; }
+  }
+  if ((CONTROLLED.has(value.kind) && "spec" in value) || value.kind === "PartialObjectMetadata") {
+    for (const name of CONTROLLED_ANNOTATIONS) delete out.metadata?.annotations?.[name];
     const { annotations } = out.metadata ?? {};
     if (annotations && Object.keys(annotations).length === 0) delete out.metadata.annotations;
   }

@@ -3,6 +3,8 @@ import { requireTool } from "../system/tools.ts";
 import { run } from "../system/cluster.ts";
 import type { Session } from "./session.ts";
 
+/** `rollout status` would wait forever for pods that do not start. */
+const LONGEST_SECONDS = 90;
 const AGE = /(?<![\w.:/-])(\d+[smhd]){1,2}(?![\w.:/-])|<unknown>|<invalid>/g;
 const TIMES =
   /((?:Start|Scale|Renew|Acquire|Creation|Created|Completed)[ \w]*|Started|Finished|Time|RenewTime|AcquireTime|Start|End): +.*/g;
@@ -18,7 +20,7 @@ export async function compareKubectl(
 ): Promise<void> {
   const { kubeconfig, name } = session.peer;
   const home = `${kubeconfig}.home-${name}`;
-  const line = `exec "$0" --kubeconfig "$1" -n "$2" ${command}`;
+  const line = `exec timeout ${LONGEST_SECONDS} "$0" --kubeconfig "$1" -n "$2" ${command}`;
   const args = ["-c", line, requireTool("kubectl-1.36"), kubeconfig, session.namespace];
   const { code, stdout, stderr } = await run("/bin/sh", args, { stdin, env: { HOME: home } });
   const tidied = [stdout, stderr].map((text) => tidy(text.replaceAll(session.namespace, "NS")));

@@ -1,6 +1,6 @@
 /** One of the two API servers, and its answers to requests. */
 import { parse } from "yaml";
-import { rewritingFor } from "./earlier_versions.ts";
+import { type Rewriting, rewritingFor } from "./earlier_versions.ts";
 
 // deno-lint-ignore no-explicit-any
 export type Json = any;
@@ -82,7 +82,7 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
         if (!(error instanceof TypeError)) throw error;
         return new Response(NO_ANSWER, { status: 599 });
       });
-      return await answerOf(response, rewritingOf(path).answer);
+      return await answerOf(response, rewritingOf(path));
     },
     watch: async (path, millis, headers = {}) => {
       const abort = new AbortController();
@@ -105,14 +105,14 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
   };
 }
 
-async function answerOf(response: Response, rewrite: (text: string) => string): Promise<Answer> {
-  const text = rewrite(await response.text());
-  const warnings = response.headers.get("warning");
+async function answerOf(response: Response, rewriting: Rewriting): Promise<Answer> {
+  const text = rewriting.answer(await response.text());
+  // Several headers arrive as one, separated by commas; each begins with its code and agent.
+  const warnings = response.headers.get("warning")?.split(/, (?=299 - )/) ?? [];
   return {
     code: response.status,
     type: response.headers.get("content-type") ?? "",
-    // Several headers arrive as one, separated by commas; each begins with its code and agent.
-    warnings: warnings === null ? [] : warnings.split(/, (?=299 - )/),
+    warnings: warnings.filter((warning) => !rewriting.causes(warning)),
     headers: response.headers,
     text,
     json: parseJson(text),

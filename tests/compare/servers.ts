@@ -27,7 +27,7 @@ const GATES = [
   ...["AllowUnsafeMalformedObjectDeletion", "ClusterTrustBundle", "ClusterTrustBundleProjection"],
   ...["HPAScaleToZero", "MaxUnavailableStatefulSet", "PodCertificateRequest", "SELinuxMount"],
   ...["StorageCapacityScoring", "DRADeviceTaintRules", "PersistentVolumeClaimUnusedSinceTime"],
-  "VolumeLimitScaling",
+  ...["VolumeLimitScaling", "GenericWorkload"],
 ];
 
 const OPTIONAL_VERSIONS = [
@@ -36,7 +36,9 @@ const OPTIONAL_VERSIONS = [
   "certificates.k8s.io/v1alpha1",
   "resource.k8s.io/v1beta2",
   "resource.k8s.io/v1alpha3",
-].map((version) => `${version}=true`).join(",");
+];
+/** Releases with the gate `GenericWorkload` need this version too; others reject it. */
+const WORKLOAD_VERSION = "scheduling.k8s.io/v1alpha2";
 
 /** The class that `balsa up` creates. */
 const LOCAL_PATH = {
@@ -142,9 +144,12 @@ async function startKubernetes(
   const find = (name: `kube-${"apiserver" | "controller-manager" | "scheduler"}`) =>
     programs === undefined ? requireTool(name) : join(programs, name);
   const gates = await gatesOf(find("kube-apiserver"));
+  const hasWorkloads = gates.includes("GenericWorkload");
+  const versions = [...OPTIONAL_VERSIONS, ...(hasWorkloads ? [WORKLOAD_VERSION] : [])];
   run("kube-apiserver", find("kube-apiserver"), [
     ...await apiServerFlags(directory, pki, port, etcd),
     ...["--feature-gates", gates, `--enable-aggregator-routing=${runsPods}`],
+    ...["--runtime-config", versions.map((version) => `${version}=true`).join(",")],
   ]);
   const peer = await connect("kubernetes", kubeconfig);
   await untilReady(peer, join(directory, "kube-apiserver.log"));
@@ -152,21 +157,24 @@ async function startKubernetes(
   await peer.send("POST", "/apis/storage.k8s.io/v1/storageclasses", LOCAL_PATH, headers);
   const common = [
     ...["--kubeconfig", kubeconfig, "--authentication-kubeconfig", kubeconfig],
-    ...["--authorization-kubeconfig", kubeconfig, "--feature-gates", gates],
-    ...["--leader-elect=false", "--bind-address", "127.0.0.1"],
+    ...["--authorization-kubeconfig", kubeconfig, "--leader-elect=false"],
+    ...["--bind-address", "127.0.0.1"],
   ];
   run("kube-controller-manager", find("kube-controller-manager"), [
-    ...[...common, "--secure-port", String(freePort())],
+    ...[...common, "--secure-port", String(freePort()), "--feature-gates", gates],
     ...["--service-account-private-key-file", join(pki, "sa.key")],
     ...["--root-ca-file", join(pki, "ca.crt"), "--use-service-account-credentials"],
     ...["--cluster-signing-cert-file", join(pki, "ca.crt")],
     ...["--cluster-signing-key-file", join(pki, "ca.key")],
     ...["--kube-api-qps", "1000", "--kube-api-burst", "1000"],
+    ...["--allocate-node-cidrs", "--cluster-cidr", "10.42.0.0/16"],
     ...["--controllers", "*,bootstrapsigner,tokencleaner"],
   ]);
   if (!runsPods) return peer;
   run("kube-scheduler", find("kube-scheduler"), [
     ...[...common, "--secure-port", String(freePort())],
+    // With this gate the scheduler of 1.36.2 panics when a rule and a ResourceSlice exist.
+    ...["--feature-gates", gates.replace(",DRADeviceTaintRules=true", "")],
   ]);
   const client = await clientOf({ kubeconfig });
   stops.push(() => Promise.resolve(client.close()));
@@ -216,7 +224,6 @@ async function apiServerFlags(
     ...["--requestheader-extra-headers-prefix", "X-Remote-Extra-"],
     ...["--proxy-client-cert-file", file("front-proxy-client.crt")],
     ...["--proxy-client-key-file", file("front-proxy-client.key")],
-    ...["--runtime-config", OPTIONAL_VERSIONS],
   ];
 }
 
