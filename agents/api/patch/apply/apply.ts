@@ -27,10 +27,13 @@ import {
 import { createdFields } from "./created.ts";
 import {
   capManagers,
+  concerns,
   formatManagers,
+  hasValidHead,
   type Manager,
   managerId,
   type Managers,
+  MAX_UPDATE_MANAGERS,
   parseManagers,
   setFields,
 } from "./managers.ts";
@@ -308,13 +311,14 @@ export interface UpdateParts {
 export function trackUpdate(parts: UpdateParts): readonly ManagedFieldsEntry[] | undefined {
   const { old, next } = parts;
   if (old === null && next.metadata.managedFields === undefined) return trackCreate(parts);
-  const managers = sentManagers(parts);
-  if (managers === null) return undefined;
-  if (old !== null && managers.size === 0) return undefined;
+  const live = liveEntries(parts);
+  const sent = live === null ? sentManagers(parts) : null;
+  if (old !== null && sent?.size === 0) return undefined;
   const shape = parts.shape ?? shapeOfType(parts.typeName);
   let compared: Comparison;
   try {
-    compared = compareValues(
+    const isShared = old !== null && old.metadata.managedFields === next.metadata.managedFields;
+    compared = isShared ? compareValues(shape, old, next) : compareValues(
       shape,
       old === null ? emptyObject(parts.typeName) : unmanaged(old),
       unmanaged(next),
@@ -325,6 +329,12 @@ export function trackUpdate(parts: UpdateParts): readonly ManagedFieldsEntry[] |
     throw error;
   }
   const manager: Manager = { ...parts.manager, operation: "Update" };
+  const taken = union(union(compared.modified, compared.added), compared.removed);
+  if (live !== null && isEmptySet(taken)) return live;
+  // Most updates don't concern the other managers, whose entries are shared without being parsed.
+  const others = live?.filter((entry) => !concerns(entry, manager, taken)) ?? [];
+  const managers = sent ?? parseManagers(live?.filter((entry) => !others.includes(entry)));
+  if (managers === null) return undefined;
   const id = managerId(manager);
   takeFromOthers(managers, id, compared);
   const known = managers.get(id);
@@ -334,7 +344,15 @@ export function trackUpdate(parts: UpdateParts): readonly ManagedFieldsEntry[] |
   const time = isEmptySet(gained) ? known?.time ?? parts.time : parts.time;
   setFields(managers, { ...manager, time, fields: union(kept, gained) });
   capManagers(managers);
-  return formatManagers(managers);
+  return formatManagers(managers, others);
+}
+
+/** @returns null if the client replaces the live entries, or if they could have to be combined */
+function liveEntries({ old, next, manager }: UpdateParts): readonly ManagedFieldsEntry[] | null {
+  const live = old?.metadata.managedFields;
+  if (!live?.length || live.length >= MAX_UPDATE_MANAGERS || !live.every(hasValidHead)) return null;
+  const sent = next.metadata.managedFields;
+  return manager.subresource !== "" || sent === undefined || equalJson(sent, live) ? live : null;
 }
 
 /** An object without any field set. */
@@ -365,7 +383,7 @@ function trackCreate(parts: UpdateParts): readonly ManagedFieldsEntry[] | undefi
 }
 
 /** The client's managedFields replace the live ones; `[]` deletes all managers. */
-function sentManagers({ old, next, manager }: UpdateParts): Managers | null {
+function sentManagers({ old, next, manager }: UpdateParts): Managers {
   const live = () => parseManagers(old?.metadata.managedFields) ?? new Map();
   const sent = next.metadata.managedFields;
   if (manager.subresource !== "" || sent === undefined || sent === null) return live();

@@ -355,6 +355,28 @@ Deno.test("update: merges the oldest update entries if there are too many manage
   }
 });
 
+Deno.test("update: shares the entries of unconcerned managers, with the result of parsing all", () => {
+  const labels = fc.dictionary(fc.constantFrom("a", "b", "c"), fc.constantFrom("x", "y"));
+  const spec = fc.record({ replicas: fc.nat(1), paused: fc.constant(true) }, { requiredKeys: [] });
+  const step = fc.tuple(fc.constantFrom("m1", "m2", "m3"), spec, labels);
+  let shared = 0;
+  const property = fc.property(fc.array(step, { maxLength: 8 }), (steps) => {
+    let old = update(null, deployment({}, { annotations: { a: "x" } }), "maker");
+    for (const [by, spec, labels] of steps) {
+      const metadata = { labels: { ...labels }, annotations: { a: "x" } };
+      const entries = old.metadata.managedFields!;
+      // Entries that differ from the live ones are all parsed.
+      const managedFields = entries.map((entry) => ({ ...entry, unknown: true }));
+      const expected = update(old, deployment({ ...spec }, { ...metadata, managedFields }), by);
+      old = update(old, deployment({ ...spec }, metadata), by);
+      assert.deepEqual(old, expected);
+      if (old.metadata.managedFields!.includes(entries[0])) shared++;
+    }
+  });
+  fc.assert(property, { numRuns: 200, seed: 1 });
+  assert.ok(shared > 100, String(shared));
+});
+
 Deno.test("update: unchanged lists keep their owners", () => {
   const base = deployment(podSpec({ name: "a", image: "a:1" }));
   const created = update(null, base, "maker");

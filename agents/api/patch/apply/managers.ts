@@ -48,29 +48,52 @@ export function parseManagers(entries: readonly ManagedFieldsEntry[] | undefined
   return managers;
 }
 
+/** True if everything of an entry except its fields is valid. */
+export function hasValidHead(entry: ManagedFieldsEntry): boolean {
+  if (typeof entry !== "object" || entry === null) return false;
+  const { operation, apiVersion, fieldsType } = entry;
+  if (operation !== "Apply" && operation !== "Update") return false;
+  return Boolean(apiVersion) && fieldsType === "FieldsV1";
+}
+
 function parseEntry(entry: ManagedFieldsEntry): Managed | null {
-  if (typeof entry !== "object" || entry === null) return null;
-  const { manager = "", operation, apiVersion, time = "", fieldsType, subresource = "" } = entry;
-  if (operation !== "Apply" && operation !== "Update") return null;
-  if (!apiVersion || fieldsType !== "FieldsV1") return null;
-  const fields = parseFields(entry.fieldsV1 ?? {});
-  return fields === null
-    ? null
-    : { name: manager, operation, apiVersion, subresource, time, fields };
+  const fields = hasValidHead(entry) ? parseFields(entry.fieldsV1 ?? {}) : null;
+  if (fields === null) return null;
+  const { manager: name = "", operation, apiVersion, time = "", subresource = "" } = entry;
+  return { name, operation: operation!, apiVersion: apiVersion!, subresource, time, fields };
+}
+
+/** False if an entry is not the manager's, and has none of the fields. */
+export function concerns(entry: ManagedFieldsEntry, manager: Manager, fields: FieldSet): boolean {
+  const { manager: name = "", subresource = "", fieldsV1 } = entry;
+  return (name === manager.name && subresource === manager.subresource) ||
+    overlaps(fieldsV1, fields);
+}
+
+function overlaps(fieldsV1: unknown, { owned, children }: FieldSet): boolean {
+  if (typeof fieldsV1 !== "object" || fieldsV1 === null) return false;
+  if (owned) return true;
+  for (const [element, child] of children) {
+    if (overlaps((fieldsV1 as Record<string, unknown>)[element], child)) return true;
+  }
+  return false;
 }
 
 /**
  * Applies first, then by time.
+ * @param others further entries, which are not changed
  * @returns undefined if there are no managers
  */
-export function formatManagers(managers: Managers): ManagedFieldsEntry[] | undefined {
-  if (managers.size === 0) return undefined;
-  const sorted = [...managers.values()].sort((a, b) =>
+export function formatManagers(
+  managers: Managers,
+  others: readonly ManagedFieldsEntry[] = [],
+): ManagedFieldsEntry[] | undefined {
+  if (managers.size + others.length === 0) return undefined;
+  return [...others, ...Array.from(managers.values(), formatEntry)].sort((a, b) =>
     compareText(a.operation, b.operation) || compareText(a.time, b.time) ||
-    compareText(a.name, b.name) || compareText(a.apiVersion, b.apiVersion) ||
+    compareText(a.manager, b.manager) || compareText(a.apiVersion, b.apiVersion) ||
     compareText(a.subresource, b.subresource)
   );
-  return sorted.map(formatEntry);
 }
 
 function formatEntry(managed: Managed): ManagedFieldsEntry {
@@ -85,7 +108,7 @@ function formatEntry(managed: Managed): ManagedFieldsEntry {
   };
 }
 
-function compareText(a: string, b: string): number {
+function compareText(a = "", b = ""): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
