@@ -89,7 +89,7 @@ const UPDATES: readonly Row[] = [
       spec: { suspend: true, template: { spec: { ...template.spec, restartPolicy: "Never" } } },
     },
     patch: { spec: { template: { spec: { dnsConfig: {} } } } },
-    causes: ["spec.template FieldValueInvalid"],
+    causes: ["spec.template.spec FieldValueInvalid"],
   },
   {
     place: "/api/v1/persistentvolumes",
