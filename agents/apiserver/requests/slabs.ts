@@ -5,6 +5,8 @@
 import { TimeSlice } from "../time_slice.ts";
 
 const SLAB_BYTES = 256 * 1024;
+/** Initial size of the first slab; most lists are short. */
+const FIRST_BYTES = 8 * 1024;
 /**
  * Number of chunks between two checks of the time, or of bytes if the chunks are expensive to
  * create.
@@ -19,23 +21,32 @@ export interface Chunks {
   readonly isDear?: boolean;
 }
 
-/** @param slice of the thread's time */
+/**
+ * @param slice of the thread's time
+ * @param isFree true if the reader no longer needs the last slab. It is then filled again, which
+ *   saves the page faults of new memory
+ */
 export async function* slabsOf(
   { chunks, isDear = false }: Chunks,
   slice: Pick<TimeSlice, "isOver" | "next"> = new TimeSlice(),
+  isFree: () => boolean = () => false,
 ): AsyncGenerator<Uint8Array<ArrayBuffer>> {
   const bytesPerCheck = isDear ? EXPENSIVE_BYTES_PER_CHECK : Infinity;
-  let slab = new Uint8Array(SLAB_BYTES);
+  let slab = new Uint8Array(FIRST_BYTES);
   let used = 0;
   let [count, bytes] = [0, 0];
   for (const chunk of chunks) {
     for (let at = 0; at < chunk.length;) {
       if (used === SLAB_BYTES) {
         yield slab;
-        slab = new Uint8Array(SLAB_BYTES);
+        if (!isFree()) slab = new Uint8Array(SLAB_BYTES);
         used = 0;
+      } else if (used === slab.length) {
+        const larger = new Uint8Array(Math.min(8 * used, SLAB_BYTES));
+        larger.set(slab);
+        slab = larger;
       }
-      const length = Math.min(chunk.length - at, SLAB_BYTES - used);
+      const length = Math.min(chunk.length - at, slab.length - used);
       slab.set(length === chunk.length ? chunk : chunk.subarray(at, at + length), used);
       used += length;
       at += length;

@@ -3,7 +3,7 @@
  * stream whose queue is full.
  */
 import { Readable } from "node:stream";
-import type { Http2Stream } from "../../../store/wire/http2/stream.ts";
+import { encodeResponseHead, type Http2Stream } from "../../../store/wire/http2/stream.ts";
 import { requestEntityTooLarge, unauthorized } from "../../api/status.ts";
 import { joinBytes } from "../../api/text/join_bytes.ts";
 import type { Peer } from "../auth/peers.ts";
@@ -16,33 +16,42 @@ import {
   errorResponse,
   headersOf,
 } from "../requests/message.ts";
+import { TimeSlice } from "../time_slice.ts";
 import type { Endpoint } from "./endpoint.ts";
 
-/** Serves one stream; returns after its callbacks are set. */
+/**
+ * Serves one stream; returns after its callbacks are set. They are declared before they are
+ * assigned: V8 allocates a function that is written into an assignment to a property in its old
+ * generation, where it keeps the whole request alive until the next full garbage collection.
+ */
 export function serveStream(endpoint: Endpoint, stream: Http2Stream, peer: Peer): void {
-  const failed = (error: unknown) => {
-    endpoint.log("debug", "response failed", { error: String(error) });
-    stream.reset();
-  };
+  if (!stream.remoteClosed) return receiveBody(endpoint, stream, peer);
+  const onEnd = () => void answer(endpoint, stream, { peer, body: NO_BODY });
+  stream.onEnd = onEnd;
+}
+
+function receiveBody(endpoint: Endpoint, stream: Http2Stream, peer: Peer): void {
   const { overdue, pipeline } = endpoint;
+  const onReset = () => overdue.settled(stream);
   overdue.expect(stream, BODY_MILLIS, () => stream.reset());
-  stream.onReset = () => overdue.settled(stream);
-  if (!stream.remoteClosed && pipeline.isForwarded(stream.path.split("?", 1)[0])) {
-    const upload = uploadOf(stream);
-    return void answer(endpoint, stream, { peer, body: NO_BODY, upload }).catch(failed);
+  stream.onReset = onReset;
+  if (pipeline.isForwarded(pathOf(stream.path))) {
+    return void answer(endpoint, stream, { peer, body: NO_BODY, upload: uploadOf(stream) });
   }
   const chunks: Uint8Array[] = [];
   let size = 0;
-  stream.onData = (bytes) => {
+  const onData = (bytes: Uint8Array) => {
     size += bytes.length;
     if (size <= BODY_LIMIT_BYTES) chunks.push(bytes.slice());
     else chunks.length = 0;
   };
-  stream.onEnd = () => {
+  const onEnd = () => {
     overdue.settled(stream);
     const body = size > BODY_LIMIT_BYTES ? null : joinBytes(chunks, size);
-    answer(endpoint, stream, { peer, body }).catch(failed);
+    void answer(endpoint, stream, { peer, body });
   };
+  stream.onData = onData;
+  stream.onEnd = onEnd;
 }
 
 const NO_BODY = new Uint8Array(0);
@@ -71,38 +80,73 @@ function uploadOf(stream: Http2Stream): Readable {
   return upload;
 }
 
-async function answer(
-  endpoint: Endpoint,
-  stream: Http2Stream,
-  parts: { readonly peer: Peer; readonly body: Uint8Array | null; readonly upload?: Readable },
-): Promise<void> {
-  const { peer } = parts;
-  const { pipeline } = endpoint;
-  const mark = stream.path.indexOf("?");
-  const head = {
-    method: stream.method,
-    path: mark < 0 ? stream.path : stream.path.slice(0, mark),
-    query: mark < 0 ? "" : stream.path.slice(mark + 1),
-    header: (name: string) => stream.headers.get(name) ?? undefined,
-    fields: () => stream.headers.fields,
-    host: stream.headers.authority,
-    remoteAddress: peer.address,
-  };
-  const pending = pipeline.authenticate(head, peer);
-  const user = pending instanceof Promise ? await pending : pending;
-  if (user === null) return write(endpoint, stream, errorResponse(unauthorized(peer.refusal)));
-  if (parts.body === null) {
-    return write(endpoint, stream, errorResponse(requestEntityTooLarge(BODY_LIMIT_BYTES)));
-  }
-  const { body, upload } = parts;
-  if (upload === undefined) {
-    return write(endpoint, stream, await pipeline.handle({ ...head, body, user }));
-  }
-  // Without a deadline from here on, because the user is authenticated.
-  endpoint.overdue.settled(stream);
-  return write(endpoint, stream, await pipeline.handle({ ...head, body, upload, user }));
+interface Received {
+  readonly peer: Peer;
+  /** Null if it exceeds the limit. */
+  readonly body: Uint8Array | null;
+  readonly upload?: Readable;
 }
 
+function pathOf(target: string): string {
+  const mark = target.indexOf("?");
+  return mark < 0 ? target : target.slice(0, mark);
+}
+
+async function answer(endpoint: Endpoint, stream: Http2Stream, received: Received): Promise<void> {
+  const { peer, body, upload } = received;
+  const { pipeline } = endpoint;
+  const { headers } = stream;
+  const path = pathOf(headers.path);
+  const head = {
+    method: headers.method,
+    path,
+    query: headers.path.slice(path.length + 1),
+    header: (name: string) => headers.get(name),
+    fields: () => headers.fields,
+    host: headers.authority,
+    remoteAddress: peer.address,
+  };
+  try {
+    const pending = pipeline.authenticate(head, peer);
+    const user = pending instanceof Promise ? await pending : pending;
+    let response: ApiResponse;
+    if (user === null) response = errorResponse(unauthorized(peer.refusal));
+    else if (body === null) response = errorResponse(requestEntityTooLarge(BODY_LIMIT_BYTES));
+    else if (upload === undefined) response = await pipeline.handle({ ...head, body, user });
+    else {
+      // Without a deadline from here on, because the user is authenticated.
+      endpoint.overdue.settled(stream);
+      response = await pipeline.handle({ ...head, body, upload, user });
+    }
+    if (response.body.kind !== "bytes" || head.method === "HEAD") {
+      return await write(endpoint, stream, response);
+    }
+    stream.respondBlock(headOf(response, response.body.bytes.length));
+    stream.end(response.body.bytes);
+  } catch (error) {
+    endpoint.log("debug", "response failed", { error: String(error) });
+    stream.reset();
+  }
+}
+
+const KNOWN_HEADS = 1024;
+const STATUS_LIMIT = 1000;
+/** Encoded heads without further headers, by length and status; similar objects have few lengths. */
+const heads = new Map<number, { readonly contentType: string; readonly block: Uint8Array }>();
+
+function headOf(response: ApiResponse, length: number): Uint8Array {
+  const { status, contentType, headers } = response;
+  const key = length * STATUS_LIMIT + status;
+  const known = headers.length === 0 ? heads.get(key) : undefined;
+  if (known?.contentType === contentType) return known.block;
+  const fields = [...headersOf(response), "content-length", String(length)];
+  const block = encodeResponseHead(status, fields);
+  if (heads.size === KNOWN_HEADS) heads.clear();
+  if (headers.length === 0) heads.set(key, { contentType, block });
+  return block;
+}
+
+/** Sends a response whose length is not known, or only its head. */
 async function write(
   endpoint: Endpoint,
   stream: Http2Stream,
@@ -115,35 +159,37 @@ async function write(
     if (body.kind === "stream") body.stream.close();
     return;
   }
-  if (body.kind === "bytes") {
-    stream.respond(response.status, [...fields, "content-length", String(body.bytes.length)]);
-    stream.end(body.bytes);
-  } else if (body.kind === "chunks") {
-    stream.respond(response.status, fields);
-    await writeChunks(stream, body);
-    stream.end();
-  } else {
-    stream.respond(response.status, fields);
-    await pipe(endpoint, stream, body.stream);
-  }
+  stream.respond(response.status, fields);
+  if (body.kind === "stream") return await pipe(endpoint, stream, body.stream);
+  if (body.kind === "chunks") await writeChunks(stream, body);
+  stream.end();
 }
 
 async function writeChunks(stream: Http2Stream, body: Chunks): Promise<void> {
-  for await (const slab of slabsOf(body)) {
+  // The connection has copied all bytes that are not in the stream's queue.
+  const isSent = () => stream.queuedBytes === 0;
+  for await (const slab of slabsOf(body, new TimeSlice(), isSent)) {
     if (!stream.write(slab)) await drained(stream);
     if (!stream.writable) return;
   }
 }
 
 function drained(stream: Http2Stream): Promise<void> {
-  return new Promise((resolve) => {
-    const onReset = stream.onReset;
-    stream.onDrain = resolve;
-    stream.onReset = (code) => {
-      onReset(code);
-      resolve();
-    };
-  });
+  if (!stream.writable) return Promise.resolve();
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const { onReset } = stream;
+  const resetting: typeof onReset = (code) => {
+    onReset(code);
+    resolve();
+  };
+  const onDrain = () => {
+    // Otherwise a long watch would add one callback after another.
+    stream.onReset = onReset;
+    resolve();
+  };
+  stream.onReset = resetting;
+  stream.onDrain = onDrain;
+  return promise;
 }
 
 async function pipe(endpoint: Endpoint, stream: Http2Stream, source: ByteStream): Promise<void> {
