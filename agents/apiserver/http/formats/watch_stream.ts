@@ -14,7 +14,7 @@ import { joinBytes } from "../../../api/text/join_bytes.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { TimeSlice } from "../../time_slice.ts";
 import type { ByteStream } from "../../requests/message.ts";
-import type { Representation } from "./negotiate.ts";
+import type { Format, Representation } from "./negotiate.ts";
 import { eventFrame, protobufOf, storedProtobuf } from "./protobuf.ts";
 import { type IncludeObject, partialOf, tableOf } from "../../requests/table.ts";
 
@@ -68,10 +68,14 @@ const LARGEST_PIECE = 256 * 1024;
 async function* encodeBatches(parts: WatchStreamParts): AsyncIterator<Uint8Array> {
   let isFirst = true;
   for await (const batch of parts.watcher) {
+    if (isLastPiece(parts, batch)) {
+      yield lastPiece!.bytes;
+      continue;
+    }
     let frames: Uint8Array[] = [];
     let size = 0;
     const slice = new TimeSlice();
-    const failure = await convertBatch(parts, batch);
+    const failure = parts.convert === undefined ? null : await convertBatch(parts, batch);
     if (failure !== null) {
       yield frameOf(parts, failure, false);
       return;
@@ -87,8 +91,31 @@ async function* encodeBatches(parts: WatchStreamParts): AsyncIterator<Uint8Array
       size = 0;
       if (slice.isOver) await slice.next();
     }
-    if (size > 0) yield joinBytes(frames, size);
+    if (size === 0) continue;
+    const bytes = joinBytes(frames, size);
+    if (frames.length === batch.length && parts.representation.shape === "object") {
+      const { resource, representation: { format } } = parts;
+      lastPiece = { resource, format, batch, bytes };
+    }
+    yield bytes;
   }
+}
+
+/** The batch that was encoded last: the watches of one resource mostly get the same, in turn. */
+let lastPiece: {
+  readonly resource: Resource;
+  readonly format: Format;
+  readonly batch: readonly WatchEvent[];
+  readonly bytes: Uint8Array;
+} | null = null;
+
+function isLastPiece(
+  { resource, representation: { format, shape } }: FrameParts,
+  batch: readonly WatchEvent[],
+): boolean {
+  const last = lastPiece;
+  if (last?.resource !== resource || last.format !== format || shape !== "object") return false;
+  return last.batch.length === batch.length && last.batch.every((event, i) => event === batch[i]);
 }
 
 /** @returns the event that ends a watch if the objects can't be converted */
@@ -96,10 +123,9 @@ async function convertBatch(
   { convert, watcher }: WatchStreamParts,
   batch: readonly WatchEvent[],
 ): Promise<WatchEvent | null> {
-  if (convert === undefined) return null;
   try {
     const events = batch.filter((event) => event instanceof ObjectEvent);
-    await convert(events.map(({ object }) => object));
+    await convert?.(events.map(({ object }) => object));
     return null;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
