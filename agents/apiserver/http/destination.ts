@@ -60,7 +60,7 @@ export function findDestination(
     return { kind: "aggregated", access: accessOf(user, info), service };
   }
   // An encoded slash in a name must not begin a subresource.
-  const info = requestInfoOf(request, path.split("/").map(decodePart));
+  const info = requestInfoOf(request, partsOf(path));
   if (!info.isResource) {
     return { kind: "path", access: { user, verb: method === "HEAD" ? "get" : info.verb, path } };
   }
@@ -77,6 +77,18 @@ export function findDestination(
   return CONNECT_SUBRESOURCES.has(subresource)
     ? { kind: "connect", access, route }
     : { kind: "resource", access, route, verb, query: info.query };
+}
+
+/** The decoded parts of a path; faster than `split`, which calls into the runtime. */
+function partsOf(path: string): readonly string[] {
+  const parts: string[] = [];
+  let start = 0;
+  for (let end = path.indexOf("/"); end >= 0; end = path.indexOf("/", start)) {
+    parts.push(path.slice(start, end));
+    start = end + 1;
+  }
+  parts.push(path.slice(start));
+  return path.includes("%") ? parts.map(decodePart) : parts;
 }
 
 /** True if a request's body is streamed to another server. */

@@ -24,6 +24,10 @@ const LIFETIMES = [
 
 /** A request's labels, without its code. */
 interface Series {
+  readonly verb: string;
+  readonly subresource: string;
+  readonly scope: string;
+  readonly dryRun: string;
   readonly labels: string;
   readonly byCode: Map<number, string>;
 }
@@ -57,8 +61,8 @@ export class RequestMetrics {
     LIFETIMES,
   );
   /** By resource, as a definition of today serves it. */
-  readonly #series = new WeakMap<Resource, Map<string, Series>>();
-  readonly #others = new Map<string, Series>();
+  readonly #series = new WeakMap<Resource, Series[]>();
+  readonly #others: Series[] = [];
 
   /** @param destination undefined for a request that was rejected before it was routed */
   count(
@@ -91,26 +95,24 @@ export class RequestMetrics {
     ];
   }
 
+  /** Compares a few labels one by one, which is faster than joining them into the key of a map. */
   #seriesOf(request: Asked, destination: Destination | undefined): Series {
     const verb = verbOf(request, destination);
     const route = destination !== undefined && "route" in destination ? destination.route : null;
-    let known = this.#others;
-    let place = { subresource: "", scope: "" };
-    if (route !== null) {
-      const { resource } = route;
-      known = this.#series.get(resource) ?? new Map();
-      if (known.size === 0) this.#series.set(resource, known);
-      place = { subresource: subresourceOf(route), scope: scopeOf(route, verb) };
-    }
+    const subresource = route === null ? "" : subresourceOf(route);
+    const scope = route === null ? "" : scopeOf(route, verb);
     const dryRun = request.query.includes("dryRun=All") ? "All" : "";
-    const key = `${verb} ${place.subresource} ${place.scope} ${dryRun}`;
-    let series = known.get(key);
-    if (series === undefined) {
-      const { group = "", version = "", plural = "" } = route?.resource ?? {};
-      const where = { group, version, resource: plural, ...place, component: "apiserver" };
-      series = { labels: formatLabels({ verb, dry_run: dryRun, ...where }), byCode: new Map() };
-      known.set(key, series);
+    const known = route === null ? this.#others : this.#series.get(route.resource) ?? [];
+    for (const one of known) {
+      const isSame = one.verb === verb && one.subresource === subresource && one.scope === scope;
+      if (isSame && one.dryRun === dryRun) return one;
     }
+    const { group = "", version = "", plural = "" } = route?.resource ?? {};
+    const where = { group, version, resource: plural, subresource, scope, component: "apiserver" };
+    const labels = formatLabels({ verb, dry_run: dryRun, ...where });
+    const series = { verb, subresource, scope, dryRun, labels, byCode: new Map<number, string>() };
+    known.push(series);
+    if (route !== null) this.#series.set(route.resource, known);
     return series;
   }
 }
@@ -143,8 +145,6 @@ function scopeOf({ name, namespace }: ResourceRoute, verb: string): string {
 
 /** Unknown subresources share one series. */
 function subresourceOf({ resource, subresource }: ResourceRoute): string {
-  if (subresource === "" || resource.subresources.some(({ name }) => name === subresource)) {
-    return subresource;
-  }
-  return "other";
+  if (subresource === "") return "";
+  return resource.subresources.find(({ name }) => name === subresource)?.name ?? "other";
 }

@@ -44,8 +44,8 @@ export function isProxyPath(path: string): boolean {
  * Source: apimachinery's path.IsValidPathSegmentName (v1.36).
  */
 function refuseSegment(what: string, value: string): void {
+  if (!value.includes("/") && !value.includes("%")) return;
   const found = /[/%]/.exec(value);
-  if (found === null) return;
   const text = JSON.stringify(value);
   throw badRequest(`${what} parameter invalid: ${text}: may not contain '${found}'`);
 }

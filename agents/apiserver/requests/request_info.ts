@@ -37,7 +37,6 @@ const VERBS: Readonly<Record<string, string>> = {
   PATCH: "patch",
   DELETE: "delete",
 };
-const NAMESPACE_SUBRESOURCES: ReadonlySet<string> = new Set(["status", "finalize"]);
 
 /**
  * @param line a request's method, path and query as they came
@@ -75,7 +74,8 @@ export function requestInfoOf(
   if (isWatchPath) at++;
   if (parts[at] === "namespaces" && end > at + 1) {
     info.namespace = parts[at + 1];
-    if (end > at + 2 && !NAMESPACE_SUBRESOURCES.has(parts[at + 2])) at += 2;
+    const isOfNamespace = parts[at + 2] === "status" || parts[at + 2] === "finalize";
+    if (end > at + 2 && !isOfNamespace) at += 2;
   }
   info.resource = parts[at];
   if (end > at + 1) info.name = parts[at + 1];
