@@ -1,13 +1,14 @@
 /**
  * Claim: the API server answers several times as many requests as kube-apiserver with etcd does.
- * Writes a table and bench/results/apiserver.json: throughput, p99 of requests, memory, ratios.
+ * Writes a table and bench/results/apiserver.json: throughput, CPU time, latency, memory, ratios.
  * Never shares the server's process: `balsa up` runs on its own, over HTTPS, HTTP/2, bearer token,
  * with a durable store; with a peer both sides take turns in one run.
  */
 import { join } from "node:path";
 import { freePort } from "../tests/free_port.ts";
 import { makeDataDir, startCluster } from "../tests/system/cluster.ts";
-import { ensureTools } from "../tests/system/tools.ts";
+import { ensureTools, requireTool } from "../tests/system/tools.ts";
+import { describeKubernetes, type Kubernetes, withKubernetes } from "./apiserver/kubernetes.ts";
 import { readKubeconfig, withKubeconfig } from "./apiserver/peer.ts";
 import {
   API_ROWS,
@@ -46,6 +47,8 @@ export interface ApiBenchOptions {
   readonly only: readonly string[];
   /** Kubeconfig of a cluster to compare with. */
   readonly peerKubeconfig: string | null;
+  /** Programs to compare with if there is no such cluster; absent = no comparison. */
+  readonly kubernetes?: Kubernetes;
   readonly say: (line: string) => void;
 }
 
@@ -76,56 +79,81 @@ function describe({ data, labels, unit }: DataItem): string {
 }
 
 async function measure(row: ApiRow, options: ApiBenchOptions): Promise<DataItem> {
+  const { kubernetes, peerKubeconfig, scale } = options;
   const ours: Sample[] = [];
   const theirs: Sample[] = [];
-  const measured = async (peer: Side | null) => {
-    for (let sample = 0; sample < options.samples; sample++) {
-      ours.push(await withOwnSide(row, options.scale));
-      if (peer !== null) theirs.push(await sampleOf(row, peer, options.scale));
-    }
-  };
-  const { peerKubeconfig } = options;
-  if (peerKubeconfig === null || row.ownOnly) await measured(null);
-  else await withKubeconfig(peerKubeconfig, measured);
-  const data = summarizeSamples(ours);
+  const measurePeer = async (side: Side) => void theirs.push(await sampleOf(row, side, scale));
+  for (let sample = 0; sample < options.samples; sample++) {
+    ours.push(await withOwnSide(row, scale));
+    if (row.ownOnly) continue;
+    if (peerKubeconfig !== null) await withKubeconfig(peerKubeconfig, measurePeer);
+    else if (kubernetes !== undefined) await withKubernetes(kubernetes, measurePeer);
+  }
+  const data = { ...summarize(ours.map(({ value }) => value)), ...detailsOf(ours) };
   const labels = { Name: row.name };
   if (theirs.length === 0) return { data, unit: row.unit, labels };
-  const { Perc50: Peer, LatencyPerc99 } = summarizeSamples(theirs);
+  const Peer = summarize(theirs.map(({ value }) => value)).Perc50;
   const Ratio = row.lessIsBetter ? Peer / data.Perc50 : data.Perc50 / Peer;
-  const against = {
-    Peer,
-    Ratio,
-    ...(LatencyPerc99 > 0 ? { PeerLatencyPerc99: LatencyPerc99 } : {}),
+  const name = peerKubeconfig === null ? await describeKubernetes(kubernetes!) : "peer";
+  return {
+    data: { ...data, Peer, Ratio, ...detailsOf(theirs, "Peer") },
+    unit: row.unit,
+    labels: { ...labels, Peer: name },
   };
-  return { data: { ...data, ...against }, unit: row.unit, labels: { ...labels, Peer: "peer" } };
 }
 
 /** One run of one row on one side. */
 interface Sample extends Measured {
-  /** Of the server afterwards, where its process is known. */
+  /** Of the server and its store afterwards, if the bench has started them. */
   readonly residentMb?: number;
 }
 
 async function sampleOf(row: ApiRow, side: Side, scale: ApiScale): Promise<Sample> {
   await prepare(side);
   const measured = await row.measure(side, scale);
-  const residentMb = side.pid === null ? undefined : residentBytes(side.pid) / 1e6;
-  // A server of our own is gone after its sample; another keeps what it is left.
-  if (side.pid === null) await clean(side);
-  return { ...measured, residentMb };
+  if (side.pids.length > 0) {
+    const residentMb = side.pids.reduce((sum, pid) => sum + residentBytes(pid), 0) / 1e6;
+    return { ...measured, residentMb };
+  }
+  // Another cluster still exists for the next sample.
+  await clean(side);
+  return measured;
 }
 
-/** The row's value, with the worst p99 and the most memory of all samples beside it. */
-function summarizeSamples(samples: readonly Sample[]): Record<string, number> {
-  const most = (values: readonly (number | undefined)[]) =>
-    Math.max(0, ...values.map((value) => value ?? 0));
-  const LatencyPerc99 = most(samples.map(({ p99Millis }) => p99Millis));
-  const ResidentMb = most(samples.map(({ residentMb }) => residentMb));
-  return {
-    ...summarize(samples.map(({ value }) => value)),
-    ...(LatencyPerc99 > 0 ? { LatencyPerc99 } : {}),
-    ...(ResidentMb > 0 ? { ResidentMb } : {}),
-  };
+/** Further results of a row: where each is in a sample, and which of the samples counts. */
+const DETAILS: Readonly<
+  Record<string, readonly [(sample: Sample) => number | undefined, "Perc50" | "Max"]>
+> = {
+  LatencyPerc99: [({ p99Millis }) => p99Millis, "Max"],
+  ResidentMb: [({ residentMb }) => residentMb, "Max"],
+  ThreadMicros: [({ threadMicros }) => threadMicros, "Perc50"],
+  CpuMicros: [({ cpuMicros }) => cpuMicros, "Perc50"],
+  HalfLoadRate: [({ halfLoad }) => halfLoad?.requestsPerSecond, "Perc50"],
+  HalfLoadPerc50: [({ halfLoad }) => halfLoad?.p50Millis, "Perc50"],
+  HalfLoadPerc99: [({ halfLoad }) => halfLoad?.p99Millis, "Perc50"],
+  HalfLoadMax: [({ halfLoad }) => halfLoad?.maxMillis, "Max"],
+};
+
+function detailsOf(samples: readonly Sample[], prefix = ""): Record<string, number> {
+  const details: Record<string, number> = {};
+  for (const [name, [valueOf, counted]] of Object.entries(DETAILS)) {
+    const values = samples.flatMap((sample) => valueOf(sample) || []);
+    if (values.length > 0) details[prefix + name] = summarize(values)[counted];
+  }
+  return details;
+}
+
+/** CPU time per request at the maximum load, and latency at half of it. */
+function costTable(items: readonly DataItem[]): string[][] {
+  const names = Object.keys(DETAILS).slice(2);
+  const head = ["busiest thread, µs", "all threads, µs", "half load, /s", "p50 ms", "p99", "max"];
+  const lines = items.flatMap(({ data, labels }) =>
+    ["", "Peer"].filter((side) => `${side}HalfLoadRate` in data).map((side) => [
+      side === "" ? labels.Name : "  peer",
+      ...names.map((name) => data[side + name]?.toFixed(1) ?? "-"),
+    ])
+  );
+  return lines.length === 0 ? [] : [["what", ...head], ...lines];
 }
 
 /** A fresh `balsa up` for one sample. */
@@ -141,7 +169,7 @@ async function withOwnSide(row: ApiRow, scale: ApiScale): Promise<Sample> {
   });
   try {
     const { server, ca } = await readKubeconfig(cluster.kubeconfig);
-    const side = { name: "Balsa", server, ca, token: TOKEN, pid: cluster.pid };
+    const side = { name: "Balsa", server, ca, token: TOKEN, pids: [cluster.pid] };
     return await sampleOf(row, side, scale);
   } finally {
     await cluster.stop();
@@ -155,7 +183,10 @@ if (import.meta.main) {
     "quick": [boolean, "false", "small and short rows, which show that the bench works"],
     "samples": [integer(1), "3", "times that each row is measured; the median counts"],
     "json": jsonFlag("apiserver"),
-    "peer-kubeconfig": [file, "", "kubeconfig of a cluster to measure beside this one"],
+    "peer-kubeconfig": [file, "", "kubeconfig of a cluster to measure instead of a new peer"],
+    "kube-apiserver": [file, "", "program of the peer (default: the tests' kube-apiserver)"],
+    "etcd": [file, "", "program of the peer's store (default: the tests' etcd 3.5)"],
+    "alone": [boolean, "false", "measures no peer"],
   }, API_ROWS);
   await ensureTools(console.log);
   const items = await benchApiserver({
@@ -163,6 +194,10 @@ if (import.meta.main) {
     samples: values.samples,
     only: values.only,
     peerKubeconfig: values.peerKubeconfig,
+    kubernetes: values.alone ? undefined : {
+      apiserver: values.kubeApiserver ?? requireTool("kube-apiserver"),
+      etcd: values.etcd ?? requireTool("etcd-3.5"),
+    },
     say: console.log,
   });
   printTable([
@@ -173,5 +208,7 @@ if (import.meta.main) {
       data.Ratio?.toFixed(2) ?? "-",
     ]),
   ]);
+  const costs = costTable(items);
+  if (costs.length > 0) printTable(costs);
   console.log(`written to ${await writeResult("apiserver", items, values.json ?? undefined)}`);
 }

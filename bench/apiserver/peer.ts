@@ -60,7 +60,7 @@ export async function withKubeconfig<T>(
 ): Promise<T> {
   const options = await readKubeconfig(path);
   const { server, ca, token } = options;
-  const side = { name: "peer", server, ca, pid: null };
+  const side = { name: "peer", server, ca, pids: [] };
   if (typeof token === "string") return await use({ ...side, token });
   const client = createHttpsClient(options);
   try {

@@ -1,19 +1,17 @@
 /** The rows of the API server's bench: what is asked, how fast it is answered. */
 import { namespaces } from "../../agents/api/resources.ts";
+import { encodeUtf8 } from "../../agents/api/text/utf8.ts";
 import { createHttpsClient } from "../../agents/client/https.ts";
 import { cpuShare, residentBytes } from "../process_usage.ts";
 import { h2load, type LoadResult } from "../h2load.ts";
+import { type Cost, measureCost } from "./cost.ts";
+import { type LoadRequest, runLoad, type Server } from "./load.ts";
 
 /** One cluster under test. */
-export interface Side {
+export interface Side extends Server {
   readonly name: string;
-  /** `https://127.0.0.1:6443` */
-  readonly server: string;
-  /** CA certificate, PEM. */
-  readonly ca: string;
-  readonly token: string;
-  /** Process of the server where it is known. */
-  readonly pid: number | null;
+  /** Processes of the server and its store; empty unless the bench has started them. */
+  readonly pids: readonly number[];
 }
 
 export interface ApiScale {
@@ -40,7 +38,7 @@ export interface ApiRow {
   readonly measure: (side: Side, scale: ApiScale) => Promise<Measured>;
 }
 
-export interface Measured {
+export interface Measured extends Partial<Cost> {
   /** In the row's unit. */
   readonly value: number;
   /** 99 of 100 requests of the row were answered sooner; absent where a row is none of requests. */
@@ -137,18 +135,14 @@ function createPods(side: Side, requests: number) {
     }));
 }
 
-/** Makes the namespace of the rows' objects, and waits until pods can be made in it. */
+/** Creates the namespace of the rows' objects, and the ServiceAccount that its pods need. */
 export async function prepare(side: Side): Promise<void> {
-  const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: NAMESPACE } };
-  await ask(side, "/api/v1/namespaces", { method: "POST", body: namespace }).catch((error) => {
-    if (!/: 409 /.test(String(error))) throw error;
-  });
-  const account = `/api/v1/namespaces/${NAMESPACE}/serviceaccounts/default`;
-  const deadline = performance.now() + 30_000;
-  while (!await ask(side, account).then(() => true, () => false)) {
-    if (performance.now() > deadline) throw new Error(`${side.name}: no default account comes`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  const create = (path: string, name: string) =>
+    ask(side, path, { method: "POST", body: { metadata: { name } } }).catch((error) => {
+      if (!/: 409 /.test(String(error))) throw error;
+    });
+  await create("/api/v1/namespaces", NAMESPACE);
+  await create(`/api/v1/namespaces/${NAMESPACE}/serviceaccounts`, "default");
 }
 
 /** Removes what rows have made, so that each sample finds the same. */
@@ -182,19 +176,40 @@ interface RepeatedPatch {
   readonly patch: object;
 }
 
-/** Sends one patch again and again. */
+/** Sends one patch again and again; only the first one changes the object. */
 function patchAgain(side: Side, seconds: number, { path, type, patch }: RepeatedPatch) {
-  return withBody(patch, async (bodyFile) => {
+  return withBody(patch, (bodyFile) => {
+    const requests = 3_000 * seconds;
     const load = {
       url: `${side.server}${path}`,
       connections: 8,
       streams: 8,
-      requests: 3_000 * seconds,
+      requests,
       headers: [`authorization: Bearer ${side.token}`, `content-type: ${type}`, ":method: PATCH"],
       bodyFile,
     };
-    return rateOf(await h2load(load));
+    const request = { ...requestOf("PATCH", path, patch), type };
+    return measureCost(side, async () => ({ ...await h2load(load), requests }), () => request);
   });
+}
+
+function requestOf(method: string, path: string, body: object): LoadRequest {
+  return { method, path, body: encodeUtf8(JSON.stringify(body)) };
+}
+
+/** Creates pods, and then sends one request about each. */
+async function changeEachPod(
+  side: Side,
+  requests: number,
+  changeOf: (name: string, index: number) => LoadRequest,
+): Promise<Measured> {
+  await runLoad(side, {
+    requests: Math.ceil(1.5 * requests),
+    requestOf: (i) => requestOf("POST", PODS, pod({ name: `pod-${i}` })),
+  });
+  const change = (i: number) => changeOf(`pod-${i}`, i);
+  const runFull = () => runLoad(side, { requests, requestOf: change });
+  return await measureCost(side, runFull, (i) => change(requests + i));
 }
 
 const CROWD_LISTS = 4;
@@ -291,7 +306,12 @@ export const API_ROWS: readonly ApiRow[] = [
     unit: "requests/s",
     atLeast: 4_000,
     aim: 8_000,
-    measure: async (side, { seconds }) => rateOf(await createPods(side, 4_000 * seconds)),
+    measure: (side, { seconds }) => {
+      const requests = 4_000 * seconds;
+      const request = requestOf("POST", PODS, pod({ generateName: "bench-" }));
+      const runFull = async () => ({ ...await createPods(side, requests), requests });
+      return measureCost(side, runFull, () => request);
+    },
   },
   {
     id: "get",
@@ -303,7 +323,12 @@ export const API_ROWS: readonly ApiRow[] = [
       await ask(side, PODS, { method: "POST", body: pod({ name: "one" }) });
       const url = `${side.server}${PODS}/one`;
       const load = { url, connections: 8, streams: 32, seconds, headers: headers(side) };
-      return rateOf(await h2load(load));
+      const runFull = async () => {
+        const result = await h2load(load);
+        return { ...result, requests: Math.round(result.requestsPerSecond * seconds) };
+      };
+      const request = { method: "GET", path: `${PODS}/one` };
+      return await measureCost(side, runFull, () => request);
     },
   },
   {
@@ -329,7 +354,7 @@ export const API_ROWS: readonly ApiRow[] = [
     measure: async (side, { listed }) => {
       await createPods(side, listed);
       await listSeconds(side, 3);
-      return { value: residentBytes(side.pid!) / 1e6 };
+      return { value: residentBytes(side.pids[0]) / 1e6 };
     },
   },
   {
@@ -363,7 +388,7 @@ export const API_ROWS: readonly ApiRow[] = [
   },
   {
     id: "patch-status",
-    name: "patch Pod status, 8 × 8",
+    name: "patch Pod status without a change, 8 × 8",
     unit: "requests/s",
     atLeast: 4_000,
     aim: 6_000,
@@ -373,6 +398,31 @@ export const API_ROWS: readonly ApiRow[] = [
       const patch = { status: { message: "bench" } };
       return await patchAgain(side, seconds, { path, type: MERGE, patch });
     },
+  },
+  {
+    id: "change-status",
+    name: "patch the status of each Pod, 8 × 8",
+    unit: "requests/s",
+    atLeast: 3_000,
+    aim: 6_000,
+    measure: (side, { seconds }) =>
+      changeEachPod(side, 2_000 * seconds, (name) => ({
+        ...requestOf("PATCH", `${PODS}/${name}/status`, { status: { message: "bench" } }),
+        type: MERGE,
+      })),
+  },
+  {
+    id: "bind",
+    name: "bind Pods, 8 × 8",
+    unit: "requests/s",
+    atLeast: 4_000,
+    aim: 10_000,
+    measure: (side, { seconds }) =>
+      changeEachPod(side, 2_000 * seconds, (name, i) => {
+        const target = { kind: "Node", name: `node-${i % 5_000}` };
+        const binding = { apiVersion: "v1", kind: "Binding", metadata: { name }, target };
+        return requestOf("POST", `${PODS}/${name}/binding`, binding);
+      }),
   },
   {
     id: "apply",
@@ -404,7 +454,7 @@ export const API_ROWS: readonly ApiRow[] = [
     hollowNodes: ({ leaseNodes }) => leaseNodes,
     measure: async (side, { seconds }) => {
       await new Promise((resolve) => setTimeout(resolve, 10_000));
-      return { value: (await cpuShare(side.pid!, seconds * 6)) * 100 };
+      return { value: (await cpuShare(side.pids[0], seconds * 6)) * 100 };
     },
   },
 ];

@@ -1,0 +1,100 @@
+/** The peer: a new kube-apiserver with its etcd, which syncs its writes; without controllers. */
+import { generateKeyPairSync } from "node:crypto";
+import { join } from "node:path";
+import { namespaces } from "../../agents/api/resources.ts";
+import { issueCertificate, makeAuthority } from "../../agents/apiserver/auth/certificates.ts";
+import { createHttpsClient } from "../../agents/client/https.ts";
+import { freePort } from "../../tests/free_port.ts";
+import type { Side } from "./rows.ts";
+
+/** Paths of the programs. */
+export interface Kubernetes {
+  readonly apiserver: string;
+  readonly etcd: string;
+}
+
+const START_MILLIS = 300_000;
+
+/** `kube-apiserver 1.34.3, etcd 3.5.16` */
+export async function describeKubernetes({ apiserver, etcd }: Kubernetes): Promise<string> {
+  const versionOf = async (program: string) => {
+    const { stdout } = await new Deno.Command(program, { args: ["--version"] }).output();
+    return /\d+\.\d+\.\d+/.exec(new TextDecoder().decode(stdout))?.[0] ?? "?";
+  };
+  return `kube-apiserver ${await versionOf(apiserver)}, etcd ${await versionOf(etcd)}`;
+}
+
+/** Errors: rejects if the server does not become ready. */
+export async function withKubernetes<T>(
+  programs: Kubernetes,
+  use: (side: Side) => Promise<T>,
+): Promise<T> {
+  const directory = await Deno.makeTempDir({ prefix: "balsa-bench-kubernetes-" });
+  const children: Deno.ChildProcess[] = [];
+  const run = (program: string, args: string[]) =>
+    children.push(new Deno.Command(program, { args, stdout: "null", stderr: "null" }).spawn());
+  try {
+    const [etcd, peer] = [1, 2].map(() => `http://127.0.0.1:${freePort()}`);
+    run(programs.etcd, [
+      ...[`--data-dir=${directory}/etcd`, `--initial-cluster=default=${peer}`],
+      ...[`--listen-client-urls=${etcd}`, `--advertise-client-urls=${etcd}`],
+      ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
+    ]);
+    const port = freePort();
+    const { flags, ...credentials } = await writeCredentials(directory);
+    run(programs.apiserver, [
+      ...[`--etcd-servers=${etcd}`, "--bind-address=127.0.0.1", `--secure-port=${port}`],
+      ...["--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none"],
+      ...["--authorization-mode=Node,RBAC", "--service-cluster-ip-range=10.96.0.0/16", ...flags],
+    ]);
+    const pids = children.map(({ pid }) => pid);
+    const side = { name: "peer", server: `https://127.0.0.1:${port}`, ...credentials, pids };
+    await untilReady(side);
+    return await use(side);
+  } finally {
+    for (const child of children) {
+      await Promise.try(() => child.kill("SIGKILL")).catch(() => {});
+      await child.status;
+    }
+    await Deno.remove(directory, { recursive: true });
+  }
+}
+
+async function writeCredentials(
+  directory: string,
+): Promise<{ readonly ca: string; readonly token: string; readonly flags: readonly string[] }> {
+  const write = (name: string, text: string) => {
+    Deno.writeTextFileSync(join(directory, name), text, { mode: 0o600 });
+    return join(directory, name);
+  };
+  const validity = { nowMillis: Date.now(), lifetimeMillis: 86_400_000 };
+  const authority = await makeAuthority({ commonName: "bench", ...validity });
+  const request = { subject: { commonName: "peer" }, names: ["127.0.0.1"], ...validity };
+  const serving = await issueCertificate(authority, { ...request, usage: "server" });
+  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const signing = write("sa.key", privateKey.export({ type: "sec1", format: "pem" }).toString());
+  const token = crypto.randomUUID();
+  const flags = [
+    `--tls-cert-file=${write("tls.crt", serving.certificate)}`,
+    `--tls-private-key-file=${write("tls.key", serving.key)}`,
+    `--token-auth-file=${write("tokens.csv", `${token},bench,1,system:masters\n`)}`,
+    "--service-account-issuer=https://kubernetes.default.svc",
+    ...[`--service-account-key-file=${signing}`, `--service-account-signing-key-file=${signing}`],
+  ];
+  return { ca: authority.certificate, token, flags };
+}
+
+async function untilReady({ server, ca, token }: Side): Promise<void> {
+  const client = createHttpsClient({ server, ca, token });
+  const deadline = performance.now() + START_MILLIS;
+  try {
+    while (await client.get(namespaces, { name: "default" }).catch(() => null) === null) {
+      if (performance.now() > deadline) {
+        throw new Error(`kube-apiserver is not ready after ${START_MILLIS / 1000} s`);
+      }
+      await new Promise((resolve) => setTimeout(resolve, 300));
+    }
+  } finally {
+    client.close();
+  }
+}
