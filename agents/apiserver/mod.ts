@@ -12,9 +12,6 @@ import { admissionChain } from "./admission/plugins.ts";
 import { podCertificateSigning } from "./admission/certificates/pod_certificate_signing.ts";
 import { reservedNames } from "./admission/manifests/reserved_names.ts";
 import { StaticManifests } from "./admission/manifests/static_manifests.ts";
-import { deviceAccessCheck } from "./admission/nodes/device_access.ts";
-import { deviceSelectorCheck } from "./admission/nodes/device_selectors.ts";
-import { expressionCheck } from "./admission/policies/check_expressions.ts";
 import { followPolicies } from "./admission/policies/type_check.ts";
 import { roleEscalation } from "./admission/role_escalation.ts";
 import { ServiceAddresses } from "./admission/service_addresses.ts";
@@ -35,7 +32,6 @@ import { WatchCache } from "./cache/watch_cache.ts";
 import { SharedSpecs } from "./cache/shared_specs.ts";
 import { APISERVER } from "./auth/authorize.ts";
 import { createObject } from "./verbs/create.ts";
-import { definitionRules } from "./admission/definition_rules.ts";
 import { applyDefinitions, followDefinitions } from "./bootstrap/definitions.ts";
 import { ServedResources } from "./custom/served_resources.ts";
 import { WebhookConversion } from "./custom/webhook.ts";
@@ -421,16 +417,7 @@ function openAdmission(
       podSecurity: config.podSecurity,
       settings: config.admission,
     },
-    [
-      addresses,
-      roleEscalation(authorizer),
-      definitionRules,
-      expressionCheck,
-      reservedNames,
-      podCertificateSigning,
-      deviceSelectorCheck,
-      deviceAccessCheck,
-    ],
+    [addresses, roleEscalation(authorizer), reservedNames, podCertificateSigning],
   );
 }
 
