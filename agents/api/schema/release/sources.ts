@@ -27,14 +27,19 @@ export function groupKeyOf(typeName: string): string {
   return typeName.split(".").slice(-3, -1).join(".");
 }
 
+function pathOf(key: string, file: string): string {
+  const [group, version] = key.split(".");
+  return `${MODULES}/${PLACES[group]?.module ?? "api"}/${group}/${version}/${file}`;
+}
+
 /**
+ * Without `generated.proto` the group has no messages, which only tables need.
  * @param key `core.v1`.
  * @returns undefined if the sources do not have the group in this version.
  */
 export function readGroup(sources: Sources, key: string): GoGroup | undefined {
-  const [group, version] = key.split(".");
-  const { module, files } = PLACES[group] ?? { module: "api", files: [] };
-  const read = (file: string) => sources.read(`${MODULES}/${module}/${group}/${version}/${file}`);
+  const { files = [] } = PLACES[key.split(".")[0]] ?? {};
+  const read = (file: string) => sources.read(pathOf(key, file));
   const types = read("types.go");
   if (types === undefined) return undefined;
   return {
@@ -44,7 +49,7 @@ export function readGroup(sources: Sources, key: string): GoGroup | undefined {
   };
 }
 
-/** Errors: throws if the group is missing, or its Go types and protobuf messages differ. */
+/** Errors: throws if a file of the group is missing, or its Go types and protobuf messages differ. */
 export function requireGroup(sources: Sources, key: string): GoGroup {
   const group = readGroup(sources, key);
   if (group === undefined) {
@@ -52,6 +57,10 @@ export function requireGroup(sources: Sources, key: string): GoGroup {
       `the sources have no types of ${key}: name a checkout of kubernetes/kubernetes, or a ` +
         "directory with the modules api and apimachinery",
     );
+  }
+  const proto = pathOf(key, "generated.proto");
+  if (sources.read(proto) === undefined) {
+    throw new Error(`the sources lack ${proto}: add it from the same release as types.go`);
   }
   checkAgainstProto(group);
   return group;

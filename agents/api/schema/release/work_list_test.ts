@@ -1,6 +1,6 @@
 /** Tests of the list of manual work, on two small releases that differ in every topic. */
 import assert from "node:assert/strict";
-import { MODULES, type Sources } from "./sources.ts";
+import { MODULES, requireGroup, type Sources } from "./sources.ts";
 import { formatWorkList } from "./work_list.ts";
 
 const ROLES = "plugin/pkg/auth/authorizer/rbac/bootstrappolicy/testdata";
@@ -83,4 +83,11 @@ Deno.test("work list: a topic whose sources are missing is reported as not compa
   assert.deepEqual(list.split("\n\n").filter((topic) => !topic.endsWith(": 0 changes")), [
     `Roles: not compared, because the new sources have no ${ROLES}/cluster-roles.yaml`,
   ]);
+});
+
+Deno.test("sources: tables need the generated.proto of a group", () => {
+  assert.throws(
+    () => requireGroup(sourcesOf(filesOf(true)), "core.v1"),
+    { message: /^the sources lack staging\/src\/k8s.io\/api\/core\/v1\/generated.proto:/ },
+  );
 });
