@@ -28,6 +28,8 @@ const BY_NAME_ORDINAL = 62;
 /** The ordinal of holes in the table. */
 const HOLE_ORDINAL = 63;
 export const HOLE = verdictMark(HOLE_ORDINAL);
+/** Shorter ranges of rows are not worth narrowing. */
+const LONG_RANGE = 8;
 const NOBODY: readonly PodRow[] = [];
 
 /** Why a pod fits nowhere. */
@@ -158,7 +160,20 @@ export function filterRows(
       }
     }
   }
-  for (const { run, mark } of filtering.filters) run.filter(verdicts, range, mark);
+  let open = range;
+  for (const { run, mark } of filtering.filters) {
+    run.filter(verdicts, open, mark);
+    if (open.to - open.from > LONG_RANGE) open = withoutRejectedEnds(verdicts, open);
+  }
+}
+
+/** The nodes of a pool are often adjacent, so that later filters can skip all others. */
+function withoutRejectedEnds(verdicts: Uint32Array, range: RowRange): RowRange {
+  let { from, to } = range;
+  // One row remains, because filters don't expect an empty range.
+  while (from < to - 1 && verdicts[from] !== FEASIBLE) from++;
+  while (from < to - 1 && verdicts[to - 1] !== FEASIBLE) to--;
+  return from === range.from && to === range.to ? range : { from, to };
 }
 
 /** Writes the verdict of a row with pods put on it that aren't there (yet). */
@@ -243,13 +258,32 @@ export function uniformTotal(scores: readonly PreparedScore[]): number {
   return scores.reduce((sum, { run, weight }) => sum + weight * (run.uniform ?? 0), 0);
 }
 
+/** If fewer than one in this many rows are feasible, scores that compute every row skip the others. */
+const SPARSE = 8;
+
+/** @returns the feasible rows as ranges without gaps */
+function rangesOf({ rows, count }: Feasible): RowRange[] {
+  const ranges: RowRange[] = [];
+  for (let i = 0; i < count;) {
+    const from = rows[i];
+    let to = from;
+    for (; i < count && rows[i] === to; i++) to++;
+    ranges.push({ from, to });
+  }
+  return ranges;
+}
+
 /** Fills `totals` of the feasible rows. */
 export function scoreRows(scores: readonly PreparedScore[], scratch: Scratch, rows: number): void {
   const { verdicts, raw, totals, feasible } = scratch;
   totals.fill(uniformTotal(scores), 0, rows);
+  let ranges: RowRange[] | undefined;
   for (const { run, weight } of scores) {
     if (run.uniform !== undefined) continue;
-    run.score(raw, verdicts, { from: 0, to: rows });
+    const isArithmetic = run.least !== undefined || run.balance !== undefined;
+    if (isArithmetic && feasible.count * SPARSE < rows) {
+      for (const range of ranges ??= rangesOf(feasible)) run.score(raw, verdicts, range);
+    } else run.score(raw, verdicts, { from: 0, to: rows });
     normaliseScores(run.normalise, raw, feasible);
     for (let i = 0; i < feasible.count; i++) {
       const row = feasible.rows[i];
@@ -296,9 +330,11 @@ export function pickRow(scratch: Scratch, seed: number): number {
 /** @returns how many rows have each verdict. */
 function countVerdicts(verdicts: Uint32Array, rows: number): Map<number, number> {
   const histogram = new Map<number, number>();
-  for (let row = 0; row < rows; row++) {
+  for (let row = 0; row < rows;) {
+    const from = row;
     const verdict = verdicts[row];
-    histogram.set(verdict, (histogram.get(verdict) ?? 0) + 1);
+    while (row < rows && verdicts[row] === verdict) row++;
+    histogram.set(verdict, (histogram.get(verdict) ?? 0) + row - from);
   }
   return histogram;
 }

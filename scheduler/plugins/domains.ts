@@ -63,10 +63,10 @@ export class DomainSums {
     const ids = this.#table.labelIds(key);
     const sums = this.of(key);
     const { counts } = counted;
-    for (let row = 0; row < this.#table.rows; row++) {
-      const id = ids[row];
-      if (id === 0 || counts[row] === 0) continue;
-      sums[id] += factor * counts[row];
+    const { rows } = this.#table;
+    for (let row = 0; row < rows; row++) {
+      if (counts[row] === 0 || ids[row] === 0) continue;
+      sums[ids[row]] += factor * counts[row];
       this.total += factor * counts[row];
     }
     this.#sources.push({ key, counted, factor, seen: EMPTY });

@@ -4,6 +4,7 @@
  * Source: Kubernetes v1.36 scheduler plugin NodeAffinity.
  */
 
+import { demandedRows } from "../rows/demanded_rows.ts";
 import type { Labels, NodeTerm, PodSpecRow, WeightedNodeTerm } from "../rows/pod_row.ts";
 import { FEASIBLE, UNRESOLVABLE } from "./plugin.ts";
 import type { Plugin } from "./plugin.ts";
@@ -12,7 +13,6 @@ import {
   keepAnyTerm,
   labelOf,
   matchesNodeTerm,
-  matchNodeDemand,
   matchNodeTerm,
   meetsNodeDemand,
 } from "../rows/selector.ts";
@@ -75,8 +75,7 @@ export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
       const onlyNodes = terms.length === 0 ? null : namedNodes(terms);
       if (onlyNodes?.size === 0) return { reject: "pod affinity terms conflict" };
       const all = { from: 0, to: table.rows };
-      const matches = new Uint8Array(table.rows);
-      matchNodeDemand(table, spec, matches, all);
+      const matches = demandedRows(table, spec);
       let enforced: Uint8Array | null = null;
       if (added !== null) {
         enforced = new Uint8Array(table.rows).fill(1);

@@ -122,11 +122,11 @@ function scoreRun(
 ): ScoreRun {
   const having = requireAllKeys ? havingKeys(table, constraints) : table.alive;
   const inclusion = new Inclusion(table, spec, having);
-  const wishes = constraints.map((constraint): Wish => ({
-    domains: new SpreadDomains(table, spec, constraint, inclusion.rowsOf(constraint)),
-    byHost: constraint.topologyKey === HOSTNAME,
-    weight: 0,
-  }));
+  const wishes = constraints.map((constraint): Wish => {
+    const byHost = constraint.topologyKey === HOSTNAME;
+    const eligible = byHost ? null : inclusion.rowsOf(constraint);
+    return { domains: new SpreadDomains(table, spec, constraint, eligible), byHost, weight: 0 };
+  });
   for (const wish of wishes) wish.weight = log(countDomains(wish, having, feasible) + 2);
   return {
     local: false,
@@ -141,13 +141,17 @@ function scoreRun(
   };
 }
 
+/** Reused, because allocating takes longer than counting. */
+let marks = new Uint8Array(0);
+
 /** @returns how many domains have feasible rows; a lacking label makes one domain. */
 function countDomains(
   { domains: { ids, counts }, byHost }: Wish,
   having: Uint8Array,
   { rows, count }: Feasible,
 ): number {
-  const present = new Uint8Array(byHost ? 0 : counts.length);
+  if (marks.length < counts.length) marks = new Uint8Array(2 * counts.length);
+  const present = marks.fill(0, 0, counts.length);
   let domainCount = 0;
   for (let i = 0; i < count; i++) {
     const row = rows[i];

@@ -3,15 +3,17 @@
  * Source: Kubernetes v1.36 scheduler plugin PodTopologySpread.
  */
 
+import { demandedRows } from "../rows/demanded_rows.ts";
 import { ABSENT } from "../rows/intern.ts";
 import type { NodeTable } from "../rows/node_table.ts";
-import type { PodCounter } from "../rows/pod_index.ts";
+import type { PodCounter, PodQuery } from "../rows/pod_index.ts";
 import type { PodSpecRow, Requirement, SpreadConstraint } from "../rows/pod_row.ts";
-import { demandsNode, matchesLabels, matchNodeDemand } from "../rows/selector.ts";
+import { demandsNode, matchesLabels } from "../rows/selector.ts";
 import { isSingular } from "./domains.ts";
 import { isRepelled } from "./tolerations.ts";
 
 const NO_COUNTS = new Int32Array(0);
+const queries = new WeakMap<readonly Requirement[], PodQuery>();
 
 /** @returns the counter of matching pods of the namespace; null when the selector counts none. */
 function matchingPods(
@@ -20,7 +22,11 @@ function matchingPods(
   selector: readonly Requirement[] | null,
 ): PodCounter | null {
   if (selector === null || selector.length === 0) return null;
-  const query = { namespaces: [namespace], selectors: [selector], skipTerminating: true };
+  let query = queries.get(selector);
+  if (query?.namespaces![0] !== namespace) {
+    const fields = { namespaces: [namespace], selectors: [selector], skipTerminating: true };
+    queries.set(selector, query = { ...fields, key: JSON.stringify(fields) });
+  }
   return table.index.counter(query);
 }
 
@@ -42,7 +48,6 @@ export class Inclusion {
   readonly #table: NodeTable;
   readonly #spec: PodSpecRow;
   readonly #having: Uint8Array;
-  #demanded: Uint8Array | null | undefined;
   #repelled: Uint8Array | undefined;
 
   /** @param having `Uint8Array[rows]`: rows that may count at all. */
@@ -54,26 +59,16 @@ export class Inclusion {
 
   /** @returns `Uint8Array[rows]`: 1 where a row counts. Not to be written. */
   rowsOf({ nodeAffinityPolicy, nodeTaintsPolicy }: SpreadConstraint): Uint8Array {
-    const demand = nodeAffinityPolicy === "Honor" ? this.#demand() : null;
+    const isDemanded = nodeAffinityPolicy === "Honor" && demandsNode(this.#spec);
+    const demand = isDemanded ? demandedRows(this.#table, this.#spec) : null;
     const repels = nodeTaintsPolicy === "Honor" ? this.#repels() : null;
     if (demand === null && repels === null) return this.#having;
+    if (repels === null && this.#having === this.#table.alive) return demand!;
     const { rows } = this.#table;
     const counts = this.#having.slice(0, rows);
-    for (let row = 0; row < rows; row++) {
-      if (demand?.[row] === 0 || repels?.[row] === 1) counts[row] = 0;
-    }
+    if (demand !== null) { for (let row = 0; row < rows; row++) counts[row] &= demand[row]; }
+    if (repels !== null) { for (let row = 0; row < rows; row++) counts[row] &= 1 - repels[row]; }
     return counts;
-  }
-
-  #demand(): Uint8Array | null {
-    if (this.#demanded === undefined) {
-      this.#demanded = demandsNode(this.#spec) ? new Uint8Array(this.#table.rows) : null;
-      if (this.#demanded !== null) {
-        const all = { from: 0, to: this.#table.rows };
-        matchNodeDemand(this.#table, this.#spec, this.#demanded, all);
-      }
-    }
-    return this.#demanded;
   }
 
   #repels(): Uint8Array {
@@ -100,21 +95,21 @@ export class SpreadDomains {
   readonly #table: NodeTable;
   readonly #spec: PodSpecRow;
   readonly #pods: PodCounter | null;
-  readonly #eligible: Uint8Array;
-  /** Label value ids that are domains. */
-  readonly #present: number[] = [];
+  readonly #eligible: Uint8Array | null;
+  /** Label value ids that are domains; only filters need them. */
+  #domains: number[] | null = null;
   /** Fewest pods of a domain and how many domains have as few; -1 = to be found again. */
   #fewest = -1;
   #atFewest = 0;
   /** What `refresh` saw last, by row; made when the run is to be shared. */
   #seen: Int32Array | null = null;
 
-  /** @param eligible `Uint8Array[rows]`: rows that count. */
+  /** @param eligible `Uint8Array[rows]`: rows that count; null = `counts` is not needed */
   constructor(
     table: NodeTable,
     spec: PodSpecRow,
     constraint: SpreadConstraint,
-    eligible: Uint8Array,
+    eligible: Uint8Array | null,
   ) {
     this.#table = table;
     this.#spec = spec;
@@ -123,20 +118,32 @@ export class SpreadDomains {
     const ids = table.labelIds(constraint.topologyKey);
     this.ids = ids;
     this.#pods = matchingPods(table, spec.namespace, constraint.selector);
-    this.counts = new Int32Array(table.labelSpan);
+    this.counts = eligible === null ? NO_COUNTS : new Int32Array(table.labelSpan);
     this.countsItself = matchesLabels(constraint.selector, spec.labels);
-    const { counts } = this;
-    const pods = this.pods;
-    const seen = new Uint8Array(table.labelSpan);
-    for (let row = 0; row < table.rows; row++) {
-      if (eligible[row] === 0) continue;
-      const id = ids[row];
-      if (pods.length > 0) counts[id] += pods[row];
-      if (seen[id] === 0) {
-        seen[id] = 1;
-        this.#present.push(id);
-      }
+    if (eligible === null) return;
+    const { counts, pods } = this;
+    const { rows } = table;
+    // Most rows have no matching pod, and the total shows when all were found.
+    for (let row = 0, left = this.#pods?.total ?? 0; left > 0 && row < rows; row++) {
+      const count = pods[row];
+      if (count === 0) continue;
+      left -= count;
+      if (eligible[row] !== 0) counts[ids[row]] += count;
     }
+  }
+
+  get #present(): readonly number[] {
+    if (this.#domains !== null) return this.#domains;
+    const { ids } = this;
+    const eligible = this.#eligible!;
+    const seen = new Uint8Array(this.counts.length);
+    const domains: number[] = [];
+    for (let row = 0; row < this.#table.rows; row++) {
+      if (eligible[row] === 0 || seen[ids[row]] !== 0) continue;
+      seen[ids[row]] = 1;
+      domains.push(ids[row]);
+    }
+    return this.#domains = domains;
   }
 
   /** Matching pods by row, of whatever row; empty when the selector counts none. */
@@ -153,7 +160,7 @@ export class SpreadDomains {
 
   /** Takes in a pod that came (1) or left (-1). */
   change(other: PodSpecRow, row: number, sign: 1 | -1): void {
-    if (other.namespace !== this.#spec.namespace || this.#eligible[row] === 0) return;
+    if (other.namespace !== this.#spec.namespace || !this.#eligible?.[row]) return;
     if (matchesLabels(this.constraint.selector, other.labels)) this.#add(this.ids[row], sign);
   }
 
@@ -174,7 +181,7 @@ export class SpreadDomains {
     const delta = now - this.#seen![row];
     if (delta === 0) return false;
     this.#seen![row] = now;
-    if (this.#eligible[row] !== 0) this.#add(this.ids[row], delta);
+    if (this.#eligible?.[row]) this.#add(this.ids[row], delta);
     return true;
   }
 

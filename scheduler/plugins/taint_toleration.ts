@@ -6,28 +6,42 @@
 
 import type { NodeTable } from "../rows/node_table.ts";
 import type { Taint } from "../rows/node_row.ts";
-import type { Toleration } from "../rows/pod_row.ts";
+import type { PodSpecRow, Toleration } from "../rows/pod_row.ts";
 import { FEASIBLE, MAX_NODE_SCORE, UNRESOLVABLE } from "./plugin.ts";
 import type { Plugin } from "./plugin.ts";
 import { isRepelled, toleratesTaint } from "./tolerations.ts";
 
 const REASONS = ["node(s) had untolerated taint(s)"];
+/** Evaluating this many taint lists is faster than remembering the results. */
+const FEW_LISTS = 4;
 
-/** @returns a number for each distinct taint list, null when all are 0. */
-function evaluateLists(
-  table: NodeTable,
-  evaluate: (taints: readonly Taint[]) => number,
-): Int32Array | null {
-  if (table.taintLists.size === 0) return null;
-  const results = new Int32Array(table.taintLists.span);
-  let any = false;
-  for (let id = 1; id < results.length; id++) {
-    const taints = table.taintLists.item(id);
-    if (taints === undefined) continue;
-    results[id] = evaluate(taints);
-    if (results[id] !== 0) any = true;
+/** A number for each distinct taint list; null when all are 0. */
+type ByList = Int32Array | null;
+type Evaluate = (taints: readonly Taint[], tolerations: readonly Toleration[]) => number;
+
+/** @returns a function that evaluates the lists once for a spec, until they change */
+function listEvaluator(evaluate: Evaluate): (table: NodeTable, spec: PodSpecRow) => ByList {
+  const known = new WeakMap<PodSpecRow, { lists: object; generation: number; results: ByList }>();
+  return ({ taintLists: lists }, spec) => {
+    if (lists.size <= FEW_LISTS) return evaluateLists(lists, spec, evaluate);
+    const { generation } = lists;
+    const last = known.get(spec);
+    if (last?.lists === lists && last.generation === generation) return last.results;
+    const results = evaluateLists(lists, spec, evaluate);
+    known.set(spec, { lists, generation, results });
+    return results;
+  };
+}
+
+function evaluateLists(lists: NodeTable["taintLists"], spec: PodSpecRow, evaluate: Evaluate) {
+  if (lists.size === 0) return null;
+  let results: ByList = null;
+  for (let id = 1; id < lists.span; id++) {
+    const taints = lists.item(id);
+    const result = taints === undefined ? 0 : evaluate(taints, spec.tolerations);
+    if (result !== 0) (results ??= new Int32Array(lists.span))[id] = result;
   }
-  return any ? results : null;
+  return results;
 }
 
 function countUntolerated(taints: readonly Taint[], tolerations: readonly Toleration[]): number {
@@ -39,10 +53,12 @@ function countUntolerated(taints: readonly Taint[], tolerations: readonly Tolera
 }
 
 export function createTaintToleration(): Plugin {
+  const repelling = listEvaluator((taints, tolerations) => isRepelled(tolerations, taints) ? 1 : 0);
+  const untolerated = listEvaluator(countUntolerated);
   return {
     name: "TaintToleration",
     prepareFilter({ table, spec }) {
-      const repels = evaluateLists(table, (taints) => isRepelled(spec.tolerations, taints) ? 1 : 0);
+      const repels = repelling(table, spec);
       if (repels === null) return null;
       const { taintList } = table;
       return {
@@ -63,10 +79,7 @@ export function createTaintToleration(): Plugin {
       };
     },
     prepareScore({ table, spec }) {
-      const soft = spec.tolerations.filter(({ effect }) =>
-        effect === "" || effect === "PreferNoSchedule"
-      );
-      const counts = evaluateLists(table, (taints) => countUntolerated(taints, soft));
+      const counts = untolerated(table, spec);
       const { taintList } = table;
       return {
         local: true,

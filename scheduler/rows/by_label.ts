@@ -16,9 +16,16 @@ export function requiredLabel(selector: readonly Requirement[] | null): string {
   return found === undefined ? ANY_LABEL : `${found.key}=${found.values[0]}`;
 }
 
+const namesOf = new WeakMap<Labels, readonly string[]>();
+
 /** @returns the names of the labels, and ANY_LABEL */
-export function labelNames(labels: Labels): string[] {
-  return [ANY_LABEL, ...Object.entries(labels).map(([key, value]) => `${key}=${value}`)];
+export function labelNames(labels: Labels): readonly string[] {
+  let names = namesOf.get(labels);
+  if (names === undefined) {
+    names = [ANY_LABEL, ...Object.entries(labels).map(([key, value]) => `${key}=${value}`)];
+    namesOf.set(labels, names);
+  }
+  return names;
 }
 
 export class ByLabel<T> {

@@ -25,6 +25,8 @@ export const ABSENT = 0;
  * ```
  */
 export class Interner<T> {
+  /** Moves when an id is given out or becomes free. */
+  generation = 0;
   readonly #keyOf: (item: T) => string;
   readonly #ids = new Map<string, number>();
   readonly #items: (T | undefined)[] = [undefined];
@@ -56,6 +58,7 @@ export class Interner<T> {
     const id = this.#free.pop() ?? this.#items.length;
     this.#items[id] = item;
     this.#references[id] = 1;
+    this.generation++;
     this.#ids.set(key, id);
     return id;
   }
@@ -68,6 +71,7 @@ export class Interner<T> {
     if (--this.#references[id] > 0) return;
     this.#ids.delete(this.#keyOf(item));
     this.#items[id] = undefined;
+    this.generation++;
     this.#free.push(id);
   }
 

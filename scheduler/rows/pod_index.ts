@@ -21,6 +21,8 @@ export interface PodQuery {
   /** Every selector must match. */
   readonly selectors: readonly (readonly Requirement[])[];
   readonly skipTerminating: boolean;
+  /** JSON of the other fields, in a query that is used repeatedly. */
+  readonly key?: string;
 }
 
 /** Pods matching a query, by row. */
@@ -124,11 +126,10 @@ export class PodIndex {
 
   /** @returns the live counter of a query, counting all pods when it is new. */
   counter(query: PodQuery): PodCounter {
-    const key = JSON.stringify(query);
+    const key = query.key ?? JSON.stringify(query);
     let counter = this.#counters.get(key);
     if (counter !== undefined) {
-      this.#counters.delete(key);
-      this.#counters.set(key, counter);
+      this.touch(counter);
       return counter;
     }
     counter = { key, query, counts: new Int32Array(this.#source.capacity), total: 0, live: true };
@@ -174,12 +175,13 @@ export class PodIndex {
   /** Called by the table when a pod is put on a row (1) or taken off it (-1). */
   change(pod: PodRow, row: number, sign: 1 | -1): void {
     if (this.#places !== null) this.#changePlaces(pod, row, sign);
-    for (const counter of this.#matching(pod.template)) {
+    const template = pod.template.plain ?? pod.template;
+    for (const counter of this.#matching(template)) {
       if (counter.query.skipTerminating && pod.terminating) continue;
       counter.counts[row] += sign;
       counter.total += sign;
     }
-    const terms = this.#templateTerms(pod.template);
+    const terms = this.#templateTerms(template);
     if (terms.length > 0) this.#changeTerms(terms, row, sign);
   }
 
@@ -209,7 +211,9 @@ export class PodIndex {
     }
   }
 
-  #changePlaces({ template, terminating }: PodRow, row: number, sign: 1 | -1): void {
+  #changePlaces({ template: varied, terminating }: PodRow, row: number, sign: 1 | -1): void {
+    // Queries don't depend on the surroundings of a template.
+    const template = varied.plain ?? varied;
     const places = this.#places!;
     const place = 2 * row + Number(terminating);
     let own = places.get(template);

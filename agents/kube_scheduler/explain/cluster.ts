@@ -147,6 +147,8 @@ export interface ClusterSnapshot {
   readonly read: Read;
   /** @param waits whether the pod is pending */
   readonly rowOf: (pod: Pod, waits: boolean) => PodRow;
+  /** The template of a pending pod with the same spec. */
+  readonly replacementOf: (pod: Pod) => PodRow["template"];
 }
 
 /**
@@ -192,12 +194,18 @@ export async function readSnapshot(
     });
     return encodePod(pod, scheduler.templates.intern(spec));
   };
+  const replacementOf = (pod: Pod) => {
+    const placed = scheduler.table.pod(pod.metadata.uid!)?.pod.template;
+    if (placed === undefined) return rowOf(pod, true).template;
+    const defaultSpreadSelector = defaultSelector(pod, selectors);
+    return scheduler.templates.vary(placed, { ...placed.spec, defaultSpreadSelector });
+  };
   for (const pod of first.items) {
     const { nodeName = "" } = pod.spec;
     if (isLeftOut(pod) || nodeName === "" || isFinished(pod)) continue;
     scheduler.setAssigned(rowOf(pod, false), nodeName, 0);
   }
-  return { revision, scheduler, pods: first.items, volumes, read, rowOf };
+  return { revision, scheduler, pods: first.items, volumes, read, rowOf, replacementOf };
 }
 
 /**

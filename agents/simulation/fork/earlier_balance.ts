@@ -15,9 +15,10 @@ const earlierBalance: Plugin = {
     return {
       local: true,
       normalise: "none",
-      score(out, _verdicts, { from, to }) {
+      score(out, verdicts, { from, to }) {
         const { cpuRequested, cpuAllocatable, memoryRequested, memoryAllocatable } = table;
         for (let row = from; row < to; row++) {
+          if (verdicts[row] !== 0) continue;
           const cpu = Math.min(1, (cpuRequested[row] + cpuMilli) / cpuAllocatable[row]);
           const memory = Math.min(1, (memoryRequested[row] + memoryBytes) / memoryAllocatable[row]);
           const hasBoth = cpuAllocatable[row] > 0 && memoryAllocatable[row] > 0;
