@@ -180,6 +180,8 @@ export class Scheduler {
     if (pod.terminating) this.#leaves(pod.uid);
     this.#groups.place(pod);
     this.#placer.nominated.set(pod, "");
+    // Pods that were rejected before its decision can have an affinity to it, or be spread with it.
+    if (wasAssumed && this.queue.hasParked) this.queue.notify(podAdded(pod), nowMs);
     if (isSamePlace(before, pod, nodeName)) return;
     this.table.addPod(pod, nodeName);
     const events = before === undefined ? [podAdded(pod)] : podEvents(before.pod, pod, true);

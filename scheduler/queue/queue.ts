@@ -257,6 +257,11 @@ export class SchedulingQueue {
     this.#activate({ ...entry, attempts: entry.attempts - 1 }, nowMs, ARRIVALS.failed);
   }
 
+  /** True if any pod waits for events. */
+  get hasParked(): boolean {
+    return this.#parked.waitingCount > 0;
+  }
+
   /** Moves the pods that an event may help. @returns how many moved. */
   notify(event: ClusterEvent, nowMs: number): number {
     const label = eventLabel(event);

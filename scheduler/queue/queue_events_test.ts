@@ -148,3 +148,20 @@ Deno.test("arrivals are counted by queue and event, waiting pods by plugin", () 
   assert.deepEqual([...backoff], [["ScheduleAttemptFailure", 1]]);
   assert.deepEqual([...unschedulable], [["UnschedulablePodAdd", 1], ["ScheduleAttemptFailure", 1]]);
 });
+
+Deno.test("a confirmed binding lets a pod with an affinity to that pod be tried again", () => {
+  const scheduler = new Scheduler();
+  const node = { ...EMPTY_NODE, name: "n1", labels: { zone: "a" }, allocatable: cpu(2000) };
+  scheduler.setNode({ ...node, allowedPods: 10 }, 0);
+  const term = {
+    ...{ topologyKey: "zone", namespaces: [EMPTY_SPEC.namespace], namespaceSelector: null },
+    selector: [{ key: "app", operator: "In", values: ["db"] }],
+  } as const;
+  const database = pod("db", { labels: { app: "db" } });
+  scheduler.setPending(pod("web", { requiredAffinity: [term] }), NAME, 0);
+  scheduler.setPending(database, NAME, 0);
+  const plan = () => scheduler.plan(0, 10).map(({ kind, entry }) => `${kind} ${entry.pod.uid}`);
+  assert.deepEqual(plan(), ["reject web", "bind db"]);
+  scheduler.setAssigned(database, "n1", 0);
+  assert.deepEqual(plan(), ["bind web"]);
+});

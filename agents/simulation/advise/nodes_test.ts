@@ -176,3 +176,15 @@ Deno.test("the summary begins with the budgets and volumes that could not be rea
     assert.match(removals[0].blockers.at(-1)!.message, /claim "c" could not be read/);
   });
 });
+
+Deno.test("a pod with an affinity follows a pod of its node that is scheduled after it", () => {
+  const labelSelector = { matchLabels: { app: "b" } };
+  const terms = [{ topologyKey: "kubernetes.io/hostname", labelSelector }];
+  const affinity = { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: terms } };
+  const follower = deployment("a", 1, podSpec(1, { affinity }));
+  return withFork([node("b", 4), node("c", 4), follower, startingOn("b")], async (fork) => {
+    await fork.advance(60_000);
+    const { removals: [{ moves, blockers }] } = await adviseNodes(fork.origin, await fork.image());
+    assert.deepEqual([moves.map(({ to }) => to), blockers], [["c", "c"], []]);
+  });
+});

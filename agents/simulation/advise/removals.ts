@@ -17,16 +17,16 @@ export interface Trial {
 
 export class Removals {
   readonly #scheduler: Scheduler;
-  readonly #rowOf: ClusterSnapshot["rowOf"];
+  readonly #templateOf: ClusterSnapshot["replacementOf"];
   /** The pods that a drain would evict, by node; the order is that of their replacements. */
   readonly #evicted = new Map<string, Pod[]>();
   readonly #templates = new Map<string, PodTemplate>();
   #replacements = 0;
 
   /** Pending pods that fit are placed first, since they will use the room. */
-  constructor({ scheduler, rowOf, pods }: ClusterSnapshot) {
+  constructor({ scheduler, replacementOf, pods }: ClusterSnapshot) {
     this.#scheduler = scheduler;
-    this.#rowOf = rowOf;
+    this.#templateOf = replacementOf;
     for (const pod of pods) {
       if (pod.spec.nodeName && isEvictedByDrain(pod)) this.podsOn(pod.spec.nodeName).push(pod);
     }
@@ -74,12 +74,17 @@ export class Removals {
     }
     const placed: { readonly uid: string; readonly pod: Pod; readonly to: string }[] = [];
     const messages = new Map<string, string>();
-    for (const action of scheduler.plan(0, Infinity)) {
-      const { uid } = action.entry.pod;
-      if (action.kind === "reject") messages.set(uid, filterMessage(action.message));
-      else {
-        placed.push({ uid, pod: waiting.get(uid)!, to: action.nodeName });
-        waiting.delete(uid);
+    // One at a time: a binding can help a pod that was rejected before it.
+    for (let actions; (actions = scheduler.plan(0, 1)).length > 0;) {
+      for (const action of actions) {
+        const { uid } = action.entry.pod;
+        if (action.kind === "reject") messages.set(uid, filterMessage(action.message));
+        else {
+          const to = action.nodeName;
+          placed.push({ uid, pod: waiting.get(uid)!, to });
+          waiting.delete(uid);
+          if (messages.size > 0) scheduler.setAssigned(scheduler.table.pod(uid)!.pod, to, 0);
+        }
       }
     }
     for (const uid of waiting.keys()) scheduler.removePod(uid, 0);
@@ -102,14 +107,10 @@ export class Removals {
     // The row of a placed pod lacks only the default spreading, which follows from its controller.
     const placed = this.#scheduler.table.pod(pod.metadata.uid!)?.pod.template;
     const key = `${placed?.id ?? pod.metadata.uid} ${controllerOf(pod)?.uid}`;
-    if (!this.#templates.has(key)) {
-      this.#templates.set(key, this.#rowOf(pod, true).template);
-    }
-    return {
-      uid: `replacement ${++this.#replacements}`,
-      name: pod.metadata.name!,
-      template: this.#templates.get(key)!,
-      ...{ terminating: false, nominatedNode: "", startMs: 0, group: "" },
-    };
+    let template = this.#templates.get(key);
+    if (template === undefined) this.#templates.set(key, template = this.#templateOf(pod));
+    const uid = `replacement ${++this.#replacements}`;
+    const name = pod.metadata.name!;
+    return { uid, name, template, terminating: false, nominatedNode: "", startMs: 0, group: "" };
   }
 }
