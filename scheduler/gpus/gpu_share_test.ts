@@ -118,3 +118,14 @@ Deno.test("what is free is what nobody holds, whoever comes, goes or is thought 
     { seed: 3, numRuns: 100 },
   );
 });
+
+Deno.test("a waiting pod is tried again when its own demand changes, or that of a running pod", () => {
+  const scheduler = clusterOf([{ count: 1, model: "T4" }]);
+  const demand = (count: number, milli: number) => ({ count, milli, models: [] });
+  assert.match(place(scheduler, "a", demand(2, GPU_MILLI)), /Insufficient GPU share/);
+  assert.equal(place(scheduler, "a", demand(1, GPU_MILLI)), "n0 gpu 0");
+  assert.match(place(scheduler, "b", demand(1, 500)), /Insufficient GPU share/);
+  const template = scheduler.templates.intern({ ...EMPTY_SPEC, gpu: demand(1, 500) });
+  scheduler.setAssigned({ ...scheduler.table.pod("a")!.pod, template }, "n0", 0);
+  assert.deepEqual(scheduler.plan(0, 1).map(({ kind }) => kind), ["bind"]);
+});

@@ -67,10 +67,13 @@ function freeText({ free, width, count }: GpuTable, row: number): string {
   return Array.from(left, (milli) => milli / 1000).join(" ");
 }
 
-function mayFit({ template: { spec } }: PodRow, event: ClusterEvent): boolean {
+function mayFit({ uid, template: { spec } }: PodRow, event: ClusterEvent): boolean {
   if (event.resource === "pod") {
-    return event.change === "delete" && event.assigned &&
-      event.before?.template.spec.gpu !== undefined;
+    // The demand is in annotations, which can change at any time.
+    const before = event.before?.template.spec.gpu;
+    if (before === undefined || !(event.assigned || event.after?.uid === uid)) return false;
+    const after = event.after?.template.spec.gpu;
+    return before !== after && JSON.stringify(before) !== JSON.stringify(after);
   }
   if (event.resource !== "node" || event.after?.gpus === undefined) return false;
   const { count, model } = event.after.gpus;
