@@ -2,13 +2,15 @@
 import type { TimedObject } from "./controllers/timeline.ts";
 import { divertConsole } from "./policies/divert_console.ts";
 import { loadPolicy, type PolicySource } from "./policies/load_policy.ts";
-import type { Policy } from "./policies/policies.ts";
+import { stepWithin, Suspended } from "./policies/time_limit.ts";
 import { type Sampling, workloadOf } from "./resample.ts";
-import { type DecisionWatch, run, type RunResult, typicalPodsIn } from "./run.ts";
+import { type DecisionWatch, run, type RunInput, type RunResult, typicalPodsIn } from "./run.ts";
 
 export { workloadOf };
 
 type ClusterModule = typeof import("./controllers/run.ts");
+
+const STEP_LIMIT_MILLIS = 60_000;
 
 export interface Experiment extends Sampling {
   readonly policies: readonly PolicySource[];
@@ -17,6 +19,8 @@ export interface Experiment extends Sampling {
   readonly isStrict?: boolean;
   /** True if messages of policies are discarded; otherwise they go to the standard error. */
   readonly isQuiet?: boolean;
+  /** Real time for one step of a run with a policy's module, without controllers. */
+  readonly stepLimitMillis?: number;
   /**
    * Objects for the controllers, which replace the trace's pods; absent = run without controllers.
    */
@@ -51,7 +55,14 @@ export async function runTask(
   using _console = divertConsole(experiment.isQuiet);
   let clamped: number | undefined;
   const onClamped = experiment.isStrict ? undefined : (score: number) => void (clamped ??= score);
-  const result = await runPolicy(experiment, await loadPolicy(source, onClamped), seed, watch);
+  const { stepLimitMillis = STEP_LIMIT_MILLIS } = experiment;
+  const drive = source.kind === "module" ? stepWithin.bind(null, stepLimitMillis) : undefined;
+  const attempt = async (): Promise<RunResult> => {
+    const policy = await loadPolicy(source, onClamped);
+    return await runPolicy(experiment, { policy, seed, watch, drive })
+      .catch((error) => error instanceof Suspended ? attempt() : Promise.reject(error));
+  };
+  const result = await attempt();
   if (clamped === undefined) return result;
   const warning = `policy ${source.name}: scores such as ${clamped} were clamped to 0..100, ` +
     "which makes different nodes equal; scale the scores to that range";
@@ -60,10 +71,9 @@ export async function runTask(
 
 async function runPolicy(
   experiment: Experiment,
-  policy: Policy,
-  seed: number,
-  watch?: DecisionWatch,
+  input: Omit<RunInput, "workload" | "typicalPods">,
 ): Promise<RunResult> {
+  const { policy, seed } = input;
   const typicalPods = typicalPodsIn(experiment.trace);
   if (experiment.cluster !== undefined) {
     // Imported on demand, because the API server and the controllers are most of the program.
@@ -71,7 +81,7 @@ async function runPolicy(
     const { trace: workload, cluster } = experiment;
     return await runCluster({ workload, ...cluster, policy, seed, typicalPods });
   }
-  return run({ workload: workloadOf(experiment, seed), policy, seed, typicalPods, watch });
+  return run({ ...input, workload: workloadOf(experiment, seed), typicalPods });
 }
 
 /**

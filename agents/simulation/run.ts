@@ -31,6 +31,8 @@ export interface RunInput {
   readonly seed: number;
   readonly typicalPods: readonly TypicalPod[];
   readonly watch?: DecisionWatch;
+  /** Calls `step` until it returns false. @returns why it stopped earlier, "" = it did not */
+  readonly drive?: (step: () => boolean) => string;
 }
 
 /** Receives the details of decisions about some pods. */
@@ -110,6 +112,9 @@ class Run {
   readonly #arrivals = new Map<number, number>();
   /** Pods that lost their node, and are not in the queue again yet. */
   readonly #stopped: number[] = [];
+  /** Indexes of the next pod and of the next change of a node. */
+  #next = 0;
+  #change = 0;
   #preemptions = 0;
   #problem = "";
 
@@ -147,28 +152,34 @@ class Run {
   }
 
   toEnd(): RunResult {
-    const { pods, nodeChanges = [] } = this.#input.workload;
-    for (let next = 0, change = 0;;) {
-      while (this.#waiting.has(next)) next++;
-      const arrival = pods[next]?.arrivalMillis ?? Infinity;
-      const changed = nodeChanges[change]?.atMillis ?? Infinity;
-      const now = Math.min(arrival, changed, this.#departures.nextMillis, this.#retryMillis());
-      if (now === Infinity) break;
-      this.#meter.advance(now);
-      if (changed === now) this.#changeNode(nodeChanges[change++], now);
-      const arrived: number[] = [];
-      for (const at of this.#departures.takeUntil(now)) {
-        this.#depart(at, now);
-        if (this.#followers.size > 0) arrived.push(...this.#followers.get(pods[at].name) ?? []);
-      }
-      for (const at of arrived) this.#arrivals.set(at, now);
-      if (arrival === now) arrived.push(next++);
-      for (const at of arrived) this.#arrive(at, now);
-      this.#schedule(now);
-      this.#meter.refresh();
-      for (const at of arrived) this.#sampler?.arrived(gpuMilliOf(pods[at]));
-    }
+    const { drive } = this.#input;
+    if (drive === undefined) { while (this.#step()); }
+    else this.#problem = drive(() => this.#step()) || this.#problem;
     return this.#result();
+  }
+
+  /** Processes the next arrival, and all else that is due. @returns false if nothing is left */
+  #step(): boolean {
+    const { pods, nodeChanges = [] } = this.#input.workload;
+    while (this.#waiting.has(this.#next)) this.#next++;
+    const arrival = pods[this.#next]?.arrivalMillis ?? Infinity;
+    const changed = nodeChanges[this.#change]?.atMillis ?? Infinity;
+    const now = Math.min(arrival, changed, this.#departures.nextMillis, this.#retryMillis());
+    if (now === Infinity) return false;
+    this.#meter.advance(now);
+    if (changed === now) this.#changeNode(nodeChanges[this.#change++], now);
+    const arrived: number[] = [];
+    for (const at of this.#departures.takeUntil(now)) {
+      this.#depart(at, now);
+      if (this.#followers.size > 0) arrived.push(...this.#followers.get(pods[at].name) ?? []);
+    }
+    for (const at of arrived) this.#arrivals.set(at, now);
+    if (arrival === now) arrived.push(this.#next++);
+    for (const at of arrived) this.#arrive(at, now);
+    this.#schedule(now);
+    this.#meter.refresh();
+    for (const at of arrived) this.#sampler?.arrived(gpuMilliOf(pods[at]));
+    return true;
   }
 
   /** Time of the next retry for pending pods. */

@@ -1,0 +1,40 @@
+/**
+ * Interrupts a run whose policy does not return. `Worker.terminate` does not end an endless loop,
+ * but the timeout of a script does.
+ */
+import { cpuUsage } from "node:process";
+import { createContext, Script } from "node:vm";
+
+/** The process was stopped, as by Ctrl-Z, for longer than the limit; the run has to be repeated. */
+export class Suspended extends Error {}
+
+const CALL = new Script("call()");
+/** Each timeout needs a thread, so one covers all steps that begin within this time. */
+const SLICE_MILLIS = 100;
+
+/**
+ * @param step returns false after the last one
+ * @returns the problem, "" = every step ended within the limit
+ * Errors: throws Suspended.
+ */
+export function stepWithin(limitMillis: number, step: () => boolean): string {
+  const call = () => {
+    const endMillis = Date.now() + SLICE_MILLIS;
+    while (step()) if (Date.now() >= endMillis) return true;
+    return false;
+  };
+  const context = createContext({ call });
+  for (let hasMore = true; hasMore;) {
+    const before = cpuUsage();
+    try {
+      hasMore = CALL.runInContext(context, { timeout: limitMillis + SLICE_MILLIS });
+    } catch (error) {
+      if ((error as { code?: string }).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+      const { user, system } = cpuUsage(before);
+      if ((user + system) / 1000 < limitMillis / 100) throw new Suspended();
+      return `one step of the simulation took more than ${limitMillis / 1000} s; ` +
+        "check the policy for an endless loop";
+    }
+  }
+  return "";
+}
