@@ -22,6 +22,7 @@ const MISTAKES: readonly (readonly [args: string, line: RegExp])[] = [
   ["up --prot 1", /^balsa up: unknown flag --prot \(did you mean --port\?\)$/],
   ["up --port 99999", /^balsa up: --port 99999 must be from 0 to 65535$/],
   ["up --port", /^balsa up: --port needs a value: --port N$/],
+  ["fork advance -1h", /^balsa fork advance: "-1h" must be a time such as 90s, .* from 0s to 31d$/],
   ["up now", /^balsa up: unexpected argument "now"$/],
   [
     "simulate --controllers --nodes @nodes.csv --pods @pods.csv",

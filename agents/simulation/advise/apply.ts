@@ -7,9 +7,9 @@ import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions, namespaces } from "../../api/resources.ts";
 import { badRequest } from "../../api/status.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
-import { formatAge } from "../../api/time.ts";
 import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
 import { resourceOf } from "../controllers/timeline.ts";
+import { formatRoughly } from "../fork/duration.ts";
 import { diffImages, podSection } from "../fork/diff.ts";
 import { type Fork, FORK_USER } from "../fork/fork.ts";
 import { counted, section } from "../fork/format_report.ts";
@@ -216,7 +216,11 @@ function reportOf(
     section(title, [column, "detail"], found.map(({ object, message }) => [object, message]));
   const rows = rollouts.map((
     { object, state, seconds, detail },
-  ) => [object, seconds === null ? state : `${state} after ${formatAge(seconds * 1000)}`, detail]);
+  ) => [
+    object,
+    seconds === null ? state : `${state} after ${formatRoughly(seconds * 1000)}`,
+    detail,
+  ]);
   const sections = [
     ...findings("Rejected", "object", rejected),
     ...section("Rollouts", ["object", "state", "detail"], rows),

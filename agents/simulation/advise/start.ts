@@ -1,12 +1,13 @@
 /** `balsa advise start`: when a pod, or the first pod of a Job, will get a node. */
 import { jobs, podGroups, pods, priorityClasses } from "../../api/resources.ts";
 import { badRequest, notFound } from "../../api/status.ts";
-import { formatAge, formatTime, parseMillis } from "../../api/time.ts";
+import { formatTime, parseMillis } from "../../api/time.ts";
 import type { Job, Pod, PodGroup } from "../../api/types.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { isFinished as isFinishedJob } from "../../controller_manager/batch/job_pods.ts";
 import { encodeGroup } from "../../kube_scheduler/encode.ts";
 import { type ClusterSnapshot, readSnapshot } from "../../kube_scheduler/explain/cluster.ts";
+import { formatRoughly } from "../fork/duration.ts";
 import { counted, section } from "../fork/format_report.ts";
 import { type Image, listingOf, nameOf, type Origin } from "../fork/image.ts";
 import type { Section, StartAdvice } from "../fork/reports.ts";
@@ -90,7 +91,7 @@ async function findPods(snapshot: ClusterSnapshot, target: StartTarget, nowMilli
 
 function started(pod: Pod, nowMillis: number): Estimate {
   const age = nowMillis - boundMillisOf(pod);
-  const since = Number.isNaN(age) ? "" : ` ${formatAge(Math.max(0, age))} ago`;
+  const since = Number.isNaN(age) ? "" : ` ${formatRoughly(Math.max(0, age))} ago`;
   const summary = [
     `Pod ${nameOf(pod)} got the node ${pod.spec.nodeName}${since}; it is ${pod.status?.phase}.`,
   ];
@@ -151,7 +152,7 @@ function estimated(draws: number[], reason: string, details: readonly string[]):
     return millis > HORIZON_MILLIS ? null : Math.round(millis / 1000);
   });
   const format = (seconds: number | null) =>
-    seconds === null ? `more than ${formatAge(HORIZON_MILLIS)}` : formatAge(seconds * 1000);
+    seconds === null ? `more than ${formatRoughly(HORIZON_MILLIS)}` : formatRoughly(seconds * 1000);
   const line = high === 0
     ? "It gets a node immediately."
     : `It gets a node in ${format(median)} (90 % range: ${format(low)} to ${format(high)}).`;
