@@ -28,17 +28,28 @@ import { balsaBy, run, SOURCES } from "../tests/system/cluster.ts";
 import { requireTool } from "../tests/system/tools.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { copyTo, largeImage } from "./fork_cluster.ts";
-import { realVerdicts } from "./fork_removals.ts";
+import { countOtherDecisions, type Placements, realRemovals } from "./fork_removals.ts";
 import { coverageOf, readOpenb, replay } from "./fork_starts.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
 
 const ROWS = [
-  { id: "forks", name: "forks of a fork: time, memory, and a day in two of them" },
+  { id: "forks", name: "forks of a fork: time and memory" },
+  { id: "day", name: "a virtual day in two equal forks, and their differences" },
   { id: "removals", name: "the removal of every node, and the cheapest set" },
-  { id: "live", name: "balsa fork of a real kube-apiserver, until kubectl has its answer" },
+  {
+    id: "live",
+    name: "balsa fork of a real kube-apiserver, until kubectl has nodes, and all pods",
+  },
   { id: "verdicts", name: "removals compared with a real kube-scheduler" },
   { id: "starts", name: "ranges of start times on the openb trace; needs --data" },
 ];
+const LIVE_TIMES = {
+  OriginalNodesTime: "for comparison: kubectl get nodes of the original",
+  OriginalPodsTime: "for comparison: kubectl get pods of the original",
+  CommandTime: "balsa fork of a live cluster",
+  FirstAnswerTime: "balsa fork, and kubectl get nodes",
+  AllPodsTime: "balsa fork, kubectl get nodes, and kubectl get pods",
+};
 const ROUNDS = 5;
 /** Of a removal whose verdict differs. */
 const REPETITIONS = 10;
@@ -99,14 +110,24 @@ async function measureForks(origin: Origin, directory: string): Promise<void> {
     (at) => send(forks[at], "GET", "/api/v1/nodes/node-0-0"),
   );
   await stage("FirstChange", "its first change", 2, (at) => forks[at].advance(0));
+  await host.close();
+}
+
+async function compareDays(origin: Origin, directory: string): Promise<void> {
+  const parent = new Fork(origin, origin.image, directory);
+  await parent.advance(60_000);
+  // One of them has a past, the other only its result.
+  const forks = [parent, await parent.fork()];
   let next = 0;
   await measure("DayTime", "a virtual day", 2, () => forks[next++].advance(86_400_000));
   const [first, second] = [await forks[0].image(), await forks[1].image()];
-  if (first.revision === forks[0].start.revision) throw new Error("nothing happened in the day");
+  if (second.revision === forks[1].start.revision) throw new Error("nothing happened in the day");
   report("DayDifferences", "objects that differ between two forks after it", "objects", {
     Average: differences(first, second),
+    Objects: first.entries.size,
+    Writes: second.revision - forks[1].start.revision,
   });
-  await host.close();
+  for (const fork of forks) await fork.close();
 }
 
 function differences(first: Image, second: Image): number {
@@ -137,35 +158,39 @@ async function measureRemovals(origin: Origin): Promise<void> {
 
 async function measureLive({ kubeconfigs }: BareKubernetes, directory: string): Promise<void> {
   const way = { ...SOURCES, env: { XDG_STATE_HOME: directory } };
-  const kubectl = async (kubeconfig: string) => {
-    const args = ["--kubeconfig", kubeconfig, "--cache-dir", directory, "get", "nodes"];
-    const { code, stderr } = await run(requireTool("kubectl-1.36"), args);
+  const count = async (kubeconfig: string, resource: string) => {
+    const args = ["--kubeconfig", kubeconfig, "--cache-dir", directory, "get", resource];
+    const { code, stdout, stderr } = await run(requireTool("kubectl-1.36"), [...args, "-A"]);
     if (code !== 0) throw new Error(stderr);
+    return stdout.split("\n").length;
   };
-  try {
-    await measure(
-      "LiveTime",
-      "balsa fork of a live cluster, and kubectl get nodes",
-      ROUNDS,
-      async () => {
-        const { stdout } = await balsaBy(way, [], ["fork", "--kubeconfig", kubeconfigs.admin]);
-        await kubectl(stdout.trim().replace("export KUBECONFIG=", ""));
-      },
-    );
-    await measure(
-      "ListTime",
-      "kubectl get --raw of the original's pods alone",
-      ROUNDS,
-      () =>
-        run(requireTool("kubectl-1.36"), [
-          "--kubeconfig",
-          kubeconfigs.admin,
-          "get",
-          "--raw=/api/v1/pods",
-        ]),
-    );
-  } finally {
-    await balsaBy(way, [], ["fork", "discard", "--all"]);
+  const times = new Map<keyof typeof LIVE_TIMES, number[]>();
+  for (let round = 0; round < ROUNDS; round++) {
+    let started = performance.now();
+    const note = (metric: keyof typeof LIVE_TIMES) =>
+      times.set(metric, [...times.get(metric) ?? [], performance.now() - started]);
+    const expected = [await count(kubeconfigs.admin, "nodes")];
+    note("OriginalNodesTime");
+    started = performance.now();
+    expected.push(await count(kubeconfigs.admin, "pods"));
+    note("OriginalPodsTime");
+    try {
+      started = performance.now();
+      const { stdout } = await balsaBy(way, [], ["fork", "--kubeconfig", kubeconfigs.admin]);
+      note("CommandTime");
+      const kubeconfig = stdout.trim().replace("export KUBECONFIG=", "");
+      const found = [await count(kubeconfig, "nodes")];
+      note("FirstAnswerTime");
+      found.push(await count(kubeconfig, "pods"));
+      note("AllPodsTime");
+      if (`${found}` !== `${expected}`) throw new Error(`${found} lines instead of ${expected}`);
+    } finally {
+      await balsaBy(way, [], ["fork", "discard", "--all"]);
+    }
+  }
+  for (const [metric, millis] of times) {
+    const { Perc50, Max } = summarize(millis);
+    report(metric, LIVE_TIMES[metric], "ms", { Average: Perc50, Max });
   }
 }
 
@@ -173,22 +198,40 @@ async function compareVerdicts(real: BareKubernetes, samples: number): Promise<v
   const connection = await loadKubeconfig({ path: real.kubeconfigs.admin });
   if (connection.kind === "problem") throw new Error(connection.message);
   const origin = await readOrigin({ kind: "cluster", options: connection.options });
-  const all = evaluateRemovals(await prepareTrials(origin, origin.image), EXAMPLE_PRICES);
+  const cluster = await prepareTrials(origin, origin.image);
+  const all = evaluateRemovals(cluster, EXAMPLE_PRICES);
   const sample = new SeededRandom(1).shuffled(all).slice(0, samples);
-  const theirs = await realVerdicts(real.client, sample.map(({ node }) => node));
-  const differing = sample.filter(({ isRemovable }, at) => isRemovable !== theirs[at]);
+  const theirs = await realRemovals(real.client, sample.map(({ node }) => node));
+  const fits = (placements: Placements) => Object.values(placements).every(Boolean);
+  const others = sample.map(({ node }, at) => countOtherDecisions(cluster, node, theirs[at]));
+  const differing = [...sample.entries()].filter(([at, it]) => it.isRemovable !== fits(theirs[at]));
   // kube-scheduler chooses randomly among equal nodes. The repetitions don't change the result.
-  for (const { node, blockers } of differing) {
-    const again = await realVerdicts(real.client, Array(REPETITIONS).fill(node));
+  for (const [at, { node, isRemovable }] of differing) {
+    const again = await realRemovals(real.client, Array(REPETITIONS).fill(node));
     console.error(
-      `${node}: ${blockers[0]?.message ?? "removable"}; removable for kube-scheduler in ` +
-        `${again.filter(Boolean).length} of ${REPETITIONS} repetitions`,
+      `${node}: ${isRemovable ? "" : "not "}removable for Balsa; removable for kube-scheduler in ` +
+        `${again.filter(fits).length} of ${REPETITIONS} repetitions; ${others[at]} of its ` +
+        "decisions differ by more than the choice among equal nodes",
     );
   }
   report("Agreement", `verdicts of ${sample.length} removals that agree with kube-scheduler`, "%", {
     Average: 100 - 100 * differing.length / sample.length,
-    Removable: 100 * theirs.filter(Boolean).length / sample.length,
+    Removable: 100 * theirs.filter(fits).length / sample.length,
   });
+  const decisions = theirs.flatMap(Object.keys).length;
+  report("Decisions", "its decisions that Balsa makes too, apart from ties", "%", {
+    Average: 100 - 100 * others.reduce((a, b) => a + b) / decisions,
+    Decisions: decisions,
+  });
+}
+
+/** Replaces the metrics that were measured, and keeps the others. */
+async function updateResult(file: string): Promise<string> {
+  const earlier: readonly DataItem[] = await Deno.readTextFile(file)
+    .then((text) => JSON.parse(text).dataItems, () => []);
+  const measured = new Set(items.map(({ labels }) => labels.Metric));
+  const kept = earlier.filter(({ labels }) => !measured.has(labels.Metric));
+  return await writeResult("fork", [...items, ...kept], file);
 }
 
 async function checkStarts(directory: string, cuts: number): Promise<void> {
@@ -227,10 +270,11 @@ if (import.meta.main) {
   }, ROWS);
   const has = (id: string) => options.only.length === 0 || options.only.includes(id);
   const directory = await Deno.makeTempDir();
-  if (["forks", "removals", "live", "verdicts"].some(has)) {
+  if (["forks", "day", "removals", "live", "verdicts"].some(has)) {
     const image = await largeImage(options.nodes, options.pods);
     const origin = { ...originOf([node("any", 1)], "bench"), image };
     if (has("forks")) await measureForks(origin, directory);
+    if (has("day")) await compareDays(origin, directory);
     if (has("removals")) await measureRemovals(origin);
     if (has("live") || has("verdicts")) {
       const real = await startBareKubernetes({ "kube-scheduler": [] });
@@ -242,6 +286,8 @@ if (import.meta.main) {
         await real.stop();
       }
     }
+    const Cluster = `${options.nodes} nodes, ${options.pods} pods`;
+    items.forEach((item, at) => items[at] = { ...item, labels: { ...item.labels, Cluster } });
   }
   if (has("starts") && options.data !== null) await checkStarts(options.data, options.cuts);
   await Deno.remove(directory, { recursive: true });
@@ -251,7 +297,6 @@ if (import.meta.main) {
     Object.entries(others).map(([name, value]) => `${name} ${value.toFixed(1)}`).join(", "),
   ]));
   const isComplete = options.only.length === 0 && options.data !== null;
-  if (isComplete || options.json !== null) {
-    console.log(await writeResult("fork", items, options.json ?? undefined));
-  }
+  if (options.json !== null) console.log(await updateResult(options.json));
+  else if (isComplete) console.log(await writeResult("fork", items));
 }
