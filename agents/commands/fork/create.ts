@@ -1,12 +1,14 @@
 /** `balsa fork`: copies a cluster into a simulation, which runs in a process of its own. */
 import { boolean, name, optional } from "../../../store/flags/flag_types.ts";
-import { forkOfFork } from "../../simulation/fork/commands.ts";
 import { FORK_NAME, NAME_RULE } from "../../simulation/fork/fork_files.ts";
-import { findSource, type SourceFlags } from "../../simulation/fork/remote.ts";
+import type { SourceFlags } from "../../simulation/fork/remote.ts";
 import type { Source } from "../../simulation/fork/sources.ts";
 import { startCommand } from "../../up/machine/start_command.ts";
 import { type Command, defineCommand, type ExitCode } from "../command.ts";
 import { checkSource, SOURCE_FLAGS } from "./flags.ts";
+
+type RemoteModule = typeof import("../../simulation/fork/remote.ts");
+type CommandsModule = typeof import("../../simulation/fork/commands.ts");
 
 /** Set for the background process, whose first line of output is the result as JSON. */
 const IN_BACKGROUND = "BALSA_FORK_IN_BACKGROUND";
@@ -38,17 +40,21 @@ const create = defineCommand({
   ],
   async run(flags) {
     const isInBackground = Deno.env.get(IN_BACKGROUND) !== undefined;
-    const { source } = await findSource(flags);
-    if (source.kind !== "fork") {
-      if (!isInBackground && !flags.foreground) return await startInBackground(flags);
-      return await serve(source, flags.name, isInBackground);
+    // The second process starts before this one loads anything that only that one needs.
+    if (!isInBackground && !flags.foreground && flags.from === null) {
+      return await startInBackground(flags);
     }
+    const remote = await import("../../simulation/fork/remote.ts" as string) as RemoteModule;
+    const { source } = await remote.findSource(flags);
+    if (source.kind !== "fork") return await serve(source, flags.name, isInBackground);
     if (flags.foreground) {
       console.error("balsa fork: a fork of a fork runs in its parent's process; omit --foreground");
       return 1;
     }
-
-    await forkOfFork(source, flags.name);
+    const commands = await import("../../simulation/fork/commands.ts" as string) as CommandsModule;
+    const created = await commands.forkOfFork(source, flags.name);
+    if (isInBackground) console.log(JSON.stringify(created));
+    else printCreated(created);
     return 0;
   },
 });
@@ -65,6 +71,11 @@ export const command: Command = {
     }
   },
 };
+
+function printCreated({ text, command }: { text: string; command: string }): void {
+  console.error(text);
+  console.log(command);
+}
 
 async function serve(source: Source, name: string | null, isQuiet: boolean): Promise<ExitCode> {
   const { serveFork } = await import("../../simulation/fork/serve.ts" as string);
@@ -100,9 +111,7 @@ async function startInBackground(flags: SourceFlags & { name: string | null }): 
   for await (const chunk of child.stdout.pipeThrough(new TextDecoderStream())) {
     line += chunk;
     if (!line.endsWith("\n")) continue;
-    const { text, command } = JSON.parse(line);
-    console.error(text);
-    console.log(command);
+    printCreated(JSON.parse(line));
     child.unref();
     return 0;
   }

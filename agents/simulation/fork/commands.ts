@@ -31,12 +31,10 @@ export function describeFork(info: ForkInfo, link: string): { text: string; comm
   return { text, command: `export KUBECONFIG=${word}` };
 }
 
-export async function forkOfFork(parent: RemoteFork, name: string | null): Promise<void> {
+export async function forkOfFork(parent: RemoteFork, name: string | null) {
   const info = await parent.call<ForkInfo>("POST", "forks", { name });
   const { url } = await parent.call<{ url: string }>("POST", `forks/${info.name}/link`, {});
-  const { text, command } = describeFork(info, url);
-  console.error(text);
-  console.log(command);
+  return describeFork(info, url);
 }
 
 /** @returns 1 if a signal stopped the clock */

@@ -3,10 +3,12 @@
  * with the first request, the other components with the first change. Changes run one at a time,
  * and everything follows from the image and the changes.
  */
+import { Buffer } from "node:buffer";
 import { createCipheriv, createHash } from "node:crypto";
 import type { UserInfo } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
 import { events } from "../../api/resources.ts";
-import { forbidden, serviceUnavailable } from "../../api/status.ts";
+import { forbidden, internalError, serviceUnavailable } from "../../api/status.ts";
 import {
   type ApiServer,
   createApiServer,
@@ -14,8 +16,9 @@ import {
   type Random,
   randomFrom,
 } from "../../apiserver/mod.ts";
-import { storagePrefix } from "../../apiserver/registry.ts";
+import { encodeKey, storagePrefix } from "../../apiserver/registry.ts";
 import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.ts";
+import { messageOf } from "../../machine/log.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { NO_KUBELETS } from "../controllers/api_in_memory.ts";
 import { withoutTimeSlices } from "../controllers/time_slices.ts";
@@ -34,6 +37,8 @@ const QUIET_MILLIS = 1_000;
 const REACTION_MILLIS = 30_000;
 /** Real time after which a request is taken to wait for a virtual timer. */
 const STALL_MILLIS = 500;
+/** Real time in which the first requests are served before the rest is read, unless they need it. */
+const REST_DELAY_MILLIS = 500;
 /** Lifetime of Events, and the interval at which they expire. */
 const EVENT_MILLIS = 3_600_000;
 /** Webhooks are servers of the original; accounts may be unreadable. */
@@ -46,6 +51,15 @@ const CONNECTS =
 /** A measurement takes virtual time, and would change what autoscalers read. */
 const METRICS = /^\/apis\/metrics\.k8s\.io\/[^/]+\/./;
 const REVIEWS = /^\/apis\/auth(orization|entication)\.k8s\.io\//;
+const API_PATH = /^\/(api|apis|openapi|version)(\/|$)/;
+
+/** The part of an origin that is read after its fork has opened. */
+export interface Rest {
+  /** Those with missing objects. */
+  readonly resources: readonly Resource[];
+  /** @returns the complete origin */
+  read(signal: AbortSignal): Promise<Origin>;
+}
 
 /** A clock whose random numbers can start again. */
 class ForkClock extends ManualClock {
@@ -68,7 +82,13 @@ interface Running {
 }
 
 export class Fork {
-  readonly origin: Origin;
+  #origin: Origin;
+  /** Plurals of the resources with missing objects. */
+  #incomplete: readonly string[] = [];
+  #completion: Promise<void> = Promise.resolve();
+  /** Resolved to start reading the rest. */
+  readonly #need = Promise.withResolvers<void>();
+  readonly #closing = new AbortController();
   readonly #pkiDirectory: string;
   readonly #clock: ForkClock;
   #start: Image;
@@ -82,10 +102,57 @@ export class Fork {
 
   /** @param pkiDirectory keys of the API server; forks can share them */
   constructor(origin: Origin, image: Image, pkiDirectory: string) {
-    this.origin = origin;
+    this.#origin = origin;
     this.#start = image;
     this.#pkiDirectory = pkiDirectory;
     this.#clock = new ForkClock(image.nowMillis);
+  }
+
+  get origin(): Origin {
+    return this.#origin;
+  }
+
+  /** Resolves when the fork has all objects. Errors: rejects with ApiError. */
+  whenComplete(): Promise<void> {
+    this.#need.resolve();
+    return this.#completion;
+  }
+
+  /**
+   * Adds the rest of the origin to a new fork. Until then, only reads of other resources are served;
+   * all other requests wait, and fail if the rest can't be read.
+   */
+  complete(rest: Rest): void {
+    this.#incomplete = rest.resources.map(({ plural }) => plural);
+    this.#completion = this.#addRest(rest).catch((error) => {
+      throw internalError(
+        `the fork is incomplete, because reading ${this.#origin.source} failed ` +
+          `(${messageOf(error)}); discard it and fork again`,
+      );
+    });
+    this.#completion.catch(() => {});
+  }
+
+  async #addRest({ read }: Rest): Promise<void> {
+    const timer = setTimeout(this.#need.resolve, REST_DELAY_MILLIS);
+    await this.#need.promise;
+    clearTimeout(timer);
+    const { store } = await this.#running();
+    const before = this.#origin.image.entries;
+    const origin = await read(this.#closing.signal);
+    const after = origin.image.entries;
+    for (const [key, { value }] of after) {
+      const known = before.get(key)?.value;
+      if (known !== undefined && Buffer.compare(known, value) === 0) continue;
+      void store.put({ kind: "put", key: encodeKey(key), value });
+    }
+    // A list starts again if the original no longer has its revision.
+    for (const key of before.keys()) {
+      if (!after.has(key)) void store.deleteRange({ kind: "deleteRange", key: encodeKey(key) });
+    }
+    this.#origin = origin;
+    this.#start = store.image();
+    this.#incomplete = [];
   }
 
   /** The state at its creation, with the objects that every API server adds once it has started. */
@@ -141,6 +208,9 @@ export class Fork {
       throw forbidden({ group: "", resource }, name, "a fork has no containers to connect to");
     }
     if (METRICS.test(path)) throw serviceUnavailable("a fork has no containers to measure");
+    if (this.#incomplete.length > 0 && !isReadWithout(this.#incomplete, request)) {
+      await this.whenComplete();
+    }
     const { server, store } = await this.#running();
     if (method === "GET" || method === "HEAD" || REVIEWS.test(path)) {
       // Without a timeout the server would draw a random one, and readers would change the fork.
@@ -183,15 +253,17 @@ export class Fork {
   /** Ends a running `advance`, and all watches. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#closing.abort();
+    await this.whenComplete().catch(() => {});
     await this.#turn;
     if (this.#components !== null) await this.#drive(this.#components.stop());
-    await (await this.#starting)?.server.close();
+    await (await this.#starting?.catch(() => null))?.server.close();
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#turn.then(() => {
       if (this.#isClosed) throw serviceUnavailable("the fork was discarded");
-      return work();
+      return this.#incomplete.length > 0 ? this.whenComplete().then(work) : work();
     });
     this.#turn = result.catch(() => {});
     return result;
@@ -276,6 +348,12 @@ export class Fork {
     this.#store = store;
     return { server, store };
   }
+}
+
+/** True if the response can't depend on objects of the resources. */
+function isReadWithout(plurals: readonly string[], { method, path }: ApiRequest): boolean {
+  return method === "GET" && API_PATH.test(path) &&
+    !decodePath(path).split("/").some((part) => plurals.includes(part));
 }
 
 function decodePath(path: string): string {

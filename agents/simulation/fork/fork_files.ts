@@ -4,9 +4,10 @@
  */
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
-import { formatYaml } from "../../api/text/yaml.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 
+/** The path below which a fork serves its own routes. */
+export const ROUTES = "/balsa/v1/";
 export const TOKEN_PREFIX = "balsa-fork-";
 export const FORK_NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 export const NAME_RULE = "must have 1 to 63 lower-case letters, digits and hyphens";
@@ -63,12 +64,24 @@ export function formatForkKubeconfig(
   name: string,
   { server, ca, token }: Readonly<Record<"server" | "ca" | "token", string>>,
 ): string {
-  return formatYaml({
-    apiVersion: "v1",
-    kind: "Config",
-    clusters: [{ name, cluster: { server, "certificate-authority-data": btoa(ca) } }],
-    users: [{ name, user: { token } }],
-    contexts: [{ name, context: { cluster: name, user: name } }],
-    "current-context": name,
-  });
+  // Without the YAML library, which would delay the start of `balsa fork`.
+  const quoted = JSON.stringify(name);
+  return `apiVersion: v1
+kind: Config
+clusters:
+- name: ${quoted}
+  cluster:
+    server: ${server}
+    certificate-authority-data: ${btoa(ca)}
+users:
+- name: ${quoted}
+  user:
+    token: ${token}
+contexts:
+- name: ${quoted}
+  context:
+    cluster: ${quoted}
+    user: ${quoted}
+current-context: ${quoted}
+`;
 }

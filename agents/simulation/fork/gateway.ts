@@ -1,13 +1,10 @@
-/** Forks and advice for a live cluster, in the process that serves its web UI. */
+/** Forks and advice for a live cluster or a recording, in the process that serves its web UI. */
 import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.ts";
-import type { TransportOptions } from "../../client/transport/transport.ts";
 import { Fork } from "./fork.ts";
 import { forksDirectory } from "./fork_files.ts";
 import { failed, ForkHost } from "./host.ts";
 import { answerRoute } from "./routes.ts";
-import { readOrigin } from "./sources.ts";
-
-export { isForkRoute } from "./routes.ts";
+import { readOrigin, type Source } from "./sources.ts";
 
 export interface ForkGateway {
   /** @param request authenticated by the caller */
@@ -16,12 +13,12 @@ export interface ForkGateway {
   close(): Promise<void>;
 }
 
-export function openForkGateway(options: TransportOptions): ForkGateway {
+export function openForkGateway(source: Source): ForkGateway {
   let opening: Promise<ForkHost> | null = null;
   const answer = async (request: ApiRequest) => {
     const host = await (opening ??= ForkHost.open(forksDirectory()));
     const read = async () => {
-      const origin = await readOrigin({ kind: "cluster", options });
+      const origin = await readOrigin(source);
       return new Fork(origin, origin.image, host.pkiDirectory);
     };
     return await answerRoute(request, host, { name: null, read });

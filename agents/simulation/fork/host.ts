@@ -23,7 +23,9 @@ import { type Fork, FORK_USER } from "./fork.ts";
 import * as files from "./fork_files.ts";
 import { type Image, keysOf } from "./image.ts";
 import type { ForkInfo } from "./reports.ts";
-import { answerRoute, type Forks, isForkRoute } from "./routes.ts";
+import type { Forks } from "./routes.ts";
+
+type RoutesModule = typeof import("./routes.ts");
 
 interface Hosted {
   readonly fork: Fork;
@@ -164,10 +166,12 @@ export class ForkHost implements Forks {
         const found = await authenticator.authenticate(null, proof, head.path);
         return found.kind === "user" ? found.user : null;
       },
-      handle: (request) => {
-        if (isPage(request)) return answerPage(request, this.#signIn);
-        const isOwn = isForkRoute(request.path);
-        return (isOwn ? answerRoute(request, this, subject) : fork.handle(request)).catch(failed);
+      handle: async (request) => {
+        if (isPage(request)) return await answerPage(request, this.#signIn);
+        if (!request.path.startsWith(files.ROUTES)) return await fork.handle(request).catch(failed);
+        // Loaded on demand: kubectl needs neither the advice nor the scheduler.
+        const { answerRoute } = await import("./routes.ts" as string) as RoutesModule;
+        return await answerRoute(request, this, subject).catch(failed);
       },
       isForwarded: () => false,
     };

@@ -9,6 +9,7 @@ import {
   forkNames,
   forksDirectory,
   kubeconfigPath,
+  ROUTES,
   TOKEN_PREFIX,
 } from "./fork_files.ts";
 import type { ForkInfo } from "./reports.ts";
@@ -42,7 +43,7 @@ export class RemoteFork {
       timeoutMillis: TIMEOUT_MILLIS,
     });
     try {
-      return await transport.send<T>({ method, path: `/balsa/v1/${route}`, body });
+      return await transport.send<T>({ method, path: ROUTES + route, body });
     } catch (error) {
       if (!(error instanceof ApiError) || error.code !== 503) throw error;
       const advice = "forks end with their process; balsa fork discard removes its kubeconfig";

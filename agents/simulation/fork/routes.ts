@@ -15,6 +15,7 @@ import { adviseStart } from "../advise/start.ts";
 import { diffImages, reportDiff } from "./diff.ts";
 import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
 import type { Fork } from "./fork.ts";
+import { ROUTES } from "./fork_files.ts";
 import type { Image } from "./image.ts";
 import type { ForkInfo, Report } from "./reports.ts";
 
@@ -35,8 +36,6 @@ export type Subject =
   | { readonly name: string; readonly fork: Fork }
   | { readonly name: null; readonly read: () => Promise<Fork> };
 
-const PREFIX = "/balsa/v1/";
-
 const QUESTIONS = {
   nodes: z.strictObject({ prices: z.string().nullish() }),
   start: z.strictObject({
@@ -49,10 +48,6 @@ const QUESTIONS = {
 
 export type Topic = keyof typeof QUESTIONS;
 
-export function isForkRoute(path: string): boolean {
-  return path.startsWith(PREFIX);
-}
-
 /** Errors: rejects with ApiError, StartupError. */
 export async function answerRoute(
   request: ApiRequest,
@@ -63,7 +58,7 @@ export async function answerRoute(
 }
 
 async function answer(request: ApiRequest, forks: Forks, subject: Subject): Promise<unknown> {
-  const [first, name, ...rest] = request.path.slice(PREFIX.length).split("/");
+  const [first, name, ...rest] = request.path.slice(ROUTES.length).split("/");
   const route = `${request.method} ${
     [first, ...name === undefined ? [] : ["*"], ...rest].join("/")
   }`;
@@ -71,6 +66,7 @@ async function answer(request: ApiRequest, forks: Forks, subject: Subject): Prom
   const current = () => subject.name === null ? subject.read() : Promise.resolve(subject.fork);
   switch (route) {
     case "GET forks":
+      if (subject.name !== null) await subject.fork.whenComplete();
       return { current: subject.name, forks: forks.names.map((it) => forks.info(it)) };
     case "POST forks": {
       const { name } = checked(z.strictObject({ name: z.string().nullish() }), body());

@@ -1,0 +1,100 @@
+/** Tests of a fork that opens before the pods of its original have been read. */
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { deployment, node, podsIn, podSpec, send, withFork } from "../../../tests/fork_objects.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
+import { pods } from "../../api/resources.ts";
+import { expired, notFound, serviceUnavailable } from "../../api/status.ts";
+import { settle } from "../../machine/manual_clock.ts";
+import { diffImages } from "./diff.ts";
+import { Fork } from "./fork.ts";
+import { objectsOf } from "./image.ts";
+import { toOrigin } from "./import_objects.ts";
+import { type Reader, readFirst, readRest } from "./live_source.ts";
+
+const PODS = 30;
+
+interface Opened {
+  readonly fork: Fork;
+  /** Decides about the requests for further pages. */
+  readonly pages: PromiseWithResolvers<void>;
+  /** The original's pods. */
+  readonly current: KubeObject[];
+}
+
+function withOpened(run: (opened: Opened) => Promise<void>): Promise<void> {
+  const objects = [node("a", 40), deployment("web", PODS, podSpec(1))];
+  return withFork(objects, async (original, keep) => {
+    await original.advance(5000);
+    const image = await original.image();
+    const [current, pages] = [objectsOf(image, pods), Promise.withResolvers<void>()];
+    const client = {
+      get: () => Promise.reject(notFound({ group: "", resource: "leases" }, "kube-scheduler")),
+      async list(resource: Resource, options: { limit: number; continue?: string }) {
+        if (options.continue) await pages.promise;
+        const all = resource === pods ? current : objectsOf(image, resource);
+        const from = Number(options.continue ?? 0);
+        const to = from + options.limit;
+        const more = { continue: `${to}`, remainingItemCount: all.length - to };
+        return { items: all.slice(from, to), metadata: to < all.length ? more : {} };
+      },
+    } as unknown as Reader;
+    const first = await readFirst(client, "original");
+    const origin = toOrigin(first);
+    const directory = await Deno.makeTempDir();
+    const fork = keep(new Fork(origin, origin.image, directory));
+    try {
+      await fork.open();
+      const resources = [...first.unfinished.keys()];
+      assert.deepEqual(resources, [pods]);
+      fork.complete({ resources, read: async () => toOrigin(await readRest(client, first)) });
+      await run({ fork, pages, current });
+    } finally {
+      pages.resolve();
+      await Deno.remove(directory, { recursive: true });
+    }
+  });
+}
+
+async function countOf(fork: Fork, path: string): Promise<number> {
+  const { body } = await send(fork, "GET", path);
+  assert(body.kind === "chunks");
+  return JSON.parse(Buffer.concat([...body.chunks]).toString()).items.length;
+}
+
+Deno.test("nodes are served immediately; pods, writes and copies wait for all pods", () =>
+  withOpened(async ({ fork, pages }) => {
+    const waiting = [
+      countOf(fork, "/api/v1/pods"),
+      countOf(fork, "/api/v1/namespaces/default/p%6Fds"),
+      fork.fork().then(({ start }) => objectsOf(start, pods).length),
+      send(fork, "PATCH", "/api/v1/nodes/a", { metadata: { labels: { a: "b" } } }),
+    ];
+    let isAnswered = false;
+    void Promise.race(waiting).then(() => isAnswered = true);
+    assert.equal(await countOf(fork, "/api/v1/nodes"), 1);
+    await settle();
+    assert.equal(isAnswered, false);
+    pages.resolve();
+    assert.deepEqual((await Promise.all(waiting)).slice(0, 3), [PODS, PODS, PODS]);
+    assert.equal(objectsOf(fork.origin.image, pods).length, PODS);
+    assert.deepEqual(diffImages(fork.start, await fork.image()).pods, []);
+  }));
+
+Deno.test("if the original no longer has the revision, the pods are listed again", () =>
+  withOpened(async ({ fork, pages, current }) => {
+    current.shift();
+    pages.reject(expired("too old"));
+    const names = (all: KubeObject[]) => all.map(({ metadata }) => metadata.name);
+    assert.deepEqual(names(await podsIn(fork)), names(current));
+  }));
+
+Deno.test("if the rest can't be read, everything that needs it fails with the cause", () =>
+  withOpened(async ({ fork, pages }) => {
+    pages.reject(serviceUnavailable("no response"));
+    const cause = /the fork is incomplete, because reading original failed \(no response\)/;
+    await assert.rejects(send(fork, "GET", "/api/v1/pods"), cause);
+    await assert.rejects(fork.advance(1000), cause);
+    await assert.rejects(fork.image(), cause);
+  }));
