@@ -3,6 +3,7 @@ import { basename } from "node:path";
 import type { TransportOptions } from "../client/transport/transport.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import type { ForkGateway } from "../simulation/fork/gateway.ts";
+import type { Source } from "../simulation/fork/sources.ts";
 import { FORKS } from "../ui/app/forks.ts";
 import type { LocalFeatures } from "../ui/app/local_features.ts";
 import { PortForwards } from "../ui/local/port_forwards.ts";
@@ -34,16 +35,16 @@ export function serveCluster(
 ): Promise<RunningCluster> {
   const remote = new RemoteCluster(cluster);
   const forwards = new PortForwards((path, protocol) => remote.openSocket(path, protocol));
-  const backends = [forwards, forksOf(cluster), remote];
+  const backends = [forwards, forksOf({ kind: "cluster", options: cluster }), remote];
   const subject = ["cluster", cluster.server] as const;
   const features = { canForward: true, canFork: true };
   return serve({ subject, backends, features }, port, new Progress(print));
 }
 
 /** Loads the code of forks with the first request for them. */
-function forksOf(cluster: TransportOptions): Backend {
+function forksOf(source: Source): Backend {
   let gateway: Promise<ForkGateway> | null = null;
-  const open = async () => (await import("../simulation/fork/gateway.ts")).openForkGateway(cluster);
+  const open = async () => (await import("../simulation/fork/gateway.ts")).openForkGateway(source);
   return {
     prefix: `${FORKS}/`,
     handle: async (request) => await (await (gateway ??= open())).handle(request),
@@ -65,8 +66,8 @@ export async function serveRecording(
   const { newest, oldest } = moments;
   const served = {
     subject: ["recording", `${file}, ${newest - oldest} changes`] as const,
-    backends: [new RecordedCluster(moments)],
-    features: { recording: { file: basename(file), newest, oldest } },
+    backends: [forksOf({ kind: "recording", file }), new RecordedCluster(moments)],
+    features: { canFork: true, recording: { file: basename(file), newest, oldest } },
   };
   return await serve(served, port, progress);
 }

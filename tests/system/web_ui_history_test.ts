@@ -62,17 +62,24 @@ async function explore(page: Page, waiting: number): Promise<void> {
 }
 
 systemTest(
-  "lists, heat map and explanations show each moment of a recording",
+  "lists, heat map and explanations show each moment of a recording, which can be forked",
   ["chromium", "kubectl-1.36"],
   () =>
     withCluster(HOLLOW, async (cluster) => {
       const file = join(cluster.dataDir, "monday.cbor");
       const waiting = await record(new Kubectl("kubectl-1.36", cluster), cluster.kubeconfig, file);
-      const ui = await startBalsa(["ui", "--recording", file]);
+      const way = { ...SOURCES, env: { XDG_STATE_HOME: cluster.dataDir } };
+      const ui = await startBalsa(["ui", "--recording", file], [], way);
       try {
         await withBrowser(async (page) => {
           await page.goto(linkOf(ui));
           await explore(page, waiting);
+          await page.locator("nav a::-p-text(forks)").click();
+          await press(page, "Fork the end of the recording");
+          await shows(page, /fork-1\s+of \S+monday\.cbor: 3 nodes/);
+          await page.locator("a::-p-text(Advice on nodes)").click();
+          await press(page, "Simulate");
+          await shows(page, /Nodes of \S+monday\.cbor[^]*hollow-\d/);
         });
       } finally {
         assert.equal(await ui.stop(), 0);

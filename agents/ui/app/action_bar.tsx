@@ -103,7 +103,7 @@ const SELECTING = /^(services|(deployments|(stateful|daemon|replica)sets)\.apps|
 
 /** The pages about the chosen pods, or the pods of a workload, that the user can open. */
 function linksOf(
-  { announce, at, forks, session }: Shell,
+  { announce, at, forks, local, session }: Shell,
   { resource, rows }: Pick<ActionBarProps, "resource" | "rows">,
   rules: readonly ResourceRule[],
 ): Link[] {
@@ -125,7 +125,9 @@ function linksOf(
       else location.hash = linkTo("logs", [namespace], { selector });
     }, (error) => announce(describeProblem(error)));
   const shell = () => open(`terminal.html#${new URLSearchParams({ namespace, pod: name })}`);
-  const hasStart = forks !== null && at === "" && (isPod || idOf(resource) === "jobs.batch");
+  // Forks continue from the present, or from the end of a recording.
+  const isLatest = at === String(local.recording?.newest ?? "");
+  const hasStart = forks !== null && isLatest && (isPod || idOf(resource) === "jobs.batch");
   const start = () => location.hash = linkTo("advise", ["start", resource.kind, namespace, name]);
   const all: readonly (readonly [isOffered: boolean, ...link: [string, string[], () => void]])[] = [
     [isPod && can("get", "log"), "Logs", ["l"], logsOfRows],

@@ -11,14 +11,13 @@ export function NoForks() {
   return (
     <p>
       Forks run on your machine, not in the control plane. Open this page with{" "}
-      <code>balsa ui</code>, or open the link that <code>balsa fork</code>{" "}
-      prints. For a recording, run <code>balsa fork --recording FILE</code>.
+      <code>balsa ui</code>, or open the link that <code>balsa fork</code> prints.
     </p>
   );
 }
 
 export function ForkPage() {
-  const { forks, readForks, session } = useShell();
+  const { forks, local, readForks, session } = useShell();
   const [name, setName] = useState("");
   const [problem, setProblem] = useState<string | null>(null);
   const [isBusy, setBusy] = useState(false);
@@ -52,7 +51,7 @@ export function ForkPage() {
             onInput={({ currentTarget }) => setName(currentTarget.value.trim())}
           />
           <button type="submit" class="main" disabled={isBusy}>
-            Fork {current?.name ?? "the cluster"}
+            Fork {current?.name ?? (local.recording ? "the end of the recording" : "the cluster")}
           </button>
           <a href={linkTo("advise")}>Advice on nodes, start times and changes</a>
         </form>

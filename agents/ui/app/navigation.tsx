@@ -32,7 +32,7 @@ const KEYS: readonly (readonly [keys: string, meaning: string])[] = [
 ];
 
 export function Menu({ route }: { readonly route: Route }) {
-  const { at, forks, namespace, resources } = useShell();
+  const { at, forks, local, namespace, resources } = useShell();
   const canCreate = useRules(namespace).some(({ verbs }) =>
     verbs.includes("patch") || verbs.includes("*")
   );
@@ -54,7 +54,8 @@ export function Menu({ route }: { readonly route: Route }) {
         <a class="brand" href={linkTo("overview", [], { at, namespace })}>Balsa</a>
         {PINNED.filter((id) => findResource(resources, id)).map((id) => link(id, "list", id))}
         {link("scheduler", "scheduler")}
-        {at === "" && link(forks?.current ? `fork ${forks.current}` : "forks", "forks")}
+        {(at === "" || local.recording) &&
+          link(forks?.current ? `fork ${forks.current}` : "forks", "forks")}
         {canCreate && link("create", "create")}
       </div>
       <Search route={route} />
