@@ -23,7 +23,7 @@ function matchingPods(
 ): PodCounter | null {
   if (selector === null || selector.length === 0) return null;
   let query = queries.get(selector);
-  if (query?.namespaces![0] !== namespace) {
+  if (query === undefined || query.namespaces![0] !== namespace) {
     const fields = { namespaces: [namespace], selectors: [selector], skipTerminating: true };
     queries.set(selector, query = { ...fields, key: JSON.stringify(fields) });
   }
