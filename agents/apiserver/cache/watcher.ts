@@ -220,7 +220,8 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
     const waiter = this.#waiter!;
     this.#waiter = null;
     // Delayed by a microtask, so that all events of one store batch are delivered together.
-    queueMicrotask(() => {
+    // A `Promise` is cheaper than `queueMicrotask`.
+    void Promise.resolve().then(() => {
       if (this.#pending.length === 0) {
         waiter(DONE);
         return;
