@@ -5,7 +5,6 @@
  */
 import { closest, type Flag, type FlagSections, flagsOf } from "../../store/flags/flag_table.ts";
 import { path } from "../../store/flags/flag_types.ts";
-import { parseConfigText } from "../api/text/config_text.ts";
 import { fileProblem, nullIfMissing, readTextFile, TextFileError } from "../machine/text_file.ts";
 
 // deno-fmt-ignore
@@ -44,6 +43,10 @@ export async function readConfiguration(
     return [];
   });
   for (const source of file ? [file, ...others] : []) {
+    // Loaded on demand: the YAML library takes longer to load than most commands.
+    const { parseConfigText }: typeof import("../api/text/config_text.ts") = await import(
+      "../api/text/config_text.ts" as string
+    );
     try {
       const document = parseConfigText(await readTextFile(source), { isOptional: true });
       const found = readDocument(document, flags);
