@@ -97,11 +97,13 @@ interface AskOptions {
   readonly method?: string;
   readonly body?: unknown;
   readonly type?: string;
+  /** Absent = a new connection. */
+  readonly client?: Deno.HttpClient;
 }
 
 /** One request outside the measured load. Errors: rejects unless the answer is 2xx. */
 async function ask(side: Side, path: string, options: AskOptions = {}): Promise<Uint8Array> {
-  const client = Deno.createHttpClient({ caCerts: [side.ca] });
+  const client = options.client ?? Deno.createHttpClient({ caCerts: [side.ca] });
   try {
     const init = {
       client,
@@ -119,7 +121,7 @@ async function ask(side: Side, path: string, options: AskOptions = {}): Promise<
     }
     return bytes;
   } finally {
-    client.close();
+    if (options.client === undefined) client.close();
   }
 }
 
@@ -284,9 +286,10 @@ async function writeFor(
   const millis: number[] = [];
   let bytes = 0;
   const turn = async (writer: number) => {
+    using client = Deno.createHttpClient({ caCerts: [side.ca] });
     for (let i = 0; performance.now() < until; i++) {
       const asked = performance.now();
-      const options = { method: "PATCH", body: configMap(writer, i), type: MERGE };
+      const options = { method: "PATCH", body: configMap(writer, i), type: MERGE, client };
       bytes += (await ask(side, `${MAPS}/watched-${writer}`, options)).length;
       millis.push(performance.now() - asked);
     }
