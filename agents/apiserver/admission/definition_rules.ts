@@ -7,10 +7,7 @@ import { namePlacesOnce } from "../../api/kinds/extensions/shared_places.ts";
 import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom_resource_definition.ts";
 import { faultyPlaces } from "../../api/kinds/extensions/structural_schema.ts";
 import type { FieldError } from "../../api/resource.ts";
-import { customResourceDefinitions } from "../../api/resources.ts";
-import { invalid } from "../../api/status.ts";
 import { maxCostOf } from "../../cel/mod.ts";
-import type { AdmissionPlugin } from "./admission.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 import { copyJson, equalJson } from "../../api/json_values.ts";
 import { TimeSlice } from "../time_slice.ts";
@@ -30,19 +27,6 @@ import { validateValue } from "../custom/schema/validate.ts";
 /** Maximum estimated cost of one rule, and of all rules of a schema. */
 const RULE_LIMIT = 10_000_000;
 const SCHEMA_LIMIT = 100_000_000;
-
-export const definitionRules: AdmissionPlugin = {
-  name: "CustomResourceDefinitionRules",
-  validate(request) {
-    const { resource, subresource, operation } = request;
-    const isWrite = operation === "CREATE" || operation === "UPDATE";
-    const isDefinition = resource === customResourceDefinitions && subresource === "";
-    if (!isWrite || !isDefinition) return undefined;
-    return definitionErrors(request, []).then((errors) => {
-      if (errors.length > 0) throw invalid(resource, request.name, errors);
-    });
-  },
-};
 
 /**
  * Checks the schemas in time slices: hundreds of rules take longer than one turn.

@@ -17,25 +17,16 @@ import type {
   DeviceRequestAllocationResult,
   ResourceClaimStatus,
 } from "../../../api/schema/generated/resource_v1.ts";
-import { accessForbidden, invalid } from "../../../api/status.ts";
+import { accessForbidden } from "../../../api/status.ts";
 import type { Authorizer } from "../../auth/authorize.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import { cacheOf, keyOf } from "../../cache/lookup.ts";
-import type { AdmissionPlugin } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
 const ADMIN_LABEL = "resource.kubernetes.io/admin-access";
 const NODE_NAME = "authentication.kubernetes.io/node-name";
 const VERBS = ["update", "patch"];
-
-export const deviceAccessCheck: AdmissionPlugin = {
-  name: "DeviceAccessCheck",
-  validate(request, deps) {
-    const errors = request.object === null ? [] : deviceAccessErrors(request, deps);
-    if (errors.length > 0) throw invalid(request.resource, request.name, errors);
-  },
-};
 
 export function deviceAccessErrors(
   request: AdmissionRequest,

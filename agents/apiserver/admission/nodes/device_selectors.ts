@@ -11,20 +11,10 @@ import type {
   DeviceSelector,
   ResourceClaimSpec,
 } from "../../../api/schema/generated/resource_v1.ts";
-import { invalid } from "../../../api/status.ts";
 import { compileDeviceSelector } from "../../../cel/device.ts";
-import type { AdmissionPlugin } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
 type Placed = readonly [path: string, source: string];
-
-export const deviceSelectorCheck: AdmissionPlugin = {
-  name: "DeviceSelectorCheck",
-  validate(request) {
-    const errors = request.object === null ? [] : deviceSelectorErrors(request, []);
-    if (errors.length > 0) throw invalid(request.resource, request.name, errors);
-  },
-};
 
 /** @param found the errors of the kind's rules; selectors that they reject are skipped */
 export function deviceSelectorErrors(

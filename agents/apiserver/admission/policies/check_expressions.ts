@@ -11,8 +11,6 @@ import {
   validatingAdmissionPolicies,
   validatingWebhookConfigurations,
 } from "../../../api/resources.ts";
-import { invalid } from "../../../api/status.ts";
-import type { AdmissionPlugin } from "../admission.ts";
 import { compileConditions } from "../../expressions/conditions.ts";
 import { compileProblem, type Expression } from "../../expressions/expression.ts";
 import { CONDITION_NAMES } from "../webhooks/hooks.ts";
@@ -21,15 +19,6 @@ import { compileMutating } from "./mutate.ts";
 import type { PolicyBase } from "./policy.ts";
 
 type Placed = readonly [string, Expression];
-
-export const expressionCheck: AdmissionPlugin = {
-  name: "ExpressionCheck",
-  validate({ resource, object, old, subresource, name }) {
-    if (object === null || subresource !== "" || resource.group !== GROUP) return;
-    const errors = expressionErrors(resource, object, old, []);
-    if (errors.length > 0) throw invalid(resource, name, errors);
-  },
-};
 
 /** @param found the errors of the kind's rules; an expression that they reject is not reported again */
 export function expressionErrors(
@@ -53,8 +42,6 @@ export function expressionErrors(
     return [{ type: "invalid", path, value: expression.source, detail: problem }];
   });
 }
-
-const GROUP = "admissionregistration.k8s.io";
 
 const PLACES = new Map([
   [validatingAdmissionPolicies, validationsOf],
