@@ -82,13 +82,16 @@ export class LocalStore implements Store {
   }
 
   watch(request: WatchRequest, onNotice: (notice: WatchNotice) => void): WatchHandle {
-    const watcher = this.#member.machine.watch(request, onNotice, this.#caller());
+    const watcher = this.#member.machine.watch(
+      request,
+      (notice) => onNotice(notice),
+      this.#caller(),
+    );
     if ("kind" in watcher) {
       const reason = watcher.kind === "invalidRequest" ? watcher.detail : watcher.kind;
       onNotice({ kind: "cancelled", reason });
       return { requestProgress: () => {}, cancel: () => {} };
     }
-    if (!watcher.synced) this.#member.scheduleWork();
     return {
       requestProgress: () => watcher.requestProgress(),
       cancel: () => watcher.cancel(),

@@ -92,6 +92,7 @@ export class Member {
     this.id = started.identity.memberId;
     this.clusterId = started.identity.clusterId;
     this.machine = parts.machine;
+    this.machine.watches.onLagging = () => this.#wake();
     this.config = config;
     this.#timer = parts.timer;
     this.#log = parts.log;
@@ -333,7 +334,7 @@ export class Member {
     return bytes ? decodeObject(bytes) : null;
   }
 
-  /** Wakes the loop for background work: a watcher lags, or history can be reclaimed. */
+  /** Wakes the loop for background work: history can be reclaimed. */
   scheduleWork(): void {
     this.#compacting = true;
     this.#wake();

@@ -120,21 +120,8 @@ export class FakeMember implements MemberApi {
   }
 
   watch: MemberApi["watch"] = (request, caller, onNotice) => {
-    const watcher = this.machine.watch(request, onNotice, caller ?? undefined);
-    this.#later(() => {});
-    if ("kind" in watcher) return watcher;
-    const caughtUp = (act: () => void) => () => {
-      act();
-      this.#later(() => {});
-    };
-    return {
-      requestProgress: caughtUp(() => watcher.requestProgress()),
-      get synced() {
-        return watcher.synced;
-      },
-      resume: caughtUp(() => watcher.resume()),
-      cancel: () => watcher.cancel(),
-    };
+    this.machine.watches.onLagging = () => this.#later(() => {});
+    return this.machine.watch(request, onNotice, caller ?? undefined);
   };
 
   leaseKeepAlive: MemberApi["leaseKeepAlive"] = (id, done) => {

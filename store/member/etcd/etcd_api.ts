@@ -143,26 +143,8 @@ export class EtcdApi implements MemberApi {
     this.#member.readIndex(done);
   }
 
-  watch: MemberApi["watch"] = (request, caller, onNotice) => {
-    const watcher = this.#member.machine.watch(request, onNotice, caller ?? undefined);
-    if ("kind" in watcher) return watcher;
-    const member = this.#member;
-    if (!watcher.synced) member.scheduleWork();
-    return {
-      requestProgress() {
-        watcher.requestProgress();
-        member.scheduleWork();
-      },
-      get synced() {
-        return watcher.synced;
-      },
-      resume() {
-        watcher.resume();
-        member.scheduleWork();
-      },
-      cancel: () => watcher.cancel(),
-    };
-  };
+  watch: MemberApi["watch"] = (request, caller, onNotice) =>
+    this.#member.machine.watch(request, onNotice, caller ?? undefined);
 
   /** As in etcd, a client that knows a lease may renew it. */
   leaseKeepAlive: MemberApi["leaseKeepAlive"] = (id, done) => {

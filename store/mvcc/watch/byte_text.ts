@@ -7,10 +7,10 @@
 const CHUNK = 8192;
 
 export function textOf(bytes: Uint8Array): string {
-  if (bytes.length <= CHUNK) return String.fromCharCode(...bytes);
+  if (bytes.length <= CHUNK) return Reflect.apply(String.fromCharCode, null, bytes);
   const parts: string[] = [];
   for (let at = 0; at < bytes.length; at += CHUNK) {
-    parts.push(String.fromCharCode(...bytes.subarray(at, at + CHUNK)));
+    parts.push(textOf(bytes.subarray(at, at + CHUNK)));
   }
   return parts.join("");
 }

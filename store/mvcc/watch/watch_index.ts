@@ -41,17 +41,17 @@ export function watchRangeOf(request: WatchRequest): WatchRange {
 }
 
 /** Watchers of the same range and options, which share each notice. */
-export class WatchGroup<W extends object> implements WatchRange, EventOptions {
+export class WatchGroup<W extends object> extends SmallSet<W> implements WatchRange, EventOptions {
   readonly key: string;
   readonly end: string | undefined;
   readonly flags: number;
-  readonly watchers = new SmallSet<W>();
   /** Versions matched in the step under way. */
   matched: number[] = NOTHING;
   /** Another group of a single key with the same hash. */
   next: WatchGroup<W> | undefined = undefined;
 
   constructor({ key, end, flags }: WatchRange) {
+    super();
     this.key = key;
     this.end = end;
     this.flags = flags;
@@ -87,15 +87,25 @@ export class WatchIndex<W extends object> {
   #fresh: WatchGroup<W>[] = [];
   /** Groups in `#sorted` without watchers. */
   #stale = 0;
+  #size = 0;
 
-  get isEmpty(): boolean {
-    return this.#points.size === 0 && this.#ranges.size === 0;
+  /** Number of watchers. */
+  get size(): number {
+    return this.#size;
+  }
+
+  *watchers(): Generator<W> {
+    for (const group of this.#ranges.values()) yield* group;
+    for (const first of this.#points.values()) {
+      for (let group: WatchGroup<W> | undefined = first; group; group = group.next) yield* group;
+    }
   }
 
   /** @returns the watcher's group, which has the same range */
   add(range: WatchRange, watcher: W): WatchRange {
     const group = this.#find(range) ?? this.#start(range);
-    group.watchers.add(watcher);
+    group.add(watcher);
+    this.#size++;
     return group;
   }
 
@@ -123,7 +133,9 @@ export class WatchIndex<W extends object> {
 
   remove(range: WatchRange, watcher: W): void {
     const group = this.#find(range);
-    if (!group?.watchers.delete(watcher) || group.watchers.size > 0) return;
+    if (!group?.delete(watcher)) return;
+    this.#size--;
+    if (group.size > 0) return;
     if (group.end === "") return this.#removePoint(group);
     this.#ranges.delete(nameOf(group));
     const fresh = this.#fresh.indexOf(group);
@@ -173,13 +185,13 @@ export class WatchIndex<W extends object> {
       this.#search(low, middle, key, version, touched);
       const group = this.#sorted[middle];
       if (compareText(group.key, key) > 0) return;
-      if (group.watchers.size > 0 && group.endsAfter(key)) touch(group, version, touched);
+      if (group.size > 0 && group.endsAfter(key)) touch(group, version, touched);
       low = middle + 1;
     }
   }
 
   #rebuild(): void {
-    this.#sorted = [...this.#sorted.filter((group) => group.watchers.size > 0), ...this.#fresh]
+    this.#sorted = [...this.#sorted.filter((group) => group.size > 0), ...this.#fresh]
       .sort((a, b) => a.key < b.key ? -1 : a.key > b.key ? 1 : 0);
     this.#fresh = [];
     this.#stale = 0;
@@ -199,10 +211,14 @@ export class WatchIndex<W extends object> {
   }
 }
 
+/** Keys are hashed here, as a buffer for each would cost more than the rest of a watch. */
+const scratch = new Uint8Array(1024);
+
 /** A signed integer: V8 stores others on the heap. */
 function hashOf(key: string): number {
-  const bytes = Uint8Array.from(key, (character) => character.charCodeAt(0));
-  return hashKey(bytes, 0, bytes.length) | 0;
+  const bytes = key.length <= scratch.length ? scratch : new Uint8Array(key.length);
+  for (let at = 0; at < key.length; at++) bytes[at] = key.charCodeAt(at);
+  return hashKey(bytes, 0, key.length) | 0;
 }
 
 /** @returns text equal for ranges that can share a group */
