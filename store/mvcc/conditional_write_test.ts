@@ -15,6 +15,10 @@ interface Step {
   readonly lease: bigint;
   /** True if the revision expected is the key's. */
   readonly isRight: boolean;
+  readonly result: "equal" | "notEqual" | "greater" | "less";
+  /** Of the compared revision from the key's, if it is not right. */
+  readonly offset: number;
+  readonly readsOnFailure: boolean;
   readonly action: "txn" | "deletingTxn" | "put" | "delete" | "grant" | "revoke" | "full" | "roomy";
 }
 
@@ -24,6 +28,9 @@ const STEP: fc.Arbitrary<Step> = fc.record({
   value: fc.constantFrom("", "x", "longer value"),
   lease: fc.constantFrom(0n, 0n, 7n, -9n),
   isRight: fc.boolean(),
+  result: fc.constantFrom("equal", "equal", "notEqual", "greater", "less"),
+  offset: fc.constantFrom(-1, 1),
+  readsOnFailure: fc.boolean(),
   action: fc.constantFrom(
     ...([
       "txn",
@@ -50,7 +57,7 @@ function encode(request: TxnRequest, isLong: boolean): Uint8Array {
 }
 
 function requestOf(drive: Drive, step: Step): TxnRequest {
-  const { isRight, otherKey, value, lease } = step;
+  const { isRight, otherKey, value, lease, result, offset } = step;
   const key = bytes(step.key);
   const kv = drive.machine.state.kv;
   const id = kv.find(key);
@@ -59,13 +66,13 @@ function requestOf(drive: Drive, step: Step): TxnRequest {
   const changed = otherKey ? bytes(step.key + "2") : key;
   return {
     kind: "txn",
-    compare: [{ key, target: "mod", result: "equal", value: isRight ? revision : revision + 1 }],
+    compare: [{ key, target: "mod", result, value: isRight ? revision : revision + offset }],
     success: [
       step.action === "deletingTxn"
         ? { kind: "deleteRange", key: changed }
         : { kind: "put", key: changed, value: bytes(value), lease },
     ],
-    failure: [],
+    failure: step.readsOnFailure ? [{ kind: "range", key }] : [],
   };
 }
 
@@ -117,10 +124,11 @@ Deno.test("one compare of a key's revision and one write of it are read the shor
   assert.equal(reads(plain), "put");
   assert.equal(reads({ ...plain, success: [{ ...put, lease: 3n }] }), "put");
   assert.equal(reads({ ...plain, success: [deletion] }), "delete");
+  assert.equal(reads({ ...plain, compare: [{ ...compare, result: "greater" }] }), "put");
+  assert.equal(reads({ ...plain, failure: [{ kind: "range", key }] }), "put");
   const others: Partial<TxnRequest>[] = [
     { compare: [] },
     { compare: [compare, compare] },
-    { compare: [{ ...compare, result: "greater" }] },
     { compare: [{ ...compare, target: "version" }] },
     { compare: [{ ...compare, rangeEnd: bytes("l") }] },
     { compare: [{ ...compare, key: bytes("kez") }] },
@@ -133,6 +141,9 @@ Deno.test("one compare of a key's revision and one write of it are read the shor
     { success: [{ ...deletion, key: bytes("kez") }] },
     { success: [{ kind: "range", key }] },
     { failure: [put] },
+    { failure: [{ kind: "range", key: bytes("") }] },
+    { failure: [{ kind: "range", key, rangeEnd: bytes("l") }] },
+    { failure: [{ kind: "range", key }, { kind: "range", key }] },
   ];
   for (const other of others) assert.equal(reads({ ...plain, ...other }), undefined);
   const body = encode(plain, false);

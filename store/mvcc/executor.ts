@@ -3,7 +3,7 @@
  * Source: etcd's apply: compare, then check the chosen branch, then execute it.
  */
 import type { LeaseTable } from "./lease/lease_table.ts";
-import { compareBytes, type Kv } from "./storage/kv.ts";
+import { compareBytes, type Kv, type RevisionCheck } from "./storage/kv.ts";
 import { existingKeys, selectRange } from "./storage/range.ts";
 import { type PutSource, RecordFields } from "./storage/record.ts";
 import { EMPTY_BYTES } from "./proto.ts";
@@ -58,12 +58,12 @@ export class Executor {
 
   /**
    * The transaction that puts a key if it is at a revision; as `txn`, without its objects.
-   * @param lease that exists, or 0n. @param expected 0: the key must not exist
+   * @param lease that exists, or 0n
    */
-  putIf(source: PutSource, lease: bigint, expected: number): TxnResponse {
+  putIf(source: PutSource, lease: bigint, check: RevisionCheck): TxnResponse {
     const kv = this.#kv;
     kv.begin();
-    const previous = kv.putIf(source, lease, expected);
+    const previous = kv.putIf(source, lease, check);
     if (previous >= 0 && this.#leases.size > 0) {
       const had = previous === 0 ? 0n : kv.history.read(previous, this.#fields).lease;
       if (had !== lease) this.#leases.move(kv.versions.keyOf(kv.changes[0]), had, lease);
@@ -80,12 +80,12 @@ export class Executor {
   }
 
   /** As `putIf`, for the transaction that deletes the key. */
-  deleteIf({ keyBytes, keyStart, keyEnd }: PutSource, expected: number): TxnResponse {
+  deleteIf({ keyBytes, keyStart, keyEnd }: PutSource, check: RevisionCheck): TxnResponse {
     const kv = this.#kv;
     kv.begin();
     const version = kv.newestOf(keyBytes, keyStart, keyEnd);
     const exists = version !== 0 && !kv.versions.isTombstone(version);
-    const succeeded = (exists ? kv.versions.revisionOf(version) : 0) === expected;
+    const succeeded = check.holds(exists ? kv.versions.revisionOf(version) : 0);
     if (succeeded && exists) this.#delete(kv.versions.keyOf(version));
     kv.commit();
     const { revision } = kv;

@@ -184,10 +184,13 @@ export class StateMachine {
     const conditional = this.#conditional;
     const action = auth.enabled ? undefined : conditional.read(bytes, start, end);
     if (action === undefined) return undefined;
-    const { put, modRevision } = conditional;
-    if (action === "delete") return alarms.checkData() ?? this.#executor.deleteIf(put, modRevision);
+    const { put } = conditional;
     if (put.lease !== 0n && !leases.has(put.lease)) return undefined;
-    return alarms.checkGrowth() ?? this.#executor.putIf(put, put.lease, modRevision);
+    const outcome = action === "delete"
+      ? alarms.checkData() ?? this.#executor.deleteIf(put, conditional)
+      : alarms.checkGrowth() ?? this.#executor.putIf(put, put.lease, conditional);
+    const hasFailed = outcome.kind === "txn" && !outcome.succeeded;
+    return hasFailed && conditional.readsOnFailure ? undefined : outcome;
   }
 
   #applyOther(kind: number, body: Uint8Array, identity: Identity | undefined): ApplyOutcome {

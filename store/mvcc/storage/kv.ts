@@ -21,6 +21,11 @@ import { VersionTable } from "./version_table.ts";
 
 const DEFAULT_SEGMENT_BYTES = 4 << 20;
 
+export interface RevisionCheck {
+  /** @param modRevision of a key; 0 if it does not exist */
+  holds(modRevision: number): boolean;
+}
+
 export class Kv {
   readonly keys: KeyTable;
   readonly order: KeyOrder;
@@ -95,17 +100,16 @@ export class Kv {
   }
 
   /**
-   * As `put`, if the key's newest revision is the one expected.
-   * @param expected 0: the key must not exist
-   * @returns the version that existed before, or 0; -1 when the key is at another revision
+   * As `put`, if the key's newest revision passes a check.
+   * @returns the version that existed before, or 0; -1 if the check fails
    */
-  putIf(source: PutSource, lease: bigint, expected: number): number {
+  putIf(source: PutSource, lease: bigint, check: RevisionCheck): number {
     const { keyBytes, keyStart, keyEnd } = source;
     const hash = hashKey(keyBytes, keyStart, keyEnd);
     const id = this.keys.find(keyBytes, keyStart, keyEnd, hash);
     const found = id < 0 ? 0 : this.visible(id, Infinity);
     const revision = found === 0 ? 0 : this.versions.revisionOf(found);
-    return revision === expected ? this.#write(source, lease, hash, id) : -1;
+    return check.holds(revision) ? this.#write(source, lease, hash, id) : -1;
   }
 
   /** @param found id of the key, -1 for a new one */

@@ -89,7 +89,7 @@ export class ServiceContext {
   }
 
   /** A method that goes through the log with the bytes as they came. */
-  command(kind: WireCommand): Method {
+  command(kind: WireCommand): Extract<Method, { readonly kind: "unary" }> {
     return {
       kind: "unary",
       run: (message, call) => {

@@ -3,6 +3,7 @@
  * that writes nothing, or a request that is wrong whatever the data.
  * Source: etcdserverpb.KV.
  */
+import { ConditionalWriteReader } from "../../mvcc/conditional_write_reader.ts";
 import { checkTxn, isWrite, someOp } from "../../mvcc/request_check.ts";
 import { decodeTxn } from "../../mvcc/request_codec.ts";
 import type { RequestOp, TxnRequest } from "../../mvcc/types.ts";
@@ -15,12 +16,21 @@ import { openRangeStream } from "./range_stream.ts";
 /** @returns the service's methods by path */
 export function kvMethods(context: ServiceContext): [string, Method][] {
   const service = "/etcdserverpb.KV/";
+  const conditional = new ConditionalWriteReader();
+  const write = context.command("txn");
   return [
     [`${service}Range`, { kind: "unary", run: (message, call) => range(context, message, call) }],
     [`${service}RangeStream`, { kind: "stream", open: (call) => openRangeStream(context, call) }],
     [`${service}Put`, context.command("put")],
     [`${service}DeleteRange`, context.command("deleteRange")],
-    [`${service}Txn`, { kind: "unary", run: (message, call) => txn(context, message, call) }],
+    [`${service}Txn`, {
+      kind: "unary",
+      run(message, call) {
+        const isConditional = conditional.read(message, 0, message.length) !== undefined;
+        if (isConditional) write.run(message, call);
+        else txn(context, message, call);
+      },
+    }],
     [`${service}Compact`, context.command("compaction")],
   ];
 }
