@@ -127,11 +127,13 @@ export class StateMachine {
   /** Applies one encoded command (`command.ts`). Never throws on any bytes. */
   apply(command: Uint8Array): ApplyOutcome {
     this.#command.parse(command, 0, command.length);
-    return this.#apply(command, command.length);
+    const outcome = this.#apply(command, command.length);
+    this.#hub.publish();
+    return outcome;
   }
 
   /**
-   * Applies the commands of one log entry, in order.
+   * Applies the commands of one log entry, in order, and then notifies watchers.
    * @returns a failure when the framing is broken; commands before the break are applied.
    */
   applyBatch(batch: Uint8Array, onOutcome: OutcomeListener): StoreFailure | undefined {
@@ -142,6 +144,7 @@ export class StateMachine {
       const { requestId } = command;
       onOutcome(requestId, this.#apply(batch, reader.end));
     }
+    this.#hub.publish();
     return reader.failed ? malformed("batch") : undefined;
   }
 
@@ -152,11 +155,13 @@ export class StateMachine {
     const { kv } = this.#state;
     kv.clearChanges();
     const { kind, bodyStart, identity } = command;
+    // Events keep the previous values that they had before the compaction.
+    if (kind === COMMAND.compaction) this.#hub.publish();
     const outcome = kind === COMMAND.put
       ? this.#applyPut(bytes, bodyStart, end, identity)
       : (kind === COMMAND.txn ? this.#applyConditional(bytes, bodyStart, end) : undefined) ??
         this.#applyOther(kind, bytes.subarray(bodyStart, end), identity);
-    if (kv.changes.length > 0) this.#hub.publish();
+    if (kv.changes.length > 0) this.#hub.collect();
     return outcome;
   }
 

@@ -69,12 +69,18 @@ export class WatchGroup<W extends object> extends SmallSet<W> implements WatchRa
     return (this.flags & NO_DELETE) !== 0;
   }
 
+  takeMatched(): number[] {
+    const { matched } = this;
+    this.matched = NOTHING;
+    return matched;
+  }
+
   endsAfter(key: Uint8Array): boolean {
     return this.end === undefined || compareText(this.end, key) > 0;
   }
 }
 
-/** Of groups without a match so far; never changed. */
+/** Of groups without a match; never changed. */
 const NOTHING: number[] = [];
 
 export class WatchIndex<W extends object> {
@@ -231,9 +237,9 @@ function touch<W extends object>(
   version: number,
   touched: WatchGroup<W>[],
 ): void {
-  if (group.matched.length === 0) touched.push(group);
-  if (group.matched === NOTHING) group.matched = [version];
-  else group.matched.push(version);
+  if (group.matched !== NOTHING) return void group.matched.push(version);
+  group.matched = [version];
+  touched.push(group);
 }
 
 function endsLater<W extends object>(a: WatchGroup<W>, b: WatchGroup<W>): boolean {
