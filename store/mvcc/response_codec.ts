@@ -4,7 +4,8 @@
  * header, and a nested transaction's header is empty, as etcd answers.
  */
 import type { HeaderFields } from "./api.ts";
-import { EMPTY_BYTES, ProtoWriter } from "./proto.ts";
+import { ProtoWriter } from "./proto.ts";
+import { copyBytes } from "./storage/arena.ts";
 import type { Kv } from "./storage/kv.ts";
 import type { RangeSelection } from "./storage/range.ts";
 import { RecordFields } from "./storage/record.ts";
@@ -13,38 +14,38 @@ import type { KeyValue, ResponseOp } from "./types.ts";
 /** Encodes response headers; the parts that rarely change are kept as bytes. */
 export class HeaderEncoder {
   #fields: HeaderFields | undefined;
-  #revision = 0;
-  readonly #before = new ProtoWriter(32);
-  readonly #after = new ProtoWriter(16);
-  readonly #whole = new ProtoWriter(64);
-  #bytes: Uint8Array = EMPTY_BYTES;
+  #revision = -1;
+  /** The header as field 1; it is shorter than 128 bytes, so its length takes one byte. */
+  readonly #header = new ProtoWriter(64);
+  /** Where the revision begins, after the IDs. */
+  #revisionAt = 0;
 
   /** Appends ResponseHeader as field 1. @param revision of the store. */
   encode(writer: ProtoWriter, fields: HeaderFields, revision: number): void {
-    if (this.#fields !== fields || this.#revision !== revision) this.#renew(fields, revision);
-    writer.raw(this.#bytes);
-  }
-
-  #renew(fields: HeaderFields, revision: number): void {
+    const header = this.#header;
     if (this.#fields !== fields) this.#prepare(fields);
-    const whole = this.#whole;
-    whole.reset();
-    const start = whole.beginMessage(1);
-    whole.raw(this.#before.view());
-    whole.int64Field(3, revision);
-    whole.raw(this.#after.view());
-    whole.endMessage(start);
-    this.#bytes = whole.view();
-    this.#revision = revision;
+    if (this.#revision !== revision) {
+      this.#revision = revision;
+      header.length = this.#revisionAt;
+      header.int64Field(3, revision);
+      header.int64Field(4, fields.raftTerm);
+      header.bytes[1] = header.length - 2;
+    }
+    const { bytes, length } = header;
+    writer.reserve(length);
+    copyBytes(bytes, 0, length, writer.bytes, writer.length);
+    writer.length += length;
   }
 
   #prepare(fields: HeaderFields): void {
+    const header = this.#header;
+    header.reset();
+    header.beginMessage(1);
+    header.bigField(1, fields.clusterId);
+    header.bigField(2, fields.memberId);
+    this.#revisionAt = header.length;
     this.#fields = fields;
-    this.#before.reset();
-    this.#before.bigField(1, fields.clusterId);
-    this.#before.bigField(2, fields.memberId);
-    this.#after.reset();
-    this.#after.int64Field(4, fields.raftTerm);
+    this.#revision = -1;
   }
 }
 

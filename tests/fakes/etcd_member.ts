@@ -94,6 +94,10 @@ export class FakeMember implements MemberApi {
     });
   }
 
+  readPoint(): boolean {
+    return false;
+  }
+
   range: MemberApi["range"] = (bytes, caller, done) => {
     const request = decodeRange(bytes.slice());
     this.#later(() => {

@@ -5,6 +5,7 @@
 import { BoltExport } from "../../bolt/export.ts";
 import { COMMAND } from "../../mvcc/command.ts";
 import type { AlarmMember, Identity } from "../../mvcc/outcome.ts";
+import { finishLastPart, PART_BYTES, takePart } from "../../mvcc/part_pool.ts";
 import { ProtoWriter } from "../../mvcc/proto.ts";
 import { decodeRange } from "../../mvcc/request_codec.ts";
 import { HeaderEncoder } from "../../mvcc/response_codec.ts";
@@ -35,7 +36,6 @@ import { Tokens } from "./tokens.ts";
 export const ETCD_VERSION = "3.7.0";
 /** A longer list is encoded in parts, one a turn: about 1 ms. */
 const SHORT_LIST_KEYS = 1_000;
-const LIST_PART_BYTES = 512 * 1024;
 /** Keys between two checks of a part's size. */
 const LIST_STEP_KEYS = 128;
 /** Records of a hash between two checks of the clock: about 0.2 ms. */
@@ -82,6 +82,8 @@ export class EtcdApi implements MemberApi {
   }
 
   get isLearner(): boolean {
+    // Read for each request; a leader is a voter.
+    if (this.#member.raft.role === "leader") return false;
     return this.#member.membership.get(this.memberId)?.isLearner === true;
   }
 
@@ -102,9 +104,15 @@ export class EtcdApi implements MemberApi {
     );
   };
 
+  readPoint(bytes: Uint8Array, writer: ProtoWriter): boolean {
+    const isRead = this.#member.canReadNow &&
+      this.#member.machine.encodePointInto(writer, bytes, this.#currentHeader());
+    if (isRead) this.#durations.ranges.observe(0);
+    return isRead;
+  }
+
   range: MemberApi["range"] = (bytes, caller, respond) => {
     const isNow = this.#member.canReadNow;
-    if (isNow && this.#answerPoint(bytes, respond)) return this.#durations.ranges.observe(0);
     const done = this.#durations.timed("range", respond);
     // The bytes are a view of the read buffer, and a read index takes a while.
     const request = decodeRange(isNow ? bytes : bytes.slice());
@@ -313,15 +321,6 @@ export class EtcdApi implements MemberApi {
     return this.#header;
   }
 
-  /** @returns false for a request that `#answerRange` has to answer */
-  #answerPoint(bytes: Uint8Array, done: RangeDone): boolean {
-    const writer = this.#writer;
-    writer.reset();
-    const found = this.#member.machine.encodePointInto(writer, bytes, this.#currentHeader());
-    if (found) this.#finishRange(done);
-    return found;
-  }
-
   #answerRange(request: RangeRequest, caller: Identity | null, done: RangeDone): void {
     const { machine } = this.#member;
     const isLong = request.rangeEnd !== undefined && request.rangeEnd.length > 0 &&
@@ -334,13 +333,7 @@ export class EtcdApi implements MemberApi {
     writer.reset();
     const header = this.#currentHeader();
     const failure = machine.encodeRangeInto(writer, request, header, caller ?? undefined);
-    if (failure !== undefined) done(failure);
-    else this.#finishRange(done);
-  }
-
-  #finishRange(done: RangeDone): void {
-    const writer = this.#writer;
-    done(writer.view());
+    done(failure ?? writer.view());
     if (writer.bytes.length > KEPT_WRITER_BYTES) this.#writer = new ProtoWriter(16 * 1024);
   }
 
@@ -348,12 +341,11 @@ export class EtcdApi implements MemberApi {
   #answerLong(cursor: RangeCursor, done: RangeDone): void {
     const parts: Uint8Array[] = [];
     const step = () => {
-      // A little more than the part itself: the last key goes beyond it.
-      const writer = new ProtoWriter(LIST_PART_BYTES + LIST_PART_BYTES / 8);
+      const writer = takePart();
       if (parts.length === 0) {
         this.#headers.encode(writer, this.#currentHeader(), cursor.revision);
       }
-      while (!cursor.done && writer.length < LIST_PART_BYTES) {
+      while (!cursor.done && writer.length < PART_BYTES) {
         cursor.encodeInto(writer, LIST_STEP_KEYS);
       }
       if (!cursor.done && !this.#member.stopped) {
@@ -366,7 +358,7 @@ export class EtcdApi implements MemberApi {
       writer.int64Field(4, cursor.count);
       cursor.close();
       // What is left of the last buffer is not kept while the client reads.
-      parts.push(writer.finish());
+      parts.push(finishLastPart(writer));
       done(stopped ? { kind: "stopped" } : parts);
     };
     step();

@@ -11,6 +11,9 @@ type RequestType = WireCommand | "range" | "readonlyTxn";
 
 export class RequestDurations {
   readonly #timer: Timer;
+  /** Milliseconds; -1 after the code that read it has run to its end. */
+  #nowMillis = -1;
+  readonly #forgetNow = () => void (this.#nowMillis = -1);
   readonly #succeeded = new Map<RequestType, DurationHistogram>();
   readonly #failed = new Map<RequestType, DurationHistogram>();
   /** A read of one key from memory counts as 0 s: reading the clock would be much of its cost. */
@@ -22,13 +25,22 @@ export class RequestDurations {
 
   /** @returns `done`, which also records the time from now until it is called */
   timed<T extends object>(type: RequestType, done: (result: T) => void): (result: T) => void {
-    const startMillis = this.#timer.now();
+    const startMillis = this.#now();
     return (result) => {
       const isFailed = "kind" in result && isMemberFailure(result as { kind: string });
       histogramOf(isFailed ? this.#failed : this.#succeeded, type)
-        .observe((this.#timer.now() - startMillis) / 1000);
+        .observe((this.#now() - startMillis) / 1000);
       done(result);
     };
+  }
+
+  /** The requests of one read share a start, and the responses of one batch share an end. */
+  #now(): number {
+    if (this.#nowMillis < 0) {
+      this.#nowMillis = this.#timer.now();
+      queueMicrotask(this.#forgetNow);
+    }
+    return this.#nowMillis;
   }
 
   read(): RequestSeries[] {

@@ -4,6 +4,7 @@
  * Source: etcdserverpb.KV.
  */
 import { ConditionalWriteReader } from "../../mvcc/conditional_write_reader.ts";
+import { releaseParts } from "../../mvcc/part_pool.ts";
 import { checkTxn, isWrite, someOp } from "../../mvcc/request_check.ts";
 import { decodeTxn } from "../../mvcc/request_codec.ts";
 import type { RequestOp, TxnRequest } from "../../mvcc/types.ts";
@@ -36,11 +37,12 @@ export function kvMethods(context: ServiceContext): [string, Method][] {
 }
 
 function range(context: ServiceContext, message: Uint8Array, call: UnaryCall): void {
+  if (context.member.readPoint(message, call.beginReply())) return call.finishReply();
   context.asCaller(call, (caller) => {
     context.member.range(message, caller, (result) => {
       if (result instanceof Uint8Array) call.reply(result);
       else if ("kind" in result) call.fail(statusOf(result));
-      else call.replyParts(result);
+      else call.replyParts(result, () => releaseParts(result));
     });
   });
 }

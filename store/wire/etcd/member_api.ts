@@ -6,6 +6,7 @@
 import type { DurationHistogram } from "../../disk/duration_histogram.ts";
 import type { CommandName } from "../../mvcc/command.ts";
 import type { AlarmMember, ApplyOutcome, Identity, Permission } from "../../mvcc/outcome.ts";
+import type { ProtoWriter } from "../../mvcc/proto.ts";
 import type {
   RangeRequest,
   StoreFailure,
@@ -171,12 +172,18 @@ export interface MemberApi {
   ): void;
 
   /**
+   * Appends the RangeResponse for RangeRequest bytes that name one key, the most frequent read.
+   * @returns false, with nothing written, if `range` has to answer
+   */
+  readPoint(bytes: Uint8Array, writer: ProtoWriter): boolean;
+
+  /**
    * Answers RangeRequest bytes with RangeResponse bytes, after a read index unless the request is
    * `serializable`.
    *
    * @param bytes a view only valid during the call.
    * @param done gets a view only valid during the callback. Long lists come after a while, in parts
-   * that never change.
+   * that belong to the caller, until it passes them to `releaseParts`.
    */
   range(
     bytes: Uint8Array,

@@ -72,6 +72,18 @@ function stream(
   });
 }
 
+memberTest("long lists at the same time keep their own bytes in reused buffers", async (served) => {
+  await fill(served.local, 1500, 1000);
+  const requests = [0, 100, 700, 1490].map((first) => ({ ...ALL, key: keyOf(first) }));
+  const wanted = await Promise.all(requests.map((request) => served.local.range(request)));
+  for (let round = 0; round < 3; round++) {
+    const found = await Promise.all(requests.map((request) => served.remote.range(request)));
+    const keysOf = (list: typeof found[number]) =>
+      "kvs" in list && list.kvs.map(({ key }) => key.join());
+    assert.deepEqual(found.map(keysOf), wanted.map(keysOf));
+  }
+});
+
 memberTest("RangeStream: chunks grow from 10 keys; only the last has a header", async (served) => {
   await fill(served.local, 100);
   const shape = async (more: Partial<RangeRequest>) =>

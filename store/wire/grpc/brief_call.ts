@@ -43,8 +43,11 @@ export interface UnaryCall {
   finishReply(): void;
   /** Answers with a message that is copied. */
   reply(message: Uint8Array): void;
-  /** Answers with a long message in parts that never change; none is copied as a whole. */
-  replyParts(parts: readonly Uint8Array[]): void;
+  /**
+   * Answers with a long message in parts; none is copied as a whole.
+   * @param onSent called when the parts can be reused; maybe never, if the call is cancelled
+   */
+  replyParts(parts: readonly Uint8Array[], onSent?: () => void): void;
   /** Ends the call with an error. */
   fail(status: GrpcStatus): void;
 }
@@ -55,13 +58,23 @@ export function statusFields(status: GrpcStatus): string[] {
 }
 
 /** Sends a whole answer of status OK; see `UnaryCall.replyParts`. */
-export function sendParts(stream: Http2Stream, parts: readonly Uint8Array[]): void {
+export function sendParts(
+  stream: Http2Stream,
+  parts: readonly Uint8Array[],
+  onSent?: () => void,
+): void {
   const prefix = new Uint8Array(PREFIX_BYTES);
   writePrefix(prefix, 0, parts.reduce((sum, part) => sum + part.length, 0));
   stream.respondBlock(OK_FRAME.head);
   stream.write(prefix);
   for (const part of parts) stream.write(part);
-  stream.endWithTrailers(OK_FRAME.trailers);
+  const end = () => {
+    stream.endWithTrailers(OK_FRAME.trailers);
+    onSent?.();
+  };
+  if (stream.queuedBytes === 0) return end();
+  stream.owesDrain = true;
+  stream.onDrain = end;
 }
 
 /** Calls of one method whose heads differ in nothing but the time they have. */
@@ -146,12 +159,12 @@ class BriefCall implements UnaryCall, Expiring {
     this.finishReply();
   }
 
-  replyParts(parts: readonly Uint8Array[]): void {
+  replyParts(parts: readonly Uint8Array[], onSent?: () => void): void {
     if (this.over) return;
     this.#close();
     this.#parts.onCallEnd?.(this.path, GrpcCode.ok);
     const stream = this.#streams.promote(this.#id);
-    if (stream !== undefined) sendParts(stream, parts);
+    if (stream !== undefined) sendParts(stream, parts, onSent);
   }
 
   fail(status: GrpcStatus): void {

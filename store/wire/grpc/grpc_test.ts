@@ -33,7 +33,7 @@ class ManualTimers {
   }
 }
 
-function connect(methods: [string, Method][], { brief }: { brief: boolean } = { brief: false }) {
+function connect(methods: [string, Method][], { brief = false, maxMessageBytes = 1000 } = {}) {
   const timers = new ManualTimers();
   const server = new GrpcServer(new Map(methods), { maxMessageBytes: 1000, after: timers.after });
   const [near, far] = memorySocketPair();
@@ -48,7 +48,7 @@ function connect(methods: [string, Method][], { brief }: { brief: boolean } = { 
     address: "memory",
     now: () => 0,
     after: timers.after,
-    maxMessageBytes: 1000,
+    maxMessageBytes,
   });
   return { channel, driver, timers };
 }
@@ -87,6 +87,24 @@ Deno.test("an answer in parts arrives as one message, with and without a stream"
       const found = await channel.unary("/a.B/Parts", bytes(""));
       assert.equal(found.kind === "message" && text(found.message), parts.map(text).join(""));
     }
+  }
+});
+
+Deno.test("the parts of an answer can be overwritten once they are reported as sent", async () => {
+  for (
+    const [brief, size] of [[false, 10], [true, 10], [false, 3 << 20], [true, 3 << 20]] as const
+  ) {
+    const part = new Uint8Array(size).fill(1);
+    const { channel } = connect([
+      ["/a.B/Parts", {
+        kind: "unary",
+        run: (_, call) => call.replyParts([part], () => part.fill(2)),
+      }],
+    ], { brief, maxMessageBytes: size });
+    const found = await channel.unary("/a.B/Parts", bytes(""));
+    assert.ok(found.kind === "message" && found.message.length === size);
+    assert.ok(!found.message.includes(2));
+    assert.equal(part[0], 2);
   }
 });
 

@@ -125,10 +125,10 @@ export class ServerCall implements StreamingCall {
     this.finishReply();
   }
 
-  replyParts(parts: readonly Uint8Array[]): void {
+  replyParts(parts: readonly Uint8Array[], onSent?: () => void): void {
     if (this.over) return;
     this.#close(GrpcCode.ok);
-    sendParts(this.#stream, parts);
+    sendParts(this.#stream, parts, onSent);
   }
 
   send(message: Uint8Array): boolean {

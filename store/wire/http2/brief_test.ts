@@ -96,6 +96,17 @@ const whole = (out: OutputBuffer, id: number) => {
 /** Frames of one answer: head, data, trailers that end the stream. */
 const answered = (id: number) => [`${id}:1:4`, `${id}:0:0`, `${id}:1:5`];
 
+Deno.test("a request that stays open while thousands begin is still answered", () => {
+  const server = serve();
+  server.send((out) => {
+    whole(out, 1);
+    whole(out, 8193);
+  });
+  assert.deepEqual(server.answer(0), answered(1));
+  assert.deepEqual(server.answer(1), answered(8193));
+  assert.equal(server.connection.streamCount, 0);
+});
+
 Deno.test("whole requests are taken without a stream and answered in any order", () => {
   const server = serve();
   server.send((out) => {

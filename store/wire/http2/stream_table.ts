@@ -4,6 +4,7 @@
  * Source: RFC 9113 section 5.1.
  */
 import type { AnswerFrame, BriefHead, BriefStreams } from "./brief.ts";
+import { BriefTable } from "./brief_table.ts";
 import { ErrorCode, writeRstStream } from "./frames.ts";
 import { BLANK_BLOCK, type HeaderBlock } from "./header_block.ts";
 import { ResetMemory } from "./receive_window.ts";
@@ -29,8 +30,7 @@ export interface StreamTableOptions {
 export class StreamTable implements BriefStreams {
   readonly #options: StreamTableOptions;
   readonly #streams = new Map<number, Http2Stream>();
-  /** Brief requests: the head while the body is awaited, null while the answer is. */
-  readonly #brief = new Map<number, BriefHead | null>();
+  readonly #brief = new BriefTable();
   readonly #resetHere = new ResetMemory();
 
   constructor(options: StreamTableOptions) {
@@ -43,7 +43,7 @@ export class StreamTable implements BriefStreams {
 
   get(id: number): Http2Stream | undefined {
     const head = this.#brief.get(id);
-    if (head === undefined) return this.#streams.get(id);
+    if (head === undefined) return this.#streams.size === 0 ? undefined : this.#streams.get(id);
     this.#brief.delete(id);
     const stream = this.open(id, head === null ? BLANK_BLOCK : head.headers);
     stream.headReceived = true;
@@ -54,6 +54,8 @@ export class StreamTable implements BriefStreams {
 
   /** The head of a request came whose whole body may follow in one frame. */
   openBrief(id: number, head: BriefHead): void {
+    const older = this.#brief.reserve(id);
+    if (older !== 0) this.promote(older);
     this.#brief.set(id, head);
   }
 
@@ -73,7 +75,8 @@ export class StreamTable implements BriefStreams {
   }
 
   answer(id: number, frame: AnswerFrame, body: Uint8Array, length: number): void {
-    const fits = this.#brief.has(id) && this.#options.sender.sendAnswer(id, frame, body, length);
+    const fits = this.#brief.get(id) !== undefined &&
+      this.#options.sender.sendAnswer(id, frame, body, length);
     if (!fits) {
       return this.get(id)?.respondWhole(frame.head, body.subarray(0, length), frame.trailers);
     }
@@ -166,7 +169,7 @@ export class StreamTable implements BriefStreams {
   }
 
   loseAbove(lastStreamId: number, code: ErrorCode): void {
-    for (const id of this.#brief.keys()) if (id > lastStreamId) this.#brief.delete(id);
+    for (const id of this.#brief.ids()) if (id > lastStreamId) this.#brief.delete(id);
     for (const stream of [...this.#streams.values()]) {
       if (stream.id > lastStreamId) this.lose(stream, code);
     }
