@@ -7,6 +7,7 @@ import { ensureTools, toolPath } from "../tests/system/tools.ts";
 import { boolean, file, integer, optional } from "../store/flags/flag_types.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+import { LATENCY_ROWS } from "./store_latency.ts";
 import type { ThreadUse } from "./store_metrics.ts";
 import { type Figure, LOAD_ROWS, type Row, type Scale } from "./store_rows.ts";
 import { SIZE_ROWS } from "./store_size.ts";
@@ -17,7 +18,10 @@ import { balsaSide, etcdSide, etcdVersion, Servers, type Side } from "./store_se
 const USUAL_RATE = 15_000;
 const FULL: Scale = {
   isQuick: false,
-  seconds: 4,
+  seconds: 1.5,
+  warmUpSeconds: 0.75,
+  stallSeconds: 10,
+  calls: 20_000,
   keys: 1_000_000,
   watchers: 1_000,
   leases: 10_000,
@@ -26,15 +30,18 @@ const FULL: Scale = {
 export const QUICK: Scale = {
   isQuick: true,
   seconds: 1,
+  warmUpSeconds: 0.5,
+  stallSeconds: 1,
+  calls: 500,
   keys: 20_000,
   watchers: 50,
   leases: 200,
   rate: 1_000,
 };
 /** Samples of a row, unless it takes fewer. */
-const FULL_SAMPLES = 5;
+const FULL_SAMPLES = 3;
 
-const ROWS: readonly Row[] = [...LOAD_ROWS, ...STREAM_ROWS, ...SIZE_ROWS];
+const ROWS: readonly Row[] = [...LOAD_ROWS, ...STREAM_ROWS, ...LATENCY_ROWS, ...SIZE_ROWS];
 
 export interface StoreBenchOptions {
   readonly scale: Scale;
@@ -60,7 +67,10 @@ export async function benchStore(options: StoreBenchOptions): Promise<DataItem[]
     if (only.length > 0 && !only.includes(row.id)) continue;
     let found: RowSamples;
     try {
-      found = await measureRow(row, sides, { ...options, scale });
+      found = await measureRow(row, row.hasNoPeer ? sides.slice(0, 1) : sides, {
+        ...options,
+        scale,
+      });
     } catch (error) {
       // The other rows still count; this one is missing from the result.
       say(`${row.id} failed: ${error instanceof Error ? error.message : String(error)}`);
@@ -72,9 +82,10 @@ export async function benchStore(options: StoreBenchOptions): Promise<DataItem[]
       const name = nameOf(figure, { row, scale, samples: ours.length });
       const item = itemOf({ ...figure, name }, { ...values, peerName, thread: found.thread });
       const { Perc50, Peer, Ratio } = item.data;
+      const aim = figure.aim === undefined ? "" : ` (aim ${figure.aim})`;
       const against = Ratio === undefined
         ? ""
-        : `, ${peerName} ${round(Peer)}: ${Ratio.toFixed(2)}× (aim ${figure.aim})`;
+        : `, ${peerName} ${round(Peer)}: ${Ratio.toFixed(2)}×${aim}`;
       say(`${name}: ${round(Perc50)} ${figure.unit}${against}`);
       items.push(item);
     }

@@ -46,6 +46,12 @@ export async function resetStall(port: number): Promise<void> {
   takeLongestStall(port);
 }
 
+/** @returns the longest stall since `resetStall`, milliseconds */
+export async function readLongestStall(port: number): Promise<number> {
+  await readMetrics(port);
+  return longestStalls.get(port) ?? NaN;
+}
+
 /** What a Balsa member's thread did for a while. */
 export interface ThreadUse {
   /** Longest stall of the event loop, milliseconds. */

@@ -3,9 +3,12 @@
  * Never leaves out a stall (a call that could not be sent yet waits, too); never decodes answers.
  */
 import { RawClient } from "./store_raw.ts";
+import { pause } from "./store_requests.ts";
 
 /** Calls that came due are sent this often. */
 const TICK_MILLIS = 1;
+/** Of one connection; the store refuses more than 1,000. */
+const MAX_STREAMS = 900;
 const DRAIN_MILLIS = 10_000;
 
 export interface OpenLoop {
@@ -17,7 +20,7 @@ export interface OpenLoop {
   /** Message of the n-th call. */
   readonly messageOf: (call: number) => Uint8Array;
   /** Called about once a tick with the milliseconds since the start. */
-  readonly onTick: (elapsed: number) => void;
+  readonly onTick?: (elapsed: number) => void;
 }
 
 /** One connection: calls that wait for room, and when those under way were due. */
@@ -45,16 +48,19 @@ class Lane {
       const due = lane.dueOf.get(id);
       if (due === undefined || !lane.dueOf.delete(id)) return;
       onDone(due, lane.#hasMessage.delete(id));
-      lane.send();
     };
+    lane.client.onRead = () => lane.send();
     return lane;
   }
 
   send(): void {
-    while (this.waiting.length > 0 && this.client.window > this.waiting[0].message.length + 5) {
-      const { message, due } = this.waiting.shift()!;
+    let sent = 0;
+    for (const { message, due } of this.waiting) {
+      if (this.dueOf.size >= MAX_STREAMS || this.client.window <= message.length + 5) break;
       this.dueOf.set(this.client.call(message), due);
+      sent++;
     }
+    this.waiting.splice(0, sent);
   }
 }
 
@@ -74,10 +80,10 @@ export async function openLoop(loop: OpenLoop): Promise<number[]> {
   const begun = performance.now();
   let calls = 0;
   for (let now = begun; now - begun < millis; now = performance.now()) {
-    onTick(now - begun);
+    onTick?.(now - begun);
     for (; calls < (now - begun) * perSecond / 1000; calls++) {
-      const due = begun + calls * 1000 / perSecond;
-      lanes[calls % lanes.length].waiting.push({ message: messageOf(calls), due });
+      // Due now: the client's own timer is not part of the server's latency.
+      lanes[calls % lanes.length].waiting.push({ message: messageOf(calls), due: now });
     }
     for (const lane of lanes) {
       lane.send();
@@ -90,8 +96,4 @@ export async function openLoop(loop: OpenLoop): Promise<number[]> {
   for (const { client } of lanes) client.close();
   while (latencies.length < calls) latencies.push(performance.now() - begun);
   return latencies;
-}
-
-function pause(millis: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, millis));
 }

@@ -43,6 +43,10 @@ export class RawClient {
   window = DEFAULT_WINDOW;
   /** A stream's last frame came, or its reset. */
   onEnd: (streamId: number) => void = () => {};
+  /** The frames of a read were handled; what is sent now is flushed. */
+  onRead: () => void = () => {};
+  /** The connection ended. */
+  onLost: () => void = () => {};
 
   private constructor(conn: Deno.Conn, head: Uint8Array, onMessage: OnMessage) {
     this.#conn = conn;
@@ -116,13 +120,15 @@ export class RawClient {
     try {
       for (;;) {
         const count = await this.#conn.read(buffer);
-        if (count === null) return;
+        if (count === null) break;
         this.#take(buffer.subarray(0, count));
+        this.onRead();
         this.flush();
       }
     } catch {
       // Closed by `close`.
     }
+    this.onLost();
   }
 
   #take(read: Uint8Array): void {

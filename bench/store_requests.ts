@@ -7,8 +7,11 @@ import { encodePut, encodeRange, encodeTxn } from "../store/mvcc/request_codec.t
 import { frameMessage } from "../store/wire/grpc/framing.ts";
 import { GrpcChannel } from "../store/wire/grpc/client.ts";
 import { requireTool } from "../tests/system/tools.ts";
+import { RawClient } from "./store_raw.ts";
 
 export const VALUE_BYTES = 256;
+/** Their messages fit into the first window of a connection. */
+const CALLS_UNDER_WAY = 128;
 
 export const PATHS = {
   put: "/etcdserverpb.KV/Put",
@@ -94,7 +97,7 @@ export interface LoadResult {
 }
 
 /**
- * Repeats one message for some seconds after one second of warming up.
+ * Repeats one message for some seconds.
  * Errors: throws when any answer failed.
  */
 export async function runLoad(load: Load): Promise<LoadResult> {
@@ -104,7 +107,7 @@ export async function runLoad(load: Load): Promise<LoadResult> {
     const { stdout } = await new Deno.Command(requireTool("h2load"), {
       args: [
         ...["-t", "1", "-c", String(load.connections), "-m", String(load.streams)],
-        ...["-D", String(load.seconds), "--warm-up-time", "1", "-d", body],
+        ...["-D", `${Math.round(load.seconds * 1000)}ms`, "-d", body],
         ...["-H", "content-type: application/grpc", "-H", "te: trailers"],
         `http://127.0.0.1:${load.port}${load.path}`,
       ],
@@ -147,13 +150,41 @@ export async function call(
   throw new Error(`${path}: ${result.status.code} ${result.status.message}`);
 }
 
-/** Puts keys `0..count`, many calls at a time. */
-export async function fill(port: number, count: number): Promise<void> {
-  const channel = await connect(port);
-  let next = 0;
-  const worker = async () => {
-    while (next < count) await call(channel, PATHS.put, putMessage(next++));
-  };
-  await Promise.all(Array.from({ length: Math.min(count, 256) }, worker));
-  channel.close();
+/** Makes `count` calls, many at a time. Errors: throws when one fails. */
+export async function callMany({ port, path, count, messageOf }: {
+  readonly port: number;
+  readonly path: string;
+  readonly count: number;
+  readonly messageOf: (call: number) => Uint8Array;
+}): Promise<void> {
+  let [sent, answered, ended] = [0, 0, 0];
+  const finished = Promise.withResolvers<void>();
+  const connectOne = () => RawClient.connect(port, path, () => void answered++);
+  const clients = [await connectOne(), await connectOne()];
+  for (const client of clients) {
+    const open = new Set<number>();
+    const send = () => {
+      while (sent < count && open.size < CALLS_UNDER_WAY && client.window > 2 * VALUE_BYTES) {
+        open.add(client.call(messageOf(sent++)));
+      }
+    };
+    client.onRead = send;
+    client.onLost = () => finished.reject(new Error(`${path}: the server closed the connection`));
+    client.onEnd = (id) => {
+      if (open.delete(id) && ++ended === count) finished.resolve();
+    };
+    send();
+    client.flush();
+  }
+  await finished.promise.finally(() => clients.forEach((client) => client.close()));
+  if (answered < count) throw new Error(`${path}: ${count - answered} of ${count} calls failed`);
+}
+
+/** Puts keys `0..count`. */
+export function fill(port: number, count: number): Promise<void> {
+  return callMany({ port, path: PATHS.put, count, messageOf: putMessage });
+}
+
+export function pause(millis: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, millis));
 }

@@ -8,6 +8,7 @@ import {
   runLoad,
   updateMessage,
 } from "./store_requests.ts";
+import { cpuFigures, CpuMeter } from "./store_cpu.ts";
 import { readLogCounts } from "./store_metrics.ts";
 import type { Servers } from "./store_servers.ts";
 
@@ -16,7 +17,7 @@ export interface Figure {
   readonly name: string | ((scale: Scale) => string);
   readonly unit: string;
   /** What the ratio of ours to the peer's is meant to be, for the reader of a run. */
-  readonly aim: string;
+  readonly aim?: string;
 }
 
 export interface Row {
@@ -26,8 +27,10 @@ export interface Row {
   readonly members: number;
   /** Flags of the servers beside the usual. */
   readonly flags?: readonly string[];
-  /** Rows that fill a large store are not repeated more often than this. */
+  /** Long rows are not repeated more often than this. */
   readonly maxSamples?: number;
+  /** True if etcd has no such figure. */
+  readonly hasNoPeer?: boolean;
   /** One number for each figure, of servers that were just started. */
   readonly measure: (servers: Servers, scale: Scale) => Promise<readonly number[]>;
 }
@@ -37,6 +40,10 @@ export interface Scale {
   /** Too little to be a result; such a run's names say so. */
   readonly isQuick: boolean;
   readonly seconds: number;
+  readonly warmUpSeconds: number;
+  readonly stallSeconds: number;
+  /** Requests measured at each size of the rows about scaling. */
+  readonly calls: number;
   /** Keys of the rows about a large store. */
   readonly keys: number;
   readonly watchers: number;
@@ -53,7 +60,7 @@ export function grouped(count: number): string {
 }
 
 function loadRow(
-  row: Pick<Row, "id"> & Pick<Figure, "aim"> & {
+  row: Pick<Row, "id" | "maxSamples"> & Pick<Figure, "aim"> & {
     readonly name: string;
     readonly path: string;
     readonly message: Uint8Array;
@@ -68,26 +75,29 @@ function loadRow(
   },
 ): Row {
   const { id, name, aim, path, message } = row;
-  const figures = [{ name, aim, unit: row.unit ?? "requests/s" }];
-  if (row.isLogged) figures.push({ name: `Records a sync: ${name}`, aim: "reported", unit: "" });
+  const figures: Figure[] = [
+    { name, aim, unit: row.unit ?? "requests/s" },
+    ...cpuFigures(name, "request"),
+  ];
+  if (row.isLogged) figures.push({ name: `Records a sync: ${name}`, unit: "" });
   return {
     id,
     figures,
     members: row.members ?? 1,
-    async measure(servers, { seconds }) {
-      await fill(servers.port, row.keys ?? 1);
-      const before = await readLogCounts(servers.port);
-      const { perSecond } = await runLoad({
-        port: servers.port,
-        path,
-        message,
-        connections: row.connections ?? 8,
-        streams: row.streams ?? 32,
-        seconds,
-      });
-      if (!row.isLogged) return [perSecond];
-      const after = await readLogCounts(servers.port);
-      return [perSecond, (after.commands - before.commands) / (after.syncs - before.syncs)];
+    maxSamples: row.maxSamples,
+    async measure(servers, { seconds, warmUpSeconds }) {
+      const { port } = servers;
+      const { connections = 8, streams = 32 } = row;
+      const load = { port, path, message, connections, streams };
+      await fill(port, row.keys ?? 1);
+      await runLoad({ ...load, seconds: warmUpSeconds });
+      const before = await readLogCounts(port);
+      const meter = new CpuMeter(servers);
+      const { perSecond, done } = await runLoad({ ...load, seconds });
+      const values = [perSecond, ...meter.per(done)];
+      if (!row.isLogged) return values;
+      const after = await readLogCounts(port);
+      return [...values, (after.commands - before.commands) / (after.syncs - before.syncs)];
     },
   };
 }
@@ -97,7 +107,7 @@ export const LOAD_ROWS: readonly Row[] = [
     id: "put",
     isLogged: true,
     name: "Put, 1 member, 8 connections × 32 streams",
-    aim: "6, at least 4",
+    aim: "10",
     path: PATHS.put,
     message: putMessage(0),
   }),
@@ -105,7 +115,7 @@ export const LOAD_ROWS: readonly Row[] = [
     id: "put1",
     isLogged: true,
     name: "Put, 1 member, 1 connection × 1 stream",
-    aim: "1.8, at least 1.3",
+    aim: "1.8",
     path: PATHS.put,
     message: putMessage(0),
     connections: 1,
@@ -115,7 +125,7 @@ export const LOAD_ROWS: readonly Row[] = [
     id: "put3",
     isLogged: true,
     name: "Put, 3 members on one machine, 8 connections × 32 streams",
-    aim: "5, at least 3",
+    aim: "8",
     path: PATHS.put,
     message: putMessage(0),
     members: 3,
@@ -123,21 +133,22 @@ export const LOAD_ROWS: readonly Row[] = [
   loadRow({
     id: "range",
     name: "Range of one key, linearizable, 8 × 32",
-    aim: "4, at least 2.5",
+    aim: "12",
     path: PATHS.range,
     message: rangeMessage(0, { serializable: false }),
   }),
   loadRow({
     id: "stale",
     name: "Range of one key, serializable, 8 × 32",
-    aim: "4, at least 2.5",
+    aim: "12",
+    maxSamples: 1,
     path: PATHS.range,
     message: rangeMessage(0, { serializable: true }),
   }),
   loadRow({
     id: "list",
     name: "Range of 10,000 keys of 256 bytes, 2 × 1",
-    aim: "3, at least 2",
+    aim: "8",
     path: PATHS.range,
     message: listMessage(0, LIST_KEYS),
     connections: 2,
@@ -148,7 +159,7 @@ export const LOAD_ROWS: readonly Row[] = [
   loadRow({
     id: "txn",
     name: "Txn compare and put, as Kubernetes updates, 8 × 32",
-    aim: "5, at least 3",
+    aim: "9",
     path: PATHS.txn,
     message: updateMessage(0),
   }),

@@ -40,11 +40,15 @@ export function etcdSide(path: string): Side {
   return { name: "etcd", command: [path, "--logger", "zap", "--log-level", "fatal"] };
 }
 
-/** @returns `etcd 3.5.16`, as the program itself says */
+/** @returns `etcd 3.5.16`, from a running member: not every build has `--version` */
 export async function etcdVersion(path: string): Promise<string> {
-  const { stdout } = await new Deno.Command(path, { args: ["--version"] }).output();
-  const version = /etcd Version: (\S+)/.exec(new TextDecoder().decode(stdout))?.[1] ?? "?";
-  return `etcd ${version}`;
+  const servers = await Servers.start(etcdSide(path));
+  try {
+    const response = await fetch(`http://127.0.0.1:${servers.port}/version`);
+    return `etcd ${(await response.json()).etcdserver}`;
+  } finally {
+    await servers.stop();
+  }
 }
 
 interface Place {

@@ -1,30 +1,33 @@
 /**
- * Rows about a large store: memory, start-up, and the latency of writes during a snapshot. Memory
- * is read from the kernel's accounting.
+ * Rows about many keys and many watches: memory, start-up, and the cost of a request with 1, 10 and
+ * 100 times as many. Memory is read from the kernel's accounting.
  */
-import { join } from "node:path";
-import { ProtoReader, ProtoWriter } from "../store/mvcc/proto.ts";
-import type { GrpcChannel } from "../store/wire/grpc/client.ts";
-import { requireTool } from "../tests/system/tools.ts";
 import { residentBytes } from "./process_usage.ts";
-import { summarize } from "./result.ts";
-import { resetStall } from "./store_metrics.ts";
-import { openLoop } from "./store_open_loop.ts";
+import { CpuMeter } from "./store_cpu.ts";
 import { RawClient } from "./store_raw.ts";
-import { call, connect, fill, keyOf, PATHS, putMessage, VALUE_BYTES } from "./store_requests.ts";
-import { grouped, type Row, type Scale } from "./store_rows.ts";
+import {
+  callMany,
+  keyOf,
+  PATHS,
+  pause,
+  putMessage,
+  rangeMessage,
+  VALUE_BYTES,
+} from "./store_requests.ts";
+import { type Figure, grouped, type Row, type Scale } from "./store_rows.ts";
 import type { Servers } from "./store_servers.ts";
 import { watchMessage } from "./store_streams.ts";
 
 const SETTLE_MILLIS = 3_000;
-const STARTS = 3;
 /** Watches for each watcher of the scale. */
 const WATCHES = 20;
 const WATCHES_UNDER_WAY = 100;
 const CREATE_MILLIS = 60_000;
-const OVERLOADED_TRIES = 200;
-/** Keys that exist while latency is measured. */
-const LATENCY_KEYS = 100_000;
+/** A prime: its multiples visit all keys, far from each other. */
+const KEY_STRIDE = 7_919;
+
+const keySteps = ({ keys }: Scale) => [keys / 100, keys / 10, keys];
+const watchSteps = ({ watchers }: Scale) => [0.1, 1, 10].map((part) => part * watchers * WATCHES);
 
 export const SIZE_ROWS: readonly Row[] = [
   {
@@ -43,160 +46,143 @@ export const SIZE_ROWS: readonly Row[] = [
       {
         name: ({ keys }) => `Memory beside key and value, ${grouped(keys)} keys`,
         unit: "bytes a key",
-        aim: "reported",
       },
+      ...scalingFigures("Put of a new key", "keys", keySteps),
+      ...scalingFigures("Range of one key", "keys", keySteps),
     ],
     members: 1,
     maxSamples: 1,
     measure: largeStore,
   },
   {
-    id: "p99",
-    figures: [{
-      name: ({ rate }) =>
-        `p99 of Put at ${grouped(rate)}/s, half of etcd's most, during a backup and a compaction`,
-      unit: "ms",
-      aim: "0.7, at most 1",
-    }],
-    members: 1,
-    flags: ["--snapshot-count", "5000"],
-    maxSamples: 3,
-    measure: latencyWhileCopied,
-  },
-  {
     id: "watchers",
     figures: [{
       name: ({ watchers }) => `Memory of a watch, ${grouped(watchers * WATCHES)} on one stream`,
       unit: "bytes a watch",
-      aim: "reported",
+      aim: "at most 1",
     }],
     members: 1,
     maxSamples: 1,
     measure: watchMemory,
   },
+  {
+    id: "watches",
+    figures: [
+      {
+        name: (scale) => `Memory of a watch, ${grouped(watchSteps(scale)[2])} on one stream`,
+        unit: "bytes a watch",
+        aim: "at most 1",
+      },
+      ...scalingFigures("Put with one event", "watches", watchSteps),
+    ],
+    members: 1,
+    maxSamples: 1,
+    measure: manyWatches,
+  },
 ];
 
-async function largeStore(servers: Servers, { keys }: Scale): Promise<number[]> {
+function scalingFigures(
+  request: string,
+  counted: string,
+  steps: (scale: Scale) => readonly number[],
+): Figure[] {
+  return [0, 1, 2].map((step) => ({
+    name: (scale) => `CPU of all threads: ${request}, ${grouped(steps(scale)[step])} ${counted}`,
+    unit: "µs per request",
+  }));
+}
+
+/** @returns CPU microseconds of all threads per call */
+async function cpuPerCall(
+  servers: Servers,
+  calls: Omit<Parameters<typeof callMany>[0], "port">,
+): Promise<number> {
+  const meter = new CpuMeter(servers);
+  await callMany({ ...calls, port: servers.port });
+  return meter.per(calls.count)[1];
+}
+
+async function largeStore(servers: Servers, scale: Scale): Promise<number[]> {
   const empty = residentBytes(servers.pid);
-  await fill(servers.port, keys);
+  const [puts, ranges]: number[][] = [[], []];
+  let stored = 0;
+  for (const keys of keySteps(scale)) {
+    const messageOf = (call: number) => putMessage(stored + call);
+    puts.push(await cpuPerCall(servers, { path: PATHS.put, count: keys - stored, messageOf }));
+    const reads = {
+      path: PATHS.range,
+      count: scale.calls,
+      messageOf: (call: number) => rangeMessage(call * KEY_STRIDE % keys, { serializable: false }),
+    };
+    if (stored === 0) await cpuPerCall(servers, reads);
+    ranges.push(await cpuPerCall(servers, reads));
+    stored = keys;
+  }
   await pause(SETTLE_MILLIS);
   const full = residentBytes(servers.pid);
-  const starts: number[] = [];
-  for (let i = 0; i < STARTS; i++) {
-    await servers.halt();
-    starts.push(await servers.run());
-  }
-  const content = keyOf(0).length + VALUE_BYTES;
-  return [full / 2 ** 20, summarize(starts).Perc50, (full - empty) / keys - content];
+  await servers.halt();
+  const startMillis = await servers.run();
+  const overhead = (full - empty) / stored - keyOf(0).length - VALUE_BYTES;
+  return [full / 2 ** 20, startMillis, overhead, ...puts, ...ranges];
 }
 
-/** Puts at a fixed rate; latency counts from when each was due, so that a stall is not omitted. */
-async function latencyWhileCopied(servers: Servers, scale: Scale): Promise<number[]> {
-  const keys = Math.min(scale.keys, LATENCY_KEYS);
-  await fill(servers.port, keys);
-  await resetStall(servers.port);
-  const messages = Array.from({ length: keys }, (_, i) => putMessage(i));
-  const admin = await connect(servers.port);
-  const millis = Math.max(3, scale.seconds) * 1000;
-  const under: Promise<void>[] = [];
-  const disturbances = [
-    { at: millis * 0.2, run: () => backup(servers.port) },
-    { at: millis * 0.6, run: () => compact(admin) },
-  ];
-  const latencies = await openLoop({
-    port: servers.port,
-    path: PATHS.put,
-    connections: 8,
-    perSecond: scale.rate,
-    millis,
-    messageOf: (call) => messages[call % keys],
-    onTick(elapsed) {
-      if (elapsed < (disturbances[0]?.at ?? Infinity)) return;
-      under.push(disturbances.shift()!.run());
+/** One stream that watches the keys from number 0 on. */
+async function openWatches(port: number) {
+  let responses = 0;
+  let sent = 0;
+  const client = await RawClient.connect(port, PATHS.watch, () => void responses++);
+  const stream = client.open();
+  return {
+    close: () => client.close(),
+    /** Must not be called while events arrive. */
+    async growTo(count: number): Promise<void> {
+      const deadline = performance.now() + CREATE_MILLIS;
+      responses = sent;
+      while (responses < count) {
+        // A server may accept no more than its window at a time.
+        while (sent < count && sent - responses < WATCHES_UNDER_WAY) {
+          client.send(stream, watchMessage(keyOf(sent++)));
+        }
+        client.flush();
+        await pause(1);
+        if (performance.now() > deadline) throw new Error(`${responses} of ${count} watches exist`);
+      }
     },
-  });
-  await Promise.all(under);
-  admin.close();
-  return [summarize(latencies).Perc99];
-}
-
-/** Takes a backup into memory, so that no second writer waits for the same disk. */
-async function backup(port: number): Promise<void> {
-  const directory = await Deno.makeTempDir({ dir: "/dev/shm", prefix: "balsa-bench-" });
-  try {
-    const { success, stderr } = await new Deno.Command(requireTool("etcdctl-3.5"), {
-      args: [`--endpoints=127.0.0.1:${port}`, "snapshot", "save", join(directory, "backup.db")],
-      env: { ETCDCTL_API: "3" },
-    }).output();
-    if (!success) throw new Error(`etcdctl: ${new TextDecoder().decode(stderr)}`);
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
-}
-
-async function compact(channel: GrpcChannel): Promise<void> {
-  const answer = await insist(() => call(channel, PATHS.put, putMessage(0)));
-  const writer = new ProtoWriter(16);
-  writer.int64Field(1, revisionOf(answer));
-  await insist(() => call(channel, PATHS.compact, writer.finish()));
-}
-
-/** An overloaded side refuses at first. */
-async function insist(ask: () => Promise<Uint8Array>): Promise<Uint8Array> {
-  for (let tries = 0; tries < OVERLOADED_TRIES; tries++) {
-    try {
-      return await ask();
-    } catch {
-      await pause(20);
-    }
-  }
-  return await ask();
-}
-
-/** @returns the revision in an answer's header */
-function revisionOf(answer: Uint8Array): number {
-  const reader = new ProtoReader(answer);
-  while (reader.next()) {
-    if (reader.field !== 1) {
-      reader.skip();
-      continue;
-    }
-    const header = reader.message();
-    while (header.next()) {
-      if (header.field === 3) return header.int64();
-      header.skip();
-    }
-  }
-  throw new Error("an answer without a revision");
+    /** Resolves when the stream has been quiet for a moment. */
+    async drained(): Promise<void> {
+      for (let seen = -1; seen !== responses; await pause(100)) seen = responses;
+    },
+  };
 }
 
 async function watchMemory({ pid, port }: Servers, { watchers }: Scale): Promise<number[]> {
-  let created = 0;
-  let sent = 0;
-  const client = await RawClient.connect(port, PATHS.watch, () => void created++);
-  const stream = client.open();
-  const watchUpTo = async (count: number) => {
-    const deadline = performance.now() + CREATE_MILLIS;
-    while (created < count) {
-      // A server may accept no more than its window at a time.
-      while (sent < count && sent - created < WATCHES_UNDER_WAY) {
-        client.send(stream, watchMessage(keyOf(sent++)));
-      }
-      client.flush();
-      await pause(1);
-      if (performance.now() > deadline) throw new Error(`${created} of ${count} watches created`);
-    }
-    await pause(SETTLE_MILLIS);
-  };
+  const watches = await openWatches(port);
   // The first ones bring the process to its working size.
-  await watchUpTo(watchers);
+  await watches.growTo(watchers);
+  await pause(SETTLE_MILLIS);
   const before = residentBytes(pid);
-  await watchUpTo(watchers * (1 + WATCHES));
+  await watches.growTo(watchers * (1 + WATCHES));
+  await pause(SETTLE_MILLIS);
   const bytes = (residentBytes(pid) - before) / (watchers * WATCHES);
-  client.close();
+  watches.close();
   return [bytes];
 }
 
-function pause(millis: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, millis));
+async function manyWatches(servers: Servers, scale: Scale): Promise<number[]> {
+  const watches = await openWatches(servers.port);
+  const micros: number[] = [];
+  let [count, bytes] = [0, 0];
+  for (const step of watchSteps(scale)) {
+    const before = residentBytes(servers.pid);
+    await watches.growTo(step);
+    bytes = (residentBytes(servers.pid) - before) / (step - count);
+    const messageOf = (call: number) => putMessage(call * KEY_STRIDE % step);
+    const puts = { path: PATHS.put, count: scale.calls, messageOf };
+    if (count === 0) await cpuPerCall(servers, puts);
+    micros.push(await cpuPerCall(servers, puts));
+    await watches.drained();
+    count = step;
+  }
+  watches.close();
+  return [bytes, ...micros];
 }

@@ -3,8 +3,9 @@
  * by one, not by message.
  */
 import { ProtoReader, ProtoWriter } from "../store/mvcc/proto.ts";
+import { cpuFigures, CpuMeter } from "./store_cpu.ts";
 import { RawClient } from "./store_raw.ts";
-import { call, connect, keyOf, PATHS, putMessage } from "./store_requests.ts";
+import { call, connect, keyOf, PATHS, pause, putMessage } from "./store_requests.ts";
 import type { Row, Scale } from "./store_rows.ts";
 import type { Servers } from "./store_servers.ts";
 
@@ -21,20 +22,20 @@ export const STREAM_ROWS: readonly Row[] = [
     figures: [{
       name: "Watch fan-out, 1 writer, 1,000 watchers",
       unit: "events/s",
-      aim: "5, at least 3",
-    }],
+      aim: "15",
+    }, ...cpuFigures("Watch fan-out", "event")],
     members: 1,
-    measure: async (servers, scale) => [await fanOut(servers, scale)],
+    measure: fanOut,
   },
   {
     id: "lease",
     figures: [{
       name: "Lease keep-alives, 10,000 leases, 8 streams × 32",
       unit: "renewals/s",
-      aim: "5, at least 3",
-    }],
+      aim: "8",
+    }, ...cpuFigures("Lease keep-alives", "renewal")],
     members: 1,
-    measure: async (servers, scale) => [await keepAlives(servers, scale)],
+    measure: keepAlives,
   },
 ];
 
@@ -47,7 +48,18 @@ export function watchMessage(key: Uint8Array): Uint8Array {
   return writer.finish();
 }
 
-async function fanOut({ port }: Servers, { seconds, watchers }: Scale): Promise<number> {
+/** @returns the rate of a running load after its warm-up, and CPU time for each that it counts */
+async function measureRate(servers: Servers, scale: Scale, count: () => number): Promise<number[]> {
+  await pause(scale.warmUpSeconds * 1000);
+  const meter = new CpuMeter(servers);
+  const [before, started] = [count(), performance.now()];
+  await pause(scale.seconds * 1000);
+  const counted = count() - before;
+  return [counted / (performance.now() - started) * 1000, ...meter.per(counted)];
+}
+
+async function fanOut(servers: Servers, scale: Scale): Promise<number[]> {
+  const [{ port }, { watchers }] = [servers, scale];
   let created = 0;
   let events = 0;
   const reader = new ProtoReader();
@@ -78,19 +90,16 @@ async function fanOut({ port }: Servers, { seconds, watchers }: Scale): Promise<
   const writers = Array.from({ length: WRITER_DEPTH }, async () => {
     while (writing) await call(writer, PATHS.put, message);
   });
-  await pause(1000);
-  const before = events;
-  const started = performance.now();
-  await pause(seconds * 1000);
-  const perSecond = (events - before) / (performance.now() - started) * 1000;
+  const figures = await measureRate(servers, scale, () => events);
   writing = false;
   for (const client of clients) client.close();
   await Promise.all(writers);
   writer.close();
-  return perSecond;
+  return figures;
 }
 
-async function keepAlives({ port }: Servers, { leases, seconds }: Scale): Promise<number> {
+async function keepAlives(servers: Servers, scale: Scale): Promise<number[]> {
+  const [{ port }, { leases }] = [servers, scale];
   await grantLeases(port, leases);
   const renewals = Array.from({ length: leases }, (_, i) => {
     const writer = new ProtoWriter(16);
@@ -116,13 +125,9 @@ async function keepAlives({ port }: Servers, { leases, seconds }: Scale): Promis
     for (let i = 0; i < RENEWALS_UNDER_WAY; i++) client.send(id, renewals[next++ % leases]);
     client.flush();
   }
-  await pause(1000);
-  const before = renewed;
-  const started = performance.now();
-  await pause(seconds * 1000);
-  const perSecond = (renewed - before) / (performance.now() - started) * 1000;
+  const figures = await measureRate(servers, scale, () => renewed);
   for (const client of clients) client.close();
-  return perSecond;
+  return figures;
 }
 
 /** Grants leases `1..count`. */
@@ -139,8 +144,4 @@ async function grantLeases(port: number, count: number): Promise<void> {
   };
   await Promise.all(Array.from({ length: 128 }, worker));
   channel.close();
-}
-
-function pause(millis: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, millis));
 }

@@ -109,10 +109,10 @@ systemTest(
 );
 
 systemTest("bench store", ["h2load", "etcd-3.5"], async () => {
-  const only = ["put", "list", "watch", "lease", "size", "p99"];
+  const only = ["put", "list", "watch", "lease", "half-put", "p99", "size", "watches"];
   const options = { scale: QUICK_STORE, samples: 1, peer: toolPath("etcd-3.5"), say: () => {} };
   const items = await benchStore({ ...options, only });
-  check(items, 9);
+  check(items, 31);
   for (const { labels } of items) assert.match(labels.Name, /^Quick run, no result: /);
 });
 
