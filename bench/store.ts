@@ -19,7 +19,7 @@ const USUAL_RATE = 15_000;
 const FULL: Scale = {
   isQuick: false,
   seconds: 1.5,
-  warmUpSeconds: 0.75,
+  warmUpSeconds: 1,
   stallSeconds: 10,
   calls: 20_000,
   keys: 1_000_000,
