@@ -10,7 +10,7 @@ const COMMAND = "deno run -A tests/compare/main.ts";
 const SHOWN_PARTS = 6;
 const SHOWN_LENGTH = 400;
 const ENDED_EARLY = "the case ended early";
-const FURNISH_MILLIS = 20_000;
+const FURNISH_MILLIS = 60_000;
 
 export interface Case {
   readonly name: string;
@@ -142,11 +142,12 @@ async function furnish(session: Session): Promise<void> {
   await session.send("POST", "/api/v1/namespaces", { body, isQuiet: true });
   const isThere = async (path: string) =>
     (await session.send("GET", path, { isQuiet: true })).code === 200;
-  await session.until(
+  const isFurnished = await session.until(
     async () =>
       await isThere("serviceaccounts/default") && await isThere("configmaps/kube-root-ca.crt"),
     FURNISH_MILLIS,
   );
+  if (!isFurnished) throw new Error("no controller has added the namespace's default objects");
 }
 
 function compareSteps(

@@ -167,7 +167,8 @@ async function startKubernetes(
     ...["--cluster-signing-cert-file", join(pki, "ca.crt")],
     ...["--cluster-signing-key-file", join(pki, "ca.key")],
     ...["--kube-api-qps", "1000", "--kube-api-burst", "1000"],
-    ...["--allocate-node-cidrs", "--cluster-cidr", "10.42.0.0/16"],
+    // The simulated nodes have blocks of this range.
+    ...[`--allocate-node-cidrs=${runsPods}`, "--cluster-cidr", "10.244.0.0/16"],
     ...["--controllers", "*,bootstrapsigner,tokencleaner"],
   ]);
   if (!runsPods) return peer;
@@ -241,14 +242,28 @@ function spawn(program: string, args: readonly string[], log: string): Stop {
   const copied = Promise.all([child.stdout, child.stderr].map(async (stream) => {
     for await (const chunk of stream) await file.write(chunk);
   }));
+  let state: "running" | "stopping" | "exited" = "running";
+  const exited = child.status.then(async ({ code }) => {
+    if (state === "stopping") return;
+    state = "exited";
+    await copied;
+    console.error(`${program} exited with code ${code}:\n${await lastLines(log)}`);
+  });
   return async () => {
-    child.kill("SIGTERM");
+    if (state === "running") {
+      state = "stopping";
+      child.kill("SIGTERM");
+    }
     const timer = setTimeout(() => child.kill("SIGKILL"), STOP_MILLIS);
-    await child.status;
+    await exited;
     clearTimeout(timer);
     await copied;
     file.close();
   };
+}
+
+async function lastLines(log: string): Promise<string> {
+  return (await Deno.readTextFile(log)).split("\n").slice(-15).join("\n");
 }
 
 async function untilReady(peer: Peer, log: string): Promise<void> {
@@ -258,6 +273,6 @@ async function untilReady(peer: Peer, log: string): Promise<void> {
     if (answer?.code === 200) return;
     await new Promise((resolve) => setTimeout(resolve, 300));
   }
-  const lines = (await Deno.readTextFile(log)).split("\n").slice(-15).join("\n");
+  const lines = await lastLines(log);
   throw new Error(`kube-apiserver is not ready after ${START_MILLIS / 1000} s:\n${lines}`);
 }
