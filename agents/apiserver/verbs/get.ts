@@ -50,7 +50,8 @@ export async function getObject(
   target: CallTarget,
   resourceVersion = "",
 ): Promise<VerbAnswer> {
-  await waitForVersion(watchCache, resourceVersion);
+  const isCurrent = resourceVersion === "" && watchCache.isFresh;
+  if (!isCurrent) await waitForVersion(watchCache, resourceVersion);
   return { kind: "stored", stored: readCached(watchCache, target), created: false };
 }
 

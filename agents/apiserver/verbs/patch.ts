@@ -126,14 +126,24 @@ function checkTouched(
   const isTouched = (field: string) => patched[field] !== current[field];
   const touched = fields.filter(isTouched).map((field) => [field, copyJson(patched[field])]);
   const checked = checkPatched(target, Object.fromEntries(touched), { ...parts, patched });
-  const isShared = (field: string) => target.subresource === "status" && field !== "metadata";
   const draft: Record<string, unknown> = {};
   for (const field of fields) {
     if (isTouched(field)) {
       if (Object.hasOwn(checked, field)) draft[field] = checked[field];
-    } else draft[field] = isShared(field) ? patched[field] : copyJson(patched[field]);
+    } else if (field === "metadata") draft.metadata = copyMetadata(patched.metadata);
+    else draft[field] = target.subresource === "status" ? patched[field] : copyJson(patched[field]);
   }
   return draft as unknown as KubeObject;
+}
+
+/** Shares managedFields, which are the largest part, and are replaced instead of changed. */
+function copyMetadata(metadata: KubeObject["metadata"]): KubeObject["metadata"] {
+  const copy: Record<string, unknown> = {};
+  for (const name in metadata) {
+    const value = metadata[name as keyof typeof metadata];
+    copy[name] = name === "managedFields" ? value : copyJson(value);
+  }
+  return copy;
 }
 
 /**
