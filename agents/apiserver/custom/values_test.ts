@@ -129,3 +129,12 @@ apiTest("custom resources: embedded objects have all metadata fields", async (ap
   assert.equal(status, 201, json.message);
   assert.deepEqual(json.spec.inner.metadata, { name: "p" });
 });
+
+apiTest("custom resources: an integer has at most 64 bits", async (api) => {
+  await defineWith(api, { count: { type: "integer" } });
+  const create = (count: number) => api.ask("POST", WIDGETS, widget({ size: "small", count }));
+  const { status, json } = await create(1e20);
+  assert.equal(status, 422);
+  assert.match(json.message, /spec\.count in body must be of type integer/);
+  assert.equal((await create(2 ** 62)).status, 201);
+});

@@ -161,8 +161,9 @@ function tooMany(path: string, count: number, limit: number): FieldError {
 function typeOf(value: unknown): string {
   if (value === null) return "null";
   if (Array.isArray(value)) return "array";
-  if (typeof value === "number") return Number.isInteger(value) ? "integer" : "number";
-  return typeof value;
+  if (typeof value !== "number") return typeof value;
+  // Go decodes what does not fit into 64 bits as a float, and its clients could not read it.
+  return Number.isInteger(value) && Math.abs(value) <= 2 ** 63 ? "integer" : "number";
 }
 
 /** Formats a number like Go's %v. */
