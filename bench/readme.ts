@@ -89,7 +89,23 @@ function formatTable(result: BenchResult): string {
     return `| ${labels.Name} | ${value} | ${other} | ${ratio} |`;
   });
   const against = peerName === undefined ? "" : ` Peer: ${peerName}.`;
-  return `${head}\n${rows.join("\n")}\n\n${placeOf(result)} Medians.${against}\n`;
+  return `${head}\n${rows.join("\n")}\n\n${formatCosts(result)}` +
+    `${placeOf(result)} Medians.${against}\n`;
+}
+
+/** CPU time at the maximum load, and latency at half of each side's own maximum. */
+function formatCosts({ dataItems }: BenchResult): string {
+  const rows = dataItems.filter(({ data }) => "HalfLoadRate" in data).map(({ data, labels }) => {
+    const cell = (...names: readonly string[]) =>
+      names.map((name) => name in data ? formatNumber(data[name]) : "–").join(" / ");
+    const latency = (side: string) =>
+      cell(`${side}HalfLoadPerc50`, `${side}HalfLoadPerc99`, `${side}HalfLoadMax`);
+    return `| ${labels.Name} | ${cell("ThreadMicros", "CpuMicros")} | ${cell("PeerCpuMicros")} ` +
+      `| ${latency("")} | ${latency("Peer")} |`;
+  });
+  const head = "| what | CPU µs: busiest thread / all | peer: all " +
+    "| ms at half load: p50 / p99 / max | peer |\n|---|---|---|---|---|";
+  return rows.length === 0 ? "" : `${head}\n${rows.join("\n")}\n\n`;
 }
 
 function clientOf({ Client, ClientThread }: DataItem["labels"]): string {
