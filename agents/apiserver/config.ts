@@ -84,6 +84,11 @@ export interface ApiServerConfig {
   /** Maximum number of events that wait for one slow watcher. Default 8192. */
   readonly watchQueue: number;
   /**
+   * Decodes all pods for their index by node before the server starts. Otherwise the first request
+   * that reads the index does so, and blocks all others: for seconds with 100,000 pods.
+   */
+  readonly buildsIndexesAtStart?: boolean;
+  /**
    * "applied" if this process runs the store's only member, "quorum" otherwise. Default "applied".
    */
   readonly consistentReads: "applied" | "quorum";

@@ -174,6 +174,7 @@ async function create(
   const server = await createApiServer({
     ...config,
     consistentReads,
+    buildsIndexesAtStart: true,
     staticTokens: tokenFile?.tokens ?? [],
   }, {
     store,

@@ -141,7 +141,7 @@ export class ResourceCache {
     const { matches, indexValue, keyPrefix } = selection;
     const out: StoredObject[] = [];
     if (indexValue !== undefined && this.#options.indexOf !== undefined && page === undefined) {
-      this.#completeIndex();
+      this.completeIndex();
       for (const key of [...(this.#index.get(indexValue) ?? [])].sort()) {
         const stored = this.#objects.get(key)!;
         if (key.startsWith(keyPrefix) && matches?.(stored.object) !== false) out.push(stored);
@@ -327,7 +327,8 @@ export class ResourceCache {
     for (const watcher of watchers) watcher.offer(change);
   }
 
-  #completeIndex(): void {
+  /** Decodes the loaded objects and adds them to the index, if the resource has one. */
+  completeIndex(): void {
     if (this.#isIndexComplete) return;
     this.#isIndexComplete = true;
     this.#index.clear();

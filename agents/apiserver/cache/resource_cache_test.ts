@@ -26,4 +26,10 @@ Deno.test("the index is built when it is first read, with the changes since the 
   assert.deepEqual([namesOn("one"), namesOn("two")], [["a"], ["b"]]);
   put("a", "two", 4);
   assert.deepEqual([namesOn("one"), namesOn("two")], [[], ["a", "b"]]);
+
+  cache.load(`${prefix}d`, valueOf("d", "one"), 5);
+  cache.completeIndex();
+  calls = 0;
+  assert.deepEqual(namesOn("one"), ["d"]);
+  assert.equal(calls, 0);
 });
