@@ -20,6 +20,14 @@ const DIRECTORY = join(projectRoot(), "tests/golden/kubectl");
 const VERSIONS = ["1.32", "1.36"] as const;
 const WAIT_MILLIS = 60_000;
 
+/** `await TEXT FILE` waits until a command in the background has written the text. */
+const AWAIT = `await() {
+  until grep -qs -- "$1" "$2"; do
+    ((SECONDS < ${WAIT_MILLIS / 1000})) || { echo "$2 lacks $1" >&2; return 1; }
+    sleep 0.1
+  done
+}`;
+
 const toolOf = (version: string) => `kubectl-${version}` as Tool;
 
 /** Transcripts whose pods must really run. */
@@ -142,7 +150,7 @@ async function perform(
   step: Step,
   { home, env }: { readonly home: string; readonly env: Record<string, string> },
 ) {
-  const once = () => run("/bin/bash", ["-c", `cd ${home}; ${step.command}`], { env });
+  const once = () => run("/bin/bash", ["-c", `${AWAIT}; cd ${home}; ${step.command}`], { env });
   if (!step.isWait) return once();
   const deadline = performance.now() + WAIT_MILLIS;
   for (;;) {
