@@ -16,6 +16,7 @@ import {
   rangeMessage,
   runLoad,
   updateMessage,
+  warmUp,
 } from "./store_requests.ts";
 import { grouped, type Row, type Scale } from "./store_rows.ts";
 import type { Servers } from "./store_servers.ts";
@@ -67,7 +68,7 @@ function halfLoadRow(method: string, path: string, message: Uint8Array): Row {
     async measure({ port }, { seconds, warmUpSeconds }) {
       await fill(port, 1);
       const load = { ...FULL_LOAD, port, path, message };
-      await runLoad({ ...load, seconds: warmUpSeconds });
+      await warmUp({ ...load, seconds: warmUpSeconds });
       const perSecond = (await runLoad({ ...load, seconds })).perSecond / 2;
       const loop = { ...load, perSecond, messageOf: () => message };
       // The first run compiles the client's code.
@@ -83,7 +84,7 @@ function halfLoadRow(method: string, path: string, message: Uint8Array): Row {
 /** Runs long enough for new segments of the log, a snapshot and major garbage collections. */
 async function longestStall({ port }: Servers, scale: Scale): Promise<number[]> {
   const load = { ...FULL_LOAD, port, path: PATHS.put, message: putMessage(0) };
-  await runLoad({ ...load, seconds: scale.warmUpSeconds });
+  await warmUp({ ...load, seconds: scale.warmUpSeconds });
   await resetStall(port);
   await runLoad({ ...load, seconds: scale.stallSeconds });
   return [await readLongestStall(port)];

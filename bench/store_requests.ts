@@ -101,6 +101,15 @@ export interface LoadResult {
  * Errors: throws when any answer failed.
  */
 export async function runLoad(load: Load): Promise<LoadResult> {
+  return parseLoad(await runH2load(load));
+}
+
+/** As `runLoad`, without a result: a server that has just started may not respond in time. */
+export async function warmUp(load: Load): Promise<void> {
+  await runH2load(load);
+}
+
+async function runH2load(load: Load): Promise<string> {
   const body = await Deno.makeTempFile({ prefix: "balsa-bench-" });
   try {
     await Deno.writeFile(body, frameMessage(load.message));
@@ -112,7 +121,7 @@ export async function runLoad(load: Load): Promise<LoadResult> {
         `http://127.0.0.1:${load.port}${load.path}`,
       ],
     }).output();
-    return parseLoad(new TextDecoder().decode(stdout));
+    return new TextDecoder().decode(stdout);
   } finally {
     await Deno.remove(body);
   }

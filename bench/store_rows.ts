@@ -7,6 +7,7 @@ import {
   rangeMessage,
   runLoad,
   updateMessage,
+  warmUp,
 } from "./store_requests.ts";
 import { cpuFigures, CpuMeter } from "./store_cpu.ts";
 import { readLogCounts } from "./store_metrics.ts";
@@ -90,7 +91,7 @@ function loadRow(
       const { connections = 8, streams = 32 } = row;
       const load = { port, path, message, connections, streams };
       await fill(port, row.keys ?? 1);
-      await runLoad({ ...load, seconds: warmUpSeconds });
+      await warmUp({ ...load, seconds: warmUpSeconds });
       const before = await readLogCounts(port);
       const meter = new CpuMeter(servers);
       const { perSecond, done } = await runLoad({ ...load, seconds });

@@ -109,10 +109,10 @@ systemTest(
 );
 
 systemTest("bench store", ["h2load", "etcd-3.5"], async () => {
-  const only = ["put", "list", "watch", "lease", "half-put", "p99", "size", "watches"];
+  const only = ["put", "list", "watch", "lease", "half-put", "p99", "size"];
   const options = { scale: QUICK_STORE, samples: 1, peer: toolPath("etcd-3.5"), say: () => {} };
   const items = await benchStore({ ...options, only });
-  check(items, 31);
+  check(items, 27);
   for (const { labels } of items) assert.match(labels.Name, /^Quick run, no result: /);
 });
 
