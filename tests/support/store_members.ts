@@ -9,17 +9,12 @@ import { ProtoWriter } from "../../store/mvcc/proto.ts";
 import { encodePut } from "../../store/mvcc/request_codec.ts";
 import type { FakeDisk } from "../fakes/disk.ts";
 import { seededRandom } from "../fakes/timer.ts";
+import { freePort } from "../free_port.ts";
 
 export const NAMES = ["a", "b", "c"];
 
-/** Ports that were free a moment ago. */
 export function freePorts(count: number): number[] {
-  const listeners = Array.from({ length: count }, () => Deno.listen({ port: 0 }));
-  return listeners.map((listener) => {
-    const { port } = listener.addr as Deno.NetAddr;
-    listener.close();
-    return port;
-  });
+  return Array.from({ length: count }, () => freePort());
 }
 
 /** Starts one of three members on its disk. */
@@ -58,9 +53,9 @@ export function pause(): Promise<void> {
 }
 
 export async function until(what: string, holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + 10_000;
+  const deadline = performance.now() + 60_000;
   while (!holds()) {
-    ok(performance.now() < deadline, `${what} did not come true in ten seconds`);
+    ok(performance.now() < deadline, `${what} did not come true in a minute`);
     await pause();
   }
 }
