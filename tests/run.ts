@@ -3,7 +3,7 @@
  * BALSA_FORBID_SKIPS=1 turns a skip into a failure. Prints each step with its time, and a last line
  * `N passed, M failed`; the exit code is 1 on any failure.
  */
-import { formatDurations, runSystemTests } from "./runner/system_tests.ts";
+import { formatDurations, isSystemTest, runSystemTests } from "./runner/system_tests.ts";
 import { LOCKED, LOW_PRIORITY, runDeno, runTests, type TestRun } from "./runner/test_run.ts";
 import { runUnitTests } from "./runner/unit_tests.ts";
 import { readSourceTree } from "./source_tree.ts";
@@ -25,7 +25,7 @@ function say(line: string): void {
 async function step(name: string, args: readonly string[]): Promise<void> {
   const result = await runDeno(args, { inside: LOW_PRIORITY });
   tally[result.success ? "passed" : "failed"]++;
-  say(`${result.success ? "ok  " : "FAIL"} ${name}`);
+  say(`${result.success ? "ok  " : "FAIL"} ${name} (${result.cpuSeconds.toFixed(0)} s CPU)`);
   if (!result.success) console.log(result.text);
 }
 
@@ -42,7 +42,8 @@ function report(name: string, runs: readonly TestRun[]): void {
   tally.ignored += ignored;
   const isGood = runs.every(({ success }) => success);
   say(
-    `${isGood ? "ok  " : "FAIL"} ${name}: ${passed} passed, ${failed} failed, ${ignored} ignored`,
+    `${isGood ? "ok  " : "FAIL"} ${name}: ${passed} passed, ${failed} failed, ${ignored} ignored ` +
+      `(${sum((run) => run.cpuSeconds).toFixed(0)} s CPU)`,
   );
   for (const { text, success } of runs) {
     for (const skip of text.matchAll(/^SKIP .*$/gm)) say(skip[0]);
@@ -76,11 +77,12 @@ async function main(): Promise<void> {
   await step("packages", ["install", ...LOCKED]);
   const sources = checkSources();
   if (Deno.args.length === 0) await ensureTools(say);
-  const files = readSourceTree().map(({ path }) => path).filter((path) => /_test\.ts$/.test(path));
-  const isSystem = (path: string) => path.startsWith("tests/system/");
+  const files = readSourceTree().filter(({ path }) => path.endsWith("_test.ts"));
+  const pathsOf = (isSystem: boolean) =>
+    files.filter((file) => isSystemTest(file) === isSystem).map(({ path }) => path);
   // While system tests wait, the other steps use the processors.
-  const others = sources.then(() => runOthers(files.filter((path) => !isSystem(path))));
-  const system = await runSystemTests(files.filter(isSystem));
+  const others = sources.then(() => runOthers(pathsOf(false)));
+  const system = await runSystemTests(pathsOf(true));
   report("system tests", system);
   await others;
   for (const line of formatDurations(system)) console.log(line);

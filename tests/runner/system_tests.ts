@@ -3,7 +3,7 @@
  * first, so that none is left over at the end.
  */
 import { join } from "node:path";
-import { projectRoot } from "../source_tree.ts";
+import { projectRoot, type SourceFile } from "../source_tree.ts";
 import { ownDirectories } from "./own_directories.ts";
 import { ownNetwork, usesBrowser } from "./own_network.ts";
 import { runTests, type TestRun } from "./test_run.ts";
@@ -22,6 +22,40 @@ export const LONGEST: readonly string[] = [
   "kubernetes_comparison_test.ts",
   "clients/clients_test.ts",
 ].map((path) => `tests/system/${path}`);
+
+/**
+ * Files that assert how fast the product responds, or take a short silence for a dropped packet.
+ * They get the processors before the other files do.
+ */
+export const TIME_CRITICAL: readonly string[] = [
+  ...[
+    "address_announcement_test.ts",
+    "kube_proxy_test.ts",
+    "network_policy_test.ts",
+    "node_links_test.ts",
+    "pod_network_test.ts",
+    "restored_network_test.ts",
+    "servers/components_test.ts",
+    "servers/failover_test.ts",
+    "servers/rolling_upgrade_test.ts",
+    "store/group_test.ts",
+    "store/hostile_test.ts",
+    "store/hostile_tls_test.ts",
+    "store/rolling_upgrade_test.ts",
+    "web_sign_in_test.ts",
+    "wireguard_test.ts",
+  ].map((path) => `tests/system/${path}`),
+  "tests/conformance/store/quorum_test.ts",
+];
+
+/** Between that of time-critical files and that of unit tests. */
+const NORMAL_PRIORITY = ["nice", "-n", "4"];
+
+/** PURE. True for a test file that starts real programs, whose timeouts need a high priority. */
+export function isSystemTest({ path, code }: Pick<SourceFile, "path" | "code">): boolean {
+  return path.startsWith("tests/system/") ||
+    path.startsWith("tests/") && /\bsystemTest\(/.test(code);
+}
 
 export interface TimedRun extends TestRun {
   readonly path: string;
@@ -43,7 +77,8 @@ export async function runSystemTests(files: readonly string[]): Promise<readonly
     for (let path = waiting.shift(); path !== undefined; path = waiting.shift()) {
       const start = performance.now();
       const isAlone = usesBrowser(await Deno.readTextFile(join(projectRoot(), path)));
-      const inside = isAlone ? [...network, ...directories] : directories;
+      const priority = TIME_CRITICAL.includes(path) ? [] : NORMAL_PRIORITY;
+      const inside = [...priority, ...isAlone ? network : [], ...directories];
       const run = await runTests(["--no-check", path], inside);
       runs.push({ ...run, path, seconds: (performance.now() - start) / 1000 });
     }
@@ -52,16 +87,22 @@ export async function runSystemTests(files: readonly string[]): Promise<readonly
   return runs;
 }
 
-/** PURE. @returns a line for each of the longest files, and one for all */
-export function formatDurations(
-  runs: readonly Pick<TimedRun, "path" | "seconds">[],
-  shown = 15,
-): readonly string[] {
-  const line = (seconds: number, name: string) => `${seconds.toFixed(0).padStart(6)} s  ${name}`;
-  const sum = runs.reduce((all, { seconds }) => all + seconds, 0);
+type Duration = Pick<TimedRun, "path" | "seconds" | "cpuSeconds">;
+
+/** PURE. @returns a line for each of the files with the most processor time, and one for all */
+export function formatDurations(runs: readonly Duration[], shown = 30): readonly string[] {
+  const format = (seconds: number) => `${seconds.toFixed(0).padStart(6)} s`;
+  const sum = (key: "seconds" | "cpuSeconds") => runs.reduce((all, run) => all + run[key], 0);
+  const all = {
+    path: `all ${runs.length} files`,
+    seconds: sum("seconds"),
+    cpuSeconds: sum("cpuSeconds"),
+  };
+  const rows = [...runs.toSorted((a, b) => b.cpuSeconds - a.cpuSeconds).slice(0, shown), all];
   return [
-    ...runs.toSorted((a, b) => b.seconds - a.seconds).slice(0, shown)
-      .map(({ path, seconds }) => line(seconds, path)),
-    line(sum, `all ${runs.length} files, one after the other`),
+    "     CPU elapsed",
+    ...rows.map(({ path, seconds, cpuSeconds }) =>
+      `${format(cpuSeconds)}${format(seconds)}  ${path}`
+    ),
   ];
 }

@@ -6,8 +6,11 @@ import { toolPath } from "../system/tools.ts";
 /** deno.json names no lock file: see run_locks.ts. */
 export const LOCKED = ["--lock=deno.lock", "--frozen"];
 
-/** For what runs beside the system tests, whose timeouts are the shortest. */
-export const LOW_PRIORITY = ["nice", "-n", "10"];
+/** For what runs beside the system tests, whose timeouts are shorter. */
+export const LOW_PRIORITY = ["nice", "-n", "12"];
+
+/** Runs a command, and then prints the processor time of the shell and of its children. */
+const TIMED = ["sh", "-c", '"$@"; code=$?; times; exit $code', "sh"];
 
 export interface Counts {
   readonly passed: number;
@@ -15,16 +18,19 @@ export interface Counts {
   readonly ignored: number;
 }
 
-export interface TestRun extends Counts {
+export interface Run {
   readonly success: boolean;
-  /** Output of the tests. */
+  /** Standard output, then standard error. */
   readonly text: string;
+  /** User and system time, with that of all child processes. */
+  readonly cpuSeconds: number;
 }
+
+export interface TestRun extends Counts, Run {}
 
 /**
  * Runs deno itself.
  * @param inside runs it inside this command
- * @returns whether it succeeded, and its output
  */
 export async function runDeno(
   args: readonly string[],
@@ -32,8 +38,8 @@ export async function runDeno(
     readonly env?: Readonly<Record<string, string>>;
     readonly inside?: readonly string[];
   } = {},
-): Promise<{ readonly success: boolean; readonly text: string }> {
-  const [program, ...rest] = [...inside, Deno.execPath(), ...args];
+): Promise<Run> {
+  const [program, ...rest] = [...TIMED, ...inside, Deno.execPath(), ...args];
   const output = await new Deno.Command(program, {
     args: rest,
     cwd: projectRoot(),
@@ -41,8 +47,22 @@ export async function runDeno(
     stdout: "piped",
     stderr: "piped",
   }).output();
-  const text = new TextDecoder().decode(output.stdout) + new TextDecoder().decode(output.stderr);
-  return { success: output.success, text };
+  const { text, cpuSeconds } = splitTimes(new TextDecoder().decode(output.stdout));
+  return {
+    success: output.success,
+    text: text + new TextDecoder().decode(output.stderr),
+    cpuSeconds,
+  };
+}
+
+/** PURE. Separates a command's output from the two lines that the shell's `times` adds. */
+export function splitTimes(output: string): Pick<Run, "text" | "cpuSeconds"> {
+  const [times = ""] = /(?:\d+m[\d.]+s\s){4}$/.exec(output) ?? [];
+  let cpuSeconds = 0;
+  for (const [, minutes, seconds] of times.matchAll(/(\d+)m([\d.]+)s/g)) {
+    cpuSeconds += 60 * Number(minutes) + Number(seconds);
+  }
+  return { text: output.slice(0, output.length - times.length), cpuSeconds };
 }
 
 /**
@@ -55,8 +75,8 @@ export async function runTests(
   inside: readonly string[] = [],
 ): Promise<TestRun> {
   const args = ["test", "-A", ...LOCKED, ...options];
-  const { success, text } = await runDeno(args, { env: goldenObjects(), inside });
-  return { success, text, ...countTests(success, text) };
+  const run = await runDeno(args, { env: goldenObjects(), inside });
+  return { ...run, ...countTests(run.success, run.text) };
 }
 
 /** PURE. A run without a closing line counts as a failure. */
