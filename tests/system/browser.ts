@@ -1,4 +1,5 @@
 /** Headless Chromium, as a user of the web UI. */
+import { setTimeout } from "node:timers/promises";
 import { launch, type Page } from "puppeteer-core";
 import { requireTool } from "./tools.ts";
 
@@ -40,9 +41,34 @@ export async function visit(page: Page, hash: string): Promise<void> {
   await page.evaluate((next) => void (location.hash = next), hash);
 }
 
-/** Clicks the button that begins with this text. */
-export async function press(page: Page, label: string): Promise<void> {
-  await page.locator(`button::-p-text(${label})`).click();
+/** Runs in the page. @returns false if the mouse of a user could not click the element now */
+function clickIfReachable(element: Element): boolean {
+  if (!(element instanceof HTMLElement) || element.matches(":disabled")) return false;
+  element.scrollIntoView({ block: "nearest", inline: "nearest" });
+  const box = element.getClientRects().item(0);
+  if (box === null) return false;
+  const hit = document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2);
+  if (!element.contains(hit)) return false;
+  element.focus();
+  element.click();
+  return true;
+}
+
+/**
+ * Clicks an element as soon as it is enabled and not covered. The check and the click are one step:
+ * Puppeteer's mouse misses an element that moves after its position was read.
+ */
+export async function click(page: Page, selector: string): Promise<void> {
+  for (const deadline = Date.now() + TIMEOUT_MILLIS;; await setTimeout(100)) {
+    const element = await page.waitForSelector(selector);
+    if (await element?.evaluate(clickIfReachable)) return;
+    if (Date.now() > deadline) throw new Error(`${selector} is disabled, hidden or covered`);
+  }
+}
+
+/** Clicks the button that contains this text. */
+export function press(page: Page, label: string): Promise<void> {
+  return click(page, `button::-p-text(${label})`);
 }
 
 /** Replaces a text in the editor, as soon as it is there. */

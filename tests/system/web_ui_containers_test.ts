@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { Page } from "puppeteer-core";
 import { freePort } from "../free_port.ts";
-import { press, shows, visit, withBrowser } from "./browser.ts";
+import { click, press, shows, visit, withBrowser } from "./browser.ts";
 import { Kubectl, makeDataDir, startBalsa, startCluster } from "./cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "./runtime/start.ts";
 import { systemTest } from "./tools.ts";
@@ -37,13 +37,13 @@ async function forwardsPort(page: Page, pod: string): Promise<void> {
   await visit(page, `#/object/pods/default/${pod}`);
   await press(page, "Forward port");
   await page.waitForSelector("#ports option");
-  await page.locator("button.main").click();
+  await click(page, "button.main");
   const link = await page.waitForSelector("a[href^='http://127.0.0.1']");
   const url = await link!.evaluate(({ href }) => href);
   assert.equal(await (await fetch(url)).text(), "<h1>from the pod</h1>\n");
   assert.equal((await (await fetch(`${url}large`)).bytes()).length, LARGE_BYTES);
   await page.locator("input[placeholder=any]").fill(new URL(url).port);
-  await page.locator("button.main").click();
+  await click(page, "button.main");
   await shows(page, /can't open port \d+ .*; choose another one/);
   await press(page, "Stop");
   await page.waitForSelector("a[href^='http://127.0.0.1']", { hidden: true });

@@ -1,7 +1,7 @@
 /** Tests of forks and advice in the web UI, in Chromium. */
 import assert from "node:assert/strict";
 import type { Page } from "puppeteer-core";
-import { press, shows, visit, withBrowser } from "./browser.ts";
+import { click, press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, SOURCES, startBalsa, withCluster } from "./cluster.ts";
 import { systemTest } from "./tools.ts";
 import { deploymentOf, linkOf } from "./web_ui_helpers.ts";
@@ -12,7 +12,7 @@ async function advises(page: Page): Promise<void> {
   await visit(page, "#/advise");
   await press(page, "Simulate");
   await shows(page, /Nodes of https:[^]*hollow-\d[^]*Not simulated/);
-  await page.locator("a::-p-text(What will this change do)").click();
+  await click(page, "a::-p-text(What will this change do)");
   await page.locator("textarea[required]").fill(deploymentOf("huge", 1, asking(999)));
   await press(page, "Simulate");
   await shows(page, /Applying 1 object[^]*Insufficient cpu/);
@@ -65,7 +65,7 @@ systemTest(
         await kubectl.ok('run waiting --image=x --overrides={"spec":{"nodeSelector":{"a":"b"}}}');
         await kubectl.until("get deployment web", (text) => text.includes("2/2"));
         await page.goto(linkOf(cluster));
-        await page.locator("nav a::-p-text(forks)").click();
+        await click(page, "nav a::-p-text(forks)");
         await shows(page, "Open this page with balsa ui");
         const way = { ...SOURCES, env: { XDG_STATE_HOME: cluster.dataDir } };
         const ui = await startBalsa(["ui", "--kubeconfig", cluster.kubeconfig], [], way);

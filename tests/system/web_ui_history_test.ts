@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "puppeteer-core";
 import { readEvents } from "../../agents/simulation/recording/format.ts";
-import { press, shows, visit, withBrowser } from "./browser.ts";
+import { click, press, shows, visit, withBrowser } from "./browser.ts";
 import { balsa, HOLLOW, Kubectl, SOURCES, startBalsa, withCluster } from "./cluster.ts";
 import { systemTest } from "./tools.ts";
 import { deploymentOf, linkOf, until } from "./web_ui_helpers.ts";
@@ -45,14 +45,14 @@ async function explore(page: Page, waiting: number): Promise<void> {
   await page.locator("input[type=range]").fill(String(waiting));
   await shows(page, /picky\s+0\/1\s+Pending[^]*web-\S+\s+1\/1\s+Running/);
   assert.equal(await page.$("button::-p-text(Delete)"), null);
-  await page.locator("nav a::-p-text(scheduler)").click();
+  await click(page, "nav a::-p-text(scheduler)");
   await shows(page, /Waiting pods 1\s+default\/picky/);
   await page.waitForFunction(() =>
     /: [1-9]\d %/.test(document.querySelector(".heat")!.textContent)
   );
-  await page.locator("a::-p-text(default/picky)").click();
+  await click(page, "a::-p-text(default/picky)");
   await shows(page, "0 of 3 nodes are feasible.");
-  await page.locator("h1 a").click();
+  await click(page, "h1 a");
   await shows(page, /nodeSelector:\s+disk: ssd/);
   await page.locator("input[type=range]").fill(String(waiting - 1));
   await shows(page, `picky did not exist at revision ${waiting - 1}.`);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { join } from "node:path";
 import { freePort } from "../free_port.ts";
-import { edit, press, shows, visit, withBrowser } from "./browser.ts";
+import { click, edit, press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, makeDataDir, startBalsa, startCluster, withCluster } from "./cluster.ts";
 import { systemTest } from "./tools.ts";
 
@@ -78,7 +78,7 @@ systemTest(
         await visit(page, "#/scheduler");
         await shows(page, /Waiting pods 1\s+default\/too-big/);
         await shows(page, "Nodes 3");
-        await page.locator("a::-p-text(default/too-big)").click();
+        await click(page, "a::-p-text(default/too-big)");
         await shows(page, "0 of 3 nodes are feasible.");
         await shows(page, /nodeSelector|node affinity/);
 
@@ -172,7 +172,7 @@ systemTest(
         await shows(page, "Delete ConfigMap default/m?");
         await kubectl.ok("create configmap a");
         await shows(page, /a\s+0/);
-        await page.locator("dialog button.main").click();
+        await click(page, "dialog button.main");
         await shows(page, "Delete: ConfigMap default/m");
         assert.match(await kubectl.ok("get configmaps"), /^a /m);
 
@@ -237,7 +237,7 @@ systemTest(
 
         await visit(page, "#/object/deployments/default/web");
         await shows(page, /Deployment web\s+ReplicaSet web-\w+ 2 ready\s+Pod web-\S+ Running/);
-        await page.locator(".graph ul ul a").click();
+        await click(page, ".graph ul ul a");
         await shows(page, /ReplicaSet web-\w+ 2 ready\s+Deployment web 2\/2 ready\s+Pod web-/);
         await page.keyboard.press(":");
         await page.keyboard.type("overview\n");
@@ -245,7 +245,7 @@ systemTest(
           page,
           /Workloads 1\s+1 deployment\b[^]*Deployment default\/web created by balsa-ui/,
         );
-        await page.locator("tr ::-p-text(Deployment) + a").click();
+        await click(page, "tr ::-p-text(Deployment) + a");
         await shows(page, /Available\s+True/);
         await edit(page, "nginx:1", "nginx:2");
         await visit(page, "#/list/pods");
@@ -253,7 +253,6 @@ systemTest(
         await kubectl.ok("delete pods -l app=web");
         await kubectl.until("get deployment web", (text) => text.includes("2/2"));
         await visit(page, "#/object/deployments/default/web");
-        // The graph moves the buttons down when it appears, and a click would miss them.
         await shows(page, /web-\w+ 2 ready(\s+Pod web-\S+ Running){2}[^]*ScalingReplicaSet/);
         await press(page, "Preview");
         await shows(page, /- .*image: nginx:1\s+\+ .*image: nginx:2/);
@@ -268,7 +267,7 @@ systemTest(
         await press(page, "status");
         await press(page, "Discard changes");
         await press(page, "Roll back");
-        await page.locator("dialog button.main").click();
+        await click(page, "dialog button.main");
         await kubectl.until(image, (text) => text === "nginx:1");
         const managers = "get deployment web -o jsonpath={..manager} --show-managed-fields";
         assert.doesNotMatch(await kubectl.ok(managers), /Mozilla/);
@@ -278,7 +277,7 @@ systemTest(
         await visit(page, `#/object/nodes/${name}`);
         await kubectl.ok("create pdb all --selector app=web --min-available 100%");
         await press(page, "Drain");
-        await page.locator("dialog button.main").click();
+        await click(page, "dialog button.main");
         await shows(page, /still on \S+ default\/web-\S+ The disruption budget all /);
         await kubectl.ok("delete pdb all");
         await kubectl.until(
