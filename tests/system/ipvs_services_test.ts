@@ -16,9 +16,7 @@ systemTest(
   ["root", "qemu", "kernel", "busybox", "ip", "nft"],
   async () => {
     const program = join(projectRoot(), "tests/system/ipvs_services_program.ts");
-    const output = await runInKernel(["ip_vs", "br_netfilter"], [
-      ...[Deno.execPath(), "run", "-A", "--no-check", "--no-lock", program],
-    ]);
+    const output = await runInKernel(["ip_vs", "br_netfilter"], program);
     const [line] = /\{"answers".*\}/.exec(output) ?? [];
     assert(line !== undefined, output.slice(-3_000));
     assert.deepEqual(JSON.parse(line), {

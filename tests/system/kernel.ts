@@ -23,12 +23,12 @@ const MEMORY = "2G";
 
 /**
  * @param modules names of modules that the program needs
- * @param command words of the program, which runs as root
+ * @param program path of a module that imports no packages; Deno runs it as root
  * @returns what it printed
  */
 export async function runInKernel(
   modules: readonly string[],
-  command: readonly string[],
+  program: string,
 ): Promise<string> {
   const boot = requireTool("kernel");
   const image = [...Deno.readDirSync(boot)].find(({ name }) => name.startsWith("vmlinuz-"))!.name;
@@ -37,24 +37,36 @@ export async function runInKernel(
   const directory = await Deno.makeTempDir({ prefix: "balsa-kernel-" });
   try {
     await must("busybox", ["depmod", "-b", base, version]);
+    const command = await transpile(program, join(directory, "deno"));
     const first = join(directory, "first");
     const library = join(base, "lib/modules", version);
     await makeFirstProgram(first, library, secondProgram(library, modules, command));
     const socket = join(directory, "files");
     const server = await serveFiles(socket);
     const { stdout, stderr } = await run(requireTool("qemu"), [
-      ..."-accel tcg,thread=multi -cpu max -smp 2 -nodefaults -nographic -no-reboot".split(" "),
+      ..."-accel tcg -cpu Nehalem -nodefaults -nographic -no-reboot".split(" "),
       ...["-m", MEMORY, "-object", `memory-backend-memfd,id=memory,size=${MEMORY},share=on`],
       ...["-numa", "node,memdev=memory", "-chardev", `socket,id=files,path=${socket}`],
       ...["-device", "vhost-user-fs-pci,chardev=files,tag=files", "-serial", "stdio"],
       ...["-kernel", join(boot, image), "-initrd", `${first}.cpio`],
-      ...["-append", "console=ttyS0 quiet panic=-1"],
+      // Defences against speculation and self-tests of ciphers are slow to emulate.
+      ...["-append", "console=ttyS0 quiet panic=-1 mitigations=off cryptomgr.notests"],
     ]);
     await server.stop();
     return stdout + stderr;
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
+}
+
+/**
+ * Fills a new cache of Deno's here, because that is slow in the other kernel.
+ * @returns the command that runs the program with this cache
+ */
+async function transpile(program: string, cache: string): Promise<readonly string[]> {
+  const deno = ["env", `DENO_DIR=${cache}`, Deno.execPath()];
+  await must(deno[0], [...deno.slice(1), "cache", "--no-config", "--no-lock", program]);
+  return [...deno, "run", "-A", "--no-config", "--no-lock", "--no-code-cache", program];
 }
 
 /** Shows that machine the files of this one. */
@@ -126,7 +138,7 @@ mount -t tmpfs run /run
 mkdir -p /lib/modules /home/test
 ln -s ${library} /lib/modules/
 ln -sf /bin/busybox /sbin/modprobe
-export HOME=/home/test DENO_DIR=/home/test/deno NO_COLOR=1 PATH=/usr/sbin:/usr/bin:/sbin:/bin
+export HOME=/home/test NO_COLOR=1 PATH=/usr/sbin:/usr/bin:/sbin:/bin
 for module in ${modules.join(" ")}; do modprobe $module; done
 ip link set lo up
 ${command.join(" ")}
