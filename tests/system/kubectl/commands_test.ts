@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { resources } from "../../../agents/api/resources.ts";
 import { projectRoot } from "../../source_tree.ts";
-import { run } from "../cluster.ts";
+import { run, SHORT_GO_RUN } from "../cluster.ts";
 import { requireTool, systemTest } from "../tools.ts";
 import { callsOf, isRunBy, parseRows, type Row } from "./command_list.ts";
 import { parseTranscript } from "./transcript.ts";
@@ -75,7 +75,7 @@ systemTest(
 
 /** The commands below one, as its help names them; one that has none is one itself. */
 async function commandsOf(kubectl: string, words: readonly string[]): Promise<string[][]> {
-  const { stdout } = await run(kubectl, [...words, "--help"]);
+  const { stdout } = await run(kubectl, [...words, "--help"], { env: SHORT_GO_RUN });
   const names: string[] = [];
   let isListing = false;
   for (const line of stdout.split("\n")) {
@@ -83,8 +83,10 @@ async function commandsOf(kubectl: string, words: readonly string[]): Promise<st
     const name = /^ {2}(\S+)/.exec(line)?.[1];
     if (isListing && name !== undefined) names.push(name);
   }
-  const below = await Promise.all(names.map((name) => commandsOf(kubectl, [...words, name])));
-  return names.length === 0 ? [[...words]] : below.flat();
+  const below: string[][] = [];
+  // One at a time: fifty processes at once would stall the tests that run beside this one.
+  for (const name of names) below.push(...await commandsOf(kubectl, [...words, name]));
+  return names.length === 0 ? [[...words]] : below;
 }
 
 Deno.test("kubectl commands are found in a line of shell", () => {
