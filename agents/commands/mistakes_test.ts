@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { main } from "../main.ts";
+import { freePort } from "../../tests/free_port.ts";
 
 interface Files {
   readonly directory: string;
@@ -162,8 +163,6 @@ async function withFiles(run: (files: Files) => Promise<void>): Promise<void> {
     () => Response.json(refusal, { status: 403 }),
   );
   const taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const closed = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  closed.close();
   const write = async (name: string, content: string) => {
     await Deno.writeTextFile(join(directory, name), content);
     return join(directory, name);
@@ -175,7 +174,7 @@ async function withFiles(run: (files: Files) => Promise<void>): Promise<void> {
     await run({
       directory,
       forbidden: await write("a", kubeconfigFor(`http://127.0.0.1:${await listening}`)),
-      dead: await write("b", kubeconfigFor(`http://127.0.0.1:${closed.addr.port}`)),
+      dead: await write("b", kubeconfigFor(`http://127.0.0.1:${freePort()}`)),
       takenPort: taken.addr.port,
     });
   } finally {

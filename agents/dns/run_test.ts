@@ -16,6 +16,8 @@ import {
   TYPE,
 } from "./wire/message.ts";
 import { answersOf, decodeReply, encodeQuestion } from "./wire/reply.ts";
+import { until } from "../../tests/until.ts";
+import { freePort } from "../../tests/free_port.ts";
 
 const HOST = "127.0.0.1";
 const ZONE = "shop.svc.cluster.local";
@@ -62,7 +64,7 @@ async function withDns(
   const dns = await runDns({
     client,
     clock: systemClock,
-    listen: { address: HOST, port: 0 },
+    listen: { address: HOST, port: freePort() },
     clusterDomain: "cluster.local",
     readResolvConf: () => Promise.resolve(""),
     log: (_, message) => void logged.push(message),
@@ -81,10 +83,6 @@ function ask<T extends "A" | "AAAA" | "SRV" | "CNAME" | "PTR">(
   port: number,
 ) {
   return Deno.resolveDns(name, type, { nameServer: { ipAddr: HOST, port } });
-}
-
-async function until(holds: () => Promise<boolean> | boolean) {
-  while (!await holds()) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
 const web = {
@@ -292,7 +290,7 @@ Deno.test("names of the cluster result in SERVFAIL until the Services are listed
   const dns = await runDns({
     client: api.client(),
     clock: systemClock,
-    listen: { address: HOST, port: 0 },
+    listen: { address: HOST, port: freePort() },
     clusterDomain: "cluster.local",
     readResolvConf: () => Promise.resolve(""),
     log: () => {},

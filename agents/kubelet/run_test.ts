@@ -10,6 +10,7 @@ import { ManualClock } from "../machine/manual_clock.ts";
 import { ServiceClient } from "../runtime/grpc/service_client.ts";
 import { runKubelet } from "./run.ts";
 import type { NodeServer } from "./serve/node_server.ts";
+import { until } from "../../tests/until.ts";
 
 const WEB = { namespace: "default", name: "web" };
 
@@ -92,14 +93,6 @@ class Machine implements AsyncDisposable {
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 
-  async until(holds: () => boolean): Promise<void> {
-    for (let turn = 0; turn < 500; turn++) {
-      if (holds()) return;
-      await new Promise((resolve) => setTimeout(resolve, 4));
-    }
-    assert.fail(`never came: ${holds}; ${this.calls}`);
-  }
-
   refuseStatuses(): void {
     this.api.beforeCall = ({ subresource, verb }) => {
       if (verb !== "patch" || subresource !== "status") return;
@@ -118,7 +111,7 @@ Deno.test("a pod whose status can't be written is not started a second time", as
   await using machine = await Machine.start();
   machine.refuseStatuses();
   await machine.create();
-  await machine.until(() => machine.refusals > 0 && machine.calls.includes("runSandbox"));
+  await until(() => machine.refusals > 0 && machine.calls.includes("runSandbox"));
   for (let second = 0; second < 3; second++) await machine.pass(1_000);
   assert.deepEqual(machine.calls, ["runSandbox", "createContainer", "startContainer"]);
 });
@@ -126,7 +119,7 @@ Deno.test("a pod whose status can't be written is not started a second time", as
 Deno.test("a kubelet exports metrics of its work with upstream's names", async () => {
   await using machine = await Machine.start();
   await machine.create({ volumes: [{ name: "scratch", emptyDir: {} }] });
-  await machine.until(() => machine.pod?.status?.phase === "Running");
+  await until(() => machine.pod?.status?.phase === "Running");
   const lines = (await machine.server!.workMetrics())();
   const valueOf = (series: string) =>
     Number(lines.find((line) => line.startsWith(`${series} `))?.split(" ").at(-1));
@@ -154,16 +147,16 @@ Deno.test("a kubelet exports metrics of its work with upstream's names", async (
 Deno.test("a pod that is force-deleted is stopped immediately", async () => {
   await using machine = await Machine.start();
   await machine.create();
-  await machine.until(() => machine.pod?.status?.phase === "Running");
+  await until(() => machine.pod?.status?.phase === "Running");
   await machine.client.delete(pods, WEB, { gracePeriodSeconds: 0 });
   await machine.pass(200);
-  await machine.until(() => machine.calls.includes("stopSandbox"));
+  await until(() => machine.calls.includes("stopSandbox"));
 });
 
 Deno.test("the sandbox of a deleted pod is removed once, even if that takes minutes", async () => {
   await using machine = await Machine.start();
   await machine.create();
-  await machine.until(() => machine.pod?.status?.phase === "Running");
+  await until(() => machine.pod?.status?.phase === "Running");
   const { removeSandbox } = machine.runtime;
   const slow = Promise.withResolvers<void>();
   const removed: string[] = [];
@@ -174,7 +167,7 @@ Deno.test("the sandbox of a deleted pod is removed once, even if that takes minu
   };
   await machine.client.delete(pods, WEB, { gracePeriodSeconds: 0 });
   await machine.pass(200);
-  await machine.until(() => removed.length > 0);
+  await until(() => removed.length > 0);
   for (let minute = 0; minute < 3; minute++) await machine.pass(60_000);
   slow.resolve();
   for (let minute = 0; minute < 3; minute++) await machine.pass(60_000);
@@ -198,7 +191,7 @@ Deno.test("a pod that changes during its admission is not counted twice", async 
   await machine.client.patch(pods, WEB, { type, body: { metadata: { labels: { a: "b" } } } });
   await machine.pass(0);
   answered.resolve();
-  await machine.until(() => machine.pod?.status?.phase !== undefined);
+  await until(() => machine.pod?.status?.phase !== undefined);
   assert.equal(machine.pod?.status.reason, undefined);
 });
 
@@ -214,7 +207,7 @@ Deno.test("a stopped kubelet writes no more statuses", async () => {
   };
   const readinessProbe = { exec: { command: ["ready"] }, periodSeconds: 1, failureThreshold: 1 };
   await machine.create({ containers: [{ name: "c", image: "busybox", readinessProbe }] });
-  await machine.until(() => machine.pod?.status?.phase === "Running");
+  await until(() => machine.pod?.status?.phase === "Running");
   for (let second = 0; second < 3; second++) await machine.pass(1_000);
   assert.equal(machine.pod?.status.containerStatuses[0].ready, true);
   await machine.client.delete(pods, WEB);
@@ -245,13 +238,13 @@ Deno.test("the kubelet and its pods start even if a power failure has emptied st
     "failed to restore or serve device plugins",
   ]);
   await machine.create();
-  await machine.until(() => machine.pod?.status?.phase === "Running");
+  await until(() => machine.pod?.status?.phase === "Running");
 });
 
 Deno.test("the pods API lists, gets and watches the pods of the node", async () => {
   await using machine = await Machine.start();
   await machine.create();
-  await machine.until(() => machine.pod?.status.phase === "Running");
+  await until(() => machine.pod?.status.phase === "Running");
   assert.equal((await Deno.stat(join(machine.root, "pods-api"))).mode! & 0o777, 0o700);
   const client = new ServiceClient(`unix://${machine.root}/pods-api/pods-api.sock`, {
     name: "v1alpha1.Pods",
@@ -279,11 +272,11 @@ Deno.test("the pods API lists, gets and watches the pods of the node", async () 
     const types: number[] = [];
     const onMessage = ({ type }: { type: number }) => void types.push(type);
     client.follow("WatchPods", { onMessage, onEnd: () => {} });
-    await machine.until(() => types.length === 2);
+    await until(() => types.length === 2);
     const body = { metadata: { labels: { a: "b" } } };
     await machine.client.patch(pods, WEB, { type: "application/merge-patch+json", body });
     await machine.client.delete(pods, WEB, { gracePeriodSeconds: 0 });
-    await machine.until(() => types.includes(3));
+    await until(() => types.includes(3));
     assert.deepEqual([...new Set(types)], [1, 4, 2, 3]);
   } finally {
     client.close();

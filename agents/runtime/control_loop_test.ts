@@ -9,6 +9,7 @@ import { ADMIN, startFakeApi } from "../../tests/fakes/api_server.ts";
 import { MemoryApi } from "../../tests/fakes/memory_api.ts";
 import type { Controller } from "./controller.ts";
 import { ControlLoop } from "./control_loop.ts";
+import { until } from "../../tests/until.ts";
 
 Deno.test("errors in a plan or in its keys are reported, and other objects are planned", async () => {
   const api = await startFakeApi();
@@ -42,10 +43,7 @@ Deno.test("errors in a plan or in its keys are reported, and other objects are p
     for (const name of ["no-keys", "no-plan", "good"]) {
       await client.create(configMaps, { metadata: { name, namespace: "default" } });
     }
-    for (let i = 0; i < 200 && !planned.has("good"); i++) {
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
-    assert(planned.has("good"));
+    await until(() => planned.has("good"));
     assert.deepEqual([...failures].sort(), ["plan default/no-keys", "plan no-plan"]);
   } finally {
     informers.stop();
@@ -69,24 +67,19 @@ Deno.test("a changed object queues the keys of its old and its new state", async
     },
   };
   const loop = new ControlLoop({ client, clock: systemClock, informers, events, controller });
-  const until = async (key: string) => {
-    for (let i = 0; i < 200 && !planned.includes(key); i++) {
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
-    assert(planned.includes(key), `${key} was not planned`);
-  };
+  const planning = (key: string) => until(() => planned.includes(key));
   try {
     informers.start();
     await informers.whenSynced();
     loop.start();
     const metadata = { name: "a", namespace: "default", labels: { owner: "former" } };
     const created = await client.create(configMaps, { metadata });
-    await until("former");
+    await planning("former");
     planned.length = 0;
     const labels = { owner: "next" };
     await client.update(configMaps, { ...created, metadata: { ...created.metadata, labels } });
-    await until("next");
-    await until("former");
+    await planning("next");
+    await planning("former");
   } finally {
     informers.stop();
     await loop.stop();

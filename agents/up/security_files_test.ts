@@ -5,6 +5,7 @@ import { parseFlags } from "../../store/flags/flag_table.ts";
 import { API_SERVER_SECTIONS, securityOf } from "../flags/api_server_flags.ts";
 import { ReloadCounters } from "./reloadable_file.ts";
 import { readSecurity } from "./security_files.ts";
+import { until } from "../../tests/until.ts";
 
 const CONFIG = "apiVersion: apiserver.config.k8s.io/v1";
 const issuers = (...names: string[]) =>
@@ -49,11 +50,6 @@ async function withFiles(
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  for (let i = 0; i < 2000 && !holds(); i++) await new Promise((resolve) => setTimeout(resolve, 1));
-  assert(holds());
 }
 
 Deno.test("a changed file is applied; an invalid one is reported once, and has no effect", () =>

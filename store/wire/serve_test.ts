@@ -8,6 +8,7 @@ import type { Store } from "../mod.ts";
 import { FakeMember } from "../../tests/fakes/etcd_member.ts";
 import { parseListenUrl } from "./listen_url.ts";
 import { serveEtcd, type Serving } from "./serve.ts";
+import { until } from "../../tests/until.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
@@ -37,14 +38,6 @@ async function open(...endpoints: string[]): Promise<Store> {
   const store = await openRemoteStore({ endpoints }, ports);
   assert.ok(!("kind" in store));
   return store;
-}
-
-/** Waits for a condition that only the network delays. */
-async function until(condition: () => boolean): Promise<void> {
-  for (let i = 0; i < 500 && !condition(); i++) {
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-  assert.ok(condition());
 }
 
 Deno.test("health, readiness, version and metrics answer on the port of the API", async () => {

@@ -17,6 +17,7 @@ import type { Client } from "../../agents/client/client.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
 import { type IngressOptions, runIngress, type RunningIngress } from "../../agents/ingress/run.ts";
 import { MemoryApi } from "./memory_api.ts";
+import { until } from "../until.ts";
 
 export const HOST = "127.0.0.1";
 const NAMESPACE = "shop";
@@ -231,13 +232,7 @@ export async function keepSecret(
   await client.create(secrets, secret).catch(() => client.update(secrets, secret));
 }
 
-export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  const endMillis = Date.now() + 10_000;
-  while (!await holds()) {
-    if (Date.now() > endMillis) throw new Error("it did not come to be within 10 s");
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}
+export { until };
 
 /** @returns messages of events so far */
 export async function eventsOf(client: Client): Promise<readonly string[]> {

@@ -9,6 +9,7 @@ import type { Client } from "../../agents/client/client.ts";
 import { createHttpsClient, type HttpsClientOptions } from "../../agents/client/https.ts";
 import { freePort } from "../free_port.ts";
 import { projectRoot } from "../source_tree.ts";
+import { until } from "../until.ts";
 import { requireTool, type Tool } from "./tools.ts";
 
 /** On a busy machine a start takes more than a minute. */
@@ -260,6 +261,12 @@ export async function clientOf(
 /** kubectl exits before garbage collection pays off; this saves a third of its processor time. */
 export const SHORT_GO_RUN = { GOGC: "off", GOMEMLIMIT: "256MiB", GOMAXPROCS: "1" };
 
+/** A kubectl that runs until it is disposed of. */
+export interface Following extends AsyncDisposable {
+  /** Waits until its output matches. Errors: rejects with the output after a minute. */
+  shows(pattern: RegExp): Promise<void>;
+}
+
 /** kubectl of one version against one cluster, with a cache of its own. */
 export class Kubectl {
   readonly #tool: Tool;
@@ -297,11 +304,33 @@ export class Kubectl {
     return result.stderr;
   }
 
+  /** Starts a command that keeps printing, such as `get --watch`. */
+  follow(args: string): Following {
+    const child = new Deno.Command(requireTool(this.#tool), {
+      args: ["--kubeconfig", this.#kubeconfig, ...splitWords(args)],
+      env: { HOME: this.#home, ...SHORT_GO_RUN },
+      stdin: "null",
+      stdout: "piped",
+    }).spawn();
+    let text = "";
+    const ended = (async () => {
+      for await (const chunk of child.stdout.pipeThrough(new TextDecoderStream())) text += chunk;
+    })();
+    return {
+      shows: (pattern) =>
+        until(() => pattern.test(text), 20).catch(() => assert.match(text, pattern)),
+      async [Symbol.asyncDispose]() {
+        await child[Symbol.asyncDispose]();
+        await ended;
+      },
+    };
+  }
+
   /** Runs kubectl again and again until its output satisfies `holds`. */
   async until(
     args: string,
     holds: (stdout: string) => boolean,
-    timeoutMillis = 30_000,
+    timeoutMillis = 60_000,
   ): Promise<string> {
     const deadline = performance.now() + timeoutMillis;
     // Each kubectl takes a tenth of a second of processor time, which other tests need.

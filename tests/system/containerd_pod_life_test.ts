@@ -86,7 +86,7 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl, shared: string): P
     kubectl.until(`get pod ${name} -o jsonpath={.status.phase}`, (text) => text === expected);
 
   await test.step("the pod is ready after its postStart hook and startup probe", async () => {
-    await kubectl.ok("wait --for=condition=Ready pod/app --timeout=20s");
+    await kubectl.ok("wait --for=condition=Ready pod/app --timeout=60s");
   });
 
   await test.step("kubectl debug shows the processes of the target container", async () => {

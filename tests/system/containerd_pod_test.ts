@@ -91,10 +91,10 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl, runtimeName: strin
   });
 
   await test.step("logs -f returns later lines", async () => {
-    const follow = kubectl.try(["logs", "-f", "real", "--request-timeout=5s"]);
-    await new Promise((resolve) => setTimeout(resolve, 1_000));
+    await using log = kubectl.follow("logs -f real");
+    await log.shows(/I am real/);
     await kubectl.ok("exec real -- sh -c 'echo later > /proc/1/fd/1'");
-    assert.match((await follow).stdout, /I am real.*\nlater\n/);
+    await log.shows(/I am real.*\nlater\n/);
   });
 
   await test.step("exec: output, exit code and input", async () => {

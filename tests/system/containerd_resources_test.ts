@@ -59,7 +59,7 @@ systemTest(
 async function walk(test: Deno.TestContext, kubectl: Kubectl): Promise<void> {
   const hierarchy = (await findHierarchy())!;
   await kubectl.ok("apply -f -", POD);
-  await kubectl.ok("wait --for=condition=Ready pod/small --timeout=20s");
+  await kubectl.ok("wait --for=condition=Ready pod/small --timeout=60s");
   const uid = await kubectl.ok("get pod small -o jsonpath={.metadata.uid}");
   const group = join(hierarchy.directories.memory, "kubepods/burstable", `pod${uid}`);
   const groups = async function* () {

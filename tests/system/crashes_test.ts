@@ -9,6 +9,7 @@ import { Kubectl, makeDataDir, startCluster } from "./cluster.ts";
 import { podRemains } from "./runtime/remains.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "./runtime/start.ts";
 import { systemTest } from "./tools.ts";
+import { until } from "../until.ts";
 
 const REPLICAS = 3;
 const APP = `apiVersion: apps/v1
@@ -56,12 +57,12 @@ systemTest(
     try {
       await test.step("a kubelet crash while pods start: each pod runs once", async () => {
         await kubectl.ok("apply -f -", APP);
-        await until(async () => (await runtime.list()).length > 0);
+        await until(async () => (await runtime.list()).length > 0, 100);
         await crash();
         await kubectl.ok(AVAILABLE);
         await running();
         // A sandbox and a container each.
-        await until(async () => (await runtime.list()).length === 2 * REPLICAS);
+        await until(async () => (await runtime.list()).length === 2 * REPLICAS, 100);
       });
       await test.step("a runtime crash: containers continue, and a deletion completes after the restart", async () => {
         const before = await running();
@@ -81,7 +82,7 @@ systemTest(
         await crash();
         await kubectl.until("get pods -o name", (text) => text === "");
         const remains = () => podRemains(runtime, join(dataDir, "kubelet"), [...uids]);
-        await until(async () => (await remains()).length === 0).catch(() => {});
+        await until(async () => (await remains()).length === 0, 100).catch(() => {});
         assert.deepEqual(await remains(), []);
       });
     } finally {
@@ -91,11 +92,3 @@ systemTest(
     }
   },
 );
-
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 30_000;
-  while (!await holds()) {
-    if (performance.now() > deadline) throw new Error("it never came to hold");
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-}

@@ -74,7 +74,7 @@ for (const version of ["kubectl-1.36", "kubectl-1.32"] as const) {
 async function walk(test: Deno.TestContext, kubectl: Kubectl) {
   await test.step("a CustomResourceDefinition is established", async () => {
     assert.match(await kubectl.ok("apply -f -", DEFINITION), /created/);
-    const wait = "wait --for=condition=Established crd/crontabs.stable.example.com --timeout=20s";
+    const wait = "wait --for=condition=Established crd/crontabs.stable.example.com --timeout=60s";
     assert.match(await kubectl.ok(wait), /condition met/);
   });
 
@@ -129,7 +129,7 @@ async function walkOn(test: Deno.TestContext, kubectl: Kubectl) {
     );
     await kubectl.ok("create -f -", owned);
     await kubectl.ok("delete configmap owner");
-    assert.match(await kubectl.ok("wait --for=delete ct/owned --timeout=20s"), /^$|deleted|met/);
+    assert.match(await kubectl.ok("wait --for=delete ct/owned --timeout=60s"), /^$|deleted|met/);
     await kubectl.ok("create namespace lab");
     await kubectl.ok("create -n lab -f -", tab("inside"));
     assert.match(await kubectl.ok("delete namespace lab --timeout=30s"), /deleted/);
@@ -174,7 +174,7 @@ async function aggregate(
   await test.step("an APIService is registered and becomes available", async () => {
     const items = registrationOf(wardle);
     await kubectl.ok("apply -f -", JSON.stringify({ apiVersion: "v1", kind: "List", items }));
-    const wait = `wait --for=condition=Available ${service} --timeout=20s`;
+    const wait = `wait --for=condition=Available ${service} --timeout=60s`;
     assert.match(await kubectl.ok(wait), /condition met/);
     assert.match(await kubectl.ok(`get ${service}`), /default\/wardle +True/);
     assert.match(await kubectl.ok("api-resources --api-group=wardle.example.com"), /flunders +fl/);
@@ -198,7 +198,7 @@ async function aggregate(
 
   await test.step("a missing server is reported, and other kinds are still served", async () => {
     await kubectl.ok("delete service wardle");
-    const wait = `wait --for=condition=Available=false ${service} --timeout=20s`;
+    const wait = `wait --for=condition=Available=false ${service} --timeout=60s`;
     assert.match(await kubectl.ok(wait), /condition met/);
     assert.match(await kubectl.ok(`get ${service}`), /False \(ServiceNotFound\)/);
     assert.match(

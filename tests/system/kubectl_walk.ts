@@ -56,20 +56,11 @@ export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: Te
   });
 
   await test.step("a watch shows pods going from Pending to Running", async () => {
-    const watch = kubectl.try([
-      "get",
-      "pods",
-      "-w",
-      "--output-watch-events",
-      "-l",
-      "app=web",
-      "--request-timeout=6s",
-    ]);
-    await new Promise((resolve) => setTimeout(resolve, 1_500));
+    await using watch = kubectl.follow("get pods -w --output-watch-events -l app=web");
+    await watch.shows(/ADDED/);
     await kubectl.ok("scale deployment web --replicas=4");
-    const { stdout } = await watch;
-    assert.match(stdout, /ADDED +web-\S+ +0\/1 +Pending/);
-    assert.match(stdout, /MODIFIED +web-\S+ +1\/1 +Running/);
+    await watch.shows(/ADDED +web-\S+ +0\/1 +Pending/);
+    await watch.shows(/MODIFIED +web-\S+ +1\/1 +Running/);
   });
 
   await test.step("endpoints follow the pods", async () => {

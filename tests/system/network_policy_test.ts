@@ -13,6 +13,7 @@ import { MemoryApi } from "../fakes/memory_api.ts";
 import { type Place, PODS, withServiceNetwork } from "./service_network.ts";
 import { TCP_PORT, UDP_PORT } from "./service_network_agent.ts";
 import { systemTest } from "./tools.ts";
+import { until } from "../until.ts";
 
 const namespace = "shop";
 const NODE_NAME = "node-1";
@@ -171,8 +172,7 @@ systemTest(
       try {
         const connect = () => ask("b", { kind: "tcp", host: PODS.a.address6, port: TCP_PORT });
         // A new link takes packets of IPv6 after a moment.
-        const deadline = Date.now() + 5_000;
-        while ((await connect())[0] === "silent" && Date.now() < deadline);
+        await until(async () => (await connect())[0] !== "silent");
         assert.deepEqual(await connect(), [`a ${PODS.b.address6}`]);
       } finally {
         await enforcer.stop();

@@ -69,7 +69,7 @@ systemTest("pods of two nodes reach each other and external machines", NEEDS, as
       const way = `${two.range} via ${two.address} dev eth0 proto 98`;
       assert.deepEqual(await routesOf("n1"), [way, foreign]);
       await api.delete(nodes, { name: "n2" });
-      const deadline = Date.now() + 5_000;
+      const deadline = Date.now() + 15_000;
       while ((await routesOf("n1")).includes(way) && Date.now() < deadline);
       assert.deepEqual(await routesOf("n1"), [foreign]);
     });

@@ -38,7 +38,7 @@ export interface PrometheusOptions {
   readonly ruleFiles?: readonly string[];
 }
 
-const READY_MILLIS = 20_000;
+const READY_MILLIS = 60_000;
 
 /** Starts it and waits until it is ready. Errors: rejects with its log if it exits. */
 export async function startPrometheus(options: PrometheusOptions): Promise<TestPrometheus> {

@@ -7,6 +7,7 @@ import { freePort } from "../free_port.ts";
 import { Kubectl, makeDataDir, startCluster } from "./cluster.ts";
 import { startContainerd, TEST_IMAGE } from "./containerd.ts";
 import { systemTest } from "./tools.ts";
+import { until } from "../until.ts";
 
 const POD = JSON.stringify({
   apiVersion: "v1",
@@ -52,11 +53,11 @@ systemTest(
       // Its orphans are removed with the next list of the runtime's containers; the first cluster's
       // pod is not one of them.
       await second.kubectl.ok("delete pod kept --force --grace-period=0");
-      await until(async () => await containerd.ctr("containers", "list", "--quiet") === kept);
+      await until(async () => await containerd.ctr("containers", "list", "--quiet") === kept, 200);
       assert.equal(await second.stop(), 0);
 
       await first.kubectl.ok("delete pod kept --wait");
-      await until(async () => await containerd.ctr("containers", "list", "--quiet") === "");
+      await until(async () => await containerd.ctr("containers", "list", "--quiet") === "", 200);
       assert.equal(await first.stop(), 0);
       const alone = await start([], usual);
       assert.match(await alone.kubectl.ok("get nodes -o wide"), /containerd:\/\//);
@@ -67,11 +68,3 @@ systemTest(
     }
   },
 );
-
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 60_000;
-  while (!await holds()) {
-    if (performance.now() > deadline) throw new Error("it never came to hold");
-    await new Promise((resolve) => setTimeout(resolve, 200));
-  }
-}

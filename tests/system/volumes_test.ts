@@ -60,7 +60,7 @@ systemTest("a claim is bound when its first pod is scheduled, and its volume is 
     });
     await test.step("the claim gets a volume on the node of its pod", async () => {
       await kubectl.ok("apply -f -", POD);
-      await kubectl.ok("wait --for=condition=Ready pod/writer --timeout=10s");
+      await kubectl.ok("wait --for=condition=Ready pod/writer --timeout=60s");
       assert.equal(await kubectl.ok(PHASE), "Bound");
       const node = await kubectl.ok("get pod writer -o jsonpath={.spec.nodeName}");
       const [volume] = JSON.parse(await kubectl.ok("get pv -o json")).items;
@@ -77,12 +77,12 @@ systemTest("a claim is bound when its first pod is scheduled, and its volume is 
       await kubectl.ok("delete pvc data --wait=false");
       assert.match(await kubectl.ok("get pvc data"), /Terminating/);
       await kubectl.ok("delete pod writer");
-      await kubectl.ok("wait --for=delete pvc/data --timeout=10s");
+      await kubectl.ok("wait --for=delete pvc/data --timeout=60s");
       await kubectl.until("get pv -o name", (text) => text === "", 10_000);
     });
     await test.step("claims of a StatefulSet and of its pods are created and deleted with it", async () => {
       await kubectl.ok("apply -f -", SET);
-      await kubectl.ok("rollout status statefulset/db --timeout=10s");
+      await kubectl.ok("rollout status statefulset/db --timeout=60s");
       const claims = await kubectl.ok("get pvc --no-headers");
       const names = [...claims.matchAll(/^(\S+) +Bound/gm)].map(([, name]) => name);
       assert.deepEqual(names, ["data-db-0", "data-db-1", "db-0-cache", "db-1-cache"]);

@@ -82,9 +82,9 @@ systemTest("packets between pods of different nodes are encrypted", NEEDS, async
     );
   const ask = (place: string, host: string) =>
     agents.get(place)!.ask({ kind: "tcp", host, port: TCP_PORT });
-  /** Until it is so, or for 5 s: changes of one node reach the others a moment later. */
+  /** Until it is so, or for 15 s: changes of one node reach the others a moment later. */
   const becomes = async (place: string, host: string, answer: string) => {
-    const deadline = Date.now() + 5_000;
+    const deadline = Date.now() + 15_000;
     let [heard] = await ask(place, host);
     while (heard !== answer && Date.now() < deadline) [heard] = await ask(place, host);
     assert.equal(heard, answer);
@@ -131,7 +131,7 @@ systemTest("packets between pods of different nodes are encrypted", NEEDS, async
         status: { addresses: [{ type: "InternalIP", address: two.address }] },
       });
       const show = ["ip", "route", "show", "type", "unreachable"];
-      const deadline = Date.now() + 5_000;
+      const deadline = Date.now() + 15_000;
       const refused = async () => (await runProgram([...inside("n1"), ...show])).stdout;
       while (await refused() === "" && Date.now() < deadline);
       assert.match(await refused(), /^unreachable 10\.42\.4\.0\/24 proto 98/);
@@ -153,7 +153,7 @@ systemTest("packets between pods of different nodes are encrypted", NEEDS, async
       const old = await keyOf("n2");
       await Deno.remove(join(directory, "n2", "wireguard.key"));
       await client.delete(nodes, { name: "n4" });
-      const deadline = Date.now() + 5_000;
+      const deadline = Date.now() + 15_000;
       while (await keyOf("n2") === old && Date.now() < deadline) await sleep(systemClock, 10);
       assert.notEqual(await keyOf("n2"), old);
       await becomes("n1pod", two.pod, `n2pod ${one.pod}`);

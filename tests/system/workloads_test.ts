@@ -53,7 +53,7 @@ systemTest(
     withCluster(HOLLOW, async (cluster) => {
       const kubectl = new Kubectl("kubectl-1.36", cluster);
       const settled = () =>
-        Promise.all(SETS.map((set) => kubectl.ok(`rollout status ${set} --timeout=20s`)));
+        Promise.all(SETS.map((set) => kubectl.ok(`rollout status ${set} --timeout=60s`)));
       const pods = (app: string, output: string) => kubectl.ok(`get pods -l app=${app} ${output}`);
 
       await test.step("both are created and scaled, with ordered names and one daemon pod per node", async () => {

@@ -16,6 +16,7 @@ import { settled } from "../../../tests/fakes/widgets.ts";
 import { nodeMetrics } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { issueCertificate, makeAuthority } from "../auth/certificates.ts";
+import { until } from "../../../tests/until.ts";
 
 // deno-lint-ignore no-explicit-any
 type Json = any;
@@ -125,15 +126,6 @@ async function bodyOf({ response: { body } }: Answer): Promise<Json> {
   let text = "";
   for await (const chunk of body.stream) text += new TextDecoder().decode(chunk);
   return JSON.parse(text);
-}
-
-/** Waits for a condition that depends on a response of the other server. */
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  for (let turn = 0; turn < 200; turn++) {
-    if (await holds()) return;
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-  throw new Error("it did not come about");
 }
 
 Deno.test("aggregation: proxies and discovers a group, and returns 503 if its server is unavailable", async () => {

@@ -14,6 +14,7 @@ import {
 } from "../../../tests/fakes/aggregated_server.ts";
 import { type Answer, type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
 import { CRDS, type Json } from "../../../tests/fakes/widgets.ts";
+import { until } from "../../../tests/until.ts";
 
 const SERVICE = "/apis/apiregistration.k8s.io/v1/apiservices/v1alpha1.wardle.example.com";
 const PLACES: Record<string, string> = {
@@ -28,15 +29,6 @@ async function bodyOf({ response: { body } }: Answer): Promise<Json> {
   let text = "";
   for await (const chunk of body.stream) text += new TextDecoder().decode(chunk);
   return JSON.parse(text);
-}
-
-/** Waits for a condition that depends on a response of the other server. */
-async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  for (let turn = 0; turn < 300; turn++) {
-    if (await holds()) return;
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-  throw new Error("it did not come about");
 }
 
 async function withWardle(

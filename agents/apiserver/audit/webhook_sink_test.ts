@@ -8,6 +8,7 @@ import { startWebhookServer } from "../../../tests/fakes/webhook_server.ts";
 import { joinSinks } from "./delivery.ts";
 import { AuditEvent } from "../requests/event.ts";
 import { AuditWebhook, type AuditWebhookConfig } from "./webhook_sink.ts";
+import { until } from "../../../tests/until.ts";
 
 // deno-lint-ignore no-explicit-any
 type Json = any;
@@ -71,11 +72,6 @@ async function withSink(
     await sink.close();
     await hook.close();
   }
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  for (let i = 0; i < 2000 && !holds(); i++) await new Promise((resolve) => setTimeout(resolve, 1));
-  assert(holds());
 }
 
 Deno.test("audit webhook: sends a full batch immediately, a partial one after the wait time or on close", () =>

@@ -9,6 +9,7 @@ import { type FakeApi, readEvents, withApi } from "../../../tests/fakes/api_serv
 import { MemoryStore } from "../../../store/memory_store.ts";
 import { aesCbc, aesGcm, openCipher } from "./ciphers.ts";
 import { type EncryptionRule, parseEncryption } from "./config.ts";
+import { until } from "../../../tests/until.ts";
 
 const FIRST = "a".repeat(32);
 const SECOND = "b".repeat(32);
@@ -232,10 +233,7 @@ Deno.test("encryption: a reloaded file rotates keys and makes objects readable",
   await withApi(async (api) => {
     assert.equal((await api.ask("GET", `${SECRETS}/s`)).status, 500);
     await apply(two);
-    for (let i = 0; i < 200; i++) {
-      if ((await api.ask("GET", `${SECRETS}/s`)).status === 200) break;
-      await new Promise((resolve) => setTimeout(resolve, 1));
-    }
+    await until(async () => (await api.ask("GET", `${SECRETS}/s`)).status === 200);
     assert.equal(atob((await api.ask("GET", `${SECRETS}/s`)).json.data.password), "hunter2");
     assert(textOf(await rawOf(store, KEY)).startsWith("k8s:enc:aesgcm:v1:two:"));
     await apply(rulesOf(["secrets"], box("three", FIRST), gcm(["two", SECOND])));

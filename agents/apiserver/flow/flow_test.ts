@@ -14,6 +14,7 @@ import { encodeKey } from "../registry.ts";
 import { defaultLevels, defaultSchemas } from "../bootstrap/flow.ts";
 import { classify, classifyWhole, type FlowAttributes, orderSchemas } from "./plan_classify.ts";
 import { boundSeats, lendSeats, smoothDemand } from "./plan_limits.ts";
+import { until } from "../../../tests/until.ts";
 
 const LEVELS = defaultLevels() as PriorityLevelConfiguration[];
 const SCHEMAS = orderSchemas(defaultSchemas() as FlowSchema[], () => true);
@@ -302,10 +303,7 @@ Deno.test("flow control: new settings apply although a stored object can't be de
     const url = "/apis/flowcontrol.apiserver.k8s.io/v1/prioritylevelconfigurations";
     const level = { metadata: { name }, spec: { type: "Limited", limited } };
     assert.equal((await api.ask("POST", url, level)).status, 201);
-    for (let i = 0; i < 100 && !await isKnown(name); i++) {
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-    assert(await isKnown(name), `level ${name} is unknown`);
+    await until(() => isKnown(name), 50);
   };
   try {
     await add("one");

@@ -7,6 +7,7 @@ import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
 import { Http2Client } from "../../../store/wire/http2_client.ts";
 import { encodeStateless } from "../../../store/wire/http2/hpack.ts";
 import { BODY_MILLIS, HEAD_MILLIS, IDLE_MILLIS } from "../serving/overdue.ts";
+import { until } from "../../../tests/until.ts";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
 const HEAD = `POST ${MAPS} HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\n`;
@@ -84,10 +85,6 @@ function listenerTest(name: string, run: (api: FakeApi, port: number) => Promise
       }
     },
   });
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 2));
 }
 
 listenerTest(

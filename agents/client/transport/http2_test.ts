@@ -13,6 +13,7 @@ import { ManualClock } from "../../machine/manual_clock.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Credentials, CredentialSource } from "./credentials.ts";
 import { Http2Transport } from "./http2.ts";
+import { until } from "../../../tests/until.ts";
 
 interface World {
   readonly transport: Http2Transport;
@@ -64,10 +65,6 @@ async function withServer(
 function reply(stream: Http2Stream, value: unknown): void {
   stream.respond(200, ["content-type", "application/json"]);
   stream.end(encoder.encode(JSON.stringify(value)));
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 2));
 }
 
 const get = (path: string) => ({ method: "GET", path });

@@ -12,6 +12,7 @@ import { CertificateMetrics } from "./certificate_metrics.ts";
 import { nodeCredentials } from "./client_certificate.ts";
 import { renewalMillis } from "./keep_certificate.ts";
 import { keepServingCertificate, storedServingPair } from "./serving_certificate.ts";
+import { until } from "../../../tests/until.ts";
 
 const HOUR = 3_600_000;
 const NAMES = ["n1", "192.0.2.1", "fd00::1"];
@@ -31,11 +32,6 @@ async function issuer(clock: ManualClock, commonName = "system:node:n1") {
       nowMillis: clock.nowMillis(),
       lifetimeMillis: 10 * HOUR,
     });
-}
-
-/** Waits for files to be written, which does not depend on the manual clock. */
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 1));
 }
 
 Deno.test("a certificate is renewed at 70 to 90 % of its lifetime, or immediately for another name", async () => {

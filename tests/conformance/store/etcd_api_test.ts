@@ -7,7 +7,6 @@ import { ProtoReader } from "../../../store/mvcc/proto.ts";
 import { GrpcChannel } from "../../../store/wire/grpc/client.ts";
 import {
   type MemberProcess,
-  pause,
   type ServerKind,
   startAlone,
   withDirectory,
@@ -15,6 +14,7 @@ import {
 import { systemTest } from "../../system/tools.ts";
 import { AUTH_REFUSALS, AUTH_SET_UP, type Caller } from "./auth_refusals.ts";
 import { encodeFields, type Field, REFUSALS } from "./refusals.ts";
+import { until } from "../../until.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (value: Uint8Array) => new TextDecoder().decode(value);
@@ -210,14 +210,6 @@ const CASES: Readonly<Record<string, (store: Store) => Promise<void>>> = {
     assert.deepEqual(await store.range({ ...range("w/1"), revision: revision + 9 }), future);
   },
 };
-
-async function until(holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + 10_000;
-  while (!holds()) {
-    assert(performance.now() < deadline, "it never came");
-    await pause(5);
-  }
-}
 
 function channelTo(member: MemberProcess): Promise<GrpcChannel> {
   const { timer } = denoPorts();

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { connect, pause, startAlone, withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
+import { until } from "../../until.ts";
 
 /** etcd ended the connection after 9 s when a client pinged it every 2 s. */
 const IDLE_MILLIS = 12_000;
@@ -30,7 +31,7 @@ systemTest(
         store.watch({ key }, ({ kind }) => void heard.push(kind));
         await pause(IDLE_MILLIS);
         assert.equal((await store.put({ kind: "put", key, value: key })).kind, "put");
-        await pause(200);
+        await until(() => heard.length > 0);
         assert.deepEqual([connections, heard], [1, ["events"]]);
       } finally {
         await store.close();

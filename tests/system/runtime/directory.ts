@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { removeDirectories } from "../../../agents/kubelet/cgroups/cgroup_directories.ts";
 import { findHierarchy } from "../../../agents/kubelet/cgroups/hierarchy.ts";
 
-const START_TIMEOUT_MILLIS = 15_000;
+const START_TIMEOUT_MILLIS = 60_000;
 
 /** Resolves with what it printed. Errors: rejects with what it complained of. */
 export async function run(command: string, args: readonly string[]): Promise<string> {

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { systemTest } from "../tools.ts";
 import {
   Etcdctl,
+  LONG_TIMEOUTS,
   type MemberOptions,
   type MemberProcess,
   startAlone,
@@ -293,7 +294,7 @@ class Side {
   }
 
   constructor(version: Version, member: MemberProcess) {
-    this.#etcdctl = new Etcdctl(version, member.url);
+    this.#etcdctl = new Etcdctl(version, member.url, LONG_TIMEOUTS);
     this.#member = member.options;
   }
 

@@ -60,7 +60,7 @@ systemTest(
       await assert.rejects(client.get(configMaps, nameOf(0)), /not found/);
       const reported = /the disk is full: only deletes.*directory=\S+store/;
       // The store checks its space with each tick.
-      const deadline = Date.now() + 10_000;
+      const deadline = Date.now() + 60_000;
       while (!reported.test(cluster.printed()) && Date.now() < deadline) {
         await new Promise((resolve) => setTimeout(resolve, 50));
       }

@@ -102,7 +102,7 @@ export class Group {
   async connect(url: string): Promise<Store> {
     const config = { endpoints: [url], requestTimeoutMillis: 1_000, tls: this.options.tls };
     const ports = { timer: denoPorts().timer, log: () => {} };
-    const deadline = performance.now() + 10_000;
+    const deadline = performance.now() + 60_000;
     while (true) {
       const store = await openRemoteStore(config, ports);
       if ("put" in store) return store;

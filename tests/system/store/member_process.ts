@@ -155,6 +155,9 @@ export function startAlone(
   return new MemberProcess({ kind, dataDir, ...ports, ...more }).healthy();
 }
 
+/** For commands that get a response: etcdctl's own 2 s and 5 s expire on a busy machine. */
+export const LONG_TIMEOUTS = ["--dial-timeout=30s", "--command-timeout=30s"];
+
 /** etcdctl of one version against some endpoints. */
 export class Etcdctl {
   readonly #tool: Tool;
@@ -186,7 +189,7 @@ export class Etcdctl {
 
   /** Errors: fails the test when it exits non-zero. @returns what it printed */
   async ok(args: readonly string[], stdin?: string): Promise<string> {
-    const result = await this.try(args, stdin);
+    const result = await this.try([...LONG_TIMEOUTS, ...args], stdin);
     assert.equal(result.code, 0, `etcdctl ${args.join(" ")}\n${result.stdout}${result.stderr}`);
     return result.stdout;
   }

@@ -8,6 +8,7 @@ import { freePort } from "../../free_port.ts";
 import { HOLLOW, Kubectl, startCluster } from "../cluster.ts";
 import { systemTest } from "../tools.ts";
 import { connect, Etcdctl, pause, startAlone, withDirectory } from "./member_process.ts";
+import { until } from "../../until.ts";
 
 systemTest(
   "reads are up to date on an etcd without reliable progress notifications, which is logged once",
@@ -60,6 +61,7 @@ for (const kind of ["etcd-3.4", "etcd-3.5"] as const) {
             ({ kind }) => void heard.push(kind),
           );
           handle.requestProgress();
+          if (isReliable) await until(() => heard.length > 0);
           await pause(1_000);
           assert.equal(handle.reportsProgress, isReliable);
           assert.deepEqual(heard, isReliable ? ["progress"] : []);

@@ -12,6 +12,7 @@ import { type CommandResult, run } from "../cluster.ts";
 import { requireTool, systemTest } from "../tools.ts";
 import {
   Etcdctl,
+  LONG_TIMEOUTS,
   MemberProcess,
   type ServerKind,
   startAlone,
@@ -223,7 +224,7 @@ for (const [from, to] of [["balsa", "etcd-3.5"], ["etcd-3.5", "balsa"]] as const
         const file = join(directory, "snapshot.db");
         const source = await startAlone(from, join(directory, "source"));
         const as = (member: MemberProcess, user: string) =>
-          new Etcdctl("3.5", member.url, ["--user", user]);
+          new Etcdctl("3.5", member.url, ["--user", user, ...LONG_TIMEOUTS]);
         try {
           const nobody = new Etcdctl("3.5", source.url);
           await nobody.ok(["put", "open/1", "yes"]);
