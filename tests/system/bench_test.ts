@@ -17,6 +17,9 @@ import { pods } from "../../agents/api/resources.ts";
 import { clientOf, HOLLOW, run, withCluster } from "./cluster.ts";
 import { systemTest, toolPath } from "./tools.ts";
 
+/** For rows that send some thousand requests per second of their scale; h2load needs whole seconds. */
+const FEW_REQUESTS = { ...QUICK_API, seconds: 1 / 8, listed: 100, crowd: 200 };
+
 function check(items: readonly DataItem[], rows: number): void {
   assert.equal(items.length, rows);
   for (const { data, labels } of items) {
@@ -73,9 +76,11 @@ systemTest("bench soak", [], async () => {
 });
 
 systemTest("bench apiserver", ["h2load"], async () => {
-  const only = API_ROWS.map(({ id }) => id).filter((id) => id !== "leases");
-  const options = { scale: QUICK_API, samples: 1, peerKubeconfig: null, say: () => {} };
-  check(await benchApiserver({ ...options, only }), only.length);
+  const timed = ["get", "watch"];
+  const counted = API_ROWS.map(({ id }) => id).filter((id) => ![...timed, "leases"].includes(id));
+  const options = { samples: 1, peerKubeconfig: null, say: () => {} };
+  check(await benchApiserver({ ...options, scale: QUICK_API, only: timed }), timed.length);
+  check(await benchApiserver({ ...options, scale: FEW_REQUESTS, only: counted }), counted.length);
 });
 
 systemTest(
@@ -85,7 +90,7 @@ systemTest(
     withCluster([...HOLLOW, "--hollow-nodes", "0"], async (peer) => {
       const said: string[] = [];
       const items = await benchApiserver({
-        scale: QUICK_API,
+        scale: FEW_REQUESTS,
         samples: 2,
         only: ["create-pods"],
         peerKubeconfig: peer.kubeconfig,
@@ -97,8 +102,7 @@ systemTest(
           data.Peer > 0 && data.LatencyPerc99 > 0 && data.ResidentMb > 0,
           JSON.stringify(data),
         );
-        // Two of a kind, on a busy machine.
-        assert(data.Ratio > 0.1 && data.Ratio < 10, `ratio ${data.Ratio}`);
+        assert.equal(data.Ratio, data.Perc50 / data.Peer);
       }
       assert.match(said[0], /p99 [\d.]+ ms, \d+ MB, peer [\d.]+: [\d.]+×/);
       const client = await clientOf(peer);
