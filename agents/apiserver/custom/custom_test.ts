@@ -110,7 +110,9 @@ apiTest("custom resources: schema violations have upstream's messages", async (a
     ],
     [
       { size: "large", replicas: 1.5 },
-      'spec.replicas: Invalid value: "number": spec.replicas in body must be of type integer: "number"',
+      '[spec.replicas: Invalid value: "number": spec.replicas in body must be of type integer: ' +
+      '"number", <nil>: Invalid value: "": Checked value must be of type integer (default ' +
+      "format) in spec.replicas",
     ],
     [
       { size: "large", replicas: 11 },

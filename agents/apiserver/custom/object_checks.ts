@@ -61,6 +61,13 @@ export class ObjectChecks {
     const isBlocked = errors.some(({ type }) => BLOCKING.includes(type));
     return [...errors, ...(isBlocked ? [UNCHECKED] : this.#rules.check(value, before))];
   }
+
+  /** Upstream validates the status alone, so that an error without a field names `status`. */
+  checkStatus(draft: KubeObject, old: KubeObject): FieldError[] {
+    return this.check(draft, old).map((error) =>
+      error.path === "<nil>" && error !== UNCHECKED ? { ...error, path: "status" } : error
+    );
+  }
 }
 
 /** The object with only those metadata fields that a schema can validate. */

@@ -165,7 +165,7 @@ function rulesOf(version: Version, schema: Schema, hasStatus: boolean): Rules {
     generationFields: [],
     validateCreate: (draft) => checks.check(draft, undefined),
     validateUpdate: (draft, old) => checks.check(draft, old),
-    validateStatusUpdate: (draft, old) => checks.check(draft, old),
+    validateStatusUpdate: (draft, old) => checks.checkStatus(draft, old),
     columns: columnsOf(version),
     selectableFields: selectableFieldsOf(version),
   };

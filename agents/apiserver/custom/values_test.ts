@@ -138,3 +138,12 @@ apiTest("custom resources: an integer has at most 64 bits", async (api) => {
   assert.match(json.message, /spec\.count in body must be of type integer/);
   assert.equal((await create(2 ** 62)).status, 201);
 });
+
+apiTest("custom resources: a fraction in a status is also reported for `status`", async (api) => {
+  await defineWith(api, {}, { count: { type: "integer" } });
+  await api.ask("POST", WIDGETS, widget({ size: "small" }));
+  const { json } = await api.ask("PATCH", `${WIDGETS}/w/status`, { status: { count: 1.5 } }, MERGE);
+  const fields = json.details.causes.map(({ field }: Json) => field);
+  // The last cause says that the widget's rules were not checked.
+  assert.deepEqual(fields, ["status.count", "status", "<nil>"]);
+});

@@ -233,10 +233,11 @@ function checkNumber(schema: Schema, value: unknown, at: string): FieldError[] {
   if (typeof value !== "number") return [];
   const errors: FieldError[] = [];
   const { maximum, minimum, multipleOf, exclusiveMaximum, exclusiveMinimum, format } = schema;
-  const range = schema.type === "integer" ? RANGES[format ?? ""] : undefined;
-  if (range !== undefined && (value < range[0] || value > range[1])) {
-    const detail = `Checked value must be of type integer with format ${format} in ${at}`;
-    errors.push(invalid("", "", detail));
+  const [least, most] = RANGES[format ?? ""] ?? [-Infinity, Infinity];
+  const isInteger = typeOf(value) === "integer" && value >= least && value <= most;
+  if (schema.type === "integer" && !isInteger) {
+    const named = format ? `with format ${format}` : "(default format)";
+    errors.push(invalid("", "", `Checked value must be of type integer ${named} in ${at}`));
   }
   if (multipleOf !== undefined && !isMultiple(value, multipleOf)) {
     const detail = `${at} in body should be a multiple of ${number(multipleOf)}`;
