@@ -57,6 +57,7 @@ const REPLACEMENTS: readonly (readonly [RegExp, string])[] = [
   [/(?<=too old resource version: \d+ )\(\d+\)/g, "(OLDEST)"],
   // Tokens, also as data of a Secret, and certificates.
   [/\b(eyJ|ZXlK|LS0tLS1CRUdJTiBDRVJU)[\w.+/=-]{40,}/g, "CREDENTIAL"],
+  [/(?<=X509SHA256=)\w+/g, "FINGERPRINT"],
   // Hashes of templates, which differ between versions. They have no vowels, so as to spell nothing.
   [/(?<=-)[bcdfghjklmnpqrstvwxz2456789]{8,10}\b/g, "HASH"],
 ];

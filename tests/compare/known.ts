@@ -40,8 +40,8 @@ const sameWithout = (pattern: RegExp, ignored = /$^/) => (theirs: Json, ours: Js
   return lists[0] === lists[1];
 };
 
-/** 1.34 answers, and a later release does as Balsa does: the source of 1.37 decides. */
-const NEWER: readonly Known[] = [
+/** With 1.34 only: Balsa does as 1.36. */
+const OF_1_36: readonly Known[] = [
   {
     reason: "1.36 no longer shows how many secrets a service account has",
     step: /^lives serviceaccounts: table/,
@@ -83,10 +83,6 @@ const NEWER: readonly Known[] = [
     holds: sameCausesBut(/FieldValue(Forbidden|Invalid)/, ""),
   },
   {
-    reason: "the scheduler of 1.36 has other messages about claims and preemption",
-    path: /conditions\[PodScheduled\]\.message/,
-  },
-  {
     reason: "in 1.36 a suspended job has no start time, and its template can change",
     step: /^controllers jobs done/,
     path: /^(code|reason|causes)$|startTime/,
@@ -124,6 +120,64 @@ const NEWER: readonly Known[] = [
     holds: sameWithout(/image\.reference FieldValueRequired/),
   },
   {
+    reason: "device taints have the effect None since 1.35",
+    step: /(devicetaintrules|resourceslices): .*effect = "None"/,
+  },
+  {
+    reason: "1.36 has a default for preventPodSchedulingIfMissing of CSI drivers",
+    path: /spec\.preventPodSchedulingIfMissing$/,
+    holds: (theirs, ours) => theirs === undefined && ours === false,
+  },
+  {
+    reason: "the scheduler of 1.36 has other messages about claims and preemption",
+    path: /conditions\[PodScheduled\]\.message/,
+  },
+  {
+    reason: "1.36 only asks for the name of a driver that is empty",
+    path: /^causes/,
+    holds: sameWithout(/(driver|attacher|drivers\[\d+\]\.name) FieldValueInvalid/),
+  },
+  {
+    reason: "1.36 does not validate a request for devices that has both forms, nor the spec of " +
+      "a claim that is updated (pkg/apis/resource/validation/validation.go)",
+    step: /resourceclaim(template)?s: .*firstAvailable|(updates|replacements) \S+resourceclaims: /,
+    path: /^causes/,
+    holds: sameWithout(/^spec(\.spec)?\.devices\./),
+  },
+  {
+    reason: "1.36 calls an empty attribute of a constraint invalid",
+    step: /resourceclaim(template)?s: /,
+    path: /^causes/,
+    holds: sameCausesBut(/Attribute FieldValue\w+/, ""),
+  },
+  {
+    reason: "1.36 does not validate generateName of some kinds",
+    step: /(replicationcontrollers|deviceclasses|networkpolicies): .*generateName = "A_b!"/,
+  },
+  {
+    reason: "in 1.36 parts of a suspended job's template can change",
+    step: /(updates|replacements) batch\/v1\/jobs: .*spec(\.template| = )/,
+  },
+  {
+    reason: "1.36 warns of unknown formats in a schema",
+    path: /^warnings/,
+    holds: sameWithout(/unrecognized format/),
+  },
+  {
+    reason: "1.36 gives a DeviceTaintRule a status",
+    step: /devicetaintrules/,
+    path: /\.status$/,
+    holds: (theirs) => theirs === undefined,
+  },
+  {
+    reason: "1.36 gives a DeviceTaintRule a status",
+    step: /^lives \S+devicetaintrules: (get|replace) status/,
+  },
+];
+
+/** With 1.34 and 1.36: the source of 1.37 decides. */
+const OF_1_37: readonly Known[] = [
+  {
     reason: "1.37 counts the generations of autoscalers",
     step: /horizontalpodautoscalers|autoscal/,
     path: /metadata\.generation$|observedGeneration( \d+)?$/,
@@ -134,10 +188,6 @@ const NEWER: readonly Known[] = [
     step: /horizontalpodautoscalers: .*metadata\.generation = /,
   },
   {
-    reason: "device taints have the effect None since 1.35",
-    step: /(devicetaintrules|resourceslices): .*effect = "None"/,
-  },
-  {
     reason: "1.37 names each immutable field of a StatefulSet",
     step: /statefulsets/,
     path: /^causes/,
@@ -146,27 +196,31 @@ const NEWER: readonly Known[] = [
     ),
   },
   {
-    reason: "1.37 sets the condition Unused of claims, and ScaledToZero of autoscalers",
-    path: /conditions\[(Unused|ScaledToZero)\]/,
-  },
-  {
-    reason: "1.37 gives a CSINode and a DeviceTaintRule a status",
-    step: /csinodes|devicetaintrules/,
+    reason: "1.37 gives a CSINode a status",
+    step: /csinodes/,
     path: /\.status$/,
     holds: (theirs) => theirs === undefined,
   },
   {
-    reason: "1.37 gives a CSINode and a DeviceTaintRule a status",
-    step: /^lives \S+devicetaintrules: (get|replace) status/,
+    reason: "1.37 has renamed nodeAllocatableResourceMappings of devices",
+    step: /resourceslices: .*\.nodeAllocatableResourceMappings/,
   },
   {
-    reason: "1.37 has a default for preventPodSchedulingIfMissing of CSI drivers",
-    path: /spec\.preventPodSchedulingIfMissing$/,
-    holds: (theirs, ours) => theirs === undefined && ours === false,
+    reason: "1.37 sets the condition Unused of bound claims only, and ScaledToZero of autoscalers",
+    path: /conditions\[(Unused|ScaledToZero)\]/,
+  },
+  {
+    reason: "1.37 replaces the unavailable pods of a parallel StatefulSet, where 1.36 is stuck",
+    step: /^manifests bad_rollout: 3_mended/,
+    path: /^(\w+\/db\b|Event \S+ \w+\/db\b)/,
   },
   {
     reason: "1.37 has more columns for CustomResourceDefinitions",
     step: /customresourcedefinitions: table$/,
+  },
+  {
+    reason: "1.37 is another version",
+    step: /GET \/version$/,
   },
 ];
 
@@ -182,45 +236,6 @@ const CHOSEN: readonly Known[] = [
     step: /^requests formats: POST configmaps "null"/,
   },
   {
-    reason: "controllers write to some objects sooner or later",
-    step:
-      /^(lives|(mixed-)?updates|replacements) (nodes|resourcequotas|persistentvolume\w*|autoscaling\S+|\S+(servicecidrs|admissionpolicies)): /,
-    path: /^body\.(metadata\.(annotations|finalizers|deletion)|spec\.(taints|podCIDR)|status)/,
-  },
-  {
-    reason: "messages show an empty list as it was sent or as none",
-    path: /^complained/,
-    holds: sameBut(/Invalid value: (\[\]|null)/g),
-  },
-  {
-    reason: "Balsa gives a new node its blocks of addresses and its taint at once",
-    step: /updates nodes: /,
-    path: /^causes/,
-    holds: sameWithout(/podCIDRs|taints/),
-  },
-  {
-    reason: "Balsa gives a new node its blocks of addresses and its taint at once",
-    step: /updates nodes: spec( =|\.podCIDR|\.taints)/,
-  },
-  {
-    reason:
-      "an empty list or map is decoded as an unset one, where upstream's checks for nil and " +
-      "reflect.DeepEqual tell them apart (pkg/apis/core/validation/validation.go and others)",
-    step: /= (\[\]|\{\})(;|$)/,
-  },
-  {
-    reason:
-      "an empty list is decoded as an unset one, so that its change makes no new generation " +
-      "(PrepareForUpdate in pkg/registry/networking/networkpolicy/strategy.go)",
-    step: /^applies .* networking\.k8s\.io\/v1\/networkpolicies/,
-    path: /^body\.metadata\.generation$/,
-  },
-  {
-    reason: "expressions are compiled once the rest of the object is valid",
-    path: /^causes/,
-    holds: sameWithout(/([eE]xpression|\.rule) FieldValueInvalid/),
-  },
-  {
     reason: "documents about the API are JSON, whatever a request accepts",
     step: /^formats .*: \/(apis?|version|openapi)/,
     path: /^(type|code|mark)/,
@@ -230,22 +245,12 @@ const CHOSEN: readonly Known[] = [
     step: /^formats application\/cbor/,
   },
   {
-    reason: "tables of meta.k8s.io/v1beta1, for clients of before 1.15, are not served",
-    step: /^formats .*as=Table;v=v1beta1/,
-  },
-  {
     reason: "upstream answers with JSON where lists of metadata are accepted as protobuf",
     step: /^formats .*protobuf;as=PartialObjectMetadata/,
   },
   {
-    reason:
-      "upstream answers 500 where the request is wrong, such as a version that is no number " +
-      "(ParseResourceVersion in staging/src/k8s.io/apiserver/pkg/storage/api_object_versioner.go)",
-    path: /^(\[0\]\.)?(code|reason|message|body)$/,
-    holds: (theirs, ours) =>
-      /^Internal Server Error/.test(theirs) ||
-      (theirs === 500 && ours >= 400 && ours < 500) || (!theirs && typeof ours === "string") ||
-      (typeof theirs === "string" && typeof ours === "string" && /ParseUint/.test(theirs)),
+    reason: "tables of meta.k8s.io/v1beta1, for clients of before 1.15, are not served",
+    step: /^formats .*as=Table;v=v1beta1/,
   },
   {
     reason: "upstream answers 500 to applied values that are not of their types (Apply in " +
@@ -271,20 +276,6 @@ const CHOSEN: readonly Known[] = [
       "(printIPAddress in pkg/printers/internalversion/printers.go)",
     step: /ipaddresses: table$/,
     path: /^body\.rows/,
-  },
-  {
-    reason: "the components of the real cluster listen on other ports than upstream expects",
-    step: /componentstatuses/,
-  },
-  {
-    reason: "some definitions and objects that are wrong in several ways name other causes",
-    step: /^requests (custom resources|ratcheting|pod subresources)/,
-    path: /^causes$/,
-    holds: sameWithout(/^(status\.storedVersions|spec\.(name|nodeName|size)|<nil>) /),
-  },
-  {
-    reason: "Balsa has replaced the first pod before the second eviction is decided",
-    step: /briefly POST pods\/\{second\}\/eviction/,
   },
   {
     reason: "upstream reviews the deletion of a pod twice, when it marks and when it removes it " +
@@ -317,10 +308,6 @@ const CHOSEN: readonly Known[] = [
     path: /^causes/,
   },
   {
-    reason: "versions differ on purpose",
-    step: /GET \/version$/,
-  },
-  {
     reason: "upstream keeps using a token for ten seconds after its account was deleted",
     step: /accounts and tokens: briefly GET pods/,
     path: /^(code|reason)$/,
@@ -336,46 +323,65 @@ const CHOSEN: readonly Known[] = [
     path: /columnDefinitions\[\d+\]\.description$/,
   },
   {
-    reason: "a dry run also checks the range of node ports",
-    step: /nodePort("?:\s*5\b| = )/,
-  },
-  {
     reason: "Balsa also watches one object by its own path",
     step: /watch configmaps\/w0/,
   },
   {
-    reason: "the labels that a job has from its template are validated in both places",
-    step: /jobs: metadata\.name/,
-    path: /^causes/,
-    holds: sameWithout(/^metadata\.labels/),
+    reason: "upstream answers 500 without a reason to some wrong requests, such as malformed " +
+      "patches (ErrorToAPIStatus in staging/src/k8s.io/apiserver/pkg/endpoints/handlers/" +
+      "responsewriters/status.go)",
+    path: /^(code|reason)$/,
+    holds: (theirs, ours) =>
+      (theirs === 500 && ours >= 400 && ours < 500) || (theirs === "" && typeof ours === "string"),
+  },
+  {
+    reason: "Balsa keeps the taint not-ready until a node has reported its conditions",
+    step: /updates nodes: .*spec\.taints/,
+  },
+  {
+    reason: "Balsa redirects a browser from / to its web UI",
+    step: /^formats text\/html: \/$/,
+  },
+  {
+    reason: "Balsa's descriptions of fields are its own",
+    step: /^requests cluster: kubectl explain /,
+    path: /^printed/,
+  },
+  {
+    reason: "kubectl prints a message that has another wording",
+    step: /^requests objects: kubectl (create token|apply -f - .*a: 5)/,
+    path: /^complained/,
   },
 ];
 
-/** Upstream can do more. */
-const MISSING: readonly Known[] = [
+/** The two clusters are not set up alike, or the answer depends on the moment. */
+const CIRCUMSTANCES: readonly Known[] = [
   {
-    reason: "the right to use devices as an administrator is checked once the rest is valid " +
-      "(AuthorizedForAdmin in pkg/registry/resource/resourceclaim/strategy.go)",
-    step: /resourceclaim(template)?s: /,
-    path: /^causes/,
-    holds: sameWithout(/adminAccess FieldValueForbidden/),
+    reason: "the components of the real cluster listen on other ports than upstream expects",
+    step: /componentstatuses/,
   },
   {
-    reason: "upstream stops at an unsupported field of a schema, and reports it for selectable " +
-      "fields too (NewStructural in staging/src/k8s.io/apiextensions-apiserver/pkg/apiserver/" +
-      "schema/convert.go)",
-    step: /customresourcedefinitions: .*\$ref/,
-    path: /^causes/,
-    holds: sameWithout(/openAPIV3Schema(\.type FieldValueRequired| FieldValueInvalid)$/),
+    reason: "`balsa up` also serves metrics and shows its components as pods",
+    step: /^(requests cluster: kubectl (top|describe node|api-versions)|manifests scaling: )/,
   },
   {
-    reason: "all objects of a namespace are deleted at once, where upstream begins with the pods",
-    step: /^requests namespace life/,
-    path: /conditions|items/,
+    reason: "programs built from OpenShift's sources have a role for /.well-known",
+    step: /kubectl auth can-i --list/,
+    holds: sameWithout(/^\[\/\.well-known(\/\*)?\]/),
+  },
+  {
+    reason: "a controller or the clock of one cluster was ahead",
+    step:
+      /^(lives persistentvolumeclaims: delete, dry run|controllers deployment stuck: a second bad one|requests watches: .*(allowWatchBookmarks|timeoutSeconds=1|resourceVersion=1$))/,
+  },
+  {
+    reason: "upstream mirrors the addresses of Endpoints in any order",
+    step: /^controllers services and slices: /,
+    path: /^EndpointSlice\/manual-\S+ \.endpoints/,
   },
 ];
 
-export const KNOWN: readonly Known[] = [...NEWER, ...CHOSEN, ...MISSING];
+export const KNOWN: readonly Known[] = [...OF_1_37, ...CHOSEN, ...CIRCUMSTANCES, ...OF_1_36];
 
 /** @returns the reason, or undefined for a fault. @param step suite, case and label */
 export function reasonFor(step: string, { path, theirs, ours }: Difference): string | undefined {

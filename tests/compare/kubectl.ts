@@ -11,6 +11,12 @@ const TIMES =
 const DATE = /\b(Mon|Tue|Wed|Thu|Fri|Sat|Sun), \d\d \w+ \d{4} \d\d:\d\d:\d\d \+\d{4}/g;
 const HASH = /([-=])[bcdfghjklmnpqrstvwxz2456789]{7,10}\b(-[bcdfghjklmnpqrstvwxz2456789]{5}\b)?/g;
 
+/** Ports, versions, zones, temporary directories, and how often an event was repeated. */
+const OWN =
+  /(?<=127\.0\.0\.1:)\d+|(?<=resourceVersion: ")\d+|(?<=zone=)[\w-]+|(?<=(LIVE|MERGED)-)\d+| \(x\d+ over \w+\)/g;
+/** The steps that `rollout status` sees on the way. */
+const PROGRESS = /^Waiting for deployment .*/gm;
+
 /** @param command a line of the shell, without `kubectl` */
 export async function compareKubectl(
   session: Session,
@@ -29,7 +35,10 @@ export async function compareKubectl(
 
 /** Lines in any order: kinds that are listed together arrive in any. */
 function tidy(text: string): string[] {
-  return text.replace(TIMES, "$1: TIME").replace(DATE, "TIME")
+  return text.replace(OWN, "").replace(PROGRESS, "").replace(TIMES, "$1: TIME").replace(
+    DATE,
+    "TIME",
+  )
     .replace(HASH, (_all, sign, rest) => `${sign}HASH${rest === undefined ? "" : "-*"}`)
     .replace(/\b3\d{4}(\/TCP|\/UDP)?\b/g, "PORT").replace(/\b[0-9a-f]{32,}\b/g, "HEX")
     .replace(AGE, "AGE").split("\n")

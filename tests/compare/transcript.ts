@@ -29,6 +29,8 @@ import type { PatchType, Session } from "./session.ts";
 const WATCH_MILLIS = 1_500;
 const MINUTE_MILLIS = 60_000;
 const AFTER_MINUTE_MILLIS = 8_000;
+/** The scheduler's messages in other cases count the nodes. */
+const CHANGES_NODES = /POST \/api\/v1\/nodes$|^kubectl cordon /;
 const DIRECTORY = new URL("cases/", import.meta.url);
 
 type Values = Map<string, string>;
@@ -52,7 +54,8 @@ export async function writtenCases(isWanted: (file: string) => boolean): Promise
         const [text, value] = typeof step === "string" ? [step] : Object.entries(step)[0];
         return { text, value };
       });
-      cases.push({ name, run: (session) => playSteps(session, parsed) });
+      const runsAlone = parsed.some(({ text }) => CHANGES_NODES.test(text));
+      cases.push({ name, runsAlone, run: (session) => playSteps(session, parsed) });
     }
   }
   return cases;

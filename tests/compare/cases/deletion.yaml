@@ -169,7 +169,8 @@ namespace life:
     }
   - "briefly POST /api/v1/namespaces/{ns}-x/pods": {
       metadata: { name: "p", labels: { a: "b" } },
-      spec: { containers: [{ name: "c", image: "x" }] },
+      # Upstream continues with the other objects after half of this time.
+      spec: { terminationGracePeriodSeconds: 1, containers: [{ name: "c", image: "x" }] },
     }
   - "DELETE /api/v1/namespaces/{ns}-x"
   - "POST /api/v1/namespaces/{ns}-x/configmaps": { metadata: { name: "late" }, data: {} }
@@ -179,7 +180,7 @@ namespace life:
   - "briefly PATCH:merge /api/v1/namespaces/{ns}-x/configmaps/held": {
       metadata: { finalizers: [] },
     }
-  - pause 8
+  - pause 12
   - "briefly GET /api/v1/namespaces/{ns}-x"
   - briefly DELETE /api/v1/namespaces/default?dryRun=All
   - briefly DELETE /api/v1/namespaces/kube-system?dryRun=All

@@ -115,6 +115,7 @@ pod subresources:
     }
   - GET pods/q
   - DELETE pods/p
+  - rest pods/p
   - GET pods/p
 gated pods:
   - POST pods: {
