@@ -45,6 +45,10 @@ export async function listenDns(
     streams = listenStreams({ hostname: address, port: datagrams.port }, answering);
   } catch (error) {
     datagrams.close();
+    // The kernel has chosen a port that is free for UDP only.
+    if (port === 0 && error instanceof Deno.errors.AddrInUse) {
+      return await listenDns({ address, port }, answering);
+    }
     throw error;
   }
   return {
