@@ -10,7 +10,6 @@ const UNDERSCORED = `${UNDERSCORED_LABEL}(\\.${UNDERSCORED_LABEL})*`;
 const LABEL_1035 = "[a-z]([-a-z0-9]*[a-z0-9])?";
 const LABEL_KEY = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]";
 const LABEL_VALUE = `(${LABEL_KEY})?`;
-const ENV_NAME = "[-._a-zA-Z][-._a-zA-Z0-9]*";
 const CONFIG_KEY = "[-._a-zA-Z0-9]+";
 const HEADER_NAME = "[-A-Za-z0-9]+";
 const PERCENT = "[0-9]+%";
@@ -189,19 +188,6 @@ export function checkEnvName(value: string): string[] {
     "a valid environment variable name must consist only of printable ASCII characters " +
     "other than '='",
   ];
-}
-
-/** The strict rule for names of environment variables, for keys with a prefix. */
-export function checkStrictEnvName(value: string): string[] {
-  if (new RegExp(`^${ENV_NAME}$`).test(value)) return [];
-  return [patternMessage(
-    "a valid environment variable name must consist of alphabetic characters, digits, " +
-      "'_', '-', or '.', and must not start with a digit",
-    ENV_NAME,
-    "my.env-name",
-    "MY_ENV.NAME",
-    "MyEnvName1",
-  )];
 }
 
 /** A key of a config map or secret. */

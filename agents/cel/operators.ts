@@ -13,7 +13,6 @@ import {
   type CelType,
   DOUBLE,
   DURATION,
-  DYN,
   INT,
   listOf,
   mapOf,
@@ -254,6 +253,3 @@ export const operators: readonly Declaration[] = [
   global("_!=_", [A, A], BOOL, (a: Value, b: Value) => !equal(a, b), { cost: compares }),
   ...access,
 ];
-
-/** Any list, for functions that read no element. */
-export const ANY_LIST: CelType = listOf(DYN);

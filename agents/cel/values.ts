@@ -9,7 +9,7 @@ import {
   parseGoDuration,
   parseTimestamp,
 } from "./library/clock_text.ts";
-import { type CelType, DYN, type ObjectType, STRING } from "./types.ts";
+import { type CelType, DYN, type ObjectType } from "./types.ts";
 
 /** An expression's own failure; `&&`, `||` and their kin may absorb it. */
 export class CelError extends Error {}
@@ -396,5 +396,3 @@ export function isOfType(value: Value, type: CelType): boolean {
 export function textList(items: readonly string[]): ListValue {
   return new ArrayList(items);
 }
-
-export const STRING_LIST: CelType = { kind: "list", element: STRING };

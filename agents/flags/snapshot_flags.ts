@@ -98,5 +98,4 @@ export const PRUNE_FLAGS = {
   "keep snapshot-retention": [integer(0), "5", "number of newest snapshots to keep"],
 } as const satisfies FlagTable;
 
-export type ScheduleFlags = TableValues<typeof SCHEDULE_FLAGS>;
 export type S3Flags = TableValues<typeof S3_FLAGS>;

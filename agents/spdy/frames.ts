@@ -5,7 +5,6 @@
  */
 
 export const FLAG_FIN = 1;
-export const FLAG_UNIDIRECTIONAL = 2;
 
 export const SYN_STREAM = 1;
 export const SYN_REPLY = 2;

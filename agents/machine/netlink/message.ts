@@ -8,7 +8,6 @@
 export const REQUEST = 0x1;
 export const ACKNOWLEDGE = 0x4;
 export const DUMP = 0x300;
-export const REPLACE = 0x100;
 export const CREATE = 0x400;
 
 /** Response types that every protocol has. */
