@@ -256,7 +256,7 @@ class RemoteStore implements Store {
   #saw(message: Uint8Array, floor = 0): void {
     if (!this.#timeline.takes(message, floor)) return;
     const { revision } = this.#timeline;
-    this.#deps.log("warn", "the store was restored or replaced; watches have to begin anew", {
+    this.#deps.log("warn", "the store was restored or replaced; watches have to start again", {
       revision,
     });
     for (const watch of [...this.#watches]) watch.lose(revision);

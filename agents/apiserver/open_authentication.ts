@@ -22,7 +22,7 @@ export interface Authentication {
   readonly authenticator: Authenticator;
 }
 
-export interface AuthenticationPorts {
+export interface AuthenticationDeps {
   readonly watchCache: WatchCache;
   readonly clock: Clock;
   readonly log: Log;
@@ -42,7 +42,7 @@ const LEEWAY_MILLIS = 60_000;
 /** Errors: rejects when a key of the configuration can't be read. */
 export async function openAuthentication(
   config: ApiServerConfig,
-  { watchCache, clock, issuers, log, signIn, signingKey }: AuthenticationPorts,
+  { watchCache, clock, issuers, log, signIn, signingKey }: AuthenticationDeps,
 ): Promise<Authentication> {
   const nowMillis = () => clock.nowMillis();
   const ownIssuers = config.tokenIssuer === undefined ? config.tokenIssuers : [config.tokenIssuer];

@@ -87,7 +87,7 @@ export function rowOfPrefix(prefix: string): Resource | undefined {
 const SEALED_HEAD = encodeUtf8("k8s:enc:");
 
 /** True if stored bytes are encrypted, and not the JSON of an object. */
-export function isSealed(value: Uint8Array): boolean {
+export function isEncrypted(value: Uint8Array): boolean {
   if (value[0] !== SEALED_HEAD[0]) return false;
   for (let i = 1; i < SEALED_HEAD.length; i++) if (value[i] !== SEALED_HEAD[i]) return false;
   return true;
@@ -97,8 +97,8 @@ export function isSealed(value: Uint8Array): boolean {
 export function unreadable(
   { key, value }: { readonly key: string; readonly value: Uint8Array },
 ): ApiError {
-  const verb = isSealed(value) ? "transform" : "decode";
-  const reason = isSealed(value)
+  const verb = isEncrypted(value) ? "transform" : "decode";
+  const reason = isEncrypted(value)
     ? "the provided value does not match any of the supported transformers"
     : "its value is not the JSON of an object of this kind";
   return internalError(`unable to ${verb} key ${JSON.stringify(key)}: ${reason}`);
@@ -143,7 +143,7 @@ export function parseResourceVersion(text: string): number | null {
 }
 
 /** Prepares a draft for sharing between readers: sets its revision and freezes it completely. */
-export function sealStored(draft: KubeObject, revision: number): KubeObject {
+export function freezeStored(draft: KubeObject, revision: number): KubeObject {
   if (!Object.isFrozen(draft.metadata)) {
     draft.metadata.resourceVersion = formatResourceVersion(revision);
   }

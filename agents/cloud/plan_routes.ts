@@ -58,7 +58,7 @@ function planRoutes(input: PlanInput, clusterCidrs: readonly string[]): readonly
           ),
           created: wanted.filter((route) => !known.some((one) => isSame(one, route))),
         },
-        next: (problems) => all.flatMap((node) => tell(node, problems, input.nowMillis)),
+        next: (problems) => all.flatMap((node) => reportRoutes(node, problems, input.nowMillis)),
       };
       return [apply];
     },
@@ -76,7 +76,7 @@ function isOurs({ cidr }: Route, clusterCidrs: readonly string[]): boolean {
 }
 
 /** Updates the condition that keeps pods off a node without a route. */
-function tell(node: Node, problems: readonly RouteProblem[], nowMillis: number): Action[] {
+function reportRoutes(node: Node, problems: readonly RouteProblem[], nowMillis: number): Action[] {
   const { name } = node.metadata;
   const own = problems.filter(({ route }) => route.node === name);
   const hasRoute = own.length === 0 && (node.spec?.podCIDRs ?? []).length > 0;

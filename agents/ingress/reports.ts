@@ -56,18 +56,18 @@ export class Reports {
     });
   }
 
-  tell({ problems, statuses }: Report): void {
+  publish({ problems, statuses }: Report): void {
     if (!this.#options.isLeading()) return;
-    const told = new Map<string, string>();
+    const reported = new Map<string, string>();
     for (const [ingress, own] of problems) {
       const key = objectKey(ingress);
       const text = JSON.stringify(own);
-      told.set(key, text);
+      reported.set(key, text);
       if (this.#reported.get(key) === text) continue;
       const about = { ...ingress, apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
       for (const problem of own) this.#recorder.record({ about, type: "Warning", ...problem });
     }
-    this.#reported = told;
+    this.#reported = reported;
     this.#pending = new Map(statuses.map((one) => {
       const { resource, place: { name, namespace } } = one;
       return [`${resourceName(resource)} ${namespace}/${name}`, one];

@@ -97,7 +97,7 @@ export async function runIngress(options: IngressOptions): Promise<RunningIngres
       proxy.use(table.table);
       streams.use(streamPorts, listenerPorts().HTTPS);
       metrics.keep(ownersOf(table));
-      reports.tell({ problems: withCertificates(table, problems), statuses: table.statuses });
+      reports.publish({ problems: withCertificates(table, problems), statuses: table.statuses });
     },
   });
   const ports = await openPorts(options, parts);

@@ -24,7 +24,7 @@ const PROGRAMMING_SECONDS = [
 
 export class ProxyMetrics {
   readonly #syncs = histogram("sync_proxy_rules", "a sync of proxy rules");
-  readonly #fullSyncs = histogram("sync_full_proxy_rules", "a sync that makes all rules anew");
+  readonly #fullSyncs = histogram("sync_full_proxy_rules", "a sync that rebuilds all rules");
   readonly #partialSyncs = histogram("sync_partial_proxy_rules", "a sync of what changed");
   readonly #reconciles = histogram("conntrack_reconciler_sync", "a search for stale UDP flows");
   readonly #programming = new Histogram(

@@ -113,7 +113,7 @@ export class KubeletServer implements NodeServer {
     return await openLog(path, options, signal);
   }
 
-  /** What the machine and its pods use, as `/metrics/resource` tells it. */
+  /** Resource usage of the machine and its pods, as in `/metrics/resource`. */
   async resourceMetrics(): Promise<string> {
     const { node, containers } = await this.usage();
     return formatResourceMetrics(node, containers);

@@ -54,7 +54,7 @@ export interface NetworkHost extends KernelSettings {
 }
 
 /**
- * @param configFolder where the container runtime looks for CNI configuration
+ * @param configDirectory where the container runtime looks for CNI configuration
  * @param prefix arguments before each program, such as `ip netns exec NAME`
  */
 export function networkHost(configDirectory: string, prefix: readonly string[] = []): NetworkHost {

@@ -10,7 +10,7 @@
  *
  * A group is the policies that count for a pod; what none of them allows is refused at its end.
  * IPVS takes packets for services in and sends them out with a pod's address, so that these are not
- * forwarded: they are judged in `output`, where their source still tells them from what the node
+ * forwarded: they are checked in `output`, where their source distinguishes them from what the node
  * itself sends, such as probes.
  */
 import {

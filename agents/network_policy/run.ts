@@ -149,7 +149,7 @@ class Enforcer implements RunningNetworkPolicy {
       if (isKnown() && this.#loop.isSynced) return;
       if (this.#isStopped || clock.nowMillis() >= deadline) {
         this.#admitted.delete(uid);
-        const reason = this.#loop.failure ?? "the API server has not told of the pod";
+        const reason = this.#loop.failure ?? "the API server has not reported the pod";
         throw new Error(`the pod's network policies are not in force: ${reason}`);
       }
       await sleep(clock, 10);

@@ -63,13 +63,13 @@ export async function findMoves(
   const explained = moved.slice(0, most);
   const accounts: Map<number, Account>[] = [];
   for (const policy of explained.length > 0 ? [first, second] : []) {
-    const told = new Map<number, Account>();
+    const byPod = new Map<number, Account>();
     const watched = new Set(explained);
     await runTask(experiment, { policy, seed }, {
       watched,
-      tell: (at, account) => void told.set(at, account),
+      onAccount: (at, account) => void byPod.set(at, account),
     });
-    accounts.push(told);
+    accounts.push(byPod);
   }
   const { pods } = workloadOf(experiment, seed);
   const choiceOf = (which: 0 | 1, at: number): Choice => {

@@ -40,7 +40,7 @@ export interface DecisionWatch {
   /** Their indexes in the workload. */
   readonly watched: ReadonlySet<number>;
   /** Called with the results of every node when such a pod arrives. */
-  readonly tell: (at: number, account: Account) => void;
+  readonly onAccount: (at: number, account: Account) => void;
 }
 
 export interface RunResult {
@@ -219,7 +219,7 @@ class Run {
     if (watch?.watched.has(at)) {
       const { table, nominations, profiles } = this.#scheduler;
       const profile = profiles.get(PROFILE)!;
-      watch.tell(at, account({ table, profile, pod: this.#rowOf(at), nominations, seed }));
+      watch.onAccount(at, account({ table, profile, pod: this.#rowOf(at), nominations, seed }));
     }
     this.#unplaced.add(uid);
     this.#times.pend(at, now);

@@ -1,6 +1,6 @@
 /**
  * Exec, attach and port-forward sessions at a streaming server: a runtime's, a kubelet's. SPDY,
- * because the runtimes' WebSockets can't tell a process that its input has ended.
+ * because the runtimes' WebSockets can't notify a process that its input has ended.
  * Source: the v4.channel.k8s.io and portforward.k8s.io protocols (cri-streaming, v1.36).
  */
 import { type DialOptions, dialSpdy } from "./dial.ts";

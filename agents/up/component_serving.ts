@@ -14,7 +14,7 @@ import { SyncLoop } from "../runtime/sync_loop.ts";
 import { delegateAccess } from "../runtime/serving/delegated_access.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { checkAddress } from "./listen_address.ts";
-import { nobodysAuthority, readClientCa, servingPair } from "./serving_pair.ts";
+import { readClientCa, servingPair, unusedCa } from "./serving_pair.ts";
 
 /** ConfigMap in which an API server publishes its CA for client certificates. */
 const PUBLISHED = { namespace: "kube-system", name: "extension-apiserver-authentication" };
@@ -50,9 +50,7 @@ export async function serveComponent(
   if (!isEverywhere && !names.includes(bind)) names.push(bind);
   checkAddress({ address: bind, port }, { address: "--bind-address", port: "--secure-port" });
   const pair = await servingPair(config, names);
-  const clientCa = clientCaFile === null
-    ? await nobodysAuthority()
-    : await readClientCa(clientCaFile);
+  const clientCa = clientCaFile === null ? await unusedCa() : await readClientCa(clientCaFile);
   const parts = { endpoints, access: delegateAccess(client) };
   const listener = await listenComponent({ ...pair, bind, port, clientCa }, parts).catch(
     (error: Error) => {

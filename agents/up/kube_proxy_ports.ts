@@ -19,11 +19,11 @@ export const USUAL_BINDINGS: ProxyBindings = {
   metrics: { address: "127.0.0.1", port: 10_249 },
 };
 
-type Told = Pick<RunningKubeProxy, "health" | "metricLines" | "metrics">;
+type Served = Pick<RunningKubeProxy, "health" | "metricLines" | "metrics">;
 
 /** Errors: throws if a port is not available. */
 export function openProxyPorts(
-  proxy: Told,
+  proxy: Served,
   { healthz, metrics }: ProxyBindings,
   mode: "nftables" | "ipvs",
 ): readonly HttpPort[] {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { X509Certificate } from "node:crypto";
 import { StartupError } from "../machine/startup_error.ts";
-import { nobodysAuthority, readClientCa, servingPair } from "./serving_pair.ts";
+import { readClientCa, servingPair, unusedCa } from "./serving_pair.ts";
 
 Deno.test("a certificate must match its key, and a CA file must contain a certificate", async () => {
   const none = { tlsCertFile: null, tlsPrivateKeyFile: null };
@@ -35,7 +35,7 @@ Deno.test("a certificate must match its key, and a CA file must contain a certif
       servingPair({ tlsCertFile: tlsPrivateKeyFile, tlsPrivateKeyFile }, []),
       /^--tls-cert-file .*tls\.key: contains no certificate$/,
     );
-    const authority = await nobodysAuthority();
+    const authority = await unusedCa();
     assert.equal(await readClientCa(await write("ca.crt", authority)), authority);
     await refuses(
       readClientCa(await write("empty", "")),

@@ -30,7 +30,7 @@ const HOLE_ORDINAL = 63;
 export const HOLE = verdictMark(HOLE_ORDINAL);
 /** Shorter ranges of rows are not worth narrowing. */
 const LONG_RANGE = 8;
-const NOBODY: readonly PodRow[] = [];
+const NO_PODS: readonly PodRow[] = [];
 
 /** Why a pod fits nowhere. */
 export interface Diagnosis {
@@ -216,7 +216,7 @@ export function filterRow(input: NominatedInput, verdicts: Uint32Array, range: R
     ? undefined
     : nominations.get(table.nodeName(range.from));
   const nominatedPods = nominated === undefined
-    ? NOBODY
+    ? NO_PODS
     : nominatedPodsOf(nominated, input.pod, table);
   if (nominatedPods.length > 0) {
     table.trial(() => filterBeside(input, verdicts, range, nominatedPods));

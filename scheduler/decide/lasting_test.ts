@@ -70,7 +70,7 @@ Deno.test("a pod whose equal came long ago is new again", () => {
   assert.equal(stream.next("a"), true);
 });
 
-Deno.test("a column in use is made anew at once when a node changes", () => {
+Deno.test("a column in use is rebuilt immediately when a node changes", () => {
   const stream = new Stream();
   for (let i = 0; i < 400; i++) stream.next("a");
   stream.setNode("n3", 32_000);

@@ -79,7 +79,7 @@ Deno.test("a partitioned GPU gives slices only, and only where an instance may b
   assert.match(place(scheduler, "h", small), /2 Insufficient/);
 });
 
-Deno.test("what is free is what nobody holds, whoever comes, goes or is thought away", () => {
+Deno.test("free GPU shares are correct after pods are added, removed or preempted", () => {
   const step = fc.record({
     pod: fc.nat(12),
     gpu: fc.record({

@@ -101,7 +101,7 @@ function podsHeld({ table }: Scheduler): number {
   return count;
 }
 
-Deno.test("a try in slices comes to what it comes to in one go, and nobody gets in between", () => {
+Deno.test("an attempt in slices has the same result as one without; no pod intervenes", () => {
   for (const nodes of [4, 5, 7]) {
     const whole = large(nodes).plan(0, 100);
     const scheduler = large(nodes);
@@ -119,7 +119,7 @@ Deno.test("a try in slices comes to what it comes to in one go, and nobody gets 
   }
 });
 
-Deno.test("what happens under way finds nothing held, and the group is tried anew", () => {
+Deno.test("a change during an attempt releases its nodes, and the group is tried again", () => {
   const happenings: Record<string, (scheduler: Scheduler) => void> = {
     "a node goes": (scheduler) => scheduler.removeNode("n0", 1),
     "a node comes": (scheduler) => addNode(scheduler, "new", 1),
@@ -154,7 +154,7 @@ Deno.test("no news of its pods, and none that changes nothing, holds a try up", 
   assert.equal(bound(scheduler.plan(1, 100)).length, 5);
 });
 
-Deno.test("an event that nobody was there to hear has a failed try repeated", () => {
+Deno.test("an event during a failed attempt repeats the attempt", () => {
   const scheduler = large(4);
   scheduler.plan(0, 3);
   scheduler.notify({ resource: "any", label: "test" }, 1);

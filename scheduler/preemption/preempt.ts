@@ -9,7 +9,7 @@ import { formatReasons } from "../decide/message.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import { UNRESOLVABLE } from "../plugins/plugin.ts";
 import type { PodRow } from "../rows/pod_row.ts";
-import { NOBODY, priorityOf } from "./trial.ts";
+import { priorityOf, WITHOUT_VICTIMS } from "./trial.ts";
 import type { Candidate } from "./trial.ts";
 import { NO_CANDIDATE, TriedRows } from "./tried_rows.ts";
 import type { TrialMemory, TriedInput } from "./tried_rows.ts";
@@ -135,14 +135,14 @@ function candidateOf(tried: TriedRows, row: number): Candidate {
 /** @returns why none of the rows would do, each reason with how many rows gave it. */
 function reasonsOfAll({ filtering }: PreemptInput, tried: TriedRows): Map<string, number> {
   const { helpable } = tried;
-  const failed = new Map<number | typeof NOBODY, number>();
+  const failed = new Map<number | typeof WITHOUT_VICTIMS, number>();
   for (let row = helpable.next(0); row >= 0; row = helpable.next(row + 1)) {
     const found = tried.found(row);
     if (typeof found !== "object") failed.set(found, (failed.get(found) ?? 0) + 1);
   }
   const reasons = new Map<string, number>();
   for (const [found, times] of failed) {
-    const given = found === NOBODY ? [NO_VICTIMS] : reasonsOf(filtering, found);
+    const given = found === WITHOUT_VICTIMS ? [NO_VICTIMS] : reasonsOf(filtering, found);
     for (const reason of given) reasons.set(reason, (reasons.get(reason) ?? 0) + times);
   }
   return reasons;

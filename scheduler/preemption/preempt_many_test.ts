@@ -68,7 +68,7 @@ Deno.test("on many nodes, preemptions are those of a scheduler that remembers no
   }
 });
 
-Deno.test("a promise that is told again changes no row, one to another pod does", () => {
+Deno.test("a repeated nomination changes no row; one for another pod does", () => {
   const { table, templates } = new Scheduler();
   table.setNode({ ...EMPTY_NODE, name: "n1" });
   const pods = new NominatedPods(table);

@@ -52,9 +52,9 @@ export interface Candidate {
 }
 
 /** No pod on the row has a lower priority. */
-export const NOBODY = "nobody";
+export const WITHOUT_VICTIMS = "nobody";
 /** Result for one row: victims, no pod to evict, or the verdict that remains. */
-export type Tried = Candidate | typeof NOBODY | number;
+export type Tried = Candidate | typeof WITHOUT_VICTIMS | number;
 
 /** Lifts any 32-bit priority above 0, so that fewer victims never sum to more. */
 const PRIORITY_LIFT = 2 ** 31;
@@ -143,7 +143,7 @@ class Trial {
 export function tryRow(input: TrialInput, verdicts: Uint32Array, row: number): Tried {
   const { table, pod, budgets, groups } = input;
   const potential = table.podsAt(row).filter((other) => priorityOf(other) < priorityOf(pod));
-  if (potential.length === 0) return NOBODY;
+  if (potential.length === 0) return WITHOUT_VICTIMS;
   const trial = new Trial(input, verdicts, row);
   if (groups !== undefined && potential.some(({ group }) => groups.isEvictedTogether(group))) {
     return tryUnits(trial, unitsOf(potential, input), budgets, row);
@@ -215,7 +215,7 @@ function tryUnits(
   budgets: readonly DisruptionBudget[],
   row: number,
 ): Tried {
-  if (units.length === 0) return NOBODY;
+  if (units.length === 0) return WITHOUT_VICTIMS;
   const takeOff = ({ here }: Unit) => here.forEach((pod) => trial.takeOff(pod));
   const putBack = ({ here }: Unit) => here.forEach((pod) => trial.putBack(pod));
   units.forEach(takeOff);

@@ -88,7 +88,7 @@ Deno.test("a placed pod on its way out gives its place back before its binding e
   assert.deepEqual(scheduler.takeSkipped(), []);
 });
 
-Deno.test("a claim's change asks those that name it, and nobody else", () => {
+Deno.test("a claim's change is checked only for the pods that refer to it", () => {
   const queue = new SchedulingQueue(new NodeTable());
   for (const uid of ["a", "b"]) {
     queue.add(pod(uid), PROFILE, 0);

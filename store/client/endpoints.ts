@@ -27,7 +27,7 @@ export interface RemoteStoreConfig {
    * If it rejects, the last ones are used.
    */
   readonly readTls?: () => Promise<ClientTls>;
-  /** An auth user; without one, TLS or nothing tells who calls. */
+  /** An auth user; without one, the client certificate identifies the caller, if any. */
   readonly user?: { readonly name: string; readonly password: string };
   /** How long one call may take, retries included. Default 5,000. */
   readonly requestTimeoutMillis?: number;

@@ -26,7 +26,7 @@ Deno.test("frames are read back in order, then the log is empty", () => {
   deepEqual(readFrame(bytes, starts[4], { sequence: 4, salt: 77 }), { kind: "empty" });
 });
 
-Deno.test("a frame is told from damage, from another salt, and from another place", () => {
+Deno.test("a frame is distinguished from damage, from another salt, and from another place", () => {
   const { bytes, starts } = fileOf([600, 600], 5);
   const expect = { sequence: 1, salt: 5 };
   equal(readFrame(bytes, starts[1], { sequence: 1, salt: 6 }).kind, "damaged");

@@ -92,7 +92,7 @@ Deno.test("arguments beside flags are counted", () => {
   assert.deepEqual(problemsOf("extra"), ['unexpected argument "extra"']);
 });
 
-Deno.test("every problem is told at once, each by its flag and value", () => {
+Deno.test("all problems are reported together, each by its flag and value", () => {
   assert.deepEqual(
     problemsOf(
       "--prot",

@@ -292,7 +292,7 @@ Deno.test("every problem of a configuration is named at once", async () => {
   );
 });
 
-Deno.test("a lease that nobody renews takes its keys with it", async () => {
+Deno.test("an expired lease deletes its keys", async () => {
   const { store, timer } = await open(new FakeDisk());
   const granted = await store.leaseGrant({ id: 5n, ttlSeconds: 10 });
   equal(granted.kind === "lease" && granted.ttlSeconds, 10);

@@ -91,7 +91,7 @@ Deno.test("a snapshot's outcome decides where the next probe starts", () => {
   assert.deepEqual([failed.state, failed.next], ["probe", 4]);
 });
 
-Deno.test("a commit index is told once, and only as far as it can be used", () => {
+Deno.test("a commit index is sent once, and only as far as it can be used", () => {
   const progress = progressIn("replicate", 5, 6);
   progress.sentCommit = 3;
   assert.equal(progress.needsCommit(3), false);

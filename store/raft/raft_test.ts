@@ -118,7 +118,7 @@ Deno.test("malformed appends are dropped", () => {
   assert.equal(core.lastIndex, 0, "nobody speaks for this member but itself");
 });
 
-Deno.test("nobody stands for election before committed memberships are applied", () => {
+Deno.test("no member campaigns before committed memberships are applied", () => {
   const data = encodeConfChange({
     changes: [{ type: "remove", id: 3n }],
     transition: "auto",
@@ -173,7 +173,7 @@ Deno.test("a forwarded proposal is taken by the leader and passed on by a follow
   assert.deepEqual(forwarded.map((m) => [m.from, m.to]), [[3n, 2n]]);
 });
 
-Deno.test("a proposal that names a term is taken by that term's leader, or by nobody", () => {
+Deno.test("a proposal that names a term is accepted only by that term's leader", () => {
   const entries = [{ ...entryOf(0, 0), data: new Uint8Array(2) }];
   const leader = coreOf({ voters: [1n] });
   leader.campaign();

@@ -198,7 +198,7 @@ helmTest("Helm 4: server-side apply, releases as protobuf, a hook's job, a wait"
     );
   await expectStatus(201, apply(service, SERVICES, false));
   await expectStatus(201, apply(deployment("shop:1", 1), DEPLOYMENTS, false));
-  // Somebody scales by hand; the next upgrade must say so, or insist.
+  // A user scales by hand; the next upgrade has to report the conflict, or force it.
   const hand = { spec: { replicas: 5 } };
   const merge = "application/merge-patch+json";
   await ask("PATCH", `${DEPLOYMENTS}/shop?fieldManager=hand`, hand, merge);

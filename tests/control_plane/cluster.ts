@@ -65,11 +65,11 @@ export async function withCluster(
 }
 
 /** The same port, with a callback for each call. */
-function counting(port: ApiPort, tell: () => void): ApiPort {
+function counting(port: ApiPort, count: () => void): ApiPort {
   return {
-    call: (call) => (tell(), port.call(call)),
-    watch: (target, options) => (tell(), port.watch(target, options)),
-    bindMany: (user, bindings) => (tell(), port.bindMany(user, bindings)),
-    reportMany: (user, reports) => (tell(), port.reportMany(user, reports)),
+    call: (call) => (count(), port.call(call)),
+    watch: (target, options) => (count(), port.watch(target, options)),
+    bindMany: (user, bindings) => (count(), port.bindMany(user, bindings)),
+    reportMany: (user, reports) => (count(), port.reportMany(user, reports)),
   };
 }

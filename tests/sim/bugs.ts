@@ -114,7 +114,7 @@ function pauseLeaders(world: World): void {
 
 const RAFT_BUGS: readonly Bug[] = [
   {
-    name: "an entry is committed by whoever has it, without a quorum",
+    name: "an entry is committed by any member that has it, without a quorum",
     faults: [...SPLITS, ...CRASHES],
     patch: () =>
       wrap(RaftState.prototype, "quorumOf", () =>
@@ -430,7 +430,7 @@ const WATCH_BUGS: readonly Bug[] = [
         }),
   },
   {
-    name: "a watch is told of one revision in pieces",
+    name: "a watch receives one revision in pieces",
     faults: [],
     patch: () =>
       wrap(WatchHub.prototype, "watch", (original) =>
@@ -453,7 +453,7 @@ const WATCH_BUGS: readonly Bug[] = [
         }),
   },
   {
-    name: "progress is told to a watch that is still behind",
+    name: "progress is reported to a watch that is still behind",
     faults: [],
     patch: () =>
       wrap(WatchHub.prototype, "watch", (original) =>
@@ -541,7 +541,7 @@ const RULE_BUGS: readonly Bug[] = [
     patch: () => wrap(AlarmSet.prototype, "checkTxn", () => () => undefined),
   },
   {
-    name: "leases that run out are revoked in nobody's name, which auth refuses",
+    name: "expired leases are revoked without a user, which auth denies",
     faults: ["auth"],
     patch: () =>
       wrap(AdminApplier.prototype, "apply", (original) =>

@@ -31,7 +31,7 @@ const lines = (text: string) => text.trim().split("\n").filter((line) => line !=
 
 /** Takes the walk, a test step a station. */
 export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: TestCluster) {
-  await test.step("up told the next steps", () => {
+  await test.step("up printed the next steps", () => {
     assert.match(
       cluster.printed(),
       /export KUBECONFIG=\S+\n +kubectl get nodes .*\n +browser .*\n.*Ctrl-C/,

@@ -109,7 +109,7 @@ async function joinByToken(kubectl: Kubectl, directory: string): Promise<Kubectl
 
 /**
  * The long-lived token of a service account, in the secret that names it.
- * @param bot knows the cluster, and nobody in it
+ * @param bot has the cluster's address and CA, but no credentials
  */
 async function useAccountToken(kubectl: Kubectl, bot: Kubectl): Promise<void> {
   const path = "get secret bot -o jsonpath={.data.token}";

@@ -294,7 +294,7 @@ async function meantBy(name: string, suite: string, options: readonly string[]):
   const { stdout } = await new Deno.Command("apt-cache", { args }).output();
   const found = /^Depends: (\S+)/m.exec(new TextDecoder().decode(stdout))?.[1];
   if (found === undefined) {
-    throw new Error(`apt-cache does not tell what ${name} of ${suite} needs`);
+    throw new Error(`apt-cache lists no dependencies of ${name} in ${suite}`);
   }
   return found;
 }

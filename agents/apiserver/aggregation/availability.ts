@@ -103,7 +103,7 @@ async function checkAll(deps: WriteDependencies, aggregation: Aggregation): Prom
       if (verdict.status === "False" && before?.status !== "False") {
         aggregation.failed(service, verdict.reason);
       }
-      await tell(deps, service, verdict);
+      await writeStatus(deps, service, verdict);
       const { documents } = aggregation;
       if (verdict.status === "False") {
         documents.lost(service);
@@ -179,7 +179,11 @@ function fetcher(clock: Clock, aggregation: Aggregation, service: APIService): F
   };
 }
 
-async function tell(deps: WriteDependencies, service: APIService, verdict: Verdict): Promise<void> {
+async function writeStatus(
+  deps: WriteDependencies,
+  service: APIService,
+  verdict: Verdict,
+): Promise<void> {
   const known = service.status?.conditions;
   const conditions = setCondition(known, { type: "Available", ...verdict }, deps.nowMillis);
   if (equalJson(conditions, known)) return;

@@ -52,15 +52,15 @@ const DAY_MILLIS = 86_400_000;
 const encoder = new TextEncoder();
 
 /** Opens the log for appending. Errors: rejects with the platform's error. */
-export async function openAuditLog(options: AuditLogOptions, ports: Ports): Promise<AuditSink> {
+export async function openAuditLog(options: AuditLogOptions, deps: Deps): Promise<AuditSink> {
   const { format = "json", mode = "blocking", batch = AS_THEY_COME, truncate = null } = options;
-  const target = options.path === "-" ? STANDARD_OUTPUT : new TurnedFile(options, ports);
+  const target = options.path === "-" ? STANDARD_OUTPUT : new TurnedFile(options, deps);
   await target.open();
-  const backend = new LogBackend(target, format, ports.log);
-  return new Delivery(backend, { ...batch, mode, truncate }, ports.clock);
+  const backend = new LogBackend(target, format, deps.log);
+  return new Delivery(backend, { ...batch, mode, truncate }, deps.clock);
 }
 
-interface Ports {
+interface Deps {
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -142,7 +142,7 @@ class TurnedFile implements Target {
   /** Rotated files are compressed and removed one at a time. */
   #tidied: Promise<void> = Promise.resolve();
 
-  constructor(options: AuditLogOptions, { clock, log }: Ports) {
+  constructor(options: AuditLogOptions, { clock, log }: Deps) {
     this.#options = options;
     this.#clock = clock;
     this.#log = log;

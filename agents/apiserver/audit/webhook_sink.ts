@@ -42,11 +42,11 @@ class WebhookBackend implements AuditBackend {
   readonly #pauses: Pauses;
   readonly #log: Log;
 
-  constructor(config: AuditWebhookConfig, ports: { readonly clock: Clock; readonly log: Log }) {
-    this.#webhook = new RemoteWebhook(config.endpoint, ports.clock);
+  constructor(config: AuditWebhookConfig, deps: { readonly clock: Clock; readonly log: Log }) {
+    this.#webhook = new RemoteWebhook(config.endpoint, deps.clock);
     this.#firstDelayMillis = config.initialBackoffMillis;
-    this.#pauses = new Pauses(ports.clock);
-    this.#log = ports.log;
+    this.#pauses = new Pauses(deps.clock);
+    this.#log = deps.log;
   }
 
   encode(event: AuditEvent): string {
@@ -82,8 +82,8 @@ class WebhookBackend implements AuditBackend {
 }
 
 export class AuditWebhook extends Delivery {
-  constructor(config: AuditWebhookConfig, ports: { readonly clock: Clock; readonly log: Log }) {
+  constructor(config: AuditWebhookConfig, deps: { readonly clock: Clock; readonly log: Log }) {
     const { mode = "batch", truncate = null } = config;
-    super(new WebhookBackend(config, ports), { ...config, mode, truncate }, ports.clock);
+    super(new WebhookBackend(config, deps), { ...config, mode, truncate }, deps.clock);
   }
 }

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { makeKey, providerTest, tokenOf } from "../../../tests/fakes/oidc_provider.ts";
 import { ClaimReader } from "./jwt/claims.ts";
-import type { ProviderPorts } from "./jwt/provider.ts";
+import type { ProviderDeps } from "./jwt/provider.ts";
 import { JwtSource } from "./jwt/token_source.ts";
 import { issuerOfFlags, type OidcConfig } from "./oidc.ts";
 
@@ -20,7 +20,7 @@ const CONFIG: OidcConfig = {
   caPem: null,
 };
 
-const sourceOf = (config: OidcConfig, ports: ProviderPorts) =>
+const sourceOf = (config: OidcConfig, ports: ProviderDeps) =>
   new JwtSource(issuerOfFlags(config), ports);
 const userOfClaims = (config: OidcConfig, claims: Record<string, unknown>) =>
   new ClaimReader(issuerOfFlags(config)).read(claims);

@@ -281,14 +281,14 @@ function userOf(claims: KubernetesClaims, id: string | undefined): UserInfo {
   const { namespace = "", serviceaccount = {}, pod, node } = claims;
   const { name = "", uid = "" } = serviceaccount;
   const extra: Record<string, readonly string[]> = {};
-  const tell = (key: string, value: string | undefined) => {
+  const addExtra = (key: string, value: string | undefined) => {
     if (value) extra[`${EXTRA}/${key}`] = [value];
   };
-  tell("credential-id", id && `JTI=${id}`);
-  tell("pod-name", pod?.name);
-  tell("pod-uid", pod?.uid);
-  tell("node-name", node?.name);
-  tell("node-uid", node?.uid);
+  addExtra("credential-id", id && `JTI=${id}`);
+  addExtra("pod-name", pod?.name);
+  addExtra("pod-uid", pod?.uid);
+  addExtra("node-name", node?.name);
+  addExtra("node-uid", node?.uid);
   return {
     name: `system:serviceaccount:${namespace}:${name}`,
     uid,

@@ -55,7 +55,7 @@ const SYSTEM_ACCOUNTS: Subject = {
   kind: "ServiceAccount",
   serviceAccount: { namespace: "kube-system", name: "*" },
 };
-const EVERYBODY = [group(UNAUTHENTICATED_GROUP), group(AUTHENTICATED_GROUP)];
+const ALL_USERS = [group(UNAUTHENTICATED_GROUP), group(AUTHENTICATED_GROUP)];
 const MANAGER = user("system:kube-controller-manager");
 const SCHEDULER = user("system:kube-scheduler");
 const NODES = [group("system:nodes")];
@@ -97,7 +97,7 @@ type Row = readonly [
 
 const SCHEMAS: readonly Row[] = [
   ["exempt", "exempt", 1, "", [group("system:masters")], EVERYTHING],
-  ["probes", "exempt", 2, "", EVERYBODY, { nonResourceRules: [PROBES] }],
+  ["probes", "exempt", 2, "", ALL_USERS, { nonResourceRules: [PROBES] }],
   [
     "system-leader-election",
     "leader-election",
@@ -128,8 +128,8 @@ const SCHEMAS: readonly Row[] = [
     [group("system:serviceaccounts")],
     EVERYTHING,
   ],
-  ["global-default", "global-default", 9900, "ByUser", EVERYBODY, EVERYTHING],
-  ["catch-all", "catch-all", 10_000, "ByUser", EVERYBODY, EVERYTHING],
+  ["global-default", "global-default", 9900, "ByUser", ALL_USERS, EVERYTHING],
+  ["catch-all", "catch-all", 10_000, "ByUser", ALL_USERS, EVERYTHING],
 ];
 
 /** The default flow schemas. */

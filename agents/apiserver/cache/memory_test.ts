@@ -120,7 +120,7 @@ Deno.test("watch cache: an object written by another server retains only its own
   cache.close();
 });
 
-Deno.test("watch cache: Events are compressed, whoever writes them", async () => {
+Deno.test("watch cache: Events are compressed, also those of other servers", async () => {
   const store = new MemoryStore();
   const watchCache = await startCache(store);
   const cache = watchCache.cache("/registry/events/");

@@ -5,8 +5,8 @@
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import {
   formatResourceVersion,
-  isSealed,
-  sealStored,
+  freezeStored,
+  isEncrypted,
   spliceResourceVersion,
   unreadable,
 } from "../registry.ts";
@@ -39,7 +39,7 @@ export class StoredObject implements Replaced {
   ) {
     this.#value = value;
     this.layout = made?.layout ?? null;
-    if (made !== undefined) this.#retain(sealStored(made.draft, revision));
+    if (made !== undefined) this.#retain(freezeStored(made.draft, revision));
   }
 
   get value(): Uint8Array {
@@ -62,7 +62,7 @@ export class StoredObject implements Replaced {
    */
   get isUnreadable(): boolean {
     if (this.#object !== null || this.#isUnreadable) return this.#isUnreadable;
-    const read = isSealed(this.value) ? null : readStored(this.key, this.value, this.revision);
+    const read = isEncrypted(this.value) ? null : readStored(this.key, this.value, this.revision);
     if (read !== null) {
       this.#retain(read.object);
       this.#isFilled = read.isFilled;

@@ -10,7 +10,7 @@ import { inStoredVersion } from "../../api/resources.ts";
 import { checkAs, checkDecoded } from "../../api/schema/strict.ts";
 import { fillZeroValues } from "../../api/schema/zero_values.ts";
 import { deepFreeze } from "../../api/json_values.ts";
-import { formatResourceVersion, prefixOfKey, rowOfPrefix, sealStored } from "../registry.ts";
+import { formatResourceVersion, freezeStored, prefixOfKey, rowOfPrefix } from "../registry.ts";
 
 const OBJECT_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
 
@@ -43,7 +43,7 @@ export function readStored(key: string, value: Uint8Array, revision: number): Re
     if (isLean && !Object.hasOwn(read.metadata, "__proto__")) {
       read.metadata = leaveManagedFields(read.metadata, value, revision);
     }
-    return { object: sealStored(read, revision), isFilled, isConverted: read !== parsed };
+    return { object: freezeStored(read, revision), isFilled, isConverted: read !== parsed };
   } catch (error) {
     // Nesting that is too deep for the stack causes a RangeError.
     if (error instanceof SyntaxError || error instanceof RangeError) return null;

@@ -30,7 +30,7 @@ export interface EncryptedStore extends Store {
   stop(): void;
 }
 
-interface Ports {
+interface Deps {
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -48,10 +48,10 @@ class OpenRules {
     readonly plugins: readonly KmsTransformer[],
   ) {}
 
-  static async open(rules: readonly EncryptionRule[], ports: Ports): Promise<OpenRules> {
+  static async open(rules: readonly EncryptionRule[], deps: Deps): Promise<OpenRules> {
     const plugins: KmsTransformer[] = [];
     const opened = await Promise.all(rules.map(async ({ resources, providers }) => {
-      const all = await Promise.all(providers.map((one) => openProvider(one, ports)));
+      const all = await Promise.all(providers.map((one) => openProvider(one, deps)));
       for (const { kms } of all) if (kms !== undefined) plugins.push(kms);
       return { resources, transformers: all.flatMap(({ transformers }) => transformers) };
     }));
@@ -82,15 +82,15 @@ class OpenRules {
 export async function encryptStore(
   store: Store,
   config: readonly EncryptionRule[] | Reloadable<readonly EncryptionRule[]>,
-  ports: Ports,
+  deps: Deps,
 ): Promise<EncryptedStore> {
   const { initial, onReload } = reloadable(config);
-  let open = await OpenRules.open(initial, ports);
+  let open = await OpenRules.open(initial, deps);
   await open.probe();
   const transformers = new ValueTransformers(open.rules);
   const recover = () => {
-    rewriteUnreadable(store, transformers, ports.log).catch((error: Error) =>
-      ports.log("error", "failed to rewrite stored values that are readable again", {
+    rewriteUnreadable(store, transformers, deps.log).catch((error: Error) =>
+      deps.log("error", "failed to rewrite stored values that are readable again", {
         reason: error.message,
       })
     );
@@ -100,12 +100,12 @@ export async function encryptStore(
   };
   useRecovery();
   const stopReloading = onReload(async (rules) => {
-    const next = await openHealthy(rules, ports);
+    const next = await openHealthy(rules, deps);
     const old = open;
     open = next;
     useRecovery();
     transformers.replace(next.rules);
-    ports.clock.after(GRACE_MILLIS, () => old.close());
+    deps.clock.after(GRACE_MILLIS, () => old.close());
     recover();
   });
   return {
@@ -124,15 +124,15 @@ export async function encryptStore(
 }
 
 /** Errors: rejects if a plugin remains unhealthy. */
-async function openHealthy(rules: readonly EncryptionRule[], ports: Ports): Promise<OpenRules> {
-  const next = await OpenRules.open(rules, ports);
-  const endMillis = ports.clock.nowMillis() + GRACE_MILLIS;
+async function openHealthy(rules: readonly EncryptionRule[], deps: Deps): Promise<OpenRules> {
+  const next = await OpenRules.open(rules, deps);
+  const endMillis = deps.clock.nowMillis() + GRACE_MILLIS;
   while (!await next.probe()) {
-    if (ports.clock.nowMillis() >= endMillis) {
+    if (deps.clock.nowMillis() >= endMillis) {
       next.close();
       throw new Error(next.problem() ?? "");
     }
-    await new Promise<void>((resolve) => void ports.clock.after(RETRY_MILLIS, resolve));
+    await new Promise<void>((resolve) => void deps.clock.after(RETRY_MILLIS, resolve));
   }
   return next;
 }

@@ -5,7 +5,7 @@
  */
 import type { KeyValue, RequestOp, ResponseOp, StoreEvent } from "../../../store/mod.ts";
 import { internalError } from "../../api/status.ts";
-import { decodeKey, groupResourceOfKey, isSealed } from "../registry.ts";
+import { decodeKey, groupResourceOfKey, isEncrypted } from "../registry.ts";
 import type { PrefixTransformer, Transformer } from "./contract.ts";
 
 /** A rule of the file, its providers open. */
@@ -126,7 +126,7 @@ export class ValueTransformers {
     const of = this.#transformersOf(key);
     if (kv.value.length === 0) return kv;
     if (of === null) {
-      if (isCurrent && isSealed(kv.value)) this.unreadable.add(key);
+      if (isCurrent && isEncrypted(kv.value)) this.unreadable.add(key);
       else if (isCurrent) this.unreadable.delete(key);
       return kv;
     }
@@ -146,7 +146,7 @@ export class ValueTransformers {
     for (let index = first; index < of.transformers.length; index++) {
       const { prefix, transformer } = of.transformers[index];
       if (transformer === null) {
-        if (isSealed(kv.value)) continue;
+        if (isEncrypted(kv.value)) continue;
         if (isCurrent) this.#note(key, of, index === 0);
         return kv;
       }

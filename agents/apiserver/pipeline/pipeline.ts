@@ -3,7 +3,7 @@
  *
  *   authenticate -> audit -> impersonate -> flow control -> authorize -> admit -> perform -> encode
  *
- * A step that waits for nobody makes no promise. Every failure becomes a Status.
+ * A step returns a `Promise` only if it has to wait. Every failure becomes a Status.
  * Source of the order: DefaultBuildHandlerChain of apiserver's server/config.go (v1.36).
  */
 import type { ApiCall } from "../../api/call.ts";

@@ -30,7 +30,7 @@ export interface ObjectReference {
   readonly subresource: string;
 }
 
-export interface TrailPorts {
+export interface TrailDeps {
   readonly nowMillis: () => number;
   /** @returns undefined if the request need not wait; otherwise whether it may continue */
   readonly write: (event: AuditEvent) => void | Promise<boolean>;
@@ -48,7 +48,7 @@ export type AnsweredObject =
 export class AuditTrail {
   readonly #start: TrailStart;
   readonly #plan: AuditPlan;
-  readonly #ports: TrailPorts;
+  readonly #ports: TrailDeps;
   /** For authorizers and admission plugins; `plugin.example.com/what` to a short text. */
   readonly annotations: Map<string, string>;
   #impersonated: UserInfo | null = null;
@@ -65,7 +65,7 @@ export class AuditTrail {
    */
   readonly stored: Promise<void> | undefined;
 
-  constructor(start: TrailStart, plan: AuditPlan, ports: TrailPorts) {
+  constructor(start: TrailStart, plan: AuditPlan, ports: TrailDeps) {
     this.#start = start;
     this.annotations = new Map(Object.entries(start.annotations));
     this.#plan = plan;

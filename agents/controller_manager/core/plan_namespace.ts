@@ -58,7 +58,7 @@ export function planNamespace(
     .map((resource) => ({ resource, objects: input.view.list(resource, key) }))
     .filter(({ objects }) => objects.length > 0);
   const status = statusOf(namespace, left, input);
-  const tell = statusWrite(namespaces, namespace, status);
+  const report = statusWrite(namespaces, namespace, status);
   if (left.length > 0) {
     // Nothing that protects a pod, such as a NetworkPolicy, goes before the pod.
     const first = left.filter(({ resource }) => resource === pods);
@@ -67,13 +67,13 @@ export function planNamespace(
     );
     return [
       ...alive.map(({ resource }) => clear(resource, key)),
-      ...tell,
+      ...report,
       { kind: "requeue", afterMillis: CHECK_MILLIS },
     ];
   }
   // The status is written first and arrives as a change; the next write must be based on the stored
   // version.
-  if (tell.length > 0) return tell;
+  if (report.length > 0) return report;
   const unseen = content.filter((resource) => !isWatched(resource));
   return [...unseen.map((resource) => clear(resource, key)), {
     kind: "update",

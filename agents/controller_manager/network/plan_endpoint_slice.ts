@@ -186,7 +186,7 @@ function spreadOverZones(
       }),
   );
   if (!wantsSpread(service)) return { groups, events: [] };
-  const tell = (type: "Normal" | "Warning", reason: string, message: string): Action[] => [{
+  const eventOf = (type: "Normal" | "Warning", reason: string, message: string): Action[] => [{
     kind: "event",
     about: service,
     type,
@@ -196,7 +196,7 @@ function spreadOverZones(
   const ready = groups.flatMap(({ endpoints }) => endpoints).filter((one) => one.conditions.ready);
   const outcome = spread(ready, zoneShares(view.list<Node>(nodes)), before);
   if (outcome.kind === "impossible") {
-    return { groups, events: tell("Warning", "TopologyAwareHintsDisabled", outcome.message) };
+    return { groups, events: eventOf("Warning", "TopologyAwareHintsDisabled", outcome.message) };
   }
   const hinted = groups.map((group) => ({
     ...group,
@@ -206,6 +206,6 @@ function spreadOverZones(
     }),
   }));
   const message = "Topology Aware Hints has been enabled";
-  const events = before.size > 0 ? [] : tell("Normal", "TopologyAwareHintsEnabled", message);
+  const events = before.size > 0 ? [] : eventOf("Normal", "TopologyAwareHintsEnabled", message);
   return { groups: hinted, events };
 }

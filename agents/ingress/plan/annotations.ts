@@ -189,7 +189,8 @@ export function planAnnotations(
         : guard(value, draft);
       if (problem === undefined) continue;
       refused.push(name);
-      const message = `${PREFIX}${name}: ${problem}; nobody passes, as it protects what is behind`;
+      const message =
+        `${PREFIX}${name}: ${problem}; all requests are denied, because it restricts access`;
       problems.push({ reason: "Refused", message });
       continue;
     }

@@ -162,12 +162,14 @@ const ANNOTATIONS: readonly (readonly [Record<string, string>, object, readonly 
     },
   }, []],
   [{ "auth-type": "basic", "auth-secret": "none" }, { refusal: "auth-type" }, [
-    /^Refused: .*auth-type: there is no Secret none; nobody passes/,
+    /^Refused: .*auth-type: there is no Secret none; all requests/,
   ]],
   [{ "whitelist-source-range": "10.0.0.0/8, nonsense" }, { refusal: "whitelist-source-range" }, [
     /nonsense is no range/,
   ]],
-  [{ "auth-url": "http://auth" }, { refusal: "auth-url" }, [/auth-url: is not known; nobody/]],
+  [{ "auth-url": "http://auth" }, { refusal: "auth-url" }, [
+    /auth-url: is not known; all requests are denied/,
+  ]],
   [{ "configuration-snippet": "deny all;" }, { refusal: "configuration-snippet" }, [/nobody/]],
   [{ "enable-modsecurity": "false" }, {}, []],
   [{ "enable-http2-push": "true" }, {}, [/^NotApplied: .*push: is not known; not applied/]],

@@ -97,7 +97,7 @@ export function encodeFamilyQuery(): Uint8Array<ArrayBuffer> {
 /** @returns the number by which IPVS is called on this machine */
 export function decodeFamily({ payload }: Message): number {
   const id = decodeAttributes(payload.subarray(4)).get(FAMILY.id);
-  if (id === undefined) throw new Error("the kernel did not tell the number of IPVS");
+  if (id === undefined) throw new Error("the kernel did not return the netlink family of IPVS");
   return viewOf(id).getUint16(0, true);
 }
 

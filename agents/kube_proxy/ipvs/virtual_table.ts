@@ -6,7 +6,7 @@
  *     serve     services / node-ports      who from inside goes past IPVS, to any endpoint?
  *     hide      hidden, own-endpoints      who must not see the client's address
  *     take      virtual                    a mark, by which a route leads packets to IPVS
- *     leftover  cluster-ips                what nobody serves is refused
+ *     leftover  cluster-ips                rejects ports without endpoints
  */
 import type { Family, NodeNetwork } from "../data_plane.ts";
 import {

@@ -6,7 +6,7 @@
  *     check     blocked / blocked-ports    may this client connect, is there an endpoint?
  *     serve     services / node-ports      which chain picks the endpoint?
  *     pick-…-N  …-endpoints               a random number below N makes the key complete
- *     leftover  cluster-ips                 what nobody serves is refused
+ *     leftover  cluster-ips                 rejects ports without endpoints
  *     hide      mark, own-endpoints         who must not see the client's address
  */
 import { contains, parseBlock } from "../../api/ip.ts";

@@ -20,7 +20,7 @@ import {
 
 type Observe = (change: Change<KubeObject>) => void;
 
-const NOBODY: ReadonlySet<string> = new Set();
+const NO_PODS: ReadonlySet<string> = new Set();
 
 /** State of a pending pod. */
 interface Waiting {
@@ -134,9 +134,9 @@ export class StorageWatch {
   /** @returns pending pods to encode again, and then events to process in this order. */
   takeChanged(): { readonly pods: readonly Pod[]; readonly events: readonly StorageEvent[] } {
     const events = this.#events;
-    const uids = new Set(this.#changedForOpen ? this.#open : NOBODY);
+    const uids = new Set(this.#changedForOpen ? this.#open : NO_PODS);
     for (const source of this.#changed) {
-      for (const uid of this.#users.get(source) ?? NOBODY) uids.add(uid);
+      for (const uid of this.#users.get(source) ?? NO_PODS) uids.add(uid);
     }
     this.#events = [];
     this.#changedForOpen = false;

@@ -93,7 +93,7 @@ export class PressureWatch {
     if (freed >= bytes) return;
     const used = Math.floor(100 * (1 - available / capacity));
     throw new Error(
-      `the disk of the images is ${used} % full, and images that nobody uses hold but ${freed} of ` +
+      `the disk of the images is ${used} % full, and unused images hold only ${freed} of ` +
         `the ${bytes} bytes to free; look for other files there`,
     );
   }

@@ -15,7 +15,7 @@ import { TextFileError } from "../../machine/text_file.ts";
 import type { Log } from "../../machine/log.ts";
 import { mirrorOf, planStaticPods } from "./plan_static_pods.ts";
 
-export interface StaticPodPorts {
+export interface StaticPodDeps {
   readonly client: Client;
   readonly log: Log;
   /** This node as the API server has it. */
@@ -37,7 +37,7 @@ interface PodFile {
 
 export class StaticPods {
   readonly #directory: string;
-  readonly #ports: StaticPodPorts;
+  readonly #deps: StaticPodDeps;
   #files: ReadonlyMap<string, PodFile> = new Map();
   /** True if the content of every file is known; after a start, a file can be incomplete. */
   #isWhole = true;
@@ -46,14 +46,14 @@ export class StaticPods {
   /** Last message for each file and pod, so that it is logged once. */
   readonly #logged = new Map<string, string>();
 
-  constructor(directory: string, ports: StaticPodPorts) {
+  constructor(directory: string, deps: StaticPodDeps) {
     this.#directory = directory;
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
   /** Errors: rejects if the directory can't be read, or the API server can't be reached. */
   async look(): Promise<void> {
-    const { client, present } = this.#ports;
+    const { client, present } = this.#deps;
     await this.#readFiles();
     const wanted = [...this.#files.values()].flatMap(({ pods }) => pods);
     const { create, remove } = planStaticPods(wanted, present());
@@ -110,7 +110,7 @@ export class StaticPods {
   }
 
   #warn(about: string, message: string): void {
-    if (this.#logged.get(about) !== message) this.#ports.log("warn", message);
+    if (this.#logged.get(about) !== message) this.#deps.log("warn", message);
     this.#logged.set(about, message);
   }
 
@@ -120,7 +120,7 @@ export class StaticPods {
     const known = this.#files.get(name);
     try {
       const text = await readFollowed(path, known?.text ?? null);
-      const node = this.#ports.node();
+      const node = this.#deps.node();
       const nodeUid = node.metadata.uid;
       const isSame = known?.text === text && known.nodeUid === nodeUid;
       const file = isSame ? known : { text, nodeUid, pods: podsIn(name, text, node) };

@@ -9,7 +9,7 @@ import { formatAddress, parseAddress } from "../../api/ip.ts";
 export const PROTOCOLS = { arp: 0x0806, ipv6: 0x86dd } as const;
 
 const BROADCAST = [255, 255, 255, 255, 255, 255];
-const NOBODY = [0, 0, 0, 0, 0, 0];
+const ZERO_ADDRESS = [0, 0, 0, 0, 0, 0];
 const ARP_REQUEST = 1;
 const ARP_REPLY = 2;
 /** ff02::1, all nodes of the link, and its MAC address. */
@@ -31,7 +31,7 @@ export function neighbourFrames(
   if (own.length === 16) return [advertisement(own, source)];
   // Some machines process only requests, others only replies.
   return [ARP_REQUEST, ARP_REPLY].map((operation) => {
-    const to = operation === ARP_REQUEST ? NOBODY : BROADCAST;
+    const to = operation === ARP_REQUEST ? ZERO_ADDRESS : BROADCAST;
     return arpFrame({ operation, source, from: own, to, about: own });
   });
 }
@@ -45,7 +45,7 @@ export function questionFrame(
   const own = bytesOf(address);
   if (own.length === 4) {
     const from = [0, 0, 0, 0];
-    return arpFrame({ operation: ARP_REQUEST, source, from, to: NOBODY, about: own });
+    return arpFrame({ operation: ARP_REQUEST, source, from, to: ZERO_ADDRESS, about: own });
   }
   const end = own.slice(13);
   return icmpFrame({

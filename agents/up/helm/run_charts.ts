@@ -108,7 +108,7 @@ async function reconcile(chart: HelmChart, deps: Running): Promise<boolean> {
       type: "application/merge-patch+json",
       body: { metadata: { finalizers: next } },
     });
-  const tell = async ({ reason, message }: Omit<Condition, "type" | "status">) => {
+  const report = async ({ reason, message }: Omit<Condition, "type" | "status">) => {
     const status = reason === "Installed" ? "True" : "False";
     const isSettled = reason === "Installed" || reason === "InvalidSpec";
     const conditions: readonly Condition[] = [{ type: "Ready", status, reason, message }];
@@ -120,19 +120,19 @@ async function reconcile(chart: HelmChart, deps: Running): Promise<boolean> {
   if (deletionTimestamp !== undefined) {
     if (!finalizers.includes(FINALIZER)) return true;
     const result = await callHelm(planUninstall(chart), "", null, deps);
-    if (result.reason !== "Installed") return await tell(result);
+    if (result.reason !== "Installed") return await report(result);
     await keep(finalizers.filter((one) => one !== FINALIZER)).catch((error) => {
       if (!(error instanceof ApiError && error.reason === "NotFound")) throw error;
     });
     return true;
   }
   const call = planInstall(chart);
-  if (typeof call === "string") return await tell({ reason: "InvalidSpec", message: call });
+  if (typeof call === "string") return await report({ reason: "InvalidSpec", message: call });
   if (!finalizers.includes(FINALIZER)) await keep([...finalizers, FINALIZER]);
   await endInterrupted(chart, deps);
   // This status stays if the process is killed.
-  await tell({ reason: RUNNING, message: "helm installs or upgrades the release" });
-  return await tell(await callHelm(call.args, call.values, call.packed, deps));
+  await report({ reason: RUNNING, message: "helm installs or upgrades the release" });
+  return await report(await callHelm(call.args, call.values, call.packed, deps));
 }
 
 /** Makes a release upgradable again that helm was changing when it was killed. */

@@ -104,7 +104,7 @@ async function finish(access: Access, print: (line: string) => void): Promise<vo
         break;
       case "rewrite":
         await rewrite(access.client, stale);
-        print(`wrote ${stale.length} Secret${stale.length === 1 ? "" : "s"} anew`);
+        print(`rewrote ${stale.length} Secret${stale.length === 1 ? "" : "s"}`);
     }
   }
 }

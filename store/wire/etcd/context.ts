@@ -22,7 +22,7 @@ export interface ServiceOptions {
 
 type Caller = { readonly kind: "caller"; readonly caller: Identity | null } | StoreFailure;
 
-const NOBODY: Caller = { kind: "caller", caller: null };
+const ANONYMOUS: Caller = { kind: "caller", caller: null };
 
 export class ServiceContext {
   readonly member: MemberApi;
@@ -50,11 +50,13 @@ export class ServiceContext {
   /** The caller's identity: by token, else by verified client certificate, else anonymous. */
   callerOf(call: UnaryCall): Caller {
     const auth = this.member.auth;
-    if (!auth.enabled()) return NOBODY;
+    if (!auth.enabled()) return ANONYMOUS;
     const token = call.metadata("token") ?? call.metadata("authorization");
     if (token !== undefined) return auth.callerOfToken(token);
     const { commonName } = call.peer;
-    if (!this.options.certificateUsers || commonName === null || commonName === "") return NOBODY;
+    if (!this.options.certificateUsers || commonName === null || commonName === "") {
+      return ANONYMOUS;
+    }
     return { kind: "caller", caller: auth.callerOfCertificate(commonName) };
   }
 

@@ -91,7 +91,7 @@ function headersWith(timeout: string): HeaderBlock {
   ], "request")!;
 }
 
-Deno.test("a call without a stream is told when its time is up, and keeps no deadline when over", () => {
+Deno.test("a call without a stream times out, and has no deadline after its end", () => {
   const clock = new Clock();
   const calls: UnaryCall[] = [];
   const handler = briefHandler({

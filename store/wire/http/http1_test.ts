@@ -67,7 +67,7 @@ Deno.test("requests in any pieces are answered in order", async () => {
   );
 });
 
-Deno.test("a client that asks whether it may go on is told so", async () => {
+Deno.test("a request with Expect: 100-continue gets the interim response", async () => {
   const bench = new Bench();
   const head = "POST /b HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n";
   equal(await bench.send(head), "HTTP/1.1 100 Continue\r\n\r\n");

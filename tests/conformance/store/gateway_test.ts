@@ -163,7 +163,7 @@ async function checkLock(member: MemberProcess): Promise<void> {
     order.push("locked");
     return answer;
   });
-  // Somebody who gives up leaves no place behind him.
+  // A client that cancels leaves no entry in the queue.
   const impatient = await post(member, "lock/lock", { name }, { "grpc-timeout": "300m" });
   assert.equal(impatient.status, 504);
   await impatient.text();

@@ -75,7 +75,7 @@ for (const kind of SERVERS) {
           assert.match(text(watched.stderr), /etcdserver: no leader/);
           assert.match(text(kept.stdout), /expired or revoked/);
 
-          // A member that is down is missed by nobody, so it may always go.
+          // A member that is down adds nothing to the quorum, so it can always be removed.
           group.restart(left);
           await group.etcdctl(left).ok(["endpoint", "health", "--command-timeout=10s"]);
           assert.match(await etcdctl.ok(["member", "remove", ids[dead]]), /removed from cluster/);

@@ -19,7 +19,7 @@ import {
 /** Replays a whole run. Errors: throws a Violation. */
 export function checkKv(history: History, leases: LeaseBook): void {
   if (history.contiguous !== history.last) {
-    throw new Violation(`nobody heard of revision ${history.contiguous + 1}`);
+    throw new Violation(`no client saw revision ${history.contiguous + 1}`);
   }
   new Replay(history, leases).run();
 }
@@ -119,7 +119,7 @@ class Replay {
     if (put !== undefined) {
       const author = this.#byValue.get(put.item.value);
       if (author === undefined) {
-        throw new Violation(`revision ${revision} holds ${show(put.item)}, which nobody wrote`);
+        throw new Violation(`revision ${revision} holds ${show(put.item)}, which no client wrote`);
       }
       const { outcome } = author;
       if (outcome.kind === "refused") {
@@ -136,7 +136,7 @@ class Replay {
       sameChanges(this.#model.evaluate(candidate.op).changes, changed)
     );
     if (matching !== undefined) return matching;
-    throw new Violation(`nobody asked for revision ${revision}: ${show(changed)}`);
+    throw new Violation(`no client requested revision ${revision}: ${show(changed)}`);
   }
 
   #readsAt(revision: number): void {

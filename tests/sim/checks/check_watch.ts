@@ -64,7 +64,7 @@ export class WatchLog {
   }
 
   notice(notice: WatchNotice): void {
-    if (this.ended !== null) throw this.#broken(`is told ${show(notice)} after its end`);
+    if (this.ended !== null) throw this.#broken(`receives ${show(notice)} after its end`);
     switch (notice.kind) {
       case "events":
         return this.#events(notice.events, notice.revision);
@@ -72,7 +72,7 @@ export class WatchLog {
         return this.#progress(notice.revision);
       case "compacted":
         if (notice.compactRevision > this.#history.compactAsked) {
-          throw this.#broken(`hears of a compaction to ${notice.compactRevision} nobody asked for`);
+          throw this.#broken(`receives an unrequested compaction to ${notice.compactRevision}`);
         }
         if (notice.compactRevision <= this.#complete) {
           throw this.#broken(`is ended by a compaction of what it has heard`);
@@ -87,16 +87,16 @@ export class WatchLog {
 
   #events(events: readonly StoreEvent[], revision: number): void {
     const changes = events.map(toChange);
-    if (changes.length === 0) throw this.#broken("is told of no events at all");
+    if (changes.length === 0) throw this.#broken("receives a response without events");
     let group: SimChange[] = [];
     for (const change of changes) {
       const { mod } = change.item;
-      if (mod > revision) throw this.#broken(`hears of ${mod} in a notice of ${revision}`);
+      if (mod > revision) throw this.#broken(`receives ${mod} in a notice of ${revision}`);
       if (mod <= this.#complete) {
-        throw this.#broken(`hears of ${mod} again, everything to ${this.#complete} was told`);
+        throw this.#broken(`receives ${mod} again, after all events to ${this.#complete}`);
       }
       if (mod < this.#lastRevision) {
-        throw this.#broken(`hears of ${mod} after ${this.#lastRevision}`);
+        throw this.#broken(`receives ${mod} after ${this.#lastRevision}`);
       }
       if (group.length > 0 && group[0].item.mod !== mod) {
         this.#whole(group);
@@ -119,7 +119,7 @@ export class WatchLog {
     this.progressAskedAt = -1;
     this.progressNotices++;
     if (revision < this.#complete) {
-      throw this.#broken(`hears of progress ${revision} behind ${this.#complete}`);
+      throw this.#broken(`receives progress ${revision} behind ${this.#complete}`);
     }
     this.#complete = revision;
   }
@@ -131,7 +131,7 @@ export class WatchLog {
     for (let revision = Math.max(2, plan.start); revision <= this.#complete; revision++) {
       const record = this.#history.revision(revision);
       if (record === undefined) {
-        throw this.#broken(`was told of revision ${revision}, which nobody else ever heard of`);
+        throw this.#broken(`received revision ${revision}, which no other client saw`);
       }
       for (const change of record.changes) {
         if (!this.#wants(change)) continue;
@@ -154,9 +154,9 @@ export class WatchLog {
   /** At the end of a run: a watch on a member at `revision` has received everything up to it. */
   checkCaughtUp(revision: number): void {
     if (this.ended !== null || this.plan.start > revision) return;
-    if (this.progressAskedAt >= 0) throw this.#broken("asked for progress and was never told");
+    if (this.progressAskedAt >= 0) throw this.#broken("got no requested progress notification");
     if (this.#complete < revision) {
-      throw this.#broken(`was told everything to ${this.#complete}, the store is at ${revision}`);
+      throw this.#broken(`received all events to ${this.#complete}, the store is at ${revision}`);
     }
   }
 

@@ -34,7 +34,7 @@ Deno.test("events run by moment, then in the order they were added, near and far
   }
 });
 
-Deno.test("what an event settles is told to the end before the next event", async () => {
+Deno.test("the promises that an event settles run before the next event", async () => {
   const queue = new EventQueue();
   const seen: string[] = [];
   const chain = async (length: number) => {
@@ -47,7 +47,7 @@ Deno.test("what an event settles is told to the end before the next event", asyn
   deepEqual(seen, ["chain of 100", "next event"]);
 });
 
-Deno.test("a run stops where it is told to, goes on from there, and hands errors out", async () => {
+Deno.test("a run stops at the given time, continues from there, and throws errors", async () => {
   const queue = new EventQueue();
   const seen: number[] = [];
   for (const at of [1, 2, 300]) queue.after(at, () => seen.push(at));

@@ -56,7 +56,7 @@ export class InvariantChecker {
   }
 
   /**
-   * State-machine safety: nobody applies another entry at an index, or skips one.
+   * State-machine safety: no member applies another entry at an index, or skips one.
    * @param id who applied
    * @param entries in the order they were applied
    */

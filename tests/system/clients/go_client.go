@@ -101,7 +101,7 @@ func deletes(ctx context.Context, maps dynamic.ResourceInterface) {
 	expect("left", names(left), "")
 }
 
-// watches tells what the steps since that revision have changed.
+// watches prints what the steps since that revision have changed.
 func watches(ctx context.Context, maps dynamic.ResourceInterface, revision string) {
 	watcher, err := maps.Watch(ctx, metav1.ListOptions{
 		LabelSelector:       label,

@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import type { Store, WatchNotice } from "../../../store/mod.ts";
-import type { Told, Written } from "./load.ts";
+import type { Received, Written } from "./load.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -12,9 +12,9 @@ const decoder = new TextDecoder();
 export function readHistory(
   store: Store,
   options: { readonly prefix: string; readonly after: number; readonly until: number },
-): Promise<readonly Told[]> {
+): Promise<readonly Received[]> {
   const { prefix, after, until } = options;
-  const told: Told[] = [];
+  const told: Received[] = [];
   const values = new Map<string, string>();
   return new Promise((resolve, reject) => {
     const take = (notice: WatchNotice) => {
@@ -45,8 +45,8 @@ export function readHistory(
 
 /** Checks that a watch received each change after its start once, in order, and nothing else. */
 export function checkWatch(
-  history: readonly Told[],
-  watch: { readonly from: number; readonly told: readonly Told[] },
+  history: readonly Received[],
+  watch: { readonly from: number; readonly told: readonly Received[] },
 ): void {
   const expected = history.filter(({ revision }) => revision > watch.from);
   const told = watch.told.slice(0, expected.length);
@@ -59,8 +59,8 @@ export function checkWatch(
  * Checks that each acknowledged write is in the history, at the returned revision, in the writer's
  * order.
  */
-export function checkWrites(history: readonly Told[], written: readonly Written[]): void {
-  const changes = new Map<string, Told[]>();
+export function checkWrites(history: readonly Received[], written: readonly Written[]): void {
+  const changes = new Map<string, Received[]>();
   for (const one of history) {
     changes.set(one.name, [...changes.get(one.name) ?? [], one]);
   }
@@ -82,7 +82,7 @@ export function checkWrites(history: readonly Told[], written: readonly Written[
 }
 
 /** The state that a history ends with: value by name. */
-export function stateOf(history: readonly Told[]): Map<string, string> {
+export function stateOf(history: readonly Received[]): Map<string, string> {
   const state = new Map<string, string>();
   for (const { type, name, value } of history) {
     if (type === "DELETED") state.delete(name);

@@ -20,7 +20,7 @@ export interface Written {
 }
 
 /** One event that a watch received. */
-export interface Told {
+export interface Received {
   readonly type: string;
   readonly name: string;
   readonly revision: number;
@@ -88,7 +88,7 @@ export class Writer {
       } catch (error) {
         if (!hasCode(error, 409)) throw error;
         const found = await this.#read(name);
-        assert.equal(found.data.value, value, `${name}: somebody else wrote it`);
+        assert.equal(found.data.value, value, `${name}: another client wrote it`);
         return found;
       }
     });
@@ -142,7 +142,7 @@ function hasCode(error: unknown, code: number): boolean {
 
 /** Lists once, then watches, and resumes at the last received revision until it is stopped. */
 export class Watching {
-  readonly told: Told[] = [];
+  readonly told: Received[] = [];
   /** Revision of the list that it began with. */
   readonly from: Promise<number>;
   readonly done: Promise<void>;

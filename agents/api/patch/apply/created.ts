@@ -1,8 +1,8 @@
 /**
  * The fields of an object that has just been made: the comparison with nothing, in one pass. Never
  * builds a set; every create over HTTP passes here, and most are never looked at.
- * Source: structured-merge-diff's compare of an empty object with a new one; the fields that nobody
- * owns are those of util/managedfields/internal/stripmeta.go (v1.36).
+ * Source: structured-merge-diff's compare of an empty object with a new one; the fields that no
+ * manager owns are those of util/managedfields/internal/stripmeta.go (v1.36).
  */
 import { isObject } from "../merge_patch.ts";
 import type { Json } from "../outcome.ts";

@@ -165,14 +165,14 @@ storage.v1.VolumeAttachmentStatus Current state of an attachment.
  attachmentMetadata Information from the driver that mounting needs.
  attachError Last error of attaching.
  detachError Last error of detaching.
-storagemigration.v1.StorageVersionMigration A request to write all objects of a resource anew, in today's version and with today's encryption key.
-storagemigration.v1.StorageVersionMigrationSpec What is written anew.
+storagemigration.v1.StorageVersionMigration A request to rewrite all objects of a resource in the current version and with the current encryption key.
+storagemigration.v1.StorageVersionMigrationSpec The resource to rewrite.
  resource Group and plural name of the resource.
 storagemigration.v1.StorageVersionMigrationStatus How far a migration is.
  conditions Running, Succeeded or Failed.
  resourceVersion Objects that changed after this version are up to date without the migration.
-storagemigration.v1beta1.StorageVersionMigration <storagemigration.v1.StorageVersionMigration A request to write all objects of a resource anew, in today's version and with today's encryption key.
-storagemigration.v1beta1.StorageVersionMigrationSpec <storagemigration.v1.StorageVersionMigrationSpec What is written anew.
+storagemigration.v1beta1.StorageVersionMigration <storagemigration.v1.StorageVersionMigration A request to rewrite all objects of a resource in the current version and with the current encryption key.
+storagemigration.v1beta1.StorageVersionMigrationSpec <storagemigration.v1.StorageVersionMigrationSpec The resource to rewrite.
 storagemigration.v1beta1.StorageVersionMigrationStatus <storagemigration.v1.StorageVersionMigrationStatus How far a migration is.
 meta.v1.GroupResource A resource, in whatever version.
  group API group, "" for core.

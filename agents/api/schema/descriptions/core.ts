@@ -1,7 +1,7 @@
 /** Texts of `kubectl explain` for core objects; their form: see `descriptions.ts`. */
 export const coreDescriptions = `
 core.v1.ConfigMap Configuration data that pods read as environment variables or files. Not for secrets.
- immutable Whether data can never be changed again; only deleting and creating the ConfigMap anew does. Default: false.
+ immutable Whether data can never be changed again; the ConfigMap can then only be deleted and recreated. Default: false.
  data Text values, by key. With binaryData 1 MiB at most.
  binaryData Binary values in base64, by key.
 core.v1.Endpoints Addresses and ports behind a Service, in one object. Deprecated: use EndpointSlice.
@@ -186,7 +186,7 @@ core.v1.ResourceQuotaStatus Limits and current use of a quota.
  hard Limits in force.
  used Current use of each resource.
 core.v1.Secret Sensitive data, such as passwords, keys and certificates, that pods read as environment variables or files.
- immutable Whether data can never be changed again; only deleting and creating the Secret anew does. Default: false.
+ immutable Whether data can never be changed again; the Secret can then only be deleted and recreated. Default: false.
  data Values in base64, by key; 1 MiB at most.
  stringData Plain text values, by key, which are written into data. Never returned.
  type Type of the secret, such as kubernetes.io/tls; some types require certain keys. Default: Opaque.

@@ -8,7 +8,7 @@ import type { TokenVerdict } from "../authenticate.ts";
 import type { IssuedTokens } from "./code_flow.ts";
 import { issuerOf } from "./provider.ts";
 
-export interface IssuerSessionPorts {
+export interface IssuerSessionDeps {
   readonly nowMillis: () => number;
   readonly log: Log;
   readonly verify: (idToken: string) => TokenVerdict | null | Promise<TokenVerdict | null>;
@@ -19,19 +19,19 @@ export interface IssuerSessionPorts {
 const EXPIRED: TokenVerdict = { kind: "refused", reason: "the sign-in has expired" };
 
 export class IssuerSession {
-  readonly #ports: IssuerSessionPorts;
+  readonly #deps: IssuerSessionDeps;
   #tokens: IssuedTokens;
   #renewal: Promise<void> | null = null;
 
-  constructor(tokens: IssuedTokens, ports: IssuerSessionPorts) {
+  constructor(tokens: IssuedTokens, deps: IssuerSessionDeps) {
     this.#tokens = tokens;
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
   /** The user of a request now. */
   identify(): TokenVerdict | Promise<TokenVerdict> {
     const { exp = 0 } = decodeJwt(this.#tokens.idToken);
-    if (exp * 1000 > this.#ports.nowMillis()) return this.#verify();
+    if (exp * 1000 > this.#deps.nowMillis()) return this.#verify();
     if (this.#tokens.refreshToken === null) return EXPIRED;
     // Requests that arrive meanwhile share it: many issuers accept a refresh token only once.
     this.#renewal ??= this.#renew(this.#tokens.refreshToken).finally(() => this.#renewal = null);
@@ -39,20 +39,20 @@ export class IssuerSession {
   }
 
   #verify(): TokenVerdict | Promise<TokenVerdict> {
-    const verdict = this.#ports.verify(this.#tokens.idToken);
+    const verdict = this.#deps.verify(this.#tokens.idToken);
     return verdict instanceof Promise ? verdict.then((one) => one ?? EXPIRED) : verdict ?? EXPIRED;
   }
 
   async #renew(refreshToken: string): Promise<void> {
     const old = decodeJwt(this.#tokens.idToken);
     try {
-      const tokens = await this.#ports.refresh(refreshToken);
+      const tokens = await this.#deps.refresh(refreshToken);
       const { sub, ...claims } = decodeJwt(tokens.idToken);
       if (issuerOf(claims) !== issuerOf(old) || sub !== old.sub) throw new Error("another user");
       this.#tokens = tokens;
     } catch (error) {
       const { message: reason } = error as Error;
-      this.#ports.log("debug", "sign-in not renewed", { issuer: old.iss, reason });
+      this.#deps.log("debug", "sign-in not renewed", { issuer: old.iss, reason });
     }
   }
 }

@@ -9,7 +9,7 @@ import { type FetchOptions, fetchTrusting } from "../../../client/transport/fetc
 import type { Log } from "../../interfaces.ts";
 import type { JwtIssuer } from "./issuer.ts";
 
-export interface ProviderPorts {
+export interface ProviderDeps {
   readonly nowMillis: () => number;
   readonly log: Log;
   /** Minimum interval between fetches of keys for tokens with an unknown key. Default 30 s. */
@@ -49,7 +49,7 @@ export function issuerOf(claims: JWTPayload): string | undefined {
 
 export class Provider {
   readonly #issuer: JwtIssuer;
-  readonly #ports: ProviderPorts;
+  readonly #deps: ProviderDeps;
   /** Aborts running requests when the provider is closed. */
   readonly #closed = new AbortController();
   /** Keys by issuer: of this provider, and of those that sign distributed claims. */
@@ -58,9 +58,9 @@ export class Provider {
   #document: { readonly found: Promise<DiscoveryDocument>; readonly endMillis: number } | null =
     null;
 
-  constructor(issuer: JwtIssuer, ports: ProviderPorts) {
+  constructor(issuer: JwtIssuer, deps: ProviderDeps) {
     this.#issuer = issuer;
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
   close(): void {
@@ -74,7 +74,7 @@ export class Provider {
 
   /** The current discovery document. Errors: rejects with the reason why it can't be read. */
   document(): Promise<DiscoveryDocument> {
-    const nowMillis = this.#ports.nowMillis();
+    const nowMillis = this.#deps.nowMillis();
     if (this.#document === null || this.#document.endMillis <= nowMillis) {
       const found = this.#read(this.#issuer.url);
       this.#document = { found, endMillis: nowMillis + DOCUMENT_MILLIS };
@@ -87,7 +87,7 @@ export class Provider {
     const keys = await this.#keysOf(issuer);
     if (keys === null) throw new Error("the issuer's keys are not available");
     const { audiences, signingAlgs } = this.#issuer;
-    const nowMillis = this.#ports.nowMillis();
+    const nowMillis = this.#deps.nowMillis();
     const { payload } = await jwtVerify(token, keys, {
       issuer: issuer === GOOGLE ? [GOOGLE, "accounts.google.com"] : issuer,
       audience: [...audiences],
@@ -131,7 +131,7 @@ export class Provider {
 
   /** @returns null while the issuer does not respond */
   async #keysOf(issuer: string): Promise<JWTVerifyGetKey | null> {
-    const { nowMillis, log } = this.#ports;
+    const { nowMillis, log } = this.#deps;
     let keys = this.#keys.get(issuer);
     if (keys === undefined) {
       if (nowMillis() < (this.#nextTryMillis.get(issuer) ?? 0)) return null;
@@ -166,7 +166,7 @@ export class Provider {
       // Known keys remain valid while the provider is unavailable; a token with another key
       // triggers a fetch.
       cacheMaxAge: Infinity,
-      cooldownDuration: this.#ports.cooldownMillis ?? COOLDOWN_MILLIS,
+      cooldownDuration: this.#deps.cooldownMillis ?? COOLDOWN_MILLIS,
       [customFetch]: (at, { headers, signal }) =>
         this.fetch(at, { headers: Object.fromEntries(headers), signal }),
     });

@@ -10,7 +10,7 @@ import { ClaimReader } from "./claims.ts";
 import { CodeFlow, type CodeProof, type SignInClient, type SignInOffer } from "./code_flow.ts";
 import { IssuerSession } from "./issuer_session.ts";
 import type { JwtIssuer } from "./issuer.ts";
-import { issuerOf, Provider, type ProviderPorts } from "./provider.ts";
+import { issuerOf, Provider, type ProviderDeps } from "./provider.ts";
 
 /** A token that was verified is not verified again for so long. */
 const REMEMBER_MILLIS = 10_000;
@@ -21,16 +21,16 @@ const PUBLIC_CLIENT: SignInClient = { secret: null, scopes: [] };
 /** Tokens of one issuer. */
 export class JwtSource implements TokenSource {
   readonly #issuer: JwtIssuer;
-  readonly #ports: ProviderPorts;
+  readonly #deps: ProviderDeps;
   readonly #provider: Provider;
   readonly #reader: ClaimReader;
   readonly signIn: CodeFlow;
   readonly #remembered = new Map<string, { verdict: TokenVerdict; untilMillis: number }>();
 
-  constructor(issuer: JwtIssuer, ports: ProviderPorts, client = PUBLIC_CLIENT) {
+  constructor(issuer: JwtIssuer, deps: ProviderDeps, client = PUBLIC_CLIENT) {
     this.#issuer = issuer;
-    this.#ports = ports;
-    this.#provider = new Provider(issuer, ports);
+    this.#deps = deps;
+    this.#provider = new Provider(issuer, deps);
     this.#reader = new ClaimReader(issuer);
     this.signIn = new CodeFlow(this.#provider, issuer.audiences[0], client);
   }
@@ -42,7 +42,7 @@ export class JwtSource implements TokenSource {
   verify(token: string): TokenVerdict | null | Promise<TokenVerdict> {
     if (issuerOfToken(token) !== this.#issuer.url) return null;
     const known = this.#remembered.get(token);
-    if (known !== undefined && known.untilMillis > this.#ports.nowMillis()) return known.verdict;
+    if (known !== undefined && known.untilMillis > this.#deps.nowMillis()) return known.verdict;
     return this.#verify(token);
   }
 
@@ -58,7 +58,7 @@ export class JwtSource implements TokenSource {
     const verdict = await this.check(token);
     if (verdict.kind === "accepted") return verdict;
     const { reason } = verdict;
-    this.#ports.log("debug", "ID token rejected", { issuer: this.#issuer.url, reason });
+    this.#deps.log("debug", "ID token rejected", { issuer: this.#issuer.url, reason });
     return REFUSED;
   }
 
@@ -82,7 +82,7 @@ export class JwtSource implements TokenSource {
 
   #remember(token: string, verdict: TokenVerdict, endMillis: number): void {
     if (this.#remembered.size >= MAX_REMEMBERED) this.#remembered.clear();
-    const untilMillis = Math.min(this.#ports.nowMillis() + REMEMBER_MILLIS, endMillis);
+    const untilMillis = Math.min(this.#deps.nowMillis() + REMEMBER_MILLIS, endMillis);
     this.#remembered.set(token, { verdict, untilMillis });
   }
 }
@@ -104,7 +104,7 @@ const GRACE_MILLIS = 60_000;
 /** Tokens of all issuers that are configured now. */
 export class JwtSources implements TokenSource {
   readonly #clock: Clock;
-  readonly #ports: ProviderPorts;
+  readonly #deps: ProviderDeps;
   readonly #client: SignInClient;
   #sources: readonly JwtSource[];
 
@@ -114,7 +114,7 @@ export class JwtSources implements TokenSource {
     client: SignInClient,
   ) {
     this.#clock = clock;
-    this.#ports = { nowMillis: () => clock.nowMillis(), log };
+    this.#deps = { nowMillis: () => clock.nowMillis(), log };
     this.#client = client;
     this.#sources = this.#open(issuers);
   }
@@ -150,7 +150,7 @@ export class JwtSources implements TokenSource {
       throw new Error("the ID token belongs to another sign-in");
     }
     const session = new IssuerSession(tokens, {
-      ...this.#ports,
+      ...this.#deps,
       verify: (token) => this.verify(token),
       refresh: async (token) => await this.#sourceOf(issuer).signIn.refresh(token),
     });
@@ -186,7 +186,7 @@ export class JwtSources implements TokenSource {
   #open(issuers: readonly JwtIssuer[]): JwtSource[] {
     const { scopes } = this.#client;
     return issuers.map((issuer, i) =>
-      new JwtSource(issuer, this.#ports, i === 0 ? this.#client : { secret: null, scopes })
+      new JwtSource(issuer, this.#deps, i === 0 ? this.#client : { secret: null, scopes })
     );
   }
 

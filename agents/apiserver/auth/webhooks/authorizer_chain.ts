@@ -31,7 +31,7 @@ interface Link {
 /** Time for pending calls to webhooks of the old list to finish. */
 const GRACE_MILLIS = 60_000;
 
-interface Ports {
+interface Deps {
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -40,16 +40,16 @@ interface Ports {
 export function chainAuthorizers(
   rows: readonly AuthorizerRow[] | Reloadable<readonly AuthorizerRow[]>,
   own: PolicyAuthorizer,
-  ports: Ports,
+  deps: Deps,
 ): PolicyAuthorizer {
-  if (!("onReload" in rows)) return chainOf(rows, own, ports);
+  if (!("onReload" in rows)) return chainOf(rows, own, deps);
   const { initial, onReload } = reloadable(rows);
-  let current = chainOf(initial, own, ports);
+  let current = chainOf(initial, own, deps);
   const stopReloading = onReload((next) => {
     refuseFewer(initial, next);
     const old = current;
-    current = chainOf(next, own, ports);
-    ports.clock.after(GRACE_MILLIS, () => old.close?.());
+    current = chainOf(next, own, deps);
+    deps.clock.after(GRACE_MILLIS, () => old.close?.());
   });
   return {
     roles: own.roles,
@@ -80,10 +80,10 @@ function refuseFewer(initial: readonly AuthorizerRow[], next: readonly Authorize
 function chainOf(
   rows: readonly AuthorizerRow[],
   own: PolicyAuthorizer,
-  ports: Ports,
+  deps: Deps,
 ): PolicyAuthorizer {
   if (rows.length === 2 && rows.every(({ type }) => type === "Node" || type === "RBAC")) return own;
-  const links = rows.map((row) => linkOf(row, own, ports));
+  const links = rows.map((row) => linkOf(row, own, deps));
   const has = (type: AuthorizerRow["type"]) => rows.some((row) => row.type === type);
   return {
     roles: own.roles,
@@ -110,7 +110,7 @@ function chainOf(
   };
 }
 
-function linkOf(row: AuthorizerRow, own: PolicyAuthorizer, ports: Ports): Link {
+function linkOf(row: AuthorizerRow, own: PolicyAuthorizer, deps: Deps): Link {
   const plain = (look: Link["recall"]): Link => ({ decide: look, recall: look });
   switch (row.type) {
     case "Node":
@@ -122,7 +122,7 @@ function linkOf(row: AuthorizerRow, own: PolicyAuthorizer, ports: Ports): Link {
     case "AlwaysDeny":
       return plain(() => NO_OPINION);
     case "Webhook": {
-      const webhook = new AccessWebhook(row.webhook, ports);
+      const webhook = new AccessWebhook(row.webhook, deps);
       return {
         decide: (access) => webhook.decide(access),
         recall: (access) => webhook.recall(access),

@@ -56,13 +56,13 @@ export class WebhookTokenSource implements TokenSource {
 
   constructor(
     config: TokenWebhookConfig,
-    ports: { readonly clock: Clock; readonly log: Log; readonly apiAudiences: readonly string[] },
+    deps: { readonly clock: Clock; readonly log: Log; readonly apiAudiences: readonly string[] },
   ) {
     this.#config = config;
-    this.#webhook = new RemoteWebhook(config.endpoint, ports.clock);
-    this.#log = ports.log;
-    this.#known = new ExpiringCache(() => ports.clock.nowMillis());
-    this.#apiAudiences = ports.apiAudiences;
+    this.#webhook = new RemoteWebhook(config.endpoint, deps.clock);
+    this.#log = deps.log;
+    this.#known = new ExpiringCache(() => deps.clock.nowMillis());
+    this.#apiAudiences = deps.apiAudiences;
   }
 
   async verify(token: string, requested: readonly string[]): Promise<TokenVerdict | null> {

@@ -12,7 +12,7 @@ import { isShared, type WantedVolume, wantedVolumes } from "./wanted_volumes.ts"
 /** Index of attachments by volume. */
 export const BY_VOLUME = "volume";
 
-export function tell(
+export function podEvents(
   all: readonly Pod[],
   type: "Normal" | "Warning",
   reason: string,
@@ -34,7 +34,7 @@ export function attachVolume(
     return users.flatMap((pod) => {
       const message = `Multi-Attach error for volume "${persistentVolumeName}" ` +
         blockersOf(pod, elsewhere, { volume, view });
-      return tell([pod], "Warning", "FailedAttachVolume", message);
+      return podEvents([pod], "Warning", "FailedAttachVolume", message);
     });
   }
   return [{

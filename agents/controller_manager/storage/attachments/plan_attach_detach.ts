@@ -22,7 +22,7 @@ import type { Action, Call, Controller, PlanInput, View } from "../../../runtime
 import { patchStatus } from "../../../runtime/status_write.ts";
 import { BY_NODE, nodeIndex } from "../../nodes/plan_node_lifecycle.ts";
 import { BY_CLAIM, isShutDown, podsOfClaim } from "../pod_claims.ts";
-import { attachVolume, BY_VOLUME, tell } from "./attach_volume.ts";
+import { attachVolume, BY_VOLUME, podEvents } from "./attach_volume.ts";
 import {
   attachmentNameOf,
   MANAGED_ATTACH,
@@ -196,11 +196,11 @@ function reportOutcome(
   if (status?.attached) {
     if (node.status?.volumesAttached?.some((one) => one.name === name)) return [];
     const message = `AttachVolume.Attach succeeded ${of}`;
-    return tell(use.pods, "Normal", "SuccessfulAttachVolume", message);
+    return podEvents(use.pods, "Normal", "SuccessfulAttachVolume", message);
   }
   const problem = status?.attachError?.message;
   if (problem === undefined) return [];
-  return tell(
+  return podEvents(
     use.pods,
     "Warning",
     "FailedAttachVolume",

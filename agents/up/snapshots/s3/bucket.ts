@@ -15,7 +15,7 @@ import { uploadFile } from "./upload.ts";
 const BEGINNING_BYTES = 4096;
 
 /**
- * @param draftFolder directory for temporary archives.
+ * @param draftDirectory directory for temporary archives.
  * Errors: all reject with StartupError.
  */
 export async function openBucket(
