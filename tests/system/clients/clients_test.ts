@@ -80,9 +80,12 @@ async function compileGoClient(): Promise<string> {
     GO111MODULE: "off",
     GOTOOLCHAIN: "local",
     CGO_ENABLED: "0",
+    // The compiler otherwise spends much of its time on garbage collection.
+    GOGC: "400",
+    GOMAXPROCS: "1",
   };
   // It runs for a second: what is not optimized is compiled sooner.
-  const flags = ["-gcflags=all=-N -l", "-ldflags=-s -w"];
+  const flags = ["-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w"];
   const args = ["build", ...flags, "-o", program, beside("go_client.go")];
   const result = await run(requireTool("go-client"), args, { env });
   assert.equal(result.code, 0, result.stderr);
