@@ -64,3 +64,10 @@ Deno.test("a known difference explains only the answers that it names", () => {
   assert.notEqual(reasonFor("lives pods: get", difference), undefined);
   assert.equal(reasonFor("lives pods: get", { ...difference, theirs: 200 }), undefined);
 });
+
+Deno.test("causes are compared as a whole, also if both sides have equally many", () => {
+  const [theirs, ours] = [["a", "b"], ["b", "c"]];
+  assert.deepEqual(differences({ causes: theirs }, { causes: ours }), [
+    { path: "causes", theirs, ours },
+  ]);
+});

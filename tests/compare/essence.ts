@@ -139,6 +139,8 @@ export function differences(theirs: Json, ours: Json, path = ""): Difference[] {
     return isUnset(theirs) && isUnset(ours) ? [] : [{ path, theirs, ours }];
   }
   if (areLists[0]) {
+    // Causes are a set: one more moves all that follow.
+    if (path === "causes") return theirs.join() === ours.join() ? [] : [{ path, theirs, ours }];
     if (theirs.length !== ours.length) return [{ path, theirs, ours }];
     return theirs.flatMap((item: Json, at: number) =>
       differences(item, ours[at], `${path}[${at}]`)

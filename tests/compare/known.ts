@@ -113,13 +113,6 @@ const OF_1_36: readonly Known[] = [
     holds: sameWithout(/^spec\./),
   },
   {
-    reason: "1.36 requires the reference of an image volume also when a pod is updated " +
-      "(ValidateUpdate in pkg/registry/core/pod/strategy.go)",
-    step: /(updates|replacements) pods/,
-    path: /^causes/,
-    holds: sameWithout(/image\.reference FieldValueRequired/),
-  },
-  {
     reason: "device taints have the effect None since 1.35",
     step: /(devicetaintrules|resourceslices): .*effect = "None"/,
   },
@@ -157,6 +150,17 @@ const OF_1_36: readonly Known[] = [
   {
     reason: "in 1.36 parts of a suspended job's template can change",
     step: /(updates|replacements) batch\/v1\/jobs: .*spec(\.template| = )/,
+  },
+  {
+    reason: "1.36 checks the range of an integer in a custom resource also without a format",
+    step: /^(nulls|requests custom resources)/,
+    path: /^causes/,
+    holds: sameWithout(/^(<nil>|status) FieldValueInvalid/),
+  },
+  {
+    reason: "1.36 treats some empty lists and maps in another way",
+    step:
+      /storageclasses: .*parameters = \{\}|networkpolicies: .*policyTypes = \[\]|resourceslices: .*(sharedCounters|consumesCounters)/,
   },
   {
     reason: "1.36 warns of unknown formats in a schema",
@@ -373,6 +377,20 @@ const CIRCUMSTANCES: readonly Known[] = [
     reason: "a controller or the clock of one cluster was ahead",
     step:
       /^(lives persistentvolumeclaims: delete, dry run|controllers deployment stuck: a second bad one|requests watches: .*(allowWatchBookmarks|timeoutSeconds=1|resourceVersion=1$))/,
+  },
+  {
+    reason: "a controller or the clock of one cluster was ahead",
+    step: /^controllers (jobs done: GET \S+jobs\/ttl|disruption budgets: .*\{second\}\/eviction)/,
+  },
+  {
+    reason: "upstream reports no created pod if it cannot yet update the pod's new claim " +
+      "(CreateStatefulPod in pkg/controller/statefulset/stateful_pod_control.go)",
+    path: /^Event statefulset-controller .* SuccessfulCreate Create Pod /,
+    holds: (theirs) => theirs === undefined,
+  },
+  {
+    reason: "upstream notices later that the pods of a deleted namespace no longer exist",
+    step: /^requests namespace life: (briefly )?GET \S+-x(\/configmaps)?$/,
   },
   {
     reason: "upstream mirrors the addresses of Endpoints in any order",

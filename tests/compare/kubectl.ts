@@ -5,6 +5,7 @@ import type { Session } from "./session.ts";
 
 /** `rollout status` would wait forever for pods that do not start. */
 const LONGEST_SECONDS = 90;
+const UID = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
 const AGE = /(?<![\w.:/-])(\d+[smhd]){1,2}(?![\w.:/-])|<unknown>|<invalid>/g;
 const TIMES =
   /((?:Start|Scale|Renew|Acquire|Creation|Created|Completed)[ \w]*|Started|Finished|Time|RenewTime|AcquireTime|Start|End): +.*/g;
@@ -35,10 +36,11 @@ export async function compareKubectl(
 
 /** Lines in any order: kinds that are listed together arrive in any. */
 function tidy(text: string): string[] {
-  return text.replace(OWN, "").replace(PROGRESS, "").replace(TIMES, "$1: TIME").replace(
-    DATE,
-    "TIME",
-  )
+  return text.replace(UID, "UID").replace(OWN, "").replace(PROGRESS, "").replace(TIMES, "$1: TIME")
+    .replace(
+      DATE,
+      "TIME",
+    )
     .replace(HASH, (_all, sign, rest) => `${sign}HASH${rest === undefined ? "" : "-*"}`)
     .replace(/\b3\d{4}(\/TCP|\/UDP)?\b/g, "PORT").replace(/\b[0-9a-f]{32,}\b/g, "HEX")
     .replace(AGE, "AGE").split("\n")
