@@ -13,6 +13,9 @@ import {
 import { chooseFork, openFork, type RemoteFork } from "./remote.ts";
 import type { ForkDiff, ForkInfo } from "./reports.ts";
 
+/** Time for a fork to describe itself; it may still be waiting for its original. */
+const LIST_MILLIS = 10_000;
+
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const REPEAT_MILLIS = 200;
 
@@ -78,8 +81,8 @@ export async function diffCommand(
 export async function listCommand(): Promise<void> {
   const directory = forksDirectory();
   const rows = await Promise.all((await forkNames(directory)).map(async (name) => {
-    const info = await openFork(name).then((fork) => fork.info()).catch(() => null);
-    const cells = info === null ? ["(ended)", "-", "-", "-", "-"] : [
+    const info = await infoOrState(name);
+    const cells = typeof info === "string" ? [info, "-", "-", "-", "-"] : [
       ...[info.parent ?? info.source, info.time, passedOf(info)],
       ...[String(info.nodes), String(info.pods)],
     ];
@@ -88,6 +91,21 @@ export async function listCommand(): Promise<void> {
   const head = ["NAME", "FROM", "TIME", "ADVANCED", "NODES", "PODS", "KUBECONFIG"];
   if (rows.length === 0) console.log("There are no forks; balsa fork creates one.");
   else console.log(formatColumns([head, ...rows]).join("\n"));
+}
+
+/** @returns a state in brackets if the fork does not describe itself in time */
+async function infoOrState(name: string): Promise<ForkInfo | string> {
+  const busy = Promise.withResolvers<string>();
+  const timer = setTimeout(() => busy.resolve("(busy)"), LIST_MILLIS);
+  try {
+    return await Promise.race([openFork(name).then((fork) => fork.info()), busy.promise]);
+  } catch (error) {
+    if (!(error instanceof ApiError)) return "(ended)";
+    console.error(`${name}: ${error.message}`);
+    return "(failed)";
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
 export async function linkCommand(wanted: string | null): Promise<void> {

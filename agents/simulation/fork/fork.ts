@@ -25,6 +25,12 @@ import { withoutTimeSlices } from "../controllers/time_slices.ts";
 import type { Components } from "./components.ts";
 import { ForkStore, type StoredChange } from "./fork_store.ts";
 import type { Image, Origin } from "./image.ts";
+import {
+  decodePath,
+  isReadWithout,
+  type PartialHistory,
+  rejectPartialHistory,
+} from "./partial_reads.ts";
 
 export const FORK_USER: UserInfo = {
   name: "kubernetes-admin",
@@ -51,7 +57,6 @@ const CONNECTS =
 /** A measurement takes virtual time, and would change what autoscalers read. */
 const METRICS = /^\/apis\/metrics\.k8s\.io\/[^/]+\/./;
 const REVIEWS = /^\/apis\/auth(orization|entication)\.k8s\.io\//;
-const API_PATH = /^\/(api|apis|openapi|version)(\/|$)/;
 
 /** The part of an origin that is read after its fork has opened. */
 export interface Rest {
@@ -85,6 +90,8 @@ export class Fork {
   #origin: Origin;
   /** Plurals of the resources with missing objects. */
   #incomplete: readonly string[] = [];
+  /** The history of these resources lacks objects before the revision. */
+  #partial: PartialHistory = { plurals: [], untilRevision: 0 };
   #completion: Promise<void> = Promise.resolve();
   /** Resolved to start reading the rest. */
   readonly #need = Promise.withResolvers<void>();
@@ -146,10 +153,7 @@ export class Fork {
       if (known !== undefined && Buffer.compare(known, value) === 0) continue;
       void store.put({ kind: "put", key: encodeKey(key), value });
     }
-    // A list starts again if the original no longer has its revision.
-    for (const key of before.keys()) {
-      if (!after.has(key)) void store.deleteRange({ kind: "deleteRange", key: encodeKey(key) });
-    }
+    this.#partial = { plurals: this.#incomplete, untilRevision: store.revision };
     this.#origin = origin;
     this.#start = store.image();
     this.#incomplete = [];
@@ -211,6 +215,7 @@ export class Fork {
     if (this.#incomplete.length > 0 && !isReadWithout(this.#incomplete, request)) {
       await this.whenComplete();
     }
+    rejectPartialHistory(this.#partial, request);
     const { server, store } = await this.#running();
     if (method === "GET" || method === "HEAD" || REVIEWS.test(path)) {
       // Without a timeout the server would draw a random one, and readers would change the fork.
@@ -348,14 +353,4 @@ export class Fork {
     this.#store = store;
     return { server, store };
   }
-}
-
-/** True if the response can't depend on objects of the resources. */
-function isReadWithout(plurals: readonly string[], { method, path }: ApiRequest): boolean {
-  return method === "GET" && API_PATH.test(path) &&
-    !decodePath(path).split("/").some((part) => plurals.includes(part));
-}
-
-function decodePath(path: string): string {
-  return path.replace(/%([0-7][\da-f])/gi, (_, code) => String.fromCharCode(parseInt(code, 16)));
 }

@@ -78,15 +78,14 @@ export async function readFirst(client: Reader, source: string): Promise<PartlyR
   };
 }
 
-/** Completes the lists. */
+/**
+ * Completes the lists.
+ * Errors: rejects with ApiError, also if the revision is gone: a new list would not fit the others.
+ */
 export async function readRest(client: Reader, read: PartlyRead): Promise<ReadCluster> {
   const objects = new Map(read.objects);
   await Promise.all([...read.unfinished].map(async ([resource, listed]) => {
-    const { items } = await finishList(client, resource, listed).catch(async (error) => {
-      if (!isRevisionGone(error)) throw error;
-      return await finishList(client, resource, await listPage(client, resource, {}));
-    });
-    objects.set(resource, items);
+    objects.set(resource, (await finishList(client, resource, listed)).items);
   }));
   return { ...read, objects };
 }

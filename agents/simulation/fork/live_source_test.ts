@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { deployment, node, podsIn, podSpec, send, withFork } from "../../../tests/fork_objects.ts";
-import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { pods } from "../../api/resources.ts";
 import { expired, notFound, serviceUnavailable } from "../../api/status.ts";
@@ -19,8 +18,6 @@ interface Opened {
   readonly fork: Fork;
   /** Decides about the requests for further pages. */
   readonly pages: PromiseWithResolvers<void>;
-  /** The original's pods. */
-  readonly current: KubeObject[];
 }
 
 function withOpened(run: (opened: Opened) => Promise<void>): Promise<void> {
@@ -49,7 +46,7 @@ function withOpened(run: (opened: Opened) => Promise<void>): Promise<void> {
       const resources = [...first.unfinished.keys()];
       assert.deepEqual(resources, [pods]);
       fork.complete({ resources, read: async () => toOrigin(await readRest(client, first)) });
-      await run({ fork, pages, current });
+      await run({ fork, pages });
     } finally {
       pages.resolve();
       await Deno.remove(directory, { recursive: true });
@@ -82,12 +79,24 @@ Deno.test("nodes are served immediately; pods, writes and copies wait for all po
     assert.deepEqual(diffImages(fork.start, await fork.image()).pods, []);
   }));
 
-Deno.test("if the original no longer has the revision, the pods are listed again", () =>
-  withOpened(async ({ fork, pages, current }) => {
-    current.shift();
+Deno.test("if the original no longer has the revision, its newer pods are not mixed in", () =>
+  withOpened(async ({ fork, pages }) => {
     pages.reject(expired("too old"));
-    const names = (all: KubeObject[]) => all.map(({ metadata }) => metadata.name);
-    assert.deepEqual(names(await podsIn(fork)), names(current));
+    await assert.rejects(podsIn(fork), /the fork is incomplete.*too old.*fork again/);
+  }));
+
+Deno.test("pods can't be read at a revision at which some were missing; nodes can", () =>
+  withOpened(async ({ fork, pages }) => {
+    const read = (path: string, query: string) => send(fork, "GET", `${path}?${query}`);
+    const early = `resourceVersion=${fork.start.revision}`;
+    pages.resolve();
+    for (const query of ["resourceVersionMatch=Exact", "limit=500", "watch=true"]) {
+      await assert.rejects(read("/api/v1/pods", `${early}&${query}`), { code: 410 });
+    }
+    assert.equal((await read("/api/v1/pods", early)).status, 200);
+    assert.equal((await read("/api/v1/nodes", `${early}&limit=500`)).status, 200);
+    const complete = `resourceVersion=${fork.start.revision}&resourceVersionMatch=Exact`;
+    assert.equal((await read("/api/v1/pods", complete)).status, 200);
   }));
 
 Deno.test("if the rest can't be read, everything that needs it fails with the cause", () =>
