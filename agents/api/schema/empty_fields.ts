@@ -85,6 +85,8 @@ export function keepsEmpty(owner: TypeInfo, field: Field, place: FieldPlace): bo
   const { rootType, names } = place;
   // An object's own `managedFields: []` deletes all managers. Events have none.
   if (field.name === "managedFields" && names.length <= 2) return rootType.name !== "Event";
+  // Its default replaces an empty list before upstream compares the specs of a NetworkPolicy.
+  if (field.name === "policyTypes") return false;
   if (NOTED.get(rootType.name)?.every((name, at) => names[at] === name)) return true;
   return REJECTED.get(`${owner.name}.${field.name}`)?.(place) ?? false;
 }

@@ -164,3 +164,14 @@ apiTest("a resourceVersion that is not a number: 400 for a list, otherwise 500",
   for (const { json } of answers) assert.match(json.message, /parsing "x": invalid syntax$/);
   assert.equal((await api.ask("GET", url)).json.data, undefined);
 });
+
+apiTest(
+  "NetworkPolicy: empty policyTypes get their default and keep the generation",
+  async (api) => {
+    const url = "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies";
+    const body = { metadata: { name: "a" }, spec: { podSelector: {}, policyTypes: [] } };
+    await api.ask("POST", url, body);
+    const { json } = await api.ask("PUT", `${url}/a`, body);
+    assert.deepEqual([json.spec.policyTypes, json.metadata.generation], [["Ingress"], 1]);
+  },
+);
