@@ -159,8 +159,7 @@ const OF_1_36: readonly Known[] = [
   },
   {
     reason: "1.36 treats some empty lists and maps in another way",
-    step:
-      /storageclasses: .*parameters = \{\}|networkpolicies: .*policyTypes = \[\]|resourceslices: .*(sharedCounters|consumesCounters)/,
+    step: /storageclasses: .*parameters = \{\}|resourceslices: .*(sharedCounters|consumesCounters)/,
   },
   {
     reason: "1.36 warns of unknown formats in a schema",
@@ -376,7 +375,7 @@ const CIRCUMSTANCES: readonly Known[] = [
   {
     reason: "a controller or the clock of one cluster was ahead",
     step:
-      /^(lives persistentvolumeclaims: delete, dry run|controllers deployment stuck: a second bad one|requests watches: .*(allowWatchBookmarks|timeoutSeconds=1|resourceVersion=1$))/,
+      /^(lives persistentvolume(claim)?s: delete, dry run|controllers deployment stuck: a second bad one|requests watches: .*(allowWatchBookmarks|timeoutSeconds=1|resourceVersion=1$))/,
   },
   {
     reason: "a controller or the clock of one cluster was ahead",
