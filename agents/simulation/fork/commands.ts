@@ -1,4 +1,5 @@
 /** The commands for forks that run. Errors: all reject with StartupError, ApiError. */
+import { ApiError } from "../../api/status.ts";
 import { parseMillis } from "../../api/time.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
