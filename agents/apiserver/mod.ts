@@ -356,7 +356,7 @@ async function openDependencies(
     indexes: indexFunctions(),
   });
   await watchCache.start();
-  if (config.buildsIndexesAtStart) for (const cache of watchCache.caches) cache.completeIndex();
+  if (config.buildsIndexesAtStart) { for (const cache of watchCache.caches) cache.completeIndex(); }
   // Creating all caches at the start allows watches to resume from this revision.
   for (const resource of resources) watchCache.cache(prefixOf(resource));
   const { issuers, serviceAccountKey: signingKey, signIn } = ports;

@@ -239,9 +239,14 @@ const CHOSEN: readonly Known[] = [
     step: /^requests formats: POST configmaps "null"/,
   },
   {
-    reason: "documents about the API are JSON, whatever a request accepts",
+    reason: "upstream labels the JSON index of OpenAPI 3 as text/plain",
+    step: /^formats .*: \/openapi\/v3$/,
+    path: /^type/,
+  },
+  {
+    reason: "a 406 has a Status in the accepted format; upstream's is JSON or empty",
     step: /^formats .*: \/(apis?|version|openapi)/,
-    path: /^(type|code|mark)/,
+    path: /^(type|mark)/,
   },
   {
     reason: "Balsa serves CBOR, which upstream keeps behind a feature gate",
@@ -250,10 +255,6 @@ const CHOSEN: readonly Known[] = [
   {
     reason: "upstream answers with JSON where lists of metadata are accepted as protobuf",
     step: /^formats .*protobuf;as=PartialObjectMetadata/,
-  },
-  {
-    reason: "tables of meta.k8s.io/v1beta1, for clients of before 1.15, are not served",
-    step: /^formats .*as=Table;v=v1beta1/,
   },
   {
     reason: "upstream answers 500 to applied values that are not of their types (Apply in " +

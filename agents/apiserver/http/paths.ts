@@ -11,6 +11,7 @@ import { negotiateMetrics } from "../../runtime/metrics_protobuf.ts";
 import type { Aggregation } from "../aggregation/services.ts";
 import type { Dependencies } from "../dependencies.ts";
 import { Discovery } from "./documents/discovery.ts";
+import { discoveryResponse, versionResponse } from "./documents/encode_document.ts";
 import { ofResources } from "./documents/of_resources.ts";
 import { addOpenApi } from "./documents/openapi.ts";
 import {
@@ -72,7 +73,7 @@ export function createPaths(parts: PathParts): (request: ApiRequest) => PathAnsw
   addHealth(get, parts);
   addDiscovery(get, parts);
   addOpenApi(get, parts);
-  get("/version", () => jsonResponse(200, SERVER_VERSION, true));
+  get("/version", (request) => versionResponse(request, SERVER_VERSION));
   get("/metrics", ({ header }) => {
     const { bytes, contentType } = negotiateMetrics(header("accept"), parts.metrics);
     return bytesResponse(200, bytes, contentType);
@@ -164,23 +165,24 @@ function addDiscovery(get: Add, { deps, aggregation, serverAddress }: PathParts)
   };
   get("/api", (request) =>
     aggregated(request, true) ??
-      jsonResponse(200, discoveryOf().legacyVersions(serverAddress())));
+      discoveryResponse(request, discoveryOf().legacyVersions(serverAddress())));
   get(
     "/apis",
-    (request) => aggregated(request, false) ?? jsonResponse(200, discoveryOf().groups()),
+    (request) => aggregated(request, false) ?? discoveryResponse(request, discoveryOf().groups()),
   );
-  get("/api/:version", (_request, { version }) => {
-    const document = discoveryOf().resources("", version);
-    return document === undefined ? null : jsonResponse(200, document);
-  });
-  get("/apis/:group", (_request, { group }) => {
-    const document = discoveryOf().group(group);
-    return document === undefined ? null : jsonResponse(200, document);
-  });
-  get("/apis/:group/:version", (_request, { group, version }) => {
-    const document = discoveryOf().resources(group, version);
-    return document === undefined ? null : jsonResponse(200, document);
-  });
+  get(
+    "/api/:version",
+    (request, { version }) => discoveryResponse(request, discoveryOf().resources("", version)),
+  );
+  get(
+    "/apis/:group",
+    (request, { group }) => discoveryResponse(request, discoveryOf().group(group)),
+  );
+  get(
+    "/apis/:group/:version",
+    (request, { group, version }) =>
+      discoveryResponse(request, discoveryOf().resources(group, version)),
+  );
 }
 
 function withEtag(request: ApiRequest, response: ApiResponse): ApiResponse {

@@ -38,13 +38,15 @@ export interface TableParts {
   readonly nowMillis: number;
   /** False for the later events of a watch. */
   readonly withColumns: boolean;
+  /** Also that of the rows' metadata. Default meta.k8s.io/v1. */
+  readonly apiVersion?: string | undefined;
 }
 
 export function tableOf(parts: TableParts): Record<string, unknown> {
   const columns = columnsOf(parts.resource, parts.objects[0]?.kind);
   return {
     kind: "Table",
-    apiVersion: META_VERSION,
+    apiVersion: parts.apiVersion ?? META_VERSION,
     metadata: parts.metadata,
     columnDefinitions: parts.withColumns ? columns.map(definitionOf) : [],
     rows: parts.objects.map((object) => rowOf(columns, object, parts)),
@@ -54,7 +56,7 @@ export function tableOf(parts: TableParts): Record<string, unknown> {
 /** One row of the table that `tableOf` makes. */
 export function tableRow(
   object: KubeObject,
-  parts: Pick<TableParts, "resource" | "include" | "nowMillis">,
+  parts: Pick<TableParts, "resource" | "include" | "nowMillis" | "apiVersion">,
 ): Record<string, unknown> {
   return rowOf(columnsOf(parts.resource, object.kind), object, parts);
 }
@@ -75,11 +77,14 @@ function definitionOf(column: TableColumn): Record<string, unknown> {
 function rowOf(
   columns: readonly TableColumn[],
   object: KubeObject,
-  parts: Pick<TableParts, "include" | "nowMillis">,
+  parts: Pick<TableParts, "include" | "nowMillis" | "apiVersion">,
 ): Record<string, unknown> {
   const cells = columns.map((column) => column.cell(object, parts.nowMillis));
   if (parts.include === "None") return { cells };
-  return { cells, object: parts.include === "Object" ? object : partialOf(object) };
+  if (parts.include === "Object") return { cells, object };
+  const partial = partialOf(object);
+  partial.apiVersion = parts.apiVersion ?? META_VERSION;
+  return { cells, object: partial };
 }
 
 /** An object's metadata alone. */

@@ -143,6 +143,7 @@ function shapeAnswer(answer: Exclude<VerbAnswer, ListAnswer>, parts: EncodeParts
         include: includeOf(query),
         nowMillis,
         withColumns: true,
+        apiVersion: representation.tableVersion,
       });
     case "partial":
       return partialOf(object);
@@ -199,7 +200,7 @@ function shapeList(
       return { members, field: "items", valueOf: (object) => object };
     case "table": {
       const include = includeOf(query);
-      const shape = { resource, include, nowMillis };
+      const shape = { resource, include, nowMillis, apiVersion: representation.tableVersion };
       const table = tableOf({ ...shape, objects: [], metadata, withColumns: true });
       return {
         members: { ...table, rows: undefined },

@@ -234,3 +234,34 @@ Deno.test("formats: the error for invalid CBOR gives the reason", () =>
     );
     assert.match(strict.json.message, /strict decoding error: unknown field "extra"/);
   }));
+
+Deno.test("discovery is served in each format, the version only in JSON", () =>
+  withApi(async (api) => {
+    const get = (path: string, type: string) => api.ask("GET", path, undefined, accept(type));
+    for (const path of ["/api", "/apis", "/api/v1", "/apis/apps", "/apis/apps/v1"]) {
+      const { json } = await get(path, MEDIA_TYPES.json);
+      const yaml = parseYaml(new TextDecoder().decode(bytesOf(await get(path, MEDIA_TYPES.yaml))));
+      assert.deepEqual(yaml, { duplicates: [], value: json }, path);
+      const envelope = decodeEnvelope(bytesOf(await get(path, MEDIA_TYPES.protobuf)));
+      assert.ok(envelope.kind === "ok");
+      const { kind, apiVersion: _, ...fields } = json;
+      const message = decodeMessage(META + kind, envelope.value.raw);
+      assert.ok(message.kind === "ok");
+      assert.deepEqual(JSON.parse(JSON.stringify(message.value)), fields, path);
+      assert.equal((await get(path, "text/html")).status, 406);
+    }
+    assert.equal((await get("/version", MEDIA_TYPES.yaml)).status, 406);
+    assert.equal((await get("/version", `${MEDIA_TYPES.protobuf}, */*`)).status, 200);
+  }));
+
+Deno.test("a Table and the metadata in its rows have the requested version", () =>
+  withApi(async (api) => {
+    for (const version of ["v1", "v1beta1"]) {
+      const type = accept(`application/json;as=Table;v=${version};g=meta.k8s.io`);
+      for (const path of ["/api/v1/namespaces", "/api/v1/namespaces/default"]) {
+        const { json } = await api.ask("GET", path, undefined, type);
+        const versions = [json.apiVersion, json.rows[0].object.apiVersion];
+        assert.deepEqual(versions, Array(2).fill(`meta.k8s.io/${version}`));
+      }
+    }
+  }));

@@ -13,6 +13,8 @@ export type Shape = "object" | "table" | "partial" | "partialList";
 export interface Representation {
   readonly format: Format;
   readonly shape: Shape;
+  /** The apiVersion of a Table, if it is not meta.k8s.io/v1. */
+  readonly tableVersion?: string;
 }
 
 export const MEDIA_TYPES: Readonly<Record<Format, string>> = {
@@ -30,7 +32,15 @@ export const STREAM_TYPES: Readonly<Record<Format, string>> = {
   cbor: "application/cbor-seq",
 };
 
+/** Values of the parameter `as`. */
+const KINDS: Readonly<Partial<Record<Shape, string>>> = {
+  table: "Table",
+  partial: "PartialObjectMetadata",
+  partialList: "PartialObjectMetadataList",
+};
+
 const PLAIN: Representation = { format: "json", shape: "object" };
+const ALL_SHAPES: readonly Shape[] = ["table", "partial", "partialList"];
 const KNOWN_LIMIT = 256;
 
 /** The formats of one type of response. Parsed headers are cached, because they repeat. */
@@ -39,15 +49,15 @@ class Offer {
 
   /**
    * @param formats of the response
-   * @param hasTable whether it can be a Table
+   * @param shapes that it can have besides "object"
    */
-  constructor(readonly formats: readonly Format[], readonly hasTable = true) {}
+  constructor(readonly formats: readonly Format[], readonly shapes = ALL_SHAPES) {}
 
   /** Errors: throws ApiError 406 if no accepted format is supported. */
   choose(accept: string): Representation {
     const before = this.#known.get(accept);
     if (before !== undefined) return before;
-    const chosen = choose(accept, this.formats, this.hasTable);
+    const chosen = choose(accept, this.formats, this.shapes);
     if (chosen === null) throw notAcceptable(this.formats.map((format) => MEDIA_TYPES[format]));
     if (this.#known.size < KNOWN_LIMIT) this.#known.set(accept, chosen);
     return chosen;
@@ -59,7 +69,9 @@ export const OFFERS = {
   typed: new Offer(["json", "yaml", "protobuf", "cbor"]),
   untyped: new Offer(["json", "yaml", "cbor"]),
   /** Resources that can't be listed have no columns, such as SubjectAccessReview. */
-  unlisted: new Offer(["json", "yaml", "protobuf", "cbor"], false),
+  unlisted: new Offer(["json", "yaml", "protobuf", "cbor"], ["partial", "partialList"]),
+  /** Documents of discovery have no metadata. */
+  document: new Offer(["json", "yaml", "protobuf", "cbor"], []),
   typedStream: new Offer(["json", "protobuf", "cbor"]),
   untypedStream: new Offer(["json", "cbor"]),
 } as const;
@@ -89,7 +101,7 @@ export function wantsPretty({ query, header }: Pick<ApiRequest, "query" | "heade
 function choose(
   accept: string,
   formats: readonly Format[],
-  hasTable = true,
+  shapes = ALL_SHAPES,
 ): Representation | null {
   for (const clause of byQuality(accept)) {
     const [type, ...parameters] = clause.split(";").map((part) => part.trim());
@@ -101,10 +113,13 @@ function choose(
     if (format === null || !formats.includes(format)) continue;
     const as = values.get("as");
     if (as === undefined) return { format, shape: "object" };
-    if (values.get("g") !== "meta.k8s.io" || values.get("v") !== "v1") continue;
-    if (as === "Table" && hasTable && format !== "protobuf") return { format, shape: "table" };
-    if (as === "PartialObjectMetadata") return { format, shape: "partial" };
-    if (as === "PartialObjectMetadataList") return { format, shape: "partialList" };
+    if (values.get("g") !== "meta.k8s.io") continue;
+    const shape = shapes.find((one) => KINDS[one] === as);
+    if (shape === undefined || shape === "table" && format === "protobuf") continue;
+    if (values.get("v") === "v1") return { format, shape };
+    if (values.get("v") === "v1beta1" && shape === "table") {
+      return { format, shape, tableVersion: "meta.k8s.io/v1beta1" };
+    }
   }
   return null;
 }

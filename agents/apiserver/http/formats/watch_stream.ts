@@ -181,5 +181,6 @@ function shapeEvent(
     include: parts.include,
     nowMillis: parts.nowMillis(),
     withColumns,
+    apiVersion: parts.representation.tableVersion,
   });
 }
