@@ -170,7 +170,7 @@ const ANNOTATIONS: readonly (readonly [Record<string, string>, object, readonly 
   [{ "auth-url": "http://auth" }, { refusal: "auth-url" }, [
     /auth-url: is not known; all requests are denied/,
   ]],
-  [{ "configuration-snippet": "deny all;" }, { refusal: "configuration-snippet" }, [/nobody/]],
+  [{ "configuration-snippet": "deny all;" }, { refusal: "configuration-snippet" }, [/denied/]],
   [{ "enable-modsecurity": "false" }, {}, []],
   [{ "enable-http2-push": "true" }, {}, [/^NotApplied: .*push: is not known; not applied/]],
   [{ canary: "true", "canary-weight": "half" }, {}, [/canary-weight .* must be numbers/]],

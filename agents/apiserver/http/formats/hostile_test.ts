@@ -296,7 +296,10 @@ Deno.test("fuzz: queries, paths and headers", () =>
           const answer = await api.ask(method, url, undefined, { headers });
           const { body } = answer.response;
           if (body.kind === "stream") return body.stream.close();
-          assert(answer.status < 500 || answer.status === 504, `${method} ${url}: ${answer.text}`);
+          // kube-apiserver answers 500 to a resourceVersion that is not a number.
+          const isAsUpstream = answer.status === 504 ||
+            /"message": ?"resourceVersion: Invalid value/.test(answer.text);
+          assert(answer.status < 500 || isAsUpstream, `${method} ${url}: ${answer.text}`);
           assert(!LEAKS.test(answer.text), `${method} ${url}: ${answer.text}`);
         },
       ),
