@@ -98,7 +98,7 @@ const CLAIMS: readonly {
   readonly minutes: number;
 }[] = [
   { id: "up", flags: ["--idle-seconds", "10"], minutes: 1 },
-  { id: "store", flags: ["--only", "put,range,watch"], minutes: 3 },
+  { id: "store", flags: ["--only", "put,range,watch"], minutes: 1 },
   { id: "scheduler", flags: ["--workload", "SchedulingBasic/5000Nodes_10000Pods"], minutes: 1 },
   { id: "decisions", flags: [], minutes: 2 },
 ];
