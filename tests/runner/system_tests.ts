@@ -37,6 +37,7 @@ export const TIME_CRITICAL: readonly string[] = [
     "restored_network_test.ts",
     "servers/components_test.ts",
     "servers/failover_test.ts",
+    "servers/idle_watches_test.ts",
     "servers/rolling_upgrade_test.ts",
     "store/group_test.ts",
     "store/hostile_test.ts",

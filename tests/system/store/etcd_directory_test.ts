@@ -62,7 +62,12 @@ systemTest(
       await source.ok(["put", "key", "only in the log"]);
       await etcd.kill();
       assert.match(await refusal(dataDir), /was not stopped cleanly.* Start etcd on it once more/);
-      await (await startAlone("etcd-3.5", dataDir)).stop();
+      const again = await startAlone("etcd-3.5", dataDir);
+      // A signal right after the start can end etcd before it has written its database.
+      const replayed = new Etcdctl("3.5", again.url);
+      await replayed.ok(["get", "key"]);
+      await replayed.ok(["defrag"]);
+      await again.stop();
       const joins = ["--initial-cluster-state", "existing"];
       assert.match(await refusal(dataDir, joins), /a member that joins a cluster needs an empty/);
       const member = await startAlone("balsa", dataDir);

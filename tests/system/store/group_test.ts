@@ -147,12 +147,11 @@ async function replace(group: Group, { learner }: { readonly learner: boolean })
   const get = ["get", "load/0-0/0", "--print-value-only"];
   const serves = async () => (await group.etcdctl(index).try(get)).stdout === "v0\n";
   await member.until("service", serves);
-  const list = (await others.ok(["member", "list"])).trim().split("\n");
-  assert.equal(
-    list.filter((line) => /, started, .*, false$/.test(line)).length,
-    3,
-    list.join("\n"),
-  );
+  // The new member can serve reads before the others have applied its name.
+  await member.until("three started voters", async () => {
+    const list = await others.ok(["member", "list"]);
+    return list.match(/, started, .*, false$/gm)?.length === 3;
+  });
 }
 
 /** A member publishes its client URL through the log, some time after its start. */
