@@ -16,7 +16,7 @@ export type Source =
   | { readonly kind: "cluster"; readonly options: TransportOptions }
   | FileSource;
 
-/** What a fork needs to open. */
+/** The objects with which a fork opens, and the reader of the others. */
 export interface Beginning {
   readonly origin: Origin;
   /** Absent if the origin is complete. */
