@@ -13,8 +13,8 @@ import {
 } from "../../requests/message.ts";
 import { encodeValue } from "../formats/encode.ts";
 import { MEDIA_TYPES, negotiate, OFFERS } from "../formats/negotiate.ts";
+import { META_TYPES } from "../formats/protobuf.ts";
 
-const META_TYPES = "io.k8s.apimachinery.pkg.apis.meta.v1.";
 /** Parameters of the media types are ignored. */
 const ACCEPTS_JSON = /(?:^|,)\s*(?:application\/json|\*\/\*)\s*(?:[;,]|$)/;
 

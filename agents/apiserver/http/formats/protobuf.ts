@@ -21,7 +21,7 @@ import { serve } from "../../storage/answers.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { partialOf } from "../../requests/table.ts";
 
-const META_TYPES = "io.k8s.apimachinery.pkg.apis.meta.v1.";
+export const META_TYPES = "io.k8s.apimachinery.pkg.apis.meta.v1.";
 const LENGTH_BYTES = 4;
 const PARTIAL: Identity = { apiVersion: "meta.k8s.io/v1", kind: "PartialObjectMetadata" };
 
