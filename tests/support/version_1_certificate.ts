@@ -1,6 +1,6 @@
 /** X.509 version 1 certificates, as `openssl x509 -req` issues them without `-extfile`. */
 import { createSign } from "node:crypto";
-import * as x509 from "@peculiar/x509";
+import * as x509 from "../../agents/runtime/x509.ts";
 
 const SEQUENCE = 0x30;
 const VERSION = 0xa0;

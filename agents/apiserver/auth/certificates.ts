@@ -2,15 +2,24 @@
  * Makes X.509 v3 certificates of P-256 keys: a CA, servers, clients. Never stores or logs a key.
  * Source: RFC 5280; kubeadm's certificate list for subjects and usages.
  */
-import "reflect-metadata";
-import * as x509 from "@peculiar/x509";
-import { importSigningKey } from "../../runtime/signing_key.ts";
+import { parseCertificate } from "../../../store/pem.ts";
+import defer * as x509 from "../../runtime/x509.ts";
+import {
+  alternativeNames,
+  authorityKeyIdentifier,
+  basicConstraints,
+  encodeName,
+  extendedKeyUsage,
+  formatPem,
+  keyUsage,
+  readOwner,
+  signCertificate,
+  subjectKeyIdentifier,
+} from "./certificate_der.ts";
 
-const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
+const CURVE = { name: "ECDSA", namedCurve: "P-256" } as const;
 /** The validity starts before the certificate is created, because clocks differ. */
 const BACKDATE_MILLIS = 5 * 60_000;
-
-x509.cryptoProvider.set(crypto);
 
 /** A certificate and its private key, PEM. */
 export interface PemPair {
@@ -37,25 +46,15 @@ export interface CertificateRequest {
 export async function makeAuthority(
   request: { commonName: string; nowMillis: number; lifetimeMillis: number },
 ): Promise<PemPair> {
-  const keys = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
-  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    serialNumber: newSerial(),
-    name: formatName({ commonName: request.commonName }),
-    notBefore: new Date(request.nowMillis - BACKDATE_MILLIS),
-    notAfter: new Date(request.nowMillis + request.lifetimeMillis),
-    signingAlgorithm: ALGORITHM,
-    keys,
-    extensions: [
-      new x509.BasicConstraintsExtension(true, undefined, true),
-      new x509.KeyUsagesExtension(
-        x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign |
-          x509.KeyUsageFlags.digitalSignature,
-        true,
-      ),
-      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
-    ],
-  });
-  return { certificate: certificate.toString("pem") + "\n", key: await exportKey(keys.privateKey) };
+  const { key, publicKey } = await newKey();
+  const subject = {
+    name: encodeName(request.commonName),
+    publicKey,
+    notBeforeMillis: request.nowMillis - BACKDATE_MILLIS,
+    notAfterMillis: request.nowMillis + request.lifetimeMillis,
+  };
+  const extensions = [basicConstraints(true), keyUsage("both"), subjectKeyIdentifier(subject)];
+  return { certificate: signCertificate(subject, { name: subject.name, key }, extensions), key };
 }
 
 /** Creates a key, and a certificate for it that `authority` signs. */
@@ -63,59 +62,37 @@ export async function issueCertificate(
   authority: PemPair,
   request: CertificateRequest,
 ): Promise<PemPair> {
-  const issuer = new x509.X509Certificate(authority.certificate);
-  const signer = await importSigningKey(authority.key);
-  const keys = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
-  const purposes = [
-    ...(request.usage === "client" ? [] : [x509.ExtendedKeyUsage.serverAuth]),
-    ...(request.usage === "server" ? [] : [x509.ExtendedKeyUsage.clientAuth]),
-  ];
-  const certificate = await x509.X509CertificateGenerator.create({
-    serialNumber: newSerial(),
-    subject: formatName(request.subject),
-    issuer: issuer.subjectName,
-    notBefore: new Date(request.nowMillis - BACKDATE_MILLIS),
-    notAfter: new Date(
-      Math.min(request.nowMillis + request.lifetimeMillis, issuer.notAfter.getTime()),
-    ),
-    ...signer,
-    publicKey: keys.publicKey,
-    extensions: [
-      new x509.BasicConstraintsExtension(false, undefined, true),
-      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-      new x509.ExtendedKeyUsageExtension(purposes),
-      await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
-      ...(request.names?.length ? [alternativeNames(request.names)] : []),
-    ],
-  });
-  return { certificate: certificate.toString("pem") + "\n", key: await exportKey(keys.privateKey) };
+  const issuer = { ...readOwner(authority.certificate), key: authority.key };
+  const { key, publicKey } = await newKey();
+  const subject = {
+    name: encodeName(request.subject.commonName, request.subject.organizations),
+    publicKey,
+    notBeforeMillis: request.nowMillis - BACKDATE_MILLIS,
+    notAfterMillis: Math.min(request.nowMillis + request.lifetimeMillis, issuer.notAfterMillis),
+  };
+  const certificate = signCertificate(subject, issuer, [
+    basicConstraints(false),
+    keyUsage("signatures"),
+    extendedKeyUsage(request.usage === "peer" ? ["server", "client"] : [request.usage]),
+    authorityKeyIdentifier(issuer),
+    ...(request.names?.length ? [alternativeNames(request.names)] : []),
+  ]);
+  return { certificate, key };
 }
 
 /**
  * Signs the key of another CA with a known one (cross-signing): clients that only trust the older
  * CA can then verify certificates of the other one.
  */
-export async function certifyAuthority(known: PemPair, other: string): Promise<string> {
-  const [issuer, subject] = [known.certificate, other].map((pem) => new x509.X509Certificate(pem));
-  const certificate = await x509.X509CertificateGenerator.create({
-    serialNumber: newSerial(),
-    subject: subject.subjectName,
-    issuer: issuer.subjectName,
-    notBefore: subject.notBefore,
-    notAfter: new Date(Math.min(subject.notAfter.getTime(), issuer.notAfter.getTime())),
-    ...await importSigningKey(known.key),
-    publicKey: subject.publicKey,
-    extensions: [
-      new x509.BasicConstraintsExtension(true, undefined, true),
-      new x509.KeyUsagesExtension(
-        x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign,
-        true,
-      ),
-      await x509.SubjectKeyIdentifierExtension.create(subject.publicKey),
-      await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
-    ],
-  });
-  return certificate.toString("pem") + "\n";
+export function certifyAuthority(known: PemPair, other: string): string {
+  const [issuer, subject] = [{ ...readOwner(known.certificate), key: known.key }, readOwner(other)];
+  const notAfterMillis = Math.min(subject.notAfterMillis, issuer.notAfterMillis);
+  return signCertificate({ ...subject, notAfterMillis }, issuer, [
+    basicConstraints(true),
+    keyUsage("certificates"),
+    subjectKeyIdentifier(subject),
+    authorityKeyIdentifier(issuer),
+  ]);
 }
 
 /** Properties of a stored certificate that determine whether it must be reissued. */
@@ -130,23 +107,18 @@ export interface CertificateFacts {
 
 /** Errors: throws if the PEM does not contain a certificate. */
 export function readCertificate(pem: string): CertificateFacts {
-  const certificate = new x509.X509Certificate(pem);
-  const names = certificate.getExtension(x509.SubjectAlternativeNameExtension)?.names.items ?? [];
-  return {
-    notBeforeMillis: certificate.notBefore.getTime(),
-    notAfterMillis: certificate.notAfter.getTime(),
-    names: names.map((name) => name.value),
-    isSignedBy: async (authority) => {
-      const { publicKey } = new x509.X509Certificate(authority.certificate);
-      return await certificate.verify({ publicKey, signatureOnly: true });
-    },
+  const { notBeforeMillis, notAfterMillis, names } = readOwner(pem);
+  const isSignedBy = async ({ certificate }: PemPair) => {
+    const { publicKey } = parseCertificate(certificate);
+    // It throws for a signature of another type of key.
+    return await Promise.try(() => parseCertificate(pem).verify(publicKey)).catch(() => false);
   };
+  return { notBeforeMillis, notAfterMillis, names, isSignedBy };
 }
 
 /** A fresh P-256 key, PEM, PKCS #8. */
 export async function makeSigningKey(): Promise<string> {
-  const keys = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
-  return exportKey(keys.privateKey);
+  return (await newKey()).key;
 }
 
 /** A certificate that did not verify, for a log. */
@@ -226,30 +198,10 @@ export function isVersion1(der: Uint8Array): boolean {
   return der[contentOf(contentOf(0))] !== VERSION_TAG;
 }
 
-function alternativeNames(names: readonly string[]): x509.SubjectAlternativeNameExtension {
-  return new x509.SubjectAlternativeNameExtension(
-    names.map((value) => ({ type: isAddress(value) ? "ip" as const : "dns" as const, value })),
-  );
-}
-
-function isAddress(name: string): boolean {
-  return /^\d+\.\d+\.\d+\.\d+$/.test(name) || name.includes(":");
-}
-
-function formatName(subject: Subject): x509.JsonName {
-  const organizations = (subject.organizations ?? []).map((name) => ({ O: [name] }));
-  return [...organizations, { CN: [subject.commonName] }];
-}
-
-function newSerial(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(16));
-  // A positive INTEGER in DER: the top bit is 0, and the next one is 1 so that the length is
-  // constant.
-  bytes[0] = (bytes[0] & 0x3f) | 0x40;
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
-}
-
-async function exportKey(key: CryptoKey): Promise<string> {
-  const bytes = new Uint8Array(await crypto.subtle.exportKey("pkcs8", key));
-  return x509.PemConverter.encode(bytes, "PRIVATE KEY") + "\n";
+/** @returns the private key as PEM of PKCS #8, and the SubjectPublicKeyInfo */
+async function newKey(): Promise<{ readonly key: string; readonly publicKey: Uint8Array }> {
+  const keys = await crypto.subtle.generateKey(CURVE, true, ["sign", "verify"]);
+  const key = new Uint8Array(await crypto.subtle.exportKey("pkcs8", keys.privateKey));
+  const publicKey = new Uint8Array(await crypto.subtle.exportKey("spki", keys.publicKey));
+  return { key: formatPem("PRIVATE KEY", key), publicKey };
 }

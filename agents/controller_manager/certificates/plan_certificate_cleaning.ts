@@ -4,8 +4,7 @@
  * Source: pkg/controller/certificates/cleaner (v1.36), which looks once an hour; here each request
  * is looked at when its time is over.
  */
-import "reflect-metadata";
-import { X509Certificate } from "@peculiar/x509";
+import defer * as x509 from "../../runtime/x509.ts";
 import { certificateSigningRequests } from "../../api/resources.ts";
 import type { CertificateSigningRequest } from "../../api/schema/generated/certificates_v1.ts";
 import { parseMillis } from "../../api/time.ts";
@@ -56,7 +55,7 @@ function endMillis({ metadata, status }: CertificateSigningRequest): number {
 /** @param certificate base64 of PEM. */
 function expiryMillis(certificate: string): number {
   try {
-    return new X509Certificate(atob(certificate)).notAfter.getTime();
+    return new x509.X509Certificate(atob(certificate)).notAfter.getTime();
   } catch {
     return Infinity;
   }

@@ -3,8 +3,7 @@
  * names a key.
  * Source: pkg/controller/certificates/authority (v1.36).
  */
-import "reflect-metadata";
-import * as x509 from "@peculiar/x509";
+import defer * as x509 from "../../runtime/x509.ts";
 import { importSigningKey } from "../../runtime/signing_key.ts";
 
 /** A certificate and its private key, PEM. */
@@ -28,18 +27,17 @@ const BACKDATE_MILLIS = 5 * 60_000;
 /** The end of a life shorter than this is not backdated. */
 const SHORT_MILLIS = 8 * 3_600_000;
 
-const { KeyUsageFlags } = x509;
-const KEY_USAGES: Readonly<Record<string, number>> = {
-  "signing": KeyUsageFlags.digitalSignature,
-  "digital signature": KeyUsageFlags.digitalSignature,
-  "content commitment": KeyUsageFlags.nonRepudiation,
-  "key encipherment": KeyUsageFlags.keyEncipherment,
-  "key agreement": KeyUsageFlags.keyAgreement,
-  "data encipherment": KeyUsageFlags.dataEncipherment,
-  "cert sign": KeyUsageFlags.keyCertSign,
-  "crl sign": KeyUsageFlags.cRLSign,
-  "encipher only": KeyUsageFlags.encipherOnly,
-  "decipher only": KeyUsageFlags.decipherOnly,
+const KEY_USAGES: Readonly<Record<string, keyof typeof x509.KeyUsageFlags>> = {
+  "signing": "digitalSignature",
+  "digital signature": "digitalSignature",
+  "content commitment": "nonRepudiation",
+  "key encipherment": "keyEncipherment",
+  "key agreement": "keyAgreement",
+  "data encipherment": "dataEncipherment",
+  "cert sign": "keyCertSign",
+  "crl sign": "cRLSign",
+  "encipher only": "encipherOnly",
+  "decipher only": "decipherOnly",
 };
 
 const PURPOSES = "1.3.6.1.5.5.7.3";
@@ -94,7 +92,10 @@ export async function signCertificate(
 }
 
 function usageExtensions(usages: readonly string[]): x509.Extension[] {
-  const flags = usages.reduce((sum, usage) => sum | (KEY_USAGES[usage] ?? 0), 0);
+  const flags = usages.reduce(
+    (sum, usage) => sum | (x509.KeyUsageFlags[KEY_USAGES[usage]] ?? 0),
+    0,
+  );
   const wanted = new Set(usages.map((usage) => EXTENDED_USAGES[usage]));
   const purposes = new Set(Object.values(EXTENDED_USAGES).filter((purpose) => wanted.has(purpose)));
   return [

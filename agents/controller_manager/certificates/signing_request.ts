@@ -2,12 +2,7 @@
  * PURE. Parses a CertificateSigningRequest, and checks it against the restrictions of its signer.
  * Source: pkg/apis/certificates/helpers.go, pkg/controller/certificates/signer (v1.36).
  */
-import "reflect-metadata";
-import {
-  type GeneralName,
-  Pkcs10CertificateRequest,
-  SubjectAlternativeNameExtension,
-} from "@peculiar/x509";
+import defer * as x509 from "../../runtime/x509.ts";
 import type { CertificateSigningRequest } from "../../api/schema/generated/certificates_v1.ts";
 import { certificateSigningRequests } from "../../api/resources.ts";
 import type { Action } from "../../runtime/controller.ts";
@@ -25,14 +20,16 @@ const NODE_PREFIX = "system:node:";
 export interface RequestedIdentity {
   readonly commonName: string;
   readonly organizations: readonly string[];
-  readonly names: readonly { readonly type: GeneralName["type"]; readonly value: string }[];
+  readonly names: readonly { readonly type: x509.GeneralName["type"]; readonly value: string }[];
 }
 
 /** @returns null for what is no PKCS #10 request */
 export function identityOf({ spec }: CertificateSigningRequest): RequestedIdentity | null {
   try {
-    const request = new Pkcs10CertificateRequest(atob(spec.request));
-    const names = request.extensions.find((one) => one instanceof SubjectAlternativeNameExtension);
+    const request = new x509.Pkcs10CertificateRequest(atob(spec.request));
+    const names = request.extensions.find((one) =>
+      one instanceof x509.SubjectAlternativeNameExtension
+    );
     return {
       commonName: request.subjectName.getField("CN").at(-1) ?? "",
       organizations: request.subjectName.getField("O"),

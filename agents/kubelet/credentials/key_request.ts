@@ -5,6 +5,7 @@
  */
 import { generateKeyPair, type KeyObject, sign } from "node:crypto";
 import { promisify } from "node:util";
+import { BIT_STRING, der, INTEGER, SEQUENCE } from "../../runtime/der.ts";
 
 interface KeyType {
   readonly generate: () => Promise<{ privateKey: KeyObject; publicKey: KeyObject }>;
@@ -37,9 +38,6 @@ const KEY_TYPES: ReadonlyMap<string, KeyType> = new Map([
   ["ED25519", { generate: () => generate("ed25519"), digest: null, algorithm: "06032b6570" }],
 ]);
 
-const INTEGER = 0x02;
-const BIT_STRING = 0x03;
-const SEQUENCE = 0x30;
 const ATTRIBUTES = 0xa0;
 
 export interface KeyRequest {
@@ -63,16 +61,4 @@ export async function makeKeyRequest(keyType: string): Promise<KeyRequest> {
     key: String(privateKey.export({ type: "pkcs8", format: "pem" })),
     request: der(SEQUENCE, info, der(SEQUENCE, Uint8Array.fromHex(type.algorithm)), signature),
   };
-}
-
-/** One value of less than 64 KiB. */
-function der(tag: number, ...parts: readonly Iterable<number>[]): Uint8Array {
-  const body = parts.flatMap((part) => [...part]);
-  const { length } = body;
-  const size = length < 128
-    ? [length]
-    : length < 256
-    ? [0x81, length]
-    : [0x82, length >> 8, length];
-  return Uint8Array.from([tag, ...size, ...body]);
 }

@@ -36,7 +36,7 @@ export async function rotateAuthority(
   const next = directory === null ? await newAuthority() : await readOwn(directory);
   await withStore(dataDir, async (access) => {
     const current = await readCurrent(access);
-    const cross = await certifyAuthority(current, next.certificate);
+    const cross = certifyAuthority(current, next.certificate);
     await share(access, replaceAuthority(current, next, cross));
   });
 }

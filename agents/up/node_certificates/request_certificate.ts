@@ -3,14 +3,8 @@
  * does not leave the machine.
  * Source: pkg/kubelet/certificate, client-go's util/certificate/csr (v1.36).
  */
-import "reflect-metadata";
 import { isIP } from "node:net";
-import {
-  type JsonGeneralName,
-  PemConverter,
-  Pkcs10CertificateRequestGenerator,
-  SubjectAlternativeNameExtension,
-} from "@peculiar/x509";
+import defer * as x509 from "../../runtime/x509.ts";
 import { certificateSigningRequests } from "../../api/resources.ts";
 import type { CertificateSigningRequest } from "../../api/types.ts";
 import type { PemPair } from "../../apiserver/auth/certificates.ts";
@@ -48,13 +42,13 @@ export async function requestCertificate(
   { name, servingNames, clock, print }: CertificateWish,
 ): Promise<PemPair> {
   const keys = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
-  const request = await Pkcs10CertificateRequestGenerator.create({
+  const request = await x509.Pkcs10CertificateRequestGenerator.create({
     name: [{ O: ["system:nodes"] }, { CN: [`system:node:${name}`] }],
     keys,
     signingAlgorithm: ALGORITHM,
     extensions: servingNames === undefined
       ? []
-      : [new SubjectAlternativeNameExtension(servingNames.map(generalName))],
+      : [new x509.SubjectAlternativeNameExtension(servingNames.map(generalName))],
   });
   const isClient = servingNames === undefined;
   const made = await client.create<CertificateSigningRequest>(certificateSigningRequests, {
@@ -67,10 +61,10 @@ export async function requestCertificate(
   });
   const certificate = await waitForIssue(client, made.metadata.name!, { clock, print });
   const key = await crypto.subtle.exportKey("pkcs8", keys.privateKey);
-  return { certificate, key: `${PemConverter.encode(key, "PRIVATE KEY")}\n` };
+  return { certificate, key: `${x509.PemConverter.encode(key, "PRIVATE KEY")}\n` };
 }
 
-function generalName(value: string): JsonGeneralName {
+function generalName(value: string): x509.JsonGeneralName {
   return { type: isIP(value) === 0 ? "dns" : "ip", value };
 }
 

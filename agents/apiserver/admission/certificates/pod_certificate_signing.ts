@@ -4,8 +4,7 @@
  * validation upstream, so they can't be disabled.
  * Source: pkg/registry/certificates/podcertificaterequest, pkg/apis/certificates/validation (v1.37).
  */
-import "reflect-metadata";
-import { Pkcs10CertificateRequest } from "@peculiar/x509";
+import defer * as x509 from "../../../runtime/x509.ts";
 import { equalJson } from "../../../api/json_values.ts";
 import { podCertificateRequests } from "../../../api/resources.ts";
 import { invalid } from "../../../api/status.ts";
@@ -31,7 +30,7 @@ export const podCertificateSigning: AdmissionPlugin = {
 /** The signature proves possession of the private key. Errors: rejects with ApiError 422. */
 async function verifyStub({ resource, object, name }: AdmissionRequest): Promise<void> {
   const verify = async () =>
-    await new Pkcs10CertificateRequest(Uint8Array.fromBase64(object!.spec.stubPKCS10Request))
+    await new x509.Pkcs10CertificateRequest(Uint8Array.fromBase64(object!.spec.stubPKCS10Request))
       .verify();
   if (await verify().catch(() => false)) return;
   throw invalid(resource, name, [

@@ -2,8 +2,7 @@
  * Rejects CertificateSigningRequests for API client certificates of the group `system:masters`.
  * Source: plugin/pkg/admission/certificates/subjectrestriction (v1.36).
  */
-import "reflect-metadata";
-import { Pkcs10CertificateRequest } from "@peculiar/x509";
+import defer * as x509 from "../../../runtime/x509.ts";
 import { certificateSigningRequests } from "../../../api/resources.ts";
 import { forbidden } from "../../../api/status.ts";
 import { MASTERS_GROUP } from "../../auth/authorize.ts";
@@ -32,7 +31,7 @@ export const certificateSubjectRestriction: AdmissionPlugin = {
  */
 function organizationsOf(request: unknown): readonly string[] | null {
   try {
-    return new Pkcs10CertificateRequest(atob(String(request))).subjectName.getField("O");
+    return new x509.Pkcs10CertificateRequest(atob(String(request))).subjectName.getField("O");
   } catch {
     return null;
   }

@@ -4,8 +4,7 @@
  * Source: plugin/pkg/admission/noderestriction (v1.36).
  */
 import { claimNameOf } from "../../../api/kinds/pod/claims.ts";
-import "reflect-metadata";
-import { Pkcs10CertificateRequest } from "@peculiar/x509";
+import defer * as x509 from "../../../runtime/x509.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import { copyJson, equalJson } from "../../../api/json_values.ts";
 import { ADDRESS_LEASES } from "../../../api/address_lease.ts";
@@ -187,7 +186,7 @@ export function signingReason(node: string, request: AdmissionRequest): string |
   if (!KUBELET_SIGNERS.has(object!.spec?.signerName)) return null;
   const name = `system:node:${node}`;
   try {
-    const { subjectName } = new Pkcs10CertificateRequest(atob(String(object!.spec.request)));
+    const { subjectName } = new x509.Pkcs10CertificateRequest(atob(String(object!.spec.request)));
     const names = subjectName.getField("CN");
     if (names.length === 1 && names[0] === name) return null;
   } catch {
