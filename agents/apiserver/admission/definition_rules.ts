@@ -21,7 +21,7 @@ import {
   type Schema,
   valuesOf,
 } from "../custom/schema/prune.ts";
-import { type CompiledRule, compileRules } from "../custom/schema/rules.ts";
+import { type CompiledRule, compileRules, DefaultRules } from "../custom/schema/rules.ts";
 import { validateValue } from "../custom/schema/validate.ts";
 
 /** Maximum estimated cost of one rule, and of all rules of a schema. */
@@ -97,6 +97,7 @@ interface Part {
 class SchemaCheck {
   readonly #errors: FieldError[] = [];
   readonly #ofDefaults: FieldError[] = [];
+  readonly #defaultRules = new DefaultRules();
   #total = 0;
   readonly #costs: { readonly path: string; readonly cost: number }[] = [];
   /** Parts that are not checked yet; the last one is next. */
@@ -152,7 +153,10 @@ class SchemaCheck {
     );
     if (hasDefault(schema)) {
       const whole = isRoot ? { ...schema, "x-kubernetes-embedded-resource": true } : schema;
-      this.#default(whole, `${at}.default`);
+      const path = `${at}.default`;
+      const errors = defaultErrors(whole, path);
+      const isSound = errors.length === 0 && !isFaulty;
+      this.#ofDefaults.push(...isSound ? this.#defaultRules.check(schema, isRoot, path) : errors);
     }
     const limit = declaredCount(schema);
     const inner = {
@@ -211,29 +215,25 @@ class SchemaCheck {
     if (cost <= RULE_LIMIT) return;
     this.#errors.push({ type: "forbidden", path, detail: overBudget(what, cost / RULE_LIMIT) });
   }
+}
 
-  /** A default has to be what the schema around it allows. */
-  #default(schema: Schema, path: string): void {
-    const value = copyJson(schema.default);
-    const errors = validateValue(schema, value);
-    if (errors.length === 0 && isEmbedded(schema)) errors.push(...objectErrors(schema, value));
-    for (const error of errors) {
-      const inside = error.path === "<nil>" || error.path === "" ? path : `${path}.${error.path}`;
-      this.#ofDefaults.push({ ...error, path: inside });
-    }
-    const pruned = { value: copyJson(value) };
-    let unknown = "";
-    pruneObject({ type: "object", properties: { value: schema } }, pruned, (one) => {
-      unknown ||= one.replace(/^value\.?/, "");
-    });
-    if (unknown === "") return;
-    this.#ofDefaults.push({
-      type: "invalid",
-      path,
-      value,
-      detail: `must not have unknown fields: ${unknown}`,
-    });
-  }
+/** Validates a default by its schema, without the CEL rules. */
+function defaultErrors(schema: Schema, path: string): FieldError[] {
+  const value = copyJson(schema.default);
+  const found = validateValue(schema, value);
+  if (found.length === 0 && isEmbedded(schema)) found.push(...objectErrors(schema, value));
+  const errors = found.map((error) => ({
+    ...error,
+    path: error.path === "<nil>" || error.path === "" ? path : `${path}.${error.path}`,
+  }));
+  const pruned = { value: copyJson(value) };
+  let unknown = "";
+  pruneObject({ type: "object", properties: { value: schema } }, pruned, (one) => {
+    unknown ||= one.replace(/^value\.?/, "");
+  });
+  if (unknown === "") return errors;
+  const detail = `must not have unknown fields: ${unknown}`;
+  return [...errors, { type: "invalid", path, value, detail }];
 }
 
 /** The default of a whole object also needs a valid apiVersion, kind and metadata. */

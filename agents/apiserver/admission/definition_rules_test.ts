@@ -60,6 +60,22 @@ Deno.test("validation rules: errors name the path of invalid and too expensive r
   }
 });
 
+Deno.test("validation rules: a default has to satisfy the rules of its schema", () => {
+  const integer = (text: string, more?: object): Schema => ({
+    type: "integer",
+    "x-kubernetes-validations": rule(text, more),
+  });
+  const pathsOf = (schema: Schema) => checkSchema(withSpec(schema), "s").map(({ path }) => path);
+  const at = "s.properties[spec].default";
+  assert.deepEqual(pathsOf({ ...integer("self > 0"), default: 1 }), []);
+  assert.deepEqual(pathsOf({ ...integer("self > 0"), default: 0 }), [at]);
+  assert.deepEqual(pathsOf({ ...integer("self > oldSelf"), default: 1 }), [at]);
+  const needsOld = integer("oldSelf.hasValue()", { optionalOldSelf: true });
+  assert.deepEqual(pathsOf({ ...needsOld, default: 1 }), [at]);
+  const properties = { a: integer("self > 0") };
+  assert.deepEqual(pathsOf({ type: "object", properties, default: { a: 0 } }), [`${at}.a`]);
+});
+
 Deno.test("validation rules: oldSelf is rejected where the old value can't be correlated", () => {
   const changing = { type: "string", "x-kubernetes-validations": rule("self == oldSelf") };
   const optional = {

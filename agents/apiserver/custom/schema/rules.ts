@@ -86,15 +86,23 @@ interface Plan {
   readonly items?: Plan;
 }
 
+type Plans = Map<Schema, Plan | null>;
+
 /** @returns null for a part without rules anywhere in it */
-function planOf(schema: Schema, isRoot: boolean): Plan | null {
+function planOf(schema: Schema, isRoot: boolean, known: Plans = new Map()): Plan | null {
+  if (!known.has(schema)) known.set(schema, compilePlan(schema, isRoot, known));
+  return known.get(schema)!;
+}
+
+function compilePlan(schema: Schema, isRoot: boolean, known: Plans): Plan | null {
   const rules = compileRules(schema, isRoot);
   const properties = new Map<string, Plan>();
   for (const [name, part] of Object.entries(schema.properties ?? {})) {
-    const plan = planOf(part, false);
+    const plan = planOf(part, false, known);
     if (plan !== null) properties.set(name, plan);
   }
-  const inner = (part: Schema | undefined) => part === undefined ? null : planOf(part, false);
+  const inner = (part: Schema | undefined) =>
+    part === undefined ? null : planOf(part, false, known);
   const values = inner(valuesOf(schema));
   const items = inner(itemsOf(schema));
   if (rules.length === 0 && properties.size === 0 && values === null && items === null) return null;
@@ -125,6 +133,22 @@ export class SchemaRules {
     const run = new Run();
     run.check(this.#plan, { value, old }, "");
     return run.errors;
+  }
+}
+
+/** Evaluates rules for the defaults of one schema, with one budget for all. */
+export class DefaultRules {
+  readonly #plans: Plans = new Map();
+  readonly #run = new Run();
+
+  /** The default of a part has to be valid on create, and in an update that doesn't change it. */
+  check(schema: Schema, isRoot: boolean, at: string): FieldError[] {
+    const plan = planOf(schema, isRoot, this.#plans);
+    if (plan === null) return [];
+    const [value, run] = [schema.default, this.#run];
+    run.check(plan, { value, old: undefined }, at);
+    if (run.errors.length === 0) run.check(plan, { value, old: value }, at);
+    return run.errors.splice(0);
   }
 }
 
