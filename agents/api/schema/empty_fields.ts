@@ -30,6 +30,8 @@ const inClaimTemplate = ({ rootType, names }: FieldPlace) =>
   names.at(-3) === (rootType.name === "ResourceClaimTemplate" ? "spec" : "volumeClaimTemplate");
 const inRootWithStatus = (place: FieldPlace) =>
   place.names.at(-2) === "openAPIV3Schema" && Boolean(outer(place, 3).subresources?.status);
+const inRootMetadata = ({ steps }: FieldPlace) =>
+  steps.at(-2) === "metadata" && steps.at(-4) === "openAPIV3Schema";
 
 /** By `Type.field`: the condition under which the empty value reaches validation, which rejects it. */
 const REJECTED: ReadonlyMap<string, (place: FieldPlace) => boolean> = new Map([
@@ -41,6 +43,8 @@ const REJECTED: ReadonlyMap<string, (place: FieldPlace) => boolean> = new Map([
   ["EphemeralContainer.restartPolicyRules", always],
   ["HPAScalingRules.policies", always],
   ["JSONSchemaProps.dependencies", always],
+  ["JSONSchemaProps.required", inRootMetadata],
+  ["JSONSchemaProps.x-kubernetes-validations", inRootMetadata],
   ...["allOf", "anyOf", "oneOf", "enum", "definitions", "patternProperties"]
     .concat("x-kubernetes-list-map-keys")
     .map((name) => [`JSONSchemaProps.${name}`, inRootWithStatus] as const),

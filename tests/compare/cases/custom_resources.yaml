@@ -1019,3 +1019,289 @@ ratcheting and definitions:
       },
     }
   - "quietly DELETE /apis/apiextensions.k8s.io/v1/customresourcedefinitions/widgets.{ns}.io"
+rules for defaults:
+  - briefly POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All: {
+      metadata: { name: "a.x.io" },
+      spec: {
+        group: "x.io",
+        scope: "Cluster",
+        names: { plural: "a", kind: "A" },
+        versions: [
+          {
+            name: "v1",
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: "object",
+                properties: {
+                  spec: {
+                    type: "integer",
+                    default: 0,
+                    x-kubernetes-validations: [{ rule: "self > 0" }],
+                  },
+                },
+              },
+            },
+          },
+        ],
+      },
+    }
+  - briefly POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All: {
+      metadata: { name: "a.x.io" },
+      spec: {
+        group: "x.io",
+        scope: "Cluster",
+        names: { plural: "a", kind: "A" },
+        versions: [
+          {
+            name: "v1",
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: "object",
+                properties: {
+                  spec: {
+                    type: "integer",
+                    default: 1,
+                    x-kubernetes-validations: [{ rule: "self > 0" }],
+                  },
+                },
+              },
+            },
+          },
+        ],
+      },
+    }
+  - briefly POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All: {
+      metadata: { name: "a.x.io" },
+      spec: {
+        group: "x.io",
+        scope: "Cluster",
+        names: { plural: "a", kind: "A" },
+        versions: [
+          {
+            name: "v1",
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: "object",
+                properties: {
+                  spec: {
+                    type: "integer",
+                    default: 1,
+                    x-kubernetes-validations: [{ rule: "self > oldSelf" }],
+                  },
+                },
+              },
+            },
+          },
+        ],
+      },
+    }
+  - briefly POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All: {
+      metadata: { name: "a.x.io" },
+      spec: {
+        group: "x.io",
+        scope: "Cluster",
+        names: { plural: "a", kind: "A" },
+        versions: [
+          {
+            name: "v1",
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: "object",
+                properties: {
+                  spec: {
+                    type: "integer",
+                    default: 1,
+                    x-kubernetes-validations: [
+                      { rule: "oldSelf.hasValue()", optionalOldSelf: true },
+                    ],
+                  },
+                },
+              },
+            },
+          },
+        ],
+      },
+    }
+  - briefly POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All: {
+      metadata: { name: "a.x.io" },
+      spec: {
+        group: "x.io",
+        scope: "Cluster",
+        names: { plural: "a", kind: "A" },
+        versions: [
+          {
+            name: "v1",
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: "object",
+                properties: {
+                  spec: {
+                    type: "integer",
+                    default: 1,
+                    x-kubernetes-validations: [{ rule: "self.x > 0" }],
+                  },
+                },
+              },
+            },
+          },
+        ],
+      },
+    }
+  - briefly POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All: {
+      metadata: { name: "a.x.io" },
+      spec: {
+        group: "x.io",
+        scope: "Cluster",
+        names: { plural: "a", kind: "A" },
+        versions: [
+          {
+            name: "v1",
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: "object",
+                properties: {
+                  spec: {
+                    type: "object",
+                    default: { a: 0 },
+                    properties: {
+                      a: { type: "integer", x-kubernetes-validations: [{ rule: "self > 0" }] },
+                    },
+                  },
+                },
+              },
+            },
+          },
+        ],
+      },
+    }
+  - briefly POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All: {
+      metadata: { name: "a.x.io" },
+      spec: {
+        group: "x.io",
+        scope: "Cluster",
+        names: { plural: "a", kind: "A" },
+        versions: [
+          {
+            name: "v1",
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: "object",
+                properties: {
+                  spec: {
+                    type: "object",
+                    default: {},
+                    properties: { a: { type: "integer", default: 1 } },
+                    x-kubernetes-validations: [{ rule: "self.a > 0" }],
+                  },
+                },
+              },
+            },
+          },
+        ],
+      },
+    }
+  - briefly POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All: {
+      metadata: { name: "a.x.io" },
+      spec: {
+        group: "x.io",
+        scope: "Cluster",
+        names: { plural: "a", kind: "A" },
+        versions: [
+          {
+            name: "v1",
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: "object",
+                properties: {
+                  spec: {
+                    type: "array",
+                    maxItems: 2,
+                    default: [1, 0],
+                    items: { type: "integer", x-kubernetes-validations: [{ rule: "self > 0" }] },
+                  },
+                },
+              },
+            },
+          },
+        ],
+      },
+    }
+  - briefly POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All: {
+      metadata: { name: "a.x.io" },
+      spec: {
+        group: "x.io",
+        scope: "Cluster",
+        names: { plural: "a", kind: "A" },
+        versions: [
+          {
+            name: "v1",
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: "object",
+                properties: { metadata: { type: "object", required: [] } },
+              },
+            },
+          },
+        ],
+      },
+    }
+  - briefly POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All: {
+      metadata: { name: "a.x.io" },
+      spec: {
+        group: "x.io",
+        scope: "Cluster",
+        names: { plural: "a", kind: "A" },
+        versions: [
+          {
+            name: "v1",
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: "object",
+                properties: { metadata: { type: "object", enum: [] } },
+              },
+            },
+          },
+        ],
+      },
+    }
+  - briefly POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All: {
+      metadata: { name: "a.x.io" },
+      spec: {
+        group: "x.io",
+        scope: "Cluster",
+        names: { plural: "a", kind: "A" },
+        versions: [
+          {
+            name: "v1",
+            served: true,
+            storage: true,
+            schema: {
+              openAPIV3Schema: {
+                type: "object",
+                properties: { metadata: { type: "object", x-kubernetes-validations: [] } },
+              },
+            },
+          },
+        ],
+      },
+    }
