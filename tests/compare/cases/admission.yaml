@@ -389,6 +389,8 @@ pod security:
         },
       },
     }
+  # Upstream's admission reads the labels from an informer.
+  - pause 0.5
   - briefly POST pods?dryRun=All: {
       metadata: { name: "p0", labels: { a: "b" } },
       spec: { containers: [{ name: "c", image: "x" }], hostNetwork: true },
@@ -548,6 +550,8 @@ pod security:
         },
       },
     }
+  # Upstream's admission reads the labels from an informer.
+  - pause 0.5
   - briefly POST pods?dryRun=All: {
       metadata: { name: "p0", labels: { a: "b" } },
       spec: { containers: [{ name: "c", image: "x" }], hostNetwork: true },
@@ -707,6 +711,8 @@ pod security:
         },
       },
     }
+  # Upstream's admission reads the labels from an informer.
+  - pause 0.5
   - briefly POST pods?dryRun=All: {
       metadata: { name: "p0", labels: { a: "b" } },
       spec: { containers: [{ name: "c", image: "x" }], hostNetwork: true },
@@ -866,6 +872,8 @@ pod security:
         },
       },
     }
+  # Upstream's admission reads the labels from an informer.
+  - pause 0.5
   - briefly POST pods?dryRun=All: {
       metadata: { name: "p0", labels: { a: "b" } },
       spec: { containers: [{ name: "c", image: "x" }], hostNetwork: true },
@@ -1025,6 +1033,8 @@ pod security:
         },
       },
     }
+  # Upstream's admission reads the labels from an informer.
+  - pause 0.5
   - "briefly PATCH:merge /api/v1/namespaces/{ns}": {
       metadata: {
         labels: {
@@ -1034,6 +1044,8 @@ pod security:
         },
       },
     }
+  # Upstream's admission reads the labels from an informer.
+  - pause 0.5
   - "briefly PATCH:merge /api/v1/namespaces/{ns}": {
       metadata: {
         labels: {
@@ -1043,6 +1055,8 @@ pod security:
         },
       },
     }
+  # Upstream's admission reads the labels from an informer.
+  - pause 0.5
   - "briefly PATCH:merge /api/v1/namespaces/{ns}": {
       metadata: {
         labels: {
@@ -1052,6 +1066,8 @@ pod security:
         },
       },
     }
+  # Upstream's admission reads the labels from an informer.
+  - pause 0.5
   - quietly POST pods: {
       metadata: { name: "there", labels: { a: "b" } },
       spec: { containers: [{ name: "c", image: "x" }], hostNetwork: true },
@@ -1069,6 +1085,8 @@ pod security:
         },
       },
     }
+  # Upstream's admission reads the labels from an informer.
+  - pause 0.5
   - "briefly PATCH:merge /api/v1/namespaces/{ns}": {
       metadata: {
         labels: {
@@ -1078,6 +1096,8 @@ pod security:
         },
       },
     }
+  # Upstream's admission reads the labels from an informer.
+  - pause 0.5
 priority and storage defaults:
   - POST /apis/scheduling.k8s.io/v1/priorityclasses: {
       metadata: { name: "{ns}" },
