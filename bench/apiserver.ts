@@ -4,7 +4,7 @@
  * Never shares the server's process: `balsa up` runs on its own, over HTTPS, HTTP/2, bearer token,
  * with a durable store; with a peer both sides take turns in one run.
  */
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { freePort } from "../tests/free_port.ts";
 import { makeDataDir, startCluster } from "../tests/system/cluster.ts";
 import { ensureTools, requireTool } from "../tests/system/tools.ts";
@@ -28,7 +28,7 @@ const FULL: ApiScale = {
   seconds: 5,
   listed: 12_000,
   watches: 1_000,
-  leaseNodes: 5_000,
+  nodes: 5_000,
   crowd: 100_000,
 };
 /** Small enough for a test that keeps the bench from rotting. */
@@ -36,7 +36,7 @@ export const QUICK: ApiScale = {
   seconds: 1,
   listed: 500,
   watches: 20,
-  leaseNodes: 50,
+  nodes: 50,
   crowd: 1_000,
 };
 const TOKEN = "bench-token";
@@ -184,18 +184,20 @@ if (import.meta.main) {
     "samples": [integer(1), "3", "times that each row is measured; the median counts"],
     "json": jsonFlag("apiserver"),
     "peer-kubeconfig": [file, "", "kubeconfig of a cluster to measure instead of a new peer"],
-    "kube-apiserver": [file, "", "program of the peer (default: the tests' kube-apiserver)"],
+    "kube-apiserver": [file, "", "the peer, beside its kube-scheduler (default: the tests')"],
     "etcd": [file, "", "program of the peer's store (default: the tests' etcd 3.5)"],
     "alone": [boolean, "false", "measures no peer"],
   }, API_ROWS);
   await ensureTools(console.log);
+  const apiserver = values.kubeApiserver ?? requireTool("kube-apiserver");
   const items = await benchApiserver({
     scale: values.quick ? QUICK : FULL,
     samples: values.samples,
     only: values.only,
     peerKubeconfig: values.peerKubeconfig,
     kubernetes: values.alone ? undefined : {
-      apiserver: values.kubeApiserver ?? requireTool("kube-apiserver"),
+      apiserver,
+      scheduler: join(dirname(apiserver), "kube-scheduler"),
       etcd: values.etcd ?? requireTool("etcd-3.5"),
     },
     say: console.log,

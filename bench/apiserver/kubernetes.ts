@@ -11,6 +11,8 @@ import type { Side } from "./rows.ts";
 export interface Kubernetes {
   readonly apiserver: string;
   readonly etcd: string;
+  /** Started only for the row that needs it. */
+  readonly scheduler: string;
 }
 
 const START_MILLIS = 300_000;
@@ -50,7 +52,11 @@ export async function withKubernetes<T>(
     const pids = children.map(({ pid }) => pid);
     const side = { name: "peer", server: `https://127.0.0.1:${port}`, ...credentials, pids };
     await untilReady(side);
-    return await use(side);
+    const startScheduler = () => {
+      run(programs.scheduler, schedulerFlags(directory, side));
+      pids.push(children.at(-1)!.pid);
+    };
+    return await use({ ...side, startScheduler });
   } finally {
     for (const child of children) {
       await Promise.try(() => child.kill("SIGKILL")).catch(() => {});
@@ -82,6 +88,22 @@ async function writeCredentials(
     ...[`--service-account-key-file=${signing}`, `--service-account-signing-key-file=${signing}`],
   ];
   return { ca: authority.certificate, token, flags };
+}
+
+/** Without the default limit of 50 requests per second, as in scheduler_perf. */
+function schedulerFlags(directory: string, { server, ca, token }: Side): string[] {
+  const kubeconfig = {
+    ...{ apiVersion: "v1", kind: "Config", "current-context": "peer" },
+    clusters: [{ name: "peer", cluster: { server, "certificate-authority-data": btoa(ca) } }],
+    users: [{ name: "peer", user: { token } }],
+    contexts: [{ name: "peer", context: { cluster: "peer", user: "peer" } }],
+  };
+  const path = join(directory, "scheduler.kubeconfig");
+  Deno.writeTextFileSync(path, JSON.stringify(kubeconfig), { mode: 0o600 });
+  return [
+    ...[`--kubeconfig=${path}`, "--leader-elect=false", "--secure-port=0"],
+    ...["--kube-api-qps=5000", "--kube-api-burst=5000"],
+  ];
 }
 
 async function untilReady({ server, ca, token }: Side): Promise<void> {

@@ -6,12 +6,15 @@ import { cpuShare, residentBytes } from "../process_usage.ts";
 import { h2load, type LoadResult } from "../h2load.ts";
 import { type Cost, measureCost } from "./cost.ts";
 import { type LoadRequest, runLoad, type Server } from "./load.ts";
+import { measureScheduling } from "./scheduling.ts";
 
 /** One cluster under test. */
 export interface Side extends Server {
   readonly name: string;
   /** Processes of the server and its store; empty unless the bench has started them. */
   readonly pids: readonly number[];
+  /** Absent if the cluster runs a scheduler. */
+  readonly startScheduler?: () => void;
 }
 
 export interface ApiScale {
@@ -20,7 +23,7 @@ export interface ApiScale {
   /** Pods in the listed namespace. */
   readonly listed: number;
   readonly watches: number;
-  readonly leaseNodes: number;
+  readonly nodes: number;
   /** Pods in a list that others must not notice. */
   readonly crowd: number;
 }
@@ -428,6 +431,20 @@ export const API_ROWS: readonly ApiRow[] = [
       }),
   },
   {
+    id: "schedule",
+    name: "create, schedule and bind 10,000 Pods on 5,000 Nodes",
+    unit: "pods/s",
+    atLeast: 2_000,
+    aim: 10_000,
+    measure: async (side, { nodes }) => {
+      side.startScheduler?.();
+      const sizes = { nodes, pods: 2 * nodes };
+      return {
+        value: await measureScheduling(side, { namespace: NAMESPACE, labels: MINE, ...sizes }),
+      };
+    },
+  },
+  {
     id: "apply",
     name: "apply an unchanged ConfigMap, 8 × 8",
     unit: "requests/s",
@@ -454,7 +471,7 @@ export const API_ROWS: readonly ApiRow[] = [
     aim: 5,
     lessIsBetter: true,
     ownOnly: true,
-    hollowNodes: ({ leaseNodes }) => leaseNodes,
+    hollowNodes: ({ nodes }) => nodes,
     measure: async (side, { seconds }) => {
       await new Promise((resolve) => setTimeout(resolve, 10_000));
       return { value: (await cpuShare(side.pids[0], seconds * 6)) * 100 };
