@@ -15,6 +15,7 @@ import { nodeSettingsOf } from "../flags/node_flags.ts";
 import { namedFilesOf } from "../flags/named_files.ts";
 import { SCHEDULE_FLAGS } from "../flags/snapshot_flags.ts";
 import { CLUSTER_FLAGS } from "../flags/up_flags.ts";
+import { warmRandom } from "../machine/warm_random.ts";
 import { keepRunning } from "./keep_running.ts";
 
 export const command = defineCommand({
@@ -45,6 +46,7 @@ export const command = defineCommand({
     ...securityProblems(flags),
   ],
   async run(flags) {
+    warmRandom();
     const { bringUp } = await import("../up/cluster.ts");
     const { dataDir } = flags;
     const config = {

@@ -3,7 +3,7 @@
  * already there.
  * Source: client-go's clientcmd/api/v1 Config.
  */
-import { formatYaml } from "../../api/text/yaml.ts";
+import defer * as yaml from "../../api/text/yaml.ts";
 import { writeSecret } from "./ca.ts";
 import type { PemPair } from "./certificates.ts";
 
@@ -22,7 +22,7 @@ export function formatKubeconfig(options: KubeconfigOptions): string {
   const cluster = options.clusterName ?? "balsa";
   const user = options.userName ?? "kubernetes-admin";
   const context = `${user}@${cluster}`;
-  return formatYaml({
+  return yaml.formatYaml({
     apiVersion: "v1",
     kind: "Config",
     clusters: [{

@@ -1,13 +1,15 @@
 /** `balsa fork`: copies a cluster into a simulation, which runs in a process of its own. */
 import { boolean, name, optional } from "../../../store/flags/flag_types.ts";
-import { FORK_NAME, NAME_RULE } from "../../simulation/fork/fork_files.ts";
-import type { SourceFlags } from "../../simulation/fork/remote.ts";
-import type { Source } from "../../simulation/fork/sources.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { warmRandom } from "../../machine/warm_random.ts";
+import { FORK_NAME, forkOfKubeconfig, NAME_RULE } from "../../simulation/fork/fork_files.ts";
+import { fileSourceOf, type SourceFlags } from "../../simulation/fork/sources.ts";
 import { startCommand } from "../../up/machine/start_command.ts";
 import { type Command, defineCommand, type ExitCode } from "../command.ts";
 import { checkSource, SOURCE_FLAGS } from "./flags.ts";
 
 type RemoteModule = typeof import("../../simulation/fork/remote.ts");
+type ServeModule = typeof import("../../simulation/fork/serve.ts");
 type CommandsModule = typeof import("../../simulation/fork/commands.ts");
 
 /** Set for the background process, whose first line of output is the result as JSON. */
@@ -38,20 +40,22 @@ const create = defineCommand({
     ...checkSource(flags),
     ...FORK_NAME.test(flags.name ?? "a") ? [] : [`--name ${NAME_RULE}`],
   ],
-  async run(flags) {
+  async run(given) {
+    const flags = { ...given, from: given.from ?? forkInUse(given) };
     const isInBackground = Deno.env.get(IN_BACKGROUND) !== undefined;
-    // The second process starts before this one loads anything that only that one needs.
-    if (!isInBackground && !flags.foreground && flags.from === null) {
-      return await startInBackground(flags);
+    if (flags.from === null) {
+      // The second process starts before this one loads anything that only that one needs.
+      if (!isInBackground && !flags.foreground) return await startInBackground(flags);
+      if (await serve(flags, flags.name, isInBackground)) return 0;
     }
-    const remote = await import("../../simulation/fork/remote.ts" as string) as RemoteModule;
-    const { source } = await remote.findSource(flags);
-    if (source.kind !== "fork") return await serve(source, flags.name, isInBackground);
     if (flags.foreground) {
       console.error("balsa fork: a fork of a fork runs in its parent's process; omit --foreground");
       return 1;
     }
+    const remote = await import("../../simulation/fork/remote.ts" as string) as RemoteModule;
     const commands = await import("../../simulation/fork/commands.ts" as string) as CommandsModule;
+    const { source } = await remote.findSource(flags);
+    if (source.kind !== "fork") throw new StartupError("the kubeconfig has changed", "try again");
     const created = await commands.forkOfFork(source, flags.name);
     if (isInBackground) console.log(JSON.stringify(created));
     else printCreated(created);
@@ -77,9 +81,19 @@ function printCreated({ text, command }: { text: string; command: string }): voi
   console.log(command);
 }
 
-async function serve(source: Source, name: string | null, isQuiet: boolean): Promise<ExitCode> {
-  const { serveFork } = await import("../../simulation/fork/serve.ts" as string);
-  const { text, command, emptied, close } = await serveFork(source, name);
+/** Recognises a fork by the path of its kubeconfig, which spares it a second process. */
+function forkInUse(flags: SourceFlags): string | null {
+  if (fileSourceOf(flags) !== null) return null;
+  return forkOfKubeconfig(flags.kubeconfig ?? Deno.env.get("KUBECONFIG") ?? "");
+}
+
+/** @returns false, without serving, if the kubeconfig is a copy of a fork's */
+async function serve(flags: SourceFlags, name: string | null, isQuiet: boolean): Promise<boolean> {
+  warmRandom();
+  const { serveFork } = await import("../../simulation/fork/serve.ts" as string) as ServeModule;
+  const served = await serveFork(flags, name);
+  if (served === null) return false;
+  const { text, command, emptied, close } = served;
   const stopped = new Promise((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
       Deno.addSignalListener(signal, () => resolve(signal));
@@ -89,7 +103,7 @@ async function serve(source: Source, name: string | null, isQuiet: boolean): Pro
   else console.log(`${text}\n  kubectl  ${command}\n  stop     Ctrl-C`);
   await Promise.race([stopped, emptied]);
   await close();
-  return 0;
+  return true;
 }
 
 async function startInBackground(flags: SourceFlags & { name: string | null }): Promise<ExitCode> {

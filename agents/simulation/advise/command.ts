@@ -3,7 +3,8 @@ import { objectsIn } from "../../api/text/manifest_objects.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import { formatResult, type ReportFormat } from "../fork/format_report.ts";
-import { findSource, type SourceFlags } from "../fork/remote.ts";
+import { findSource } from "../fork/remote.ts";
+import type { SourceFlags } from "../fork/sources.ts";
 import type { ApplyAdvice, NodesAdvice, Report, StartAdvice } from "../fork/reports.ts";
 import type { Topic } from "../fork/routes.ts";
 

@@ -13,6 +13,7 @@ import { createInProcessClient } from "../../client/in_process.ts";
 import type { ManualClock } from "../../machine/manual_clock.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
 import { seededFill } from "../random.ts";
+import { NO_KUBELETS } from "./no_kubelets.ts";
 
 export interface ApiInMemory {
   readonly server: ApiServer;
@@ -27,14 +28,6 @@ export interface ApiInMemoryOptions extends Partial<ApiServerConfig> {
   readonly seed?: number;
   readonly kubelets?: KubeletPort;
 }
-
-const noKubelet = () => Promise.reject(new Error("this node has no kubelet"));
-export const NO_KUBELETS: KubeletPort = {
-  logs: noKubelet,
-  exec: noKubelet,
-  attach: noKubelet,
-  portForward: noKubelet,
-};
 
 export async function openApi(
   clock: ManualClock,

@@ -10,7 +10,8 @@ import { runControllerManager } from "../../controller_manager/run.ts";
 import { runKubeScheduler } from "../../kube_scheduler/run.ts";
 import { provideLocalPath } from "../../controller_manager/storage/local_path_class.ts";
 import type { ProfileConfig, Scheduler } from "../../../scheduler/mod.ts";
-import { NO_KUBELETS, openApi } from "./api_in_memory.ts";
+import { openApi } from "./api_in_memory.ts";
+import { NO_KUBELETS } from "./no_kubelets.ts";
 import { BY_NODE, SimulatedNodes } from "./simulated_nodes.ts";
 import { Warnings } from "./warnings.ts";
 

@@ -19,7 +19,8 @@ import {
 import { formatResourceMetrics } from "../../kubelet/usage/resource_metrics.ts";
 import type { NodeRow } from "../../../scheduler/mod.ts";
 import { LEASE_NAMESPACE } from "../../kubelet/hollow/plan_hollow.ts";
-import { leaseObject, nodeObject } from "./node_objects.ts";
+import { leaseObject } from "./node_lease.ts";
+import { nodeObject } from "./node_objects.ts";
 
 export interface SimulatedNodesOptions {
   readonly client: Client;

@@ -2,15 +2,10 @@
 import { ApiError } from "../../api/status.ts";
 import { parseMillis } from "../../api/time.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { describeFork } from "./describe_fork.ts";
 import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
 import { forkNames, forksDirectory, keysPath, kubeconfigPath } from "./fork_files.ts";
-import {
-  counted,
-  formatColumns,
-  formatOmissions,
-  formatResult,
-  type ReportFormat,
-} from "./format_report.ts";
+import { formatColumns, formatResult, type ReportFormat } from "./format_report.ts";
 import { chooseFork, openFork, type RemoteFork } from "./remote.ts";
 import type { ForkDiff, ForkInfo } from "./reports.ts";
 
@@ -19,21 +14,6 @@ const LIST_MILLIS = 10_000;
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const REPEAT_MILLIS = 200;
-
-/** Instructions for using a new fork; a shell can evaluate `command`. */
-export function describeFork(info: ForkInfo, link: string): { text: string; command: string } {
-  const { name, parent, source, time, nodes, pods, omissions } = info;
-  const path = kubeconfigPath(forksDirectory(), name);
-  const word = /^[\w/.-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
-  const text = [
-    `${name}: fork of ${parent ?? source} at ${time}, with ${counted(nodes, "node")} and ` +
-    counted(pods, "pod"),
-    `\n${formatOmissions(omissions)}\n`,
-    `  browser  ${link}`,
-    `  next     kubectl --context ${name} …; balsa fork advance 2h; balsa fork diff; balsa fork discard`,
-  ].join("\n");
-  return { text, command: `export KUBECONFIG=${word}` };
-}
 
 export async function forkOfFork(parent: RemoteFork, name: string | null) {
   const info = await parent.call<ForkInfo>("POST", "forks", { name });

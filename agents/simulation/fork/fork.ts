@@ -6,7 +6,6 @@
 import { Buffer } from "node:buffer";
 import { createCipheriv, createHash } from "node:crypto";
 import type { UserInfo } from "../../api/meta.ts";
-import type { Resource } from "../../api/resource.ts";
 import { events } from "../../api/resources.ts";
 import { forbidden, internalError, serviceUnavailable } from "../../api/status.ts";
 import {
@@ -20,7 +19,7 @@ import { encodeKey, storagePrefix } from "../../apiserver/registry.ts";
 import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.ts";
 import { messageOf } from "../../machine/log.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
-import { NO_KUBELETS } from "../controllers/api_in_memory.ts";
+import { NO_KUBELETS } from "../controllers/no_kubelets.ts";
 import { withoutTimeSlices } from "../controllers/time_slices.ts";
 import type { Components } from "./components.ts";
 import { ForkStore, type StoredChange } from "./fork_store.ts";
@@ -60,8 +59,8 @@ const REVIEWS = /^\/apis\/auth(orization|entication)\.k8s\.io\//;
 
 /** The part of an origin that is read after its fork has opened. */
 export interface Rest {
-  /** Those with missing objects. */
-  readonly resources: readonly Resource[];
+  /** Of the resources with missing objects. */
+  readonly plurals: readonly string[];
   /** @returns the complete origin */
   read(signal: AbortSignal): Promise<Origin>;
 }
@@ -130,7 +129,7 @@ export class Fork {
    * all other requests wait, and fail if the rest can't be read.
    */
   complete(rest: Rest): void {
-    this.#incomplete = rest.resources.map(({ plural }) => plural);
+    this.#incomplete = rest.plurals;
     this.#completion = this.#addRest(rest).catch((error) => {
       throw internalError(
         `the fork is incomplete, because reading ${this.#origin.source} failed ` +

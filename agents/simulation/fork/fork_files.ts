@@ -3,7 +3,7 @@
  * a token, and nothing of the cluster.
  */
 import { createHash } from "node:crypto";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { StartupError } from "../../machine/startup_error.ts";
 
 /** The path below which a fork serves its own routes. */
@@ -23,6 +23,12 @@ export function forksDirectory(): string {
 
 export function kubeconfigPath(directory: string, name: string): string {
   return join(directory, name + SUFFIX);
+}
+
+/** @returns the name of the fork whose kubeconfig has this path; null if it is another path */
+export function forkOfKubeconfig(path: string): string | null {
+  const name = basename(path, SUFFIX);
+  return path === kubeconfigPath(forksDirectory(), name) ? name : null;
 }
 
 /** The directory with the keys of the process whose forks have a token. */

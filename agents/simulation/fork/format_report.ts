@@ -1,5 +1,5 @@
 /** PURE. Reports as text, YAML, JSON or a page that needs nothing else. */
-import { formatYaml } from "../../api/text/yaml.ts";
+import defer * as yaml from "../../api/text/yaml.ts";
 import { escapeControls } from "../escape_controls.ts";
 import { escapeXml } from "../report/line_chart.ts";
 import type { Omission, Report, Section } from "./reports.ts";
@@ -45,7 +45,7 @@ export function formatResult(result: { readonly report: Report }, format: Report
     case "json":
       return JSON.stringify({ summary, ...data, omissions }, null, 2);
     case "yaml":
-      return formatYaml({ summary, ...data, omissions }).trimEnd();
+      return yaml.formatYaml({ summary, ...data, omissions }).trimEnd();
   }
 }
 

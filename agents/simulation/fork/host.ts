@@ -8,11 +8,8 @@ import { ANONYMOUS } from "../../apiserver/auth/authorize.ts";
 import { SignIn } from "../../apiserver/auth/sign_in.ts";
 import { webSocketAuthorization } from "../../apiserver/auth/web_socket_token.ts";
 import { answerPage, isPage } from "../../apiserver/http/pages.ts";
-import {
-  issueCertificate,
-  makeAuthority,
-  type PemPair,
-} from "../../apiserver/auth/certificates.ts";
+import { openPki } from "../../apiserver/auth/ca.ts";
+import type { PemPair } from "../../apiserver/auth/certificates.ts";
 import type { Pipeline } from "../../apiserver/pipeline/pipeline.ts";
 import { type ApiResponse, errorResponse } from "../../apiserver/requests/message.ts";
 import { listen, type Listener } from "../../apiserver/serving/listen.ts";
@@ -34,12 +31,11 @@ interface Hosted {
 }
 
 const ADDRESS = "127.0.0.1";
-const LIFETIME_MILLIS = 365 * 86_400_000;
 const FORKS = { group: "", resource: "forks" };
 const MOST_FORKS = 200;
 
 export class ForkHost implements Forks {
-  /** For the API servers of the forks; deleted with the host. */
+  /** Keys of the listeners and of the API servers; deleted with the host. */
   readonly pkiDirectory: string;
   /** Called when the last fork was discarded. */
   onEmpty: () => void = () => {};
@@ -48,26 +44,24 @@ export class ForkHost implements Forks {
   readonly #hosted = new Map<string, Hosted>();
   readonly #closing = new Set<Promise<unknown>>();
   readonly #signIn = new SignIn(() => Date.now());
-  readonly #token = files.TOKEN_PREFIX + crypto.getRandomValues(new Uint8Array(32)).toHex();
+  readonly #token: string;
 
   /** @param directory of the kubeconfigs */
   static async open(directory: string): Promise<ForkHost> {
-    const validity = { nowMillis: Date.now(), lifetimeMillis: LIFETIME_MILLIS };
-    const authority = await makeAuthority({ commonName: "balsa fork", ...validity });
-    const server = await issueCertificate(authority, {
-      subject: { commonName: "balsa fork" },
-      usage: "server",
-      names: [ADDRESS, "localhost"],
-      ...validity,
+    const token = files.TOKEN_PREFIX + crypto.getRandomValues(new Uint8Array(32)).toHex();
+    // With the address of the service `kubernetes`, the API server uses the certificate as it is.
+    const options = { serverNames: ["10.96.0.1"], nowMillis: Date.now() };
+    const { ca, server } = await openPki({
+      directory: files.keysPath(directory, token),
+      ...options,
     });
-    const host = new ForkHost(directory, { ca: authority.certificate, server });
-    await Deno.mkdir(host.pkiDirectory, { recursive: true, mode: 0o700 });
-    return host;
+    return new ForkHost(directory, token, { ca: ca.certificate, server });
   }
 
-  private constructor(directory: string, tls: { ca: string; server: PemPair }) {
+  private constructor(directory: string, token: string, tls: { ca: string; server: PemPair }) {
     this.#directory = directory;
-    this.pkiDirectory = files.keysPath(directory, this.#token);
+    this.#token = token;
+    this.pkiDirectory = files.keysPath(directory, token);
     this.#tls = tls;
   }
 

@@ -43,9 +43,11 @@ function withOpened(run: (opened: Opened) => Promise<void>): Promise<void> {
     const fork = keep(new Fork(origin, origin.image, directory));
     try {
       await fork.open();
-      const resources = [...first.unfinished.keys()];
-      assert.deepEqual(resources, [pods]);
-      fork.complete({ resources, read: async () => toOrigin(await readRest(client, first)) });
+      assert.deepEqual([...first.unfinished.keys()], [pods]);
+      fork.complete({
+        plurals: ["pods"],
+        read: async () => toOrigin(await readRest(client, first)),
+      });
       await run({ fork, pages });
     } finally {
       pages.resolve();

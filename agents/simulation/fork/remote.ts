@@ -7,22 +7,14 @@ import { StartupError } from "../../machine/startup_error.ts";
 import {
   FORK_NAME,
   forkNames,
+  forkOfKubeconfig,
   forksDirectory,
   kubeconfigPath,
   ROUTES,
   TOKEN_PREFIX,
 } from "./fork_files.ts";
 import type { ForkInfo } from "./reports.ts";
-import type { Source } from "./sources.ts";
-
-/** The flags that name a cluster; at most one is set. */
-export interface SourceFlags {
-  readonly kubeconfig: string | null;
-  readonly snapshot: string | null;
-  readonly recording: string | null;
-  readonly manifests: readonly string[];
-  readonly from: string | null;
-}
+import { fileSourceOf, type Source, type SourceFlags } from "./sources.ts";
 
 /** A month of a large cluster takes long; the limit of timers. */
 const TIMEOUT_MILLIS = 2 ** 31 - 1;
@@ -83,8 +75,8 @@ export async function chooseFork(name: string | null): Promise<string> {
   if (name !== null) return name;
   const directory = forksDirectory();
   const [used = ""] = (Deno.env.get("KUBECONFIG") ?? "").split(":");
-  const [, usedName] = /([^/]+)\.kubeconfig$/.exec(used) ?? [];
-  if (usedName !== undefined && used === kubeconfigPath(directory, usedName)) return usedName;
+  const usedName = forkOfKubeconfig(used);
+  if (usedName !== null) return usedName;
   const names = await forkNames(directory);
   if (names.length === 1) return names[0];
   if (names.length === 0) throw new StartupError("there is no fork", "balsa fork creates one");
@@ -97,13 +89,13 @@ export async function chooseFork(name: string | null): Promise<string> {
  * Errors: rejects with StartupError.
  */
 export async function findSource(
-  { kubeconfig, snapshot, recording, manifests, from }: SourceFlags,
+  flags: SourceFlags,
 ): Promise<{ readonly source: Source | RemoteFork; readonly namespace: string }> {
+  const { kubeconfig, from } = flags;
   const saved = (source: Source | RemoteFork) => ({ source, namespace: "default" });
   if (from !== null) return saved(await openFork(from));
-  if (snapshot !== null) return saved({ kind: "snapshot", file: snapshot });
-  if (recording !== null) return saved({ kind: "recording", file: recording });
-  if (manifests.length > 0) return saved({ kind: "manifests", files: manifests });
+  const file = fileSourceOf(flags);
+  if (file !== null) return saved(file);
   // As `findCluster`, whose file would load the scheduler into every command.
   const files = Deno.env.get("KUBECONFIG") ? undefined : [".balsa/kubeconfig", ...usualFiles()];
   const connection = await loadKubeconfig(kubeconfig === null ? { files } : { path: kubeconfig });

@@ -1,7 +1,14 @@
 /** The process of a fork and its descendants. */
-import { describeFork } from "./commands.ts";
+import { describeFork } from "./describe_fork.ts";
 import { forksDirectory } from "./fork_files.ts";
-import { firstFork, readBeginning, type Source } from "./sources.ts";
+import { readInThread } from "./live_thread.ts";
+import {
+  type Beginning,
+  fileSourceOf,
+  firstFork,
+  readOrigin,
+  type SourceFlags,
+} from "./sources.ts";
 
 type HostModule = typeof import("./host.ts");
 
@@ -11,19 +18,29 @@ export interface ServedForks extends ReturnType<typeof describeFork> {
   close(): Promise<void>;
 }
 
-/** Errors: rejects with StartupError, TextFileError, ApiError. */
-export async function serveFork(source: Source, name: string | null): Promise<ServedForks> {
+/**
+ * @returns null if the kubeconfig is that of a fork
+ * Errors: rejects with StartupError, TextFileError, ApiError.
+ */
+export async function serveFork(
+  flags: SourceFlags,
+  name: string | null,
+): Promise<ServedForks | null> {
+  const files = fileSourceOf(flags);
+  const reading: Promise<Beginning | null> = files === null
+    ? readInThread(flags)
+    : readOrigin(files).then((origin) => ({ origin }));
   const [read, opened] = await Promise.allSettled([
-    readBeginning(source),
-    // The API server is loaded while the original responds.
+    reading,
     import("./host.ts" as string).then((it: HostModule) => it.ForkHost.open(forksDirectory())),
   ]);
   if (opened.status === "rejected") throw opened.reason;
   const host = opened.value;
   try {
     if (read.status === "rejected") throw read.reason;
+    if (read.value === null) return await host.close().then(() => null);
     const { origin, rest } = read.value;
-    const fork = await firstFork(source, origin, host.pkiDirectory);
+    const fork = await firstFork(files ?? { kind: "cluster" }, origin, host.pkiDirectory);
     if (rest === undefined) await fork.open();
     else fork.complete(rest);
     const info = await host.add(fork, name, null);

@@ -18,7 +18,7 @@ import {
 import { checkAs, strictMessage } from "../../../api/schema/strict.ts";
 import { fillZeroValues } from "../../../api/schema/zero_values.ts";
 import { fieldErrorBody } from "../../../api/status.ts";
-import { parseConfigText } from "../../../api/text/config_text.ts";
+import defer * as configText from "../../../api/text/config_text.ts";
 import { expressionErrors } from "../policies/check_expressions.ts";
 import type { ManifestPlugin } from "../settings.ts";
 
@@ -79,7 +79,7 @@ function objectsOf(text: string): KubeObject[] {
   let linesBefore = "";
   return text.split(/^---(?=\s|$)/m).flatMap((document) => {
     // Errors count lines from the beginning of the file.
-    const value = parseConfigText(linesBefore + document, { isOptional: true });
+    const value = configText.parseConfigText(linesBefore + document, { isOptional: true });
     linesBefore += document.replace(/[^\n]/g, "");
     return value === null ? [] : itemsOf(value as KubeObject);
   });

@@ -3,10 +3,11 @@
  * annotations that are meant for it. Off by default.
  * Source: plugin/pkg/admission/imagepolicy (v1.36).
  */
-import { z } from "zod";
+import type { z } from "zod";
 import type { KubeObject } from "../../../api/meta.ts";
 import { pods } from "../../../api/resources.ts";
 import { forbidden } from "../../../api/status.ts";
+import defer * as responses from "../../outgoing/review_responses.ts";
 import { ExpiringCache } from "../../outgoing/expiring_cache.ts";
 import { RemoteWebhook } from "../../outgoing/remote_webhook.ts";
 import type { Dependencies } from "../../dependencies.ts";
@@ -22,15 +23,7 @@ const ATTEMPTS = 5;
 const FACTOR = 1.5;
 const MAX_KEPT = 1024;
 
-const REVIEW = z.object({
-  status: z.object({
-    allowed: z.boolean().default(false),
-    reason: z.string().default(""),
-    auditAnnotations: z.record(z.string(), z.string()).default({}),
-  }),
-});
-
-type Verdict = z.output<typeof REVIEW>["status"];
+type Verdict = z.output<typeof responses.IMAGE_REVIEW>["status"];
 
 /** @param config null = it lets everything pass, and can't be enabled */
 export function imagePolicyWebhook(config: ImagePolicyConfig | null): AdmissionPlugin {
@@ -108,7 +101,7 @@ class ImagePolicy {
     const retries = { attempts: ATTEMPTS, firstDelayMillis, factor: FACTOR };
     const answer = await this.#webhook.ask(body, TIMEOUT_MILLIS, retries);
     if (answer.kind === "failed") throw new Error(answer.message);
-    const review = REVIEW.safeParse(answer.value);
+    const review = responses.IMAGE_REVIEW.safeParse(answer.value);
     if (!review.success) throw new Error("the response is not an ImageReview");
     return review.data.status;
   }

@@ -3,7 +3,6 @@
  * requests that its match conditions exclude; no response never means allowed.
  * Source: apiserver's plugin/pkg/authorizer/webhook, authorization/cel (v1.36).
  */
-import { z } from "zod";
 import { BOOL, environment, listOf, mapOf, objectOf, STRING } from "../../../cel/mod.ts";
 import { meetsAll } from "../../expressions/conditions.ts";
 import {
@@ -11,6 +10,7 @@ import {
   compileProblem,
   type NamedExpression,
 } from "../../expressions/expression.ts";
+import defer * as responses from "../../outgoing/review_responses.ts";
 import { ExpiringCache } from "../../outgoing/expiring_cache.ts";
 import {
   QUICK_RETRIES,
@@ -36,15 +36,6 @@ export interface AccessWebhookConfig {
 }
 
 const NO_OPINION: Decision = { allowed: false };
-
-const REVIEW = z.object({
-  status: z.object({
-    allowed: z.boolean().optional(),
-    denied: z.boolean().optional(),
-    reason: z.string().optional(),
-    evaluationError: z.string().optional(),
-  }),
-});
 
 const REQUIREMENT = objectOf("kubernetes.SelectorRequirement", {
   key: STRING,
@@ -146,7 +137,7 @@ export class AccessWebhook {
     });
     const answer = await this.#webhook.ask(body, timeoutMillis, QUICK_RETRIES);
     if (answer.kind === "failed") return this.#failed(answer.message);
-    const review = REVIEW.safeParse(answer.value);
+    const review = responses.ACCESS_REVIEW.safeParse(answer.value);
     if (!review.success) return this.#failed("the response is not a SubjectAccessReview");
     const { allowed = false, denied = false, reason } = review.data.status;
     if (allowed && denied) {

@@ -4,8 +4,9 @@
  * Source: apiserver's plugin/pkg/authenticator/token/webhook, token/cache (v1.36).
  */
 import { createHash, createHmac, randomBytes } from "node:crypto";
-import { z } from "zod";
+import type { z } from "zod";
 import type { UserInfo } from "../../../api/meta.ts";
+import defer * as responses from "../../outgoing/review_responses.ts";
 import { ExpiringCache } from "../../outgoing/expiring_cache.ts";
 import {
   QUICK_RETRIES,
@@ -27,20 +28,6 @@ export interface TokenWebhookConfig {
 /** An unknown token is cached for a shorter time. */
 const UNKNOWN_TTL_MILLIS = 10_000;
 const TIMEOUT_MILLIS = 30_000;
-
-const REVIEW = z.object({
-  status: z.object({
-    authenticated: z.boolean().optional(),
-    audiences: z.array(z.string()).nullish(),
-    error: z.string().optional(),
-    user: z.object({
-      username: z.string().optional(),
-      uid: z.string().optional(),
-      groups: z.array(z.string()).nullish(),
-      extra: z.record(z.string(), z.array(z.string())).nullish(),
-    }).optional(),
-  }),
-});
 
 type Known = TokenVerdict | "unknown";
 
@@ -98,7 +85,7 @@ export class WebhookTokenSource implements TokenSource {
     });
     const answer = await this.#webhook.ask(body, TIMEOUT_MILLIS, QUICK_RETRIES);
     if (answer.kind === "failed") throw new Error(answer.message);
-    const review = REVIEW.safeParse(answer.value);
+    const review = responses.TOKEN_REVIEW.safeParse(answer.value);
     if (!review.success) throw new Error("the response is not a TokenReview");
     const { authenticated, audiences: named, user = {} } = review.data.status;
     if (authenticated !== true) return "unknown";
@@ -112,7 +99,7 @@ export class WebhookTokenSource implements TokenSource {
   }
 }
 
-type Named = NonNullable<z.output<typeof REVIEW>["status"]["user"]>;
+type Named = NonNullable<z.output<typeof responses.TOKEN_REVIEW>["status"]["user"]>;
 
 function userOf({ username = "", uid, groups, extra }: Named): UserInfo {
   return {

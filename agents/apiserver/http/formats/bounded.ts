@@ -5,7 +5,7 @@
  */
 import { findDuplicates } from "../../../api/schema/duplicates.ts";
 import { requestEntityTooLarge } from "../../../api/status.ts";
-import { type ParsedYaml, parseYaml } from "../../../api/text/yaml.ts";
+import defer * as yaml from "../../../api/text/yaml.ts";
 
 /** Maximum nesting of arrays and objects, as in upstream's JSON parser. */
 const MAX_DEPTH = 10_000;
@@ -22,11 +22,11 @@ export function parseJson(text: string): unknown {
 }
 
 /** Errors: throws SyntaxError, or ApiError 413. */
-export function parseYamlBody(text: string): ParsedYaml {
+export function parseYamlBody(text: string): yaml.ParsedYaml {
   const json = readAsJson(text);
   if (json !== undefined) return { value: json, duplicates: [] };
   if (text.length > YAML_LIMIT_BYTES) throw requestEntityTooLarge(YAML_LIMIT_BYTES);
-  return parseYaml(text);
+  return yaml.parseYaml(text);
 }
 
 /**

@@ -6,7 +6,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { badRequest, notAcceptable } from "../../../api/status.ts";
 import { encodeUtf8 } from "../../../api/text/utf8.ts";
-import { formatYaml } from "../../../api/text/yaml.ts";
+import defer * as yaml from "../../../api/text/yaml.ts";
 import type { StoredObject } from "../../cache/stored_object.ts";
 import { serve, type VerbAnswer } from "../../storage/answers.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
@@ -119,7 +119,7 @@ export function encodeValue(
     case "json":
       return jsonResponse(status, value, isPretty);
     case "yaml":
-      return textResponse(status, formatYaml(value), MEDIA_TYPES.yaml);
+      return textResponse(status, yaml.formatYaml(value), MEDIA_TYPES.yaml);
     case "cbor":
       return bytesResponse(status, encodeCbor(value), MEDIA_TYPES.cbor);
     case "protobuf":

@@ -4,7 +4,7 @@
  */
 import { encodeCborItem, encodeCborListHead } from "../../../api/schema/cbor.ts";
 import { encodeUtf8 } from "../../../api/text/utf8.ts";
-import { formatYaml } from "../../../api/text/yaml.ts";
+import defer * as yaml from "../../../api/text/yaml.ts";
 import type { Format } from "./negotiate.ts";
 
 /** The layout of a list whose last member contains the items. */
@@ -73,9 +73,9 @@ function frameOf({ format, isPretty, members, field }: ListLayout, length: numbe
       return isPretty ? prettyFrame(members, field, length) : jsonFrame(members, field);
     case "yaml":
       return {
-        head: encodeUtf8(`${formatYaml(members)}${field}:${length === 0 ? " []" : ""}\n`),
+        head: encodeUtf8(`${yaml.formatYaml(members)}${field}:${length === 0 ? " []" : ""}\n`),
         comma: NOTHING,
-        encode: (item) => encodeUtf8(`  ${indent(formatYaml([item]), "  ")}`),
+        encode: (item) => encodeUtf8(`  ${indent(yaml.formatYaml([item]), "  ")}`),
         tail: NOTHING,
       };
     case "cbor":

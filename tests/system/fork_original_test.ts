@@ -1,0 +1,65 @@
+/** Tests of `balsa fork` for an original that denies, fails or stalls its requests. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { formatForkKubeconfig } from "../../agents/simulation/fork/fork_files.ts";
+import { balsaBy, SOURCES } from "./cluster.ts";
+import { systemTest } from "./tools.ts";
+
+type Behaviour = "denies" | "fails" | "stalls" | "responds";
+
+/** An empty cluster that announces 5,000 more pods. */
+function respond(request: Request, behaviour: Behaviour): Response | Promise<Response> {
+  const { pathname, searchParams } = new URL(request.url);
+  const failure = (code: number, message: string) =>
+    Response.json({ kind: "Status", status: "Failure", code, message }, { status: code });
+  if (behaviour === "denies") return failure(403, "nodes is forbidden");
+  if (pathname.includes("/namespaces/")) return failure(404, "not found");
+  const isNextPage = searchParams.has("continue");
+  if (isNextPage && behaviour === "fails") return failure(410, "the revision is compacted");
+  if (isNextPage && behaviour === "stalls") return new Promise(() => {});
+  const more = pathname === "/api/v1/pods" && !isNextPage;
+  const metadata = more ? { continue: "next", remainingItemCount: 5_000 } : {};
+  return Response.json({ items: [], metadata });
+}
+
+systemTest("balsa fork reports the failures of the original", [], async ({ step }) => {
+  const directory = await Deno.makeTempDir();
+  const way = { ...SOURCES, env: { XDG_STATE_HOME: directory, NO_COLOR: "1" } };
+  const balsa = (words: string) => balsaBy(way, [], words.split(" "));
+  const stopping = new AbortController();
+  const fork = async (behaviour: Behaviour) => {
+    const options = { hostname: "127.0.0.1", port: 0, signal: stopping.signal, onListen() {} };
+    const { addr } = Deno.serve(options, (request) => respond(request, behaviour));
+    const [path, server] = [join(directory, behaviour), `http://127.0.0.1:${addr.port}`];
+    await Deno.writeTextFile(path, formatForkKubeconfig("a", { server, ca: "", token: "a" }));
+    return await balsa(`fork --kubeconfig ${path} --name ${behaviour}`);
+  };
+  try {
+    await step("a denial names the permissions", async () => {
+      const { code, stderr } = await fork("denies");
+      assert.equal(code, 1);
+      assert.match(stderr, /^balsa fork: nodes is forbidden; a fork needs permission .*\n$/);
+    });
+    await step("a fork is forked by its kubeconfig, and by a copy of it", async () => {
+      const own = (await fork("responds")).stdout.trim().split("=")[1];
+      const copy = join(directory, "copy");
+      await Deno.copyFile(own, copy);
+      for (const path of [own, copy]) {
+        assert.match((await balsa(`fork --kubeconfig ${path}`)).stderr, /: fork of responds /);
+      }
+    });
+    await step("fork list shows forks that wait for their pods, or did not get them", async () => {
+      for (const behaviour of ["fails", "stalls"] as const) {
+        assert.match((await fork(behaviour)).stderr, /0 nodes and 5,?000 pods/);
+      }
+      const { stdout, stderr } = await balsa("fork list");
+      assert.match(stdout, /^fails +\(failed\) +- [^]*^stalls +\(busy\) +- /m);
+      assert.match(stderr, /^fails: .*incomplete.*the revision is compacted/);
+    });
+  } finally {
+    const { stdout } = await balsa("fork discard --all");
+    stopping.abort();
+    await Deno.remove(directory, { recursive: true });
+    assert.match(stdout, /discarded stalls/);
+  }
+});
