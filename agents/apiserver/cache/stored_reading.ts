@@ -6,11 +6,12 @@
  */
 import type { KubeObject, ObjectMeta } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { inStoredVersion } from "../../api/resources.ts";
+import { inStoredVersion, pods } from "../../api/resources.ts";
 import { checkAs, checkDecoded } from "../../api/schema/strict.ts";
 import { fillZeroValues } from "../../api/schema/zero_values.ts";
 import { deepFreeze } from "../../api/json_values.ts";
 import { formatResourceVersion, freezeStored, prefixOfKey, rowOfPrefix } from "../registry.ts";
+import { SimilarReader } from "./similar_reading.ts";
 
 const OBJECT_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
 
@@ -24,12 +25,18 @@ export interface ReadObject {
   readonly isConverted: boolean;
 }
 
+/** Reads pods that resemble the last one: in key order, those of a workload are adjacent. */
+let similarPods: SimilarReader | null = null;
+
 /** @returns null for bytes that are not the JSON of an object of this kind */
 export function readStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
   try {
-    const parsed = JSON.parse(decoder.decode(value));
-    if (!hasMetadata(parsed)) return null;
+    const text = decoder.decode(value);
     const row = rowOfPrefix(prefixOfKey(key) ?? "");
+    const similar = row === pods ? readSimilarPod(text, value, revision) : null;
+    if (similar !== null) return { object: similar, isFilled: false, isConverted: false };
+    const parsed = JSON.parse(text);
+    if (!hasMetadata(parsed)) return null;
     const read = row === undefined ? parsed : converted(row, parsed);
     if (read === null) return null;
     // Custom objects are validated by schemas that are stored objects themselves, so only their
@@ -39,16 +46,28 @@ export function readStored(key: string, value: Uint8Array, revision: number): Re
       : checkAs(row, read);
     if (checked.kind === "error") return null;
     const isFilled = row !== undefined && (fillZeroValues(row.typeName, read) || read !== parsed);
+    const model = row === pods && !isFilled ? { ...read, metadata: { ...read.metadata } } : null;
     const isLean = read === parsed && read.metadata.managedFields !== undefined;
     if (isLean && !Object.hasOwn(read.metadata, "__proto__")) {
       read.metadata = leaveManagedFields(read.metadata, value, revision);
     }
-    return { object: freezeStored(read, revision), isFilled, isConverted: read !== parsed };
+    const object = freezeStored(read, revision);
+    if (model !== null) similarPods = new SimilarReader(pods.typeName, model, text.length);
+    return { object, isFilled, isConverted: read !== parsed };
   } catch (error) {
     // Nesting that is too deep for the stack causes a RangeError.
     if (error instanceof SyntaxError || error instanceof RangeError) return null;
     throw error;
   }
+}
+
+function readSimilarPod(text: string, value: Uint8Array, revision: number): KubeObject | null {
+  const reader = similarPods;
+  similarPods = null;
+  const pod: KubeObject | null = reader?.read(text) ?? null;
+  if (pod === null || inStoredVersion(pods, pod) !== pod) return null;
+  similarPods = reader;
+  return Object.freeze({ ...pod, metadata: leaveManagedFields(pod.metadata, value, revision) });
 }
 
 /** @returns null if the object has another version and does not have the types of that one */
@@ -99,7 +118,9 @@ function leaveManagedFields(
   }
   lean.resourceVersion = formatResourceVersion(revision);
   // Not enumerable: copies have the managed fields themselves.
-  Object.defineProperty(lean, STORED, { value: { value, managedFields: undefined } });
+  if (metadata.managedFields !== undefined) {
+    Object.defineProperty(lean, STORED, { value: { value, managedFields: undefined } });
+  }
   return Object.freeze(lean) as ObjectMeta;
 }
 
