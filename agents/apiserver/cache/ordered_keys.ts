@@ -13,7 +13,10 @@ export class OrderedKeys {
   readonly #removed = new Set<string>();
 
   add(key: string): void {
-    if (!this.#removed.delete(key)) this.#added.add(key);
+    if (this.#removed.delete(key)) return;
+    // At a start, the keys arrive in order.
+    if (key > (this.#sorted.at(-1) ?? "")) this.#sorted.push(key);
+    else this.#added.add(key);
     if (this.#added.size >= MOST_CHANGES) this.#settle();
   }
 
@@ -41,7 +44,7 @@ export class OrderedKeys {
     }
   }
 
-  /** All keys under `prefix`, as a part of an array that is not modified. */
+  /** All keys under `prefix`, as a part of an array; that part is not modified. */
   range(prefix: string): {
     readonly keys: readonly string[];
     readonly start: number;

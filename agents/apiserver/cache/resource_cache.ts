@@ -11,6 +11,7 @@ import { PackedBytes, type PackedValue } from "./packed_bytes.ts";
 import { type Change, ObjectEvent, StoredObject } from "./stored_object.ts";
 import { StateReader } from "./state_reader.ts";
 import { type Prepare, type Selection, Watcher, type WatcherOptions } from "./watcher.ts";
+import { WatcherSet } from "./watcher_set.ts";
 
 export interface ResourceCacheOptions {
   /** `/registry/pods/` */
@@ -53,10 +54,9 @@ export class ResourceCache {
   readonly #objects = new Map<string, StoredObject>();
   readonly #keys = new OrderedKeys();
   readonly #ring: ChangeRing;
-  readonly #watchers = new Set<Watcher>();
+  readonly #watchers: WatcherSet;
   /** Lists and watches that are still reading the state of a moment ago. */
   readonly #readers = new Set<StateReader>();
-  readonly #indexedWatchers = new Map<string, Set<Watcher>>();
   readonly #index = new Map<string, Set<string>>();
   readonly #options: ResourceCacheOptions;
   /** The stored bytes of Events; null for other resources. */
@@ -69,6 +69,7 @@ export class ResourceCache {
     this.prefix = options.prefix;
     this.#packed = options.prefix === EVENTS ? new PackedBytes() : null;
     this.#options = options;
+    this.#watchers = new WatcherSet(options.prefix, options.indexOf);
     this.#ring = new ChangeRing(options.ringCapacity, options.revision);
     this.#lastChange = options.revision;
   }
@@ -83,9 +84,7 @@ export class ResourceCache {
   }
 
   get watcherCount(): number {
-    let count = this.#watchers.size;
-    for (const watchers of this.#indexedWatchers.values()) count += watchers.size;
-    return count;
+    return this.#watchers.size;
   }
 
   get(key: string): StoredObject | undefined {
@@ -214,7 +213,7 @@ export class ResourceCache {
       capacity: this.#options.watcherCapacity,
       needsHistory,
       ...(options.prepare === undefined ? {} : { prepare: options.prepare }),
-      onClose: (closed) => this.#forget(closed),
+      onClose: (closed) => this.#watchers.delete(closed),
       onDelivered: this.#options.onDelivered,
     });
     if (start.kind === "state" && this.isLong(selection)) {
@@ -236,7 +235,7 @@ export class ResourceCache {
       if (!isWhole) return { kind: "tooOld", oldestRevision: this.#lastChange };
     }
     watcher.begin();
-    this.#remember(watcher);
+    this.#watchers.add(watcher);
     return { kind: "started", watcher };
   }
 
@@ -263,28 +262,16 @@ export class ResourceCache {
 
   /** Sends a bookmark to every watcher that requested bookmarks. */
   bookmark(event: WatchEvent): void {
-    for (const watcher of this.#watchers) {
-      if (watcher.wantsBookmarks) watcher.push(event);
-    }
-    for (const watchers of this.#indexedWatchers.values()) {
-      for (const watcher of watchers) if (watcher.wantsBookmarks) watcher.push(event);
-    }
+    for (const watcher of this.#watchers.all()) if (watcher.wantsBookmarks) watcher.push(event);
   }
 
   closeWatchers(): void {
-    for (const watcher of [...this.#watchers]) watcher.close();
-    for (const watchers of [...this.#indexedWatchers.values()]) {
-      for (const watcher of [...watchers]) watcher.close();
-    }
+    for (const watcher of this.#watchers.all()) watcher.close();
   }
 
   /** The store's history ended: so do the watches that follow it. */
   endHistory(): void {
-    const all = [
-      ...this.#watchers,
-      ...[...this.#indexedWatchers.values()].flatMap((one) => [...one]),
-    ];
-    for (const watcher of all) {
+    for (const watcher of this.#watchers.all()) {
       if (watcher.needsHistory) {
         watcher.fail(expired("the store was restored; list the objects again"));
       }
@@ -308,23 +295,10 @@ export class ResourceCache {
   #publish(change: Change): void {
     // Without watchers, changes by other servers are not decoded: otherwise a start would decode
     // all objects.
-    const isWatched = this.#watchers.size > 0 || this.#indexedWatchers.size > 0;
-    if (isWatched && isUntold(change)) return this.#breakOff(change.revision);
+    if (this.#watchers.size > 0 && isUntold(change)) return this.#breakOff(change.revision);
     this.#lastChange = change.revision;
     this.#ring.push(change);
-    for (const watcher of this.#watchers) watcher.offer(change);
-    const { indexOf } = this.#options;
-    if (indexOf === undefined || this.#indexedWatchers.size === 0) return;
-    const now = indexOf(change.event.object);
-    const before = change.previous === null ? now : indexOf(change.previous.object);
-    this.#offerIndexed(now, change);
-    if (before !== now) this.#offerIndexed(before, change);
-  }
-
-  #offerIndexed(value: string, change: Change): void {
-    const watchers = this.#indexedWatchers.get(value);
-    if (watchers === undefined) return;
-    for (const watcher of watchers) watcher.offer(change);
+    this.#watchers.offer(change);
   }
 
   /** Decodes the loaded objects and adds them to the index, if the resource has one. */
@@ -357,30 +331,6 @@ export class ResourceCache {
   #isSameSpec(before: StoredObject | null, now: StoredObject | null): boolean {
     return before !== null && now !== null && !before.isUnreadable && !now.isUnreadable &&
       before.object.spec !== undefined && before.object.spec === now.object.spec;
-  }
-
-  #remember(watcher: Watcher): void {
-    const value = this.#indexValueOf(watcher);
-    if (value === undefined) {
-      this.#watchers.add(watcher);
-      return;
-    }
-    const watchers = this.#indexedWatchers.get(value);
-    if (watchers === undefined) this.#indexedWatchers.set(value, new Set([watcher]));
-    else watchers.add(watcher);
-  }
-
-  #forget(watcher: Watcher): void {
-    this.#watchers.delete(watcher);
-    const value = this.#indexValueOf(watcher);
-    if (value === undefined) return;
-    const watchers = this.#indexedWatchers.get(value);
-    watchers?.delete(watcher);
-    if (watchers?.size === 0) this.#indexedWatchers.delete(value);
-  }
-
-  #indexValueOf(watcher: Watcher): string | undefined {
-    return this.#options.indexOf === undefined ? undefined : watcher.selection.indexValue;
   }
 }
 

@@ -33,3 +33,18 @@ Deno.test("the index is built when it is first read, with the changes since the 
   assert.deepEqual(namesOn("one"), ["d"]);
   assert.equal(calls, 0);
 });
+
+Deno.test("a change reaches only the watches of its resource, its namespace and its name", () => {
+  const prefix = "/registry/configmaps/";
+  const cache = new ResourceCache({ prefix, ringCapacity: 10, watcherCapacity: 10, revision: 1 });
+  const offered: string[] = [];
+  for (const place of ["", "a/", "b/", "a/one", "a/on", "a/two", "b/one"]) {
+    const selection = { keyPrefix: prefix + place, matches: () => offered.push(place) > 0 };
+    cache.watch({ kind: "state" }, { selection, wantsBookmarks: false });
+  }
+  cache.put(new StoredObject(`${prefix}a/one`, encodeUtf8('{"metadata":{"name":"one"}}'), 2));
+  assert.deepEqual(offered, ["", "a/", "a/one"]);
+  assert.equal(cache.watcherCount, 7);
+  cache.closeWatchers();
+  assert.equal(cache.watcherCount, 0);
+});

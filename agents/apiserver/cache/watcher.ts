@@ -12,7 +12,10 @@ import { type Change, ObjectEvent } from "./stored_object.ts";
 
 /** The selection of a list or watch. */
 export interface Selection {
-  /** Key prefix: the whole resource, or one of its namespaces. */
+  /**
+   * Key prefix of the whole resource or of one of its namespaces; or the key of one object, if
+   * `matches` requires its name.
+   */
   readonly keyPrefix: string;
   /** Absent = everything under the prefix. */
   readonly matches?: (object: KubeObject) => boolean;
