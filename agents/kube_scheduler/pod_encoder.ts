@@ -10,6 +10,7 @@ import { encodePod, encodeSpec } from "./encode.ts";
 import { requestSameGpus } from "./gpu_shares.ts";
 import { equalJson } from "../api/json_values.ts";
 import type { Pod, PodSpec } from "../api/types.ts";
+import { useTheSame } from "./requests.ts";
 import { defaultSelector, type Selectors } from "./spread_selector.ts";
 
 type Labels = Readonly<Record<string, string>>;
@@ -68,7 +69,6 @@ export class PodEncoder {
 
   /** @returns the template that follows from the pod's own fields. */
   #templateOf(pod: Pod): PodTemplate {
-    if (hasRun(pod)) return this.#templates.intern(encodeSpec(pod));
     const sharing = this.#encoded.get(pod.spec);
     if (sharing !== undefined && demandTheSame(sharing.pod, pod)) return sharing.template;
     if (this.#last !== undefined && demandTheSame(this.#last.pod, pod)) return this.#last.template;
@@ -78,19 +78,12 @@ export class PodEncoder {
   }
 }
 
-/** True if its containers can use other resources than they request. */
-function hasRun({ status }: Pod): boolean {
-  return status?.containerStatuses !== undefined ||
-    status?.initContainerStatuses !== undefined || status?.resources !== undefined;
-}
-
 /** True if two pods, or two versions of one, have the same scheduling requirements. */
 function demandTheSame(a: Pod, b: Pod): boolean {
   const { namespace = "", labels = NO_LABELS } = a.metadata;
   if (namespace !== (b.metadata.namespace ?? "")) return false;
   if (!equalJson(labels, b.metadata.labels ?? NO_LABELS)) return false;
-  if (a.status !== b.status && (hasRun(a) || hasRun(b))) return false;
-  if (!requestSameGpus(a, b)) return false;
+  if (!useTheSame(a, b) || !requestSameGpus(a, b)) return false;
   return a.spec === b.spec || sameDemands(a.spec, b.spec);
 }
 

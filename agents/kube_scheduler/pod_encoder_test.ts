@@ -88,6 +88,10 @@ Deno.test("a started pod is encoded with its status, before and after one that h
   const started: Pod = { ...fresh, status: { containerStatuses } };
   const cpuOf = (one: Pod) => encoder.waiting(one, NO_VOLUMES).template.spec.requests.cpuMilli;
   assert.deepEqual([fresh, started, fresh, started].map(cpuOf), [100, 300, 100, 300]);
+  const resized: Pod = { ...fresh, status: { containerStatuses: [running("500m")] } };
+  const allocated = { ...running("300m"), allocatedResources: { cpu: "400m" } };
+  const admitted: Pod = { ...fresh, status: { containerStatuses: [allocated] } };
+  assert.deepEqual([started, resized, started, admitted].map(cpuOf), [300, 500, 300, 400]);
 });
 
 Deno.test("a Service that selects a pod is found, regardless of earlier pods", () => {

@@ -5,6 +5,7 @@
  * Source: Kubernetes v1.36 component-helpers resource.PodRequests.
  */
 import { findCondition } from "../api/conditions.ts";
+import { equalJson } from "../api/json_values.ts";
 import { milliOf, unitsOf } from "../api/quantity.ts";
 import { DEFAULT_CPU_MILLI, DEFAULT_MEMORY_BYTES } from "../../scheduler/mod.ts";
 import type { Resources, ScalarAmount } from "../../scheduler/mod.ts";
@@ -71,6 +72,31 @@ function effective(
   raise(amounts, toAmounts(used));
   raise(amounts, toAmounts(allocated));
   return amounts;
+}
+
+/** True if the statuses of two pods have the same effect on their requests. */
+export function useTheSame(a: Pod, b: Pod): boolean {
+  if (a.status === b.status || !reportsUse(a) && !reportsUse(b)) return true;
+  return equalJson(useOf(a), useOf(b));
+}
+
+const hasResources = (status: { readonly resources?: unknown } | undefined) =>
+  status?.resources !== undefined;
+
+function reportsUse({ status }: Pod): boolean {
+  return hasResources(status) || status?.containerStatuses?.some(hasResources) === true ||
+    status?.initContainerStatuses?.some(hasResources) === true;
+}
+
+/** All parts of a status that the requests depend on. */
+function useOf(pod: Pod): unknown[] {
+  const { resources, allocatedResources, containerStatuses, initContainerStatuses } = pod.status ??
+    {};
+  const use: unknown[] = [isResizeInfeasible(pod), resources, allocatedResources];
+  for (const one of [...containerStatuses ?? [], ...initContainerStatuses ?? []]) {
+    use.push(one.name, one.resources, one.allocatedResources);
+  }
+  return use;
 }
 
 function isSidecar(container: Container): boolean {
