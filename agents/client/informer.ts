@@ -114,13 +114,15 @@ export class Informer<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Adds a handler; it receives the existing objects as adds.
+   * Adds a handler.
+   * @param existing whether it first receives the existing objects as adds
    * @returns a function that removes it.
    */
-  addHandler(handler: ChangeHandler<T>): () => void {
+  addHandler(handler: ChangeHandler<T>, existing: "add" | "skip" = "add"): () => void {
     this.#handlers.add(handler);
-    const known = this.#store.list().map((object): Change<T> => ({ type: "add", object }));
-    if (known.length > 0) handler(known);
+    if (existing === "add" && this.#store.size > 0) {
+      handler(this.#store.list().map((object): Change<T> => ({ type: "add", object })));
+    }
     return () => void this.#handlers.delete(handler);
   }
 
@@ -173,7 +175,7 @@ export class Informer<T extends KubeObject = KubeObject> {
 
   async #list(): Promise<void> {
     const { client, resource, pageSize = 0 } = this.#options;
-    const items: T[][] = [];
+    const items: T[] = [];
     let next = "";
     let resourceVersion = "";
     do {
@@ -182,11 +184,11 @@ export class Informer<T extends KubeObject = KubeObject> {
         ...(pageSize > 0 ? { limit: pageSize } : {}),
         ...(next === "" ? {} : { continue: next }),
       });
-      items.push(page.items as T[]);
+      for (const item of page.items) items.push(item);
       next = page.metadata.continue ?? "";
       resourceVersion = page.metadata.resourceVersion ?? resourceVersion;
     } while (next !== "" && !this.#stopped);
-    if (!this.#stopped) this.#replace(items.flat(), resourceVersion);
+    if (!this.#stopped) this.#replace(items, resourceVersion);
   }
 
   /**
@@ -275,7 +277,7 @@ export class Informer<T extends KubeObject = KubeObject> {
 
   #replace(items: readonly T[], resourceVersion: string): void {
     const changes: Change<T>[] = [];
-    const present = new Set(items.map(objectKey));
+    const present = new Set(this.#store.size === 0 ? [] : items.map(objectKey));
     for (const object of this.#store.list()) {
       if (present.has(objectKey(object))) continue;
       this.#store.drop(object);

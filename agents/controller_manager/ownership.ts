@@ -57,6 +57,7 @@ export function owns(
 ): Watch {
   return {
     resource,
+    keysIn: owner,
     keysOf: (object, view) => {
       const { namespace, labels, deletionTimestamp } = object.metadata;
       const controller = controllerOf(object);

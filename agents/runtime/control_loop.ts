@@ -104,7 +104,9 @@ export class ControlLoop {
     const { informers, controller } = this.#options;
     for (const watch of controller.watches) {
       const informer = informers.of(watch.resource);
-      this.#unwatch.push(informer.addHandler((changes) => this.#observe(watch, changes)));
+      const isNeeded = watch.keysOf !== undefined && watch.keysIn === undefined;
+      const observe = (changes: readonly Change[]) => this.#observe(watch, changes);
+      this.#unwatch.push(informer.addHandler(observe, isNeeded ? "add" : "skip"));
     }
     this.#stopWorkers = runWorkers({
       queue: this.#queue,
@@ -129,16 +131,22 @@ export class ControlLoop {
 
   #observe(watch: Watch, changes: readonly Change[]): void {
     this.#unpark();
-    const { keysOf, ignoresNew, ignoreUpdate, settleMillis = 0 } = watch;
+    const { keysOf, keysIn, ignoresNew, ignoreUpdate, settleMillis = 0 } = watch;
     if (keysOf === undefined) return;
+    if (keysIn !== undefined && this.#options.informers.find(keysIn)?.lister.size === 0) return;
+    // Consecutive objects usually have the same owner.
+    let last: string | undefined;
+    const queue = (object: KubeObject) => {
+      for (const key of keysOf(object, this.#view)) {
+        if (key !== last) this.#queue.addAfter(last = key, settleMillis);
+      }
+    };
     for (const change of changes) {
       if (change.type === "add" && ignoresNew) continue;
       try {
         if (change.type === "update" && ignoreUpdate?.(change.object, change.old)) continue;
-        const objects = change.old === undefined ? [change.object] : [change.object, change.old];
-        for (const object of objects) {
-          for (const key of keysOf(object, this.#view)) this.#queue.addAfter(key, settleMillis);
-        }
+        queue(change.object);
+        if (change.old !== undefined) queue(change.old);
       } catch (error) {
         this.#report(objectKey(change.object), error);
       }

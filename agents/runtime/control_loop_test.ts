@@ -1,6 +1,6 @@
 /** Tests of a control loop: errors of its controller, and the keys that changes queue. */
 import assert from "node:assert/strict";
-import { configMaps, events } from "../api/resources.ts";
+import { configMaps, events, secrets } from "../api/resources.ts";
 import { createInProcessClient } from "../client/in_process.ts";
 import { systemClock } from "../machine/clock.ts";
 import { InformerSet } from "../client/informer_set.ts";
@@ -113,6 +113,43 @@ Deno.test("a key is planned again only when the informers show what was written 
   api.releaseWatches();
   await clock.advance(5_000);
   assert.equal(plans, 2, "planned again once, not a second time after the check");
+  informers.stop();
+  await loop.stop();
+});
+
+Deno.test("keysIn: keysOf is called only for changes while an object of that resource exists", async () => {
+  const clock = new ManualClock();
+  const client = new MemoryApi(clock).client();
+  const create = async (resource: typeof secrets, name: string) => {
+    await client.create(resource, { metadata: { name, namespace: "n" } });
+    await clock.advance(0);
+  };
+  await create(secrets, "owner");
+  await create(configMaps, "before the start");
+  const informers = new InformerSet({ client, clock });
+  const seen: string[] = [];
+  const controller: Controller = {
+    name: "owners",
+    workers: 1,
+    watches: [
+      { resource: secrets, keysOf: () => ["owner"] },
+      {
+        resource: configMaps,
+        keysIn: secrets,
+        keysOf: ({ metadata }) => (seen.push(metadata.name!), []),
+      },
+    ],
+    plan: () => [],
+  };
+  const loop = new ControlLoop({ client, clock, informers, events, controller });
+  informers.start();
+  await clock.advance(0);
+  loop.start();
+  await create(configMaps, "with an owner");
+  await client.delete(secrets, { name: "owner", namespace: "n" });
+  await clock.advance(0);
+  await create(configMaps, "without an owner");
+  assert.deepEqual(seen, ["with an owner"]);
   informers.stop();
   await loop.stop();
 });

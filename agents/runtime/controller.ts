@@ -154,6 +154,11 @@ export interface Watch {
    * one. Absent: the resource is only read.
    */
   readonly keysOf?: (object: KubeObject, view: View) => readonly string[];
+  /**
+   * Set if all keys name objects of this resource, and another watch of the controller queues each
+   * of its objects. `keysOf` is then not called at the start, or while there is no such object.
+   */
+  readonly keysIn?: Resource;
   /** Delay in milliseconds that combines many changes into one plan. Default 0. */
   readonly settleMillis?: number;
   /** True if new objects queue no keys. Default: false. */

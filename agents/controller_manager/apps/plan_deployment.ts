@@ -53,6 +53,7 @@ export const deploymentController: Controller = {
     {
       resource: pods,
       keysOf: recreatesOfPod,
+      keysIn: deployments,
       settleMillis: 10,
       indexes: { [BY_CONTROLLER]: controllerIndex },
     },

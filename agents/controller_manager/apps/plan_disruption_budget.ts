@@ -41,7 +41,7 @@ export const disruptionController: Controller = {
   workers: 1,
   watches: [
     { resource: disruptionBudgets, keysOf: (budget) => [objectKey(budget)] },
-    { resource: pods, keysOf: budgetsOf, ignoreUpdate: isSameHealth },
+    { resource: pods, keysOf: budgetsOf, keysIn: disruptionBudgets, ignoreUpdate: isSameHealth },
     { resource: replicaSets, keysOf: budgetsOfNamespace, ignoreUpdate: isSameScale },
     { resource: statefulSets, keysOf: budgetsOfNamespace, ignoreUpdate: isSameScale },
     { resource: replicationControllers, keysOf: budgetsOfNamespace, ignoreUpdate: isSameScale },

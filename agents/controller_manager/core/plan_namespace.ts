@@ -35,6 +35,7 @@ export function namespaceController(all: readonly Resource[]): Controller {
       ...content.filter(isWatched).map((resource) => ({
         resource,
         settleMillis: 20,
+        keysIn: namespaces,
         keysOf: (object: KubeObject) =>
           object.metadata.deletionTimestamp === undefined ? [] : [object.metadata.namespace!],
       })),

@@ -61,6 +61,7 @@ function watchOf({ resource, measure }: Counted): Watch {
   return {
     resource,
     settleMillis: SETTLE_MILLIS,
+    keysIn: resourceQuotas,
     keysOf: (object, view) => concerned(object, view, measure),
     // Only what some kinds use can change with them.
     ...(measure.isInScope === undefined && resource.plural !== "services"

@@ -99,6 +99,7 @@ export const claimReleaseController: Controller = {
     { resource: resourceClaims, keysOf: keyOf },
     {
       resource: pods,
+      keysIn: resourceClaims,
       keysOf: (pod) => allClaimNames(pod as Pod).map((name) => `${pod.metadata.namespace}/${name}`),
     },
   ],

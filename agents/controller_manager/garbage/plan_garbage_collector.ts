@@ -6,6 +6,7 @@
  */
 import { resourceName } from "../../client/informer_set.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
+import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject, OwnerReference } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import type {
@@ -75,10 +76,13 @@ export class GarbageCollector {
     const { namespace, name = "", uid = "" } = object.metadata;
     const owners = object.metadata.ownerReferences ?? [];
     // An owner that waits for its dependents waits for this one, perhaps.
-    const waiting = owners.flatMap((owner) => {
+    const waiting: string[] = [];
+    let lacksOwner = false;
+    for (const owner of owners) {
       const found = this.#find(owner, object, view);
-      return found !== undefined && isDeletingDependents(found.object) ? [keyOf(found)] : [];
-    });
+      if (found === undefined) lacksOwner = true;
+      else if (isDeletingDependents(found.object)) waiting.push(keyOf(found));
+    }
     const stored = view.get(resource, { namespace, name });
     if (stored?.metadata.uid !== uid) {
       this.#remember(uid);
@@ -88,7 +92,8 @@ export class GarbageCollector {
       const dependents = this.#dependents(uid, view).map(keyOf);
       return [...waiting, keyOf({ resource, object }), ...dependents];
     }
-    const concerned = owners.length > 0 || isOrphaning(object);
+    // If all owners stay, there is nothing to do until one of them changes, which queues this one.
+    const concerned = lacksOwner || waiting.length > 0 || isOrphaning(object);
     return concerned ? [...waiting, keyOf({ resource, object })] : waiting;
   }
 
@@ -216,10 +221,10 @@ export class GarbageCollector {
 }
 
 /** Most updates are reports of status, which change nothing here. */
-function hasSameOwnership(object: KubeObject, old: KubeObject): boolean {
-  const fields = ({ metadata }: KubeObject) =>
-    JSON.stringify([metadata.ownerReferences, metadata.finalizers, metadata.deletionTimestamp]);
-  return fields(object) === fields(old);
+function hasSameOwnership({ metadata: now }: KubeObject, { metadata: old }: KubeObject): boolean {
+  return now.deletionTimestamp === old.deletionTimestamp &&
+    equalJson(now.ownerReferences, old.ownerReferences) &&
+    equalJson(now.finalizers, old.finalizers);
 }
 
 function keyOf(item: Item): string {

@@ -126,6 +126,7 @@ function isSameBackend(pod: KubeObject, old: KubeObject): boolean {
 export const BACKENDS: Watch = {
   resource: pods,
   keysOf: servicesOf,
+  keysIn: services,
   ignoreUpdate: isSameBackend,
   settleMillis: SETTLE_MILLIS,
 };

@@ -93,7 +93,12 @@ export const claimProtectionController: Controller = {
   workers: 2,
   watches: [
     { resource: persistentVolumeClaims, keysOf: keyOf },
-    { resource: pods, keysOf: claimKeysOf, indexes: { [BY_CLAIM]: claimKeysOf } },
+    {
+      resource: pods,
+      keysOf: claimKeysOf,
+      keysIn: persistentVolumeClaims,
+      indexes: { [BY_CLAIM]: claimKeysOf },
+    },
   ],
   plan: planClaimProtection,
   call: (namespace, client) => client.list(pods, { namespace: namespace as string }),

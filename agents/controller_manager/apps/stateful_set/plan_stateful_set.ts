@@ -43,6 +43,7 @@ export const statefulSetController: Controller = {
     {
       resource: pods,
       keysOf: setOfPod,
+      keysIn: statefulSets,
       settleMillis: SETTLE_MILLIS,
       indexes: { [BY_CONTROLLER]: controllerIndex },
     },

@@ -49,6 +49,7 @@ export const volumeBinder: Controller = {
     {
       resource: pods,
       keysOf: recycledVolumes,
+      keysIn: persistentVolumes,
       ignoreUpdate: (pod, old) => isShutDown(pod) === isShutDown(old),
       indexes: { [BY_CLAIM]: claimKeysOf },
     },
