@@ -63,15 +63,13 @@ export async function openWal(
   const zeros = readZerosNote(disk, directory);
   const closed: ClosedSegment[] = [];
   let last: { file: DiskFile; scan: SegmentScan } | null = null;
-  // Segments are large, and what is read of one is copied: all take turns in the same memory.
-  let room = new Uint8Array(0);
   for (let i = 0; i < names.length; i++) {
     const path = `${directory}/${names[i]}`;
     const isLast = i === names.length - 1;
     const file = disk.open(path, { create: false });
-    if (file.size() > room.length) room = new Uint8Array(file.size());
-    const bytes = room.subarray(0, file.size());
+    const bytes = new Uint8Array(file.size());
     readAll(file, bytes);
+    replay.startSegment(isLast);
     const scan = scanSegment(bytes, replay);
     const hasZeros = isLast && zeros?.areKept === true &&
       (scan.head?.segment ?? 0) >= zeros.segment;
@@ -151,7 +149,6 @@ function scanSegment(bytes: Uint8Array, replay: Replay): SegmentScan {
   let sequence = 0;
   let salt = 0;
   let lastFrameBytes = 0;
-  replay.startSegment();
   const scan = (damage: string | null, leftoverEnd = 0): SegmentScan => {
     const { segmentHead: head } = replay;
     return { head, position, sequence, lastFrameBytes, leftoverEnd, damage };
@@ -238,12 +235,18 @@ class Replay {
   #entries: Entry[] = [];
   #markers: SnapshotMarker[] = [];
   #floor = 0;
+  #isLast = false;
 
   get lastIndex(): number {
     return this.#entries.at(-1)?.index ?? this.#floor;
   }
 
-  startSegment(): void {
+  /**
+   * Entries of full segments are views: one large buffer is returned to the kernel when they are
+   * applied, many small ones are not. Those of the last one are copied, as most of it can be zeros.
+   */
+  startSegment(isLast: boolean): void {
+    this.#isLast = isLast;
     this.segmentHead = null;
   }
 
@@ -273,7 +276,7 @@ class Replay {
       }
       this.#entries.length = Math.min(this.#entries.length, entry.index - first);
     }
-    this.#entries.push(entry);
+    this.#entries.push(this.#isLast ? { ...entry, data: entry.data.slice() } : entry);
   }
 
   marker(marker: SnapshotMarker): void {

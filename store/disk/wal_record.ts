@@ -126,7 +126,7 @@ export class BatchBuffer {
  * Reads one payload record by record.
  * @param bytes the buffer that holds the payload
  * @param range of the payload in it, in bytes
- * @param visitor called with each record; entry data is copied
+ * @param visitor called with each record; entry data are views of `bytes`
  * @returns null, or why the payload can't be read
  */
 export function decodeBatch(
@@ -163,7 +163,7 @@ export function decodeBatch(
         term: readSafeInteger(view, at + 8),
         index: readSafeInteger(view, at + 16),
         kind: bytes[at + 1] === 1 ? "confChange" : "normal",
-        data: bytes.slice(at + ENTRY_BYTES, end),
+        data: bytes.subarray(at + ENTRY_BYTES, end),
       });
       at = end;
     } else if (type === RECORD_MARKER) {

@@ -49,7 +49,8 @@ export interface BootstrapParts {
 export interface Bootstrapped {
   readonly wal: Wal;
   readonly identity: WalIdentity;
-  readonly initial: RaftInitialState;
+  /** Its entries are dropped when the member has started. */
+  initial: RaftInitialState;
   readonly membership: Membership;
   readonly snapshotDirectory: string;
   readonly kept: readonly SnapshotMarker[];

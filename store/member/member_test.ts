@@ -1,5 +1,7 @@
 /** One member from its door: durable, restartable, honest about a failing or full disk. */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { FakeDisk } from "../../tests/fakes/disk.ts";
 import { FakeTimer, seededRandom, settle } from "../../tests/fakes/timer.ts";
 import { snapshotName, SnapshotWriter } from "../disk/snapshot_file.ts";
@@ -353,4 +355,29 @@ Deno.test("the quota raises NOSPACE; deletes still pass", async () => {
   await unlimited.timer.advance(200);
   deepEqual(unlimited.store.status().errors, []);
   await unlimited.store.close();
+});
+
+Deno.test("the entries that a start has replayed don't stay in memory", async () => {
+  const disk = new FakeDisk();
+  const { store } = await open(disk);
+  // Failed transactions fill the log, but not the store.
+  const large = { kind: "put", key: bytes("k"), value: new Uint8Array(1_000_000) } as const;
+  const compare = [{ key: bytes("k"), target: "version", result: "equal", value: 1 }] as const;
+  for (let i = 0; i < 20; i++) {
+    equal((await store.txn({ kind: "txn", compare, success: [large], failure: [] })).kind, "txn");
+  }
+  await store.close();
+  setFlagsFromString("--expose-gc");
+  const heldBytes = async () => {
+    for (let round = 0; round < 3; round++) {
+      await settle();
+      runInNewContext("gc")();
+    }
+    return Deno.memoryUsage().external;
+  };
+  const before = await heldBytes();
+  const { store: again } = await open(disk);
+  const grown = await heldBytes() - before;
+  ok(grown < 10_000_000, `${grown} bytes`);
+  await again.close();
 });

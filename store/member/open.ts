@@ -118,6 +118,8 @@ async function start(
     parts,
     async (request) => await leases.respond(request) ?? await cluster.respond(request),
   );
+  // They can be as large as the store, and Raft has its own list, which it trims.
+  outcome.parts.initial = { ...outcome.parts.initial, entries: [] };
   const first = startsEmpty(member)
     ? await firstStartOf({ config, deps, member, described })
     : null;
