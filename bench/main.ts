@@ -25,6 +25,11 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     name: "10,000 replicas, a Job of 10,000 pods, a namespace of 50,000 objects, and rest",
   },
   {
+    id: "scaling",
+    file: "scaling.ts",
+    name: "CPU time per request, pod and event with 1, 10 and 100 times the pods, nodes, watches",
+  },
+  {
     id: "store",
     file: "store.ts",
     name: "the store beside etcd: puts, reads, watches, leases, memory, start-up",

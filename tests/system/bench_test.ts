@@ -7,6 +7,7 @@ import { benchKubelet } from "../../bench/kubelet.ts";
 import { benchIngress } from "../../bench/ingress.ts";
 import { benchMicro } from "../../bench/micro.ts";
 import type { DataItem } from "../../bench/result.ts";
+import { benchScaling } from "../../bench/scaling.ts";
 import { benchServer } from "../../bench/server.ts";
 import { benchServices } from "../../bench/services.ts";
 import { benchSoak } from "../../bench/soak.ts";
@@ -65,6 +66,15 @@ systemTest("bench services", ["root", "ip", "nft", "conntrack"], async () => {
 systemTest("bench workloads", [], async () => {
   const sizes = { nodes: 5, replicas: 20, completions: 10, objects: 50 };
   check(await benchWorkloads({ only: [], idleSeconds: 1, ...sizes }), 4);
+});
+
+systemTest("bench scaling", [], async () => {
+  const items = await benchScaling({ only: [], pods: 1, nodes: 1, watches: 1, writes: 8 });
+  assert.equal(items.length, 11);
+  for (const { data, labels } of items) {
+    assert.deepEqual(Object.keys(data), ["Times1", "Times10", "Times100"]);
+    assert(Object.values(data).every((micros) => micros >= 0), labels.Name);
+  }
 });
 
 systemTest("bench soak", [], async () => {
