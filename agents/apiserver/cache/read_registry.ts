@@ -8,7 +8,11 @@ export interface RegistryState {
   readonly isStreamed: boolean;
 }
 
-const PAGE_SIZE = 1000;
+/**
+ * At an earlier revision the store counts all remaining keys for each page, so pages grow with the
+ * number of keys, up to the size of upstream's.
+ */
+const [MIN_PAGE, MAX_PAGE, PAGES] = [1000, 10_000, 16];
 
 /**
  * Starts again if the store is compacted past the revision: at the oldest one that is left, or at
@@ -24,13 +28,14 @@ export async function readRegistry(
   let kvs: KeyValue[] = [];
   let key = encodeKey(REGISTRY_ROOT);
   let revision = at;
+  let limit = MIN_PAGE;
   for (;;) {
     // If the stream fails, the first page shows why.
     if (kvs.length === 0) {
       const whole = await store.rangeStream?.({ kind: "range", key, rangeEnd, revision });
       if (whole) return { revision: revision || whole.revision, kvs: whole.kvs, isStreamed: true };
     }
-    const answer = await store.range({ kind: "range", key, rangeEnd, limit: PAGE_SIZE, revision });
+    const answer = await store.range({ kind: "range", key, rangeEnd, limit, revision });
     if (answer.kind === "compacted" && revision > 0) {
       const isLeft = kvs.length === 0 && answer.compactRevision > revision;
       revision = isLeft ? answer.compactRevision : 0;
@@ -42,6 +47,7 @@ export async function readRegistry(
     revision ||= answer.revision;
     for (const kv of answer.kvs) kvs.push(kv);
     if (!answer.more) return { revision, kvs, isStreamed: false };
+    limit = Math.min(MAX_PAGE, Math.max(limit, Math.ceil(answer.count / PAGES)));
     const last = answer.kvs[answer.kvs.length - 1].key;
     key = new Uint8Array(last.length + 1);
     key.set(last);

@@ -84,9 +84,13 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
 
   /** Translates a change into this watch's view: objects enter and leave its selection. */
   offer(change: Change): void {
+    if (change.event.stored.key.startsWith(this.selection.keyPrefix)) this.offerInPrefix(change);
+  }
+
+  /** As `offer`, for a key that is known to have the selected prefix. */
+  offerInPrefix(change: Change): void {
     const { event, previous } = change;
-    const { selection: { keyPrefix, matches }, prepare } = this.#options;
-    if (!event.stored.key.startsWith(keyPrefix)) return;
+    const { selection: { matches }, prepare } = this.#options;
     if (matches === undefined) this.push(event);
     else if (prepare === undefined) this.#translate(change, matches);
     else if (this.#turns > this.#options.capacity + this.#allowance) this.#fallBehind();

@@ -59,8 +59,9 @@ export class WatcherSet {
     if (this.#byIndex.size === 0) return;
     const now = this.#indexOf!(event.object);
     const before = previous === null ? now : this.#indexOf!(previous.object);
-    offerTo(this.#byIndex.get(now), change);
-    if (before !== now) offerTo(this.#byIndex.get(before), change);
+    for (const value of before === now ? [now] : [now, before]) {
+      for (const watcher of this.#byIndex.get(value) ?? []) watcher.offer(change);
+    }
   }
 
   #placeOf({ selection: { keyPrefix, indexValue } }: Watcher): [Groups, string] {
@@ -72,5 +73,5 @@ export class WatcherSet {
 
 function offerTo(group: ReadonlySet<Watcher> | undefined, change: Change): void {
   if (group === undefined) return;
-  for (const watcher of group) watcher.offer(change);
+  for (const watcher of group) watcher.offerInPrefix(change);
 }
