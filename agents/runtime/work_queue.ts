@@ -35,6 +35,8 @@ export class WorkQueue {
   readonly #observer: QueueObserver | undefined;
   /** A Set keeps the order of insertion, so it is a queue without duplicates. */
   readonly #waiting = new Set<string>();
+  /** At the oldest key; a new iterator would pass the places of all taken ones. */
+  readonly #oldest = this.#waiting.values();
   readonly #inWork = new Set<string>();
   /** Added while in progress: queued again when done. */
   readonly #again = new Set<string>();
@@ -142,13 +144,12 @@ export class WorkQueue {
    * @returns undefined if none is pending.
    */
   take(): string | undefined {
-    for (const key of this.#waiting) {
-      this.#waiting.delete(key);
-      this.#inWork.add(key);
-      this.#observer?.taken(key);
-      return key;
-    }
-    return undefined;
+    if (this.#waiting.size === 0) return undefined;
+    const key = this.#oldest.next().value!;
+    this.#waiting.delete(key);
+    this.#inWork.add(key);
+    this.#observer?.taken(key);
+    return key;
   }
 
   /** Ends the work on a taken key. */

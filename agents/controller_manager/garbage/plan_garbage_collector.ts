@@ -59,6 +59,8 @@ export class GarbageCollector {
   readonly #byName = new Map<string, Resource>();
   readonly #byKind = new Map<string, Resource>();
   readonly #gone = new Set<string>();
+  /** At the oldest one; a new iterator would pass the places of all deleted ones. */
+  readonly #oldestGone = this.#gone.values();
 
   constructor(all: readonly Resource[]) {
     this.resources = all.filter((resource) =>
@@ -212,11 +214,7 @@ export class GarbageCollector {
 
   #remember(uid: string): void {
     this.#gone.add(uid);
-    if (this.#gone.size <= GONE_LIMIT) return;
-    for (const oldest of this.#gone) {
-      this.#gone.delete(oldest);
-      return;
-    }
+    if (this.#gone.size > GONE_LIMIT) this.#gone.delete(this.#oldestGone.next().value!);
   }
 }
 

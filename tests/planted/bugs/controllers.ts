@@ -13,8 +13,8 @@ export const CONTROLLER_BUGS: readonly PlantedBug[] = [
   {
     effect: "A controller does not notice that a pod no longer has the labels it selects.",
     file: "agents/runtime/control_loop.ts",
-    old: "change.old === undefined ? [change.object] : [change.object, change.old]",
-    new: "[change.object]",
+    old: "if (change.old !== undefined) queue(change.old);",
+    new: "",
     testFile: "agents/runtime/control_loop_test.ts",
     test: "a changed object queues the keys of its old and its new state",
   },
