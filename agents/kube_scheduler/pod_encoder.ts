@@ -28,8 +28,8 @@ export class PodEncoder {
   readonly #claims: ClaimLookup;
   /** Keyed by spec, which equal pods can share. */
   readonly #encoded = new WeakMap<PodSpec, Encoded>();
-  /** The last encoded pod: consecutive pods are often equal. */
-  #last: Encoded | undefined;
+  /** The last encoded pods, newest first: pods of one workload arrive together, in any phase. */
+  #recent: readonly Encoded[] = [];
 
   /** @param look functions that find Services and device claims */
   constructor(
@@ -71,10 +71,11 @@ export class PodEncoder {
   #templateOf(pod: Pod): PodTemplate {
     const sharing = this.#encoded.get(pod.spec);
     if (sharing !== undefined && demandTheSame(sharing.pod, pod)) return sharing.template;
-    if (this.#last !== undefined && demandTheSame(this.#last.pod, pod)) return this.#last.template;
-    this.#last = { pod, template: this.#templates.intern(encodeSpec(pod)) };
-    this.#encoded.set(pod.spec, this.#last);
-    return this.#last.template;
+    for (const one of this.#recent) if (demandTheSame(one.pod, pod)) return one.template;
+    const encoded = { pod, template: this.#templates.intern(encodeSpec(pod)) };
+    this.#recent = [encoded, ...this.#recent.slice(0, 1)];
+    this.#encoded.set(pod.spec, encoded);
+    return encoded.template;
   }
 }
 
