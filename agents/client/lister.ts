@@ -140,5 +140,7 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
 }
 
 function objectsOf<T>(all: Iterable<Kept<T>> | undefined): readonly T[] {
-  return all === undefined ? [] : Array.from(all, ({ object }) => object);
+  const objects: T[] = [];
+  if (all !== undefined) { for (const { object } of all) objects.push(object); }
+  return objects;
 }

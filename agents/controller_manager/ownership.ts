@@ -14,7 +14,10 @@ export const BY_CONTROLLER = "controller";
 
 /** The one owner that manages an object. */
 export function controllerOf(object: KubeObject): OwnerReference | undefined {
-  return object.metadata.ownerReferences?.find((owner) => owner.controller === true);
+  const owners = object.metadata.ownerReferences ?? [];
+  // V8 does not inline `find` for frozen arrays.
+  for (let at = 0; at < owners.length; at++) if (owners[at].controller === true) return owners[at];
+  return undefined;
 }
 
 export function controllerIndex(object: KubeObject): readonly string[] {

@@ -492,3 +492,29 @@ Deno.test("replica set: a ready pod is available after minReadySeconds", () => {
   assert.equal(status.object.status.availableReplicas, 1);
   assert.deepEqual(actions.at(-1), { kind: "requeue", afterMillis: 20_000 });
 });
+
+Deno.test("a ReplicaSet is planned only for updates of pods that can change its counts", () => {
+  const { ignoreUpdate } = replicaSetController.watches.find(({ resource }) => resource === pods)!;
+  const ready = (status: string, seconds: number) => ({
+    conditions: [{ type: "Ready", status, lastTransitionTime: formatTime(START + seconds * 1000) }],
+  });
+  const old = { metadata: { labels: { app: "web" } }, spec: {}, status: ready("True", 0) };
+  const isIgnored = ({ metadata, spec, status }: Partial<KubeObject>) =>
+    ignoreUpdate!({
+      metadata: { ...old.metadata, ...metadata },
+      spec,
+      status: { ...old.status, ...status },
+    }, old);
+  assert(isIgnored({ spec: { nodeName: "n" }, status: { phase: "Running", podIP: "10.0.0.1" } }));
+  const owner = { apiVersion: "apps/v1", kind: "ReplicaSet", name: "web", uid: "u" };
+  for (
+    const change of [
+      { status: ready("False", 0) },
+      { status: ready("True", 1) },
+      { status: { phase: "Failed" } },
+      { metadata: { labels: { app: "db" } } },
+      { metadata: { deletionTimestamp: formatTime(START) } },
+      { metadata: { ownerReferences: [owner] } },
+    ]
+  ) assert(!isIgnored(change), JSON.stringify(change));
+});

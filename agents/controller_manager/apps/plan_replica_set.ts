@@ -4,6 +4,7 @@
  * see plan_replication_controller.ts.
  * Source: pkg/controller/replicaset (v1.36), wording of events and conditions included.
  */
+import { equalJson } from "../../api/json_values.ts";
 import { pods, replicaSets } from "../../api/resources.ts";
 import { fromLabelSelector, matchesLabels } from "../../api/selector.ts";
 import { formatTime } from "../../api/time.ts";
@@ -32,7 +33,9 @@ import {
 import {
   isActive,
   isReady,
+  isTerminal,
   isTerminating,
+  readySinceMillis,
   untilAvailableMillis,
   untilNextAvailable,
 } from "../pod_state.ts";
@@ -74,11 +77,22 @@ export function replicaController(kind: ReplicaKind): Controller {
       },
       {
         ...owns(kind.resource, pods, (object) => kind.asReplicaSet(object).spec.selector),
+        ignoreUpdate: (pod, old) => countsTheSame(pod as Pod, old as Pod),
         settleMillis: SETTLE_MILLIS,
       },
     ],
     plan: (key, input) => planReplicas(kind, key, input),
   };
+}
+
+/** True if an update of a pod changes no count; a plan takes time for each pod of the set. */
+function countsTheSame(pod: Pod, old: Pod): boolean {
+  const [now, before] = [pod.metadata, old.metadata];
+  return isReady(pod) === isReady(old) && isTerminal(pod) === isTerminal(old) &&
+    now.deletionTimestamp === before.deletionTimestamp &&
+    equalJson(now.labels, before.labels) &&
+    equalJson(now.ownerReferences, before.ownerReferences) &&
+    readySinceMillis(pod) === readySinceMillis(old);
 }
 
 /** The row of run.ts. */
