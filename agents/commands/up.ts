@@ -18,6 +18,8 @@ import { CLUSTER_FLAGS } from "../flags/up_flags.ts";
 import { warmRandom } from "../machine/warm_random.ts";
 import { keepRunning } from "./keep_running.ts";
 
+type ClusterModule = typeof import("../up/cluster.ts");
+
 export const command = defineCommand({
   description:
     "Starts a cluster on this machine and keeps it running until Ctrl-C. Its state is kept in\n" +
@@ -47,7 +49,7 @@ export const command = defineCommand({
   ],
   async run(flags) {
     warmRandom();
-    const { bringUp } = await import("../up/cluster.ts");
+    const { bringUp } = await import("../up/cluster.ts" as string) as ClusterModule;
     const { dataDir } = flags;
     const config = {
       ...flags,
