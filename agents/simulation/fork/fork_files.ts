@@ -2,7 +2,8 @@
  * The kubeconfigs of a user's forks: the only files that describe them. They contain an address and
  * a token, and nothing of the cluster.
  */
-import { createHash } from "node:crypto";
+// Deferred: `balsa fork` starts its second process and its reader 20 ms sooner.
+import defer * as hashes from "node:crypto";
 import { basename, join, resolve } from "node:path";
 import { StartupError } from "../../machine/startup_error.ts";
 
@@ -33,7 +34,10 @@ export function forkOfKubeconfig(path: string): string | null {
 
 /** The directory with the keys of the process whose forks have a token. */
 export function keysPath(directory: string, token: string): string {
-  return join(directory, `keys-${createHash("sha256").update(token).digest("hex").slice(0, 16)}`);
+  return join(
+    directory,
+    `keys-${hashes.createHash("sha256").update(token).digest("hex").slice(0, 16)}`,
+  );
 }
 
 /** The names of all forks, running or not. */

@@ -1,5 +1,4 @@
 /** The process of a fork and its descendants. */
-import { describeFork } from "./describe_fork.ts";
 import { forksDirectory } from "./fork_files.ts";
 import { readInThread } from "./live_thread.ts";
 import {
@@ -10,9 +9,10 @@ import {
   type SourceFlags,
 } from "./sources.ts";
 
+type DescribeModule = typeof import("./describe_fork.ts");
 type HostModule = typeof import("./host.ts");
 
-export interface ServedForks extends ReturnType<typeof describeFork> {
+export interface ServedForks extends ReturnType<DescribeModule["describeFork"]> {
   /** Resolves when the last fork was discarded. */
   readonly emptied: Promise<void>;
   close(): Promise<void>;
@@ -30,6 +30,7 @@ export async function serveFork(
   const reading: Promise<Beginning | null> = files === null
     ? readInThread(flags)
     : readOrigin(files).then((origin) => ({ origin }));
+  const { describeFork } = await import("./describe_fork.ts" as string) as DescribeModule;
   const [read, opened] = await Promise.allSettled([
     reading,
     import("./host.ts" as string).then((it: HostModule) => it.ForkHost.open(forksDirectory())),
