@@ -22,7 +22,7 @@ import {
 import { type Chunks, slabsOf } from "../requests/slabs.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { limitHttp1 } from "./overdue.ts";
-import { messagesOf, sendMessages } from "./web_socket.ts";
+import defer * as webSocket from "./web_socket.ts";
 
 /** A server without a port: connections are accepted elsewhere, and passed to it as events. */
 export function createHttp1(endpoint: Endpoint): Server {
@@ -103,8 +103,8 @@ async function serveUpgrade(endpoint: Endpoint, upgrade: Upgrade): Promise<void>
   const { message, socket } = upgrade;
   const answer = await answerUpgrade(endpoint, upgrade);
   if (answer.upgraded !== undefined) return;
-  const messages = messagesOf(upgrade, answer);
-  if (messages !== null) return await sendMessages(endpoint, upgrade, messages);
+  const messages = webSocket.messagesOf(upgrade, answer);
+  if (messages !== null) return await webSocket.sendMessages(endpoint, upgrade, messages);
   const response = new ServerResponse(message);
   response.shouldKeepAlive = false;
   response.assignSocket(socket as Socket);

@@ -21,11 +21,11 @@ import { proxyRequest } from "../proxy/proxy.ts";
 import { parseQuery } from "../../requests/query.ts";
 import type { ResourceRoute } from "../route.ts";
 import { checkLogOptions } from "./log_options.ts";
-import { createSessions } from "./sessions.ts";
+import defer * as sessions from "./sessions.ts";
 
 /** The answerer of authorized requests; it rejects with ApiError. */
 export function createConnect(deps: WriteDependencies, kubelets: KubeletPort) {
-  const openSession = createSessions(deps, kubelets);
+  let openSession: ReturnType<typeof sessions.createSessions> | undefined;
   return async (request: ApiRequest, route: ResourceRoute): Promise<ApiResponse> => {
     const { resource, subresource } = route;
     if (subresource === "log") return await followLog(deps, kubelets, request, route);
@@ -39,6 +39,7 @@ export function createConnect(deps: WriteDependencies, kubelets: KubeletPort) {
     await admit(deps, request, route);
     const kubelet = await kubeletRequest(deps, request, route);
     if (kubelet === null) throw badRequest(`pod ${route.name} does not have a host assigned`);
+    openSession ??= sessions.createSessions(deps, kubelets);
     return openSession(request.upgrade, kubelet, subresource);
   };
 }
