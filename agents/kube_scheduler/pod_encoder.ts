@@ -15,6 +15,8 @@ import { defaultSelector, type Selectors } from "./spread_selector.ts";
 
 type Labels = Readonly<Record<string, string>>;
 const NO_LABELS: Labels = {};
+/** The pods of one workload differ by the label of their zone, and by whether they run. */
+const RECENT = 8;
 
 /** A pod with the encoding of its own spec. */
 interface Encoded {
@@ -28,7 +30,7 @@ export class PodEncoder {
   readonly #claims: ClaimLookup;
   /** Keyed by spec, which equal pods can share. */
   readonly #encoded = new WeakMap<PodSpec, Encoded>();
-  /** The last encoded pods, newest first: pods of one workload arrive together, in any phase. */
+  /** The last encoded pods, newest first: pods of one workload arrive together. */
   #recent: readonly Encoded[] = [];
 
   /** @param look functions that find Services and device claims */
@@ -73,7 +75,7 @@ export class PodEncoder {
     if (sharing !== undefined && demandTheSame(sharing.pod, pod)) return sharing.template;
     for (const one of this.#recent) if (demandTheSame(one.pod, pod)) return one.template;
     const encoded = { pod, template: this.#templates.intern(encodeSpec(pod)) };
-    this.#recent = [encoded, ...this.#recent.slice(0, 1)];
+    this.#recent = [encoded, ...this.#recent.slice(0, RECENT - 1)];
     this.#encoded.set(pod.spec, encoded);
     return encoded.template;
   }
