@@ -50,7 +50,7 @@ if (import.meta.main) {
     "pods": [integer(1), "1000", "smallest number of pods"],
     "nodes": [integer(1), "50", "smallest number of nodes"],
     "watches": [integer(1), "100", "smallest number of watches"],
-    "writes": [integer(1), "3000", "writes per measurement"],
+    "writes": [integer(1), "2000", "writes per measurement"],
     "json": jsonFlag("scaling"),
   }, SERIES);
   const items = await benchScaling(options);
