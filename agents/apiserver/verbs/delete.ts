@@ -17,6 +17,7 @@ import {
   storedAnswer,
 } from "../storage/commit.ts";
 import { serve, type VerbAnswer } from "../storage/answers.ts";
+import { mayRetry } from "../storage/retry.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { readNow } from "./get.ts";
@@ -25,8 +26,6 @@ import { deleteUnreadable, isUnsafe } from "./unsafe_delete.ts";
 
 export const ORPHAN_FINALIZER = "orphan";
 export const FOREGROUND_FINALIZER = "foregroundDeletion";
-
-const MAX_ATTEMPTS = 6;
 
 export interface Deletion {
   /** The version that the caller has just written; default: the result of a read. */
@@ -48,6 +47,7 @@ export async function deleteObject(
   const isSilent = options.propagationPolicy === undefined &&
     options.orphanDependents === undefined;
   if (orphanWarning !== undefined && isSilent) target.warnings?.push(orphanWarning);
+  const startMillis = deps.clock.nowMillis();
   for (let attempt = 1;; attempt++) {
     const read = attempt === 1 && known !== undefined ? known : readNow(deps, target);
     const stored = read instanceof Promise ? await read : read;
@@ -65,7 +65,7 @@ export async function deleteObject(
     const deleted = deleteVersion(deps, target, { stored, old, options });
     const answer = deleted instanceof Promise ? await deleted : deleted;
     if (answer !== null) return answer;
-    if (attempt === MAX_ATTEMPTS || options.preconditions?.resourceVersion) {
+    if (!mayRetry(deps.clock, attempt, startMillis) || options.preconditions?.resourceVersion) {
       throw conflict(groupResourceOf(target.resource), target.name);
     }
   }

@@ -22,6 +22,7 @@ import {
   storedAnswer,
 } from "../storage/commit.ts";
 import { serve, type VerbAnswer } from "../storage/answers.ts";
+import { mayRetry } from "../storage/retry.ts";
 import { type Dependencies, ruleContextOf, type WriteDependencies } from "../dependencies.ts";
 import { apiVersionOf, groupResourceOf } from "../../api/resource_names.ts";
 import { adoptIdentity } from "./create.ts";
@@ -30,9 +31,6 @@ import { type ChangeOptions, trackDraft } from "./apply/managed.ts";
 import { malformedVersion } from "./malformed_version.ts";
 import { carryMeta, fillDraft, moveGeneration, validateMeta } from "./meta_rules.ts";
 import { subresourceRulesOf } from "./subresource_rules.ts";
-
-/** Attempts to apply a change without a resourceVersion to newer versions. */
-const MAX_ATTEMPTS = 6;
 
 /** PUT. @param draft owned by this call from here on. Errors: rejects with ApiError. */
 export function updateObject(
@@ -117,6 +115,7 @@ export async function changeObject(
   makeDraft: (current: KubeObject) => KubeObject | Promise<KubeObject>,
 ): Promise<VerbAnswer> {
   const { resource } = target;
+  const startMillis = deps.clock.nowMillis();
   for (let attempt = 1;; attempt++) {
     const read = readNow(deps, target);
     const stored = read instanceof Promise ? await read : read;
@@ -130,7 +129,7 @@ export async function changeObject(
     const written = writeUpdate(deps, { target, draft, old, stored });
     const answer = written instanceof Promise ? await written : written;
     if (answer !== null) return answer;
-    if (isPinned || attempt === MAX_ATTEMPTS) {
+    if (isPinned || !mayRetry(deps.clock, attempt, startMillis)) {
       throw conflict(groupResourceOf(resource), target.name);
     }
   }

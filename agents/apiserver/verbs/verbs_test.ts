@@ -1,5 +1,6 @@
 /** Tests of each verb with a memory store: the response and the stored object. */
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
 import { type Answer, apiTest, podNamed } from "../../../tests/fakes/api_server.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
@@ -204,6 +205,29 @@ apiTest("delete collection: deletes the selected objects", async (api) => {
   assert.deepEqual(left.json.items.map((item: Named) => item.metadata.name), ["c"]);
   const both = await Promise.all([1, 2].map(() => api.ask("DELETE", MAPS)));
   assert.deepEqual(both.map(({ status }) => status), [200, 200], "another client was faster");
+});
+
+apiTest("simultaneous patches, a binding and a deletion of one pod all succeed", async (api) => {
+  await api.ask("POST", PODS, podNamed("a"));
+  // As with a durable store, all requests read the pod before the first write is applied.
+  const txn = api.store.txn.bind(api.store);
+  api.store.txn = (request) => setImmediate().then(() => txn(request));
+  const label = (at: number) =>
+    api.ask("PATCH", `${PODS}/a`, { metadata: { labels: { [`l${at}`]: "" } } }, {
+      headers: { "content-type": "application/merge-patch+json" },
+    });
+  const afterPatches = async (from: number, ask: () => Promise<Answer>) => {
+    const patches = Array.from({ length: 30 }, (_, at) => label(from + at));
+    const answers = await Promise.all([...patches, ask()]);
+    assert.deepEqual(answers.filter(({ status }) => status >= 300).map(({ text }) => text), []);
+  };
+  const binding = { metadata: { name: "a" }, target: { kind: "Node", name: "n" } };
+  await afterPatches(0, () => api.ask("POST", `${PODS}/a/binding`, binding));
+  await afterPatches(30, () => api.ask("DELETE", `${PODS}/a`));
+  const { metadata, spec } = (await api.ask("GET", `${PODS}/a`)).json;
+  assert.equal(Object.keys(metadata.labels).filter((name) => /^l\d+$/.test(name)).length, 60);
+  assert.equal(spec.nodeName, "n");
+  assert.ok(metadata.deletionTimestamp);
 });
 
 interface Named {

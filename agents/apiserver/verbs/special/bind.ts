@@ -19,11 +19,11 @@ import { encodeStored, type KnownSpec } from "../../cache/stored_bytes.ts";
 import { commitBytes } from "../../storage/commit.ts";
 import type { VerbAnswer } from "../../storage/answers.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
+import { mayRetry } from "../../storage/retry.ts";
 import { waitFresh } from "../../storage/store_errors.ts";
 import { readCached } from "../get.ts";
 
 const BINDING = { group: "", resource: "pods/binding" } as const;
-const MAX_ATTEMPTS = 5;
 const SCHEDULED: Condition = { type: "PodScheduled", status: "True", lastProbeTime: null };
 
 /** POST of a Binding. Errors: rejects with ApiError. */
@@ -99,6 +99,7 @@ async function bindOne(
   refuseInvalid(body);
   const { name } = target;
   const { uid, annotations, labels } = body.metadata;
+  const startMillis = deps.clock.nowMillis();
   for (let attempt = 1;; attempt++) {
     const stored = readCached(deps.watchCache, target);
     const pod = stored.object;
@@ -117,7 +118,7 @@ async function bindOne(
     const spec = boundSpec(pod, nodeName);
     const bytes = encodeStored(draft, { spec, before: stored });
     if (await commitBytes(deps, parts, bytes) !== null) return;
-    if (attempt === MAX_ATTEMPTS) throw conflict(BINDING, name);
+    if (!mayRetry(deps.clock, attempt, startMillis)) throw conflict(BINDING, name);
   }
 }
 

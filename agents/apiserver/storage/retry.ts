@@ -1,0 +1,17 @@
+/**
+ * Limits the attempts of a write that loses against other writers of its object. One of them wins
+ * each time, so the last of N simultaneous writes needs N attempts.
+ * Source: GuaranteedUpdate of apiserver's storage/etcd3/store.go, which retries until the request
+ * times out (v1.36).
+ */
+import type { Clock } from "../interfaces.ts";
+
+/** Upstream's requestTimeoutUpperBound. */
+const RETRY_MILLIS = 34_000;
+/** More than the requests that flow control runs at a time by default. */
+const MAX_ATTEMPTS = 1_000;
+
+/** @param attempt number of the failed attempt, from 1 */
+export function mayRetry(clock: Clock, attempt: number, startMillis: number): boolean {
+  return attempt < MAX_ATTEMPTS && clock.nowMillis() - startMillis < RETRY_MILLIS;
+}
