@@ -75,6 +75,7 @@ function formatTable(result: BenchResult): string {
   if (has("decide")) return formatDecisions(result);
   if (has("GpuAllocated")) return formatSimulation(result);
   const { dataItems } = result;
+  if (dataItems.some(({ labels }) => "Grows" in labels)) return formatScaling(result);
   const peerName = dataItems.find((item) => item.labels.Peer !== undefined)?.labels.Peer;
   const head = peerName === undefined
     ? "| what | |\n|---|---|"
@@ -154,6 +155,16 @@ function formatScheduling(result: BenchResult): string {
     "| MiB |\n|---|---|---|---|---|";
   return `${head}\n${rows.join("\n")}\n\n${placeOf(result)} ` +
     "The median of three runs (slowest–fastest); each figure is the mean over its run.\n";
+}
+
+function formatScaling(result: BenchResult): string {
+  const rows = result.dataItems.map(({ data, labels: { Grows, Name, Sizes } }) => {
+    const sizes = Sizes.split(",").map((size) => Number(size).toLocaleString("en-US")).join(" / ");
+    const costs = [data.Times1, data.Times10, data.Times100].map(formatNumber).join(" | ");
+    return `| ${sizes} ${Grows} | ${Name} | ${costs} |`;
+  });
+  const head = "| cluster | µs of CPU time per | 1× | 10× | 100× |\n|---|---|---|---|---|";
+  return `${head}\n${rows.join("\n")}\n\n${placeOf(result)}\n`;
 }
 
 function formatDecisions(result: BenchResult): string {

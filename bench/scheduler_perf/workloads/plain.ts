@@ -62,6 +62,7 @@ const hollow: TestCase = {
     {
       name: "5000Nodes_10000Pods",
       params: { initNodes: 5000, initPods: 1000, measurePods: 10_000 },
+      floor: 3500,
     },
   ],
 };
