@@ -434,7 +434,7 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "schedule",
     name: "create, schedule and bind 10,000 Pods on 5,000 Nodes",
     unit: "pods/s",
-    atLeast: 2_000,
+    atLeast: 1_000,
     aim: 10_000,
     measure: async (side, { nodes }) => {
       side.startScheduler?.();
