@@ -5,6 +5,7 @@ import { namespaces } from "../../agents/api/resources.ts";
 import { issueCertificate, makeAuthority } from "../../agents/apiserver/auth/certificates.ts";
 import { createHttpsClient } from "../../agents/client/https.ts";
 import { freePort } from "../../tests/free_port.ts";
+import { etcdVersion } from "../store_servers.ts";
 import type { Side } from "./rows.ts";
 
 /** Paths of the programs. */
@@ -19,11 +20,9 @@ const START_MILLIS = 300_000;
 
 /** `kube-apiserver 1.34.3, etcd 3.5.16` */
 export async function describeKubernetes({ apiserver, etcd }: Kubernetes): Promise<string> {
-  const versionOf = async (program: string) => {
-    const { stdout } = await new Deno.Command(program, { args: ["--version"] }).output();
-    return /\d+\.\d+\.\d+/.exec(new TextDecoder().decode(stdout))?.[0] ?? "?";
-  };
-  return `kube-apiserver ${await versionOf(apiserver)}, etcd ${await versionOf(etcd)}`;
+  const { stdout } = await new Deno.Command(apiserver, { args: ["--version"] }).output();
+  const version = /\d+\.\d+\.\d+/.exec(new TextDecoder().decode(stdout))?.[0] ?? "?";
+  return `kube-apiserver ${version}, ${await etcdVersion(etcd)}`;
 }
 
 /** Errors: rejects if the server does not become ready. */
