@@ -3,6 +3,7 @@
  * Source: RFC 5280; kubeadm's certificate list for subjects and usages.
  */
 import { parseCertificate } from "../../../store/pem.ts";
+import { contentOf } from "../../runtime/der.ts";
 import defer * as x509 from "../../runtime/x509.ts";
 import {
   alternativeNames,
@@ -193,9 +194,8 @@ export const VERSION_1_PROBLEM =
 
 /** @param der a certificate. Source: RFC 5280 section 4.1; version 1 is the absent default */
 export function isVersion1(der: Uint8Array): boolean {
-  const contentOf = (at: number) => at + 2 + (der[at + 1] < 0x80 ? 0 : der[at + 1] & 0x7f);
   const VERSION_TAG = 0xa0;
-  return der[contentOf(contentOf(0))] !== VERSION_TAG;
+  return contentOf(contentOf(der))[0] !== VERSION_TAG;
 }
 
 /** @returns the private key as PEM of PKCS #8, and the SubjectPublicKeyInfo */
