@@ -4,6 +4,7 @@ import { createDenoDisk } from "./disk/deno_disk.ts";
 import type { Disk, Log, LogLevel, PeerNetwork, Timer } from "./interfaces.ts";
 import { lineWriter } from "./process_output.ts";
 import type { Random } from "./raft/types.ts";
+import { readThreadLimits } from "./threads/cores.ts";
 
 /** What a member needs of the machine it runs on. */
 export interface StoreDeps {
@@ -13,6 +14,8 @@ export interface StoreDeps {
   readonly log: Log;
   /** Default TCP. */
   readonly network?: PeerNetwork;
+  /** Maximum number of threads for each client port; default 0, as a bundle lacks their module. */
+  readonly socketThreads?: number;
 }
 
 const LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"];
@@ -20,10 +23,11 @@ const LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"];
 /**
  * @param options.logLevel least level written to standard error, default "warn"
  * @returns the real ports
+ * Errors: throws if BALSA_CORES is invalid.
  */
 export function denoDeps(options: { readonly logLevel?: LogLevel } = {}): StoreDeps {
   return {
-    disk: createDenoDisk(),
+    disk: createDenoDisk(readThreadLimits()),
     timer: createDenoTimer(),
     random: createDenoRandom(),
     log: createDenoLog(options.logLevel ?? "warn"),

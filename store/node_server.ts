@@ -27,7 +27,7 @@ interface NodeHandle {
 
 /**
  * Resumes accepting once a second, for as long as the server listens. On a TLS server it also closes
- * connections whose handshake takes too long, which Deno only reports.
+ * connections whose handshake takes too long.
  * @param server listens already
  * @param onExhausted called when the process begins to have too many open files; for a log
  * @returns ends that; call it when the server is closed
@@ -36,9 +36,7 @@ export function keepAccepting(
   server: Server,
   onExhausted: (detail: string) => void = () => {},
 ): () => void {
-  server.on("tlsClientError", (error: Error, socket: Socket) => {
-    if (error.message === "TLS handshake timeout") socket.destroy();
-  });
+  closeSlowHandshakes(server);
   let wasExhausted = false;
   const timer = setInterval(() => {
     const { _handle } = server as Server & { readonly _handle?: NodeHandle | null };
@@ -50,6 +48,13 @@ export function keepAccepting(
   }, RESUME_MILLIS);
   Deno.unrefTimer(timer);
   return () => clearInterval(timer);
+}
+
+/** Closes the connections whose TLS handshake takes too long, which Deno only reports. */
+export function closeSlowHandshakes(server: Server): void {
+  server.on("tlsClientError", (error: Error, socket: Socket) => {
+    if (error.message === "TLS handshake timeout") socket.destroy();
+  });
 }
 
 function hasTooManyOpenFiles(): boolean {

@@ -14,6 +14,7 @@ import {
   parseServerFlags,
   type ServerSettings,
 } from "./server_flags.ts";
+import { readThreadLimits } from "./threads/cores.ts";
 import { readTlsFiles, watchTlsFiles } from "./tls_files.ts";
 import type { TlsServerConfig } from "./wire/http2/server.ts";
 import { parseListenUrl } from "./wire/listen_url.ts";
@@ -37,7 +38,8 @@ export interface RunningServer {
  * Errors: rejects with a message that names the flag, file or address at fault.
  */
 export async function startServer(settings: ServerSettings): Promise<RunningServer> {
-  const deps = denoDeps({ logLevel: settings.logLevel });
+  const { socketThreads } = readThreadLimits();
+  const deps = { ...denoDeps({ logLevel: settings.logLevel }), socketThreads };
   const { clientTls } = settings;
   const tls = clientTls === null ? null : clientTlsOf(clientTls);
   tryAddresses(settings);

@@ -24,6 +24,7 @@ const SHARED = [
   "store/node_server.ts",
   "store/pem.ts",
   "store/process_output.ts",
+  "store/threads/",
   "store/wire/grpc/",
   "store/wire/http",
 ];

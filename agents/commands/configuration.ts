@@ -3,6 +3,7 @@
  * overrides the files of FILE.d, and those override FILE.
  * Source: k3s's config.yaml and config.yaml.d.
  */
+import { CORES_VARIABLE } from "../../store/threads/cores.ts";
 import { closest, type Flag, type FlagSections, flagsOf } from "../../store/flags/flag_table.ts";
 import { path } from "../../store/flags/flag_types.ts";
 import { fileProblem, nullIfMissing, readTextFile, TextFileError } from "../machine/text_file.ts";
@@ -13,7 +14,7 @@ export const CONFIG_FLAGS = {
 } as const;
 
 /** Variables with the prefix BALSA_ that are not flags. */
-const OTHER_VARIABLES = ["BALSA_CONFIG", "BALSA_SNAPSHOT_PASSPHRASE"];
+const OTHER_VARIABLES = ["BALSA_CONFIG", "BALSA_SNAPSHOT_PASSPHRASE", CORES_VARIABLE];
 
 export interface ConfiguredValue {
   readonly texts: readonly string[];

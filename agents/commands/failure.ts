@@ -8,7 +8,7 @@ export function describeFailure(error: unknown): string | null {
   }
   if (!(error instanceof Error)) return null;
   // Checked by name, so that `balsa version` need not load the API's errors.
-  if (error.name === "ApiError" || error.name === "TextFileError") return error.message;
+  if (["ApiError", "CoresError", "TextFileError"].includes(error.name)) return error.message;
   const { PermissionDenied, NotCapable } = Deno.errors;
   if (error instanceof PermissionDenied || error instanceof NotCapable) {
     // The text after the path is the runtime's advice about its own flags.

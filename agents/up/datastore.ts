@@ -14,6 +14,7 @@ import {
   type StoreOptions,
   type StorePorts,
 } from "../../store/mod.ts";
+import { readThreadLimits } from "../../store/threads/cores.ts";
 import { openEtcdPki } from "../apiserver/mod.ts";
 import type { Log } from "../machine/log.ts";
 import { StartupError } from "../machine/startup_error.ts";
@@ -114,7 +115,7 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
     autoCompactionMode: "periodic",
     autoCompactionRetention: COMPACT_AFTER_MILLIS,
   } as const;
-  const ports = { ...denoPorts(), log };
+  const ports = { ...denoPorts(), log, socketThreads: readThreadLimits().socketThreads };
   try {
     const served = await openServed(options, ports, config);
     if (config.group !== null) {

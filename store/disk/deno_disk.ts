@@ -4,7 +4,8 @@
  * Measured: write and fdatasync of 4 KiB 240 µs, onto blocks that already exist 117 µs; hence
  * `allocate` writes zeros, where a reservation alone would leave metadata for the sync to write.
  * With both cores busy a sync of 240 µs took 600 to 2,000 µs when another thread made it, for that
- * thread and then this one wait for a core; hence `SyncPace`.
+ * thread and then this one wait for a core; hence `SyncPace`, and `syncsInBackground` only with spare
+ * cores.
  */
 import { statfsSync } from "node:fs";
 import type { Disk, DiskFile } from "../interfaces.ts";
@@ -21,6 +22,8 @@ const QUICK_SYNC_MILLIS = 2;
 const SLOW_SYNCS = 8;
 /** A slow disk is tried again after this long. */
 const RETRY_MILLIS = 1_000;
+/** A sync of this many bytes most likely serves several clients, so others are waiting too. */
+const BUSY_SYNC_BYTES = 4 * 1024;
 
 /** Keeps syncs on the thread while the disk answers quickly, else sends them off it. */
 export class SyncPace {
@@ -48,21 +51,30 @@ export class SyncPace {
   }
 }
 
+interface FileParts {
+  readonly pace: SyncPace;
+  readonly spares: SpareFiles;
+  readonly syncsInBackground: boolean;
+}
+
 class DenoFile implements DiskFile {
   readonly path: string;
   readonly #file: Deno.FsFile;
   readonly #pace: SyncPace;
   readonly #spares: SpareFiles;
+  readonly #syncsInBackground: boolean;
+  #unsyncedBytes = 0;
 
   constructor(
     path: string,
     file: Deno.FsFile,
-    { pace, spares }: { readonly pace: SyncPace; readonly spares: SpareFiles },
+    { pace, spares, syncsInBackground }: FileParts,
   ) {
     this.path = path;
     this.#file = file;
     this.#pace = pace;
     this.#spares = spares;
+    this.#syncsInBackground = syncsInBackground;
   }
 
   size(): number {
@@ -75,6 +87,7 @@ class DenoFile implements DiskFile {
   }
 
   writeAt(offset: number, bytes: Uint8Array): void {
+    this.#unsyncedBytes += bytes.length;
     this.#file.seekSync(offset, Deno.SeekMode.Start);
     for (let at = 0; at < bytes.length;) at += this.#file.writeSync(bytes.subarray(at));
   }
@@ -92,7 +105,9 @@ class DenoFile implements DiskFile {
   }
 
   sync(size?: "large"): Promise<void> {
-    if (size === "large" || !this.#pace.onThread) return this.#file.syncData();
+    const isBusy = this.#syncsInBackground && this.#unsyncedBytes >= BUSY_SYNC_BYTES;
+    this.#unsyncedBytes = 0;
+    if (size === "large" || isBusy || !this.#pace.onThread) return this.#file.syncData();
     try {
       this.#pace.run(() => this.#file.syncDataSync());
       return Promise.resolve();
@@ -107,15 +122,20 @@ class DenoFile implements DiskFile {
   }
 }
 
-/** @returns the disk of this machine */
-export function createDenoDisk(): Disk {
+/**
+ * @param options.syncsInBackground true if the machine has a core to spare for syncs
+ * @returns the disk of this machine
+ */
+export function createDenoDisk(
+  { syncsInBackground = false }: { readonly syncsInBackground?: boolean } = {},
+): Disk {
   const pace = new SyncPace(() => performance.now());
   const spares = new SpareFiles();
   return {
     open(path, { create, readOnly = false }) {
       const options = readOnly ? { read: true } : { read: true, write: true, create, mode: 0o600 };
       const file = spares.open(() => Deno.openSync(path, options));
-      return new DenoFile(path, file, { pace, spares });
+      return new DenoFile(path, file, { pace, spares, syncsInBackground });
     },
     list(directory) {
       const names = spares.open(() =>

@@ -7,7 +7,7 @@ import { connect as connectTls, createServer as createTlsServer } from "node:tls
 import { HANDSHAKE_LIMIT, keepAccepting } from "../node_server.ts";
 import type { TlsFiles } from "../member/config.ts";
 import { reasonOf } from "../platform_error.ts";
-import { handshakeProblem } from "../wire/http2/server.ts";
+import { handshakeProblem } from "../wire/http2/tls_server.ts";
 import { readTlsFiles, type TlsContents } from "../tls_files.ts";
 
 /** Where a URL of a peer points. */

@@ -43,6 +43,8 @@ export interface ServeConfig extends PlainHttpOptions, AccessOptions {
 export interface ServeDeps {
   readonly timer: Timer;
   readonly log: Log;
+  /** Maximum number of threads for the connections of each client port; absent = none. */
+  readonly socketThreads?: number;
 }
 
 export interface Serving {
@@ -69,9 +71,11 @@ export async function serveEtcd(
     log("warn", "rejected a client connection", { detail, address });
   const clients = clientServer(config, member, { timer: deps.timer, refused });
   const scrapers = httpServer(metricsHandler(member, config), { timer: deps.timer, refused });
+  const [{ tls }, { socketThreads }] = [config, deps];
   const listening: Listening[] = [];
   const shutdown = async (graceMillis: number) => {
     await Promise.all([clients.shutdown(graceMillis), scrapers.shutdown(graceMillis)]);
+    await clients.endThreads();
   };
   try {
     // The same address by http and by https is one port that takes both, as in etcd.
@@ -79,13 +83,16 @@ export async function serveEtcd(
     const opened = new Map<string, Listening>();
     for (const [place, urls] of places) {
       const isBoth = new Set(urls).size > 1;
-      opened.set(place, await listen(clients, urls[0], config.tls, isBoth));
+      opened.set(
+        place,
+        await listen(clients, urls[0], { tls, isBoth, socketThreads }),
+      );
     }
     for (const url of config.listenClientUrls) {
       listening.push(opened.get(url.replace(/^https?:/, ""))!);
     }
     for (const url of config.listenMetricsUrls ?? []) {
-      listening.push(await listen(scrapers, url, config.tls));
+      listening.push(await listen(scrapers, url, { tls }));
     }
   } catch (error) {
     await shutdown(0);
@@ -167,12 +174,17 @@ function refuseCertificate(exchange: HttpExchange): void {
     );
 }
 
-/** @param isBoth whether the port takes plain connections and TLS, whatever the URL says */
+interface PortOptions {
+  readonly tls: TlsServerConfig | undefined;
+  /** True if the port takes plain connections and TLS, whatever the URL says. */
+  readonly isBoth?: boolean;
+  readonly socketThreads?: number;
+}
+
 async function listen(
   server: Http2Server,
   url: string,
-  tls: TlsServerConfig | undefined,
-  isBoth = false,
+  { tls, isBoth = false, socketThreads = 0 }: PortOptions,
 ): Promise<Listening> {
   const address = parseListenUrl(url);
   if (address === null) {
@@ -189,8 +201,9 @@ async function listen(
       return server.listenUnix(address.path);
     }
     if (isBoth) return server.listenTcp(address, tls);
-    if (tls === undefined || address.kind === "http") return server.listenTcp(address);
-    return await server.listenTls(address, tls);
+    const secure = address.kind === "https" ? tls! : null;
+    if (socketThreads > 0) return await server.listenWithThreads(address, secure, socketThreads);
+    return secure === null ? server.listenTcp(address) : await server.listenTls(address, secure);
   } catch (error) {
     throw new Error(`can't listen at ${url}: ${reasonOf(error)}`, { cause: error });
   }

@@ -108,7 +108,11 @@ async function identify(port: number, ca: string, client: Pem | null): Promise<v
   });
 }
 
-Deno.test("a client is named by its certificate only when that verifies", async () => {
+Deno.test("a client is named by its certificate only when that verifies", () => checkNames(0));
+
+Deno.test("a socket thread names a client only by a verified certificate", () => checkNames(1));
+
+async function checkNames(threads: number): Promise<void> {
   const ours = await authority("ours");
   const theirs = await authority("theirs");
   const own = await issue(ours, "localhost", { server: true });
@@ -121,11 +125,12 @@ Deno.test("a client is named by its certificate only when that verifies", async 
       stream.respond(200, [], true);
     },
   });
-  const { port } = await server.listenTls({ hostname: "127.0.0.1", port: 0 }, {
-    ...own,
-    ca,
-    requestCert: true,
-  });
+  const [address, tls] = [{ hostname: "127.0.0.1", port: 0 }, { ...own, ca, requestCert: true }];
+  const { port, setTls } = threads === 0
+    ? await server.listenTls(address, tls)
+    : await server.listenWithThreads(address, tls, threads);
+  // The main thread serves the first connection itself.
+  using _first = await Deno.connect({ hostname: "127.0.0.1", port });
   const good = await issue(ours, "alice");
   const cases: [string, Pem | null, string | null][] = [
     ["a verified certificate", good, "alice"],
@@ -140,10 +145,18 @@ Deno.test("a client is named by its certificate only when that verifies", async 
     }
     assert.deepEqual(peers[0].organizations, ["balsa"]);
     assert.ok(peers[0].certificate!.length > 100);
+    assert.ok(peers[2].certificate === null && peers[2].unverified!.length > 100);
+    const next = theirs.cert.toString("pem");
+    setTls({ ...tls, ...await issue(theirs, "localhost", { server: true }), ca: next });
+    for (const [client, expected] of [[good, null], [cases[2][1], "root"]] as const) {
+      await identify(port, next, client);
+      assert.equal(peers.at(-1)?.commonName, expected, "after the authority is replaced");
+    }
   } finally {
     await server.shutdown(0);
+    await server.endThreads();
   }
-});
+}
 
 Deno.test("client-cert-auth admits a remote store with a certificate and no other", async () => {
   const ours = await authority("ours");

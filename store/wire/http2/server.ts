@@ -4,8 +4,10 @@
  * decides. Never trusts a client certificate that did not verify (see `tlsPeer`).
  * Source: RFC 9113 section 3.
  */
-import { createServer, type Server as TlsServer, type TLSSocket } from "node:tls";
-import { HANDSHAKE_LIMIT, HANDSHAKE_MILLIS, keepAccepting } from "../../node_server.ts";
+import { type AddressInfo, createServer, type Server } from "node:net";
+import type { Server as TlsServer, TLSSocket } from "node:tls";
+import { HANDSHAKE_MILLIS, keepAccepting } from "../../node_server.ts";
+import type { SocketThreads } from "../socket_threads/socket_threads.ts";
 import type { BriefHandler } from "./brief.ts";
 import type { ConnectionLimits } from "./connection_options.ts";
 import { ConnectionDriver } from "./driver.ts";
@@ -15,11 +17,16 @@ import {
   type ByteSocket,
   type PeerIdentity,
   socketOfConn,
+  socketOfNet,
   socketOfTls,
   type SocketUser,
 } from "./socket.ts";
 import type { Http2Stream } from "./stream.ts";
+import { type PeerStream, streamOf } from "./peer_stream.ts";
 import { HANDSHAKE_RECORD, handToTls } from "./tls_on_plain.ts";
+import { createTlsServer, setTls, type TlsServerConfig } from "./tls_server.ts";
+
+export type { TlsServerConfig };
 
 export interface Http2ServerOptions extends ConnectionLimits {
   /** Monotonic milliseconds. */
@@ -36,23 +43,11 @@ export interface Http2ServerOptions extends ConnectionLimits {
    * TLS connections that did not agree on h2, untouched, for a `node:http` server's `connection`
    * event. Takes precedence over `onHttp1`.
    */
-  readonly onHttp1Tls?: (socket: TLSSocket) => void;
+  readonly onHttp1Tls?: (socket: TLSSocket | PeerStream) => void;
   /** A connection could not be set up, violated the protocol or exceeded a limit; for a log. */
   readonly onSocketError?: (detail: string, address?: string) => void;
   /** New connections have to wait, because the process has too many open files; for a log. */
   readonly onExhausted?: (detail: string) => void;
-}
-
-export interface TlsServerConfig {
-  /** PEM chain of the server. */
-  readonly cert: string | Uint8Array;
-  readonly key: string | Uint8Array;
-  /** PEM authorities of client certificates. */
-  readonly ca?: string | Uint8Array;
-  /** Requests a certificate from clients; one that does not verify makes the client anonymous. */
-  readonly requestCert?: boolean;
-  /** Refuses clients without a certificate that verifies. */
-  readonly requireCert?: boolean;
 }
 
 export interface Listening {
@@ -80,6 +75,7 @@ export class Http2Server {
   readonly #drivers = new Set<ConnectionDriver>();
   readonly #others = new Set<ByteSocket>();
   readonly #listeners = new Set<Listening>();
+  readonly #threads: SocketThreads[] = [];
   /** Connections that had a stream since idle ones were last closed. */
   readonly #busy = new WeakSet<ConnectionDriver>();
   #closing = false;
@@ -116,37 +112,63 @@ export class Http2Server {
     tls: TlsServerConfig,
   ): Promise<Listening> {
     const server = this.#createTls(tls);
-    return new Promise((resolve, reject) => {
-      server.once("error", reject);
-      server.listen(address.port, address.hostname, () => {
-        const bound = server.address();
-        const port = typeof bound === "object" && bound !== null ? bound.port : 0;
-        const setTls = (next: TlsServerConfig) => server.setSecureContext(pemOf(next));
-        const stopResuming = keepAccepting(server, this.#options.onExhausted);
-        const close = () => {
-          stopResuming();
-          server.close();
-        };
-        const listening = { port, close, setTls };
-        this.#listeners.add(listening);
-        resolve(listening);
-      });
+    return this.#listen(server, address, (next) => setTls(server, next));
+  }
+
+  /**
+   * Like `listenTcp` or `listenTls`, with socket threads for the connections.
+   * @param limit maximum number of threads
+   */
+  async listenWithThreads(
+    address: { readonly hostname: string; readonly port: number },
+    tls: TlsServerConfig | null,
+    limit: number,
+  ): Promise<Listening> {
+    const { SocketThreads } = await import("../socket_threads/socket_threads.ts");
+    const own = tls && this.#createTls(tls);
+    const threads = new SocketThreads(limit, tls, {
+      onRelayed: (socket) => this.#acceptRelayed(socket),
+      onOwn: (socket) => {
+        if (this.#closing) socket.destroy();
+        else if (own !== null) own.emit("connection", socket);
+        else this.#sniff(socketOfNet(socket.resume()));
+      },
+      onError: (detail, client) => this.#options.onSocketError?.(detail, client),
     });
+    const options = { pauseOnConnect: true, allowHalfOpen: own === null };
+    const server = createServer(options, (socket) => threads.accept(socket));
+    const listening = await this.#listen(server, address, (next) => {
+      if (own === null) return;
+      setTls(own, next);
+      threads.setTls(next);
+    });
+    this.#threads.push(threads);
+    return listening;
+  }
+
+  async #listen(
+    server: Server,
+    { hostname, port }: { readonly hostname: string; readonly port: number },
+    setTls: Listening["setTls"],
+  ): Promise<Listening> {
+    await new Promise<void>((resolve, reject) => {
+      server.once("error", reject).listen(port, hostname, resolve);
+    });
+    const stopResuming = keepAccepting(server, this.#options.onExhausted);
+    const close = () => {
+      stopResuming();
+      server.close();
+    };
+    const listening = { port: (server.address() as AddressInfo).port, close, setTls };
+    this.#listeners.add(listening);
+    return listening;
   }
 
   #createTls(tls: TlsServerConfig): TlsServer {
-    const server = createServer({
-      ...HANDSHAKE_LIMIT,
-      ...pemOf(tls),
-      requestCert: tls.requestCert === true || tls.requireCert === true,
-      rejectUnauthorized: tls.requireCert === true,
-      minVersion: "TLSv1.2",
-      ALPNProtocols: ["h2", "http/1.1"],
-    }, (socket) => this.#acceptTls(socket));
-    server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
-      this.#options.onSocketError?.(handshakeProblem(error), addressOf(socket));
+    return createTlsServer(tls, {
+      onSecure: (socket) => this.#acceptTls(socket),
+      onError: (detail, address) => this.#options.onSocketError?.(detail, address),
     });
-    return server;
   }
 
   /**
@@ -183,9 +205,14 @@ export class Http2Server {
     for (const driver of [...this.#drivers]) driver.destroy();
   }
 
+  /** Ends the socket threads, after `shutdown` and after the connections of `onHttp1Tls`. */
+  async endThreads(): Promise<void> {
+    await Promise.all(this.#threads.splice(0).map((threads) => threads.close()));
+  }
+
   #accepting(listener: Deno.Listener, port: number, tlsServer?: TlsServer): Listening {
-    const setTls = (tls: TlsServerConfig) => tlsServer?.setSecureContext(pemOf(tls));
-    const listening = { port, close: () => listener.close(), setTls };
+    const renew = (tls: TlsServerConfig) => tlsServer && setTls(tlsServer, tls);
+    const listening = { port, close: () => listener.close(), setTls: renew };
     this.#listeners.add(listening);
     void this.#acceptLoop(listener, tlsServer);
     return listening;
@@ -212,21 +239,31 @@ export class Http2Server {
   }
 
   #acceptTls(socket: TLSSocket): void {
-    const { onHttp1, onHttp1Tls } = this.#options;
-    socket.on("error", (error: Error) => {
-      this.#options.onSocketError?.(error.message, addressOf(socket));
-    });
-    if (this.#closing) return void socket.destroy();
-    if (socket.alpnProtocol === "h2") return this.#serve(socketOfTls(socket)).start();
-    if (onHttp1Tls !== undefined) return onHttp1Tls(socket);
-    if (onHttp1 === undefined) return void socket.destroy();
-    const wrapped = socketOfTls(socket);
-    const user = onHttp1(wrapped);
-    this.#others.add(wrapped);
-    const stopTimer = closeWithoutRequest(wrapped, () => user);
-    wrapped.start((bytes) => user.take(bytes), () => {
+    const { onHttp1Tls } = this.#options;
+    if (this.#closing) socket.destroy();
+    else if (socket.alpnProtocol !== "h2" && onHttp1Tls !== undefined) onHttp1Tls(socket);
+    else this.#serveSecure(socketOfTls(socket));
+  }
+
+  #acceptRelayed(socket: ByteSocket): void {
+    const { onHttp1Tls } = this.#options;
+    const { alpn, tls } = socket.peer;
+    if (this.#closing) socket.close();
+    else if (!tls) this.#sniff(socket);
+    else if (alpn !== "h2" && onHttp1Tls !== undefined) onHttp1Tls(streamOf(socket));
+    else this.#serveSecure(socket);
+  }
+
+  #serveSecure(socket: ByteSocket): void {
+    const { onHttp1 } = this.#options;
+    if (socket.peer.alpn === "h2") return this.#serve(socket).start();
+    if (onHttp1 === undefined) return socket.close();
+    const user = onHttp1(socket);
+    this.#others.add(socket);
+    const stopTimer = closeWithoutRequest(socket, () => user);
+    socket.start((bytes) => user.take(bytes), () => {
       stopTimer();
-      this.#others.delete(wrapped);
+      this.#others.delete(socket);
       user.ended();
     });
   }
@@ -299,23 +336,4 @@ function closeWithoutRequest(socket: ByteSocket, userOf: () => SocketUser | null
     if (user === null || user.hasRequest === false) socket.close();
   }, HANDSHAKE_MILLIS);
   return () => clearTimeout(timer);
-}
-
-function pemOf({ cert, key, ca }: TlsServerConfig) {
-  const pem = (value: string | Uint8Array | undefined) =>
-    value === undefined || typeof value === "string" ? value : new TextDecoder().decode(value);
-  return { cert: pem(cert), key: pem(key), ca: pem(ca) };
-}
-
-/** @returns `host:port`, undefined where the socket has forgotten it */
-function addressOf({ remoteAddress, remotePort }: TLSSocket): string | undefined {
-  return remoteAddress === undefined ? undefined : `${remoteAddress}:${remotePort}`;
-}
-
-/** A socket whose certificate is not trusted is destroyed before the reason is reported. */
-export function handshakeProblem({ message }: Error): string {
-  return message === "socket hang up"
-    ? "TLS handshake not finished: the client disconnected, or its certificate was rejected " +
-      "(unknown CA, expired, or X.509 version 1, as openssl x509 -req makes without -extfile)"
-    : message;
 }

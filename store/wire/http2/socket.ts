@@ -2,6 +2,7 @@
  * The bytes below a connection: Deno's TCP and unix sockets and node's TLS sockets, as one shape.
  * Never parses; never buffers more than the one read it hands over.
  */
+import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Buffer } from "node:buffer";
 
@@ -108,10 +109,18 @@ async function readLoop(
 
 /** Wraps a TLS socket whose handshake is done. */
 export function socketOfTls(socket: TLSSocket): ByteSocket {
+  return socketOfNet(socket, tlsPeer(socket));
+}
+
+/** Wraps a socket of `node:net`. */
+export function socketOfNet(
+  socket: Socket,
+  peer: PeerIdentity = plainPeer(`${socket.remoteAddress ?? ""}:${socket.remotePort ?? 0}`),
+): ByteSocket {
   let ended = false;
   socket.setNoDelay(true);
   return {
-    peer: tlsPeer(socket),
+    peer,
     start(onRead, onEnd) {
       const finish = () => {
         if (ended) return;
@@ -130,14 +139,14 @@ export function socketOfTls(socket: TLSSocket): ByteSocket {
     },
     async write(bytes) {
       for (let at = 0; at < bytes.length; at += TLS_WRITE_BYTES) {
-        await writeTls(socket, bytes.subarray(at, at + TLS_WRITE_BYTES));
+        await writePart(socket, bytes.subarray(at, at + TLS_WRITE_BYTES));
       }
     },
     close: () => socket.end(() => socket.destroy()),
   };
 }
 
-function writeTls(socket: TLSSocket, bytes: Uint8Array): Promise<void> {
+function writePart(socket: Socket, bytes: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     if (socket.destroyed) return reject(new Error("socket closed"));
     // The connection reuses its buffer after the callback, which is when TLS has copied it.

@@ -1,0 +1,54 @@
+/**
+ * The threads that a server can start beside its main thread, by the number of cores. With fewer
+ * than four cores there are none: the messages between threads would cost more than they save.
+ */
+
+/** Overrides the number of cores, like GOMAXPROCS of etcd and kube-apiserver. */
+export const CORES_VARIABLE = "BALSA_CORES";
+
+export interface ThreadLimits {
+  /** Threads for TLS and the system calls of client connections. */
+  readonly socketThreads: number;
+  /** Threads that decode, admit, validate and encode writes of the API server. */
+  readonly writeThreads: number;
+  /** True if the main thread continues while another one syncs the store's log. */
+  readonly syncsInBackground: boolean;
+}
+
+const MIN_CORES = 4;
+const MAX_CORES = 4096;
+/** The main thread can't keep more threads of one kind busy. */
+const MAX_THREADS = 4;
+
+export function planThreads(cores: number): ThreadLimits {
+  if (cores < MIN_CORES) return { socketThreads: 0, writeThreads: 0, syncsInBackground: false };
+  return {
+    socketThreads: Math.min(MAX_THREADS, Math.floor(cores / 4)),
+    writeThreads: Math.min(MAX_THREADS, Math.floor(cores / 3)),
+    syncsInBackground: true,
+  };
+}
+
+class CoresError extends Error {
+  override readonly name = "CoresError";
+}
+
+/** Errors: throws CoresError if the text is not a valid number of cores. */
+export function parseCores(text: string): number {
+  const cores = /^\s*\d+\s*$/.test(text) ? Number(text) : 0;
+  if (cores >= 1 && cores <= MAX_CORES) return cores;
+  throw new CoresError(
+    `${CORES_VARIABLE} is ${JSON.stringify(text)}: set it to a whole number from 1 to ` +
+      `${MAX_CORES}, or unset it to use all cores`,
+  );
+}
+
+/**
+ * The limits of this process. Deno's number of cores follows the CPU affinity and the cgroup's quota.
+ * Errors: throws if the variable is invalid.
+ */
+export function readThreadLimits(): ThreadLimits {
+  const { state } = Deno.permissions.querySync({ name: "env", variable: CORES_VARIABLE });
+  const text = state === "granted" ? Deno.env.get(CORES_VARIABLE) : undefined;
+  return planThreads(text ? parseCores(text) : navigator.hardwareConcurrency);
+}

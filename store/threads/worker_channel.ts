@@ -1,0 +1,58 @@
+/** Starts a worker with a channel to it. */
+import { Channel, type ChannelEnd, createChannel, type OnMessage } from "./channel.ts";
+
+/** The first and only message that a worker receives by `postMessage`. */
+export interface WorkerStart<Settings> {
+  readonly end: ChannelEnd;
+  readonly settings: Settings;
+}
+
+export interface WorkerChannel {
+  readonly channel: Channel;
+  /** Ends the worker and the channel. */
+  terminate(): void;
+}
+
+interface WorkerHandlers {
+  readonly onMessage: OnMessage;
+  /** Called if the worker can't load, or throws. */
+  readonly onError: (message: string) => void;
+}
+
+/** Deno aborts the process if it can't open the files of a new thread's event loop. */
+const NEEDED_FILES = 32;
+
+/** @returns false if the process has too many open files to start a worker */
+export function canStartWorker(): boolean {
+  const files: Deno.FsFile[] = [];
+  try {
+    while (files.length < NEEDED_FILES) files.push(Deno.openSync("/dev/null"));
+    return true;
+  } catch {
+    return false;
+  } finally {
+    for (const file of files) file.close();
+  }
+}
+
+/** @param worker just created, after `canStartWorker` */
+export function connectWorker<Settings>(
+  worker: Worker,
+  settings: Settings,
+  { onMessage, onError }: WorkerHandlers,
+): WorkerChannel {
+  const [here, end] = createChannel();
+  const channel = new Channel(here, onMessage);
+  worker.postMessage({ end, settings } satisfies WorkerStart<Settings>);
+  worker.onerror = (event) => {
+    event.preventDefault();
+    onError(event.message);
+  };
+  return {
+    channel,
+    terminate() {
+      worker.terminate();
+      channel.close();
+    },
+  };
+}

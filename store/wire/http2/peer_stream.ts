@@ -1,0 +1,42 @@
+/** A `ByteSocket` as a stream, for the servers of `node:http` and `node:tls`. */
+import { Buffer } from "node:buffer";
+import { Duplex } from "node:stream";
+import type { ByteSocket, PeerIdentity, SocketUser } from "./socket.ts";
+
+export type PeerStream = Duplex & { readonly peer: PeerIdentity };
+
+/** Reads the socket from now on. Like a TLS socket, the stream ends when the client has ended. */
+export function streamOf(socket: ByteSocket): PeerStream {
+  const { stream, take, ended } = adapt(socket);
+  socket.start(take, ended);
+  return Object.assign(stream, { peer: socket.peer, allowHalfOpen: false });
+}
+
+/** @returns a stream that writes to the socket, and reads what the `SocketUser` is given */
+export function adapt(socket: ByteSocket): SocketUser & { readonly stream: Duplex } {
+  let resume = () => {};
+  const stream = new Duplex({
+    read: () => resume(),
+    write: (chunk: Buffer<ArrayBuffer>, _encoding, done) => {
+      // A client that has left needs no farewell, and that is no error.
+      socket.write(chunk).then(() => done(), () => stream.destroy());
+    },
+    final: (done) => {
+      socket.close();
+      done();
+    },
+    destroy: (error, done) => {
+      socket.close();
+      done(error);
+    },
+  });
+  return {
+    stream,
+    take(bytes) {
+      // The bytes are in a buffer that the next read overwrites.
+      if (stream.push(Buffer.from(bytes))) return;
+      return new Promise((resolve) => resume = resolve);
+    },
+    ended: () => void stream.push(null),
+  };
+}

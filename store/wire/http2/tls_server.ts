@@ -1,0 +1,65 @@
+/** The TLS settings of HTTP/2 servers, the same on the main thread and on socket threads. */
+import { createServer, type Server, type TLSSocket } from "node:tls";
+import { closeSlowHandshakes, HANDSHAKE_LIMIT } from "../../node_server.ts";
+
+export interface TlsServerConfig {
+  /** PEM chain of the server. */
+  readonly cert: string | Uint8Array;
+  readonly key: string | Uint8Array;
+  /** PEM authorities of client certificates. */
+  readonly ca?: string | Uint8Array;
+  /** Requests a certificate from clients; one that does not verify makes the client anonymous. */
+  readonly requestCert?: boolean;
+  /** Refuses clients without a certificate that verifies. */
+  readonly requireCert?: boolean;
+}
+
+export interface TlsHandlers {
+  /** Receives a connection after its handshake. */
+  readonly onSecure: (socket: TLSSocket) => void;
+  readonly onError: (detail: string, address?: string) => void;
+}
+
+/** A server that can listen, or receive accepted sockets as `connection` events. */
+export function createTlsServer(tls: TlsServerConfig, { onSecure, onError }: TlsHandlers): Server {
+  const server = createServer({
+    ...HANDSHAKE_LIMIT,
+    ...pemOf(tls),
+    requestCert: tls.requestCert === true || tls.requireCert === true,
+    rejectUnauthorized: tls.requireCert === true,
+    minVersion: "TLSv1.2",
+    ALPNProtocols: ["h2", "http/1.1"],
+  }, (socket) => {
+    socket.on("error", (error: Error) => onError(error.message, addressOf(socket)));
+    onSecure(socket);
+  });
+  server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
+    onError(handshakeProblem(error), addressOf(socket));
+  });
+  closeSlowHandshakes(server);
+  return server;
+}
+
+/** Sets the certificates for new connections. */
+export function setTls(server: Server, tls: TlsServerConfig): void {
+  server.setSecureContext(pemOf(tls));
+}
+
+export function pemOf({ cert, key, ca }: TlsServerConfig) {
+  const pem = (value: string | Uint8Array | undefined) =>
+    value === undefined || typeof value === "string" ? value : new TextDecoder().decode(value);
+  return { cert: pem(cert), key: pem(key), ca: pem(ca) };
+}
+
+/** @returns `host:port`, undefined where the socket has forgotten it */
+function addressOf({ remoteAddress, remotePort }: TLSSocket): string | undefined {
+  return remoteAddress === undefined ? undefined : `${remoteAddress}:${remotePort}`;
+}
+
+/** A socket whose certificate is not trusted is destroyed before the reason is reported. */
+export function handshakeProblem({ message }: Error): string {
+  return message === "socket hang up"
+    ? "TLS handshake not finished: the client disconnected, or its certificate was rejected " +
+      "(unknown CA, expired, or X.509 version 1, as openssl x509 -req makes without -extfile)"
+    : message;
+}
