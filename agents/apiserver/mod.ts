@@ -3,12 +3,13 @@
  * opens the store or reads flags; its caller does.
  */
 import type { Store } from "../../store/mod.ts";
+import type { ThreadLimits } from "../../store/threads/cores.ts";
 import type { ApiPort } from "../api/call.ts";
 import { formatHostPort, isUnspecified } from "../api/ip.ts";
 import type { KubeObject, UserInfo } from "../api/meta.ts";
 import { customResourceDefinitions, namespaces, nodes, resources } from "../api/resources.ts";
 import type { HealthChecks } from "../api/text/health.ts";
-import { admissionChain } from "./admission/plugins.ts";
+import { admissionChain, type AdmissionSwitches } from "./admission/plugins.ts";
 import { podCertificateSigning } from "./admission/certificates/pod_certificate_signing.ts";
 import { reservedNames } from "./admission/manifests/reserved_names.ts";
 import { StaticManifests } from "./admission/manifests/static_manifests.ts";
@@ -29,7 +30,7 @@ import { Registration } from "./aggregation/register.ts";
 import { Aggregation } from "./aggregation/services.ts";
 import { type EncryptedStore, encryptStore } from "./encryption/encrypted_store.ts";
 import { WatchCache } from "./cache/watch_cache.ts";
-import { SharedSpecs } from "./cache/shared_specs.ts";
+import { createSoundSpecs } from "./cache/shared_specs.ts";
 import { APISERVER } from "./auth/authorize.ts";
 import { createObject } from "./verbs/create.ts";
 import { applyDefinitions, followDefinitions } from "./bootstrap/definitions.ts";
@@ -57,6 +58,9 @@ import { cachedObject, prefixOf } from "./cache/lookup.ts";
 import { LeasePool } from "./storage/lease_pool.ts";
 import { INDEXED_FIELDS } from "./verbs/selection.ts";
 import { bookmarkOf } from "./verbs/watch.ts";
+import type { Busy } from "./write_threads/thread_pool.ts";
+import type { WriteThreads } from "./write_threads/write_threads.ts";
+import defer * as writeThreads from "./write_threads/write_threads.ts";
 
 export { type ApiServerConfig, DEFAULT_CONFIG, validateConfig } from "./config.ts";
 export type { KubeletClientConfig } from "./kubelets/remote_kubelets.ts";
@@ -84,6 +88,8 @@ export interface ApiServerPorts {
   readonly components?: () => readonly ComponentHealth[];
   /** Lines of /metrics of the other parts of this process. */
   readonly metrics?: () => readonly string[];
+  /** Absent = only the calling thread is used. */
+  readonly threads?: Omit<ThreadLimits, "syncsInBackground"> & { readonly busy?: Busy };
 }
 
 export interface ApiServer {
@@ -141,7 +147,9 @@ export async function createApiServer(
   let retire = () => Promise.resolve();
   let isClosing = false;
   const guards = await openGuards(config, deps);
+  const threads = openThreads(deps, config, ports);
   const pipeline = createPipeline({
+    threads,
     deps,
     aggregation,
     ...guards,
@@ -150,7 +158,7 @@ export async function createApiServer(
       deps,
       aggregation,
       serverAddress: () => formatHostPort(config.advertiseAddress, listener?.port ?? config.port),
-      metrics: createMetrics(deps, [guards, aggregation, manifests, ports]),
+      metrics: createMetrics(deps, [guards, aggregation, manifests, threads ?? {}, ports]),
       checks: healthChecks(ports.store, encrypted, () => isClosing),
     }),
     connect: createConnect(deps, kubelets),
@@ -179,6 +187,7 @@ export async function createApiServer(
       await retire();
       deps.watchCache.close();
       await listener?.close();
+      threads?.close();
       await guards.close();
       closeOutgoing(deps);
       encrypted?.stop();
@@ -211,10 +220,11 @@ async function introduce(
 /** The address of the listener, and its certificates. */
 function listenerOptions(
   { bindAddress, port }: ApiServerConfig,
-  { clock, log }: ApiServerPorts,
+  { clock, log, threads }: ApiServerPorts,
   { ca, server }: Pki,
 ) {
-  return { bindAddress, port, server, clientCa: ca.certificate, clock, log };
+  const socketThreads = threads?.socketThreads;
+  return { bindAddress, port, server, clientCa: ca.certificate, clock, log, socketThreads };
 }
 
 /** Closes the connections to authentication, authorization and admission webhooks. */
@@ -375,11 +385,7 @@ async function openDependencies(
     served: new ServedResources(definitions, new WebhookConversion(), config.runtimeConfig),
     store,
     watchCache,
-    soundSpecs: new Map(
-      resources.filter(({ rules }) => rules.isEvaluatedBySpec).map((
-        one,
-      ) => [one, new SharedSpecs()]),
-    ),
+    soundSpecs: createSoundSpecs(),
     clock,
     random,
     log,
@@ -411,15 +417,24 @@ function openAdmission(
   addresses: ServiceAddresses,
   authorizer: PolicyAuthorizer,
 ): AdmissionChain {
-  return admissionChain(
-    {
-      enabled: config.enabledAdmission,
-      disabled: config.disabledAdmission,
-      podSecurity: config.podSecurity,
-      settings: config.admission,
-    },
-    [addresses, roleEscalation(authorizer), reservedNames, podCertificateSigning],
-  );
+  const last = [addresses, roleEscalation(authorizer), reservedNames, podCertificateSigning];
+  return admissionChain(switchesOf(config), last);
+}
+
+function switchesOf(config: ApiServerConfig): AdmissionSwitches {
+  const { enabledAdmission: enabled, disabledAdmission: disabled, podSecurity } = config;
+  return { enabled, disabled, podSecurity, settings: config.admission };
+}
+
+function openThreads(
+  deps: Dependencies,
+  config: ApiServerConfig,
+  { threads }: ApiServerPorts,
+): WriteThreads | null {
+  if (threads === undefined || threads.writeThreads === 0) return null;
+  const settings = { admission: switchesOf(config), runtimeConfig: config.runtimeConfig };
+  const limits = { threads: threads.writeThreads, ...threads.busy };
+  return writeThreads.openWriteThreads(deps, settings, limits);
 }
 
 function indexFunctions(): Record<string, (object: KubeObject) => string> {

@@ -16,6 +16,7 @@ import {
 } from "../flags/api_server_flags.ts";
 import type { KubeletClientFlags } from "../flags/apiserver_flags.ts";
 import { flagsOf } from "../../store/flags/flag_table.ts";
+import { readThreadLimits } from "../../store/threads/cores.ts";
 import { systemClock } from "../machine/clock.ts";
 import { type Log } from "../machine/log.ts";
 import { StartupError } from "../machine/startup_error.ts";
@@ -182,6 +183,7 @@ async function create(
     ...(components === undefined ? {} : { components }),
     ...(metrics === undefined ? {} : { metrics }),
     log,
+    threads: readThreadLimits(),
     clock: systemClock,
     random: randomFrom((bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>)),
   });

@@ -104,6 +104,7 @@ export async function startFakeApi(
   overrides: Partial<ApiServerConfig> & {
     readonly kubelets?: KubeletPort;
     readonly components?: ApiServerPorts["components"];
+    readonly threads?: ApiServerPorts["threads"];
     /** Initial time of the clock; certificates are valid from then. */
     readonly startMillis?: number;
     /** Gets the server's log messages; absent = they are dropped. */
@@ -115,6 +116,7 @@ export async function startFakeApi(
   const {
     kubelets = NO_KUBELETS,
     components,
+    threads,
     startMillis,
     log = () => {},
     store = new MemoryStore(),
@@ -128,6 +130,7 @@ export async function startFakeApi(
     random: randomFrom(seededFill(7)),
     log,
     kubelets,
+    threads,
     ...(components === undefined ? {} : { components }),
   });
   const fake: FakeApi = {

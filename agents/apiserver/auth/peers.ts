@@ -4,6 +4,7 @@
  */
 import { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
+import type { PeerStream } from "../../../store/wire/http2/peer_stream.ts";
 import { type PeerIdentity, tlsPeer } from "../../../store/wire/http2/socket.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { Clock, Log } from "../interfaces.ts";
@@ -24,9 +25,17 @@ export interface Peer {
   readonly address: string;
 }
 
+/** An HTTP/1.1 connection of this thread or of a socket thread, or an HTTP/2 client's identity. */
+type Connection = TLSSocket | PeerStream | PeerIdentity;
+
+function identityOf(connection: Connection): PeerIdentity {
+  if ("commonName" in connection) return connection;
+  return "peer" in connection ? connection.peer : tlsPeer(connection);
+}
+
 /** Caches the client of each connection: it never changes, and determining it is slow. */
 export class Peers {
-  readonly #known = new WeakMap<TLSSocket | PeerIdentity, Peer>();
+  readonly #known = new WeakMap<Connection, Peer>();
   readonly #authority: () => string;
   readonly #clock: Clock;
   readonly #log: Log;
@@ -41,11 +50,10 @@ export class Peers {
     this.#log = log;
   }
 
-  /** @param connection an HTTP/1.1 connection, or the identity of an HTTP/2 client */
-  of(connection: TLSSocket | PeerIdentity): Peer {
+  of(connection: Connection): Peer {
     const known = this.#known.get(connection);
     if (known !== undefined) return known;
-    const identity = "commonName" in connection ? connection : tlsPeer(connection);
+    const identity = identityOf(connection);
     const { certificate } = identity;
     const peer = {
       user: userOfPeer(identity),

@@ -4,6 +4,8 @@
  */
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { deepFreeze } from "../../api/json_values.ts";
+import type { Resource } from "../../api/resource.ts";
+import { resources } from "../../api/resources.ts";
 import type { KnownSpec } from "./stored_bytes.ts";
 
 /** Maximum number of characters of cached JSON. */
@@ -15,6 +17,12 @@ const encoded = new WeakMap<object, KnownSpec>();
 /** @returns the JSON of a spec if it is cached. */
 export function sharedJson(spec: unknown): KnownSpec | undefined {
   return typeof spec === "object" && spec !== null ? encoded.get(spec) : undefined;
+}
+
+/** Creates the shared specs of each kind that is validated by its spec only. */
+export function createSoundSpecs(): ReadonlyMap<Resource, SharedSpecs> {
+  const kinds = resources.filter(({ rules }) => rules.isEvaluatedBySpec);
+  return new Map(kinds.map((resource) => [resource, new SharedSpecs()]));
 }
 
 export class SharedSpecs {

@@ -60,6 +60,7 @@ import { perform } from "../verbs/call.ts";
 import type { VerbAnswer } from "../storage/answers.ts";
 import type { Dependencies } from "../dependencies.ts";
 import { watchObjects } from "../verbs/watch.ts";
+import type { WriteThreads } from "../write_threads/write_threads.ts";
 
 /** An authenticated request to its response, without a socket. */
 export type Handler = (request: ApiRequest) => Promise<ApiResponse>;
@@ -71,6 +72,8 @@ export interface PipelineParts {
   /** Null if requests are not queued. */
   readonly flow: FlowControl | null;
   readonly requests: RequestMetrics;
+  /** Null or absent if the main thread performs all writes. */
+  readonly threads?: WriteThreads | null;
   /** The web UI, which is served without authentication. */
   readonly pages: {
     readonly has: (head: PageRequest) => boolean;
@@ -189,9 +192,7 @@ function answer(
 ): ApiResponse | Promise<ApiResponse> {
   switch (destination.kind) {
     case "resource":
-      return destination.verb === "watch"
-        ? answerWatch(parts.deps, request, destination)
-        : answerCall(parts.deps, request, destination);
+      return answerResource(parts, request, destination);
     case "connect":
       return parts.connect(request, destination.route);
     case "aggregated":
@@ -205,6 +206,28 @@ function answer(
     case "unserved":
       return notFoundAt(request.path, parts.deps.served.builtIn);
   }
+}
+
+function answerResource(
+  { deps, threads }: PipelineParts,
+  request: ApiRequest,
+  destination: ResourceDestination,
+): Promise<ApiResponse> {
+  if (destination.verb === "watch") return answerWatch(deps, request, destination);
+  if (!threads?.accepts(request, destination)) return answerCall(deps, request, destination);
+  // A request that accepts no response must not be stored.
+  const representation = negotiate(request.header("accept"), offerOf(destination.route.resource));
+  return threads.perform(request, destination, (written) => {
+    if (written === null) return answerCall(deps, request, destination);
+    return encodeAnswer(written.answer, {
+      resource: destination.route.resource,
+      representation,
+      query: destination.query,
+      isPretty: wantsPretty(request),
+      nowMillis: deps.clock.nowMillis(),
+      warnings: withDeprecation(destination, written.warnings),
+    });
+  });
 }
 
 /**

@@ -20,6 +20,8 @@ export interface ListenOptions {
   readonly server: PemPair;
   /** PEM of the CA of client certificates. */
   readonly clientCa: string;
+  /** Maximum number of threads for connections; absent = none. */
+  readonly socketThreads?: number;
   readonly pipeline: Pipeline;
   readonly clock: Clock;
   readonly log: Log;
@@ -40,7 +42,7 @@ const CLOSE_GRACE_MILLIS = 5000;
  * Errors: rejects with the platform's error if the address is in use.
  */
 export async function listen(options: ListenOptions): Promise<Listener> {
-  const { clock, log, pipeline } = options;
+  const { clock, log, pipeline, socketThreads = 0 } = options;
   const streams = new Set<ByteStream>();
   const overdue = new Overdue(clock);
   let { clientCa } = options;
@@ -58,10 +60,10 @@ export async function listen(options: ListenOptions): Promise<Listener> {
   const tlsOf = ({ certificate: cert, key }: PemPair) => {
     return { cert, key, ca: clientCa, requestCert: true };
   };
-  const listening = await server.listenTls(
-    { hostname: options.bindAddress, port: options.port },
-    tlsOf(options.server),
-  );
+  const address = { hostname: options.bindAddress, port: options.port };
+  const listening = socketThreads === 0
+    ? await server.listenTls(address, tlsOf(options.server))
+    : await server.listenWithThreads(address, tlsOf(options.server), socketThreads);
   const stopIdle = clock.every(IDLE_MILLIS, () => server.closeIdle());
   return {
     port: listening.port,
@@ -77,6 +79,7 @@ export async function listen(options: ListenOptions): Promise<Listener> {
       await Promise.all([server.shutdown(CLOSE_GRACE_MILLIS), endHttp1(CLOSE_GRACE_MILLIS)]);
       http1.closeAllConnections?.();
       http1.close();
+      await server.endThreads();
     },
   };
 }

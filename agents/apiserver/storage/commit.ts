@@ -27,6 +27,8 @@ export interface CommitDependencies extends ConversionDependencies {
   readonly eventLeases: LeasePool;
   /** True if stored bytes have to be rewritten although the object is unchanged. */
   readonly isStale: (key: string) => boolean;
+  /** Receives the puts instead of the store; only on a write thread. */
+  readonly divert?: (parts: PutParts, bytes: StoredBytes) => Promise<StoredObject | null>;
 }
 
 export interface PutParts {
@@ -92,11 +94,12 @@ async function commitConverted(
 
 /** Like `commitPut`, for a draft that is already encoded. */
 export function commitBytes(
-  deps: Pick<CommitDependencies, "eventLeases" | "store" | "watchCache">,
+  deps: Pick<CommitDependencies, "divert" | "eventLeases" | "store" | "watchCache">,
   parts: PutParts,
   bytes: StoredBytes,
 ): Promise<StoredObject | null> {
   if (bytes.value.length > BODY_LIMIT_BYTES) throw requestEntityTooLarge(BODY_LIMIT_BYTES);
+  if (deps.divert !== undefined) return deps.divert(parts, bytes);
   if (parts.resource.plural !== "events") return putBytes(deps, parts, bytes, 0n);
   // A put without a lease would remove the object's time to live.
   return deps.eventLeases.take().then((lease) => putBytes(deps, parts, bytes, lease));

@@ -27,8 +27,8 @@ export function decodeTarget(
  * Errors: throws ApiError 400, 404, 405, 413, 415.
  */
 export function decodeCall(
-  request: ApiRequest,
-  { route, query, verb }: ResourceDestination,
+  request: Pick<ApiRequest, "body" | "header" | "trail" | "user">,
+  { route, query, verb }: Pick<ResourceDestination, "query" | "route" | "verb">,
   yaml?: ReadYaml,
 ): ApiCall {
   const read = decodeTarget(request, route, verb);

@@ -15,18 +15,22 @@ const LONG_BYTES = 8 * 1024;
 /** The content of a body. Errors: throws SyntaxError, or ApiError 413. */
 export type ReadYaml = () => ParsedYaml;
 
+interface Body {
+  readonly body: Uint8Array;
+  readonly header: (name: string) => string | undefined;
+}
+
+export function isLongYaml({ body, header }: Body): boolean {
+  return body.length > LONG_BYTES &&
+    /^application\/(apply-patch\+)?yaml\b/i.test(header("content-type") ?? "");
+}
+
 /**
  * @returns null unless the body is long YAML; others are parsed on the main thread
  * Errors: rejects if the thread fails.
  */
-export function readLongYaml(
-  { body, header }: {
-    readonly body: Uint8Array;
-    readonly header: (name: string) => string | undefined;
-  },
-): Promise<ReadYaml> | null {
-  if (body.length <= LONG_BYTES || body.length > BODY_LIMIT_BYTES) return null;
-  if (!/^application\/(apply-patch\+)?yaml\b/i.test(header("content-type") ?? "")) return null;
+export function readLongYaml({ body, header }: Body): Promise<ReadYaml> | null {
+  if (!isLongYaml({ body, header }) || body.length > BODY_LIMIT_BYTES) return null;
   const decoded = decodeText(body);
   if (decoded.kind === "malformed") return null;
   const value = readAsJson(decoded.text);
