@@ -24,7 +24,7 @@ import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { residentBytes } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
 
-const FULL: ApiScale = {
+export const FULL: ApiScale = {
   seconds: 5,
   listed: 12_000,
   watches: 1_000,
@@ -110,7 +110,7 @@ interface Sample extends Measured {
 
 async function sampleOf(row: ApiRow, side: Side, scale: ApiScale): Promise<Sample> {
   await prepare(side);
-  const measured = await row.measure(side, scale);
+  const measured = await row.measure({ ...side, skipsLatency: scale.skipsLatency }, scale);
   if (side.pids.length > 0) {
     const residentMb = side.pids.reduce((sum, pid) => sum + residentBytes(pid), 0) / 1e6;
     return { ...measured, residentMb };

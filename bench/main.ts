@@ -40,6 +40,11 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     name: "the API server over HTTPS: creates, gets, lists, watches, leases",
   },
   {
+    id: "threads",
+    file: "threads.ts",
+    name: "CPU time per request of the busiest thread, with and without threads",
+  },
+  {
     id: "kubelet",
     file: "kubelet.ts",
     name: "the kubelet beside the container runtime alone: pods started, CPU and memory at rest",

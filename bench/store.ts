@@ -16,7 +16,7 @@ import { balsaSide, etcdSide, etcdVersion, Servers, type Side } from "./store_se
 
 /** Puts a second of the latency row, when the same run did not measure the peer's own most. */
 const USUAL_RATE = 15_000;
-const FULL: Scale = {
+export const FULL: Scale = {
   isQuick: false,
   seconds: 1.5,
   warmUpSeconds: 1,

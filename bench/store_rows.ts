@@ -123,6 +123,15 @@ export const LOAD_ROWS: readonly Row[] = [
     streams: 1,
   }),
   loadRow({
+    id: "put-many",
+    isLogged: true,
+    name: "Put, 1 member, 200 connections × 1 stream",
+    path: PATHS.put,
+    message: putMessage(0),
+    connections: 200,
+    streams: 1,
+  }),
+  loadRow({
     id: "put3",
     isLogged: true,
     name: "Put, 3 members on one machine, 8 connections × 32 streams",

@@ -2,9 +2,11 @@
 import { namespaces } from "../../agents/api/resources.ts";
 import { encodeUtf8 } from "../../agents/api/text/utf8.ts";
 import { createHttpsClient } from "../../agents/client/https.ts";
+import { until } from "../../tests/until.ts";
 import { cpuShare, residentBytes } from "../process_usage.ts";
-import { h2load, type LoadResult } from "../h2load.ts";
+import { h2load } from "../h2load.ts";
 import { type Cost, measureCost } from "./cost.ts";
+import { DEFINITIONS, ROUTE, ROUTE_DEFINITION, routesPath } from "./custom_resource.ts";
 import { type LoadRequest, runLoad, type Server } from "./load.ts";
 import { measureScheduling } from "./scheduling.ts";
 
@@ -15,6 +17,7 @@ export interface Side extends Server {
   readonly pids: readonly number[];
   /** Absent if the cluster runs a scheduler. */
   readonly startScheduler?: () => void;
+  readonly skipsLatency?: boolean;
 }
 
 export interface ApiScale {
@@ -26,6 +29,8 @@ export interface ApiScale {
   readonly nodes: number;
   /** Pods in a list that others must not notice. */
   readonly crowd: number;
+  /** True if the latency at half of the maximum load is not measured. */
+  readonly skipsLatency?: boolean;
 }
 
 export interface ApiRow {
@@ -140,14 +145,47 @@ function createPods(side: Side, requests: number) {
     }));
 }
 
+const EIGHT_BY_EIGHT = { connections: 8, streams: 8 };
+
+type Shape = typeof EIGHT_BY_EIGHT;
+
+function createMany(
+  side: Side,
+  path: string,
+  object: object,
+  shape: Shape & { readonly requests: number; readonly http1?: boolean },
+): Promise<Measured> {
+  const request = requestOf("POST", path, object);
+  return withBody(object, (bodyFile) => {
+    const load = { ...shape, url: `${side.server}${path}`, headers: headers(side), bodyFile };
+    const runFull = async () => ({ ...await h2load(load), requests: shape.requests });
+    return measureCost(side, runFull, () => request);
+  });
+}
+
+async function getPod(side: Side, shape: Shape & { readonly seconds: number }): Promise<Measured> {
+  await ask(side, PODS, { method: "POST", body: pod({ name: "one" }) });
+  const request = { method: "GET", path: `${PODS}/one` };
+  const runFull = async () => {
+    const url = `${side.server}${request.path}`;
+    const result = await h2load({ ...shape, url, headers: headers(side) });
+    return { ...result, requests: Math.round(result.requestsPerSecond * shape.seconds) };
+  };
+  return await measureCost(side, runFull, () => request);
+}
+
+/** Creates an object unless it exists. */
+async function createOnce(side: Side, path: string, body: object): Promise<void> {
+  await ask(side, path, { method: "POST", body }).catch((error) => {
+    if (!/: 409 /.test(String(error))) throw error;
+  });
+}
+
 /** Creates the namespace of the rows' objects, and the ServiceAccount that its pods need. */
 export async function prepare(side: Side): Promise<void> {
-  const create = (path: string, name: string) =>
-    ask(side, path, { method: "POST", body: { metadata: { name } } }).catch((error) => {
-      if (!/: 409 /.test(String(error))) throw error;
-    });
-  await create("/api/v1/namespaces", NAMESPACE);
-  await create(`/api/v1/namespaces/${NAMESPACE}/serviceaccounts`, "default");
+  await createOnce(side, "/api/v1/namespaces", { metadata: { name: NAMESPACE } });
+  const accounts = `/api/v1/namespaces/${NAMESPACE}/serviceaccounts`;
+  await createOnce(side, accounts, { metadata: { name: "default" } });
 }
 
 /** Removes what rows have made, so that each sample finds the same. */
@@ -155,6 +193,9 @@ export async function clean(side: Side): Promise<void> {
   const body = { kind: "DeleteOptions", apiVersion: "v1", gracePeriodSeconds: 0 };
   const mine = `${NODES}?labelSelector=${Object.keys(MINE)[0]}`;
   for (const path of [PODS, MAPS, mine]) await ask(side, path, { method: "DELETE", body });
+  await ask(side, routesPath(NAMESPACE), { method: "DELETE", body }).catch((error) => {
+    if (!/: 404 /.test(String(error))) throw error;
+  });
 }
 
 /** Lists all pods `times` times after one to warm up. */
@@ -168,11 +209,6 @@ async function listSeconds(side: Side, times: number): Promise<Measured> {
   }
   samples.sort((a, b) => a - b);
   return { value: samples[times >> 1], p99Millis: samples[times - 1] * 1000 };
-}
-
-/** What a load of requests came to. */
-function rateOf({ requestsPerSecond, p99Millis }: LoadResult): Measured {
-  return { value: requestsPerSecond, p99Millis };
 }
 
 interface RepeatedPatch {
@@ -313,10 +349,8 @@ export const API_ROWS: readonly ApiRow[] = [
     atLeast: 4_000,
     aim: 8_000,
     measure: (side, { seconds }) => {
-      const requests = 4_000 * seconds;
-      const request = requestOf("POST", PODS, pod({ generateName: "bench-" }));
-      const runFull = async () => ({ ...await createPods(side, requests), requests });
-      return measureCost(side, runFull, () => request);
+      const load = { ...EIGHT_BY_EIGHT, requests: 4_000 * seconds };
+      return createMany(side, PODS, pod({ generateName: "bench-" }), load);
     },
   },
   {
@@ -325,17 +359,15 @@ export const API_ROWS: readonly ApiRow[] = [
     unit: "requests/s",
     atLeast: 25_000,
     aim: 60_000,
-    measure: async (side, { seconds }) => {
-      await ask(side, PODS, { method: "POST", body: pod({ name: "one" }) });
-      const url = `${side.server}${PODS}/one`;
-      const load = { url, connections: 8, streams: 32, seconds, headers: headers(side) };
-      const runFull = async () => {
-        const result = await h2load(load);
-        return { ...result, requests: Math.round(result.requestsPerSecond * seconds) };
-      };
-      const request = { method: "GET", path: `${PODS}/one` };
-      return await measureCost(side, runFull, () => request);
-    },
+    measure: (side, { seconds }) => getPod(side, { connections: 8, streams: 32, seconds }),
+  },
+  {
+    id: "get-many",
+    name: "get one object, 200 × 1",
+    unit: "requests/s",
+    atLeast: 10_000,
+    aim: 30_000,
+    measure: (side, { seconds }) => getPod(side, { connections: 200, streams: 1, seconds }),
   },
   {
     id: "list",
@@ -378,19 +410,23 @@ export const API_ROWS: readonly ApiRow[] = [
     unit: "requests/s",
     atLeast: 3_000,
     aim: 5_000,
-    measure: (side, { seconds }) =>
-      withBody(node, async (bodyFile) => {
-        const load = {
-          url: `${side.server}${NODES}`,
-          connections: 50,
-          streams: 1,
-          requests: 2_000 * seconds,
-          headers: headers(side),
-          bodyFile,
-          http1: true,
-        };
-        return rateOf(await h2load(load));
-      }),
+    measure: (side, { seconds }) => {
+      const load = { connections: 50, streams: 1, requests: 2_000 * seconds, http1: true };
+      return createMany(side, NODES, node, load);
+    },
+  },
+  {
+    id: "create-custom",
+    name: "create custom objects with CEL rules, 8 × 8",
+    unit: "requests/s",
+    atLeast: 2_000,
+    aim: 5_000,
+    measure: async (side, { seconds }) => {
+      const path = routesPath(NAMESPACE);
+      await createOnce(side, DEFINITIONS, ROUTE_DEFINITION);
+      await until(() => ask(side, path).then(() => true, () => false), 100);
+      return await createMany(side, path, ROUTE, { ...EIGHT_BY_EIGHT, requests: 2_000 * seconds });
+    },
   },
   {
     id: "patch-status",
