@@ -8,7 +8,7 @@
  * and target are equally aligned.
  */
 
-/** `bytes` is valid only during the call. */
+/** `bytes` is valid only during the call, unless that calls `retain`. */
 export type OnMessage = (kind: number, id: number, bytes: Uint8Array) => void;
 
 /** One side's rings; `postMessage` can send it to another thread. */
@@ -58,7 +58,7 @@ export class Channel {
   #written = 0;
   #isPublishing = false;
   /** A private copy of the records that are being read. */
-  #copy = new Uint8Array(0);
+  #copy = NOTHING;
   /** The first parts of a message that did not fit into one record. */
   #parts: Uint8Array[] = [];
   #isClosed = false;
@@ -80,6 +80,11 @@ export class Channel {
     const rest = this.#unsent.length === 0 ? this.#write(kind, id, bytes) : bytes;
     if (rest === null) return;
     if (this.#unsent.push({ kind, id, bytes: new Uint8Array(rest) }) === 1) void this.#writeLoop();
+  }
+
+  /** Keeps the bytes of the message that is being delivered valid. */
+  retain(): void {
+    this.#copy = NOTHING;
   }
 
   /** Stops sending and receiving on this side. */

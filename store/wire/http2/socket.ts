@@ -29,8 +29,8 @@ export interface PeerIdentity {
 export interface ByteSocket {
   readonly peer: PeerIdentity;
   /**
-   * Starts reading. `onRead` must not keep the slice; while the `Promise` that it returned is
-   * pending no further read is made. `onEnd` runs once, when the peer disconnects.
+   * Starts reading. `onRead` must not keep the slice, except while the `Promise` that it returned
+   * is pending; no further read is made meanwhile. `onEnd` runs once, when the peer disconnects.
    */
   start(onRead: (bytes: Uint8Array) => void | Promise<void>, onEnd: () => void): void;
   /** Resolves when the socket accepted the bytes; rejects when it is closed. */

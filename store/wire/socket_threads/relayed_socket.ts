@@ -97,6 +97,8 @@ export class RelayedSocket implements ByteSocket {
     const busy = this.#onRead!(bytes);
     if (busy === undefined) return this.#credit(length);
     this.#isReading = true;
+    // A busy reader continues with the same bytes.
+    this.#channel.retain();
     void busy.then(() => {
       this.#isReading = false;
       this.#credit(length);

@@ -52,7 +52,7 @@ export class SocketThread {
     const fd = duplicate(socket);
     if (fd < 0) return this.#handlers.onOwn(socket);
     socket.destroy();
-    clearTimeout(this.#timer);
+    if (this.#onClosed === null) clearTimeout(this.#timer);
     do this.#lastId = (this.#lastId + 1) >>> 0; while (this.#sockets.has(this.#lastId));
     this.#sockets.set(this.#lastId, null);
     this.#worker.channel.send(Message.adopt, this.#lastId, encodeJson(fd));

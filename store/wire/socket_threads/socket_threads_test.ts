@@ -63,6 +63,34 @@ Deno.test(
     }),
 );
 
+Deno.test("bytes stay unchanged while their reader is busy and more arrive", options, () => {
+  const texts: string[] = [];
+  const busy = Promise.withResolvers<void>();
+  let isReading = false;
+  const take = async (bytes: Uint8Array) => {
+    isReading = true;
+    await busy.promise;
+    texts.push(new TextDecoder().decode(bytes));
+  };
+  return withRelayed(() => ({ take, ended: () => {} }), async (client) => {
+    // The server copies the bytes by which it detects the protocol.
+    const parts = ["detected", "x".repeat(100), "y".repeat(100)];
+    client.write(parts[0]);
+    await until(() => isReading);
+    busy.resolve();
+    await until(() => texts.length === 1);
+    const again = Promise.withResolvers<void>();
+    [busy.promise, isReading] = [again.promise, false];
+    client.write(parts[1]);
+    await until(() => isReading);
+    client.write(parts[2]);
+    await new Promise((resolve) => setTimeout(resolve, 300));
+    again.resolve();
+    await until(() => texts.length === 3);
+    assert.deepEqual(texts, parts);
+  });
+});
+
 /** @returns the value once it has stopped changing */
 async function settled(read: () => number): Promise<number> {
   for (let before = -1;;) {
