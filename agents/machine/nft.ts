@@ -1,4 +1,5 @@
 /** Rules of the kernel's packet filter: one `nft` process a change, taken whole or not at all. */
+import { namespaceFile } from "./netlink/namespace.ts";
 import { readTables } from "./netlink/nftables.ts";
 import { runProgram } from "./program.ts";
 
@@ -18,8 +19,11 @@ export interface RunNft {
   readonly tables?: () => Promise<ReadonlyMap<string, number>>;
 }
 
-/** @param prefix command before `nft`, such as `ip netns exec NAME` */
-export function nftRunner(prefix: readonly string[] = []): RunNft {
+/**
+ * @param prefix command before `nft`, such as `ip netns exec NAME`
+ * @param namespace name of the network namespace that the prefix enters, if it is known
+ */
+export function nftRunner(prefix: readonly string[] = [], namespace: string | null = null): RunNft {
   const run = async (commands: string) => {
     const { code, stderr } = await runProgram([...prefix, "nft", "-f", "-"], commands);
     if (code === 0) return;
@@ -28,7 +32,8 @@ export function nftRunner(prefix: readonly string[] = []): RunNft {
   };
   const tables = async () => {
     // Periodic checks start no process if Deno may call the C library.
-    const read = prefix.length === 0 ? await readTables().catch(() => null) : null;
+    const isKnown = prefix.length === 0 || namespace !== null;
+    const read = isKnown ? await readTables(namespaceFile(namespace)).catch(() => null) : null;
     if (read !== null) return read;
     const { code, stderr, stdout } = await runProgram([...prefix, "nft", "-j", "list", "tables"]);
     if (code === 0) return parseTables(stdout);

@@ -32,7 +32,7 @@ export function changesOf(
 
 /** @param namespace name of the network namespace to work in; null = this process's */
 export function openRuleWriter(namespace: string | null): RuleWriter {
-  return new RuleWriter(nftRunner(namespacePrefix(namespace)), openKernel(namespace));
+  return new RuleWriter(nftRunner(namespacePrefix(namespace), namespace), openKernel(namespace));
 }
 
 function openKernel(namespace: string | null): NetlinkSocket | null {
