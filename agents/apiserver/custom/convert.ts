@@ -15,6 +15,8 @@ export interface Conversion {
   converted(object: KubeObject, apiVersion: string): KubeObject | undefined;
 }
 
+const NO_WEBHOOK: Conversion = { converted: () => undefined };
+
 interface Parts {
   readonly definition: CustomResourceDefinition;
   readonly version: { readonly name: string };
@@ -24,7 +26,7 @@ interface Parts {
 
 /** @returns undefined if objects are stored as they are served */
 export function storedAsOf(parts: Parts): Resource["storedAs"] {
-  const { definition, version, schema, conversion } = parts;
+  const { definition, version, schema } = parts;
   const { group, versions } = definition.spec!;
   const storage = versions.find((row) => row.storage)!.name;
   const stored = definition.status?.storedVersions ?? [];
@@ -34,6 +36,7 @@ export function storedAsOf(parts: Parts): Resource["storedAs"] {
   const shown = new WeakMap<KubeObject, KubeObject>();
   const apiVersion = `${group}/${version.name}`;
   const callsWebhook = definition.spec!.conversion?.strategy === "Webhook";
+  const conversion = callsWebhook ? parts.conversion : NO_WEBHOOK;
   const schemas = new Map(versions.map(({ name, schema }) => [
     `${group}/${name}`,
     (schema?.openAPIV3Schema ?? { type: "object" }) as Schema,

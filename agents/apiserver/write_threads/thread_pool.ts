@@ -1,5 +1,5 @@
 /**
- * Starts write threads under load, and ends them when it is over. A thread takes about 40 MB, and
+ * Starts write threads under load, and ends them when it is over. A thread takes about 50 MB, and
  * delays a single write, so a quiet server has none.
  */
 import { canStartWorker } from "../../../store/threads/worker_channel.ts";
@@ -21,6 +21,8 @@ const BUSY: Busy = { simultaneous: 4, perSecond: 500 };
 /** Another thread starts if each one has this many jobs, and the main thread helps at the second. */
 const [LONG_QUEUE, FULL_QUEUE] = [16, 64];
 const IDLE_MILLIS = 30_000;
+/** No thread starts for this long after one has failed, for example with too many open files. */
+const RETRY_MILLIS = 60_000;
 
 export class ThreadPool {
   readonly #deps: Pick<Dependencies, "clock" | "log" | "watchCache">;
@@ -28,6 +30,7 @@ export class ThreadPool {
   /** With the time of their last job. */
   readonly #threads = new Map<WriteThread, number>();
   #limits: Required<PoolLimits>;
+  #failedAtMillis = -Infinity;
   #second = 0;
   #writesInSecond = 0;
   #stopSweeping: (() => void) | null = null;
@@ -81,13 +84,14 @@ export class ThreadPool {
   }
 
   #start(nowMillis: number): void {
-    if (!canStartWorker()) return;
+    if (Math.abs(nowMillis - this.#failedAtMillis) < RETRY_MILLIS) return;
+    if (!canStartWorker()) return void (this.#failedAtMillis = nowMillis);
     const { clock, log, watchCache } = this.#deps;
     const onEnded = (error?: string) => {
       this.#threads.delete(thread);
       if (error === undefined) return;
-      this.#limits = { ...this.#limits, threads: 0 };
-      log("warn", "a write thread failed, so no more are started", { error });
+      this.#failedAtMillis = clock.nowMillis();
+      log("warn", "a write thread failed; the next can start in a minute", { error });
     };
     const thread = new WriteThread({ settings: this.#settings, watchCache, onEnded });
     this.#threads.set(thread, nowMillis);

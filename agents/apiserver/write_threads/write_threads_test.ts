@@ -10,7 +10,7 @@ import {
   storeObject,
   withApi,
 } from "../../../tests/fakes/api_server.ts";
-import { define, definition, widget, WIDGETS } from "../../../tests/fakes/widgets.ts";
+import { define, definition, type Json, widget, WIDGETS } from "../../../tests/fakes/widgets.ts";
 import { until } from "../../../tests/until.ts";
 import { deepFreeze } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
@@ -221,6 +221,25 @@ threadTest("a thread validates with the current schema of a custom resource", as
   const url = `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${crd.metadata.name}`;
   assert.equal((await api.ask("PUT", url, { ...crd, spec })).status, 200);
   assert.equal((await api.ask("POST", WIDGETS, widget({ size: "large" }))).status, 422);
+  await warmUp(api, (turn) => ["POST", WIDGETS, widget({ size: "small" }, `small-${turn}`)]);
+});
+
+threadTest("a thread converts a custom object to its storage version", async (api) => {
+  const addVersion = ({ versions }: Json) =>
+    versions.push({ ...versions[0], name: "v2", storage: false });
+  await define(api, definition(addVersion));
+  const path = WIDGETS.replace("/v1/", "/v2/");
+  const inV2 = (name: string) => ({
+    ...widget({ size: "large" }, name),
+    apiVersion: "example.com/v2",
+  });
+  await warmUp(api, (turn) => ["POST", path, inV2(`w-${turn}`)]);
+  const before = await completed(api);
+  const patched = await api.ask("PATCH", `${path}/w-0`, { spec: { replicas: 5 } }, MERGE);
+  assert.equal(await completed(api), before + 1);
+  assert.equal(patched.json.apiVersion, "example.com/v2");
+  const { json } = await api.ask("GET", `${WIDGETS}/w-0`);
+  assert.deepEqual([json.apiVersion, json.spec.replicas], ["example.com/v1", 5]);
 });
 
 threadTest("an idle thread ends, and another one starts under load", async (api) => {
