@@ -28,8 +28,11 @@ export function drainHttp1(server: Server): (graceMillis: number) => Promise<voi
     if (connections.size === 0) return;
     for (const [socket, response] of connections) {
       if (response === null || response.writableFinished) socket.destroy();
-      // Sent with the response, which then ends the connection.
-      else response.shouldKeepAlive = false;
+      else {
+        response.shouldKeepAlive = false;
+        // A watch has sent its head already, and its client may keep the connection.
+        response.once("finish", () => socket.end(() => socket.destroy()));
+      }
     }
     const timer = setTimeout(drained.resolve, graceMillis);
     await drained.promise;

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Agent, request } from "node:https";
 import type { IncomingMessage } from "node:http";
+import { connect } from "node:tls";
 import { startFakeApi } from "../../../tests/fakes/api_server.ts";
 
 Deno.test({
@@ -51,9 +52,27 @@ Deno.test({
         201,
         201,
       ]);
-      assert(performance.now() - started < 4_000, "the server waited for its idle connections");
+      assert(performance.now() - started < 2_900, "the server waited for its idle connections");
     } finally {
       agent.destroy();
     }
+  },
+});
+
+Deno.test({
+  name: "shutdown: the server does not wait for a client that keeps its connection after a watch",
+  sanitizeOps: false,
+  sanitizeResources: false,
+  async fn() {
+    const api = await startFakeApi({ port: 0, startMillis: Date.now() });
+    const port = await api.server.listen();
+    const { ca: { certificate: ca }, admin: { certificate: cert, key } } = api.server.pki;
+    const socket = connect({ host: "127.0.0.1", port, ca, cert, key });
+    socket.write("GET /api/v1/pods?watch=1 HTTP/1.1\r\nhost: a\r\n\r\n");
+    await once(socket, "data");
+    const started = performance.now();
+    await api.close();
+    socket.destroy();
+    assert(performance.now() - started < 2_900, "the server waited until its time limit");
   },
 });

@@ -110,3 +110,31 @@ Deno.test({
     }
   },
 });
+
+Deno.test({
+  name: "HTTP/1.1: pipelined requests are answered, unless the client never reads the responses",
+  sanitizeOps: false,
+  sanitizeResources: false,
+  async fn() {
+    const api = await startFakeApi({ port: 0, startMillis: Date.now() });
+    try {
+      const port = await api.server.listen();
+      const caCerts = [api.server.pki.ca.certificate];
+      using socket = await Deno.connectTls({ hostname: "127.0.0.1", port, caCerts });
+      const writer = socket.writable.getWriter();
+      const hundred = Buffer.from("GET /version HTTP/1.1\r\nhost: a\r\n\r\n".repeat(100));
+      const buffer = Buffer.alloc(65_536);
+      for (let sent = 100, text = ""; sent <= 1_200; sent += 100) {
+        await writer.write(hundred);
+        while (text.split("HTTP/1.1 200").length - 1 < sent) {
+          text += buffer.toString("latin1", 0, await socket.read(buffer) ?? assert.fail("closed"));
+        }
+      }
+      await assert.rejects(async () => {
+        for (let sent = 0; sent < 200_000; sent += 100) await writer.write(hundred);
+      }, /reset|Broken pipe/i);
+    } finally {
+      await api.close();
+    }
+  },
+});

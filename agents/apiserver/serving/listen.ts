@@ -31,11 +31,12 @@ export interface Listener {
   readonly port: number;
   /** Sets the certificate, its key and the CA of client certificates for new connections. */
   readonly use: (server: PemPair, clientCa: string) => void;
-  /** Stops taking requests, ends watches, and waits for what runs, five seconds at most. */
+  /** Stops taking requests, ends watches, and waits for what runs, three seconds at most. */
   close(): Promise<void>;
 }
 
-const CLOSE_GRACE_MILLIS = 5000;
+/** Below the five seconds that a command has to stop. */
+const CLOSE_GRACE_MILLIS = 3000;
 
 /**
  * Binds the address and serves requests.
