@@ -69,8 +69,9 @@ export async function serveEtcd(
   const log = limitLog(deps.log, () => deps.timer.now());
   const refused = (detail: string, address?: string) =>
     log("warn", "rejected a client connection", { detail, address });
-  const clients = clientServer(config, member, { timer: deps.timer, refused });
-  const scrapers = httpServer(metricsHandler(member, config), { timer: deps.timer, refused });
+  const parts = { timer: deps.timer, refused, warn: (detail: string) => log("warn", detail) };
+  const clients = clientServer(config, member, parts);
+  const scrapers = httpServer(metricsHandler(member, config), parts);
   const [{ tls }, { socketThreads }] = [config, deps];
   const listening: Listening[] = [];
   const shutdown = async (graceMillis: number) => {
@@ -108,13 +109,14 @@ export async function serveEtcd(
 interface ServerParts {
   readonly timer: Timer;
   readonly refused: (detail: string, address?: string) => void;
+  readonly warn: (detail: string) => void;
 }
 
 /** gRPC, its JSON gateway, health and metrics on the same ports. */
 function clientServer(
   config: ServeConfig,
   member: MemberApi,
-  { timer, refused }: ServerParts,
+  { timer, refused, warn }: ServerParts,
 ): Http2Server {
   const maxRequestBytes = config.maxRequestBytes ?? DEFAULT_MAX_REQUEST_BYTES;
   const maxMessageBytes = maxRequestBytes + MESSAGE_OVERHEAD_BYTES;
@@ -148,20 +150,20 @@ function clientServer(
     },
     onHttp1: (socket) => new Http1Connection(socket, handler, refused),
     onSocketError: refused,
-    onExhausted: refused,
+    onExhausted: warn,
     maxConcurrentStreams: config.maxConcurrentStreams ?? 100_000,
     streamWindow: maxMessageBytes,
   });
 }
 
 /** Plain HTTP alone: permission to read metrics must not include permission to read keys. */
-function httpServer(handler: HttpHandler, { timer, refused }: ServerParts): Http2Server {
+function httpServer(handler: HttpHandler, { timer, refused, warn }: ServerParts): Http2Server {
   return new Http2Server({
     now: () => timer.now(),
     onStream: (stream, peer) => handler(new Http2Exchange(stream, peer)),
     onHttp1: (socket) => new Http1Connection(socket, handler, refused),
     onSocketError: refused,
-    onExhausted: refused,
+    onExhausted: warn,
   });
 }
 

@@ -71,6 +71,8 @@ export class Http1Connection implements SocketUser {
   #held: Uint8Array = new Uint8Array(0);
   #current: { readonly exchange: Http1Exchange; readonly head: RequestHead } | null = null;
   #isClosed = false;
+  #isLast = false;
+  readonly #closed = Promise.withResolvers<void>();
   /** Lets the socket read on. */
   #resume: () => void = ignore;
   hasRequest = false;
@@ -100,10 +102,18 @@ export class Http1Connection implements SocketUser {
 
   ended(): void {
     if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#socket.close();
+    // A client that has only finished sending still gets the complete responses.
+    if (this.#current?.exchange.isOver === false) this.#socket.close();
     this.#current?.exchange.lose();
-    this.#resume();
+    this.#close();
+  }
+
+  finish(): Promise<void> {
+    this.#isLast = true;
+    const exchange = this.#current?.exchange;
+    // A response that has begun is a stream without an end.
+    if (exchange === undefined || exchange.hasBegun) this.ended();
+    return this.#closed.promise;
   }
 
   /** Uses what is there: the rest of a body, then the next head, and so on. */
@@ -158,8 +168,12 @@ export class Http1Connection implements SocketUser {
   #answered(): void {
     const current = this.#current;
     if (current === null || !current.exchange.isOver) return;
-    if (!current.exchange.keepsOpen) return this.#close();
+    if (!current.exchange.keepsOpen || this.#isLast) return this.#close();
     if (!current.head.body.isDone) return;
+    // Otherwise the responses to pipelined requests would pile up for a client that reads none.
+    if (this.#out.queuedBytes > QUEUE_HIGH_BYTES) {
+      return void this.#out.sent.then(() => this.#answered());
+    }
     this.#current = null;
     queueMicrotask(() => {
       this.#advance();
@@ -180,7 +194,7 @@ export class Http1Connection implements SocketUser {
     this.#isClosed = true;
     this.#held = new Uint8Array(0);
     this.#resume();
-    void this.#out.sent.then(() => this.#socket.close());
+    this.#closed.resolve(this.#out.sent.then(() => this.#socket.close()));
   }
 }
 

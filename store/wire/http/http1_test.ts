@@ -123,3 +123,38 @@ Deno.test("any bytes end in an answer, a refusal or patience", async () => {
     { seed: 1, numRuns: 200 },
   );
 });
+
+Deno.test("a client that has finished sending still gets its response", async () => {
+  const bench = new Bench();
+  void bench.connection.take(encoder.encode("GET /a HTTP/1.1\r\n\r\n"));
+  bench.connection.ended();
+  match(await bench.send(), /GET \/a $/);
+  equal(bench.isClosed, true);
+});
+
+Deno.test("a stopping server answers the current request, and no later one", async () => {
+  const bench = new Bench();
+  await bench.send("POST /a HTTP/1.1\r\ncontent-length: 2\r\n\r\nx");
+  const finished = bench.connection.finish();
+  match(await bench.send("yGET /b HTTP/1.1\r\n\r\n"), /POST \/a xy$/);
+  await finished;
+  equal(bench.isClosed, true);
+});
+
+Deno.test("pipelined requests wait while the client does not read the responses", async () => {
+  const [, socket] = memorySocketPair();
+  const reading = Promise.withResolvers<void>();
+  socket.write = () => reading.promise;
+  let answered = 0;
+  const connection = new Http1Connection(socket, (exchange) => {
+    answered++;
+    exchange.answer(200, "text/plain", "x".repeat(100_000));
+  });
+  const turn = () => new Promise((resolve) => setTimeout(resolve, 0));
+  void connection.take(encoder.encode("GET / HTTP/1.1\r\n\r\n".repeat(50)));
+  await turn();
+  equal(answered, 1);
+  reading.resolve();
+  await turn();
+  equal(answered, 50);
+});

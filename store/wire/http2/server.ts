@@ -46,7 +46,7 @@ export interface Http2ServerOptions extends ConnectionLimits {
   readonly onHttp1Tls?: (socket: TLSSocket | PeerStream) => void;
   /** A connection could not be set up, violated the protocol or exceeded a limit; for a log. */
   readonly onSocketError?: (detail: string, address?: string) => void;
-  /** New connections have to wait, because the process has too many open files; for a log. */
+  /** The process has too many open files, or a socket thread has failed; for a log. */
   readonly onExhausted?: (detail: string) => void;
 }
 
@@ -73,7 +73,8 @@ export interface Listening {
 export class Http2Server {
   readonly #options: Http2ServerOptions;
   readonly #drivers = new Set<ConnectionDriver>();
-  readonly #others = new Set<ByteSocket>();
+  /** Connections without HTTP/2, with their user once the protocol is known. */
+  readonly #others = new Map<ByteSocket, () => SocketUser | null>();
   readonly #listeners = new Set<Listening>();
   readonly #threads: SocketThreads[] = [];
   /** Connections that had a stream since idle ones were last closed. */
@@ -134,6 +135,7 @@ export class Http2Server {
         else this.#sniff(socketOfNet(socket.resume()));
       },
       onError: (detail, client) => this.#options.onSocketError?.(detail, client),
+      onWarning: (detail) => this.#options.onExhausted?.(detail),
     });
     const options = { pauseOnConnect: true, allowHalfOpen: own === null };
     const server = createServer(options, (socket) => threads.accept(socket));
@@ -192,16 +194,16 @@ export class Http2Server {
     this.#closing = true;
     for (const listener of this.#listeners) listener.close();
     this.#listeners.clear();
-    for (const socket of this.#others) socket.close();
+    const ends = [...this.#others].map(([socket, userOf]) =>
+      userOf()?.finish?.() ?? socket.close()
+    );
     for (const driver of this.#drivers) driver.connection.shutdown();
-    if (this.#drivers.size > 0) {
-      let timer: ReturnType<typeof setTimeout> | undefined;
-      await new Promise<void>((resolve) => {
-        this.#drained = resolve;
-        timer = setTimeout(resolve, graceMillis);
-      });
-      clearTimeout(timer);
-    }
+    if (this.#drivers.size > 0) ends.push(new Promise((resolve) => this.#drained = resolve));
+    const over = Promise.withResolvers<void>();
+    const timer = setTimeout(over.resolve, graceMillis);
+    await Promise.race([Promise.all(ends), over.promise]);
+    clearTimeout(timer);
+    for (const socket of this.#others.keys()) socket.close();
     for (const driver of [...this.#drivers]) driver.destroy();
   }
 
@@ -259,7 +261,7 @@ export class Http2Server {
     if (socket.peer.alpn === "h2") return this.#serve(socket).start();
     if (onHttp1 === undefined) return socket.close();
     const user = onHttp1(socket);
-    this.#others.add(socket);
+    this.#others.set(socket, () => user);
     const stopTimer = closeWithoutRequest(socket, () => user);
     socket.start((bytes) => user.take(bytes), () => {
       stopTimer();
@@ -272,7 +274,7 @@ export class Http2Server {
   #sniff(socket: ByteSocket, tlsServer?: TlsServer): void {
     let seen = new Uint8Array(0);
     let user: SocketUser | null = null;
-    this.#others.add(socket);
+    this.#others.set(socket, () => user);
     const stopTimer = closeWithoutRequest(socket, () => user);
     const decide = (bytes: Uint8Array): void | Promise<void> => {
       const joined = new Uint8Array(seen.length + bytes.length);

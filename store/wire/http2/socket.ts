@@ -190,6 +190,8 @@ function listOf(value: string | string[] | undefined): string[] {
 export interface SocketUser {
   take(bytes: Uint8Array): void | Promise<void>;
   ended(): void;
+  /** Closes the connection after the current response; absent = it can be closed at once. */
+  finish?(): Promise<void>;
   /** False until the client has sent the head of a request; absent = another limit applies. */
   readonly hasRequest?: boolean;
 }

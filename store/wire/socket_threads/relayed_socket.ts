@@ -2,6 +2,7 @@
  * One end of a connection's bytes on a channel between two threads. Each end has a limited amount
  * under way, so a slow client or a busy server stops the other end as a TCP window would.
  */
+import { setImmediate } from "node:timers";
 import { type Channel, concat } from "../../threads/channel.ts";
 import type { ByteSocket, PeerIdentity } from "../http2/socket.ts";
 import { Message } from "./messages.ts";
@@ -61,6 +62,8 @@ export class RelayedSocket implements ByteSocket {
     if (this.#isClosed) return;
     this.#channel.send(Message.close, this.#id);
     this.#stopWriting();
+    this.#queue.length = 0;
+    queueMicrotask(() => this.#endReading());
   }
 
   /** Handles a message of the other end. */
@@ -72,8 +75,10 @@ export class RelayedSocket implements ByteSocket {
     } else if (kind === Message.credit) {
       this.#sentBytes -= CREDIT_BYTES;
       if (this.#sentBytes < WINDOW_BYTES) this.#onCredit?.();
-    } else if (kind === Message.end) this.#endReading();
-    else this.disconnected();
+    } else if (kind === Message.end) {
+      // As on a real socket, the server can respond to the last bytes before it sees the end.
+      setImmediate(() => this.#endReading());
+    } else this.disconnected();
   }
 
   /** The other end is gone. Bytes that it has sent are still delivered. */

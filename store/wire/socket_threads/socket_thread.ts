@@ -17,6 +17,8 @@ export interface SocketHandlers {
   /** Receives an accepted socket that the main thread has to serve itself. */
   readonly onOwn: (socket: Socket) => void;
   readonly onError: (detail: string, address?: string) => void;
+  /** Receives the failure of a thread. */
+  readonly onWarning: (detail: string) => void;
 }
 
 export class SocketThread {

@@ -10,13 +10,16 @@ import { type SocketHandlers, SocketThread } from "./socket_thread.ts";
 
 /** Connections that the main thread serves itself before it uses threads. */
 const OWN_CONNECTIONS = 1;
+/** No thread starts for this long after one has failed, for example with too many open files. */
+const RETRY_MILLIS = 60_000;
 
 export class SocketThreads {
   readonly #threads = new Set<SocketThread>();
   readonly #handlers: SocketHandlers;
-  #limit: number;
+  readonly #limit: number;
   #tls: TlsServerConfig | null;
   #ownConnections = 0;
+  #failedAtMillis = -Infinity;
 
   /**
    * @param limit maximum number of threads
@@ -54,12 +57,13 @@ export class SocketThreads {
   #leastUsed(): SocketThread | undefined {
     const [least] = [...this.#threads].sort((a, b) => a.connectionCount - b.connectionCount);
     const isEnough = least?.connectionCount === 0 || this.#threads.size >= this.#limit;
-    if (isEnough || !canStartWorker()) return least;
+    const hasFailed = performance.now() - this.#failedAtMillis < RETRY_MILLIS;
+    if (isEnough || hasFailed || !canStartWorker()) return least;
     const thread = new SocketThread(this.#handlers, (error) => {
       this.#threads.delete(thread);
       if (error === undefined) return;
-      this.#limit = 0;
-      this.#handlers.onError(`a socket thread failed, so no more are started: ${error}`);
+      this.#failedAtMillis = performance.now();
+      this.#handlers.onWarning(`a socket thread failed; the next can start in a minute: ${error}`);
     });
     if (this.#tls !== null) thread.setTls(this.#tls);
     this.#threads.add(thread);

@@ -131,6 +131,26 @@ Deno.test("a server that does not read stops the client, and loses nothing", opt
   });
 });
 
+Deno.test(
+  "the server sees the end of a connection that it closes, whatever the client does",
+  options,
+  () => {
+    let hasEnded = false;
+    const seen = Promise.withResolvers<boolean>();
+    return withRelayed((socket) => {
+      socket.write(new Uint8Array(64 * MIB)).catch(() => {});
+      setTimeout(() => {
+        socket.close();
+        setTimeout(() => seen.resolve(hasEnded), 0);
+      }, 500);
+      return { take: () => {}, ended: () => hasEnded = true };
+    }, async (client) => {
+      client.pause().write("start");
+      assert(await seen.promise);
+    });
+  },
+);
+
 Deno.test("a server that stops sends its last bytes, and closes the connection", options, () => {
   const served = Promise.withResolvers<ByteSocket>();
   return withRelayed((socket) => {

@@ -57,8 +57,8 @@ class Relay {
   }
 
   #adopt(id: number, fd: number): void {
-    const allowHalfOpen = this.#tls === null;
-    const socket = new Socket({ fd, readable: true, writable: true, allowHalfOpen });
+    // The main thread decides when to close a connection whose client has ended.
+    const socket = new Socket({ fd, readable: true, writable: true, allowHalfOpen: true });
     socket.on("error", () => socket.destroy());
     socket.on("close", () => {
       this.#connections.get(id)?.relayed.disconnected();
