@@ -89,14 +89,6 @@ export class StoredObject implements Replaced {
     return this.#json ??= this.#isFilled ? this.#encode() : this.#splice() ?? this.#encode();
   }
 
-  /** Like `json`, but not retained: most new objects are changed before they are read again. */
-  get jsonOnce(): Uint8Array {
-    const kept = this.#json;
-    const { json } = this;
-    this.#json = kept;
-    return json;
-  }
-
   /** Retains only the stored bytes; they are decoded again when the object is read. */
   release(): void {
     if (this.#isUnreadable) return;

@@ -99,8 +99,7 @@ function encodeBody(answer: Exclude<VerbAnswer, ListAnswer>, parts: EncodeParts)
   const { isPretty } = parts;
   if (shape === "object" && answer.kind === "stored") {
     if (format === "json" && !isPretty && parts.resource.storedAs === undefined) {
-      const { created, stored } = answer;
-      return bytesResponse(status, created ? stored.jsonOnce : stored.json, JSON_TYPE);
+      return bytesResponse(status, answer.stored.json, JSON_TYPE);
     }
     if (format === "protobuf") {
       const bytes = storedProtobuf(parts.resource, answer.stored);
