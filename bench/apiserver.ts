@@ -28,6 +28,7 @@ export const FULL: ApiScale = {
   seconds: 5,
   listed: 12_000,
   watches: 1_000,
+  connections: 200,
   nodes: 5_000,
   crowd: 100_000,
 };
@@ -36,6 +37,7 @@ export const QUICK: ApiScale = {
   seconds: 1,
   listed: 500,
   watches: 20,
+  connections: 8,
   nodes: 50,
   crowd: 1_000,
 };

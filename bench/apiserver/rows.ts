@@ -26,6 +26,8 @@ export interface ApiScale {
   /** Pods in the listed namespace. */
   readonly listed: number;
   readonly watches: number;
+  /** Of the row with one request per connection. */
+  readonly connections: number;
   readonly nodes: number;
   /** Pods in a list that others must not notice. */
   readonly crowd: number;
@@ -367,7 +369,7 @@ export const API_ROWS: readonly ApiRow[] = [
     unit: "requests/s",
     atLeast: 10_000,
     aim: 30_000,
-    measure: (side, { seconds }) => getPod(side, { connections: 200, streams: 1, seconds }),
+    measure: (side, { connections, seconds }) => getPod(side, { connections, streams: 1, seconds }),
   },
   {
     id: "list",

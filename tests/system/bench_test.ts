@@ -86,7 +86,7 @@ systemTest("bench soak", [], async () => {
 });
 
 systemTest("bench apiserver", ["h2load"], async () => {
-  const timed = ["get", "watch"];
+  const timed = ["get", "get-many", "watch"];
   const counted = API_ROWS.map(({ id }) => id).filter((id) => ![...timed, "leases"].includes(id));
   const options = { samples: 1, peerKubeconfig: null, say: () => {} };
   check(await benchApiserver({ ...options, scale: QUICK_API, only: timed }), timed.length);
