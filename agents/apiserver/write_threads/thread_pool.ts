@@ -1,5 +1,5 @@
 /**
- * Starts write threads under load, and ends them when it is over. A thread takes about 50 MB, and
+ * Starts write threads under load, and ends them when it is over. A thread takes 40 to 75 MB, and
  * delays a single write, so a quiet server has none.
  */
 import { canStartWorker } from "../../../store/threads/worker_channel.ts";
