@@ -215,19 +215,32 @@ function answerResource(
 ): Promise<ApiResponse> {
   if (destination.verb === "watch") return answerWatch(deps, request, destination);
   if (!threads?.accepts(request, destination)) return answerCall(deps, request, destination);
-  // A request that accepts no response must not be stored.
-  const representation = negotiate(request.header("accept"), offerOf(destination.route.resource));
+  const encode = encoderOf(deps, request, destination);
   return threads.perform(request, destination, (written) => {
     if (written === null) return answerCall(deps, request, destination);
-    return encodeAnswer(written.answer, {
-      resource: destination.route.resource,
-      representation,
-      query: destination.query,
-      isPretty: wantsPretty(request),
-      nowMillis: deps.clock.nowMillis(),
-      warnings: withDeprecation(destination, written.warnings),
-    });
+    return encode(written.answer, withDeprecation(destination, written.warnings));
   });
+}
+
+/**
+ * Called before the verb, so that a request that accepts no response is not stored.
+ * Errors: throws ApiError 406.
+ */
+function encoderOf(
+  { clock }: Pick<Dependencies, "clock">,
+  request: ApiRequest,
+  { route: { resource }, query }: ResourceDestination,
+): (answered: VerbAnswer, warnings: readonly string[]) => ApiResponse | Promise<ApiResponse> {
+  const representation = negotiate(request.header("accept"), offerOf(resource));
+  return (answered, warnings) =>
+    encodeAnswer(answered, {
+      resource,
+      representation,
+      query,
+      isPretty: wantsPretty(request),
+      nowMillis: clock.nowMillis(),
+      warnings,
+    });
 }
 
 /**
@@ -238,8 +251,7 @@ async function answerCall(
   request: ApiRequest,
   destination: ResourceDestination,
 ): Promise<ApiResponse> {
-  const { route: { resource }, query } = destination;
-  const representation = negotiate(request.header("accept"), offerOf(resource));
+  const encode = encoderOf(deps, request, destination);
   const yaml = readLongYaml(request);
   let call: ApiCall;
   try {
@@ -256,15 +268,8 @@ async function answerCall(
   } catch (error) {
     return withWarnings(failed(deps.log, request, error), warnings());
   }
-  request.trail?.responded(() => answeredObject(resource, answered));
-  return encodeAnswer(answered, {
-    resource,
-    representation,
-    query,
-    isPretty: wantsPretty(request),
-    nowMillis: deps.clock.nowMillis(),
-    warnings: warnings(),
-  });
+  request.trail?.responded(() => answeredObject(destination.route.resource, answered));
+  return encode(answered, warnings());
 }
 
 /** Timeout of a watch that sets none: upstream's minRequestTimeout, up to twice as long. */
