@@ -119,14 +119,11 @@ export class Channel {
   #publishSoon(): void {
     if (this.#isPublishing) return;
     this.#isPublishing = true;
-    void Promise.resolve().then(() => this.publish());
-  }
-
-  /** Lets the other thread read the messages now, instead of after the current turn. */
-  publish(): void {
-    this.#isPublishing = false;
-    Atomics.store(this.#outgoing.counters, WRITTEN, this.#written);
-    Atomics.notify(this.#outgoing.counters, DOORBELL);
+    void Promise.resolve().then(() => {
+      this.#isPublishing = false;
+      Atomics.store(this.#outgoing.counters, WRITTEN, this.#written);
+      Atomics.notify(this.#outgoing.counters, DOORBELL);
+    });
   }
 
   async #writeLoop(): Promise<void> {
