@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { Agent, request } from "node:https";
 import type { IncomingMessage } from "node:http";
 import { BODY_LIMIT_BYTES } from "../body_limit.ts";
-import { podNamed, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { type FakeApi, podNamed, startFakeApi, withApi } from "../../../tests/fakes/api_server.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
 const ADMIN = { isAdmin: true };
@@ -30,41 +30,45 @@ const CASES: readonly Case[] = [
   { path: PODS, authorization: "Bearer wrong", status: 401, text: /"reason":"Unauthorized"/ },
 ];
 
-Deno.test({
-  name: "HTTP/1.1: an upgrade to an unknown protocol gets an ordinary response",
-  sanitizeOps: false,
-  sanitizeResources: false,
-  async fn() {
-    const api = await startFakeApi({ port: 0, startMillis: Date.now() });
-    try {
-      const port = await api.server.listen();
-      await api.ask("POST", PODS, podNamed("p"));
-      const { ca: { certificate: ca }, admin } = api.server.pki;
-      for (const { isAdmin, authorization, body, ...expected } of CASES) {
-        const outgoing = request({
-          ...{ host: "127.0.0.1", port, ca, agent: false },
-          ...(isAdmin ? { cert: admin.certificate, key: admin.key } : {}),
-          ...{ method: expected.method ?? "GET", path: expected.path },
-          headers: {
-            ...{ connection: "Upgrade", upgrade: "unheard-of" },
-            ...(authorization === undefined ? {} : { authorization }),
-            ...(body === undefined ? {} : { "content-length": String(body.length) }),
-          },
-        });
-        outgoing.end(body);
-        const [answer] = await once(outgoing, "response") as [IncomingMessage];
-        let text = "";
-        for await (const bytes of answer) text += String(bytes);
-        assert.equal(answer.statusCode, expected.status, `${expected.path}: ${text}`);
-        assert.match(text, expected.text, expected.path);
-        assert.equal(answer.headers.connection, "close");
-        assert.equal(answer.headers["cache-control"], "no-cache, private");
-      }
-    } finally {
-      await api.close();
+function listeningTest(name: string, run: (api: FakeApi, port: number) => Promise<void>): void {
+  Deno.test(
+    name,
+    { sanitizeOps: false, sanitizeResources: false },
+    () =>
+      withApi(async (api) => run(api, await api.server.listen()), {
+        port: 0,
+        startMillis: Date.now(),
+      }),
+  );
+}
+
+listeningTest(
+  "HTTP/1.1: an upgrade to an unknown protocol gets an ordinary response",
+  async (api, port) => {
+    await api.ask("POST", PODS, podNamed("p"));
+    const { ca: { certificate: ca }, admin } = api.server.pki;
+    for (const { isAdmin, authorization, body, ...expected } of CASES) {
+      const outgoing = request({
+        ...{ host: "127.0.0.1", port, ca, agent: false },
+        ...(isAdmin ? { cert: admin.certificate, key: admin.key } : {}),
+        ...{ method: expected.method ?? "GET", path: expected.path },
+        headers: {
+          ...{ connection: "Upgrade", upgrade: "unheard-of" },
+          ...(authorization === undefined ? {} : { authorization }),
+          ...(body === undefined ? {} : { "content-length": String(body.length) }),
+        },
+      });
+      outgoing.end(body);
+      const [answer] = await once(outgoing, "response") as [IncomingMessage];
+      let text = "";
+      for await (const bytes of answer) text += String(bytes);
+      assert.equal(answer.statusCode, expected.status, `${expected.path}: ${text}`);
+      assert.match(text, expected.text, expected.path);
+      assert.equal(answer.headers.connection, "close");
+      assert.equal(answer.headers["cache-control"], "no-cache, private");
     }
   },
-});
+);
 
 Deno.test({
   name: "HTTP/1.1: a connection serves several requests with bodies in any script",
@@ -111,30 +115,22 @@ Deno.test({
   },
 });
 
-Deno.test({
-  name: "HTTP/1.1: pipelined requests are answered, unless the client never reads the responses",
-  sanitizeOps: false,
-  sanitizeResources: false,
-  async fn() {
-    const api = await startFakeApi({ port: 0, startMillis: Date.now() });
-    try {
-      const port = await api.server.listen();
-      const caCerts = [api.server.pki.ca.certificate];
-      using socket = await Deno.connectTls({ hostname: "127.0.0.1", port, caCerts });
-      const writer = socket.writable.getWriter();
-      const hundred = Buffer.from("GET /version HTTP/1.1\r\nhost: a\r\n\r\n".repeat(100));
-      const buffer = Buffer.alloc(65_536);
-      for (let sent = 100, text = ""; sent <= 1_200; sent += 100) {
-        await writer.write(hundred);
-        while (text.split("HTTP/1.1 200").length - 1 < sent) {
-          text += buffer.toString("latin1", 0, await socket.read(buffer) ?? assert.fail("closed"));
-        }
+listeningTest(
+  "HTTP/1.1: pipelined requests are answered, unless the client never reads the responses",
+  async (api, port) => {
+    const caCerts = [api.server.pki.ca.certificate];
+    using socket = await Deno.connectTls({ hostname: "127.0.0.1", port, caCerts });
+    const writer = socket.writable.getWriter();
+    const hundred = Buffer.from("GET /version HTTP/1.1\r\nhost: a\r\n\r\n".repeat(100));
+    const buffer = Buffer.alloc(65_536);
+    for (let sent = 100, text = ""; sent <= 1_200; sent += 100) {
+      await writer.write(hundred);
+      while (text.split("HTTP/1.1 200").length - 1 < sent) {
+        text += buffer.toString("latin1", 0, await socket.read(buffer) ?? assert.fail("closed"));
       }
-      await assert.rejects(async () => {
-        for (let sent = 0; sent < 200_000; sent += 100) await writer.write(hundred);
-      }, /reset|Broken pipe/i);
-    } finally {
-      await api.close();
     }
+    await assert.rejects(async () => {
+      for (let sent = 0; sent < 200_000; sent += 100) await writer.write(hundred);
+    }, /reset|Broken pipe/i);
   },
-});
+);
