@@ -3,6 +3,7 @@
  * a server stops accepting, without an event, once accepting fails, as it does while the process
  * has too many open files. `Deno.listen` recovers by itself.
  */
+import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Server, Socket } from "node:net";
 
 /**
@@ -54,6 +55,23 @@ export function keepAccepting(
 export function closeSlowHandshakes(server: Server): void {
   server.on("tlsClientError", (error: Error, socket: Socket) => {
     if (error.message === "TLS handshake timeout") socket.destroy();
+  });
+}
+
+/** Requests of a connection without a complete response; `node:http` has no limit for them. */
+const PIPELINED_REQUESTS = 1_000;
+
+/** Closes the connections of an HTTP/1.1 server whose clients send requests but read no responses. */
+export function limitPipelining(server: Server): void {
+  const unanswered = new WeakMap<Socket, number>();
+  const count = (socket: Socket, change: number) => {
+    const requests = (unanswered.get(socket) ?? 0) + change;
+    unanswered.set(socket, requests);
+    if (requests > PIPELINED_REQUESTS) socket.destroy();
+  };
+  server.on("request", ({ socket }: IncomingMessage, response: ServerResponse) => {
+    response.on("finish", () => count(socket, -1));
+    count(socket, 1);
   });
 }
 

@@ -5,6 +5,7 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { limitPipelining } from "../../../store/node_server.ts";
 import type { Clock } from "../interfaces.ts";
 
 /** From the end of the handshake to the end of a request's head. */
@@ -14,8 +15,6 @@ export const IDLE_MILLIS = 90_000;
 /** From a request's head to the end of its body. */
 export const BODY_MILLIS = 60_000;
 const SWEEP_MILLIS = 5_000;
-/** Requests of a connection without a complete response; `node:http` has no limit for them. */
-const PIPELINED_REQUESTS = 1_000;
 
 export class Overdue {
   readonly #clock: Clock;
@@ -55,12 +54,7 @@ export class Overdue {
 export function limitHttp1(server: Server, overdue: Overdue): void {
   const expect = (socket: Socket, millis: number) =>
     overdue.expect(socket, millis, () => void socket.destroy());
-  const unanswered = new WeakMap<Socket, number>();
-  const count = (socket: Socket, change: number) => {
-    const requests = (unanswered.get(socket) ?? 0) + change;
-    unanswered.set(socket, requests);
-    if (requests > PIPELINED_REQUESTS) socket.destroy();
-  };
+  limitPipelining(server);
   server.on("connection", (socket: Socket) => {
     expect(socket, HEAD_MILLIS);
     socket.on("close", () => overdue.settled(socket));
@@ -73,11 +67,7 @@ export function limitHttp1(server: Server, overdue: Overdue): void {
       expect(socket, BODY_MILLIS);
       message.on("end", () => overdue.settled(socket));
     }
-    response.on("finish", () => {
-      count(socket, -1);
-      expect(socket, IDLE_MILLIS);
-    });
-    count(socket, 1);
+    response.on("finish", () => expect(socket, IDLE_MILLIS));
   });
   server.on("upgrade", ({ socket }: IncomingMessage) => overdue.settled(socket));
 }

@@ -9,7 +9,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { HANDSHAKE_LIMIT, keepAccepting } from "../../../store/node_server.ts";
+import { HANDSHAKE_LIMIT, keepAccepting, limitPipelining } from "../../../store/node_server.ts";
 import type { UserInfo } from "../../api/meta.ts";
 
 export interface SecureOptions {
@@ -59,6 +59,7 @@ export async function listenSecurely(
     };
   };
   const server = createServer({ ...HANDSHAKE_LIMIT, ...secure(current) }, answer);
+  limitPipelining(server);
   const change = (part: Partial<typeof current>) => {
     const next = { ...current, ...part };
     server.setSecureContext(secure(next));
