@@ -12,15 +12,15 @@ import {
   evaluateRemovals,
   type NodeTrials,
   prepareTrials,
-} from "../agents/simulation/advise/nodes.ts";
-import { EXAMPLE_PRICES } from "../agents/simulation/advise/prices.ts";
+} from "../agents/lab/advise/nodes.ts";
+import { EXAMPLE_PRICES } from "../agents/lab/advise/prices.ts";
 import { loadKubeconfig } from "../agents/client/kubeconfig/load.ts";
-import { originOf } from "../agents/simulation/fork/file_sources.ts";
-import { Fork } from "../agents/simulation/fork/fork.ts";
-import { ForkHost } from "../agents/simulation/fork/host.ts";
-import type { Image, Origin } from "../agents/simulation/fork/image.ts";
-import { readOrigin } from "../agents/simulation/fork/sources.ts";
-import { SeededRandom } from "../agents/simulation/random.ts";
+import { originOf } from "../agents/lab/fork/file_sources.ts";
+import { Fork } from "../agents/lab/fork/fork.ts";
+import { ForkHost } from "../agents/lab/fork/host.ts";
+import type { Image, Origin } from "../agents/lab/fork/image.ts";
+import { readOrigin } from "../agents/lab/fork/sources.ts";
+import { SeededRandom } from "../agents/lab/simulation/random.ts";
 import { file, integer } from "../store/flags/flag_types.ts";
 import { node, send } from "../tests/fork_objects.ts";
 import { type BareKubernetes, startBareKubernetes } from "../tests/system/bare_kubernetes.ts";

@@ -2,8 +2,8 @@
 import type { KubeObject } from "../agents/api/meta.ts";
 import { deployments, nodes, pods, replicaSets } from "../agents/api/resources.ts";
 import type { Client } from "../agents/client/client.ts";
-import { type Image, objectsOf } from "../agents/simulation/fork/image.ts";
-import { SeededRandom } from "../agents/simulation/random.ts";
+import { type Image, objectsOf } from "../agents/lab/fork/image.ts";
+import { SeededRandom } from "../agents/lab/simulation/random.ts";
 import { cronJob, deployment, node, podSpec, withFork } from "../tests/fork_objects.ts";
 
 const ZONE = "topology.kubernetes.io/zone";

@@ -4,13 +4,13 @@
  */
 import { join } from "node:path";
 import { readCsv } from "../agents/api/text/csv.ts";
-import { adviseStart } from "../agents/simulation/advise/start.ts";
-import { toOrigin } from "../agents/simulation/fork/import_objects.ts";
-import { fromRecording } from "../agents/simulation/fork/recorded_objects.ts";
-import { loadWorkload } from "../agents/simulation/load_workload.ts";
-import { SeededRandom } from "../agents/simulation/random.ts";
-import type { RecordedEvent } from "../agents/simulation/recording/format.ts";
-import type { SimulatedPod, Workload } from "../agents/simulation/workload.ts";
+import { adviseStart } from "../agents/lab/advise/start.ts";
+import { toOrigin } from "../agents/lab/fork/import_objects.ts";
+import { fromRecording } from "../agents/lab/fork/recorded_objects.ts";
+import { loadWorkload } from "../agents/lab/simulation/load_workload.ts";
+import { SeededRandom } from "../agents/lab/simulation/random.ts";
+import type { RecordedEvent } from "../agents/lab/simulation/recording/format.ts";
+import type { SimulatedPod, Workload } from "../agents/lab/simulation/workload.ts";
 import { EMPTY_POD, type NodeRow, Scheduler } from "../scheduler/mod.ts";
 
 /** A pod that got a node. */

@@ -6,7 +6,7 @@
 import type { KubeObject } from "../agents/api/meta.ts";
 import { endpointSlices, ingressClasses, ingresses, services } from "../agents/api/resources.ts";
 import { systemClock } from "../agents/machine/clock.ts";
-import { runIngress } from "../agents/ingress/run.ts";
+import { runIngress } from "../agents/addons/ingress/run.ts";
 import { MemoryApi } from "../tests/fakes/memory_api.ts";
 
 const [port, certificateFile, keyFile] = Deno.args;

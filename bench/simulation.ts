@@ -5,14 +5,14 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { runCluster } from "../agents/simulation/controllers/run.ts";
-import { toTimeline } from "../agents/simulation/controllers/timeline.ts";
-import { runExperiment } from "../agents/simulation/experiment.ts";
-import { loadWorkload } from "../agents/simulation/load_workload.ts";
-import { POLICIES } from "../agents/simulation/policies/policies.ts";
-import { run, type RunResult } from "../agents/simulation/run.ts";
-import { deviationOf, meanOf } from "../agents/simulation/statistics.ts";
-import { PUBLISHED_POLICIES } from "../agents/simulation/study/fragmentation_paper.ts";
+import { runCluster } from "../agents/lab/simulation/controllers/run.ts";
+import { toTimeline } from "../agents/lab/simulation/controllers/timeline.ts";
+import { runExperiment } from "../agents/lab/simulation/experiment.ts";
+import { loadWorkload } from "../agents/lab/simulation/load_workload.ts";
+import { POLICIES } from "../agents/lab/simulation/policies/policies.ts";
+import { run, type RunResult } from "../agents/lab/simulation/run.ts";
+import { deviationOf, meanOf } from "../agents/lab/simulation/statistics.ts";
+import { PUBLISHED_POLICIES } from "../agents/lab/experiment/fragmentation_paper.ts";
 import { readCsv } from "../agents/api/text/csv.ts";
 import { EMPTY_NODE, EMPTY_SPEC } from "../scheduler/mod.ts";
 import { file, integer, list, name } from "../store/flags/flag_types.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { listenPlain } from "../agents/ingress/listen.ts";
+import { listenPlain } from "../agents/addons/ingress/listen.ts";
 import { systemClock } from "../agents/machine/clock.ts";
 import { listenSecurely } from "../agents/runtime/serving/listen.ts";
 import { CONNECTION_BYTES } from "../store/connection_budget.ts";

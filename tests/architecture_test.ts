@@ -36,7 +36,7 @@ const SHARED = [
 ];
 
 /** Only these use the store itself; all other components send requests to the API server. */
-const USES_STORE = ["agents/apiserver/", "agents/simulation/", "agents/up/"];
+const USES_STORE = ["agents/apiserver/", "agents/lab/", "agents/up/"];
 const STORE = ["store/mod.ts", "store/client.ts", "store/memory_store.ts"];
 
 const TABLE: readonly Row[] = [
@@ -47,8 +47,8 @@ const TABLE: readonly Row[] = [
   // A script that assembles the kernels; nothing imports it.
   { from: "scheduler/kernels/build.ts", to: ["scheduler/kernels/"], packages: true },
   { from: "scheduler/", to: ["scheduler/"] },
-  { from: "agents/simulation/", to: ["agents/", "scheduler/mod.ts", ...STORE], packages: true },
-  ...["agents/kube_scheduler/", "agents/ui/"].map((from) => ({
+  { from: "agents/lab/", to: ["agents/", "scheduler/mod.ts", ...STORE], packages: true },
+  ...["agents/kube_scheduler/", "agents/addons/ui/"].map((from) => ({
     from,
     to: ["agents/", "scheduler/mod.ts"],
     packages: true,
@@ -70,7 +70,7 @@ const PURE: readonly RegExp[] = [
   // call.ts holds the types of the asynchronous port, and only types.
   /^agents\/api\/(?!schema\/generate|call\.ts)/,
   /^agents\/cel\//,
-  /^agents\/dns\/(custom|records|wire)\//,
+  /^agents\/addons\/dns\/(custom|records|wire)\//,
   /\/plan_[a-z_]+\.ts$/,
   /^agents\/kubelet\/(status|pod_state|runtime_config)\.ts$/,
 ];

@@ -2,9 +2,9 @@
 import type { KubeObject } from "../agents/api/meta.ts";
 import { pods } from "../agents/api/resources.ts";
 import { encodeUtf8 } from "../agents/api/text/utf8.ts";
-import { Fork, FORK_USER } from "../agents/simulation/fork/fork.ts";
-import { objectsOf } from "../agents/simulation/fork/image.ts";
-import { originOf } from "../agents/simulation/fork/file_sources.ts";
+import { Fork, FORK_USER } from "../agents/lab/fork/fork.ts";
+import { objectsOf } from "../agents/lab/fork/image.ts";
+import { originOf } from "../agents/lab/fork/file_sources.ts";
 
 type Fields = Record<string, unknown>;
 

@@ -34,7 +34,7 @@ export const command = defineCommand({
     ...flags.policies.length < 2 ? ["--policy names one; a comparison needs two or more"] : [],
   ],
   async run({ moved, ...flags }) {
-    const { simulate } = await import("../simulation/command.ts");
+    const { simulate } = await import("../lab/simulation/command.ts");
     return await simulate({
       ...flags,
       // Controllers generate other pod names in each run.

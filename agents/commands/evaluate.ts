@@ -2,7 +2,7 @@
 import { boolean, choice, integer, optional } from "../../store/flags/flag_types.ts";
 import { policy, seeds } from "../flags/experiment_flags.ts";
 import { seconds } from "../flags/types.ts";
-import { FIGURES } from "../simulation/figures.ts";
+import { FIGURES } from "../lab/simulation/figures.ts";
 import { defineCommand } from "./command.ts";
 import { checkStudyFlags, STUDY_FLAGS, studyOf } from "./experiment/study_flags.ts";
 
@@ -39,7 +39,7 @@ export const command = defineCommand({
   },
   check: checkStudyFlags,
   async run(flags, [policy]) {
-    const { evaluate } = await import("../simulation/evaluate/evaluate.ts");
+    const { evaluate } = await import("../lab/experiment/evaluate/evaluate.ts");
     const given = await studyOf(flags);
     const seeds = flags.seeds.length > 0 ? [...new Set(flags.seeds.flat())] : given.seeds;
     const study = { ...given, seeds, metric: flags.metric ?? given.metric };

@@ -32,7 +32,7 @@ export const command = defineCommand({
       );
       return 1;
     }
-    const { runExplain } = await import("../kube_scheduler/explain/command.ts");
+    const { runExplain } = await import("../lab/explain/command.ts");
     const { readNamed } = await import("../up/named_file.ts");
     const { schedulerConfig } = flags;
     const text = schedulerConfig === null

@@ -40,7 +40,7 @@ export const command = defineCommand({
     ];
   },
   async run(flags) {
-    const { fitCommand } = await import("../simulation/fit/command.ts");
+    const { fitCommand } = await import("../lab/advise/fit/command.ts");
     return await fitCommand(flags);
   },
 });

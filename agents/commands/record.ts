@@ -15,7 +15,7 @@ export const command = defineCommand({
     },
   },
   async run({ kubeconfig }, [file]) {
-    const { startRecording } = await import("../simulation/recording/command.ts");
+    const { startRecording } = await import("../lab/simulation/recording/command.ts");
     return await keepRunning((print) => startRecording({ file, kubeconfig }, print));
   },
 });

@@ -19,7 +19,7 @@ export const command = defineCommand({
     ...EXPERIMENT_FLAGS,
   },
   async run({ speed, ...flags }, [file]) {
-    const { simulate } = await import("../simulation/command.ts");
+    const { simulate } = await import("../lab/simulation/command.ts");
     return await simulate({
       ...flags,
       demand: null,

@@ -19,7 +19,7 @@ export const command = defineCommand({
   },
   check: (flags) => sourceOf(flags) === null ? [NAME_ONE_WORKLOAD] : [],
   async run(flags) {
-    const { simulate } = await import("../simulation/command.ts");
+    const { simulate } = await import("../lab/simulation/command.ts");
     const command = ["balsa", ...Deno.args].join(" ");
     return await simulate({
       ...flags,

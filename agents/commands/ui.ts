@@ -23,7 +23,7 @@ export const command = defineCommand({
       if (kubeconfig) throw new StartupError("set either --kubeconfig or --recording, not both");
       return await keepRunning((print) => serveRecording(recording, port, print));
     }
-    const { findCluster } = await import("../kube_scheduler/explain/command.ts");
+    const { findCluster } = await import("../lab/explain/command.ts");
     const connection = await findCluster(kubeconfig ?? undefined);
     if (connection.kind === "problem") {
       console.error(`balsa ui: ${connection.message}`);

@@ -2,14 +2,14 @@
 import { basename } from "node:path";
 import type { TransportOptions } from "../client/transport/transport.ts";
 import { StartupError } from "../machine/startup_error.ts";
-import type { ForkGateway } from "../simulation/fork/gateway.ts";
-import type { Source } from "../simulation/fork/sources.ts";
-import { FORKS } from "../ui/app/forks.ts";
-import type { LocalFeatures } from "../ui/app/local_features.ts";
-import { PortForwards } from "../ui/local/port_forwards.ts";
-import { RecordedCluster } from "../ui/local/recorded_cluster.ts";
-import { RemoteCluster } from "../ui/local/remote_cluster.ts";
-import { type Backend, serveLocalUi } from "../ui/local/serve.ts";
+import type { ForkGateway } from "../lab/fork/gateway.ts";
+import type { Source } from "../lab/fork/sources.ts";
+import { FORKS } from "../addons/ui/app/forks.ts";
+import type { LocalFeatures } from "../addons/ui/app/local_features.ts";
+import { PortForwards } from "../addons/ui/local/port_forwards.ts";
+import { RecordedCluster } from "../addons/ui/local/recorded_cluster.ts";
+import { RemoteCluster } from "../addons/ui/local/remote_cluster.ts";
+import { type Backend, serveLocalUi } from "../addons/ui/local/serve.ts";
 import { Progress, type RunningCluster } from "../up/progress.ts";
 
 type Print = (line: string) => void;
@@ -44,7 +44,7 @@ export function serveCluster(
 /** Loads the code of forks with the first request for them. */
 function forksOf(source: Source): Backend {
   let gateway: Promise<ForkGateway> | null = null;
-  const open = async () => (await import("../simulation/fork/gateway.ts")).openForkGateway(source);
+  const open = async () => (await import("../lab/fork/gateway.ts")).openForkGateway(source);
   return {
     prefix: `${FORKS}/`,
     handle: async (request) => await (await (gateway ??= open())).handle(request),
@@ -59,8 +59,8 @@ export async function serveRecording(
   print: Print,
 ): Promise<RunningCluster> {
   const progress = new Progress(print);
-  const { readEvents } = await import("../simulation/recording/format.ts");
-  const { Moments } = await import("../simulation/recording/moments.ts");
+  const { readEvents } = await import("../lab/simulation/recording/format.ts");
+  const { Moments } = await import("../lab/simulation/recording/moments.ts");
   const moments = await Deno.readFile(file).then((bytes) => new Moments(readEvents(bytes).events))
     .catch(({ message }) => Promise.reject(new StartupError(`${file}: ${message}`)));
   const { newest, oldest } = moments;

@@ -8,7 +8,7 @@ import {
   repeatable,
   text,
 } from "../../store/flags/flag_types.ts";
-import type { WorkloadSource } from "../simulation/load_workload.ts";
+import type { WorkloadSource } from "../lab/simulation/load_workload.ts";
 import { percent } from "../flags/experiment_flags.ts";
 import { seconds } from "../flags/types.ts";
 

@@ -1,7 +1,7 @@
 /** Flags that select a cloud provider, for all commands that run controllers. */
 import type { FlagTable, FlagType, TableValues } from "../../store/flags/flag_table.ts";
 import { choice, list, single, text } from "../../store/flags/flag_types.ts";
-import { type AddressRange, parseAddressRange } from "../cloud/address_range.ts";
+import { type AddressRange, parseAddressRange } from "../addons/cloud/address_range.ts";
 
 const ranges = list(single<AddressRange>("RANGE", (value) => {
   const range = parseAddressRange(value);

@@ -1,7 +1,7 @@
 /** Flags of the commands that run experiments. */
 import { file, integer, list, optional, path, single } from "../../store/flags/flag_types.ts";
-import { POLICIES } from "../simulation/policies/policies.ts";
-import { parseSeeds } from "../simulation/seeds.ts";
+import { POLICIES } from "../lab/simulation/policies/policies.ts";
+import { parseSeeds } from "../lab/simulation/seeds.ts";
 
 /** `42`, `42,43` or `42..51`. */
 export const seeds = list(single("N..N", parseSeeds));

@@ -1,8 +1,8 @@
 /** The controllers of the cloud that flags name. */
-import { bareMetal } from "../cloud/bare_metal.ts";
-import { cloudControllers } from "../cloud/controllers.ts";
-import { addressLeaseController } from "../cloud/plan_address_leases.ts";
-import { unservedServiceController } from "../cloud/plan_unserved_service.ts";
+import { bareMetal } from "../addons/cloud/bare_metal.ts";
+import { cloudControllers } from "../addons/cloud/controllers.ts";
+import { addressLeaseController } from "../addons/cloud/plan_address_leases.ts";
+import { unservedServiceController } from "../addons/cloud/plan_unserved_service.ts";
 import type { CloudFlags } from "../flags/cloud_flags.ts";
 import type { Controller } from "../runtime/controller.ts";
 

@@ -16,7 +16,7 @@ import type { Log } from "../machine/log.ts";
 import type { ServingConfig } from "./api_server.ts";
 import { cloudOf } from "./cloud.ts";
 import { runHelmCharts } from "./helm/run_charts.ts";
-import { runStateMetrics } from "../state_metrics/run.ts";
+import { runStateMetrics } from "../addons/state_metrics/run.ts";
 import { provideLocalPath } from "../controller_manager/storage/local_path_class.ts";
 import type { LoadedSchedulerConfig } from "./scheduler_file.ts";
 import type { Work } from "./server/leading.ts";

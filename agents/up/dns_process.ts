@@ -1,8 +1,8 @@
 /** The cluster's DNS server as a process of its own. */
 import { formatHostPort } from "../api/ip.ts";
 import { namespaces } from "../api/resources.ts";
-import { answerHttp } from "../dns/endpoints.ts";
-import { runDns } from "../dns/run.ts";
+import { answerHttp } from "../addons/dns/endpoints.ts";
+import { runDns } from "../addons/dns/run.ts";
 import type { DnsFlags } from "../flags/dns_flags.ts";
 import { machineAddress } from "../kubelet/node.ts";
 import { followText } from "../machine/followed_file.ts";

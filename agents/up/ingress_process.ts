@@ -1,7 +1,7 @@
 /** The ingress proxy as a process of its own, of which any number may run: each serves. */
 import { ingresses } from "../api/resources.ts";
 import type { IngressFlags } from "../flags/ingress_flags.ts";
-import { runIngress, type RunningIngress } from "../ingress/run.ts";
+import { runIngress, type RunningIngress } from "../addons/ingress/run.ts";
 import { machineAddress } from "../kubelet/node.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { metricsResponse } from "./metrics_response.ts";

@@ -4,8 +4,8 @@
 import { networkPolicies } from "../api/rows/networking.ts";
 import { createHttpsClient } from "../client/https.ts";
 import type { ContainerRuntime } from "../kubelet/runtime_port.ts";
-import { type NetworkHost, networkHost } from "../network/host.ts";
-import { runNetworkPolicy, type RunningNetworkPolicy } from "../network_policy/run.ts";
+import { type NetworkHost, networkHost } from "../addons/network/host.ts";
+import { runNetworkPolicy, type RunningNetworkPolicy } from "../addons/network_policy/run.ts";
 import { findNft, nftRunner } from "../machine/nft.ts";
 import { Turns } from "../runtime/turns.ts";
 import { StartupError } from "../machine/startup_error.ts";

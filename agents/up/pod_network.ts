@@ -10,12 +10,12 @@ import { type Clock, sleep } from "../machine/clock.ts";
 import { registerNode } from "../kubelet/node.ts";
 import type { ContainerRuntime } from "../kubelet/runtime_port.ts";
 import type { PodNetworkChoice } from "../flags/types.ts";
-import { type NetworkHost, networkHost } from "../network/host.ts";
-import { TUNNEL_ANNOTATION, TUNNEL_KIND } from "../network/node_facts.ts";
-import { choosesTunnel } from "../network/plan_tunnel.ts";
-import { runPodNetwork } from "../network/run.ts";
-import { type WireguardHost, wireguardHost } from "../network/wireguard_host.ts";
-import { withdrawWireguard } from "../network/withdraw_wireguard.ts";
+import { type NetworkHost, networkHost } from "../addons/network/host.ts";
+import { TUNNEL_ANNOTATION, TUNNEL_KIND } from "../addons/network/node_facts.ts";
+import { choosesTunnel } from "../addons/network/plan_tunnel.ts";
+import { runPodNetwork } from "../addons/network/run.ts";
+import { type WireguardHost, wireguardHost } from "../addons/network/wireguard_host.ts";
+import { withdrawWireguard } from "../addons/network/withdraw_wireguard.ts";
 import type { Log } from "../machine/log.ts";
 import { StartupError } from "../machine/startup_error.ts";
 

@@ -2,8 +2,8 @@
 import type { ServiceProxyChoice } from "../flags/types.ts";
 import { endpointSlices } from "../api/resources.ts";
 import type { Client } from "../client/client.ts";
-import { addressHost } from "../network/announce/host.ts";
-import { runAnnouncer } from "../network/announce/run.ts";
+import { addressHost } from "../addons/network/announce/host.ts";
+import { runAnnouncer } from "../addons/network/announce/run.ts";
 import type { HttpPort } from "../kube_proxy/health_ports.ts";
 import { conntrackTable } from "../kube_proxy/conntrack.ts";
 import { openIpvsDataPlane, removeIpvs } from "../kube_proxy/ipvs/data_plane.ts";

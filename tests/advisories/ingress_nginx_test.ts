@@ -6,8 +6,8 @@ import { createServer as createHttp2Server, type ServerHttp2Stream } from "node:
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import { ingresses, secrets } from "../../agents/api/resources.ts";
-import { planFilters } from "../../agents/ingress/plan/gateway/plan_filters.ts";
-import { apacheMd5 } from "../../agents/ingress/passwords.ts";
+import { planFilters } from "../../agents/addons/ingress/plan/gateway/plan_filters.ts";
+import { apacheMd5 } from "../../agents/addons/ingress/passwords.ts";
 import * as frames from "../../store/wire/http2/frames.ts";
 import { encodeStateless } from "../../store/wire/http2/hpack.ts";
 import {

@@ -5,7 +5,7 @@ import type { KubeObject } from "../../agents/api/meta.ts";
 import { configMaps, customResourceDefinitions } from "../../agents/api/resources.ts";
 import { issueCertificate, makeAuthority } from "../../agents/apiserver/auth/certificates.ts";
 import type { Client } from "../../agents/client/client.ts";
-import { GATEWAY_RESOURCES, GROUP } from "../../agents/ingress/plan/gateway/types.ts";
+import { GATEWAY_RESOURCES, GROUP } from "../../agents/addons/ingress/plan/gateway/types.ts";
 import {
   HOST,
   keepSecret,

@@ -4,7 +4,7 @@ import {
   type ApiInMemory as ShippedApi,
   type ApiInMemoryOptions,
   openApi as openShipped,
-} from "../../agents/simulation/controllers/api_in_memory.ts";
+} from "../../agents/lab/simulation/controllers/api_in_memory.ts";
 import { KubeletDirectory } from "../../agents/up/nodes.ts";
 import type { MemoryStore } from "../../store/memory_store.ts";
 

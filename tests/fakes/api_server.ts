@@ -11,7 +11,7 @@ import {
 } from "../../agents/apiserver/mod.ts";
 import type { ApiResponse } from "../../agents/apiserver/requests/message.ts";
 import type { UserInfo } from "../../agents/api/meta.ts";
-import { seededFill } from "../../agents/simulation/random.ts";
+import { seededFill } from "../../agents/lab/simulation/random.ts";
 import { MemoryStore } from "../../store/memory_store.ts";
 
 export const ADMIN: UserInfo = {

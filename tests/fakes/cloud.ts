@@ -4,7 +4,7 @@ import type {
   CloudProvider,
   Instance,
   Route,
-} from "../../agents/cloud/provider.ts";
+} from "../../agents/addons/cloud/provider.ts";
 
 export class FakeCloud implements CloudProvider {
   readonly name = "fake";

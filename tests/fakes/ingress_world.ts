@@ -15,7 +15,11 @@ import type { Event, Ingress } from "../../agents/api/types.ts";
 import { issueCertificate, makeAuthority } from "../../agents/apiserver/auth/certificates.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
-import { type IngressOptions, runIngress, type RunningIngress } from "../../agents/ingress/run.ts";
+import {
+  type IngressOptions,
+  runIngress,
+  type RunningIngress,
+} from "../../agents/addons/ingress/run.ts";
 import { MemoryApi } from "./memory_api.ts";
 import { until } from "../until.ts";
 

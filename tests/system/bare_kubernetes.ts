@@ -5,7 +5,7 @@ import { issueCertificate, makeAuthority } from "../../agents/apiserver/auth/cer
 import { namespaces } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { createHttpsClient } from "../../agents/client/https.ts";
-import { formatForkKubeconfig } from "../../agents/simulation/fork/fork_files.ts";
+import { formatForkKubeconfig } from "../../agents/lab/fork/fork_files.ts";
 import { freePort } from "../free_port.ts";
 import { requireTool } from "./tools.ts";
 

@@ -2,9 +2,9 @@
  * Tests of a node whose IPv6 default route is from a router's advertisements, as at most providers.
  */
 import assert from "node:assert/strict";
-import { icmpFrame } from "../../agents/network/announce/neighbour_frames.ts";
-import { openPackets } from "../../agents/network/announce/packet_socket.ts";
-import { networkHost } from "../../agents/network/host.ts";
+import { icmpFrame } from "../../agents/addons/network/announce/neighbour_frames.ts";
+import { openPackets } from "../../agents/addons/network/announce/packet_socket.ts";
+import { networkHost } from "../../agents/addons/network/host.ts";
 import { parseInterfaces } from "../../agents/machine/network_interfaces.ts";
 import { mustRun } from "../../agents/machine/program.ts";
 import { run } from "./cluster.ts";

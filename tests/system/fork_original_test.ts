@@ -1,7 +1,7 @@
 /** Tests of `balsa fork` for an original that denies, fails or stalls its requests. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { formatForkKubeconfig } from "../../agents/simulation/fork/fork_files.ts";
+import { formatForkKubeconfig } from "../../agents/lab/fork/fork_files.ts";
 import { balsaBy, SOURCES } from "./cluster.ts";
 import { systemTest } from "./tools.ts";
 

@@ -11,9 +11,13 @@ import { openIpvsDataPlane, removeIpvs } from "../../agents/kube_proxy/ipvs/data
 import { openIpvs } from "../../agents/kube_proxy/ipvs/mod.ts";
 import { openNftables } from "../../agents/kube_proxy/nftables/nft.ts";
 import { planService } from "../../agents/kube_proxy/plan_service.ts";
-import { planPolicies } from "../../agents/network_policy/plan_policies.ts";
-import { KeyNames, renderPolicies, TABLE } from "../../agents/network_policy/render_policies.ts";
-import { formatTable } from "../../agents/network_policy/table.ts";
+import { planPolicies } from "../../agents/addons/network_policy/plan_policies.ts";
+import {
+  KeyNames,
+  renderPolicies,
+  TABLE,
+} from "../../agents/addons/network_policy/render_policies.ts";
+import { formatTable } from "../../agents/addons/network_policy/table.ts";
 import { NAMESPACE_FUNCTIONS } from "../../agents/machine/netlink/namespace.ts";
 import { nftRunner } from "../../agents/machine/nft.ts";
 import { BOTH, CASES, NODE_NAME, serviceOf, sliceOf } from "./service_cases.ts";

@@ -7,7 +7,7 @@ import { namespaces, pods } from "../../agents/api/resources.ts";
 import { networkPolicies } from "../../agents/api/rows/networking.ts";
 import type { NetworkPolicySpec } from "../../agents/api/types.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
-import { runNetworkPolicy } from "../../agents/network_policy/run.ts";
+import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
 import { nftRunner } from "../../agents/machine/nft.ts";
 import { MemoryApi } from "../fakes/memory_api.ts";
 import { type Place, PODS, withServiceNetwork } from "./service_network.ts";

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import type { Client } from "../../agents/client/client.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
-import { networkHost } from "../../agents/network/host.ts";
-import { type RunningPodNetwork, runPodNetwork } from "../../agents/network/run.ts";
+import { networkHost } from "../../agents/addons/network/host.ts";
+import { type RunningPodNetwork, runPodNetwork } from "../../agents/addons/network/run.ts";
 import { mustRun } from "../../agents/machine/program.ts";
 import { MemoryApi } from "../fakes/memory_api.ts";
 import { run } from "./cluster.ts";

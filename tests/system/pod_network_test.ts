@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { nodes } from "../../agents/api/resources.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
-import { networkHost } from "../../agents/network/host.ts";
+import { networkHost } from "../../agents/addons/network/host.ts";
 import { MemoryApi } from "../fakes/memory_api.ts";
 import { run } from "./cluster.ts";
 import {

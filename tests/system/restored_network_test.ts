@@ -11,7 +11,7 @@ import { systemClock } from "../../agents/machine/clock.ts";
 import { conntrackTable } from "../../agents/kube_proxy/conntrack.ts";
 import { openNftables } from "../../agents/kube_proxy/nftables/nft.ts";
 import { runKubeProxy } from "../../agents/kube_proxy/run.ts";
-import { runNetworkPolicy } from "../../agents/network_policy/run.ts";
+import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
 import { mustRun } from "../../agents/machine/program.ts";
 import { namespaceFile } from "../../agents/machine/netlink/namespace.ts";
 import { readTables } from "../../agents/machine/netlink/nftables.ts";

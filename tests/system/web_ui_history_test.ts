@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "puppeteer-core";
-import { readEvents } from "../../agents/simulation/recording/format.ts";
+import { readEvents } from "../../agents/lab/simulation/recording/format.ts";
 import { click, press, shows, visit, withBrowser } from "./browser.ts";
 import { balsa, HOLLOW, Kubectl, SOURCES, startBalsa, withCluster } from "./cluster.ts";
 import { systemTest } from "./tools.ts";

@@ -14,10 +14,10 @@ import { fetchTrusting } from "../../agents/client/transport/fetch.ts";
 import { Http1Transport } from "../../agents/client/transport/http1.ts";
 import { Http2Transport } from "../../agents/client/transport/http2.ts";
 import type { TransportOptions } from "../../agents/client/transport/transport.ts";
-import { connectBackendTls } from "../../agents/ingress/http/dial.ts";
+import { connectBackendTls } from "../../agents/addons/ingress/http/dial.ts";
 import { systemClock as clock } from "../../agents/machine/clock.ts";
 import { dialSpdy } from "../../agents/spdy/dial.ts";
-import { RemoteCluster } from "../../agents/ui/local/remote_cluster.ts";
+import { RemoteCluster } from "../../agents/addons/ui/local/remote_cluster.ts";
 import { S3Service } from "../../agents/up/snapshots/s3/service.ts";
 import { dial as dialPeer } from "../../store/peer/socket.ts";
 import { Http2Client } from "../../store/wire/http2_client.ts";
@@ -237,7 +237,7 @@ export const CLIENTS: readonly Client[] = [{
   open: renewing((options) => new Http2Transport(options), (client) => client.send(GET), true),
 }, {
   name: "requests of balsa ui",
-  files: ["agents/ui/local/remote_cluster.ts"],
+  files: ["agents/addons/ui/local/remote_cluster.ts"],
   has: ALL,
   open: renewing(
     (options) => new RemoteCluster(options),
@@ -254,7 +254,7 @@ export const CLIENTS: readonly Client[] = [{
   ),
 }, {
   name: "ingress backends with a BackendTLSPolicy",
-  files: ["agents/ingress/http/dial.ts"],
+  files: ["agents/addons/ingress/http/dial.ts"],
   has: ["pair", "serverName", "system"],
   open: ({ port }) => ({ ca = null, pair: clientPair, serverName: hostname = HOST }) => {
     const tls = { id: "", ca, clientPair, hostname, hostnames: [hostname], uris: [] };
@@ -272,9 +272,10 @@ export const OTHERS: Readonly<Record<string, string>> = {
   "agents/client/clock_difference.ts": "unverified: reads the Date header, without credentials",
   [`${API}http/proxy/backend.ts`]: "unverified as upstream: the proxy to pods and Services",
   "agents/kubelet/probes/tls_stream.ts": "unverified as upstream: HTTPS probes",
-  "agents/ingress/http/backends.ts": "unverified as ingress-nginx: backends without a policy",
-  "agents/ui/app/forward_page.tsx": "runs in the browser",
-  "agents/ui/app/session.ts": "runs in the browser",
-  "agents/ui/scheduling/api_reader.ts": "runs in the browser",
-  "agents/ui/terminal/main.ts": "runs in the browser",
+  "agents/addons/ingress/http/backends.ts":
+    "unverified as ingress-nginx: backends without a policy",
+  "agents/addons/ui/app/forward_page.tsx": "runs in the browser",
+  "agents/addons/ui/app/session.ts": "runs in the browser",
+  "agents/addons/ui/scheduling/api_reader.ts": "runs in the browser",
+  "agents/addons/ui/terminal/main.ts": "runs in the browser",
 };

@@ -1,12 +1,12 @@
 /** Tests of the content coding of the web UI's files. */
 import assert from "node:assert/strict";
 import { brotliDecompressSync } from "node:zlib";
-import { seededFill } from "../../simulation/random.ts";
+import { seededFill } from "../../lab/simulation/random.ts";
 import { SignIn } from "../auth/sign_in.ts";
 import { chooseEncoding } from "./formats/accept_encoding.ts";
 import { answerPage } from "./pages.ts";
 
-const PAGE = await Deno.readTextFile(new URL("../../ui/assets/index.html", import.meta.url));
+const PAGE = await Deno.readTextFile(new URL("../../addons/ui/assets/index.html", import.meta.url));
 
 async function get(sent: Readonly<Record<string, string | undefined>>) {
   const request = { method: "GET", path: "/ui/", query: "", body: new Uint8Array(0) };

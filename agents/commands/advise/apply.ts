@@ -1,6 +1,6 @@
 /** `balsa advise apply -f FILE`. */
 import { path, repeatable } from "../../../store/flags/flag_types.ts";
-import { applyCommand } from "../../simulation/advise/command.ts";
+import { applyCommand } from "../../lab/advise/command.ts";
 import { defineCommand } from "../command.ts";
 import { checkSource, NAMESPACE_FLAG, OUTPUT_FLAG, SOURCE_FLAGS } from "../fork/flags.ts";
 

@@ -1,6 +1,6 @@
 /** `balsa advise nodes`. */
 import { file } from "../../../store/flags/flag_types.ts";
-import { nodesCommand } from "../../simulation/advise/command.ts";
+import { nodesCommand } from "../../lab/advise/command.ts";
 import { defineCommand } from "../command.ts";
 import { checkSource, OUTPUT_FLAG, SOURCE_FLAGS } from "../fork/flags.ts";
 

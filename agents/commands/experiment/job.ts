@@ -1,7 +1,7 @@
 /** `balsa experiment job`. */
 import { stringify } from "yaml";
 import { integer, name, optional, required, single } from "../../../store/flags/flag_types.ts";
-import { jobOf } from "../../simulation/study/job.ts";
+import { jobOf } from "../../lab/experiment/job.ts";
 import { defineCommand } from "../command.ts";
 
 const MOST_PARTS = 10_000;

@@ -10,7 +10,7 @@ export const command = defineCommand({
   operands: ["PARTS..."],
   sections: { "Results": { "out": [path, "results", "directory for the results"] } },
   async run({ out }, parts) {
-    const { mergeCommand } = await import("../../simulation/study/commands.ts");
+    const { mergeCommand } = await import("../../lab/experiment/commands.ts");
     return await mergeCommand(parts, out);
   },
 });

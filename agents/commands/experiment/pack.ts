@@ -21,8 +21,8 @@ export const command = defineCommand({
   check: ({ results, inputsOnly }) =>
     results !== null && inputsOnly ? ["--results can't be combined with --inputs-only"] : [],
   async run({ data, cores, ...flags }, [name]) {
-    const { readStudy } = await import("../../simulation/study/study.ts");
-    const { packCommand } = await import("../../simulation/study/pack.ts");
+    const { readStudy } = await import("../../lab/experiment/study.ts");
+    const { packCommand } = await import("../../lab/experiment/pack.ts");
     const options = { ...flags, cores: cores ?? navigator.hardwareConcurrency };
     return await packCommand(await readStudy(name, data), options);
   },

@@ -1,7 +1,7 @@
 /** The flags of commands that take an experiment file, or one workload instead. */
 import { file } from "../../../store/flags/flag_types.ts";
 import { DATA_FLAG, DEMAND_FLAG } from "../../flags/experiment_flags.ts";
-import type { Study } from "../../simulation/study/study.ts";
+import type { Study } from "../../lab/experiment/study.ts";
 import { WORKLOAD_FLAGS } from "../workload_flags.ts";
 
 const { trace, nodes, pods, manifests } = WORKLOAD_FLAGS;
@@ -45,7 +45,7 @@ export function checkStudyFlags(flags: StudyFlags): string[] {
 
 /** Errors: rejects with StartupError, TextFileError. */
 export async function studyOf(flags: StudyFlags): Promise<Study> {
-  const { checkStudy, readStudy } = await import("../../simulation/study/study.ts");
+  const { checkStudy, readStudy } = await import("../../lab/experiment/study.ts");
   if (flags.experiment !== null) return await readStudy(flags.experiment, flags.data);
   const workload = { name: "workload", ...Object.fromEntries(fieldsOf(flags)) };
   return checkStudy("the flags", { workloads: [workload] });

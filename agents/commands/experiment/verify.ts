@@ -10,7 +10,7 @@ export const command = defineCommand({
   operands: ["PACK"],
   sections: { "Runs": { ...PART_FLAG, ...CORES_FLAG } },
   async run({ part, cores }, [pack]) {
-    const { verifyCommand } = await import("../../simulation/study/verify.ts");
+    const { verifyCommand } = await import("../../lab/experiment/verify.ts");
     return await verifyCommand(pack, part, cores ?? navigator.hardwareConcurrency);
   },
 });

@@ -2,15 +2,15 @@
 import { boolean, name, optional } from "../../../store/flags/flag_types.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { warmRandom } from "../../machine/warm_random.ts";
-import { FORK_NAME, forkOfKubeconfig, NAME_RULE } from "../../simulation/fork/fork_files.ts";
-import { fileSourceOf, type SourceFlags } from "../../simulation/fork/sources.ts";
+import { FORK_NAME, forkOfKubeconfig, NAME_RULE } from "../../lab/fork/fork_files.ts";
+import { fileSourceOf, type SourceFlags } from "../../lab/fork/sources.ts";
 import { startCommand } from "../../up/machine/start_command.ts";
 import { type Command, defineCommand, type ExitCode } from "../command.ts";
 import { checkSource, SOURCE_FLAGS } from "./flags.ts";
 
-type RemoteModule = typeof import("../../simulation/fork/remote.ts");
-type ServeModule = typeof import("../../simulation/fork/serve.ts");
-type CommandsModule = typeof import("../../simulation/fork/commands.ts");
+type RemoteModule = typeof import("../../lab/fork/remote.ts");
+type ServeModule = typeof import("../../lab/fork/serve.ts");
+type CommandsModule = typeof import("../../lab/fork/commands.ts");
 
 /** Set for the background process, whose first line of output is the result as JSON. */
 const IN_BACKGROUND = "BALSA_FORK_IN_BACKGROUND";
@@ -52,8 +52,8 @@ const create = defineCommand({
       console.error("balsa fork: a fork of a fork runs in its parent's process; omit --foreground");
       return 1;
     }
-    const remote = await import("../../simulation/fork/remote.ts" as string) as RemoteModule;
-    const commands = await import("../../simulation/fork/commands.ts" as string) as CommandsModule;
+    const remote = await import("../../lab/fork/remote.ts" as string) as RemoteModule;
+    const commands = await import("../../lab/fork/commands.ts" as string) as CommandsModule;
     const { source } = await remote.findSource(flags);
     if (source.kind !== "fork") throw new StartupError("the kubeconfig has changed", "try again");
     const created = await commands.forkOfFork(source, flags.name);
@@ -90,7 +90,7 @@ function forkInUse(flags: SourceFlags): string | null {
 /** @returns false, without serving, if the kubeconfig is a copy of a fork's */
 async function serve(flags: SourceFlags, name: string | null, isQuiet: boolean): Promise<boolean> {
   warmRandom();
-  const { serveFork } = await import("../../simulation/fork/serve.ts" as string) as ServeModule;
+  const { serveFork } = await import("../../lab/fork/serve.ts" as string) as ServeModule;
   const served = await serveFork(flags, name);
   if (served === null) return false;
   const { text, command, emptied, close } = served;

@@ -1,6 +1,6 @@
 /** `balsa fork discard`. */
 import { boolean } from "../../../store/flags/flag_types.ts";
-import { discardCommand } from "../../simulation/fork/commands.ts";
+import { discardCommand } from "../../lab/fork/commands.ts";
 import { defineCommand } from "../command.ts";
 import { NAME_FLAG } from "./flags.ts";
 

@@ -1,7 +1,7 @@
 /** The flags that the commands for forks and advice share. */
 import { choice, file, name, optional, path, repeatable } from "../../../store/flags/flag_types.ts";
 import { KUBECONFIG_FLAG } from "../../flags/kubeconfig_flag.ts";
-import type { SourceFlags } from "../../simulation/fork/sources.ts";
+import type { SourceFlags } from "../../lab/fork/sources.ts";
 
 export const SOURCE_FLAGS = {
   ...KUBECONFIG_FLAG,

@@ -14,7 +14,7 @@ export const command = defineCommand({
   },
   check: (flags) => sourceOf(flags) === null ? [NAME_ONE_WORKLOAD] : [],
   async run(flags) {
-    const { describeCommand } = await import("../../simulation/trace_command/command.ts");
+    const { describeCommand } = await import("../../lab/simulation/trace_command/command.ts");
     return await describeCommand(sourceOf(flags)!, flags.output);
   },
 });

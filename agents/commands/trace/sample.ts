@@ -13,7 +13,7 @@ export const command = defineCommand({
   },
   check: (flags) => sourceOf(flags) === null ? [NAME_ONE_WORKLOAD] : [],
   async run(flags) {
-    const { sampleCommand } = await import("../../simulation/trace_command/command.ts");
+    const { sampleCommand } = await import("../../lab/simulation/trace_command/command.ts");
     return await sampleCommand(sourceOf(flags)!, flags.out);
   },
 });

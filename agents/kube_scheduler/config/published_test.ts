@@ -5,7 +5,7 @@ import { createInProcessClient } from "../../client/in_process.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { parseSchedulerConfig } from "../config.ts";
-import { runningConfig } from "../explain/find_explanation.ts";
+import { runningConfig } from "../../lab/explain/find_explanation.ts";
 import { publishConfiguration } from "./published.ts";
 
 const HEAD = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n";

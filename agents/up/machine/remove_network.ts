@@ -1,9 +1,9 @@
 /** Removes the pod network of this machine, and the rules of network policies. */
 import { join } from "node:path";
-import { CONFIG_FILE, networkHost } from "../../network/host.ts";
-import { BRIDGE, NO_RULES } from "../../network/plan_pod_network.ts";
-import { WIREGUARD } from "../../network/plan_wireguard.ts";
-import { TABLE as POLICIES } from "../../network_policy/render_policies.ts";
+import { CONFIG_FILE, networkHost } from "../../addons/network/host.ts";
+import { BRIDGE, NO_RULES } from "../../addons/network/plan_pod_network.ts";
+import { WIREGUARD } from "../../addons/network/plan_wireguard.ts";
+import { TABLE as POLICIES } from "../../addons/network_policy/render_policies.ts";
 import { runProgram } from "../../machine/program.ts";
 
 /** Directory in which the CNI plugin host-local records addresses, by the network's name. */

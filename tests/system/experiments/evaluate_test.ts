@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { evaluate, type Evaluation } from "../../../agents/simulation/evaluate/evaluate.ts";
-import { readStudy } from "../../../agents/simulation/study/study.ts";
+import { evaluate, type Evaluation } from "../../../agents/lab/experiment/evaluate/evaluate.ts";
+import { readStudy } from "../../../agents/lab/experiment/study.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { balsa, run, SOURCES } from "../cluster.ts";
 import { balsaOk, withExperiment, writeFiles } from "./small_experiment.ts";
@@ -100,7 +100,7 @@ Deno.test("each kind of faulty policy has its reason; output of a policy is harm
 
 Deno.test("the example of a search writes the policy that it evaluated", () =>
   withExperiment(async (directory) => {
-    const examples = join(projectRoot(), "agents/simulation/examples");
+    const examples = join(projectRoot(), "agents/lab/examples");
     const best = join(directory, "best.ts");
     const { stdout, stderr } = await run(Deno.execPath(), [
       ...[

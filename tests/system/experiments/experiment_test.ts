@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { fragmentationStudy } from "../../../agents/simulation/study/fragmentation_paper.ts";
-import { checkStudy } from "../../../agents/simulation/study/study.ts";
+import { fragmentationStudy } from "../../../agents/lab/experiment/fragmentation_paper.ts";
+import { checkStudy } from "../../../agents/lab/experiment/study.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { balsa, run, SOURCES } from "../cluster.ts";
 import { systemTest } from "../tools.ts";
@@ -181,7 +181,7 @@ systemTest(
   ["python-client"],
   () =>
     withExperiment(async (directory) => {
-      const agent = join(projectRoot(), "agents/simulation/examples/agent.py");
+      const agent = join(projectRoot(), "agents/lab/examples/agent.py");
       const environment = ["experiment", "env", "--experiment", join(directory, "experiment.yaml")];
       // Without -S, packages of the machine could be imported.
       const { code, stdout, stderr } = await run("/usr/bin/python3", [

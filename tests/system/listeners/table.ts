@@ -48,26 +48,29 @@ export const SECURE_PORTS = {
   "metrics port of a store": { files: STORE, protocols: HTTP, path: "/metrics", ca: "store" },
   "peer port of a store": { ...PEER, ca: "store" },
   "Gateway that validates clients": {
-    ...{ files: ["agents/ingress/listen.ts"], protocols: HTTP, path: "/", ca: "gateway" },
+    ...{ files: ["agents/addons/ingress/listen.ts"], protocols: HTTP, path: "/", ca: "gateway" },
   },
-  "balsa ui": { ...SECRETS, files: ["agents/ui/local/serve.ts"], ca: null },
-  "fork": { ...SECRETS, files: ["agents/simulation/fork/host.ts"], ca: null },
+  "balsa ui": { ...SECRETS, files: ["agents/addons/ui/local/serve.ts"], ca: null },
+  "fork": { ...SECRETS, files: ["agents/lab/fork/host.ts"], ca: null },
 } as const satisfies Record<string, SecurePort>;
 
 export type PortName = keyof typeof SECURE_PORTS;
 
 /** The files that open other sockets, and why those need no credentials. */
 export const OTHER_SOCKETS: Readonly<Record<string, string>> = {
-  "agents/dns/listen.ts": "DNS, for pods",
-  "agents/dns/datagrams.ts": "DNS, for pods",
-  "agents/dns/forward/exchange.ts": "receives the response of an upstream DNS server",
-  "agents/ingress/streams/connections.ts": "traffic of TLSRoutes, for the applications' clients",
-  "agents/ingress/streams/datagrams.ts": "traffic of UDPRoutes, for the applications' clients",
-  "agents/ingress/streams/stream_ports.ts": "traffic of TCPRoutes, for the applications' clients",
+  "agents/addons/dns/listen.ts": "DNS, for pods",
+  "agents/addons/dns/datagrams.ts": "DNS, for pods",
+  "agents/addons/dns/forward/exchange.ts": "receives the response of an upstream DNS server",
+  "agents/addons/ingress/streams/connections.ts":
+    "traffic of TLSRoutes, for the applications' clients",
+  "agents/addons/ingress/streams/datagrams.ts":
+    "traffic of UDPRoutes, for the applications' clients",
+  "agents/addons/ingress/streams/stream_ports.ts":
+    "traffic of TCPRoutes, for the applications' clients",
   "agents/kube_proxy/health_ports.ts":
     "health for load balancers, metrics on loopback; as upstream",
   "agents/up/component.ts": "health and metrics of dns and ingress, on loopback by default",
-  "agents/ui/local/port_forwards.ts": "forwarded ports on loopback, as those of kubectl",
+  "agents/addons/ui/local/port_forwards.ts": "forwarded ports on loopback, as those of kubectl",
   "agents/kubelet/serve/pods_api.ts": "a unix socket in a directory of root",
   "agents/runtime/grpc/service_server.ts": "unix sockets in the kubelet's directory",
   "agents/kubelet/serve/in_process.ts": "has no socket; called by the API server of its process",

@@ -3,7 +3,7 @@
  * revisions.
  */
 import assert from "node:assert/strict";
-import { explainPod } from "../../../agents/kube_scheduler/explain/command.ts";
+import { explainPod } from "../../../agents/lab/explain/command.ts";
 import { schedulingTest, type SchedulingWorld } from "../../fakes/scheduling_world.ts";
 
 async function tell(world: SchedulingWorld, name: string, at = ""): Promise<string> {

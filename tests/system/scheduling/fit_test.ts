@@ -1,7 +1,7 @@
 /** Tests of `balsa fit` with a cluster's API, to which it writes nothing. */
 import assert from "node:assert/strict";
-import { fitInto } from "../../../agents/simulation/fit/command.ts";
-import { formatFits } from "../../../agents/simulation/fit/format_fits.ts";
+import { fitInto } from "../../../agents/lab/advise/fit/command.ts";
+import { formatFits } from "../../../agents/lab/advise/fit/format_fits.ts";
 import { schedulingTest } from "../../fakes/scheduling_world.ts";
 
 const app = (kind: string, name: string, cpu: string, spec: object, more = {}) =>

@@ -1,10 +1,10 @@
 /** Tests of a cluster's recording: written, read and replayed. */
 import assert from "node:assert/strict";
-import { POLICIES } from "../../../agents/simulation/policies/policies.ts";
-import { EventEncoder, readEvents } from "../../../agents/simulation/recording/format.ts";
-import { Recorder } from "../../../agents/simulation/recording/recorder.ts";
-import { toWorkload } from "../../../agents/simulation/recording/to_workload.ts";
-import { run } from "../../../agents/simulation/run.ts";
+import { POLICIES } from "../../../agents/lab/simulation/policies/policies.ts";
+import { EventEncoder, readEvents } from "../../../agents/lab/simulation/recording/format.ts";
+import { Recorder } from "../../../agents/lab/simulation/recording/recorder.ts";
+import { toWorkload } from "../../../agents/lab/simulation/recording/to_workload.ts";
+import { run } from "../../../agents/lab/simulation/run.ts";
 import { PODS, schedulingTest } from "../../fakes/scheduling_world.ts";
 
 schedulingTest("a recording is replayed unchanged, and at twice the rate", async (world) => {

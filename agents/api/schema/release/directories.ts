@@ -61,7 +61,7 @@ export const PACKAGES: readonly (readonly [upstream: string, directory: string])
 ];
 
 export const COMPONENTS: Readonly<Record<string, string>> = {
-  "cloud-controller-manager": "agents/cloud/",
+  "cloud-controller-manager": "agents/addons/cloud/",
   "kube-apiserver": "agents/apiserver/",
   "kube-controller-manager": "agents/controller_manager/",
   "kube-proxy": "agents/kube_proxy/",

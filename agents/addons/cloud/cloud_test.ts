@@ -1,0 +1,294 @@
+/**
+ * Tests of the cloud controllers with a cloud in memory, and of the addresses of bare-metal nodes.
+ */
+import assert from "node:assert/strict";
+import { FakeCloud } from "../../../tests/fakes/cloud.ts";
+import { ManualClock } from "../../machine/manual_clock.ts";
+import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { events, nodes, persistentVolumes, services } from "../../api/resources.ts";
+import type { Node, Service } from "../../api/types.ts";
+import { runControllerManager } from "../../controller_manager/run.ts";
+import { parseAddressRange } from "./address_range.ts";
+import { bareMetal } from "./bare_metal.ts";
+import { cloudControllers } from "./controllers.ts";
+import { unservedServiceController } from "./plan_unserved_service.ts";
+
+const ready = (status = "True") => [{ type: "Ready", status }];
+const UNINITIALIZED = {
+  key: "node.cloudprovider.kubernetes.io/uninitialized",
+  effect: "NoSchedule",
+} as const;
+
+const nodeOf = (name: string, fields: Partial<KubeObject> = {}): KubeObject => ({
+  metadata: { name, ...fields.metadata },
+  spec: {
+    podCIDR: `10.42.${name.slice(1)}.0/24`,
+    podCIDRs: [`10.42.${name.slice(1)}.0/24`],
+    ...fields.spec,
+  },
+  status: {
+    conditions: ready(),
+    addresses: [{ type: "InternalIP", address: `10.0.0.${name.slice(1)}` }],
+    ...fields.status,
+  },
+});
+
+const serviceOf = (name: string, spec: object = {}, metadata: object = {}): KubeObject => ({
+  metadata: { namespace: "default", name, uid: name, ...metadata },
+  spec: { type: "LoadBalancer", ports: [{ port: 80 }], ...spec },
+});
+
+async function world() {
+  const clock = new ManualClock();
+  const api = new MemoryApi(clock);
+  const client = api.client();
+  const cloud = new FakeCloud();
+  const manager = runControllerManager({
+    client,
+    clock,
+    config: {
+      controllers: ["cloud-node", "service", "route", "cloud-volume-controller"],
+      others: cloudControllers(cloud, ["10.42.0.0/16"]),
+    },
+  });
+  await clock.advance(0);
+  await manager.ready;
+  const settle = async (seconds = 3) => {
+    for (let tenth = 0; tenth < seconds * 10; tenth++) await clock.advance(100);
+  };
+  const find = <T extends KubeObject>(resource: typeof nodes, name: string) =>
+    api.all(resource.plural).find(({ metadata }) => metadata.name === name) as T | undefined;
+  return { api, client, cloud, manager, settle, find };
+}
+
+Deno.test("a Service gets a load balancer, which is deleted before the Service", async () => {
+  const { api, client, cloud, manager, settle, find } = await world();
+  await client.create(nodes, nodeOf("n1"));
+  await client.create(services, serviceOf("web"));
+  await client.create(services, serviceOf("other", { loadBalancerClass: "example.com/lb" }));
+  await settle();
+  assert.deepEqual(find<Service>(services, "web")?.status?.loadBalancer?.ingress, [
+    { hostname: "web.example.com" },
+  ]);
+  await client.create(nodes, nodeOf("n2"));
+  await settle();
+  assert.deepEqual(cloud.targets.get("web"), ["n1", "n2"]);
+
+  cloud.fault = "out of quota";
+  await client.delete(services, { namespace: "default", name: "web" });
+  await settle();
+  assert(
+    find(services, "web") !== undefined,
+    "the Service exists until its load balancer is deleted",
+  );
+  const reasons = api.all(events.plural).map(({ reason }) => reason);
+  assert(reasons.includes("SyncLoadBalancerFailed"), reasons.join());
+  cloud.fault = null;
+  await settle(60);
+  assert.equal(find(services, "web"), undefined);
+  assert.deepEqual([...cloud.targets.keys()], []);
+  assert(
+    !cloud.log.some((line) => line.endsWith("other")),
+    "a Service with another class is ignored",
+  );
+  await manager.stop();
+});
+
+Deno.test("a Node gets its cloud metadata, and is deleted with its machine", async () => {
+  const { client, cloud, manager, settle, find } = await world();
+  cloud.machines.set("n1", {
+    providerId: "fake://1",
+    addresses: [{ type: "ExternalIP", address: "192.0.2.1" }],
+    instanceType: "small",
+    zone: "z1",
+    region: "r",
+  });
+  await client.create(nodes, nodeOf("n1", { spec: { taints: [UNINITIALIZED] } }));
+  await settle();
+  const node = find<Node>(nodes, "n1")!;
+  assert.equal(node.spec?.providerID, "fake://1");
+  assert.deepEqual(node.spec?.taints ?? [], []);
+  assert.equal(node.metadata.labels?.["topology.kubernetes.io/zone"], "z1");
+  assert.equal(node.metadata.labels?.["node.kubernetes.io/instance-type"], "small");
+  assert.deepEqual(node.status?.addresses, [{ type: "ExternalIP", address: "192.0.2.1" }]);
+
+  const turn = async (status: string) => {
+    const found = find<Node>(nodes, "n1")!;
+    const next = { ...found, status: { ...found.status, conditions: ready(status) } };
+    await client.update(nodes, next, { subresource: "status" });
+    await settle();
+  };
+  cloud.machines.set("n1", { providerId: "fake://1", addresses: [], isShutDown: true });
+  await turn("Unknown");
+  const taints = find<Node>(nodes, "n1")?.spec?.taints;
+  assert.deepEqual(taints?.map(({ key }) => key), ["node.cloudprovider.kubernetes.io/shutdown"]);
+  await turn("True");
+  assert.deepEqual(find<Node>(nodes, "n1")?.spec?.taints ?? [], []);
+  cloud.machines.clear();
+  await settle(10);
+  assert(find(nodes, "n1") !== undefined, "a ready Node is kept");
+  await turn("Unknown");
+  assert.equal(find(nodes, "n1"), undefined);
+  await manager.stop();
+});
+
+Deno.test("each Node has a route for its pods, and a condition for it", async () => {
+  const { client, cloud, manager, settle, find } = await world();
+  for (const name of ["n1", "n2"]) {
+    cloud.machines.set(name, { providerId: `fake://${name}`, addresses: [] });
+  }
+  cloud.known = [{ node: "gone", cidr: "10.42.9.0/24" }, { node: "vpn", cidr: "172.16.0.0/12" }];
+  const available = (name: string) =>
+    find<Node>(nodes, name)?.status?.conditions
+      ?.find(({ type }) => type === "NetworkUnavailable")?.reason;
+  await client.create(nodes, nodeOf("n1"));
+  await settle();
+  assert.deepEqual(cloud.log, ["delete 10.42.9.0/24 gone", "create 10.42.1.0/24 n1"]);
+  assert.equal(available("n1"), "RouteCreated");
+  cloud.fault = "table is full";
+  await client.create(nodes, nodeOf("n2"));
+  await settle();
+  cloud.fault = null;
+  await settle(30);
+  assert.equal(available("n2"), "RouteCreated");
+  assert.deepEqual(cloud.known.map(({ node }) => node), ["vpn", "n1", "n2"]);
+  await manager.stop();
+});
+
+Deno.test("a volume is labelled with its zone", async () => {
+  const { client, manager, settle, find } = await world();
+  await client.create(persistentVolumes, { metadata: { name: "disk" }, spec: {} });
+  await settle();
+  const labels = find(persistentVolumes, "disk")?.metadata.labels;
+  assert.deepEqual(labels, { "topology.kubernetes.io/zone": "z1" });
+  await manager.stop();
+});
+
+const ingress = (...ips: string[]) => ({
+  status: { loadBalancer: { ingress: ips.map((ip) => ({ ip })) } },
+});
+
+/** The addresses of a Service, or the reason why it has none. */
+async function ask(
+  pool: readonly string[],
+  service: KubeObject,
+  others: readonly KubeObject[] = [],
+  provider = bareMetal(pool.map((text) => parseAddressRange(text)!)),
+): Promise<string> {
+  const all = [
+    nodeOf("n1"),
+    nodeOf("n2", {
+      status: {
+        addresses: [
+          { type: "InternalIP", address: "10.0.0.2" },
+          { type: "ExternalIP", address: "192.0.2.2" },
+        ],
+      },
+    }),
+    nodeOf("n3", { status: { conditions: ready("Unknown") } }),
+  ];
+  const request = {
+    service: service as Service,
+    nodes: all as Node[],
+    others: others as Service[],
+  };
+  return await provider.balancers!.ensure(request)
+    .then((found) => found.map(({ ip }) => ip).join(), (error: Error) => error.message);
+}
+
+Deno.test("bare metal: the nodes' own addresses, one Service per port", async () => {
+  assert.equal(await ask([], serviceOf("a")), "10.0.0.1,192.0.2.2");
+  const other = { ...serviceOf("b"), ...ingress("10.0.0.1") };
+  assert.equal(
+    await ask([], serviceOf("a"), [other]),
+    "port 80/TCP of the nodes is already used by default/b",
+  );
+  const udp = serviceOf("a", { ports: [{ port: 80, protocol: "UDP" }] });
+  assert.equal(await ask([], udp, [other]), "10.0.0.1,192.0.2.2");
+});
+
+Deno.test("bare metal: a Service keeps its address of the pool and does not share it", async () => {
+  const pool = ["192.168.1.240-192.168.1.241", "fd00::10"];
+  const other = { ...serviceOf("b"), ...ingress("192.168.1.240") };
+  const cases: readonly [string, KubeObject, KubeObject[], string][] = [
+    ["first", serviceOf("a"), [], "192.168.1.240"],
+    ["next", serviceOf("a"), [other], "192.168.1.241"],
+    ["kept", { ...serviceOf("a"), ...ingress("192.168.1.241") }, [], "192.168.1.241"],
+    ["asked for", serviceOf("a", { loadBalancerIP: "192.168.1.241" }), [], "192.168.1.241"],
+    [
+      "taken",
+      serviceOf("a", { loadBalancerIP: "192.168.1.240" }),
+      [other],
+      "192.168.1.240 is already used",
+    ],
+    [
+      "elsewhere",
+      serviceOf("a", { loadBalancerIP: "10.9.9.9" }),
+      [],
+      "10.9.9.9 is not in the pool",
+    ],
+    ["both", serviceOf("a", { ipFamilies: ["IPv4", "IPv6"] }), [], "192.168.1.240,fd00::10"],
+    ["none left", serviceOf("a"), [
+      other,
+      { ...serviceOf("c"), ...ingress("192.168.1.241") },
+    ], "the pool has no free IPv4 address"],
+  ];
+  for (const [name, service, others, expected] of cases) {
+    assert.equal(await ask(pool, service, others), expected, name);
+  }
+  const provider = bareMetal(pool.map((text) => parseAddressRange(text)!));
+  const [a, b] = [serviceOf("a"), serviceOf("b")];
+  assert.equal(await ask([], a, [b], provider), "192.168.1.240");
+  assert.equal(
+    await ask([], b, [a], provider),
+    "192.168.1.241",
+    "address reserved before it is in the status",
+  );
+});
+
+Deno.test("ranges of addresses: first and last address, a CIDR block or one address", () => {
+  const sizes: readonly [string, bigint | null][] = [
+    ["10.0.0.1-10.0.0.5", 5n],
+    ["10.0.0.9/30", 4n],
+    ["10.0.0.1", 1n],
+    ["fd00::1 - fd00::ff", 255n],
+    ["10.0.0.5-10.0.0.1", null],
+    ["10.0.0.1-fd00::1", null],
+    ["10.0.0.1-10.0.0.2-10.0.0.3", null],
+    ["web", null],
+  ];
+  for (const [text, size] of sizes) {
+    const range = parseAddressRange(text);
+    assert.equal(range && range.last - range.first + 1n, size, text);
+  }
+});
+
+Deno.test("an event names --cloud-provider if no load balancer serves a Service", async () => {
+  const clock = new ManualClock();
+  const api = new MemoryApi(clock);
+  const client = api.client();
+  const config = { controllers: ["service"], others: [unservedServiceController] };
+  const manager = runControllerManager({ client, clock, config });
+  await clock.advance(0);
+  await manager.ready;
+  const ports = [{ port: 80, nodePort: 30080 }];
+  await client.create(services, serviceOf("pending", { ports }));
+  await client.create(services, serviceOf("inside", { type: "ClusterIP" }));
+  await client.create(services, serviceOf("other", { loadBalancerClass: "example.com/lb" }));
+  const served = await client.create(services, serviceOf("served"));
+  const status = { loadBalancer: { ingress: [{ ip: "192.0.2.9" }] } };
+  await client.update(services, { ...served, status }, { subresource: "status" });
+  const told = () =>
+    api.all(events.plural).map(({ reason, ...event }) =>
+      `${(event.regarding ?? event.involvedObject as { name: string }).name} ${reason}`
+    );
+  for (let second = 0; second < 9; second++) await clock.advance(1_000);
+  assert.deepEqual(told(), []);
+  for (let second = 0; second < 9; second++) await clock.advance(1_000);
+  assert.deepEqual(told(), ["pending NoLoadBalancer"]);
+  const [event] = api.all(events.plural);
+  const text = String(event.note ?? event.message);
+  assert.match(text, /--cloud-provider bare-metal .* each node's address, port 30080$/);
+  await manager.stop();
+});

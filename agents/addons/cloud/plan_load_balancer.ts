@@ -1,0 +1,146 @@
+/**
+ * Creates a load balancer for each Service of type LoadBalancer, and deletes it before the Service
+ * is deleted or when the type changes. Ignores Services with a `loadBalancerClass`.
+ * Source: k8s.io/cloud-provider/controllers/service (v1.36).
+ */
+import { findCondition } from "../../api/conditions.ts";
+import { equalJson } from "../../api/json_values.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { nodes, services } from "../../api/resources.ts";
+import type { LoadBalancerIngress, Node, Service } from "../../api/types.ts";
+import { objectKey, parseObjectKey } from "../../client/lister.ts";
+import type { Action, Call, Controller, PlanInput, View } from "../../runtime/controller.ts";
+import { patchStatus } from "../../runtime/status_write.ts";
+import type { BalancerRequest, LoadBalancers } from "./provider.ts";
+
+const FINALIZER = "service.kubernetes.io/load-balancer-cleanup";
+const EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers";
+/** Taint of the cluster autoscaler on nodes that it is about to remove. */
+const GOING = "ToBeDeletedByClusterAutoscaler";
+
+type BalancerCall =
+  | { readonly kind: "ensure"; readonly request: BalancerRequest }
+  | { readonly kind: "release"; readonly service: Service };
+
+/** The controller of a provider's load balancers. */
+export function loadBalancerController(balancers: LoadBalancers): Controller {
+  return {
+    name: "service-controller",
+    workers: 1,
+    watches: [
+      {
+        resource: services,
+        keysOf: (service) => [objectKey(service)],
+        // Without the status, which this controller writes.
+        ignoreUpdate: (service, old) => equalJson(wishOf(service), wishOf(old)),
+      },
+      {
+        resource: nodes,
+        keysOf: (_node, view) => balanced(view).map(objectKey),
+        ignoreUpdate: (node, old) => equalJson(targetOf(node as Node), targetOf(old as Node)),
+        settleMillis: 1_000,
+      },
+    ],
+    plan: planLoadBalancer,
+    call: (call: BalancerCall) =>
+      call.kind === "ensure" ? balancers.ensure(call.request) : balancers.release(call.service),
+  };
+}
+
+function wishOf({ metadata, spec }: KubeObject): unknown[] {
+  const { annotations = {}, finalizers = [], deletionTimestamp = "" } = metadata;
+  return [spec, annotations, finalizers, deletionTimestamp];
+}
+
+/** The fields of a Node that matter to its load balancers. */
+function targetOf(node: Node): unknown[] {
+  const ready = findCondition(node.status?.conditions, "Ready")?.status ?? "";
+  return [isTarget(node), node.spec?.providerID ?? "", node.status?.addresses ?? [], ready];
+}
+
+function isTarget({ metadata, spec }: Node): boolean {
+  const excluded = metadata.labels?.[EXCLUDED];
+  return metadata.deletionTimestamp === undefined &&
+    (excluded === undefined || excluded === "false") &&
+    !(spec?.taints?.some(({ key }) => key === GOING) ?? false);
+}
+
+function isBalanced({ spec, metadata }: Service): boolean {
+  return spec.type === "LoadBalancer" && spec.loadBalancerClass === undefined &&
+    metadata.deletionTimestamp === undefined;
+}
+
+function balanced(view: View): readonly Service[] {
+  return view.list<Service>(services).filter(isBalanced);
+}
+
+/** @param key `namespace/name` of the service. */
+export function planLoadBalancer(key: string, { view, failure }: PlanInput): readonly Action[] {
+  const service = view.get<Service>(services, parseObjectKey(key));
+  if (service === undefined) return [];
+  const finalizers = service.metadata.finalizers ?? [];
+  const isHeld = finalizers.includes(FINALIZER);
+  const event = (type: "Normal" | "Warning", reason: string, message: string): Action => ({
+    kind: "event",
+    about: service,
+    type,
+    reason,
+    message,
+  });
+  const failed = failure?.during !== "call" ? [] : [
+    event("Warning", "SyncLoadBalancerFailed", `Error syncing load balancer: ${failure.message}`),
+  ];
+  if (!isBalanced(service)) {
+    if (!isHeld) return [];
+    const call: Call<BalancerCall, void> = {
+      kind: "call",
+      request: { kind: "release", service },
+      next: () => [
+        event("Normal", "DeletedLoadBalancer", "Deleted load balancer"),
+        ...writeStatus(service, []),
+        writeFinalizers(service, finalizers.filter((one) => one !== FINALIZER)),
+      ],
+    };
+    return [...failed, event("Normal", "DeletingLoadBalancer", "Deleting load balancer"), call];
+  }
+  // The finalizer comes before the load balancer, so that it is always deleted with its Service.
+  if (!isHeld) return [writeFinalizers(service, [...finalizers, FINALIZER])];
+  const targets = view.list<Node>(nodes).filter(isTarget);
+  const others = balanced(view).filter((other) => other !== service);
+  const call: Call<BalancerCall, readonly LoadBalancerIngress[]> = {
+    kind: "call",
+    request: { kind: "ensure", request: { service, nodes: targets, others } },
+    next: (ingress) => {
+      const status = writeStatus(service, ingress);
+      return status.length === 0
+        ? []
+        : [...status, event("Normal", "EnsuredLoadBalancer", "Ensured load balancer")];
+    },
+  };
+  const none = "There are no available nodes for LoadBalancer";
+  return [
+    ...failed,
+    ...(targets.length === 0 ? [event("Warning", "UnAvailableLoadBalancer", none)] : []),
+    call,
+  ];
+}
+
+function writeStatus(service: Service, ingress: readonly LoadBalancerIngress[]): Action[] {
+  if (equalJson(service.status?.loadBalancer?.ingress ?? [], ingress)) return [];
+  const loadBalancer = { ingress: ingress.length === 0 ? null : ingress };
+  return [patchStatus(services, service, { loadBalancer })];
+}
+
+function writeFinalizers(service: Service, finalizers: readonly string[]): Action {
+  const { uid } = service.metadata;
+  return {
+    kind: "patch",
+    resource: services,
+    place: placeOf(service),
+    body: { metadata: { uid, finalizers: finalizers.length === 0 ? null : finalizers } },
+  };
+}
+
+function placeOf({ metadata: { namespace, name } }: Service) {
+  return { namespace, name: name! };
+}

@@ -1,0 +1,74 @@
+/**
+ * The interface of a cloud provider. A provider implements the parts that its cloud offers;
+ * controllers of missing parts don't run. Methods must be idempotent; a rejected call is retried.
+ * Source: k8s.io/cloud-provider (v1.36).
+ */
+import type {
+  LoadBalancerIngress,
+  Node,
+  NodeAddress,
+  PersistentVolume,
+  Service,
+} from "../../api/types.ts";
+
+export interface CloudProvider {
+  readonly name: string;
+  readonly instances?: Instances;
+  readonly balancers?: LoadBalancers;
+  readonly routes?: Routes;
+  readonly volumes?: Volumes;
+}
+
+/** The cloud's machines, one per Node. */
+export interface Instances {
+  /** @returns null if the machine was deleted; then its Node is deleted */
+  find(node: Node): Promise<Instance | null>;
+}
+
+export interface Instance {
+  /** `<provider>://<id>` */
+  readonly providerId: string;
+  /** Empty = the addresses that the kubelet reports. */
+  readonly addresses: readonly NodeAddress[];
+  readonly instanceType?: string;
+  readonly zone?: string;
+  readonly region?: string;
+  readonly isShutDown?: boolean;
+}
+
+export interface BalancerRequest {
+  readonly service: Service;
+  /** Nodes that can receive its traffic. */
+  readonly nodes: readonly Node[];
+  /** All other services with a load balancer. */
+  readonly others: readonly Service[];
+}
+
+export interface LoadBalancers {
+  /**
+   * Creates or updates the load balancer of a Service.
+   * @returns its addresses
+   */
+  ensure(request: BalancerRequest): Promise<readonly LoadBalancerIngress[]>;
+  /** Deletes the load balancer, if there is one. */
+  release(service: Service): Promise<void>;
+}
+
+/** Routes the packets for a range of pod addresses to their node. */
+export interface Route {
+  readonly node: string;
+  /** Range of pod addresses. */
+  readonly cidr: string;
+}
+
+export interface Routes {
+  /** Routes of this cluster. */
+  list(): Promise<readonly Route[]>;
+  create(route: Route): Promise<void>;
+  delete(route: Route): Promise<void>;
+}
+
+export interface Volumes {
+  /** Topology labels of a volume, such as `topology.kubernetes.io/zone`. */
+  labelsOf(volume: PersistentVolume): Promise<Readonly<Record<string, string>>>;
+}

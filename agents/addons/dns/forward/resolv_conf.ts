@@ -1,0 +1,24 @@
+/** PURE. The name servers of a machine. Source: resolv.conf(5). */
+import { parseAddress } from "../../../api/ip.ts";
+
+/** Address of a DNS server. */
+export interface ServerAddress {
+  readonly address: string;
+  readonly port: number;
+}
+
+export const DNS_PORT = 53;
+
+/**
+ * @param own this server's address, which is left out to avoid a loop
+ * @returns the servers in their order; other lines are ignored
+ */
+export function nameServers(text: string, own: ServerAddress): readonly ServerAddress[] {
+  return text.split(/\r?\n/).flatMap((line) => {
+    const [keyword, value = ""] = line.trim().split(/\s+/);
+    // A scope such as %eth0 belongs to the address.
+    if (keyword !== "nameserver" || parseAddress(value.replace(/%.*$/, "")) === null) return [];
+    if (value === own.address && own.port === DNS_PORT) return [];
+    return [{ address: value, port: DNS_PORT }];
+  });
+}

@@ -1,0 +1,99 @@
+/**
+ * PURE. DNS records of one Service: its addresses, its endpoints, its ports.
+ * Source: Kubernetes DNS-Based Service Discovery 1.1, 2.3 to 2.5.
+ */
+import { type Address, parseAddress } from "../../../api/ip.ts";
+import type { EndpointSlice, Service } from "../../../api/types.ts";
+
+export interface NamedPort {
+  /** "" for the only port of a service without names. */
+  readonly name: string;
+  /** `tcp`, `udp` or `sctp`. */
+  readonly protocol: string;
+  readonly port: number;
+}
+
+export interface EndpointRecord {
+  /** Its pod's hostname, else its address with dashes. */
+  readonly hostname: string;
+  readonly address: Address;
+  readonly ports: readonly NamedPort[];
+}
+
+export interface ServiceRecords {
+  readonly name: string;
+  readonly namespace: string;
+  /** Target of an ExternalName; null for all others. */
+  readonly externalName: string | null;
+  readonly isHeadless: boolean;
+  /** Of the service itself. */
+  readonly addresses: readonly Address[];
+  readonly ports: readonly NamedPort[];
+  /** Those that are ready, each address once. */
+  readonly endpoints: readonly EndpointRecord[];
+}
+
+export function serviceRecords(
+  service: Service,
+  slices: readonly EndpointSlice[],
+): ServiceRecords {
+  const { metadata: { name = "", namespace = "" }, spec = {} } = service;
+  const isExternal = spec.type === "ExternalName";
+  const clusterIps = spec.clusterIPs ?? [spec.clusterIP ?? ""];
+  const addresses = clusterIps.flatMap((text) => parseAddress(text) ?? []);
+  return {
+    name,
+    namespace,
+    externalName: isExternal ? (spec.externalName ?? "").toLowerCase().replace(/\.$/, "") : null,
+    isHeadless: !isExternal && addresses.length === 0,
+    addresses: isExternal ? [] : addresses,
+    ports: (spec.ports ?? []).map(portOf),
+    endpoints: isExternal ? [] : endpointsOf(slices, spec.publishNotReadyAddresses === true),
+  };
+}
+
+function portOf(
+  { name, protocol, port }: {
+    readonly name?: string;
+    readonly protocol?: string;
+    readonly port?: number;
+  },
+): NamedPort {
+  const lower = (protocol ?? "TCP").toLowerCase();
+  return { name: (name ?? "").toLowerCase(), protocol: lower, port: port ?? 0 };
+}
+
+/** While a pod moves from one slice to another, both have it. */
+function endpointsOf(
+  slices: readonly EndpointSlice[],
+  takesUnready: boolean,
+): readonly EndpointRecord[] {
+  const found = new Map<string, EndpointRecord>();
+  for (const { endpoints, ports, addressType } of slices) {
+    if (addressType === "FQDN") continue;
+    const open = (ports ?? []).map(portOf);
+    for (const { addresses, conditions, hostname } of endpoints ?? []) {
+      // Missing conditions count as ready.
+      if (conditions?.ready === false && !takesUnready) continue;
+      for (const text of addresses) {
+        const address = parseAddress(text);
+        if (address === null) continue;
+        const name = hostname ? hostname.toLowerCase() : dashed(text);
+        const key = `${name} ${text}`;
+        const known = found.get(key)?.ports ?? [];
+        const added = open.filter((one) => !known.some((other) => isSamePort(one, other)));
+        found.set(key, { hostname: name, address, ports: [...known, ...added] });
+      }
+    }
+  }
+  return [...found.values()];
+}
+
+function isSamePort(one: NamedPort, other: NamedPort): boolean {
+  return one.name === other.name && one.protocol === other.protocol && one.port === other.port;
+}
+
+/** `10-0-0-7`, `fd00--7`. */
+export function dashed(address: string): string {
+  return address.toLowerCase().replace(/[.:]/g, "-");
+}

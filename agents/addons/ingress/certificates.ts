@@ -1,0 +1,117 @@
+/**
+ * Certificates of Secrets, by their host names. Reads a Secret again only if it has changed; never
+ * logs a key.
+ */
+import { createPrivateKey } from "node:crypto";
+import { createSecureContext, type SecureContext } from "node:tls";
+import { Buffer } from "node:buffer";
+import { isKeyOf, selectPem } from "../../../store/pem.ts";
+import type { Secret } from "../../api/types.ts";
+import type { CertificateRef, SecretOf } from "./plan/planned.ts";
+import type { ClientCheck } from "./routes.ts";
+import { hostsOf } from "./streams/stream_routes.ts";
+
+/** TLS does not sign with shorter keys. */
+const LEAST_RSA_BITS = 2048;
+
+export interface PemPair {
+  readonly certificate: string;
+  readonly key: string;
+}
+
+type Loaded =
+  | { readonly kind: "context"; readonly context: SecureContext; readonly pair: PemPair }
+  | { readonly kind: "problem"; readonly problem: string };
+
+/** A host whose clients are verified. */
+export interface CheckedHost {
+  readonly pair: PemPair;
+  readonly check: ClientCheck;
+}
+
+export class Certificates {
+  /** A changed Secret is another object. */
+  readonly #loaded = new WeakMap<Secret, Loaded>();
+  #byName: ReadonlyMap<string, SecureContext> = new Map();
+  #checked: ReadonlyMap<string, CheckedHost> = new Map();
+
+  /**
+   * Loads the table's certificates; open connections keep theirs.
+   * @returns problems by Secret (`shop/web-tls`)
+   */
+  use(refs: readonly CertificateRef[], secretOf: SecretOf): ReadonlyMap<string, string> {
+    const byName = new Map<string, SecureContext>();
+    const checked = new Map<string, CheckedHost>();
+    const problems = new Map<string, string>();
+    for (const { clientCheck: check, host, namespace, secret: name } of refs) {
+      const secret = secretOf(namespace, name);
+      const loaded: Loaded = secret === undefined
+        ? { kind: "problem", problem: "does not exist" }
+        : this.#load(secret);
+      if (loaded.kind === "problem") problems.set(`${namespace}/${name}`, loaded.problem);
+      else if (!byName.has(host)) {
+        byName.set(host, loaded.context);
+        if (check !== undefined) checked.set(host, { pair: loaded.pair, check });
+      }
+    }
+    this.#checked = checked;
+    this.#byName = byName;
+    return problems;
+  }
+
+  /** @param name in lower case */
+  contextOf(name: string): SecureContext | undefined {
+    let context = this.#byName.get(name);
+    // Listeners of gateways take names any number of labels below theirs.
+    for (let at = name.indexOf("."); at >= 0 && context === undefined;) {
+      context = this.#byName.get(`*${name.slice(at)}`);
+      at = name.indexOf(".", at + 1);
+    }
+    return context ?? this.#byName.get("");
+  }
+
+  /** True if the clients of some host are verified. */
+  get hasChecks(): boolean {
+    return this.#checked.size > 0;
+  }
+
+  /** True if exactly this host, wildcard or "" has a certificate. */
+  has(host: string): boolean {
+    return this.#byName.has(host);
+  }
+
+  /** @returns undefined if the clients of this name are not verified */
+  checkOf(name: string): CheckedHost | undefined {
+    return this.#checked.get(hostsOf(name).find((host) => this.has(host)) ?? "");
+  }
+
+  #load(secret: Secret): Loaded {
+    let loaded = this.#loaded.get(secret);
+    if (loaded === undefined) this.#loaded.set(secret, loaded = load(secret));
+    return loaded;
+  }
+}
+
+function load({ data = {} }: Secret): Loaded {
+  const problemOf = (problem: string): Loaded => ({ kind: "problem", problem });
+  const certificate = selectPem(textOf(data["tls.crt"]), "certificate");
+  const key = selectPem(textOf(data["tls.key"]), "private key");
+  if (certificate === "" || key === "") return problemOf("has no tls.crt and tls.key");
+  try {
+    if (!isKeyOf(certificate, key)) return problemOf("has a tls.key of another certificate");
+    const { asymmetricKeyType, asymmetricKeyDetails } = createPrivateKey(key);
+    const { modulusLength = 0 } = asymmetricKeyDetails ?? {};
+    if (asymmetricKeyType === "rsa" && modulusLength < LEAST_RSA_BITS) {
+      const problem = `has an RSA key of ${modulusLength} bits; use ${LEAST_RSA_BITS} bits or more`;
+      return problemOf(problem);
+    }
+    const context = createSecureContext({ cert: certificate, key });
+    return { kind: "context", context, pair: { certificate, key } };
+  } catch {
+    return problemOf("has a tls.crt or tls.key that is no PEM");
+  }
+}
+
+function textOf(value: string | undefined): string {
+  return Buffer.from(value ?? "", "base64").toString("utf8").trim();
+}

@@ -1,0 +1,79 @@
+/**
+ * The endpoints of services for requests, computed at the first use, and the selection of the next
+ * one (round-robin).
+ */
+import type { KubeObject } from "../../api/meta.ts";
+import { endpointSlices, services } from "../../api/resources.ts";
+import type { EndpointSlice, Service } from "../../api/types.ts";
+import type { Change } from "../../client/informer.ts";
+import type { InformerSet } from "../../client/informer_set.ts";
+import { parseObjectKey } from "../../client/lister.ts";
+import { EndpointTurns } from "./endpoints.ts";
+import { planEndpoints } from "./plan/plan_endpoints.ts";
+import type { ServicePortRef } from "./routes.ts";
+
+const SERVICE_NAME = "kubernetes.io/service-name";
+const BY_SERVICE = "ingress-service";
+const MAX_START = 1_000_000;
+
+export interface FollowedEndpoints {
+  /** @returns null where there is no such service or port */
+  of(port: ServicePortRef): EndpointTurns | null;
+}
+
+/**
+ * @param informers of the component, not yet started
+ * @param gone called with addresses that are no longer endpoints of a service
+ */
+export function followEndpoints(
+  informers: InformerSet,
+  { gone, random }: {
+    readonly gone: (addresses: ReadonlySet<string>) => void;
+    readonly random: () => number;
+  },
+): FollowedEndpoints {
+  const known = new Map<string, Map<string | number, EndpointTurns | null>>();
+  const serviceInformer = informers.of<Service>(services);
+  const sliceInformer = informers.of<EndpointSlice>(endpointSlices);
+  sliceInformer.addIndex(BY_SERVICE, (slice) => [keyOf(slice)]);
+  const workOut = (key: string, port: string | number): EndpointTurns | null => {
+    const service = serviceInformer.lister.get(parseObjectKey(key));
+    const planned = planEndpoints(service, sliceInformer.lister.byIndex(BY_SERVICE, key), port);
+    return planned === null ? null : new EndpointTurns(planned, random() * MAX_START);
+  };
+  const workOutAgain = (key: string) => {
+    const ports = known.get(key);
+    if (ports === undefined) return;
+    if (serviceInformer.lister.get(parseObjectKey(key)) === undefined) known.delete(key);
+    for (const [port, old] of ports) {
+      const next = workOut(key, port);
+      ports.set(port, next);
+      const left = new Set(old?.addresses).difference(new Set(next?.addresses));
+      if (left.size > 0) gone(left);
+    }
+  };
+  const changed = (changes: readonly Change[]) => {
+    const keys = changes.flatMap(({ object, old }) => old === undefined ? [object] : [object, old]);
+    for (const key of new Set(keys.map(keyOf))) workOutAgain(key);
+  };
+  serviceInformer.addHandler(changed);
+  sliceInformer.addHandler(changed);
+  return {
+    of({ namespace, port, service }) {
+      const key = `${namespace}/${service}`;
+      let ports = known.get(key);
+      const found = ports?.get(port);
+      if (found !== undefined) return found;
+      const turns = workOut(key, port);
+      if (turns === null) return null;
+      if (ports === undefined) known.set(key, ports = new Map());
+      ports.set(port, turns);
+      return turns;
+    },
+  };
+}
+
+/** The service that an object is, or belongs to. */
+function keyOf({ metadata: { labels, name, namespace } }: KubeObject): string {
+  return `${namespace}/${labels?.[SERVICE_NAME] ?? name}`;
+}

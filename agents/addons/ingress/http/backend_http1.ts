@@ -1,0 +1,286 @@
+/**
+ * A connection to a backend over HTTP/1.1: one request at a time, then reused. Reports a request as
+ * unsent only if the backend can't have read a byte of it.
+ */
+import { Buffer } from "node:buffer";
+import type { BodyReader } from "../../../../store/wire/http/http1_request.ts";
+import type { ByteSocket } from "../../../../store/wire/http2/socket.ts";
+import {
+  type BackendFailure,
+  type BackendRequest,
+  ignore,
+  NO_BYTES,
+  type ResponseSink,
+} from "./exchange.ts";
+import { bodyReader, findResponseHead, formatHead, parseResponse } from "./message.ts";
+import { Output } from "./output.ts";
+
+const MAX_HEAD_BYTES = 256 * 1024;
+
+/** A request as a backend gets it. */
+export interface OutgoingHead {
+  readonly method: string;
+  readonly target: string;
+  readonly authority: string;
+  /** Without `host`, `content-length` aside without framing. */
+  readonly fields: readonly string[];
+  /** -1 = known at its end. */
+  readonly bodyBytes: number;
+  readonly upgrade: string;
+}
+
+export interface BackendOwner {
+  /** The connection takes another request. */
+  free(connection: Http1Backend): void;
+  ended(connection: Http1Backend): void;
+}
+
+export class Http1Backend {
+  /** When it last did something, monotonic milliseconds. */
+  activeMillis: number = performance.now();
+  /** Longest time without data of a response. */
+  timeoutMillis = Infinity;
+  readonly address: string;
+  readonly #owner: BackendOwner;
+  readonly #output: Output;
+  #held: Uint8Array = NO_BYTES;
+  #current: Http1Exchange | null = null;
+  #isEnded = false;
+  /** Takes another request once it is sure that nothing follows the answer. */
+  #isAnswered = false;
+  #resumeReading: () => void = ignore;
+
+  constructor(address: string, socket: ByteSocket, owner: BackendOwner) {
+    this.address = address;
+    this.#owner = owner;
+    this.#output = new Output(socket);
+    this.#output.onDrain = () => this.#current?.sink.drained();
+    socket.start((bytes) => this.#take(bytes), () => this.#lost("closed the connection"));
+  }
+
+  get isIdle(): boolean {
+    return this.#current === null && !this.#isEnded;
+  }
+
+  /** Only while idle. */
+  send(head: OutgoingHead, sink: ResponseSink): BackendRequest {
+    const { method, target, authority, fields, bodyBytes, upgrade } = head;
+    const all = ["host", authority, ...fields];
+    if (bodyBytes < 0) all.push("transfer-encoding", "chunked");
+    if (upgrade !== "") all.push("connection", "upgrade", "upgrade", upgrade);
+    const exchange = new Http1Exchange(this, { sink, method, bodyBytes, output: this.#output });
+    this.#current = exchange;
+    this.activeMillis = performance.now();
+    this.#output.text(formatHead(`${method} ${target} HTTP/1.1`, all));
+    return exchange;
+  }
+
+  close(): void {
+    this.#end();
+  }
+
+  /** Closes the connection if the backend has sent nothing for too long. */
+  check(nowMillis: number): void {
+    const current = this.#current;
+    if (current === null || current.isPaused || current.isTunnel) return;
+    if (nowMillis - this.activeMillis > this.timeoutMillis) {
+      this.#lost("did not answer in time", "late");
+    }
+  }
+
+  proceed(): void {
+    if (this.#held.length > 0) {
+      const held = this.#held;
+      this.#held = NO_BYTES;
+      this.#advance(held);
+    }
+    if (this.#current?.isPaused) return;
+    const resume = this.#resumeReading;
+    this.#resumeReading = ignore;
+    resume();
+  }
+
+  /**
+   * Called at the end of an exchange.
+   * @param isReusable whether both sides have finished it completely
+   */
+  finished(exchange: Http1Exchange, isReusable: boolean): void {
+    if (this.#current !== exchange) return;
+    this.#current = null;
+    if (!isReusable || this.#held.length > 0) return this.#end();
+    this.activeMillis = performance.now();
+    this.#isAnswered = true;
+  }
+
+  #take(bytes: Uint8Array): void | Promise<void> {
+    if (this.#isEnded) return;
+    this.activeMillis = performance.now();
+    this.#advance(this.#held.length === 0 ? bytes : Buffer.concat([this.#held, bytes]));
+    if (!this.#current?.isPaused) return;
+    return new Promise((resolve) => this.#resumeReading = resolve);
+  }
+
+  #advance(input: Uint8Array): void {
+    this.#held = NO_BYTES;
+    let at = 0;
+    while (at < input.length && !this.#isEnded) {
+      const current = this.#current;
+      // Data without a request must not be used as the response to the next one.
+      if (current === null) return this.#end();
+      const used = current.take(input.subarray(at));
+      if (used < 0) return this.#lost("sent what is no answer");
+      if (used === 0) break;
+      at += used;
+    }
+    if (this.#isEnded) return;
+    if (at < input.length) this.#held = input.slice(at);
+    else if (this.#isAnswered) {
+      this.#isAnswered = false;
+      this.#owner.free(this);
+    }
+  }
+
+  #lost(reason: string, kind: "lost" | "late" = "lost"): void {
+    const current = this.#current;
+    this.#current = null;
+    this.#end();
+    current?.lose({ reason, kind });
+  }
+
+  #end(): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#output.close();
+    this.#resumeReading();
+    this.#owner.ended(this);
+  }
+}
+
+class Http1Exchange implements BackendRequest {
+  readonly sink: ResponseSink;
+  isPaused = false;
+  isTunnel = false;
+  readonly #connection: Http1Backend;
+  readonly #method: string;
+  readonly #output: Output;
+  #isChunked: boolean;
+  /** Of the length that the request declares: what lies beyond would be the next request. */
+  #leftBytes: number;
+  #isSent = false;
+  /** Null until the answer's head is there. */
+  #body: BodyReader | null = null;
+  #endsWithConnection = false;
+  #keepsOpen = false;
+  #isOver = false;
+
+  constructor(connection: Http1Backend, options: {
+    readonly sink: ResponseSink;
+    readonly method: string;
+    readonly bodyBytes: number;
+    readonly output: Output;
+  }) {
+    this.#connection = connection;
+    this.sink = options.sink;
+    this.#method = options.method;
+    this.#isChunked = options.bodyBytes < 0;
+    this.#leftBytes = this.#isChunked ? Infinity : options.bodyBytes;
+    this.#output = options.output;
+  }
+
+  write(bytes: Uint8Array): boolean {
+    if (this.#isOver || bytes.length === 0) return true;
+    if (bytes.length > this.#leftBytes) {
+      this.#fail("got more than the request declared");
+      return true;
+    }
+    this.#leftBytes -= bytes.length;
+    this.#connection.activeMillis = performance.now();
+    if (this.#isChunked) this.#output.text(`${bytes.length.toString(16)}\r\n`);
+    this.#output.bytes(bytes);
+    if (this.#isChunked) this.#output.text("\r\n");
+    return !this.#output.isFull;
+  }
+
+  end(): void {
+    if (this.#isSent) return;
+    this.#isSent = true;
+    if (this.#isOver) return;
+    if (this.#leftBytes > 0 && this.#leftBytes < Infinity) {
+      return this.#fail("got less than the request declared");
+    }
+    if (this.#isChunked) this.#output.text("0\r\n\r\n");
+    if (!this.isTunnel) return;
+    // The client's last bytes are still to be sent.
+    this.#isOver = true;
+    this.#output.end();
+    this.sink.end([]);
+  }
+
+  resume(): void {
+    if (!this.isPaused) return;
+    this.isPaused = false;
+    queueMicrotask(() => this.#connection.proceed());
+  }
+
+  abort(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#connection.finished(this, false);
+  }
+
+  /** @returns bytes used, -1 for what is no answer */
+  take(bytes: Uint8Array): number {
+    if (this.#body === null) return this.#takeHead(bytes);
+    if (this.isPaused) return 0;
+    const used = this.#body.take(bytes, (data) => {
+      if (!this.sink.data(data)) this.isPaused = true;
+    });
+    if (this.#body.isMalformed) return -1;
+    if (this.#body.isDone) this.#ended();
+    return used;
+  }
+
+  /** The connection has ended. */
+  lose(failure: BackendFailure): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    if (this.#endsWithConnection) return this.sink.end([]);
+    this.sink.failed(failure);
+  }
+
+  #takeHead(bytes: Uint8Array): number {
+    const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    const found = findResponseHead(view);
+    if (found === null) return bytes.length > MAX_HEAD_BYTES ? -1 : 0;
+    const parsed = parseResponse(found.text, this.#method);
+    if (parsed === null) return -1;
+    const { head, bodyLength, keepsOpen } = parsed;
+    const used = found.bytes;
+    // Continue, Early Hints: the answer itself follows.
+    if (head.status < 200 && head.status !== 101) return used;
+    this.isTunnel = head.status === 101;
+    if (this.isTunnel) {
+      this.#isChunked = false;
+      this.#leftBytes = Infinity;
+    }
+    this.#keepsOpen = keepsOpen;
+    this.#body = bodyReader(this.isTunnel ? Infinity : bodyLength);
+    this.#endsWithConnection = this.isTunnel || bodyLength === Infinity;
+    this.sink.head(head);
+    if (this.#body.isDone) this.#ended();
+    return used;
+  }
+
+  #fail(reason: string): void {
+    this.abort();
+    this.sink.failed({ reason, kind: "lost" });
+  }
+
+  /** The answer is whole; a backend that answers before it has read everything reads no more. */
+  #ended(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#connection.finished(this, this.#keepsOpen && this.#isSent);
+    this.sink.end([]);
+  }
+}

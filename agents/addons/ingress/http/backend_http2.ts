@@ -1,0 +1,109 @@
+/**
+ * Requests to backends with HTTP/2, such as gRPC servers: one connection per backend, one stream
+ * per request. Never reports a request as unsent if its header was sent.
+ */
+import type { Http2Client } from "../../../../store/wire/http2_client.ts";
+import { encodeStateless } from "../../../../store/wire/http2/hpack.ts";
+import { ErrorCode } from "../../../../store/wire/http2/frames.ts";
+import type { Http2Stream } from "../../../../store/wire/http2/stream.ts";
+import type { OutgoingHead } from "./backend_http1.ts";
+import type { BackendRequest, ResponseSink } from "./exchange.ts";
+
+/** Sends a request; only while the connection `canOpen`. */
+export function sendHttp2(
+  connection: Http2Client,
+  { head, isTls }: { readonly head: OutgoingHead; readonly isTls: boolean },
+  sink: ResponseSink,
+): BackendRequest {
+  const { method, target, authority, fields, bodyBytes } = head;
+  const block = encodeStateless([
+    ...[":method", method, ":scheme", isTls ? "https" : "http"],
+    ...[":authority", authority, ":path", target],
+    ...fields,
+    // gRPC servers insist on it, and it ends with each hop.
+    ...["te", "trailers"],
+  ]);
+  const stream = connection.request(block, bodyBytes === 0);
+  return new Http2Exchange(connection, stream, sink, method === "HEAD");
+}
+
+class Http2Exchange implements BackendRequest {
+  readonly #stream: Http2Stream;
+  readonly #connection: Http2Client;
+  readonly #sink: ResponseSink;
+  readonly #held: Uint8Array[] = [];
+  #isPaused = false;
+  #isRead = false;
+  #isOver = false;
+
+  constructor(connection: Http2Client, stream: Http2Stream, sink: ResponseSink, isHead: boolean) {
+    this.#connection = connection;
+    this.#stream = stream;
+    this.#sink = sink;
+    stream.manualCredit = true;
+    stream.onHeaders = ({ status, fields, contentLength }) => {
+      if (status < 200) return;
+      if (stream.remoteClosed && contentLength > 0 && !isHead && status !== 304) {
+        // A client with HTTP/1.1 would read the next response as this one's body.
+        this.abort();
+        return sink.failed({ reason: "sent less than its response declared", kind: "lost" });
+      }
+      sink.head({ status, fields, bodyBytes: stream.remoteClosed ? 0 : contentLength });
+    };
+    stream.onData = (bytes) => {
+      if (this.#isPaused) this.#held.push(bytes.slice());
+      else this.#hand(bytes);
+    };
+    stream.onEnd = () => {
+      this.#isRead = true;
+      this.#notifyEnd();
+    };
+    stream.onReset = (code) => {
+      if (this.#isOver) return;
+      this.#over();
+      const kind = code === ErrorCode.refusedStream ? "unsent" : "lost";
+      sink.failed({ reason: `reset the stream (code ${code})`, kind });
+    };
+    stream.onDrain = () => sink.drained();
+  }
+
+  write(bytes: Uint8Array): boolean {
+    return !this.#stream.writable || this.#stream.writeCopy(bytes, bytes.length);
+  }
+
+  end(trailers: readonly string[] = []): void {
+    if (trailers.length > 0) this.#stream.endWithTrailers(encodeStateless(trailers));
+    else this.#stream.end();
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    while (this.#held.length > 0 && !this.#isPaused) this.#hand(this.#held.shift()!);
+    this.#notifyEnd();
+  }
+
+  abort(): void {
+    if (this.#isOver) return;
+    this.#stream.reset(ErrorCode.cancel);
+    this.#over();
+  }
+
+  #hand(bytes: Uint8Array): void {
+    if (!this.#sink.data(bytes)) this.#isPaused = true;
+    this.#stream.credit(bytes.length);
+  }
+
+  #notifyEnd(): void {
+    if (!this.#isRead || this.#isPaused || this.#isOver) return;
+    const trailers = this.#stream.trailers?.fields ?? [];
+    // An answer that ended before the request did: the rest of that is of no use.
+    if (this.#stream.writable) this.#stream.reset(ErrorCode.noError);
+    this.#over();
+    this.#sink.end(trailers);
+  }
+
+  #over(): void {
+    this.#isOver = true;
+    this.#connection.ended();
+  }
+}

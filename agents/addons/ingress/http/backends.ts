@@ -1,0 +1,231 @@
+/**
+ * Connections to backends, opened on demand and reused. Retries a request on another connection if
+ * it was not sent. Closes idle connections to addresses that are no longer endpoints.
+ */
+import { connectTls } from "../../../../store/tls_client.ts";
+import { type ByteSocket, socketOfConn, socketOfTls } from "../../../../store/wire/http2/socket.ts";
+import { GRPC_PING_REST_MILLIS, Http2Client } from "../../../../store/wire/http2_client.ts";
+import type { Clock } from "../../../machine/clock.ts";
+import { type BackendTls, connectBackendTls, splitAddress } from "./dial.ts";
+import { resolveExternal } from "./external_name.ts";
+import { type BackendOwner, Http1Backend, type OutgoingHead } from "./backend_http1.ts";
+import { sendHttp2 } from "./backend_http2.ts";
+import type { BackendRequest, ResponseSink } from "./exchange.ts";
+
+/** Protocol of a backend: HTTP/1.1 or HTTP/2, with or without TLS. */
+export type BackendProtocol = "http" | "https" | "h2c" | "h2";
+
+export interface BackendTarget {
+  /** `10.42.0.7:8080`, `[fd00::7]:8080` */
+  readonly address: string;
+  readonly protocol: BackendProtocol;
+  /** Absent: a certificate is not verified. */
+  readonly tls?: BackendTls;
+  /** The host is a name from outside of the cluster, which an author of Services chose. */
+  readonly isExternal?: boolean;
+}
+
+export interface Timeouts {
+  readonly connectMillis: number;
+  /** Between two parts of an answer. */
+  readonly readMillis: number;
+}
+
+/**
+ * Node's servers close theirs after 5 s without a request, and a request that crosses that on its
+ * way fails.
+ */
+const IDLE_MILLIS = 4_000;
+const CHECK_MILLIS = 1_000;
+const MAX_IDLE = 256;
+/** Of HTTP/2, for one request. */
+const MOST_CONNECTS = 3;
+
+export class Backends implements BackendOwner {
+  readonly #clock: Clock;
+  readonly #resolve: (name: string) => Promise<string>;
+  readonly #open = new Set<Http1Backend>();
+  readonly #idle = new Map<string, Http1Backend[]>();
+  readonly #streams = new Map<string, Promise<Http2Client>>();
+  /** Runs while there are open connections. */
+  #stopChecks: (() => void) | null = null;
+
+  /** @param resolve finds the address of an external name */
+  constructor(clock: Clock, resolve: (name: string) => Promise<string> = resolveExternal) {
+    this.#clock = clock;
+    this.#resolve = resolve;
+  }
+
+  /**
+   * Sends a request on a connection that is there already.
+   * @returns null where there is none
+   */
+  reuse(
+    target: BackendTarget,
+    { head, sink, timeouts }: Sending,
+  ): BackendRequest | null {
+    const connection = this.#idle.get(keyOf(target))?.pop();
+    if (connection === undefined) return null;
+    connection.timeoutMillis = timeouts.readMillis;
+    return connection.send(head, sink);
+  }
+
+  /** Errors: rejects if the backend refuses the connection; nothing was sent then. */
+  async send(target: BackendTarget, { head, sink, timeouts }: Sending): Promise<BackendRequest> {
+    const { protocol } = target;
+    const isTls = protocol === "https" || protocol === "h2";
+    if (protocol === "h2c" || protocol === "h2") {
+      const key = keyOf(target);
+      for (let tries = 0; tries < MOST_CONNECTS; tries++) {
+        const connecting = this.#connectHttp2(target, timeouts);
+        const connection = await connecting;
+        await connection.slot();
+        if (connection.canOpen) return sendHttp2(connection, { head, isTls }, sink);
+        // The backend accepts no more requests on this connection, as before it closes; current
+        // ones continue.
+        if (this.#streams.get(key) === connecting) this.#streams.delete(key);
+      }
+      throw new Error("takes no requests");
+    }
+    const socket = await this.#dial(target, timeouts.connectMillis);
+    const connection = new Http1Backend(keyOf(target), socket, this);
+    this.#open.add(connection);
+    this.#stopChecks ??= this.#clock.every(CHECK_MILLIS, () => this.#check());
+    connection.timeoutMillis = timeouts.readMillis;
+    return connection.send(head, sink);
+  }
+
+  free(connection: Http1Backend): void {
+    let idle = this.#idle.get(connection.address);
+    if (idle === undefined) this.#idle.set(connection.address, idle = []);
+    if (idle.length < MAX_IDLE) idle.push(connection);
+    else connection.close();
+  }
+
+  ended(connection: Http1Backend): void {
+    this.#open.delete(connection);
+    const idle = this.#idle.get(connection.address);
+    const at = idle?.indexOf(connection) ?? -1;
+    if (at >= 0) idle!.splice(at, 1);
+    if (idle?.length === 0) this.#idle.delete(connection.address);
+  }
+
+  /** Addresses that are no longer endpoints: current requests continue, new ones are not sent. */
+  forget(addresses: ReadonlySet<string>): void {
+    for (const [key, idle] of [...this.#idle]) {
+      if (!addresses.has(key.slice(key.indexOf(" ") + 1))) continue;
+      for (const connection of [...idle]) connection.close();
+    }
+    for (const [key, connecting] of [...this.#streams]) {
+      if (!addresses.has(key.slice(key.indexOf(" ") + 1))) continue;
+      this.#streams.delete(key);
+      connecting.then((connection) => connection.retire(), () => {});
+    }
+  }
+
+  close(): void {
+    for (const connection of [...this.#open]) connection.close();
+    for (const pending of this.#streams.values()) pending.then((one) => one.close(), () => {});
+    this.#stopChecks?.();
+  }
+
+  #check(): void {
+    const nowMillis = performance.now();
+    for (const connection of [...this.#open]) {
+      if (!connection.isIdle) connection.check(nowMillis);
+      else if (nowMillis - connection.activeMillis > IDLE_MILLIS) connection.close();
+    }
+    if (this.#open.size > 0) return;
+    this.#stopChecks?.();
+    this.#stopChecks = null;
+  }
+
+  #connectHttp2(target: BackendTarget, { connectMillis }: Timeouts): Promise<Http2Client> {
+    const key = keyOf(target);
+    const known = this.#streams.get(key);
+    if (known !== undefined) return known;
+    const forget = () => {
+      if (this.#streams.get(key) === connecting) this.#streams.delete(key);
+    };
+    const connecting = this.#dial(target, connectMillis).then((socket) =>
+      new Http2Client(socket, {
+        now: () => performance.now(),
+        after: (millis, action) => this.#clock.after(millis, action),
+        pingRestMillis: GRPC_PING_REST_MILLIS,
+        onClosed: forget,
+      })
+    );
+    this.#streams.set(key, connecting);
+    connecting.catch(forget);
+    return connecting;
+  }
+
+  async #dial(target: BackendTarget, limitMillis: number): Promise<ByteSocket> {
+    const { address, protocol, tls } = target;
+    const { name, port } = splitAddress(address);
+    const giveUp = new AbortController();
+    const cancel = this.#clock.after(limitMillis, () => giveUp.abort());
+    try {
+      const hostname = target.isExternal
+        ? await Promise.race([this.#resolve(name), aborted(giveUp.signal)])
+        : name;
+      if (protocol === "http" || protocol === "h2c") {
+        const signal = giveUp.signal;
+        return socketOfConn(
+          await Deno.connect({ hostname, port, signal, autoSelectFamily: false }),
+        );
+      }
+      return await dialTls(
+        { hostname, name, port, tls, isHttp2: protocol === "h2" },
+        giveUp.signal,
+      );
+    } catch (error) {
+      if (giveUp.signal.aborted) throw new Error("connection timed out");
+      throw error;
+    } finally {
+      cancel();
+    }
+  }
+}
+
+function aborted(signal: AbortSignal): Promise<never> {
+  return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+}
+
+export interface Sending {
+  readonly head: OutgoingHead;
+  readonly sink: ResponseSink;
+  readonly timeouts: Timeouts;
+}
+
+/** Connections are shared only by requests that verify them in the same way. */
+function keyOf({ address, protocol, tls }: BackendTarget): string {
+  return tls === undefined ? `${protocol} ${address}` : `${protocol},${tls.id} ${address}`;
+}
+
+/** Without a BackendTLSPolicy, certificates of pods only encrypt, as with ingress-nginx. */
+function dialTls(
+  { hostname, name, port, tls, isHttp2 }: {
+    readonly hostname: string;
+    /** The server finds its certificate by it. */
+    readonly name: string;
+    readonly port: number;
+    readonly tls: BackendTls | undefined;
+    readonly isHttp2: boolean;
+  },
+  signal: AbortSignal,
+): Promise<ByteSocket> {
+  return new Promise((resolve, reject) => {
+    const place = { host: hostname, port };
+    const protocols = isHttp2 ? ["h2"] : ["http/1.1"];
+    const onSecure = () => resolve(socketOfTls(socket));
+    const socket = tls === undefined
+      ? connectTls(place, { insecure: true, serverName: name, protocols }, onSecure)
+      : connectBackendTls({ ...place, protocols }, tls, onSecure);
+    socket.once("error", reject);
+    signal.addEventListener("abort", () => {
+      socket.destroy();
+      reject(new Error("connection timed out"));
+    }, { once: true });
+  });
+}

@@ -1,0 +1,367 @@
+/**
+ * The sockets that clients reach: plain and TLS, HTTP/1.1 and HTTP/2 on both.
+ * In: an address, certificates by name, what takes requests. Out: open ports.
+ * Never: ends a connection because the configuration changed; lets silent ones stay for ever.
+ * Source: RFC 9113 section 3.3 for HTTP/2 without TLS.
+ */
+import type { Socket } from "node:net";
+import { createServer, type SecureContext, type Server, type TLSSocket } from "node:tls";
+import {
+  clientCertificateOf,
+  isClientOf,
+  verifyClients,
+} from "../../../store/client_certificate.ts";
+import { CONNECTION_BYTES, ConnectionBudget } from "../../../store/connection_budget.ts";
+import { HANDSHAKE_LIMIT, keepAccepting, limitHandshakes } from "../../../store/node_server.ts";
+import { ConnectionDriver } from "../../../store/wire/http2/driver.ts";
+import { CLIENT_PREFACE } from "../../../store/wire/http2/frames.ts";
+import {
+  type ByteSocket,
+  socketOfConn,
+  socketOfTls,
+  type SocketUser,
+} from "../../../store/wire/http2/socket.ts";
+import type { Clock } from "../../machine/clock.ts";
+import { readMemoryLimit } from "../../machine/memory_limit.ts";
+import type { CheckedHost, PemPair } from "./certificates.ts";
+import { Http1Client } from "./http/client_http1.ts";
+import { Http2Request, requestHeadOf } from "./http/client_http2.ts";
+import type { ClientPlace, ClientRequest } from "./http/exchange.ts";
+import { peekServerName } from "./streams/connections.ts";
+
+export interface ListenOptions {
+  readonly clock: Clock;
+  /** Longest time for which a client can keep an idle connection. */
+  readonly idleMillis: number;
+  /** Memory of the connections of one port; absent = a share of the memory limit. */
+  readonly budgetBytes?: number;
+  readonly serve: (request: ClientRequest) => void;
+  /** Clients sent what is no request. */
+  readonly refused: (status: number) => void;
+}
+
+export interface TlsOptions {
+  /** Shown to those whose name no certificate has. */
+  readonly fallback: PemPair;
+  /** @returns undefined for a name without a certificate of its own */
+  readonly contextOf: (serverName: string) => SecureContext | undefined;
+  /** True while the next two have to be called, for which the server name is read beforehand. */
+  readonly needsName: () => boolean;
+  /** @returns whether it took the connection, whose TLS then does not end here */
+  readonly divert: (socket: Socket, serverName: string) => boolean;
+  readonly checkOf: (serverName: string) => CheckedHost | undefined;
+}
+
+export interface OpenPort {
+  readonly port: number;
+  /** Number of connections. */
+  readonly connections: () => number;
+  /** Takes no more; lets what runs end, for so long. */
+  close(graceMillis: number): Promise<void>;
+}
+
+interface Address {
+  readonly hostname: string;
+  /** 0 = any free one. */
+  readonly port: number;
+}
+
+/** As nginx keeps idle connections. */
+export const DEFAULT_IDLE_MILLIS = 75_000;
+const CHECK_MILLIS = 5_000;
+/** A client's upload in flight; more is only sent on when the backend takes it. */
+const STREAM_WINDOW_BYTES = 256 * 1024;
+/** Share of the memory limit for the connections of one port. */
+const MEMORY_SHARE = 1 / 8;
+const CLOSE_CHECK_MILLIS = 50;
+
+/** Errors: throws the platform's error where the port can't be had. */
+export function listenPlain(address: Address, options: ListenOptions): OpenPort {
+  const listener = Deno.listen({ ...address, transport: "tcp" });
+  const { port } = listener.addr;
+  const connections = new Connections(options);
+  const accept = async () => {
+    for (;;) {
+      try {
+        const socket = socketOfConn(await listener.accept());
+        const { address } = socket.peer;
+        const client = bareAddress(address.slice(0, address.lastIndexOf(":")));
+        connections.sniff(socket, { address: client, isTls: false, port, serverName: "" });
+      } catch (error) {
+        if (error instanceof Deno.errors.BadResource) return;
+        // Out of descriptors, most likely: leave time for some to be given back.
+        await new Promise((resolve) => setTimeout(resolve, CLOSE_CHECK_MILLIS));
+      }
+    }
+  };
+  void accept();
+  return {
+    port,
+    connections: () => connections.count,
+    close(graceMillis) {
+      listener.close();
+      return connections.close(graceMillis);
+    },
+  };
+}
+
+/** Errors: rejects with the platform's error where the port can't be had. */
+export async function listenTls(
+  address: Address,
+  { checkOf, contextOf, divert, fallback, needsName }: TlsOptions,
+  options: ListenOptions,
+): Promise<OpenPort> {
+  const connections = new Connections(options);
+  let port = address.port;
+  const take = (socket: TLSSocket, verifiedBy?: string) => {
+    if (verifiedBy !== undefined) closeWhenRevoked(socket, verifiedBy, checkOf, options.clock);
+    connections.takeTls(socket, port, verifiedBy);
+  };
+  const server = httpsServer(fallback, {
+    SNICallback: (name, done) => done(null, contextOf(name.toLowerCase())),
+  }).on("secureConnection", take);
+  const [handshake] = server.listeners("connection");
+  const checking = new WeakMap<CheckedHost, Server>();
+  const takeNamed = (socket: Socket, name: string) => {
+    if (divert(socket, name)) return stopCounting(socket);
+    const host = checkOf(name);
+    if (host === undefined) return handshake.call(server, socket);
+    if (!checking.has(host)) checking.set(host, checkingServer(host, take));
+    stopCounting(socket);
+    checking.get(host)!.emit("connection", socket);
+  };
+  server.removeAllListeners("connection").on("connection", (socket: Socket) => {
+    if (!needsName()) return handshake.call(server, socket);
+    peekServerName(socket, options.clock, (name) => {
+      try {
+        takeNamed(socket, name);
+      } catch {
+        // The platform rejects a CA that it can't parse.
+        socket.destroy();
+      }
+    });
+  });
+  const stopCounting = limitHandshakes(server);
+  await new Promise<void>((resolve, reject) => {
+    server.once("error", reject);
+    server.listen(address.port, address.hostname, resolve);
+  });
+  const stopResuming = keepAccepting(server);
+  const bound = server.address();
+  if (typeof bound === "object" && bound !== null) port = bound.port;
+  return {
+    port,
+    connections: () => connections.count,
+    close(graceMillis) {
+      stopResuming();
+      server.close();
+      return connections.close(graceMillis);
+    },
+  };
+}
+
+function httpsServer(
+  { certificate, key }: PemPair,
+  more: Parameters<typeof createServer>[0],
+): Server {
+  const ALPNProtocols = ["h2", "http/1.1"];
+  return createServer(
+    { ...HANDSHAKE_LIMIT, cert: certificate, key, minVersion: "TLSv1.2", ALPNProtocols, ...more },
+  ).on("tlsClientError", (_error: Error, socket: TLSSocket) => void socket.destroy());
+}
+
+/** Handshakes of a host whose clients are verified; it does not listen by itself. */
+function checkingServer(
+  { check: { ca, id, isRequired }, pair }: CheckedHost,
+  take: (socket: TLSSocket, verifiedBy?: string) => void,
+): Server {
+  const server = httpsServer(pair, { ca, requestCert: true, rejectUnauthorized: isRequired });
+  limitHandshakes(server);
+  verifyClients(server, {
+    ca,
+    isRequired,
+    onClient: (socket) =>
+      take(socket, clientCertificateOf(socket)?.kind === "verified" ? id : undefined),
+  });
+  return server;
+}
+
+/** A new CA has a new server, which does not know the connections of the previous one. */
+function closeWhenRevoked(
+  socket: TLSSocket & { readonly servername?: string | false | null },
+  verifiedBy: string,
+  checkOf: TlsOptions["checkOf"],
+  clock: Clock,
+): void {
+  const name = (socket.servername || "").toLowerCase();
+  const stop = clock.every(CHECK_MILLIS, () => {
+    const check = checkOf(name)?.check;
+    if (check === undefined || !check.isRequired || check.id === verifiedBy) return;
+    verifiedBy = check.id;
+    if (!isClientOf(socket, check.ca)) socket.destroy();
+  });
+  socket.once("close", stop);
+}
+
+/** State of one port. */
+class Connections {
+  readonly #options: ListenOptions;
+  readonly #budget: ConnectionBudget;
+  readonly #http1 = new Set<Http1Client>();
+  /** When each had its last request, monotonic milliseconds. */
+  readonly #http2 = new Map<ConnectionDriver, number>();
+  /** Connections without a request so far, with the time at which they were opened. */
+  readonly #silent = new Map<ByteSocket, number>();
+  /** Runs while there are open connections. */
+  #stopChecks: (() => void) | null = null;
+  #isClosing = false;
+
+  constructor(options: ListenOptions) {
+    this.#options = options;
+    const { budgetBytes = readMemoryLimit().bytes * MEMORY_SHARE, refused } = options;
+    this.#budget = new ConnectionBudget(budgetBytes, () => refused(503));
+  }
+
+  get count(): number {
+    return this.#http1.size + this.#http2.size + this.#silent.size;
+  }
+
+  /** Finds out by the first bytes what a client speaks. */
+  sniff(socket: ByteSocket, place: ClientPlace): void {
+    let user: SocketUser | null = null;
+    this.#silent.set(socket, performance.now());
+    this.#watch();
+    const decide = (bytes: Uint8Array): SocketUser => {
+      this.#silent.delete(socket);
+      // The first four letters of a preface are no method: `PRI `.
+      const isHttp2 = bytes.length >= 4 && CLIENT_PREFACE.subarray(0, 4).every((byte, i) => {
+        return byte === bytes[i];
+      });
+      if (!isHttp2) return this.takeHttp1(socket, place);
+      const driver = this.takeHttp2(socket, place);
+      return { take: (more) => driver.take(more), ended: () => driver.connection.disconnected() };
+    };
+    socket.start(
+      (bytes) => (user ??= decide(bytes)).take(bytes),
+      () => {
+        this.#silent.delete(socket);
+        if (user === null) socket.close();
+        else user.ended();
+      },
+    );
+  }
+
+  takeTls(
+    socket: TLSSocket & { readonly servername?: string | false | null },
+    port: number,
+    verifiedBy: string | undefined,
+  ): void {
+    socket.on("error", () => socket.destroy());
+    const serverName = (socket.servername || "").toLowerCase();
+    const address = bareAddress(socket.remoteAddress ?? "");
+    const place = { address, isTls: true, port, serverName, verifiedBy };
+    const wrapped = socketOfTls(socket);
+    if (socket.alpnProtocol === "h2") return this.takeHttp2(wrapped, place).start();
+    const user = this.takeHttp1(wrapped, place);
+    wrapped.start((bytes) => user.take(bytes), () => user.ended());
+  }
+
+  takeHttp1(socket: ByteSocket, client: ClientPlace): SocketUser {
+    const { refused, serve } = this.#options;
+    const connection = new Http1Client(socket, { client, onRequest: serve, onRefused: refused });
+    this.#http1.add(connection);
+    const close = () => this.#end(connection);
+    this.#budget.add(connection, { weigh: () => CONNECTION_BYTES, close });
+    this.#watch();
+    return {
+      take: (bytes) => connection.take(bytes),
+      ended: close,
+    };
+  }
+
+  takeHttp2(socket: ByteSocket, client: ClientPlace): ConnectionDriver {
+    const driver: ConnectionDriver = new ConnectionDriver(socket, {
+      role: "server",
+      now: () => performance.now(),
+      streamWindow: STREAM_WINDOW_BYTES,
+      outputBytes: STREAM_WINDOW_BYTES,
+      budget: this.#budget,
+      onStream: (stream) => {
+        this.#http2.set(driver, performance.now());
+        const head = requestHeadOf(stream);
+        if (head !== null) return this.#options.serve(new Http2Request(stream, head, client));
+        this.#options.refused(400);
+        stream.respond(400, [], true);
+      },
+      onClosed: () => this.#http2.delete(driver),
+    });
+    this.#http2.set(driver, performance.now());
+    this.#watch();
+    return driver;
+  }
+
+  async close(graceMillis: number): Promise<void> {
+    this.#isClosing = true;
+    for (const socket of [...this.#silent.keys()]) this.#endSilent(socket);
+    for (const { connection } of this.#http2.keys()) connection.shutdown();
+    for (const one of [...this.#http1]) one.stop();
+    const endMillis = performance.now() + graceMillis;
+    for (;;) {
+      for (const one of [...this.#http2.keys()]) {
+        if (one.connection.streamCount === 0) one.destroy();
+      }
+      if (this.count === 0 || performance.now() >= endMillis) break;
+      await new Promise((resolve) => setTimeout(resolve, CLOSE_CHECK_MILLIS));
+    }
+    for (const one of [...this.#http1]) this.#end(one);
+    for (const one of [...this.#http2.keys()]) one.destroy();
+    this.#stopChecks?.();
+  }
+
+  #watch(): void {
+    this.#stopChecks ??= this.#options.clock.every(CHECK_MILLIS, () => this.#endIdle());
+  }
+
+  #endSilent(socket: ByteSocket): void {
+    this.#silent.delete(socket);
+    socket.close();
+  }
+
+  #end(connection: Http1Client): void {
+    this.#http1.delete(connection);
+    this.#budget.delete(connection);
+    connection.ended();
+  }
+
+  #endIdle(): void {
+    const limitMillis = performance.now() - this.#options.idleMillis;
+    for (const [socket, sinceMillis] of [...this.#silent]) {
+      if (sinceMillis < limitMillis) this.#endSilent(socket);
+    }
+    for (const one of [...this.#http1]) {
+      if (!one.isBusy && one.idleSinceMillis < limitMillis) this.#end(one);
+    }
+    for (const [driver, usedMillis] of [...this.#http2]) {
+      if (usedMillis >= limitMillis || driver.connection.streamCount > 0) continue;
+      if (driver.connection.accepting && !this.#isClosing) driver.connection.shutdown();
+      else driver.destroy();
+    }
+    if (this.count > 0) return;
+    this.#stopChecks?.();
+    this.#stopChecks = null;
+  }
+}
+
+/** A socket that takes both families shows IPv4 clients as `::ffff:10.0.0.1`. */
+export function bareAddress(address: string): string {
+  const match = /^(?:::ffff:)?(\d+\.\d+\.\d+\.\d+)$/i.exec(address);
+  return match === null ? address.replace(/^\[|\]$/g, "") : match[1];
+}
+
+/** Explains why a port can't be opened. */
+export function portProblem(port: number, error: Error & { readonly code?: string }): Error {
+  const isTaken = error instanceof Deno.errors.AddrInUse || error.code === "EADDRINUSE";
+  const isRefused = error instanceof Deno.errors.PermissionDenied || error.code === "EACCES";
+  const reason = isTaken ? "is in use" : isRefused ? "needs root" : `: ${error.message}`;
+  return new Error(`port ${port} ${reason}`);
+}

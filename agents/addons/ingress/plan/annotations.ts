@@ -1,0 +1,354 @@
+/**
+ * PURE. Annotations of ingress-nginx. Each is applied, or reported to its owner as not supported;
+ * an unsupported one that protects something closes the route.
+ * Source: ingress-nginx 1.14, docs/user-guide/nginx-configuration/annotations.md.
+ */
+import { type Block, parseAddress, parseBlock } from "../../../api/ip.ts";
+import type { Secret } from "../../../api/types.ts";
+import type { BackendProtocol } from "../http/backends.ts";
+import { isFieldValue, isToken } from "../http/message.ts";
+import { byteText } from "../paths.ts";
+import { unknownVariable } from "../redirects.ts";
+import type { RoutePolicy } from "../routes.ts";
+import { planBasicAuth } from "./basic_auth.ts";
+import { type Canary, readCanary } from "./plan_canary.ts";
+import type { Problem } from "./planned.ts";
+
+const PREFIX = "nginx.ingress.kubernetes.io/";
+
+/** By their name without the prefix. */
+export type Annotations = ReadonlyMap<string, string>;
+
+type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
+
+/** Result of reading the annotations. */
+interface Draft {
+  readonly policy: Writable<RoutePolicy>;
+  readonly given: Annotations;
+  readonly secretOf: (name: string) => Secret | undefined;
+}
+
+/** @returns what is wrong with the value; undefined = applied */
+type Reader = (value: string, draft: Draft) => string | undefined;
+
+export interface PlannedAnnotations {
+  readonly policy: RoutePolicy;
+  /** Paths that are not exact are patterns. */
+  readonly isRegex: boolean;
+  readonly redirectsToHttps: { readonly always: boolean; readonly whereTls: boolean };
+  /** Takes a part of the requests of other ingresses, and none of its own. */
+  readonly canary: Canary | null;
+  /** Target to which the root path of a host is redirected; "" = none. */
+  readonly appRoot: string;
+  /** Hosts are reached with and without `www.`, one leading to the other. */
+  readonly joinsWww: boolean;
+  /** The ingress would take requests that it is not meant for. */
+  readonly isLeftOut: boolean;
+  readonly problems: readonly Problem[];
+}
+
+/** These protect something: if one can't be applied, all requests are rejected. */
+const PROTECTING: ReadonlyMap<string, Reader | null> = new Map<string, Reader | null>([
+  ["whitelist-source-range", (value, { policy }) => ranges(value, (one) => policy.allow = one)],
+  ["allowlist-source-range", (value, { policy }) => ranges(value, (one) => policy.allow = one)],
+  ["denylist-source-range", (value, { policy }) => ranges(value, (one) => policy.deny = one)],
+  ["auth-type", readAuth],
+  // It limits the paths of the backend that clients can reach.
+  ["rewrite-target", (value, { policy }) => {
+    const template = byteText(value);
+    if (/[^\x21-\x7e\x80-\xff]/.test(template)) return "must be a path without spaces or line ends";
+    policy.rewrite = { kind: "groups", template };
+    return undefined;
+  }],
+  ["proxy-body-size", (value, { policy }) => {
+    const bytes = parseSize(value);
+    if (bytes === null) return "must be a size such as 8m";
+    if (bytes > 0) policy.maxBodyBytes = bytes;
+    return undefined;
+  }],
+  ["satisfy", (value) => value === "all" ? undefined : `only "all" can be had`],
+  ["proxy-ssl-verify", (value) => value === "off" ? undefined : `only "off" can be had`],
+  ...[
+    "auth-url",
+    "auth-tls-secret",
+    "auth-tls-verify-client",
+    "auth-tls-match-cn",
+    "configuration-snippet",
+    "server-snippet",
+    "auth-snippet",
+    "modsecurity-snippet",
+    "enable-modsecurity",
+    "enable-owasp-core-rules",
+    "limit-connections",
+    "limit-rps",
+    "limit-rpm",
+    "global-rate-limit",
+    "proxy-ssl-secret",
+  ].map((name): [string, null] => [name, null]),
+]);
+
+/** Ignoring these does not reduce the protection. */
+const SERVING: ReadonlyMap<string, Reader> = new Map<string, Reader>([
+  ["proxy-connect-timeout", (value, draft) => readTimeouts("connectMillis", value, draft)],
+  // The time without data is measured for both directions together, so the longer of the two
+  // timeouts applies.
+  ["proxy-read-timeout", (value, draft) => readTimeouts("readMillis", value, draft)],
+  ["proxy-send-timeout", (value, draft) => readTimeouts("readMillis", value, draft)],
+  ["backend-protocol", (value, { policy }) => {
+    const protocol = PROTOCOLS.get(value.toUpperCase());
+    if (protocol === undefined) return "must be HTTP, HTTPS, GRPC or GRPCS";
+    policy.protocol = protocol;
+    return undefined;
+  }],
+  ["permanent-redirect", (value, draft) => readRedirect(value, 301, draft)],
+  ["temporal-redirect", (value, draft) => readRedirect(value, 302, draft)],
+  ["upstream-vhost", (value, { policy }) => {
+    if (!isFieldValue(byteText(value))) return "must be a host name";
+    policy.host = byteText(value);
+    return undefined;
+  }],
+  ["x-forwarded-prefix", (value, { policy }) => {
+    if (!isFieldValue(byteText(value))) return "must be a path";
+    policy.requestFields = {
+      set: [["x-forwarded-prefix", byteText(value)]],
+      add: [],
+      remove: [],
+    };
+    return undefined;
+  }],
+  ["affinity", readAffinity],
+  ["enable-cors", readCors],
+]);
+
+/** Read along with others, or about what this proxy never does, such as keeping bodies in files. */
+const SILENT: ReadonlySet<string> = new Set([
+  "affinity-mode",
+  "app-root",
+  "auth-realm",
+  "auth-secret",
+  "auth-secret-type",
+  "auth-tls-verify-depth",
+  "auth-tls-error-page",
+  "auth-tls-pass-certificate-to-upstream",
+  "auth-signin",
+  "auth-response-headers",
+  "client-body-buffer-size",
+  "cors-allow-credentials",
+  "cors-allow-headers",
+  "cors-allow-methods",
+  "cors-allow-origin",
+  "cors-expose-headers",
+  "cors-max-age",
+  "force-ssl-redirect",
+  "from-to-www-redirect",
+  "permanent-redirect-code",
+  "temporal-redirect-code",
+  "proxy-buffer-size",
+  "proxy-buffering",
+  "proxy-buffers-number",
+  "proxy-http-version",
+  "proxy-max-temp-file-size",
+  "proxy-request-buffering",
+  "proxy-ssl-verify-depth",
+  "service-upstream",
+  "session-cookie-change-on-failure",
+  "session-cookie-domain",
+  "session-cookie-expires",
+  "session-cookie-max-age",
+  "session-cookie-name",
+  "session-cookie-path",
+  "session-cookie-samesite",
+  "session-cookie-secure",
+  "ssl-redirect",
+  "use-regex",
+]);
+
+const PROTOCOLS: ReadonlyMap<string, BackendProtocol> = new Map([
+  ["HTTP", "http"],
+  ["HTTPS", "https"],
+  ["GRPC", "h2c"],
+  ["GRPCS", "h2"],
+]);
+
+/** @param secretOf of the ingress's namespace */
+export function planAnnotations(
+  annotations: Readonly<Record<string, string>>,
+  secretOf: (name: string) => Secret | undefined,
+): PlannedAnnotations {
+  const given = new Map(
+    Object.entries(annotations).filter(([name]) => name.startsWith(PREFIX))
+      .map(([name, value]) => [name.slice(PREFIX.length), value.trim()]),
+  );
+  const draft: Draft = { policy: {}, given, secretOf };
+  const problems: Problem[] = [];
+  const refused: string[] = [];
+  for (const [name, value] of given) {
+    // Charts leave unset values empty.
+    if (value === "" || name.startsWith("canary")) continue;
+    const guard = PROTECTING.get(name);
+    if (guard !== undefined) {
+      const problem = guard === null
+        ? isOff(value) ? undefined : "is not known"
+        : guard(value, draft);
+      if (problem === undefined) continue;
+      refused.push(name);
+      const message =
+        `${PREFIX}${name}: ${problem}; all requests are denied, because it restricts access`;
+      problems.push({ reason: "Refused", message });
+      continue;
+    }
+    if (SILENT.has(name)) continue;
+    const problem = SERVING.get(name)?.(value, draft) ??
+      (SERVING.has(name) || isOff(value) ? undefined : "is not known");
+    if (problem === undefined) continue;
+    problems.push({ reason: "NotApplied", message: `${PREFIX}${name}: ${problem}; not applied` });
+  }
+  const canary = given.get("canary") === "true" ? readCanary(given) : null;
+  const isLeftOut = canary !== null && "problem" in canary;
+  if (isLeftOut) {
+    const message = `${PREFIX}${canary.problem}; this ingress takes no requests`;
+    problems.push({ reason: "Refused", message });
+  }
+  const appRoot = given.get("app-root") ?? "";
+  const isRoot = /^(\/[\x21-\x7e]*)?$/.test(appRoot);
+  if (!isRoot) {
+    problems.push({
+      reason: "NotApplied",
+      message: `${PREFIX}app-root: must be a path; not applied`,
+    });
+  }
+  const refusal = refused.length > 0 ? { refusal: refused.join(", ") } : {};
+  return {
+    policy: { ...draft.policy, ...refusal },
+    isRegex: given.get("use-regex") === "true" || Boolean(given.get("rewrite-target")),
+    redirectsToHttps: {
+      always: given.get("force-ssl-redirect") === "true",
+      whereTls: given.get("ssl-redirect") !== "false",
+    },
+    canary: isLeftOut ? null : canary,
+    appRoot: isRoot ? appRoot : "",
+    joinsWww: given.get("from-to-www-redirect") === "true",
+    isLeftOut,
+    problems,
+  };
+}
+
+/** No effect. */
+function isOff(value: string): boolean {
+  return ["", "false", "off", "0"].includes(value);
+}
+
+function ranges(value: string, set: (blocks: readonly Block[]) => void): string | undefined {
+  const blocks: Block[] = [];
+  for (const one of value.split(",").map((part) => part.trim()).filter((part) => part !== "")) {
+    const block = parseBlock(one) ?? parseBlock(`${one}/${one.includes(":") ? 128 : 32}`);
+    if (block === null || parseAddress(one.split("/")[0]) === null) return `${one} is no range`;
+    blocks.push(block);
+  }
+  if (blocks.length === 0) return "names no range";
+  set(blocks);
+  return undefined;
+}
+
+/** @returns bytes; null for what is no size of nginx */
+export function parseSize(text: string): number | null {
+  const match = /^(\d{1,12})([kmg]?)$/i.exec(text);
+  if (match === null) return null;
+  const power = ["", "k", "m", "g"].indexOf(match[2].toLowerCase());
+  return Number(match[1]) * 1024 ** power;
+}
+
+function readTimeouts(
+  name: "connectMillis" | "readMillis",
+  value: string,
+  { policy }: Draft,
+): string | undefined {
+  const match = /^(\d{1,8})s?$/.exec(value);
+  if (match === null || Number(match[1]) === 0) return "must be a number of seconds above 0";
+  const millis = Math.max(Number(match[1]) * 1000, policy.timeouts?.[name] ?? 0);
+  policy.timeouts = { ...policy.timeouts, [name]: millis };
+  return undefined;
+}
+
+function readRedirect(url: string, usual: number, { given, policy }: Draft): string | undefined {
+  const name = usual === 301 ? "permanent-redirect-code" : "temporal-redirect-code";
+  const code = given.get(name);
+  const status = code === undefined ? usual : Number(code);
+  if (!/^(https?:\/\/|\/)[\x21-\x7e]*$/.test(url)) return "must be a URL";
+  const unknown = unknownVariable(url);
+  if (unknown !== null) return `the variable ${unknown} is not supported`;
+  if (![301, 302, 303, 307, 308].includes(status)) return `${name} must be a status of redirects`;
+  policy.redirect = { status, url };
+  return undefined;
+}
+
+function readAffinity(value: string, { given, policy }: Draft): string | undefined {
+  if (value !== "cookie") return `must be "cookie"`;
+  const cookie = given.get("session-cookie-name") ?? "INGRESSCOOKIE";
+  if (!isToken(cookie)) return "session-cookie-name must be a name of a cookie";
+  const attributes = [`Path=${given.get("session-cookie-path") ?? "/"}`, "HttpOnly"];
+  for (const [name, attribute] of COOKIE_ATTRIBUTES) {
+    const set = given.get(name);
+    if (set !== undefined) attributes.push(`${attribute}=${set}`);
+  }
+  if (given.get("session-cookie-secure") === "true") attributes.push("Secure");
+  if (
+    attributes.some((one) => one.includes(";") || !isFieldValue(one) || /[^\x20-\x7e]/.test(one))
+  ) {
+    return "session-cookie-* must be values of a cookie";
+  }
+  const expires = given.get("session-cookie-expires");
+  if (expires !== undefined && !/^\d{1,10}$/.test(expires)) {
+    return "session-cookie-expires must be a number of seconds";
+  }
+  policy.affinity = {
+    cookie,
+    attributes: attributes.join("; "),
+    ...(expires === undefined ? {} : { expiresSeconds: Number(expires) }),
+  };
+  return undefined;
+}
+
+const COOKIE_ATTRIBUTES = [
+  ["session-cookie-max-age", "Max-Age"],
+  ["session-cookie-samesite", "SameSite"],
+  ["session-cookie-domain", "Domain"],
+] as const;
+
+/** Defaults as ingress-nginx has them. */
+function readCors(value: string, { given, policy }: Draft): string | undefined {
+  if (value !== "true") return undefined;
+  const text = (name: string, usual: string) => given.get(`cors-${name}`) ?? usual;
+  const cors = {
+    origins: text("allow-origin", "*").split(",").map((one) => one.trim()),
+    methods: text("allow-methods", "GET, PUT, POST, DELETE, PATCH, OPTIONS"),
+    headers: text(
+      "allow-headers",
+      "DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type," +
+        "Range,Authorization",
+    ),
+    exposed: text("expose-headers", ""),
+    hasCredentials: text("allow-credentials", "true") === "true",
+    maxAgeSeconds: Number(text("max-age", "1728000")),
+  };
+  const texts = [...cors.origins, cors.methods, cors.headers, cors.exposed];
+  if (!texts.every((one) => /^[\x20-\x7e]*$/.test(one)) || !(cors.maxAgeSeconds >= 0)) {
+    return "cors-* must be values of header fields";
+  }
+  policy.cors = cors;
+  return undefined;
+}
+
+function readAuth(type: string, { given, policy, secretOf }: Draft): string | undefined {
+  if (type !== "basic") return `only "basic" can be had`;
+  const name = given.get("auth-secret") ?? "";
+  if (name === "" || name.includes("/")) return "auth-secret must name a Secret of this namespace";
+  const secret = secretOf(name);
+  if (secret === undefined) return `there is no Secret ${name}`;
+  const realm = given.get("auth-realm") ?? "Authentication Required";
+  const isMap = given.get("auth-secret-type") === "auth-map";
+  const planned = planBasicAuth(secret, { realm, isMap });
+  if ("problem" in planned) return planned.problem;
+  policy.auth = planned;
+  return undefined;
+}

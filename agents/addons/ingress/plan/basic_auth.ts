@@ -1,0 +1,33 @@
+/**
+ * PURE. The users of a Secret as `htpasswd` writes them.
+ * Source: ingress-nginx, auth-secret-type; Apache's password formats.
+ */
+import { Buffer } from "node:buffer";
+import type { Secret } from "../../../api/types.ts";
+import type { BasicAuth } from "../routes.ts";
+
+const KNOWN_HASH = /^(\$apr1\$|\$2[aby]\$|\{SHA\})/;
+
+/** @param isMap each key is a user; else the key `auth` has a line for each */
+export function planBasicAuth(
+  { data = {} }: Secret,
+  { realm, isMap }: { readonly realm: string; readonly isMap: boolean },
+): BasicAuth | { readonly problem: string } {
+  const users = new Map<string, string>();
+  const text = (value: string) => Buffer.from(value, "base64").toString("utf8").trim();
+  if (isMap) { for (const [name, value] of Object.entries(data)) users.set(name, text(value)); }
+  else {
+    if (data.auth === undefined) return { problem: "the Secret has no key auth" };
+    for (const line of text(data.auth).split(/\r?\n/)) {
+      const colon = line.indexOf(":");
+      if (colon > 0) users.set(line.slice(0, colon), line.slice(colon + 1).trim());
+    }
+  }
+  for (const [name, hash] of users) {
+    if (KNOWN_HASH.test(hash)) continue;
+    return { problem: `the password of ${name} is not hashed by htpasswd with MD5, bcrypt or SHA` };
+  }
+  if (users.size === 0) return { problem: "the Secret has no users" };
+  // deno-lint-ignore no-control-regex
+  return { realm: realm.replace(/["\\\x00-\x1f\x7f-\uffff]/g, ""), users };
+}

@@ -1,0 +1,269 @@
+/**
+ * PURE. All Gateways of our classes, and what is attached to them, as routes, ports, certificates
+ * and statuses.
+ * Source: Gateway API 1.7, GatewayClass, Gateway, ListenerSet, the routes, ReferenceGrant.
+ */
+import type { KubeObject } from "../../../../api/meta.ts";
+import type { BackendTls } from "../../http/dial.ts";
+import type { Route, WeightedBackend } from "../../routes.ts";
+import { socketKey, type StreamPort, type StreamRoute } from "../../streams/stream_routes.ts";
+import type { CertificateRef, StatusChange } from "../planned.ts";
+import { planBackend, planHttpRoute, type RouteContext } from "./plan_http_route.ts";
+import {
+  allowsNamespace,
+  attach,
+  type ListenerContext,
+  ownerKind,
+  planListeners,
+  type PlannedListener,
+} from "./plan_listeners.ts";
+import { type RefStatus, type StatusContext, Statuses } from "./plan_statuses.ts";
+import { clientPairOf, planBackendPolicy, policiesFor } from "./plan_tls.ts";
+import {
+  type BackendTLSPolicy,
+  type Finding,
+  type Gateway,
+  type GatewayClass,
+  GROUP,
+  type ListenerSet,
+  type MayUse,
+  type ObjectRef,
+  type ReferenceGrant,
+  ROUTE_PLURALS,
+  type RouteKind,
+  type RouteObject,
+} from "./types.ts";
+
+export interface GatewayInput
+  extends Omit<ListenerContext, "mayUse">, Pick<RouteContext, "serviceOf">, StatusContext {
+  readonly classes: readonly GatewayClass[];
+  readonly gateways: readonly Gateway[];
+  readonly listenerSets: readonly ListenerSet[];
+  readonly routes: Readonly<Partial<Record<RouteKind, readonly RouteObject[]>>>;
+  readonly policies: readonly BackendTLSPolicy[];
+  readonly grants: readonly ReferenceGrant[];
+}
+
+export interface PlannedGateways {
+  readonly routes: readonly Route[];
+  readonly streams: readonly StreamPort[];
+  readonly certificates: readonly CertificateRef[];
+  readonly statuses: readonly StatusChange[];
+}
+
+const NOT_ALLOWED: Finding = [
+  "NotAllowed",
+  "allowedListeners of the Gateway excludes this namespace",
+];
+const CONFLICTED: Finding = ["Conflicted", "an older policy has the same target"];
+/** Limit of `status.ancestors`. */
+const MAX_ANCESTORS = 16;
+
+export function planGateways(input: GatewayInput): PlannedGateways {
+  const context = { ...input, mayUse: grantedBy(input.grants) };
+  const classes = input.classes.filter(({ spec }) => spec.controllerName === input.controllerName);
+  const names = new Set(classes.map(({ metadata }) => metadata.name));
+  const gateways = byAge(input.gateways).filter(({ spec }) => names.has(spec.gatewayClassName));
+  const families = gateways.map((gateway) => {
+    const { metadata: { namespace: own }, spec } = gateway;
+    const sets = byAge(input.listenerSets).filter((set) =>
+      refersTo(set.spec.parentRef, set, "Gateway", gateway)
+    );
+    const allowed = sets.filter(({ metadata: { namespace } }) =>
+      allowsNamespace(spec.allowedListeners?.namespaces ?? {}, { namespace, own }, input)
+    );
+    return { gateway, sets, allowed };
+  });
+  const listeners = planListeners(
+    families.flatMap(({ allowed, gateway }) =>
+      [gateway, ...allowed].flatMap((owner) =>
+        owner.spec.listeners.map((listener) => ({ gateway, owner, listener }))
+      )
+    ),
+    context,
+  );
+  const statuses = new Statuses(input);
+  for (const one of classes) statuses.addClass(one);
+  const draft = new Draft(listeners, context, statuses);
+  for (const kind of Object.keys(ROUTE_PLURALS) as RouteKind[]) {
+    for (const route of byAge(input.routes[kind] ?? [])) draft.addRoute(kind, route);
+  }
+  draft.addPolicyStatuses();
+  const byOwner = Map.groupBy(listeners, ({ owner }) => owner);
+  const of = (owner: Gateway | ListenerSet) => byOwner.get(owner) ?? [];
+  for (const { allowed, gateway, sets } of families) {
+    statuses.addGateway(gateway, of(gateway), {
+      sets: allowed.filter((set) => of(set).some((one) => one.isServed)).length,
+      unresolved: clientPairOf(gateway, context).problem,
+    });
+    for (const set of sets) {
+      statuses.addSet(set, of(set), allowed.includes(set) ? undefined : NOT_ALLOWED);
+    }
+  }
+  return {
+    routes: draft.routes,
+    streams: [...draft.streams.values()],
+    certificates: listeners.filter((one) => one.isServed).flatMap((one) => one.certificates),
+    statuses: statuses.changes,
+  };
+}
+
+/** The routes of all listeners, the older ones first. */
+class Draft {
+  readonly routes: Route[] = [];
+  /** By `socketKey`. */
+  readonly streams = new Map<string, StreamPort & { readonly routes: StreamRoute[] }>();
+  readonly #listeners: readonly PlannedListener[];
+  readonly #context: GatewayInput & ListenerContext;
+  readonly #statuses: Statuses;
+  readonly #policies: readonly BackendTLSPolicy[];
+  /** The Gateways whose routes reach a policy's target, and whether it applies there. */
+  readonly #ancestors = new Map<BackendTLSPolicy, Map<Gateway, boolean>>();
+
+  constructor(
+    listeners: readonly PlannedListener[],
+    context: GatewayInput & ListenerContext,
+    statuses: Statuses,
+  ) {
+    this.#listeners = listeners;
+    this.#context = context;
+    this.#statuses = statuses;
+    this.#policies = byAge(context.policies);
+    for (const { isServed, listener: { port, protocol } } of listeners) {
+      if (!isServed || (protocol !== "TCP" && protocol !== "TLS" && protocol !== "UDP")) continue;
+      this.streams.set(socketKey({ port, protocol }), { port, protocol, routes: [] });
+    }
+  }
+
+  addRoute(kind: RouteKind, route: RouteObject): void {
+    const hosts = new Map<PlannedListener, readonly string[]>();
+    const refs: RefStatus[] = [];
+    for (const ref of route.spec.parentRefs ?? []) {
+      const candidates = this.#listeners.filter((one) =>
+        refersTo(ref, route, ownerKind(one), one.owner)
+      );
+      if (candidates.length === 0) continue;
+      let reason: string | null = "NoMatchingParent";
+      for (const listener of candidates) {
+        const attachment = attach({ kind, route }, ref, listener, this.#context);
+        if (attachment.kind === "refused" && reason !== null) reason = attachment.reason;
+        if (attachment.kind !== "hosts") continue;
+        hosts.set(listener, attachment.hosts);
+        reason = null;
+      }
+      refs.push({ ref, refusal: reason === null ? undefined : [reason, ""] });
+    }
+    const { attached } = this.#statuses;
+    for (const listener of hosts.keys()) attached.set(listener, (attached.get(listener) ?? 0) + 1);
+    const served = [...hosts].filter(([{ isServed }]) => isServed);
+    const unresolved = kind === "HTTPRoute"
+      ? this.#addHttp(route, served)
+      : this.#addStream(kind, route, served);
+    this.#statuses.addRefs(ROUTE_PLURALS[kind], route, refs.map((one) => ({ ...one, unresolved })));
+  }
+
+  addPolicyStatuses(): void {
+    for (const policy of this.#policies) {
+      const ancestors = [...this.#ancestors.get(policy) ?? []].slice(0, MAX_ANCESTORS);
+      const { refusal, unresolved } = ancestors.length > 0
+        ? planBackendPolicy(policy, this.#context)
+        : {};
+      const refs = ancestors.map(([{ metadata: { name = "", namespace } }, applies]) => ({
+        ref: { group: GROUP, kind: "Gateway", namespace, name },
+        refusal: applies ? refusal : CONFLICTED,
+        unresolved,
+      }));
+      this.#statuses.addRefs("backendtlspolicies", policy, refs);
+    }
+  }
+
+  /** @returns the first reference that can't be resolved */
+  #addHttp(route: RouteObject, served: Served): Finding | undefined {
+    const { routes, unresolved: [first] } = planHttpRoute(route, this.#context);
+    for (const [{ clientCheck, gateway, listener }, hosts] of served) {
+      const isTls = listener.protocol === "HTTPS";
+      for (const rule of routes) {
+        const backends = this.#secured(rule.backends, gateway);
+        const policy = clientCheck?.isRequired
+          ? { ...rule.policy, verifiedBy: clientCheck.id }
+          : rule.policy;
+        for (const host of hosts) this.routes.push({ ...rule, backends, policy, host, isTls });
+      }
+    }
+    return first && [first.reason, first.message];
+  }
+
+  #addStream(kind: RouteKind, route: RouteObject, served: Served): Finding | undefined {
+    const { metadata: { name, namespace = "" }, spec: { rules = [] } } = route;
+    const planned = rules.flatMap((rule) => rule.backendRefs ?? [])
+      .map((ref) => planBackend(ref, { kind, namespace }, this.#context));
+    const plain = planned.map(({ backend }) => backend);
+    for (const [{ gateway, listener }, hosts] of served) {
+      const isTerminated = listener.protocol === "TLS" && listener.tls?.mode !== "Passthrough";
+      const backends = isTerminated ? this.#secured(plain, gateway) : plain;
+      const owner = `${kind} ${namespace}/${name}`;
+      const { routes } = this.streams.get(socketKey(listener))!;
+      for (const host of kind === "TLSRoute" ? hosts : [""]) {
+        routes.push({ owner, host, isTerminated, backends });
+      }
+    }
+    const problem = planned.find((one) => one.problem !== null)?.problem;
+    return problem ? [problem.reason, problem.message] : undefined;
+  }
+
+  /** Applies BackendTLSPolicies; a backend whose policy is invalid gets no requests. */
+  #secured(backends: readonly WeightedBackend[], gateway: Gateway): readonly WeightedBackend[] {
+    if (this.#policies.length === 0) return backends;
+    return backends.map((one) => {
+      if (one.backend === null) return one;
+      const { namespace, port, service: name } = one.backend;
+      const portName = this.#context.serviceOf(namespace, name)?.spec.ports
+        ?.find((known) => known.port === port || known.name === port)?.name;
+      const policies = policiesFor(this.#policies, { namespace, name, portName });
+      for (const [i, policy] of policies.entries()) {
+        const known = this.#ancestors.get(policy) ?? new Map<Gateway, boolean>();
+        this.#ancestors.set(policy, known.set(gateway, i === 0 || known.get(gateway) === true));
+      }
+      if (policies.length === 0) return one;
+      const tls = this.#tlsOf(policies[0], gateway);
+      return tls === null ? { ...one, backend: null } : { ...one, tls };
+    });
+  }
+
+  #tlsOf(policy: BackendTLSPolicy, gateway: Gateway): BackendTls | null {
+    const { tls } = planBackendPolicy(policy, this.#context);
+    const { pair, problem } = clientPairOf(gateway, this.#context);
+    if (tls === null || problem !== undefined) return null;
+    return pair === undefined ? tls : { ...tls, id: `${tls.id}${pair.id}`, clientPair: pair };
+  }
+}
+
+/** Listeners of a route, each with its hosts. */
+type Served = readonly (readonly [PlannedListener, readonly string[]])[];
+
+/** True if a reference of `from` means this Gateway or ListenerSet. */
+function refersTo(ref: ObjectRef, from: KubeObject, kind: string, to: KubeObject): boolean {
+  const { group = GROUP, kind: named = "Gateway", name, namespace = from.metadata.namespace } = ref;
+  return group === GROUP && named === kind && name === to.metadata.name &&
+    namespace === to.metadata.namespace;
+}
+
+function grantedBy(grants: readonly ReferenceGrant[]): MayUse {
+  return (from, to) =>
+    from.namespace === to.namespace ||
+    grants.some(({ metadata, spec }) =>
+      metadata.namespace === to.namespace &&
+      spec.from.some((one) =>
+        one.group === GROUP && one.kind === from.kind && one.namespace === from.namespace
+      ) &&
+      spec.to.some((one) =>
+        one.group === "" && one.kind === to.kind && (one.name ?? to.name) === to.name
+      )
+    );
+}
+
+function byAge<T extends KubeObject>(objects: readonly T[]): T[] {
+  const key = ({ metadata: { creationTimestamp = "", name, namespace } }: T) =>
+    `${creationTimestamp} ${namespace}/${name}`;
+  return objects.toSorted((a, b) => key(a) < key(b) ? -1 : 1);
+}

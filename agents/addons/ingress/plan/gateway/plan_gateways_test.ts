@@ -1,0 +1,215 @@
+import assert from "node:assert/strict";
+import type { Service } from "../../../../api/types.ts";
+import { findRoute, tableOf } from "../../routes.ts";
+import { type GatewayInput, planGateways } from "./plan_gateways.ts";
+import { intersect } from "./plan_listeners.ts";
+import type { Condition, Gateway, GatewayClass, ReferenceGrant, RouteObject } from "./types.ts";
+
+const service = { spec: { ports: [{ port: 80 }] } } as unknown as Service;
+
+function gatewayOf(listeners: readonly object[]): Gateway {
+  const metadata = { name: "main", namespace: "infra", generation: 3 };
+  return { metadata, spec: { gatewayClassName: "balsa", listeners } } as Gateway;
+}
+
+function routeOf(spec: object, namespace = "infra"): RouteObject {
+  const metadata = { name: "web", namespace, generation: 1 };
+  const parentRefs = [{ name: "main", namespace: "infra" }];
+  return { metadata, spec: { parentRefs, ...spec } } as RouteObject;
+}
+
+const HTTP = { name: "http", port: 80, protocol: "HTTP" };
+const HTTPS = {
+  name: "https",
+  port: 443,
+  protocol: "HTTPS",
+  tls: { certificateRefs: [{ name: "tls" }] },
+};
+const to = (name: string, more: object = {}) => ({ name, port: 80, ...more });
+
+function plan(gateway: Gateway, routes: readonly RouteObject[], more: Partial<GatewayInput> = {}) {
+  return planGateways({
+    controllerName: "balsa.dev/ingress",
+    classes: [{
+      metadata: { name: "balsa" },
+      spec: { controllerName: "balsa.dev/ingress" },
+    } as GatewayClass],
+    gateways: [gateway],
+    listenerSets: [],
+    routes: { HTTPRoute: routes },
+    policies: [],
+    portProblems: new Map(),
+    configMapOf: () => undefined,
+    grants: [],
+    addresses: ["192.0.2.1"],
+    nowMillis: 0,
+    ports: { HTTP: [80, 8080], HTTPS: [443] },
+    secretOf: (_, name) => name === "tls" ? { metadata: { name } } : undefined,
+    labelsOf: (name) => ({ team: name }),
+    serviceOf: (_, name) => name === "missing" ? undefined : service,
+    ...more,
+  });
+}
+
+/** `Accepted=True ResolvedRefs=False/BackendNotFound` */
+function said(conditions: readonly Condition[]): string {
+  return conditions.map(({ reason, status, type }) =>
+    status === "True" ? type : `${type}=${reason}`
+  ).join(" ");
+}
+
+Deno.test("matches are ordered by path, method, headers and query parameters", () => {
+  const header = { name: "Version", value: "2" };
+  const rules = [
+    { backendRefs: [to("rest")] },
+    { matches: [{ path: { type: "PathPrefix", value: "/a" } }], backendRefs: [to("a")] },
+    {
+      matches: [
+        { path: { value: "/a" }, headers: [header] },
+        { path: { value: "/a" }, queryParams: [{ name: "beta", value: "1" }] },
+      ],
+      backendRefs: [to("a-2")],
+    },
+    { matches: [{ path: { value: "/a" }, method: "POST" }], backendRefs: [to("a-post")] },
+    {
+      matches: [{ path: { type: "RegularExpression", value: "/r/[0-9]+" } }],
+      backendRefs: [to("regex")],
+    },
+  ];
+  const route = routeOf({ hostnames: ["*.example"], rules });
+  const table = tableOf(plan(gatewayOf([HTTP]), [route]).routes);
+  const ask = (path: string, more: object = {}) => {
+    const usual = { host: "a.b.example", method: "GET", isTls: false, fields: [], query: "" };
+    return findRoute(table, { ...usual, path, ...more })?.backends[0].backend?.service;
+  };
+  assert.deepEqual(
+    [
+      ask("/"),
+      ask("/a/b"),
+      ask("/a", { fields: ["version", "2"] }),
+      ask("/a", { query: "x&beta=1" }),
+      ask("/a", { method: "POST", fields: ["version", "2"] }),
+      ask("/r/17"),
+      ask("/", { isTls: true }),
+      ask("/", { host: "example" }),
+    ],
+    ["rest", "a", "a-2", "a-2", "a-post", "regex", undefined, undefined],
+  );
+});
+
+Deno.test("filters become policies, and an invalid backend gets no requests", () => {
+  const filters = [
+    {
+      type: "RequestHeaderModifier",
+      requestHeaderModifier: { set: [{ name: "X-A", value: "1" }] },
+    },
+    {
+      type: "URLRewrite",
+      urlRewrite: {
+        hostname: "b.example",
+        path: { type: "ReplacePrefixMatch", replacePrefixMatch: "/v2" },
+      },
+    },
+  ];
+  const redirect = { type: "RequestRedirect", requestRedirect: { scheme: "https" } };
+  const cases: readonly (readonly [object, object, readonly unknown[], string])[] = [
+    [
+      { filters, backendRefs: [to("web")] },
+      {
+        requestFields: { set: [["x-a", "1"]], add: [], remove: [] },
+        host: "b.example",
+        rewrite: { kind: "prefix", path: "/v2" },
+      },
+      ["web"],
+      "Accepted ResolvedRefs",
+    ],
+    [
+      { filters: [redirect] },
+      { redirect: { status: 302, scheme: "https" } },
+      [],
+      "Accepted ResolvedRefs",
+    ],
+    [
+      { timeouts: { request: "2s", backendRequest: "1s" } },
+      { timeouts: { readMillis: 1000 } },
+      [],
+      "Accepted ResolvedRefs",
+    ],
+    [{ backendRefs: [to("web", { weight: 9 }), to("missing")] }, {}, [
+      "web",
+      undefined,
+    ], "Accepted ResolvedRefs=BackendNotFound"],
+    [{ backendRefs: [to("web", { namespace: "other" })] }, {}, [
+      undefined,
+    ], "Accepted ResolvedRefs=RefNotPermitted"],
+    [{ filters: [{ type: "RequestMirror" }], backendRefs: [to("web")] }, {}, [
+      undefined,
+    ], "Accepted ResolvedRefs=UnsupportedValue"],
+  ];
+  for (const [rule, policy, backends, conditions] of cases) {
+    const { routes, statuses } = plan(gatewayOf([HTTP]), [routeOf({ rules: [rule] })]);
+    assert.deepEqual(routes[0].policy, policy);
+    assert.deepEqual(routes[0].backends.map(({ backend }) => backend?.service), backends);
+    const [{ status }] = statuses.filter(({ resource }) => resource.plural === "httproutes");
+    const [parent] = (status as { parents: { conditions: Condition[] }[] }).parents;
+    assert.equal(said(parent.conditions), conditions);
+  }
+});
+
+const grant = {
+  metadata: { name: "g", namespace: "other" },
+  spec: {
+    from: [{ group: "gateway.networking.k8s.io", kind: "HTTPRoute", namespace: "infra" }],
+    to: [{ group: "", kind: "Service" }],
+  },
+} as ReferenceGrant;
+
+Deno.test("a ReferenceGrant permits a backend in another namespace", () => {
+  const route = routeOf({ rules: [{ backendRefs: [to("web", { namespace: "other" })] }] });
+  const [planned] = plan(gatewayOf([HTTP]), [route], { grants: [grant] }).routes;
+  assert.equal(planned.backends[0].backend?.namespace, "other");
+});
+
+Deno.test("listeners report their conditions, and attach only the routes that they allow", () => {
+  const rule = { rules: [{ backendRefs: [to("web")] }] };
+  const selector = { from: "Selector", selector: { matchLabels: { team: "shop" } } };
+  const cases: readonly (readonly [object, string, number])[] = [
+    [HTTP, "Accepted Programmed ResolvedRefs Conflicted=NoConflicts", 1],
+    [{ ...HTTP, allowedRoutes: { namespaces: { from: "All" } } }, "Accepted Programmed ", 2],
+    [{ ...HTTP, allowedRoutes: { namespaces: selector } }, "Accepted Programmed ", 1],
+    [{ ...HTTP, hostname: "a.example" }, "Accepted Programmed ", 1],
+    [HTTPS, "Accepted Programmed ResolvedRefs", 1],
+    [{ ...HTTPS, tls: { certificateRefs: [{ name: "none" }] } }, "Accepted Programmed=Invalid ", 1],
+    [{ ...HTTP, port: 81 }, "Accepted=PortUnavailable Programmed=Invalid", 1],
+    [{ ...HTTP, protocol: "SCTP" }, "Accepted=UnsupportedProtocol Programmed=Invalid", 0],
+    [{ ...HTTP, protocol: "TCP" }, "Accepted=PortUnavailable Programmed=Invalid", 0],
+    [{ ...HTTP, protocol: "TCP", port: 10250 }, "Accepted=PortUnavailable Programmed=Invalid", 0],
+    [{ ...HTTP, protocol: "TCP", port: 5432 }, "Accepted Programmed ResolvedRefs", 0],
+    [
+      { ...HTTP, allowedRoutes: { kinds: [{ kind: "TCPRoute" }] } },
+      "Accepted Programmed ResolvedRefs=InvalidRouteKinds",
+      0,
+    ],
+  ];
+  for (const [listener, conditions, attachedRoutes] of cases) {
+    const routes = [routeOf(rule), routeOf(rule, "shop")];
+    const { statuses } = plan(gatewayOf([listener]), routes);
+    const [{ status }] = statuses.filter(({ resource }) => resource.plural === "gateways");
+    const [told] = (status as Required<NonNullable<Gateway["status"]>>).listeners;
+    assert(said(told.conditions).startsWith(conditions), said(told.conditions));
+    assert.equal(told.attachedRoutes, attachedRoutes, JSON.stringify(listener));
+  }
+});
+
+Deno.test("the hosts of a route are those that also match the listener", () => {
+  const cases: readonly (readonly [string, readonly string[], readonly string[]])[] = [
+    ["", [], [""]],
+    ["", ["a.example"], ["a.example"]],
+    ["a.example", [], ["a.example"]],
+    ["*.example", ["a.example", "a.b.example", "example", "c.other"], ["a.example", "a.b.example"]],
+    ["a.example", ["*.example"], ["a.example"]],
+    ["*.a.example", ["*.example"], ["*.a.example"]],
+    ["*.example", ["*.a.example"], ["*.a.example"]],
+  ];
+  for (const [listener, route, hosts] of cases) assert.deepEqual(intersect(listener, route), hosts);
+});

@@ -1,0 +1,157 @@
+/**
+ * PURE. Statuses of the objects of Gateway API, if they differ from the current ones. Entries of
+ * other controllers are kept.
+ * Source: Gateway API 1.7, GatewayStatus, ListenerSetStatus, RouteStatus and PolicyStatus.
+ */
+import { datedCondition } from "../../../../api/conditions.ts";
+import { equalJson } from "../../../../api/json_values.ts";
+import type { KubeObject } from "../../../../api/meta.ts";
+import type { StatusChange } from "../planned.ts";
+import { conditionOf, type PlannedListener } from "./plan_listeners.ts";
+import {
+  type Condition,
+  type Finding,
+  type Gateway,
+  GATEWAY_RESOURCES,
+  type GatewayPlural,
+  GROUP,
+  type ListenerSet,
+  type ListenerStatus,
+  type ParentRef,
+} from "./types.ts";
+
+export interface StatusContext {
+  readonly controllerName: string;
+  /** Addresses of the proxy. */
+  readonly addresses: readonly string[];
+  /** Wall clock, milliseconds since 1970. */
+  readonly nowMillis: number;
+}
+
+/** The state of a route on one parent, or of a policy on one ancestor. */
+export interface RefStatus {
+  readonly ref: ParentRef;
+  readonly refusal?: Finding;
+  readonly unresolved?: Finding;
+}
+
+const SEE_LISTENERS: Finding = ["ListenersNotValid", "see the conditions of listeners"];
+
+export class Statuses {
+  readonly changes: StatusChange[] = [];
+  /** Number of routes by listener; complete before the status of its owner is added. */
+  readonly attached = new Map<PlannedListener, number>();
+  readonly #context: StatusContext;
+
+  constructor(context: StatusContext) {
+    this.#context = context;
+  }
+
+  addClass(object: KubeObject): void {
+    const conditions = this.#dated(object, [conditionOf("Accepted")], object.status?.conditions);
+    this.#add("gatewayclasses", object, { conditions });
+  }
+
+  /** @param unresolved problem of its client certificate */
+  addGateway(
+    gateway: Gateway,
+    listeners: readonly PlannedListener[],
+    { sets, unresolved }: { readonly sets: number; readonly unresolved?: Finding },
+  ): void {
+    const { spec, status } = gateway;
+    const conditions = ownerConditions(listeners, ["Invalid", ""]);
+    if (spec.tls?.backend !== undefined) conditions.push(conditionOf("ResolvedRefs", unresolved));
+    if (listeners.some(({ clientCheck }) => clientCheck?.isRequired === false)) {
+      const finding: Finding = ["ConfigurationChanged", "clients need no valid certificate"];
+      conditions.push({
+        ...conditionOf("InsecureFrontendValidationMode", finding),
+        status: "True",
+      });
+    }
+    // Definitions before 1.5 would drop the field, so that the status would always differ.
+    const hasSets = spec.allowedListeners !== undefined || (status?.attachedListenerSets ?? 0) > 0;
+    this.#add("gateways", gateway, {
+      addresses: this.#context.addresses.map((value) => ({
+        type: /^[\d.]+$|:/.test(value) ? "IPAddress" : "Hostname",
+        value,
+      })),
+      conditions: this.#dated(gateway, conditions, status?.conditions),
+      listeners: this.#listeners(gateway, listeners),
+      ...(hasSets && { attachedListenerSets: sets }),
+    });
+  }
+
+  /** @param refusal why its Gateway does not take it */
+  addSet(set: ListenerSet, listeners: readonly PlannedListener[], refusal?: Finding): void {
+    const conditions = refusal === undefined
+      ? ownerConditions(listeners, SEE_LISTENERS)
+      : [conditionOf("Accepted", refusal), conditionOf("Programmed", refusal)];
+    this.#add("listenersets", set, {
+      conditions: this.#dated(set, conditions, set.status?.conditions),
+      listeners: this.#listeners(set, listeners),
+    });
+  }
+
+  /** Adds the status of a route or a policy. */
+  addRefs(plural: GatewayPlural, object: KubeObject, refs: readonly RefStatus[]): void {
+    const { controllerName } = this.#context;
+    const [list, field] = plural === "backendtlspolicies"
+      ? ["ancestors", "ancestorRef"]
+      : ["parents", "parentRef"];
+    const known: KubeObject["status"][] = object.status?.[list] ?? [];
+    if (known.length === 0 && refs.length === 0) return;
+    const ours = refs.map(({ ref, refusal, unresolved }) => {
+      const old = known.find((one) =>
+        one.controllerName === controllerName && equalJson(one[field], ref)
+      );
+      const wanted = [conditionOf("Accepted", refusal), conditionOf("ResolvedRefs", unresolved)];
+      const conditions = this.#dated(object, wanted, old?.conditions);
+      return { [field]: ref, controllerName, conditions };
+    });
+    const others = known.filter((one) => one.controllerName !== controllerName);
+    this.#add(plural, object, { [list]: [...others, ...ours] });
+  }
+
+  #listeners(owner: Gateway | ListenerSet, own: readonly PlannedListener[]): ListenerStatus[] {
+    return own.map((one) => {
+      const { listener: { name }, routeKind } = one;
+      const old = owner.status?.listeners?.find((known) => known.name === name);
+      return {
+        name,
+        supportedKinds: routeKind === undefined ? [] : [{ group: GROUP, kind: routeKind }],
+        attachedRoutes: this.attached.get(one) ?? 0,
+        conditions: this.#dated(owner, one.conditions, old?.conditions),
+      };
+    });
+  }
+
+  #dated(
+    { metadata: { generation = 0 } }: KubeObject,
+    conditions: readonly Condition[],
+    old: readonly Condition[] | undefined,
+  ): readonly Condition[] {
+    return conditions.map((one) =>
+      datedCondition(old, { ...one, observedGeneration: generation }, this.#context.nowMillis)
+    );
+  }
+
+  #add(plural: GatewayPlural, object: KubeObject, status: Record<string, unknown>): void {
+    const { name = "", namespace } = object.metadata;
+    if (Object.keys(status).every((key) => equalJson(object.status?.[key], status[key]))) return;
+    const place = namespace === undefined ? { name } : { namespace, name };
+    this.changes.push({ resource: GATEWAY_RESOURCES[plural], place, status });
+  }
+}
+
+/** An owner is accepted if one of its listeners is valid. */
+function ownerConditions(listeners: readonly PlannedListener[], invalid: Finding): Condition[] {
+  const isServed = listeners.some((one) => one.isServed);
+  const accepted = conditionOf(
+    "Accepted",
+    listeners.every((one) => one.isServed) ? undefined : SEE_LISTENERS,
+  );
+  return [
+    { ...accepted, status: isServed ? "True" : "False" },
+    conditionOf("Programmed", isServed ? undefined : invalid),
+  ];
+}

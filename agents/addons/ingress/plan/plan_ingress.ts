@@ -1,0 +1,134 @@
+/**
+ * PURE. Converts one Ingress to routes, certificates, and reports to its owner.
+ * Source: networking/v1 types.go (v1.36); ingress-nginx for what that leaves open.
+ */
+import type { HTTPIngressPath, Ingress, IngressBackend, IngressTLS } from "../../../api/types.ts";
+import { byteText, pathOfRule } from "../paths.ts";
+import type { PathMatch, Route, RoutePolicy, ServicePortRef, WeightedBackend } from "../routes.ts";
+import { planAnnotations } from "./annotations.ts";
+import { patternOf } from "./pattern.ts";
+import type { Canary } from "./plan_canary.ts";
+import type { CertificateRef, Problem, SecretOf } from "./planned.ts";
+
+export interface Planned {
+  readonly routes: readonly Route[];
+  readonly certificates: readonly CertificateRef[];
+  readonly problems: readonly Problem[];
+  /** The routes take a part of those of others. */
+  readonly canary: Canary | null;
+}
+
+export function planIngress(ingress: Ingress, secretOf: SecretOf): Planned {
+  const { metadata: { annotations = {}, name = "", namespace = "" }, spec } = ingress;
+  const planned = planAnnotations(annotations, (secret) => secretOf(namespace, secret));
+  const problems = [...planned.problems];
+  const { canary } = planned;
+  if (planned.isLeftOut) return { routes: [], certificates: [], problems, canary };
+  const owner = `Ingress ${namespace}/${name}`;
+  const base = { owner, isOneLabel: true, method: null, headers: [], query: [] } as const;
+  const routes: Route[] = [];
+  const rules = spec.rules ?? [];
+  const backendsOf = (backend: IngressBackend): readonly WeightedBackend[] => {
+    const found = serviceOf(namespace, backend);
+    if (found !== null) return [{ weight: 1, backend: found }];
+    const { kind, name } = backend.resource!;
+    problems.push({
+      reason: "Refused",
+      message: `backend ${kind}/${name} is not supported; use a Service`,
+    });
+    return [{ weight: 1, backend: null }];
+  };
+  for (const { host: named = "", http } of rules) {
+    const host = named.toLowerCase();
+    const policy = policyOf(planned, hasTls(spec.tls, host));
+    for (const path of http?.paths ?? []) {
+      const match = matchOf(path, planned.isRegex);
+      if ("problem" in match) {
+        problems.push({ reason: "Refused", message: `path ${path.path}: ${match.problem}` });
+        continue;
+      }
+      const backends = backendsOf(path.backend);
+      routes.push({ ...base, host, path: match, isFallback: false, backends, policy });
+    }
+  }
+  if (spec.defaultBackend !== undefined) {
+    const backends = backendsOf(spec.defaultBackend);
+    const hosts = rules.length === 0 ? [""] : rules.map(({ host = "" }) => host.toLowerCase());
+    for (const host of new Set(hosts)) {
+      const policy = policyOf(planned, hasTls(spec.tls, host));
+      const path = { kind: "prefix", value: "/" } as const;
+      routes.push({ ...base, host, path, isFallback: true, backends, policy });
+    }
+  }
+  routes.push(...redirectsOf(planned, routes));
+  return { routes, certificates: certificatesOf(ingress), problems, canary };
+}
+
+/** Redirects of root paths to an application, and of hosts to their alternative name. */
+function redirectsOf(
+  { appRoot, joinsWww }: ReturnType<typeof planAnnotations>,
+  routes: readonly Route[],
+): readonly Route[] {
+  const byHost = new Map(routes.map((route) => [route.host, route]));
+  return [...byHost.values()].flatMap((route): Route[] => {
+    const { host } = route;
+    const found: Route[] = [];
+    if (appRoot !== "") {
+      const redirect = { status: 302, path: { kind: "whole", path: appRoot } } as const;
+      const path = { kind: "exact", value: "/" } as const;
+      found.push({ ...route, path, isFallback: false, policy: { ...route.policy, redirect } });
+    }
+    if (joinsWww && host !== "" && !host.startsWith("*")) {
+      const other = host.startsWith("www.") ? host.slice(4) : `www.${host}`;
+      const path = { kind: "prefix", value: "/" } as const;
+      const policy = { redirect: { status: 308, host } };
+      found.push({ ...route, host: other, path, isFallback: true, policy });
+    }
+    return found;
+  });
+}
+
+function policyOf(
+  { policy, redirectsToHttps }: ReturnType<typeof planAnnotations>,
+  isTls: boolean,
+): RoutePolicy {
+  const { always, whereTls } = redirectsToHttps;
+  return always || (whereTls && isTls) ? { ...policy, toHttps: true } : policy;
+}
+
+function matchOf(
+  { path = "", pathType }: HTTPIngressPath,
+  isRegex: boolean,
+): PathMatch | { readonly problem: string } {
+  if (pathType === "Exact") return { kind: "exact", value: pathOfRule(path) };
+  if (!isRegex) return { kind: "prefix", value: pathOfRule(path) };
+  return patternOf(byteText(path) || "/");
+}
+
+function serviceOf(namespace: string, { service }: IngressBackend): ServicePortRef | null {
+  if (service === undefined) return null;
+  const { name, port } = service;
+  return { namespace, service: name, port: port?.name || port?.number || 0 };
+}
+
+function hasTls(tls: readonly IngressTLS[] = [], host: string): boolean {
+  return tls.some(({ hosts = [] }) => {
+    return hosts.length === 0 || hosts.some((one) => covers(one.toLowerCase(), host));
+  });
+}
+
+/** True if a name, or a wildcard for one label, matches a host. */
+export function covers(name: string, host: string): boolean {
+  if (name === host) return true;
+  return name.startsWith("*.") && host.slice(host.indexOf(".")) === name.slice(1);
+}
+
+function certificatesOf({ metadata, spec }: Ingress): readonly CertificateRef[] {
+  const ruled = (spec.rules ?? []).flatMap(({ host }) => host ? [host] : []);
+  return (spec.tls ?? []).flatMap(({ hosts = [], secretName }) => {
+    if (!secretName) return [];
+    const secret = { namespace: metadata.namespace ?? "", secret: secretName };
+    const names = hosts.length > 0 ? hosts : ruled.length > 0 ? ruled : [""];
+    return [...new Set(names)].map((host) => ({ ...secret, host: host.toLowerCase() }));
+  });
+}

@@ -1,0 +1,109 @@
+/**
+ * PURE. All ingresses of our classes as one routing table.
+ * Source: networking/v1 types.go (v1.36) for classes; the annotation is older than the field.
+ */
+import { equalJson } from "../../../api/json_values.ts";
+import { ingresses as resource } from "../../../api/resources.ts";
+import type { Ingress, IngressClass } from "../../../api/types.ts";
+import { objectKey } from "../../../client/lister.ts";
+import { type Route, type RoutingTable, tableOf } from "../routes.ts";
+import { withCanary } from "./plan_canary.ts";
+import { planIngress, type Planned } from "./plan_ingress.ts";
+import type { CertificateRef, Problem, SecretOf, StatusChange } from "./planned.ts";
+
+/** Controller name of IngressClasses that are served here. */
+export const CONTROLLER = "balsa.dev/ingress";
+export const CLASS_NAME = "balsa";
+export const DEFAULT_CLASS = "ingressclass.kubernetes.io/is-default-class";
+const CLASS_ANNOTATION = "kubernetes.io/ingress.class";
+
+export interface TableInput {
+  readonly ingresses: readonly Ingress[];
+  readonly classes: readonly IngressClass[];
+  readonly secretOf: SecretOf;
+  /** Plans that still hold, as few of many ingresses change at a time; absent = none do. */
+  readonly known?: WeakMap<Ingress, Planned>;
+  /** Addresses or names of the proxy in statuses. */
+  readonly addresses: readonly string[];
+}
+
+export interface PlannedTable {
+  readonly table: RoutingTable;
+  readonly certificates: readonly CertificateRef[];
+  /** The Ingresses that are served here, with the reports to their owners. */
+  readonly served: ReadonlyMap<Ingress, readonly Problem[]>;
+  readonly statuses: readonly StatusChange[];
+}
+
+/** Routes and certificates from other kinds than Ingress. */
+export interface OtherRoutes {
+  readonly routes: readonly Route[];
+  readonly certificates: readonly CertificateRef[];
+  readonly statuses: readonly StatusChange[];
+}
+
+const NO_OTHERS: OtherRoutes = { routes: [], certificates: [], statuses: [] };
+
+export function planTable(
+  { addresses, classes, ingresses, known, secretOf }: TableInput,
+  others: OtherRoutes = NO_OTHERS,
+): PlannedTable {
+  const ours = ingresses.filter((one) => isOurs(one, classes)).sort(byAge);
+  const planned = ours.map((one) => [one, planOnce(one, secretOf, known)] as const);
+  let routes: readonly Route[] = planned.flatMap(([, one]) =>
+    one.canary === null ? one.routes : []
+  );
+  for (const [, { canary, routes: shadows }] of planned) {
+    if (canary !== null) routes = withCanary(routes, shadows, canary);
+  }
+  return {
+    table: tableOf([...routes, ...others.routes]),
+    certificates: [
+      ...planned.flatMap(([, { certificates }]) => certificates),
+      ...others.certificates,
+    ],
+    served: new Map(planned.map(([ingress, { problems }]) => [ingress, problems])),
+    statuses: [...ours.flatMap((one) => statusOf(one, addresses)), ...others.statuses],
+  };
+}
+
+/** Results that depend on a Secret are planned each time. */
+function planOnce(
+  ingress: Ingress,
+  secretOf: SecretOf,
+  known: WeakMap<Ingress, Planned> | undefined,
+): Planned {
+  const before = known?.get(ingress);
+  if (before !== undefined) return before;
+  let hasAsked = false;
+  const planned = planIngress(ingress, (namespace, name) => {
+    hasAsked = true;
+    return secretOf(namespace, name);
+  });
+  if (!hasAsked) known?.set(ingress, planned);
+  return planned;
+}
+
+function statusOf({ metadata, status }: Ingress, addresses: readonly string[]): StatusChange[] {
+  const ingress = addresses.map((one) => /^[\d.]+$|:/.test(one) ? { ip: one } : { hostname: one });
+  if (equalJson(status?.loadBalancer?.ingress ?? [], ingress)) return [];
+  const { name = "", namespace } = metadata;
+  return [{ resource, place: { namespace, name }, status: { loadBalancer: { ingress } } }];
+}
+
+/** One without a class is ours if it would get ours today: it is older than the class. */
+export function isOurs({ metadata, spec }: Ingress, classes: readonly IngressClass[]): boolean {
+  if (metadata.deletionTimestamp !== undefined) return false;
+  const ours = classes.filter((one) => one.spec?.controller === CONTROLLER);
+  const name = spec.ingressClassName ?? metadata.annotations?.[CLASS_ANNOTATION];
+  if (name !== undefined) return ours.some((one) => one.metadata.name === name);
+  return ours.some((one) => one.metadata.annotations?.[DEFAULT_CLASS] === "true");
+}
+
+/** If two have the same rule, the older one applies. */
+function byAge(a: Ingress, b: Ingress): number {
+  const { creationTimestamp: old = "" } = a.metadata;
+  const { creationTimestamp: young = "" } = b.metadata;
+  if (old !== young) return old < young ? -1 : 1;
+  return objectKey(a) < objectKey(b) ? -1 : 1;
+}

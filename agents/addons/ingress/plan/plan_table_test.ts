@@ -1,0 +1,243 @@
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import type { Ingress, IngressClass, Secret } from "../../../api/types.ts";
+import { normalizePath } from "../paths.ts";
+import { findRoute } from "../routes.ts";
+import { isOurs, planTable } from "./plan_table.ts";
+
+const CLASS = {
+  metadata: { name: "balsa", annotations: {} },
+  spec: { controller: "balsa.dev/ingress" },
+} as IngressClass;
+
+type Path = readonly [path: string, pathType: string, service: string];
+
+function ingressOf(
+  name: string,
+  rules: Readonly<Record<string, readonly Path[]>>,
+  { annotations = {}, ...spec }: Record<string, unknown> = {},
+): Ingress {
+  return {
+    metadata: { name, namespace: "shop", annotations, creationTimestamp: "2026-01-01T00:00:00Z" },
+    spec: {
+      ingressClassName: "balsa",
+      ...spec,
+      rules: Object.entries(rules).map(([host, paths]) => ({
+        ...(host === "" ? {} : { host }),
+        http: {
+          paths: paths.map(([path, pathType, service]) => ({
+            path,
+            pathType,
+            backend: { service: { name: service, port: { name: "http" } } },
+          })),
+        },
+      })),
+    },
+  } as Ingress;
+}
+
+const defaultTo = (name: string) => ({ service: { name, port: { number: 80 } } });
+
+const { table } = planTable({
+  classes: [CLASS],
+  addresses: [],
+  secretOf: () => undefined,
+  ingresses: [
+    ingressOf("main", {
+      "shop.example": [
+        ["/", "Prefix", "web"],
+        ["/api", "Prefix", "api"],
+        ["/api/v2/", "Prefix", "api-2"],
+        ["/api", "Exact", "api-root"],
+        ["/bücher", "Prefix", "books"],
+      ],
+      "*.shop.example": [["/any", "ImplementationSpecific", "wild"]],
+      "half.example": [["/only", "Prefix", "half"]],
+      "": [["/", "Prefix", "anybody"]],
+    }),
+    // Younger than the first by its name.
+    ingressOf("other", { "shop.example": [["/api", "Exact", "thief"]] }),
+    ingressOf("back", {}, { defaultBackend: defaultTo("rest") }),
+    ingressOf("own-back", { "own.example": [["/a", "Prefix", "a"]] }, {
+      defaultBackend: defaultTo("b"),
+    }),
+    ingressOf("regex", { "regex.example": [["/v[0-9]+/x", "ImplementationSpecific", "v"]] }, {
+      annotations: { "nginx.ingress.kubernetes.io/use-regex": "true" },
+    }),
+  ],
+});
+
+/** Host and path, and the service that answers. */
+const ANSWERS: readonly (readonly [string, string, string | undefined])[] = [
+  ["shop.example", "/", "web"],
+  ["shop.example", "/api", "api-root"],
+  ["shop.example", "/api/", "api"],
+  ["shop.example", "/api/v1", "api"],
+  ["shop.example", "/apis", "web"],
+  ["shop.example", "/api/v2", "api-2"],
+  ["shop.example", "/api/v2/x", "api-2"],
+  ["shop.example", "/x/%2e%2e//api/v2", "api-2"],
+  ["shop.example", "/b%C3%BCcher/1", "books"],
+  ["a.shop.example", "/any/x", "wild"],
+  ["a.shop.example", "/anything", "rest"],
+  ["a.b.shop.example", "/any", "anybody"],
+  ["half.example", "/other", "rest"],
+  ["else.example", "/", "anybody"],
+  ["", "/x", "anybody"],
+  ["own.example", "/a/1", "a"],
+  ["own.example", "/other", "b"],
+  ["regex.example", "/V17/xyz", "v"],
+  ["regex.example", "/v/x", "rest"],
+];
+
+Deno.test("routes are ordered by host, then exact and longer paths, then age", () => {
+  const found = ANSWERS.map(([host, path]) => {
+    const requested = {
+      ...{ host, path: normalizePath(path)!, method: "GET" },
+      ...{ isTls: false, fields: [], query: "" },
+    };
+    return [host, path, findRoute(table, requested)?.backends[0].backend?.service];
+  });
+  assert.deepEqual(found, ANSWERS);
+});
+
+Deno.test("an Ingress is served if its class, its annotation or the default class is balsa", () => {
+  const byDefault = {
+    ...CLASS,
+    metadata: {
+      name: "balsa",
+      annotations: { "ingressclass.kubernetes.io/is-default-class": "true" },
+    },
+  } as IngressClass;
+  const of = (spec: object, annotations = {}) => ({ metadata: { annotations }, spec }) as Ingress;
+  const old = { "kubernetes.io/ingress.class": "balsa" };
+  const cases: readonly (readonly [Ingress, boolean, boolean])[] = [
+    [of({ ingressClassName: "balsa" }), true, true],
+    [of({ ingressClassName: "nginx" }), false, false],
+    [of({}, old), true, true],
+    [of({}, { "kubernetes.io/ingress.class": "nginx" }), false, false],
+    [of({}), false, true],
+  ];
+  for (const [ingress, isNow, isWithDefault] of cases) {
+    assert.deepEqual([isOurs(ingress, [CLASS]), isOurs(ingress, [byDefault])], [
+      isNow,
+      isWithDefault,
+    ]);
+  }
+});
+
+const SECRET = {
+  data: { auth: Buffer.from("ann:$apr1$abcdefgh$aQ26yFH6V5G5PJBY/utXg/\n").toString("base64") },
+} as unknown as Secret;
+
+/** Annotations, the resulting policy, and the messages for the owner. */
+const ANNOTATIONS: readonly (readonly [Record<string, string>, object, readonly RegExp[]])[] = [
+  [{}, {}, []],
+  [{ "proxy-body-size": "8m" }, { maxBodyBytes: 8 * 1024 ** 2 }, []],
+  [{ "proxy-body-size": "0" }, {}, []],
+  [{ "whitelist-source-range": "", "rewrite-target": " ", "backend-protocol": "" }, {}, []],
+  [{ "proxy-read-timeout": "3600" }, { timeouts: { readMillis: 3_600_000 } }, []],
+  [{ "proxy-buffering": "on" }, {}, []],
+  [{ "backend-protocol": "GRPC" }, { protocol: "h2c" }, []],
+  [{ "force-ssl-redirect": "true" }, { toHttps: true }, []],
+  [{ "backend-protocol": "FCGI" }, {}, [/^NotApplied: .*backend-protocol: must be HTTP/]],
+  [{ "temporal-redirect": "https://a.example/" }, {
+    redirect: { status: 302, url: "https://a.example/" },
+  }, []],
+  [{ "permanent-redirect": "https://a.example$request_uri" }, {
+    redirect: { status: 301, url: "https://a.example$request_uri" },
+  }, []],
+  [{ "permanent-redirect": "https://a.example/$1" }, {}, [
+    /the variable \$1 is not supported; not/,
+  ]],
+  [{ affinity: "cookie", "session-cookie-expires": "172800" }, {
+    affinity: { cookie: "INGRESSCOOKIE", attributes: "Path=/; HttpOnly", expiresSeconds: 172_800 },
+  }, []],
+  [{ affinity: "cookie", "session-cookie-expires": "soon" }, {}, [/must be a number of seconds/]],
+  [{ "permanent-redirect": "/a\r\nset-cookie: x" }, {}, [/permanent-redirect: must be a URL/]],
+  [{ "auth-type": "basic", "auth-secret": "users" }, {
+    auth: {
+      realm: "Authentication Required",
+      users: new Map([["ann", "$apr1$abcdefgh$aQ26yFH6V5G5PJBY/utXg/"]]),
+    },
+  }, []],
+  [{ "auth-type": "basic", "auth-secret": "none" }, { refusal: "auth-type" }, [
+    /^Refused: .*auth-type: there is no Secret none; all requests/,
+  ]],
+  [{ "whitelist-source-range": "10.0.0.0/8, nonsense" }, { refusal: "whitelist-source-range" }, [
+    /nonsense is no range/,
+  ]],
+  [{ "auth-url": "http://auth" }, { refusal: "auth-url" }, [
+    /auth-url: is not known; all requests are denied/,
+  ]],
+  [{ "configuration-snippet": "deny all;" }, { refusal: "configuration-snippet" }, [/denied/]],
+  [{ "enable-modsecurity": "false" }, {}, []],
+  [{ "enable-http2-push": "true" }, {}, [/^NotApplied: .*push: is not known; not applied/]],
+  [{ canary: "true", "canary-weight": "half" }, {}, [/canary-weight .* must be numbers/]],
+];
+
+Deno.test("each annotation is applied, or an event reports that it is not", () => {
+  for (const [given, policy, messages] of ANNOTATIONS) {
+    const annotations = Object.fromEntries(
+      Object.entries(given).map(([name, value]) => [`nginx.ingress.kubernetes.io/${name}`, value]),
+    );
+    const ingress = ingressOf("web", { "": [["/", "Prefix", "web"]] }, { annotations });
+    const planned = planTable({
+      classes: [CLASS],
+      addresses: [],
+      ingresses: [ingress],
+      secretOf: (_, name) => name === "users" ? SECRET : undefined,
+    });
+    assert.deepEqual(planned.table.hosts.get("")?.[0].policy ?? {}, policy);
+    const told = planned.served.get(ingress)!.map(({ message, reason }) => `${reason}: ${message}`);
+    assert.equal(told.length, messages.length, told.join());
+    for (const [i, pattern] of messages.entries()) assert.match(told[i], pattern);
+  }
+});
+
+Deno.test("a canary gets requests by header, cookie and weight, in that order", () => {
+  const rules = { "shop.example": [["/", "Prefix", "web"]] } as const;
+  const given = { canary: "true", "canary-weight": "20", "canary-by-header": "X-New" };
+  const annotations = Object.fromEntries(
+    Object.entries({ ...given, "canary-by-cookie": "new" })
+      .map(([name, value]) => [`nginx.ingress.kubernetes.io/${name}`, value]),
+  );
+  const ingresses = [
+    ingressOf("a-new", { "shop.example": [["/", "Prefix", "new"]] }, { annotations }),
+    ingressOf("web", rules),
+  ];
+  const input = { classes: [CLASS], addresses: [], secretOf: () => undefined, ingresses };
+  const { table } = planTable(input);
+  const ask = (fields: readonly string[]) =>
+    findRoute(table, {
+      ...{ host: "shop.example", path: "/", method: "GET", isTls: false, query: "" },
+      fields,
+    })?.backends.map(({ backend, weight }) => `${backend?.service} ${weight}`).join();
+  assert.deepEqual(
+    [
+      ask([]),
+      ask(["x-new", "always"]),
+      ask(["x-new", "never"]),
+      ask(["cookie", "a=b; new=always"]),
+      ask(["cookie", "new=never"]),
+      ask(["x-new", "never", "cookie", "new=always"]),
+    ],
+    ["web 80,new 20", "new 1", "web 1", "new 1", "web 1", "web 1"],
+  );
+});
+
+Deno.test("app-root redirects the root, and from-to-www-redirect the other host name", () => {
+  const annotations = {
+    "nginx.ingress.kubernetes.io/app-root": "/app",
+    "nginx.ingress.kubernetes.io/from-to-www-redirect": "true",
+  };
+  const ingress = ingressOf("web", { "a.example": [["/", "Prefix", "web"]] }, { annotations });
+  const input = { classes: [CLASS], addresses: [], secretOf: () => undefined };
+  const { table } = planTable({ ...input, ingresses: [ingress] });
+  const ask = (host: string, path: string) =>
+    findRoute(table, { host, path, method: "GET", isTls: false, query: "", fields: [] })?.policy
+      .redirect;
+  assert.deepEqual(ask("a.example", "/"), { status: 302, path: { kind: "whole", path: "/app" } });
+  assert.equal(ask("a.example", "/b"), undefined);
+  assert.deepEqual(ask("www.a.example", "/b"), { status: 308, host: "a.example" });
+});

@@ -1,0 +1,30 @@
+/** Results of planning other than routes: problems, certificates and status changes. */
+import type { Resource } from "../../../api/resource.ts";
+import type { Secret } from "../../../api/types.ts";
+import type { ClientCheck } from "../routes.ts";
+
+/** For an event about the object. */
+export interface Problem {
+  readonly reason: string;
+  readonly message: string;
+}
+
+/** A Secret that has the certificate of a name. */
+export interface CertificateRef {
+  /** `*.example.com` = any name directly below it; "" = all that have none. */
+  readonly host: string;
+  readonly namespace: string;
+  readonly secret: string;
+  readonly clientCheck?: ClientCheck;
+  /** True if it is for TLSRoutes, and not for HTTPS. */
+  readonly isStream?: boolean;
+}
+
+export type SecretOf = (namespace: string, name: string) => Secret | undefined;
+
+/** A status that differs from what is there. */
+export interface StatusChange {
+  readonly resource: Resource;
+  readonly place: { readonly namespace?: string; readonly name: string };
+  readonly status: object;
+}

@@ -1,0 +1,304 @@
+/**
+ * Answers requests by the routing table: guards first, then redirects, then a backend.
+ * In: requests, whichever protocol brought them. Out: answers.
+ * Never: lets a request pass where a guard can't be applied.
+ */
+import { type Block, contains, parseAddress } from "../../api/ip.ts";
+import { corsFields, isPreflight } from "./cors.ts";
+import type { EndpointTurns } from "./endpoints.ts";
+import { changeFields, cookieOf, tokenOf } from "./field_changes.ts";
+import { Forwarding } from "./forwarding.ts";
+import type { OutgoingHead } from "./http/backend_http1.ts";
+import type { Backends, Timeouts } from "./http/backends.ts";
+import type { ClientPlace, ClientRequest, ResponseHead } from "./http/exchange.ts";
+import { clientBehind, fieldOf, forwardedFields } from "./http/fields.ts";
+import { reasonOf } from "./http/message.ts";
+import type { IngressMetrics } from "./metrics.ts";
+import { Passwords } from "./passwords.ts";
+import { normalizePath, rewritePath } from "./paths.ts";
+import { locationOf } from "./redirects.ts";
+import {
+  chooseBackend,
+  findRoute,
+  matchedBy,
+  type Route,
+  type RoutingTable,
+  type ServicePortRef,
+  type WeightedBackend,
+} from "./routes.ts";
+
+export interface ProxyParts {
+  readonly backends: Backends;
+  /** @returns null where there is no such service or port */
+  readonly endpointsOf: (port: ServicePortRef) => EndpointTurns | null;
+  readonly metrics: IngressMetrics;
+  /** Port for HTTPS in redirects. */
+  readonly httpsPort: () => number;
+  readonly log: (message: string, fields: Readonly<Record<string, string>>) => void;
+  /** Proxies before this one, whose word on clients is taken. */
+  readonly trusted: readonly Block[];
+  /** Evenly spread, 0 <= x < 1. */
+  readonly random: () => number;
+}
+
+/** As ingress-nginx has them. */
+const DEFAULT_TIMEOUTS: Timeouts = { connectMillis: 5_000, readMillis: 60_000 };
+const encoder = new TextEncoder();
+
+/** A request and what was found out about it. */
+interface Found {
+  readonly request: ClientRequest;
+  /** Behind the proxies that are trusted. */
+  readonly client: ClientPlace;
+  readonly route: Route;
+  readonly path: string;
+  readonly query: string;
+  readonly startMillis: number;
+}
+
+export class Proxy {
+  readonly #parts: ProxyParts;
+  readonly #passwords = new Passwords();
+  #table: RoutingTable;
+
+  constructor(parts: ProxyParts, table: RoutingTable) {
+    this.#parts = parts;
+    this.#table = table;
+  }
+
+  /** Applies to new requests; current ones continue unchanged. */
+  use(table: RoutingTable): void {
+    this.#table = table;
+  }
+
+  serve(request: ClientRequest): void {
+    const startMillis = performance.now();
+    const { authority, fields, method, target } = request.head;
+    const mark = target.indexOf("?");
+    const path = normalizePath(mark < 0 ? target : target.slice(0, mark));
+    if (path === null) return this.#answer(request, 400, "the path is malformed");
+    const query = mark < 0 ? "" : target.slice(mark + 1);
+    const client = clientBehind(request, this.#parts.trusted);
+    const { isTls } = client;
+    const host = hostOf(authority);
+    const route = findRoute(this.#table, { host, path, method, isTls, fields, query });
+    if (route === undefined) {
+      this.#parts.metrics.count("", 404, 0);
+      return this.#answer(request, 404, "nothing is served at this host and path");
+    }
+    const found = { request, client, route, path, query, startMillis };
+    if (this.#guard(found) && !this.#redirect(found) && !this.#permit(found)) {
+      this.#authenticate(found);
+    }
+  }
+
+  /** @returns whether the request may pass so far */
+  #guard(found: Found): boolean {
+    const { client, request: { head } } = found;
+    const { allow, deny, maxBodyBytes = Infinity, refusal, verifiedBy } = found.route.policy;
+    const refuse = (status: number, message: string) => {
+      this.#refuse(found, status, message);
+      return false;
+    };
+    if (refusal !== undefined) {
+      return refuse(503, `closed, as the proxy can't apply what the ingress asks for: ${refusal}`);
+    }
+    if (verifiedBy !== undefined && client.verifiedBy !== verifiedBy) {
+      return refuse(421, "this host needs a connection of its own, with a client certificate");
+    }
+    if (allow !== undefined || deny !== undefined) {
+      const address = parseAddress(client.address);
+      const isIn = (blocks: typeof allow) =>
+        address !== null && blocks!.some((one) => contains(one, address));
+      const isDenied = deny !== undefined && (address === null || isIn(deny));
+      if (isDenied || (allow !== undefined && !isIn(allow))) {
+        return refuse(403, "this address may not pass");
+      }
+    }
+    if (head.bodyBytes > maxBodyBytes) return refuse(413, "the body is too large");
+    return true;
+  }
+
+  /** @returns whether the client was sent elsewhere */
+  #redirect(found: Found): boolean {
+    const { client, path, query, request, route } = found;
+    const { redirect, toHttps } = route.policy;
+    const isPlain = toHttps === true && !client.isTls;
+    if (!isPlain && redirect === undefined) return false;
+    const wish = isPlain
+      ? { status: 308, scheme: "https", port: this.#parts.httpsPort() } as const
+      : redirect!;
+    const { authority, target } = request.head;
+    const location = locationOf(wish, {
+      client,
+      authority,
+      target,
+      path,
+      query,
+      match: route.path,
+    });
+    request.respond({
+      status: wish.status,
+      fields: ["location", location, "content-length", "0"],
+      bodyBytes: 0,
+    });
+    request.end();
+    this.#count(found, wish.status);
+    return true;
+  }
+
+  /** @returns whether it was a CORS preflight request, which is answered then */
+  #permit(found: Found): boolean {
+    const { request, route: { policy: { cors } } } = found;
+    const { fields, method } = request.head;
+    if (cors === undefined || !isPreflight(method, fields)) return false;
+    request.respond({ status: 204, fields: corsFields(cors, fields, true), bodyBytes: 0 });
+    request.end();
+    this.#count(found, 204);
+    return true;
+  }
+
+  #authenticate(found: Found): void {
+    const { request, route: { policy: { auth } } } = found;
+    if (auth === undefined) return this.#forward(found);
+    const refuse = () => {
+      const fields = ["www-authenticate", `Basic realm="${auth.realm}"`];
+      this.#refuse(found, 401, "a name and a password are needed", fields);
+    };
+    const checked = this.#passwords.check(auth, fieldOf(request.head.fields, "authorization"));
+    if (checked === true) return this.#forward(found);
+    if (checked === false) return refuse();
+    void checked.then((isRight) => isRight ? this.#forward(found) : refuse());
+  }
+
+  #forward(found: Found): void {
+    const { request, route } = found;
+    const { policy } = route;
+    const chosen = chooseBackend(route.backends, this.#parts.random);
+    if (chosen === undefined || chosen.backend === null) {
+      return this.#refuse(found, 500, "no valid backend for this route");
+    }
+    const turns = this.#parts.endpointsOf(chosen.backend);
+    const { namespace, port, service } = chosen.backend;
+    const name = `${namespace}/${service}:${port}`;
+    if (turns === null || turns.addresses.length === 0) {
+      const reason = turns === null ? "there is no such service or port" : "no pod of it is ready";
+      this.#parts.log("no endpoint", { route: route.owner, service: name, reason });
+      return this.#refuse(found, 503, "the service has no endpoint that is ready");
+    }
+    const { tls } = chosen;
+    const named = policy.protocol ?? turns.protocol;
+    const protocol = tls === undefined ? named : named === "h2c" || named === "h2" ? "h2" : "https";
+    const preferred = policy.affinity === undefined
+      ? undefined
+      : this.#endpointOf(request, policy.affinity.cookie, turns);
+    const forwarding = new Forwarding({
+      request,
+      head: this.#outgoing(found, chosen, protocol === "http" || protocol === "https"),
+      turns,
+      preferred,
+      protocol,
+      tls,
+      retry: policy.retry,
+      timeouts: policy.timeouts === undefined
+        ? DEFAULT_TIMEOUTS
+        : { ...DEFAULT_TIMEOUTS, ...policy.timeouts },
+      maxBodyBytes: policy.maxBodyBytes ?? Infinity,
+      answer: (head, address) => answerOf(head, { request, route, chosen, address, preferred }),
+      failed: (status, reason) => {
+        this.#parts.log("no answer", { route: route.owner, service: name, reason });
+        this.#answer(request, status, "the backend gave no answer");
+      },
+      tooLarge: () => this.#answer(request, 413, "the body is too large"),
+      done: (status) => this.#count(found, status),
+    }, this.#parts.backends);
+    forwarding.start();
+  }
+
+  #endpointOf(
+    { head }: ClientRequest,
+    cookie: string,
+    { addresses }: EndpointTurns,
+  ): string | undefined {
+    const token = cookieOf(head.fields, cookie);
+    return token === undefined ? undefined : addresses.find((one) => tokenOf(one) === token);
+  }
+
+  #outgoing(
+    { client, path, query, request: { head }, route }: Found,
+    chosen: WeightedBackend,
+    isHttp1: boolean,
+  ): OutgoingHead {
+    const { host, requestFields, rewrite } = route.policy;
+    let fields = forwardedFields(head, client);
+    if (requestFields !== undefined) fields = changeFields(fields, requestFields);
+    if (chosen.requestFields !== undefined) fields = changeFields(fields, chosen.requestFields);
+    let { target } = head;
+    if (rewrite !== undefined) {
+      target = rewritePath(rewrite, path, matchedBy(route.path, path));
+      if (query !== "") target += `${target.includes("?") ? "&" : "?"}${query}`;
+    }
+    const authority = host ?? head.authority;
+    const upgrade = isHttp1 ? head.upgrade : "";
+    return { method: head.method, target, authority, fields, bodyBytes: head.bodyBytes, upgrade };
+  }
+
+  #refuse(found: Found, status: number, message: string, fields: readonly string[] = []): void {
+    this.#answer(found.request, status, message, fields);
+    this.#count(found, status);
+  }
+
+  #count({ route, startMillis }: Found, status: number): void {
+    this.#parts.metrics.count(route.owner, status, performance.now() - startMillis);
+  }
+
+  #answer(
+    request: ClientRequest,
+    status: number,
+    message: string,
+    fields: readonly string[] = [],
+  ): void {
+    const body = encoder.encode(`${status} ${reasonOf(status)}: ${message}\n`);
+    const own = ["content-type", "text/plain; charset=utf-8", "content-length", `${body.length}`];
+    request.respond({ status, fields: [...own, ...fields], bodyBytes: body.length });
+    request.write(body);
+    request.end();
+  }
+}
+
+/** @param authority `Shop.example.com:8080`. @returns `shop.example.com` */
+export function hostOf(authority: string): string {
+  const colon = authority.startsWith("[") ? -1 : authority.indexOf(":");
+  const host = (colon < 0 ? authority : authority.slice(0, colon)).toLowerCase();
+  return host.endsWith(".") ? host.slice(0, -1) : host;
+}
+
+function answerOf(
+  head: ResponseHead,
+  { address, chosen, preferred, request, route: { policy } }: {
+    readonly request: ClientRequest;
+    readonly route: Route;
+    readonly chosen: WeightedBackend;
+    readonly address: string;
+    readonly preferred: string | undefined;
+  },
+): ResponseHead {
+  const { affinity, cors, responseFields } = policy;
+  let { fields } = head;
+  if (cors?.hasGatewayWildcards) {
+    // The route decides: browsers reject a response that has these fields twice.
+    fields = fields.filter((_, i, all) => !all[i - i % 2].startsWith("access-control-"));
+  }
+  if (cors !== undefined) fields = [...fields, ...corsFields(cors, request.head.fields, false)];
+  if (responseFields !== undefined) fields = changeFields(fields, responseFields);
+  if (chosen.responseFields !== undefined) fields = changeFields(fields, chosen.responseFields);
+  if (affinity !== undefined && address !== preferred) {
+    const { expiresSeconds } = affinity;
+    const expires = expiresSeconds === undefined
+      ? ""
+      : `; Expires=${new Date(Date.now() + expiresSeconds * 1000).toUTCString()}`;
+    const cookie = `${affinity.cookie}=${tokenOf(address)}; ${affinity.attributes}${expires}`;
+    fields = [...fields, "set-cookie", cookie];
+  }
+  return fields === head.fields ? head : { ...head, fields };
+}

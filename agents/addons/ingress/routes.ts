@@ -1,0 +1,282 @@
+/**
+ * PURE. The routing table: selects the backend for a request by host, then by path, then by the
+ * route's other conditions. Text has one character for each byte, as in requests.
+ * Source: networking/v1 Ingress (v1.36); Gateway API 1.7, HTTPRoute, for the order among routes.
+ */
+import type { Block } from "../../api/ip.ts";
+import type { Cors } from "./cors.ts";
+import type { BackendProtocol, Timeouts } from "./http/backends.ts";
+import type { BackendTls } from "./http/dial.ts";
+
+export type PathMatch =
+  | { readonly kind: "exact" | "prefix"; readonly value: string }
+  | { readonly kind: "regex"; readonly value: string; readonly regex: PathRegex };
+
+/** A pattern that a path must begin with. */
+export interface PathRegex {
+  /** @returns the groups, the whole match first; null where it doesn't match */
+  match(path: string): readonly string[] | null;
+}
+
+export interface FieldMatch {
+  /** In lower case for header fields. */
+  readonly name: string;
+  readonly test: (value: string) => boolean;
+}
+
+/** A port of a service. */
+export interface ServicePortRef {
+  readonly namespace: string;
+  readonly service: string;
+  readonly port: string | number;
+}
+
+export interface WeightedBackend {
+  readonly weight: number;
+  /** Null = a backend that does not exist or may not be used: answered with 500. */
+  readonly backend: ServicePortRef | null;
+  readonly tls?: BackendTls;
+  readonly requestFields?: FieldChanges;
+  readonly responseFields?: FieldChanges;
+}
+
+/** How the clients of a host are verified. */
+export interface ClientCheck {
+  /** Differs if the CAs do. */
+  readonly id: string;
+  /** PEM. */
+  readonly ca: string;
+  /** False: a certificate is requested, but clients without a valid one are served too. */
+  readonly isRequired: boolean;
+}
+
+/** When a request without a body is sent again. */
+export interface Retry {
+  /** Statuses of responses, in addition to failed connections and timeouts. */
+  readonly codes: readonly number[];
+  /** After the first one. */
+  readonly attempts: number;
+  readonly backoffMillis: number;
+  /** Time for all attempts together. */
+  readonly totalMillis: number;
+}
+
+export interface FieldChanges {
+  /** Names in lower case. */
+  readonly set: readonly (readonly [name: string, value: string])[];
+  readonly add: readonly (readonly [name: string, value: string])[];
+  readonly remove: readonly string[];
+}
+
+export type PathRewrite =
+  | { readonly kind: "whole"; readonly path: string }
+  /** In place of what the route matched. */
+  | { readonly kind: "prefix"; readonly path: string }
+  /** `$1` is a group of the route's pattern. */
+  | { readonly kind: "groups"; readonly template: string };
+
+export interface Redirect {
+  readonly status: number;
+  /** A complete URL; otherwise the following fields replace parts of the request's. */
+  readonly url?: string;
+  readonly scheme?: "http" | "https";
+  readonly host?: string;
+  readonly port?: number;
+  readonly path?: PathRewrite;
+}
+
+/** Users with the hashes of their passwords. */
+export interface BasicAuth {
+  readonly realm: string;
+  readonly users: ReadonlyMap<string, string>;
+}
+
+/** Keeps a client with one endpoint by a cookie. */
+export interface Affinity {
+  readonly cookie: string;
+  /** Attributes after the value in Set-Cookie. */
+  readonly attributes: string;
+  /** Expiry for browsers that don't support Max-Age; absent = not set. */
+  readonly expiresSeconds?: number;
+}
+
+/** Settings of a route other than its backend; all are optional. */
+export interface RoutePolicy {
+  /** Reason why all requests are rejected: a required protection is not supported. */
+  readonly refusal?: string;
+  /** The `id` of the ClientCheck that the connection must have passed. */
+  readonly verifiedBy?: string;
+  readonly retry?: Retry;
+  readonly allow?: readonly Block[];
+  readonly deny?: readonly Block[];
+  readonly auth?: BasicAuth;
+  /** Plain requests are sent to HTTPS. */
+  readonly toHttps?: boolean;
+  readonly redirect?: Redirect;
+  readonly rewrite?: PathRewrite;
+  /** Host that the backend sees. */
+  readonly host?: string;
+  readonly maxBodyBytes?: number;
+  readonly timeouts?: Partial<Timeouts>;
+  readonly protocol?: BackendProtocol;
+  readonly affinity?: Affinity;
+  readonly cors?: Cors;
+  readonly requestFields?: FieldChanges;
+  readonly responseFields?: FieldChanges;
+}
+
+export interface Route {
+  /** `Ingress shop/web`, for people. */
+  readonly owner: string;
+  /** "" = any; `*.example.com` = any name below it. */
+  readonly host: string;
+  /** Absent = over TLS and without. */
+  readonly isTls?: boolean;
+  /** A wildcard matches one label only. */
+  readonly isOneLabel: boolean;
+  readonly path: PathMatch;
+  readonly method: string | null;
+  readonly headers: readonly FieldMatch[];
+  readonly query: readonly FieldMatch[];
+  /** Used only if no other route of the host matches. */
+  readonly isFallback: boolean;
+  readonly backends: readonly WeightedBackend[];
+  readonly policy: RoutePolicy;
+}
+
+export interface RoutingTable {
+  /** By host, in the order in which they are tried. */
+  readonly hosts: ReadonlyMap<string, readonly Route[]>;
+}
+
+/** The parts of a request that routes match. */
+export interface Requested {
+  /** In lower case, without a port. */
+  readonly host: string;
+  /** As `normalizePath` has it. */
+  readonly path: string;
+  readonly method: string;
+  readonly isTls: boolean;
+  readonly fields: readonly string[];
+  /** Behind the question mark. */
+  readonly query: string;
+}
+
+export const NO_ROUTES: RoutingTable = { hosts: new Map() };
+
+/** @param routes the older of two equals first */
+export function tableOf(routes: readonly Route[]): RoutingTable {
+  const hosts = new Map<string, Route[]>();
+  for (const route of routes) {
+    const known = hosts.get(route.host);
+    if (known === undefined) hosts.set(route.host, [route]);
+    else known.push(route);
+  }
+  for (const ofHost of hosts.values()) ofHost.sort(comparePrecedence);
+  return { hosts };
+}
+
+/** @returns the route that answers, undefined where none does */
+export function findRoute({ hosts }: RoutingTable, requested: Requested): Route | undefined {
+  const { host } = requested;
+  const exact = hosts.get(host);
+  const isKnown = exact !== undefined && host !== "";
+  if (isKnown) {
+    const route = firstMatch(exact, requested);
+    if (route !== undefined) return route;
+  }
+  for (let at = host.indexOf("."); at >= 0 && !isKnown; at = host.indexOf(".", at + 1)) {
+    const isFirst = at === host.indexOf(".");
+    const below = hosts.get(`*${host.slice(at)}`)?.filter((one) => isFirst || !one.isOneLabel);
+    if (below === undefined || below.length === 0) continue;
+    const route = firstMatch(below, requested);
+    if (route !== undefined) return route;
+    return fallbackOf(hosts.get(""), requested);
+  }
+  const anybodys = hosts.get("");
+  if (anybodys === undefined) return undefined;
+  return isKnown ? fallbackOf(anybodys, requested) : firstMatch(anybodys, requested);
+}
+
+/** @param random evenly spread, 0 <= x < 1 */
+export function chooseBackend(
+  backends: readonly WeightedBackend[],
+  random: () => number,
+): WeightedBackend | undefined {
+  if (backends.length === 1 && backends[0].weight > 0) return backends[0];
+  let at = random() * backends.reduce((sum, { weight }) => sum + weight, 0);
+  return backends.find(({ weight }) => weight > 0 && (at -= weight) < 0);
+}
+
+function firstMatch(routes: readonly Route[], requested: Requested): Route | undefined {
+  for (const route of routes) if (matches(route, requested)) return route;
+  return undefined;
+}
+
+/** Rules without a host are not for hosts that have rules of their own; a default backend is. */
+function fallbackOf(
+  routes: readonly Route[] | undefined,
+  requested: Requested,
+): Route | undefined {
+  return routes?.find((one) => one.isFallback && matches(one, requested));
+}
+
+function matches(route: Route, requested: Requested): boolean {
+  const { headers, isTls, method, path, query } = route;
+  if (isTls !== undefined && isTls !== requested.isTls) return false;
+  if (!matchesPath(path, requested.path)) return false;
+  if (method !== null && method !== requested.method) return false;
+  return (headers.length === 0 || headers.every((one) => hasHeader(requested.fields, one))) &&
+    (query.length === 0 || hasQuery(requested.query, query));
+}
+
+function matchesPath(match: PathMatch, path: string): boolean {
+  switch (match.kind) {
+    case "exact":
+      return path === match.value;
+    case "prefix":
+      return hasPrefix(path, match.value);
+    case "regex":
+      return match.regex.match(path) !== null;
+  }
+}
+
+/** Matched text of the path: the whole match first, then its groups. */
+export function matchedBy(match: PathMatch, path: string): readonly string[] {
+  return match.kind === "regex" ? match.regex.match(path) ?? [path] : [match.value];
+}
+
+/** By whole elements: `/a` is a prefix of `/a` and `/a/b`, not of `/ab`. */
+export function hasPrefix(path: string, prefix: string): boolean {
+  const bare = prefix.endsWith("/") ? prefix.slice(0, -1) : prefix;
+  return path.startsWith(bare) && (path.length === bare.length || path[bare.length] === "/");
+}
+
+function hasHeader(fields: readonly string[], { name, test }: FieldMatch): boolean {
+  const values = fields.filter((_, i) => i % 2 === 1 && fields[i - 1] === name);
+  return values.length > 0 && test(values.join(","));
+}
+
+function hasQuery(query: string, wanted: readonly FieldMatch[]): boolean {
+  const given = new URLSearchParams(query);
+  return wanted.every(({ name, test }) => {
+    const value = given.get(name);
+    return value !== null && test(value);
+  });
+}
+
+const RANKS = { exact: 0, prefix: 1, regex: 1 } as const;
+
+/** Exact paths first, then by the length of the path, then by the number of other conditions. */
+function comparePrecedence(a: Route, b: Route): number {
+  return Number(a.isFallback) - Number(b.isFallback) ||
+    RANKS[a.path.kind] - RANKS[b.path.kind] ||
+    lengthOf(b.path) - lengthOf(a.path) ||
+    Number(b.method !== null) - Number(a.method !== null) ||
+    b.headers.length - a.headers.length ||
+    b.query.length - a.query.length;
+}
+
+function lengthOf({ kind, value }: PathMatch): number {
+  return kind === "prefix" && value.endsWith("/") ? value.length - 1 : value.length;
+}

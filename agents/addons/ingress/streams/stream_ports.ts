@@ -1,0 +1,143 @@
+/**
+ * The ports of TCP, TLS and UDP listeners, opened and closed as Gateways change.
+ * Never: ends a connection because a route or a listener changed.
+ */
+import { once } from "node:events";
+import { createServer, type Socket } from "node:net";
+import { keepAccepting } from "../../../../store/node_server.ts";
+import { SyncLoop } from "../../../runtime/sync_loop.ts";
+import { portProblem } from "../listen.ts";
+import { forwardConnection, peekServerName, type StreamParts } from "./connections.ts";
+import { serveDatagrams } from "./datagrams.ts";
+import { hostsOf, socketKey, type StreamPort, type StreamRoute } from "./stream_routes.ts";
+
+export interface StreamPortsOptions extends StreamParts {
+  readonly listenAddress: string;
+  /** Called when a port could not be opened, or was opened after that. */
+  readonly onProblems: () => void;
+}
+
+const RETRY_MILLIS = 10_000;
+
+export class StreamPorts {
+  /** Why a port can't be opened, by `socketKey`. */
+  readonly problems = new Map<string, string>();
+  readonly #options: StreamPortsOptions;
+  readonly #loop: SyncLoop;
+  #wanted = new Map<string, StreamPort>();
+  /** TLS routes of the HTTPS port, which is opened by others. */
+  #shared: readonly StreamRoute[] = [];
+  /** Functions that close the open ports. */
+  readonly #open = new Map<string, () => void>();
+  readonly #clients = new Set<Socket>();
+
+  constructor(options: StreamPortsOptions) {
+    this.#options = options;
+    this.#loop = new SyncLoop({
+      clock: options.clock,
+      sync: () => this.#sync(),
+      warn: (reason) => options.log("failed to open a listener; trying again", { reason }),
+      retryMillis: RETRY_MILLIS,
+    });
+  }
+
+  /** True if connections to the HTTPS port have to be told apart by their server name. */
+  get sharesHttps(): boolean {
+    return this.#shared.length > 0;
+  }
+
+  /** @param httpsPorts numbers by which listeners name the HTTPS port */
+  use(ports: readonly StreamPort[], httpsPorts: readonly number[]): void {
+    const isShared = (one: StreamPort) => one.protocol === "TLS" && httpsPorts.includes(one.port);
+    this.#shared = ports.filter(isShared).flatMap(({ routes }) => routes);
+    this.#wanted = new Map(
+      ports.filter((one) => !isShared(one)).map((one) => [socketKey(one), one]),
+    );
+    this.#loop.changed();
+  }
+
+  /**
+   * Takes a connection to the HTTPS port if a TLSRoute has a more specific host than all HTTPS hosts.
+   * @returns whether it was taken
+   */
+  takeShared(socket: Socket, name: string, isHttps: (host: string) => boolean): boolean {
+    const route = findStreamRoute(this.#shared, name, isHttps);
+    if (route !== undefined) forwardConnection(this.#track(socket), route, this.#options, name);
+    return route !== undefined;
+  }
+
+  async stop(): Promise<void> {
+    await this.#loop.stop();
+    for (const close of this.#open.values()) close();
+    for (const socket of this.#clients) socket.destroy();
+  }
+
+  /** Errors: rejects if a port can't be opened, after the others were. */
+  async #sync(): Promise<void> {
+    const before = JSON.stringify([...this.problems]);
+    for (const key of new Set([...this.#open.keys(), ...this.problems.keys()])) {
+      if (this.#wanted.has(key)) continue;
+      this.#open.get(key)?.();
+      this.#open.delete(key);
+      this.problems.delete(key);
+    }
+    for (const [key, port] of this.#wanted) {
+      if (this.#open.has(key)) continue;
+      try {
+        this.#open.set(key, await this.#listen(key, port));
+        this.problems.delete(key);
+      } catch (error) {
+        this.problems.set(key, portProblem(port.port, error as Error).message);
+      }
+    }
+    if (JSON.stringify([...this.problems]) !== before) this.#options.onProblems();
+    if (this.problems.size > 0) throw new Error([...this.problems.values()].join("; "));
+  }
+
+  async #listen(key: string, { port, protocol }: StreamPort): Promise<() => void> {
+    const hostname = this.#options.listenAddress;
+    if (protocol === "UDP") {
+      const routeOf = () => this.#wanted.get(key)?.routes[0];
+      return await serveDatagrams({ hostname, port }, routeOf, this.#options);
+    }
+    const server = createServer({ allowHalfOpen: true }, (socket) => this.#take(key, socket));
+    await once(server.listen(port, hostname), "listening");
+    server.on("error", () => {});
+    const stopResuming = keepAccepting(server);
+    return () => {
+      stopResuming();
+      server.close();
+    };
+  }
+
+  #take(key: string, socket: Socket): void {
+    const { protocol, routes = [] } = this.#wanted.get(key) ?? {};
+    const forward = (name: string) => {
+      const route = findStreamRoute(routes, name);
+      if (route === undefined) socket.destroy();
+      else forwardConnection(socket, route, this.#options, name);
+    };
+    this.#track(socket);
+    if (protocol === "TLS") peekServerName(socket, this.#options.clock, forward);
+    else forward("");
+  }
+
+  #track(socket: Socket): Socket {
+    this.#clients.add(socket);
+    return socket.on("close", () => this.#clients.delete(socket));
+  }
+}
+
+/** @param isTaken true for hosts that others serve */
+function findStreamRoute(
+  routes: readonly StreamRoute[],
+  name: string,
+  isTaken: (host: string) => boolean = () => false,
+): StreamRoute | undefined {
+  for (const host of hostsOf(name)) {
+    if (isTaken(host)) return undefined;
+    const route = routes.find((one) => one.host === host);
+    if (route !== undefined) return route;
+  }
+  return undefined;
+}

@@ -1,0 +1,238 @@
+/**
+ * The machine as the pod network changes it: routes, rules, settings, one file. What it did not
+ * make it leaves alone.
+ */
+import { join } from "node:path";
+import { firstOf, formatAddress, parseBlock } from "../../api/ip.ts";
+import { type Interface, parseInterfaces } from "../../machine/network_interfaces.ts";
+import { nftRunner, TableWatch } from "../../machine/nft.ts";
+import { type Finished, runProgram } from "../../machine/program.ts";
+import { type KernelSettings, kernelSettings } from "./kernel_settings.ts";
+import { BRIDGE, type Family, type Route, type RouteChanges } from "./plan_pod_network.ts";
+import {
+  TUNNEL,
+  type Tunnel,
+  TUNNEL_ID,
+  TUNNEL_PORT,
+  tunnelCommands,
+  type TunnelPeer,
+} from "./plan_tunnel.ts";
+import { WIREGUARD } from "./plan_wireguard.ts";
+
+/** Protocol number of our routes; no program in /etc/iproute2/rt_protos uses it. */
+const ROUTE_PROTOCOL = "98";
+/** In the directory where the container runtime finds networks. */
+export const CONFIG_FILE = "10-balsa.conflist";
+
+export interface NetworkHost extends KernelSettings {
+  interfaces(): Promise<readonly Interface[]>;
+  /** @returns least MTU of the links with a default route; null = there is none */
+  outsideMtu(): Promise<number | null>;
+  /**
+   * Sets up this node's end of the tunnel, or removes it.
+   * @param before peers that it had
+   * Errors: rejects with ip's own words, such as that this kernel has no VXLAN.
+   */
+  setTunnel(tunnel: Tunnel | null, before: readonly TunnelPeer[]): Promise<void>;
+  /** Routes that this program made. @param families default: both */
+  listRoutes(families?: readonly Family[]): Promise<readonly Route[]>;
+  /** @returns a problem for each route that the kernel rejected; the others are applied */
+  changeRoutes(changes: RouteChanges): Promise<readonly string[]>;
+  /** Errors: rejects with nft's own words. */
+  setRules(commands: string): Promise<void>;
+  /** @returns tables of `setRules` that another program removed since */
+  lostTables(): Promise<readonly string[]>;
+  /**
+   * Deletes the neighbour entries of addresses that other pods had before. A new pod does not
+   * announce itself, and for up to a minute packets would be sent to the old one.
+   */
+  forgetNeighbours(addresses: readonly string[]): Promise<void>;
+  /** @returns the file of another pod network; null = there is none */
+  foreignConfig(): Promise<string | null>;
+  /** @returns the file of another pod network, which is left alone; null = ours is in place */
+  writeConfig(text: string): Promise<string | null>;
+}
+
+/**
+ * @param configDirectory where the container runtime looks for CNI configuration
+ * @param prefix arguments before each program, such as `ip netns exec NAME`
+ */
+export function networkHost(configDirectory: string, prefix: readonly string[] = []): NetworkHost {
+  const run = (words: readonly string[], stdin = "") => runProgram([...prefix, ...words], stdin);
+  const nft = nftRunner(prefix);
+  const tables = new TableWatch(nft);
+  return {
+    async interfaces() {
+      const { success, stdout, stderr } = await run(["ip", "-json", "address"]);
+      if (!success) throw new Error(`ip can't list interfaces: ${stderr}`);
+      return parseInterfaces(stdout);
+    },
+    async outsideMtu() {
+      // Each command prints one line, as long as it finds anything.
+      const commands = "route show default\nlink show\n";
+      const shown = await Promise.all(
+        ["-4", "-6"].map((family) => run(["ip", family, "-json", "-batch", "-"], commands)),
+      );
+      const mtus = shown.flatMap(({ stdout }) => mtusOfDefaultRoutes(stdout));
+      return mtus.length === 0 ? null : Math.min(...mtus);
+    },
+    setTunnel: (tunnel, before) => setTunnel(run, tunnel, before),
+    async listRoutes(families = [4, 6]) {
+      const routes: Route[] = [];
+      for (const family of families) {
+        const words = ["ip", `-${family}`, "-json", "route", "show", "proto", ROUTE_PROTOCOL];
+        const { success, stdout, stderr } = await run(words);
+        if (!success) throw new Error(`ip can't list routes: ${stderr}`);
+        routes.push(...parseRoutes(stdout, family));
+      }
+      return routes;
+    },
+    async changeRoutes({ remove, add }) {
+      const commands = [
+        ...remove.map((route) => formatRoute("del", route)),
+        ...add.map((route) => formatRoute("replace", route)),
+      ];
+      if (commands.length === 0) return [];
+      const { stderr } = await run(["ip", "-force", "-batch", "-"], `${commands.join("\n")}\n`);
+      // It names the line that failed after the reason.
+      return [...stderr.matchAll(/^(.*)\nCommand failed -:(\d+)$/gm)]
+        .map(([, reason, line]) => `${commands[Number(line) - 1]}: ${reason}`);
+    },
+    async setRules(commands) {
+      await nft(commands);
+      await tables.expect(tablesOf(commands));
+    },
+    lostTables: () => tables.lost(),
+    ...kernelSettings(run),
+    async forgetNeighbours(addresses) {
+      const commands = addresses.map((address) => `neigh del ${address} dev ${BRIDGE}\n`);
+      // Most are not known, and on another pod network none is.
+      if (commands.length > 0) await run(["ip", "-force", "-batch", "-"], commands.join(""));
+    },
+    foreignConfig: () => foreignConfig(configDirectory),
+    writeConfig: (text) => writeConfig(configDirectory, text),
+  };
+}
+
+/** Tables that commands create: `table ip balsa-network {`. */
+function tablesOf(commands: string): readonly string[] {
+  return Array.from(commands.matchAll(/^table (\S+ \S+) \{$/gm), ([, name]) => name);
+}
+
+type Run = (words: readonly string[], stdin?: string) => Promise<Finished>;
+
+async function setTunnel(
+  run: Run,
+  tunnel: Tunnel | null,
+  before: readonly TunnelPeer[],
+): Promise<void> {
+  const must = async (words: readonly string[], lines: readonly string[] = []) => {
+    const { success, stderr } = await run(words, lines.map((line) => `${line}\n`).join(""));
+    if (!success) throw new Error(`${words[0]} can't set up the tunnel ${TUNNEL}: ${stderr}`);
+  };
+  const found = await run(["ip", "-details", "-json", "link", "show", "dev", TUNNEL]);
+  const isThere = found.success;
+  const isSame = tunnel !== null && isThere && isEndOf(tunnel, found.stdout);
+  if (isThere && !isSame) await must(["ip", "link", "del", TUNNEL]);
+  if (tunnel === null) return;
+  if (!isSame) {
+    const { address, hardwareAddress } = tunnel;
+    const kind = `vxlan id ${TUNNEL_ID} dstport ${TUNNEL_PORT} local ${address} nolearning`;
+    const words = `link add ${TUNNEL} address ${hardwareAddress} type ${kind}`;
+    await must(["ip", ...words.split(" ")]).catch(({ message }: Error) => {
+      // Ubuntu for the Raspberry Pi has the module in a package of its own.
+      const advice = "load the kernel module vxlan, or start the nodes with --pod-network direct";
+      throw new Error(`${message}; ${advice}`);
+    });
+  }
+  // Pods can send frames to the tunnel's port. `-e`: a kernel without IPv6 lacks the setting.
+  await must(["sysctl", "-qew", `net/ipv6/conf/${TUNNEL}/accept_ra=0`]);
+  const commands = tunnelCommands(tunnel, isSame ? before : []);
+  await must(["ip", "-batch", "-"], commands.ip);
+  await must(["bridge", "-batch", "-"], commands.bridge);
+}
+
+/**
+ * Properties that can't be changed after the device was created.
+ * @param shown output of `ip -details`
+ */
+function isEndOf({ address, hardwareAddress }: Tunnel, shown: string): boolean {
+  const [{ address: hardware, linkinfo = {} }] = JSON.parse(shown);
+  const { id, port, local, local6 } = linkinfo.info_data ?? {};
+  return hardware === hardwareAddress && (local ?? local6) === address && id === TUNNEL_ID &&
+    port === TUNNEL_PORT;
+}
+
+function formatRoute(verb: "del" | "replace", { to, via, device }: Route): string {
+  const way = [
+    ...via === null ? [] : ["via", via],
+    ...device === null ? [] : ["dev", device],
+    // A tunnel's other end is in no subnet of this one.
+    ...via === null || device === null ? [] : ["onlink"],
+  ];
+  const words = way.length === 0 ? ["unreachable", to] : [to, ...way];
+  return `route ${verb} ${words.join(" ")} proto ${ROUTE_PROTOCOL}`;
+}
+
+interface ShownDefaultRoute {
+  readonly dev?: string;
+  /** Of a route with several ways. */
+  readonly nexthops?: readonly { readonly dev?: string }[];
+}
+
+interface ShownLink {
+  readonly ifname: string;
+  readonly mtu: number;
+}
+
+/** @param text a line with default routes and one with all links, as `ip -json` prints them */
+export function mtusOfDefaultRoutes(text: string): readonly number[] {
+  const [routes = [], links = []]: [ShownDefaultRoute[]?, ShownLink[]?] = text.split("\n")
+    .map((line) => JSON.parse(line || "[]")) as [];
+  const devices = new Set(
+    routes.flatMap(({ dev, nexthops = [] }) => [dev, ...nexthops.map((one) => one.dev)]),
+  );
+  return links.filter(({ ifname }) => devices.has(ifname)).map(({ mtu }) => mtu);
+}
+
+interface ShownRoute {
+  readonly dst: string;
+  readonly gateway?: string;
+  readonly dev?: string;
+}
+
+/** Reads `ip -json route`; a route to one address has no prefix length there. */
+function parseRoutes(text: string, family: Family): readonly Route[] {
+  const routes: readonly ShownRoute[] = JSON.parse(text || "[]");
+  return routes.map(({ dst, gateway = null, dev = "" }) => {
+    const block = parseBlock(dst.includes("/") ? dst : `${dst}/${family === 4 ? 32 : 128}`);
+    const to = block === null ? dst : `${formatAddress(firstOf(block))}/${block.prefixLength}`;
+    const device = [TUNNEL, WIREGUARD].includes(dev) ? dev : null;
+    return { family, to, via: gateway, device };
+  });
+}
+
+async function foreignConfig(directory: string): Promise<string | null> {
+  await Deno.mkdir(directory, { recursive: true });
+  for await (const { name } of Deno.readDir(directory)) {
+    if (name !== CONFIG_FILE && /\.(conf|conflist|json)$/.test(name)) return join(directory, name);
+  }
+  return null;
+}
+
+async function writeConfig(directory: string, text: string): Promise<string | null> {
+  const path = join(directory, CONFIG_FILE);
+  const foreign = await foreignConfig(directory);
+  if (foreign !== null) {
+    // The runtime uses the first file by name, so ours must not precede the existing one.
+    await Deno.remove(path).catch(() => {});
+    return foreign;
+  }
+  const old = await Deno.readTextFile(path).catch(() => "");
+  if (old === text) return null;
+  // The runtime watches the directory and must never read an incomplete file.
+  const draft = `${path}.new`;
+  await Deno.writeTextFile(draft, text, { mode: 0o644 });
+  await Deno.rename(draft, path);
+  return null;
+}

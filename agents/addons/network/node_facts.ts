@@ -1,0 +1,53 @@
+/** PURE. The facts about each node on which the network of a machine depends. */
+import { firstOf, formatAddress, parseBlock } from "../../api/ip.ts";
+import type { Node } from "../../api/types.ts";
+
+/** Of a node that takes and sends pods' packets encrypted. */
+export const KEY_ANNOTATION = "balsa.dev/wireguard-public-key";
+/** Its WireGuard endpoints: `192.0.2.1:51820`, separated by commas. */
+export const ENDPOINT_ANNOTATION = "balsa.dev/wireguard-endpoint";
+/**
+ * Of a node that exchanges pods' packets with its neighbours through the tunnel, too: those that have
+ * the same annotation. Its value is `TUNNEL_KIND`.
+ */
+export const TUNNEL_ANNOTATION = "balsa.dev/pod-tunnel";
+export const TUNNEL_KIND = "vxlan";
+
+const MOST_NAMES = 3;
+
+/** Ranges of its pods in their canonical form, as the kernel shows them. */
+export function rangesOf({ spec }: Node): readonly string[] {
+  const { podCIDR = "", podCIDRs = [podCIDR] } = spec ?? {};
+  return podCIDRs.flatMap((text) => {
+    const block = parseBlock(text);
+    return block === null ? [] : [`${formatAddress(firstOf(block))}/${block.prefixLength}`];
+  });
+}
+
+/** The first address of each range: the node's own inside a tunnel. */
+export function gatewaysOf(ranges: readonly string[]): readonly string[] {
+  return ranges.map((range) => range.split("/")[0]);
+}
+
+export function usesTunnel({ metadata: { annotations } }: Node): boolean {
+  return annotations?.[TUNNEL_ANNOTATION] === TUNNEL_KIND;
+}
+
+/** For a message, which must not grow with the cluster. */
+export function listNames(nodes: readonly Node[]): string {
+  const names = nodes.map(({ metadata }) => metadata.name);
+  const rest = names.length - MOST_NAMES;
+  return rest > 0 ? `${names.slice(0, MOST_NAMES).join(", ")} and ${rest} more` : names.join(", ");
+}
+
+/** True if a change of a node does not affect the network, such as a heartbeat. */
+export function isSameToOthers(old: Node, node: Node): boolean {
+  return factsOf(old) === factsOf(node);
+}
+
+function factsOf({ metadata: { annotations, uid }, spec, status }: Node): string {
+  const own = [KEY_ANNOTATION, ENDPOINT_ANNOTATION, TUNNEL_ANNOTATION].map((one) =>
+    annotations?.[one]
+  );
+  return JSON.stringify([uid, spec?.podCIDRs ?? spec?.podCIDR, status?.addresses, ...own]);
+}

@@ -1,0 +1,262 @@
+/**
+ * The pod network of one node: watches the nodes and applies the plan to its own machine. Does
+ * nothing if another pod network is configured.
+ */
+import { parseBlock } from "../../api/ip.ts";
+import { nodes } from "../../api/resources.ts";
+import type { Node } from "../../api/types.ts";
+import type { Client } from "../../client/client.ts";
+import type { Clock } from "../../machine/clock.ts";
+import { Informer } from "../../client/informer.ts";
+import { type Log, messageOf } from "../../machine/log.ts";
+import { SyncLoop } from "../../runtime/sync_loop.ts";
+import type { NetworkHost } from "./host.ts";
+import { isSameToOthers } from "./node_facts.ts";
+import {
+  planPodNetwork,
+  planRouteChanges,
+  type PodNetworkPlan,
+  type Route,
+} from "./plan_pod_network.ts";
+import type { WireguardHost } from "./wireguard_host.ts";
+
+/**
+ * Interval of checks for routes, rules and settings that another program removed: systemd-networkd
+ * removes foreign routes when it restarts, `systemctl restart nftables` all tables, `sysctl
+ * --system` resets settings.
+ */
+const CHECK_MILLIS = 5_000;
+/** Interval of checks for a new address or MTU of the machine. */
+const PLAN_MILLIS = 30_000;
+const RETRY_MILLIS = 100;
+
+export interface PodNetworkConfig {
+  readonly client: Client;
+  readonly clock: Clock;
+  readonly host: NetworkHost;
+  readonly nodeName: string;
+  readonly log: Log;
+  /** Absent = packets between nodes are not encrypted. */
+  readonly encryption?: {
+    readonly host: WireguardHost;
+    /** UDP port for packets of other nodes. */
+    readonly port: number;
+  };
+  /** As in `PodNetworkOptions`. */
+  readonly isTunnelled?: boolean;
+}
+
+export interface RunningPodNetwork {
+  /** Resolves when the machine follows all that was seen by now, or another network has it. */
+  whenSettled(): Promise<void>;
+  /** Routes and rules remain, since pods keep running. */
+  stop(): Promise<void>;
+}
+
+/** Returns immediately; the node can get its pod range later. */
+export function runPodNetwork(config: PodNetworkConfig): RunningPodNetwork {
+  return new PodNetwork(config);
+}
+
+class PodNetwork implements RunningPodNetwork {
+  readonly #config: PodNetworkConfig;
+  readonly #nodes: Informer<Node>;
+  readonly #loop: SyncLoop;
+  /** The applied plan, as text; unchanged parts are not applied again. */
+  #done = { settings: "", rules: "", tunnel: "" };
+  #tunnels: Pick<PodNetworkPlan, "tunnel" | "wireguard"> = { tunnel: null, wireguard: null };
+  /** Null = the nodes have changed since. */
+  #plan: { readonly madeMillis: number; readonly plan: PodNetworkPlan } | null = null;
+  #foreign: string | null = null;
+  /** The plan whose routes are in place. */
+  #led: PodNetworkPlan | null = null;
+  /** Routes that are in place. */
+  #ways: ReadonlySet<string> = new Set();
+  /** Messages of the last check. */
+  #reported: ReadonlySet<string> = new Set();
+  #settled = Promise.withResolvers<void>();
+
+  constructor(config: PodNetworkConfig) {
+    const { client, clock } = config;
+    this.#config = config;
+    this.#loop = new SyncLoop({
+      clock,
+      sync: () => this.#sync(),
+      warn: (reason) => this.#report([reason]),
+      retryMillis: RETRY_MILLIS,
+      longestRetryMillis: CHECK_MILLIS,
+      checkMillis: CHECK_MILLIS,
+    });
+    this.#nodes = new Informer({ client, clock, resource: nodes });
+    this.#nodes.addHandler((changes) => {
+      if (changes.some(({ old, object }) => !old || !isSameToOthers(old, object))) {
+        this.#plan = null;
+        this.#loop.changed();
+      }
+    });
+    this.#nodes.start();
+    void this.#nodes.whenSynced().then(() => this.#loop.changed());
+  }
+
+  async whenSettled(): Promise<void> {
+    await this.#settled.promise;
+  }
+
+  async stop(): Promise<void> {
+    this.#nodes.stop();
+    await this.#loop.stop();
+  }
+
+  async #sync(): Promise<void> {
+    if (!this.#nodes.hasSynced) return;
+    const plan = await this.#currentPlan();
+    if (plan.cniConfig === null) return;
+    this.#report(await this.#perform(plan, plan.cniConfig));
+    this.#settled.resolve();
+  }
+
+  async #currentPlan(): Promise<PodNetworkPlan> {
+    const { clock, encryption, host, isTunnelled, nodeName } = this.#config;
+    const nowMillis = clock.nowMillis();
+    if (this.#plan !== null && nowMillis - this.#plan.madeMillis < PLAN_MILLIS) {
+      return this.#plan.plan;
+    }
+    const own = encryption === undefined
+      ? null
+      : { port: encryption.port, publicKey: await encryption.host.publicKey() };
+    const [interfaces, outsideMtu] = await Promise.all([host.interfaces(), host.outsideMtu()]);
+    const options = { encryption: own, isTunnelled, outsideMtu };
+    const plan = planPodNetwork(this.#nodes.lister.list(), nodeName, interfaces, options);
+    this.#plan = { madeMillis: nowMillis, plan };
+    return plan;
+  }
+
+  /** @returns messages for the log */
+  async #perform(plan: PodNetworkPlan, cniConfig: string): Promise<readonly string[]> {
+    const { annotations } = plan;
+    const { client, encryption, host, nodeName } = this.#config;
+    const foreign = await host.writeConfig(cniConfig);
+    if (foreign !== null) {
+      if (foreign !== this.#foreign) {
+        const [level, note] = encryption === undefined
+          ? ["info", ""] as const
+          : ["warn", ", which isn't encrypted"] as const;
+        this.#config.log(level, `pods use the network of ${foreign}${note}`);
+        this.#foreign = foreign;
+      }
+      return [];
+    }
+    const messages = [...await this.#applySettings(plan), ...await this.#applyRules(plan)];
+    let { lost, problems } = await this.#lead(plan);
+    if (problems.length > 0) {
+      // Another program may have removed the tunnel, and its routes with it.
+      this.#done.tunnel = "";
+      ({ problems } = await this.#lead(plan));
+    }
+    if (annotations !== null && this.#done.tunnel !== "") {
+      // Peers start a handshake with a new key immediately, and retry only after 5 s: it has to be
+      // active by then.
+      this.#plan = null;
+      const type = "application/merge-patch+json";
+      await client.patch(nodes, { name: nodeName }, { type, body: { metadata: { annotations } } });
+    }
+    const problem = problems[0] ?? plan.problem;
+    return [
+      ...messages,
+      ...lost.length === 0 ? [] : [restored("removed", lost)],
+      ...problem === null ? [] : [`no route to the pods of some nodes: ${problem}`],
+    ];
+  }
+
+  /** Routes and rules are of use without a setting, too. */
+  async #applySettings({ ranges }: PodNetworkPlan): Promise<readonly string[]> {
+    const settings = ranges.join();
+    const isCheck = settings === this.#done.settings;
+    this.#done.settings = settings;
+    const families = new Set(ranges.map((range) => parseBlock(range)!.family));
+    try {
+      const changed = await this.#config.host.allowForwarding([...families]);
+      return isCheck && changed.length > 0 ? [restored("changed", changed)] : [];
+    } catch (error) {
+      return [messageOf(error)];
+    }
+  }
+
+  async #applyRules({ rules }: PodNetworkPlan): Promise<readonly string[]> {
+    const { host } = this.#config;
+    const isCheck = rules === this.#done.rules;
+    const lost = isCheck ? await host.lostTables() : [];
+    if (isCheck && lost.length === 0) return [];
+    await host.setRules(rules);
+    this.#done.rules = rules;
+    return lost.length === 0 ? [] : [restored("removed", lost.map((name) => `table ${name}`))];
+  }
+
+  /**
+   * Sets up tunnels and routes.
+   * @returns what is wrong with them, and routes that another program removed
+   */
+  async #lead(
+    plan: PodNetworkPlan,
+  ): Promise<{ readonly problems: readonly string[]; readonly lost: readonly string[] }> {
+    const { host } = this.#config;
+    const isCheck = tunnelText(plan) === this.#done.tunnel;
+    const problem = await this.#setTunnels(plan);
+    // Without a tunnel, neighbours are reached all the same.
+    const possible = plan.routes.filter(({ device }) => problem === null || device === null);
+    // A plan that is in place already has no routes to remove.
+    const families = plan === this.#led
+      ? [...new Set(possible.map(({ family }) => family))]
+      : undefined;
+    const changes = planRouteChanges(possible, await host.listRoutes(families));
+    const lost = changes.add.map(formatWay).filter((way) => isCheck && this.#ways.has(way));
+    const problems = [
+      ...problem === null ? [] : [problem],
+      ...await host.changeRoutes(changes),
+    ];
+    this.#ways = new Set(problems.length === 0 ? possible.map(formatWay) : []);
+    this.#led = problems.length === 0 ? plan : null;
+    return { problems, lost };
+  }
+
+  /** @returns what is wrong with them */
+  async #setTunnels(plan: PodNetworkPlan): Promise<string | null> {
+    const { tunnel, wireguard } = plan;
+    const text = tunnelText(plan);
+    if (text === this.#done.tunnel) return null;
+    const { encryption, host } = this.#config;
+    try {
+      await host.setTunnel(tunnel, this.#tunnels.tunnel?.peers ?? []);
+      if (wireguard !== null) {
+        await encryption?.host.set(wireguard, this.#tunnels.wireguard?.peers ?? []);
+      }
+    } catch (error) {
+      return messageOf(error);
+    }
+    this.#tunnels = { tunnel, wireguard };
+    this.#done.tunnel = text;
+    return null;
+  }
+
+  /** Logs each message once for as long as it is true. */
+  #report(messages: readonly string[]): void {
+    for (const message of messages) {
+      if (!this.#reported.has(message)) this.#config.log("warn", `pod network: ${message}`);
+    }
+    this.#reported = new Set(messages);
+  }
+}
+
+function restored(verb: "changed" | "removed", [first, ...rest]: readonly string[]): string {
+  const more = rest.length === 0 ? "" : ` and ${rest.length} more`;
+  return `another program ${verb} ${first}${more}; this one restored it`;
+}
+
+function formatWay({ device, to, via }: Route): string {
+  const way = [via === null ? [] : ["via", via], device === null ? [] : ["dev", device]].flat();
+  return ["the route to", to, ...way].join(" ");
+}
+
+function tunnelText({ tunnel, wireguard }: PodNetworkPlan): string {
+  return JSON.stringify([tunnel, wireguard]);
+}

@@ -1,0 +1,226 @@
+/**
+ * PURE. Which connections the pods of one node may make and take. The node's own traffic always
+ * passes.
+ * Source: the NetworkPolicy API reference (v1.36).
+ */
+import { formatAddress, parseAddress } from "../../api/ip.ts";
+import type { KubeObject, LabelSelector } from "../../api/meta.ts";
+import { fromLabelSelector, type Labels, matchesLabels } from "../../api/selector.ts";
+import type {
+  Namespace,
+  NetworkPolicy,
+  NetworkPolicyPeer,
+  NetworkPolicyPort,
+  Pod,
+} from "../../api/types.ts";
+
+export const DIRECTIONS = ["ingress", "egress"] as const;
+export type Direction = typeof DIRECTIONS[number];
+export type Protocol = "tcp" | "udp" | "sctp";
+
+/** Peers of a rule. */
+export type Peer =
+  | { readonly kind: "any" }
+  /** Pods, by the key of a set of their addresses. */
+  | { readonly kind: "pods"; readonly set: string }
+  | { readonly kind: "block"; readonly block: string; readonly except: readonly string[] };
+
+/** At which port of the one that is connected to. */
+export type Port =
+  | { readonly kind: "any" }
+  | { readonly kind: "protocol"; readonly protocol: Protocol }
+  | {
+    readonly kind: "range";
+    readonly protocol: Protocol;
+    readonly first: number;
+    readonly last: number;
+  }
+  /** Each pod defines the number of a named port; the key of a set of addresses with ports. */
+  | { readonly kind: "named"; readonly protocol: Protocol; readonly set: string };
+
+/** A connection is allowed where one peer and one port fit. */
+export interface AllowRule {
+  readonly peers: readonly Peer[];
+  readonly ports: readonly Port[];
+}
+
+export interface PolicyPlan {
+  /** Addresses by the key of who is selected. */
+  readonly podSets: ReadonlyMap<string, readonly string[]>;
+  /** Addresses with a port, by the key of its name. */
+  readonly portSets: ReadonlyMap<string, readonly (readonly [address: string, port: number])[]>;
+  /** By `direction namespace/name`. */
+  readonly policies: ReadonlyMap<string, readonly AllowRule[]>;
+  /**
+   * Isolated pods of this node by address: keys of the policies that apply; everything else is
+   * rejected.
+   */
+  readonly isolated: Readonly<Record<Direction, ReadonlyMap<string, readonly string[]>>>;
+}
+
+/** A pod with an address of its own. */
+export interface PlacedPod {
+  readonly pod: Pod;
+  readonly addresses: readonly string[];
+}
+
+export interface PolicyInput {
+  readonly policies: readonly NetworkPolicy[];
+  readonly namespaces: readonly Namespace[];
+  readonly pods: readonly Pod[];
+  readonly nodeName: string;
+  /** Addresses of pods of this node by uid, known before they are in the status. */
+  readonly admitted: ReadonlyMap<string, readonly string[]>;
+}
+
+/** @returns pods that policies can speak of: those on the node's own network are the node */
+function placedPods({ admitted, pods }: PolicyInput): readonly PlacedPod[] {
+  // An address can still be in the status of the pod that had it before.
+  const owners = new Map(
+    Array.from(admitted).flatMap(([uid, addresses]) =>
+      addresses.map((address) => [address, uid] as const)
+    ),
+  );
+  return pods.flatMap((pod) => {
+    const { metadata: { uid = "" }, spec, status } = pod;
+    const isOver = status?.phase === "Succeeded" || status?.phase === "Failed";
+    if (spec?.hostNetwork === true || isOver) return [];
+    const reported = (status?.podIPs ?? []).map(({ ip }) => ip ?? "")
+      .filter((address) => (owners.get(address) ?? uid) === uid);
+    const addresses = (admitted.get(uid) ?? reported).flatMap((text) => {
+      const address = parseAddress(text);
+      return address === null ? [] : [formatAddress(address)];
+    });
+    return addresses.length === 0 ? [] : [{ pod, addresses }];
+  });
+}
+
+export function planPolicies(input: PolicyInput): PolicyPlan {
+  return new Planner(input).plan();
+}
+
+class Planner {
+  readonly #input: PolicyInput;
+  readonly #byNamespace = new Map<string, PlacedPod[]>();
+  readonly #podSets = new Map<string, readonly string[]>();
+  readonly #portSets = new Map<string, readonly (readonly [string, number])[]>();
+
+  constructor(input: PolicyInput) {
+    this.#input = input;
+    for (const placed of placedPods(input)) {
+      const { namespace = "" } = placed.pod.metadata;
+      const known = this.#byNamespace.get(namespace);
+      if (known === undefined) this.#byNamespace.set(namespace, [placed]);
+      else known.push(placed);
+    }
+  }
+
+  plan(): PolicyPlan {
+    const { nodeName, policies } = this.#input;
+    const rules = new Map<string, readonly AllowRule[]>();
+    const isolated = {
+      ingress: new Map<string, string[]>(),
+      egress: new Map<string, string[]>(),
+    };
+    for (const policy of policies) {
+      const { namespace = "", name = "" } = policy.metadata;
+      const targets = this.#select(namespace, policy.spec?.podSelector ?? {})
+        .filter(({ pod }) => pod.spec?.nodeName === nodeName);
+      if (targets.length === 0) continue;
+      for (const direction of directionsOf(policy)) {
+        const key = `${direction} ${namespace}/${name}`;
+        rules.set(key, this.#rulesOf(policy, direction));
+        for (const address of targets.flatMap(({ addresses }) => addresses)) {
+          const keys = isolated[direction].get(address);
+          if (keys === undefined) isolated[direction].set(address, [key]);
+          else keys.push(key);
+        }
+      }
+    }
+    return { podSets: this.#podSets, portSets: this.#portSets, policies: rules, isolated };
+  }
+
+  #rulesOf({ metadata, spec }: NetworkPolicy, direction: Direction): readonly AllowRule[] {
+    const { namespace = "" } = metadata;
+    const rules = direction === "ingress"
+      ? (spec.ingress ?? []).map(({ from, ports }) => ({ peers: from, ports }))
+      : (spec.egress ?? []).map(({ to, ports }) => ({ peers: to, ports }));
+    return rules.map(({ peers = [], ports = [] }) => ({
+      // A list that is missing or empty leaves the question open.
+      peers: peers.length === 0
+        ? [{ kind: "any" }]
+        : peers.map((one) => this.#peer(one, namespace)),
+      ports: ports.length === 0 ? [{ kind: "any" }] : ports.map((one) => this.#port(one)),
+    }));
+  }
+
+  #peer({ ipBlock, namespaceSelector, podSelector }: NetworkPolicyPeer, namespace: string): Peer {
+    if (ipBlock !== undefined) {
+      return { kind: "block", block: ipBlock.cidr, except: ipBlock.except ?? [] };
+    }
+    const scope = namespaceSelector === undefined
+      ? `namespace ${namespace}`
+      : `namespaces ${JSON.stringify(fromLabelSelector(namespaceSelector))}`;
+    const set = `${scope}, pods ${JSON.stringify(fromLabelSelector(podSelector ?? {}))}`;
+    if (!this.#podSets.has(set)) {
+      const within = namespaceSelector === undefined
+        ? [namespace]
+        : this.#namespacesOf(namespaceSelector);
+      const selected = within.flatMap((one) => this.#select(one, podSelector ?? {}));
+      this.#podSets.set(set, [...new Set(selected.flatMap(({ addresses }) => addresses))]);
+    }
+    return { kind: "pods", set };
+  }
+
+  #port({ endPort, port, protocol = "TCP" }: NetworkPolicyPort): Port {
+    const word = protocol.toLowerCase() as Protocol;
+    if (port === undefined) return { kind: "protocol", protocol: word };
+    if (typeof port === "number") {
+      return { kind: "range", protocol: word, first: port, last: endPort ?? port };
+    }
+    const set = `${word} ${port}`;
+    if (!this.#portSets.has(set)) this.#portSets.set(set, this.#portsNamed(port, protocol));
+    return { kind: "named", protocol: word, set };
+  }
+
+  #portsNamed(name: string, protocol: string): readonly (readonly [string, number])[] {
+    const found = new Map<string, readonly [string, number]>();
+    for (const { addresses, pod } of [...this.#byNamespace.values()].flat()) {
+      // Sidecars among the init containers have ports, too.
+      const containers = [...pod.spec?.containers ?? [], ...pod.spec?.initContainers ?? []];
+      for (const port of containers.flatMap(({ ports }) => ports ?? [])) {
+        if (port.name !== name || (port.protocol ?? "TCP") !== protocol) continue;
+        for (const address of addresses) {
+          found.set(`${address} ${port.containerPort}`, [address, port.containerPort]);
+        }
+      }
+    }
+    return [...found.values()];
+  }
+
+  #select(namespace: string, selector: LabelSelector): readonly PlacedPod[] {
+    const parsed = fromLabelSelector(selector) ?? [];
+    return (this.#byNamespace.get(namespace) ?? [])
+      .filter(({ pod }) => matchesLabels(parsed, labelsOf(pod)));
+  }
+
+  #namespacesOf(selector: LabelSelector): readonly string[] {
+    const parsed = fromLabelSelector(selector) ?? [];
+    return this.#input.namespaces
+      .filter((namespace) => matchesLabels(parsed, labelsOf(namespace)))
+      .map(({ metadata }) => metadata.name ?? "");
+  }
+}
+
+function labelsOf({ metadata }: KubeObject): Labels | undefined {
+  return metadata.labels;
+}
+
+/** The API server fills `policyTypes`; older objects may lack it. */
+function directionsOf({ spec }: NetworkPolicy): readonly Direction[] {
+  const types = spec?.policyTypes ?? [];
+  if (types.length > 0) {
+    return DIRECTIONS.filter((one) => types.some((type) => type.toLowerCase() === one));
+  }
+  return (spec?.egress ?? []).length > 0 ? DIRECTIONS : ["ingress"];
+}

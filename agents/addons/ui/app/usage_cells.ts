@@ -1,0 +1,91 @@
+/**
+ * PURE. Current CPU and memory usage as cells of a list, with shares of a pod's requests or a node's
+ * allocatable resources, as in `kubectl top` and k9s.
+ */
+import { milliOf, unitsOf } from "../../../api/quantity.ts";
+import { Amount, type Amounts, type Cell, type Row } from "./rows.ts";
+
+type Quantities = Partial<Readonly<Record<"cpu" | "memory", string>>>;
+
+interface Container {
+  readonly restartPolicy?: string;
+  readonly resources?: { readonly requests?: Quantities };
+}
+
+/** The parts of a Pod or Node that limit its usage. */
+export interface Sized {
+  readonly spec?: {
+    readonly containers?: readonly Container[];
+    readonly initContainers?: readonly Container[];
+    readonly resources?: { readonly requests?: Quantities };
+  };
+  readonly status?: { readonly allocatable?: Quantities };
+}
+
+/** An item of `metrics.k8s.io`: a NodeMetrics, or a PodMetrics with its containers. */
+export interface Measured {
+  readonly metadata: { readonly name: string; readonly namespace?: string };
+  readonly usage?: Quantities;
+  readonly containers?: readonly { readonly usage: Quantities }[];
+}
+
+const amountsOf = ({ cpu, memory }: Quantities = {}): Amounts => ({
+  cpu: milliOf(cpu) / 1000,
+  memory: unitsOf(memory),
+});
+
+function sum(all: readonly Amounts[]): Amounts {
+  const total = (name: keyof Amounts) => all.reduce((so, one) => so + one[name], 0);
+  return { cpu: total("cpu"), memory: total("memory") };
+}
+
+/** A node's allocatable resources, or the requests of a pod's running containers; 0 = none. */
+export function sizeOf({ spec = {}, status }: Sized): Amounts {
+  if (status?.allocatable !== undefined) return amountsOf(status.allocatable);
+  const { containers = [], initContainers = [], resources } = spec;
+  const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === "Always");
+  const requests = sum(
+    [...containers, ...sidecars].map((one) => amountsOf(one.resources?.requests)),
+  );
+  const whole = amountsOf(resources?.requests);
+  return { cpu: whole.cpu || requests.cpu, memory: whole.memory || requests.memory };
+}
+
+/** The usage of each object, by namespace and name. */
+export function usagesOf(items: readonly Measured[]): ReadonlyMap<string, Amounts> {
+  return new Map(items.map(({ containers, metadata: { name, namespace = "" }, usage }) => [
+    `${namespace}/${name}`,
+    containers === undefined
+      ? amountsOf(usage)
+      : sum(containers.map((container) => amountsOf(container.usage))),
+  ]));
+}
+
+/** CPU and memory, such as `250m 50%`; empty if the object was not measured. */
+export function usageCells(usage: Amounts | undefined, size: Row["size"]): readonly Cell[] {
+  if (usage === undefined) return [null, null];
+  const cell = (name: keyof Amounts, text: string) => {
+    const whole = size?.[name] ?? 0;
+    const share = whole === 0 ? "" : ` ${Math.round(usage[name] / whole * 100)}%`;
+    return new Amount(usage[name], text + share);
+  };
+  return [cell("cpu", formatCores(usage.cpu)), cell("memory", formatBytes(usage.memory))];
+}
+
+/** `5m`, `1.25`, `32` cores. */
+export function formatCores(cores: number): string {
+  if (cores < 1) return `${Math.round(cores * 1000)}m`;
+  return String(Number(cores.toPrecision(3)));
+}
+
+const UNITS = ["", "Ki", "Mi", "Gi", "Ti", "Pi"];
+
+/** `850Mi`, `1.5Gi`: three digits. */
+export function formatBytes(bytes: number): string {
+  let unit = 0;
+  while (bytes >= 1000 && unit < UNITS.length - 1) {
+    bytes /= 1024;
+    unit++;
+  }
+  return `${Number(bytes.toPrecision(3))}${UNITS[unit]}`;
+}

@@ -1,0 +1,122 @@
+/** `balsa ui`: serves the web UI on this machine, to users who have opened its link. */
+import { ApiError, serviceUnavailable } from "../../../api/status.ts";
+import { Authenticator } from "../../../apiserver/auth/authenticate.ts";
+import { ANONYMOUS } from "../../../apiserver/auth/authorize.ts";
+import {
+  issueCertificate,
+  makeAuthority,
+  type PemPair,
+} from "../../../apiserver/auth/certificates.ts";
+import { SignIn } from "../../../apiserver/auth/sign_in.ts";
+import { webSocketAuthorization } from "../../../apiserver/auth/web_socket_token.ts";
+import { answerPage, isPage, type PageRequest } from "../../../apiserver/http/pages.ts";
+import { withBodies } from "../../../apiserver/pipeline/bodies.ts";
+import type { Pipeline } from "../../../apiserver/pipeline/pipeline.ts";
+import { withSessions } from "../../../apiserver/pipeline/sessions.ts";
+import {
+  type ApiRequest,
+  type ApiResponse,
+  errorResponse,
+  jsonResponse,
+} from "../../../apiserver/requests/message.ts";
+import { listen } from "../../../apiserver/serving/listen.ts";
+import { systemClock } from "../../../machine/clock.ts";
+import { stderrLog } from "../../../machine/log.ts";
+import { LOCAL, type LocalFeatures } from "../app/local_features.ts";
+
+export const ADDRESS = "127.0.0.1";
+const LIFETIME_MILLIS = 30 * 86_400_000;
+
+/** Responds to the requests of signed-in users whose paths begin with a prefix. */
+export interface Backend {
+  readonly prefix: string;
+  /** Errors: throws or rejects with ApiError, or with the reason why the cluster is unreachable. */
+  handle(request: ApiRequest): ApiResponse | Promise<ApiResponse>;
+  /** Closes what the session has opened; there is only one, that of the link. */
+  signedOut?(): void;
+  close(): void | Promise<void>;
+}
+
+export interface LocalUi {
+  /** Signs in once. */
+  readonly link: string;
+  stop(): Promise<void>;
+}
+
+/**
+ * @param backends the first one with a matching prefix responds; the last one has the prefix `/`
+ * @param port 0 = any free port
+ */
+export async function serveLocalUi(
+  backends: readonly Backend[],
+  features: LocalFeatures,
+  port: number,
+): Promise<LocalUi> {
+  const signIn = new SignIn(() => Date.now());
+  const { authority, server } = await certificates();
+  const listener = await listen({
+    bindAddress: ADDRESS,
+    port,
+    server,
+    clientCa: authority.certificate,
+    pipeline: withSessions({ signIn, clock: systemClock }, pipelineOf(backends, features, signIn)),
+    clock: systemClock,
+    log: stderrLog("warn"),
+  });
+  return {
+    link: `https://${ADDRESS}:${listener.port}/ui/#code=${signIn.createCode(ANONYMOUS)}`,
+    async stop() {
+      await listener.close();
+      for (const backend of backends) await backend.close();
+    },
+  };
+}
+
+async function certificates(): Promise<{ authority: PemPair; server: PemPair }> {
+  const validity = { nowMillis: Date.now(), lifetimeMillis: LIFETIME_MILLIS };
+  const authority = await makeAuthority({ commonName: "balsa ui", ...validity });
+  const server = await issueCertificate(authority, {
+    subject: { commonName: "balsa ui" },
+    usage: "server",
+    names: [ADDRESS, "localhost"],
+    ...validity,
+  });
+  return { authority, server };
+}
+
+function pipelineOf(
+  backends: readonly Backend[],
+  features: LocalFeatures,
+  signIn: SignIn,
+): Pipeline {
+  const sources = [signIn];
+  const authenticator = new Authenticator({ sources, anonymous: "none", apiAudiences: [] });
+  const isPublic = (head: PageRequest) => isPage(head) && !head.path.startsWith(LOCAL);
+  return withBodies({ clock: systemClock, log: stderrLog("warn") }, {
+    isPublic,
+    async authenticate(head) {
+      if (isPublic(head)) return ANONYMOUS;
+      const proof = head.header("authorization") ?? webSocketAuthorization(head.header);
+      const found = await authenticator.authenticate(null, proof, head.path);
+      return found.kind === "user" ? found.user : null;
+    },
+    async handle(request) {
+      const { path } = request;
+      if (isPublic(request)) {
+        const response = await answerPage(request, signIn);
+        const isSignOut = request.method === "DELETE" && response.status === 200;
+        if (isSignOut) backends.forEach((backend) => backend.signedOut?.());
+        return response;
+      }
+      if (path === `${LOCAL}features`) return jsonResponse(200, features);
+      try {
+        const backend = backends.find(({ prefix }) => path.startsWith(prefix)) ?? backends.at(-1)!;
+        return await backend.handle(request);
+      } catch (error) {
+        const problem = error instanceof Error ? error.message : String(error);
+        return errorResponse(error instanceof ApiError ? error : serviceUnavailable(problem));
+      }
+    },
+    isForwarded: (path) => path.startsWith("/api"),
+  });
+}

@@ -1,0 +1,56 @@
+/** Reads the cluster for the scheduler's code, with the user's token. */
+import { ApiError } from "../../../api/status.ts";
+import type { KubeList, KubeObject } from "../../../api/meta.ts";
+import type { Resource } from "../../../api/resource.ts";
+import type { Client } from "../../../client/client.ts";
+import { segment } from "../app/paths.ts";
+
+export class ApiReader implements Pick<Client, "get" | "list"> {
+  readonly #token: string | null;
+  readonly #lists = new Map<string, Promise<KubeList>>();
+
+  /** @param token null if the browser has a client certificate */
+  constructor(token: string | null) {
+    this.#token = token;
+  }
+
+  get<T extends KubeObject>(
+    resource: Resource,
+    { namespace, name }: { readonly namespace?: string; readonly name: string },
+  ): Promise<T> {
+    const place = `namespaces/${segment(namespace ?? "")}`;
+    return this.#read(`${rootOf(resource)}/${place}/${resource.plural}/${segment(name)}`);
+  }
+
+  /** Reads each list once, so that two configurations are compared on the same state. */
+  async list<T extends KubeObject>(
+    resource: Resource,
+    options: Parameters<Client["list"]>[1] = {},
+  ): Promise<KubeList<T>> {
+    const path = `${rootOf(resource)}/${resource.plural}?${new URLSearchParams(
+      Object.entries(options).map(([name, value]) => [name, String(value)]),
+    )}`;
+    const found = this.#lists.get(path) ?? this.#read<KubeList>(path).catch(nothingIfUnknown);
+    this.#lists.set(path, found);
+    return await found as KubeList<T>;
+  }
+
+  async #read<T>(path: string): Promise<T> {
+    const headers = new Headers({ accept: "application/json" });
+    if (this.#token !== null) headers.set("authorization", `Bearer ${this.#token}`);
+    const response = await fetch(path, { headers, redirect: "error" });
+    const body = await response.json();
+    if (!response.ok) throw new ApiError(body);
+    return body;
+  }
+}
+
+function rootOf({ group, version }: Resource): string {
+  return group === "" ? `/api/${version}` : `/apis/${group}/${version}`;
+}
+
+/** Clusters lack resources that are new or optional. */
+function nothingIfUnknown(error: unknown): KubeList {
+  if (!(error instanceof ApiError) || error.code !== 404) throw error;
+  return { items: [], metadata: {} } as unknown as KubeList;
+}

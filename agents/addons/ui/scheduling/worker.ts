@@ -1,0 +1,119 @@
+/**
+ * Answers questions about scheduling with the scheduler's own code, in a worker of the browser: large
+ * clusters neither load the server nor stop the page.
+ */
+import { stringify } from "yaml";
+import { nodeMetrics, nodes, pods } from "../../../api/resources.ts";
+import { objectsIn } from "../../../api/text/manifest_objects.ts";
+import type { Node, Pod } from "../../../api/types.ts";
+import { parseSchedulerConfig } from "../../../kube_scheduler/config.ts";
+import { publishedConfiguration } from "../../../kube_scheduler/config/published.ts";
+import {
+  type Explanation,
+  formatScore,
+  nodesOf,
+  objectionOf,
+  relaxationRows,
+  summaryOf,
+} from "../../../lab/explain/explanation.ts";
+import { findExplanation, runningConfig } from "../../../lab/explain/find_explanation.ts";
+import type { SchedulerConfig } from "../../../../scheduler/mod.ts";
+import { ApiReader } from "./api_reader.ts";
+import { arrange } from "./arrange.ts";
+import { comparisonOf } from "./comparison.ts";
+import { nodeLoads, type NodeUsage } from "./node_loads.ts";
+import type { Answer, ExplainedPod, Question, Questions } from "./questions.ts";
+
+type Handlers = {
+  readonly [Name in keyof Questions]: (
+    client: ApiReader,
+    parameters: Questions[Name]["parameters"],
+  ) => Promise<Questions[Name]["answer"]>;
+};
+
+const HANDLERS: Handlers = {
+  async explain(client, target) {
+    const found = await findExplanation(client, target, await runningConfig(client));
+    if (found.kind === "problem") throw new Error(found.message);
+    return explainedPod(found.explanation);
+  },
+
+  async nodes(client, { at }) {
+    const options = at === ""
+      ? {}
+      : { resourceVersion: at, resourceVersionMatch: "Exact" } as const;
+    const [nodeList, podList, usage] = await Promise.all([
+      client.list<Node>(nodes, options),
+      client.list<Pod>(pods, options),
+      // Usage is known only for the present.
+      at === "" ? client.list(nodeMetrics).catch(() => ({ items: [] })) : { items: [] },
+    ]);
+    return nodeLoads(nodeList.items, podList.items, usage.items as unknown as NodeUsage[]);
+  },
+
+  manifests(_client, { text }) {
+    const manifests = [...objectsIn("text", text)].map(({ line, object }) => {
+      const { apiVersion, kind, metadata } = object;
+      if (!apiVersion || !kind || !metadata?.name) {
+        throw new Error(`line ${line}: the object needs apiVersion, kind and metadata.name`);
+      }
+      const { name, namespace = "" } = metadata;
+      return { apiVersion, kind, name, namespace, json: JSON.stringify(object) };
+    });
+    return Promise.resolve(manifests);
+  },
+
+  yaml: (_client, { object }) => Promise.resolve(stringify(object)),
+
+  async configuration(client) {
+    const text = await publishedConfiguration(client);
+    return text === undefined ? "" : stringify(JSON.parse(text));
+  },
+
+  async compare(client, { at, configurations }) {
+    const sides = [];
+    for (const text of configurations) {
+      sides.push(await arrange(client, { at, config: configOf(text) }));
+    }
+    return comparisonOf(sides);
+  },
+};
+
+function configOf(text: string): SchedulerConfig {
+  const parsed = parseSchedulerConfig(text.trim() === "" ? undefined : text);
+  if (parsed.kind === "error") throw new Error(parsed.problems.join("; "));
+  return parsed.config;
+}
+
+function explainedPod(explanation: Explanation): ExplainedPod {
+  return {
+    sentences: summaryOf(explanation),
+    relaxations: relaxationRows(explanation.account),
+    nodes: nodesOf(explanation).map(({ filters, nodeName, scores, total }) => ({
+      name: nodeName,
+      total,
+      scores: scores.map((score) => ({
+        plugin: score.plugin,
+        weighted: score.weighted,
+        formula: formatScore(score),
+      })),
+      reasons: filters.map((filter) => ({ plugin: filter.plugin, text: objectionOf(filter) }))
+        .filter(({ text }) => text !== "").map(({ plugin, text }) => `${plugin}: ${text}`),
+    })),
+  };
+}
+
+async function answer({ id, name, parameters, token }: Question): Promise<Answer> {
+  const handle = HANDLERS[name] as (client: ApiReader, parameters: unknown) => Promise<unknown>;
+  try {
+    return { id, value: await handle(new ApiReader(token), parameters) };
+  } catch (error) {
+    return { id, problem: error instanceof Error ? error.message : String(error) };
+  }
+}
+
+const worker = globalThis as unknown as {
+  onmessage: (event: MessageEvent<Question>) => void;
+  postMessage: (answer: Answer) => void;
+};
+worker.onmessage = async ({ data }) => worker.postMessage(await answer(data));

@@ -1,0 +1,233 @@
+/** `balsa advise apply`: applies manifests to a temporary fork, and follows the rollouts. */
+import { Buffer } from "node:buffer";
+import type { KubeObject, ManagedFieldsEntry } from "../../api/meta.ts";
+import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
+import { EMPTY_SET, formatFields, parseFields, union } from "../../api/patch/apply/field_set.ts";
+import type { Resource } from "../../api/resource.ts";
+import { customResourceDefinitions, namespaces } from "../../api/resources.ts";
+import { badRequest } from "../../api/status.ts";
+import { encodeUtf8 } from "../../api/text/utf8.ts";
+import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
+import { resourceOf } from "../simulation/controllers/timeline.ts";
+import { formatRoughly } from "../fork/duration.ts";
+import { diffImages, podSection } from "../fork/diff.ts";
+import { type Fork, FORK_USER } from "../fork/fork.ts";
+import { counted, section } from "../fork/format_report.ts";
+import { decodeEntry, nameOf, objectsOf } from "../fork/image.ts";
+import { customResourceOf } from "../fork/import_objects.ts";
+import type { ApplyAdvice, Finding, Omission, Report, Rollout } from "../fork/reports.ts";
+import { Observations } from "./observations.ts";
+import { progressOf } from "./rollouts.ts";
+
+interface Applied {
+  /** Such as `Deployment shop/web`. */
+  readonly object: string;
+  readonly key: string;
+}
+
+const STEP_MILLIS = 5_000;
+/** A rollout without any write of a pod for this long has stalled: a minute above the deadline. */
+const STALL_MILLIS = 11 * 60_000;
+const LIMIT_MILLIS = 2 * 3_600_000;
+/** Kinds that other objects need. */
+const FIRST = [namespaces.kind, customResourceDefinitions.kind, "PriorityClass"];
+
+const QUERY = "fieldManager=kubectl&fieldValidation=Strict";
+const CREATE = { method: "POST", type: "application/json", query: QUERY };
+const APPLY = {
+  method: "PATCH",
+  type: "application/apply-patch+yaml",
+  query: `${QUERY}&force=true`,
+};
+const TRY_APPLY = { ...APPLY, query: "fieldManager=kubectl&force=true&dryRun=All" };
+const MERGE = { method: "PATCH", type: "application/merge-patch+json", query: QUERY };
+
+/**
+ * @param fork is closed afterwards
+ * @param namespace of objects without one
+ * Errors: rejects with ApiError if there are no objects.
+ */
+export async function adviseApply(
+  fork: Fork,
+  objects: readonly KubeObject[],
+  namespace: string,
+): Promise<ApplyAdvice> {
+  try {
+    if (objects.length === 0) throw badRequest("the manifests contain no objects");
+    // Changes that would happen without the manifests are not their result.
+    await fork.advance(STEP_MILLIS);
+    const before = await fork.image();
+    const seen = new Observations();
+    await fork.listen((changes) => changes.forEach((change) => seen.observe(change)));
+    const [applied, rejected]: [Applied[], Finding[]] = [[], []];
+    const isFirst = ({ kind = "" }: KubeObject) => Number(FIRST.includes(kind));
+    for (const object of objects.toSorted((a, b) => isFirst(b) - isFirst(a))) {
+      const result = await apply(fork, object, namespace);
+      if ("key" in result) applied.push(result);
+      else rejected.push(result);
+    }
+    const rollouts = await follow(fork, applied, seen, before.nowMillis);
+    // Jobs end in any case.
+    const pods = diffImages(before, await fork.image()).pods.filter(({ change, detail }) =>
+      change !== "finished" && detail !== "Succeeded"
+    );
+    const [budgets, quotas, evicted] = [seen.budgets, seen.quotas, seen.evicted]
+      .map((found) => [...found].map(([object, message]) => ({ object, message })));
+    const succeeds = rejected.length === 0 && pods.every(({ change }) => change !== "pending") &&
+      rollouts.every(({ state }) => state !== "stalled");
+    const advice = { succeeds, rejected, rollouts, budgets, quotas, evicted, pods };
+    return { ...advice, report: reportOf(advice, objects.length, fork.origin.omissions) };
+  } finally {
+    await fork.close();
+  }
+}
+
+/** Like `kubectl apply --server-side --force-conflicts`, or `kubectl create` without a name. */
+async function apply(fork: Fork, given: KubeObject, fallback: string): Promise<Applied | Finding> {
+  const { apiVersion = "", kind, metadata: { name = "", generateName = "" } = {} } = given;
+  const resource = resourceOf(given) ?? await customResource(fork, given);
+  const namespace = resource?.namespaced ? String(given.metadata?.namespace ?? fallback) : "";
+  const object = `${kind} ${nameOf({ metadata: { namespace, name: name || generateName } })}`;
+  if (resource === undefined) {
+    return { object, message: `the cluster has no kind ${kind} in version "${apiVersion}"` };
+  }
+  const parts = [
+    ...[resource.group === "" ? "api" : "apis", ...apiVersion.split("/")],
+    ...namespace === "" ? [] : ["namespaces", namespace],
+    ...name === "" ? [resource.plural] : [resource.plural, name],
+  ];
+  const path = `/${parts.map(encodeURIComponent).join("/")}`;
+  const live = fork.entries.get(storageKey(storagePrefix(resource), namespace, name));
+  if (live !== undefined) await adoptClientSideFields(fork, path, decodeEntry(live));
+  const { status, answer } = await write(fork, name === "" ? CREATE : APPLY, path, given);
+  if (status >= 300) return { object, message: answer.message };
+  const key = storageKey(storagePrefix(resource), namespace, answer.metadata.name);
+  return { object: `${kind} ${nameOf(answer)}`, key };
+}
+
+/**
+ * Gives the fields of a client-side `kubectl apply` to the server-side manager, as kubectl does.
+ * Otherwise fields that the manifest no longer has would stay.
+ */
+async function adoptClientSideFields(fork: Fork, path: string, live: KubeObject): Promise<void> {
+  const { annotations, managedFields: entries = [] } = live.metadata;
+  const isOwn = (it: ManagedFieldsEntry) => it.manager === "kubectl" && it.operation === "Apply";
+  const isClientSide = (it: ManagedFieldsEntry) =>
+    it.operation === "Update" && !it.subresource &&
+    JSON.stringify(it.fieldsV1 ?? {}).includes(`"f:${LAST_APPLIED}"`);
+  const last = annotations?.[LAST_APPLIED];
+  let earlier = entries.find(isClientSide);
+  if (earlier === undefined && last !== undefined && !entries.some(isOwn)) {
+    // `kubectl get -o yaml` omits the managers; the annotation has the same fields.
+    const { answer } = await write(fork, TRY_APPLY, path, last);
+    earlier = answer.metadata?.managedFields?.find(isOwn);
+  }
+  if (earlier === undefined) return;
+  const own = [earlier, ...entries.filter(isOwn)].map((it) =>
+    parseFields(it.fieldsV1) ?? EMPTY_SET
+  );
+  const managedFields = [
+    ...entries.filter((it) => it !== earlier && !isOwn(it)),
+    {
+      ...earlier,
+      manager: "kubectl",
+      operation: "Apply",
+      fieldsV1: formatFields(own.reduce(union)),
+    },
+  ];
+  await write(fork, MERGE, path, { metadata: { managedFields } });
+}
+
+/** @param content an object, or its JSON */
+async function write(
+  fork: Fork,
+  { method, type, query }: typeof CREATE,
+  path: string,
+  content: unknown,
+) {
+  const { status, body } = await fork.handle({
+    ...{ method, path, query, user: FORK_USER },
+    header: (header) => header === "content-type" ? type : undefined,
+    body: encodeUtf8(typeof content === "string" ? content : JSON.stringify(content)),
+  });
+  if (body.kind !== "bytes") throw new Error(`unexpected response to the write of ${path}`);
+  return { status, answer: JSON.parse(Buffer.from(body.bytes).toString()) };
+}
+
+async function customResource(fork: Fork, object: KubeObject): Promise<Resource | undefined> {
+  return objectsOf(await fork.image(), customResourceDefinitions).map(customResourceOf)
+    .find((it) => it?.kind === object.kind && object.apiVersion?.startsWith(`${it?.group}/`));
+}
+
+async function follow(
+  fork: Fork,
+  applied: readonly Applied[],
+  seen: Observations,
+  startMillis: number,
+): Promise<Rollout[]> {
+  const rollouts = new Map<string, Rollout>();
+  let [podWrites, activeMillis] = [0, fork.nowMillis];
+  for (;;) {
+    const isStalled = fork.nowMillis - activeMillis > STALL_MILLIS;
+    for (const { object, key } of applied) {
+      const entry = fork.entries.get(key);
+      if (entry === undefined || rollouts.get(object)?.state === "complete") continue;
+      const progress = progressOf(decodeEntry(entry));
+      if (progress === null) continue;
+      const isComplete = progress.state === "complete";
+      const failure = isComplete ? undefined : seen.failures.get(object);
+      rollouts.set(object, {
+        object,
+        state: isStalled && !isComplete ? "stalled" : progress.state,
+        seconds: isComplete
+          ? Math.max(0, Math.round((entry.writtenMillis - startMillis) / 1000))
+          : null,
+        detail: failure === undefined ? progress.detail : `${progress.detail}; ${failure}`,
+      });
+    }
+    const isRunning = [...rollouts.values()].some(({ state }) => state === "running");
+    const isOver = !isRunning || fork.nowMillis - startMillis > LIMIT_MILLIS;
+    // Also after the last rollout: the replacements of evicted pods are still to be scheduled.
+    await fork.advance(STEP_MILLIS);
+    if (isOver) return [...rollouts.values()];
+    if (seen.podWrites !== podWrites) [podWrites, activeMillis] = [seen.podWrites, fork.nowMillis];
+  }
+}
+
+function reportOf(
+  advice: Omit<ApplyAdvice, "report">,
+  count: number,
+  omissions: readonly Omission[],
+): Report {
+  const { rejected, rollouts, budgets, quotas, evicted, pods } = advice;
+  const pending = pods.filter(({ change }) => change === "pending").length;
+  const inState = (wanted: Rollout["state"]) =>
+    rollouts.filter(({ state }) => state === wanted).length;
+  const violated = budgets.filter(({ message }) => message.startsWith("violated")).length;
+  const [verdict, joint] = advice.succeeds ? ["succeeds", "but"] : ["does not succeed", "and"];
+  const violation = `, ${joint} violates ${counted(violated, "disruption budget")}`;
+  const summary = [
+    `The change ${verdict}${violated > 0 ? violation : ""}.`,
+    `${counted(rejected.length, "object")} rejected; ${inState("complete")} of ` +
+    `${counted(rollouts.length, "rollout")} complete, ${inState("stalled")} stalled; ` +
+    `${counted(pending, "pod")} without a node, ${evicted.length} evicted.`,
+  ];
+  const findings = (title: string, column: string, found: readonly Finding[]) =>
+    section(title, [column, "detail"], found.map(({ object, message }) => [object, message]));
+  const rows = rollouts.map((
+    { object, state, seconds, detail },
+  ) => [
+    object,
+    seconds === null ? state : `${state} after ${formatRoughly(seconds * 1000)}`,
+    detail,
+  ]);
+  const sections = [
+    ...findings("Rejected", "object", rejected),
+    ...section("Rollouts", ["object", "state", "detail"], rows),
+    ...findings("Disruption budgets reached", "budget", budgets),
+    ...findings("Quotas reached", "quota", quotas),
+    ...findings("Evicted", "pod", evicted),
+    ...podSection(pods),
+  ];
+  return { title: `Applying ${counted(count, "object")}`, summary, sections, omissions };
+}

@@ -1,0 +1,166 @@
+/** `balsa fit`: reads a cluster and manifests, and reports whether the pods would fit. */
+import type { KubeObject } from "../../../api/meta.ts";
+import { podGroups, priorityClasses, resources } from "../../../api/resources.ts";
+import type { Pod, PodGroup } from "../../../api/types.ts";
+import type { Client } from "../../../client/client.ts";
+import { createHttpsClient } from "../../../client/https.ts";
+import { readTextFile } from "../../../machine/text_file.ts";
+import { encodeGroup } from "../../../kube_scheduler/encode.ts";
+import { findCluster } from "../../explain/command.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { objectsIn } from "../../../api/text/manifest_objects.ts";
+import { isController, type ManifestFile, podsOf } from "../../simulation/traces/manifests.ts";
+import { type FitCluster, liveCluster, savedCluster, type SavedFiles } from "./clusters.ts";
+import { type Fit, fit, type WantedPods } from "./fit.ts";
+import { formatFits } from "./format_fits.ts";
+
+export interface FitOptions extends SavedFiles {
+  /** Paths of manifests. */
+  readonly files: readonly string[];
+  readonly kubeconfig: string | null;
+  readonly namespace: string | null;
+  readonly output: "table" | "json";
+}
+
+/**
+ * @returns 0 = everything fits, 1 = something does not
+ * Errors: rejects with StartupError, TextFileError, ApiError.
+ */
+export async function fitCommand(options: FitOptions): Promise<0 | 1> {
+  const files = await Promise.all(options.files.map(async (name) => ({
+    name,
+    text: await readTextFile(name),
+  })));
+  const fits = await savedCluster(options).then((saved) =>
+    saved === null
+      ? fitLive(files, options)
+      : fitManifests(saved, files, options.namespace ?? "default")
+  ).catch((error) => {
+    throw error instanceof SyntaxError ? new StartupError(error.message) : error;
+  });
+  console.log(options.output === "json" ? JSON.stringify(fits, null, 2) : formatFits(fits));
+  return fits.every(({ placements, wanted }) => placements.length === wanted) ? 0 : 1;
+}
+
+async function fitLive(files: readonly ManifestFile[], options: FitOptions): Promise<Fit[]> {
+  const connection = await findCluster(options.kubeconfig ?? undefined);
+  if (connection.kind === "problem") throw new StartupError(connection.message);
+  const client = createHttpsClient(connection.options);
+  try {
+    return await fitInto(client, files, options.namespace ?? connection.namespace);
+  } finally {
+    client.close();
+  }
+}
+
+/**
+ * Fits the pods of manifests into a live cluster.
+ * @param namespace default for objects without one
+ */
+export async function fitInto(
+  client: Client,
+  files: readonly ManifestFile[],
+  namespace: string,
+): Promise<Fit[]> {
+  return await fitManifests(await liveCluster(client), files, namespace);
+}
+
+/** Errors: rejects with StartupError, ApiError, SyntaxError. */
+export async function fitManifests(
+  cluster: FitCluster,
+  files: readonly ManifestFile[],
+  namespace: string,
+): Promise<Fit[]> {
+  const { scheduler, read } = cluster.snapshot;
+  const classes = await read<PriorityClass>(priorityClasses);
+  const wanted: WantedPods[] = [];
+  for (const { name: file, text } of files) {
+    for (const { object } of objectsIn(file, text)) {
+      const isGroup = object.kind === podGroups.kind;
+      if (!isGroup && object.kind !== "Pod" && !isController(object.kind)) continue;
+      const checked = await checkObject(cluster, object, namespace);
+      if (!isGroup) wanted.push(wantedOf(cluster, checked, classes));
+      else scheduler.setGroup(keyOf(checked), encodeGroup(checked as PodGroup), 0);
+    }
+  }
+  if (wanted.length === 0) {
+    throw new StartupError(
+      `${files.map(({ name }) => name).join(", ")}: no Pod, and no controller that creates pods`,
+    );
+  }
+  if (wanted.some(({ pods }) => pods.some(({ group }) => group !== ""))) {
+    for (const group of await read<PodGroup>(podGroups)) {
+      scheduler.setGroup(keyOf(group), encodeGroup(group), 0);
+    }
+  }
+  return fit(scheduler, joinGroups(wanted));
+}
+
+function checkObject(
+  { check }: FitCluster,
+  object: KubeObject,
+  namespace: string,
+): Promise<KubeObject> {
+  const { kind, apiVersion, metadata } = object;
+  const resource = resources.find((it) =>
+    it.kind === kind && apiVersion === (it.group === "" ? it.version : `${it.group}/${it.version}`)
+  );
+  if (resource === undefined) throw new StartupError(`${kind} of ${apiVersion} is not known`);
+  return check(resource, {
+    ...object,
+    metadata: { ...metadata, namespace: metadata?.namespace ?? namespace },
+  });
+}
+
+interface PriorityClass extends KubeObject {
+  readonly value?: number;
+  readonly globalDefault?: boolean;
+}
+
+function wantedOf(
+  { snapshot }: FitCluster,
+  object: KubeObject,
+  classes: readonly PriorityClass[],
+): WantedPods {
+  const { count, atOnce, pod } = object.kind === "Pod"
+    ? { count: 1, atOnce: 1, pod: object as Pod }
+    : podsOf(object);
+  const name = `${object.kind} ${object.metadata.name}`;
+  const priority = pod.spec.priority ?? priorityOf(pod, classes);
+  const row = snapshot.rowOf(
+    { ...pod, spec: { ...pod.spec, priority, nodeName: undefined } },
+    true,
+  );
+  return {
+    name,
+    schedulerName: pod.spec.schedulerName ?? "default-scheduler",
+    pods: Array.from(
+      { length: Math.min(count, atOnce) },
+      (_, at) => ({ ...row, uid: `${name} ${at}` }),
+    ),
+  };
+}
+
+/** The priority that admission gives the pods of a controller. */
+function priorityOf(
+  { spec: { priorityClassName = "" } }: Pod,
+  classes: readonly PriorityClass[],
+): number {
+  const isMeant = ({ metadata, globalDefault }: PriorityClass) =>
+    priorityClassName === "" ? globalDefault === true : metadata.name === priorityClassName;
+  return classes.find(isMeant)?.value ?? 0;
+}
+
+/** Pods of a group start together, so they are fitted together. */
+function joinGroups(wanted: readonly WantedPods[]): WantedPods[] {
+  const byGroup = Map.groupBy(wanted, ({ name, pods }) => pods[0]?.group || name);
+  return [...byGroup].map(([group, members]) =>
+    members.length === 1
+      ? members[0]
+      : { ...members[0], name: `PodGroup ${group}`, pods: members.flatMap(({ pods }) => pods) }
+  );
+}
+
+function keyOf({ metadata: { namespace, name } }: KubeObject): string {
+  return `${namespace}/${name}`;
+}

@@ -1,0 +1,96 @@
+/** `balsa experiment run` and `merge`. Errors of both: rejects with StartupError, TextFileError. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { problemOf } from "../simulation/figures.ts";
+import { writeFile } from "../simulation/report/write_results.ts";
+import {
+  describeRun,
+  formatLines,
+  indexesOf,
+  mergeParts,
+  type Part,
+  readStored,
+  type StoredRun,
+  type StudyResults,
+} from "./parts.ts";
+import { type LoadedStudy, loadStudy, runStudy } from "./run_study.ts";
+import type { Study } from "./study.ts";
+import { reportOf } from "./study_report.ts";
+
+export interface RunOptions {
+  /** A directory; `-` = write the lines of a part to the standard output. */
+  readonly out: string;
+  /** null = all runs, and the report. */
+  readonly part: Part | null;
+  readonly cores: number;
+}
+
+/** @returns the exit code: 1 if a policy failed in a whole experiment */
+export async function runCommand(study: Study, { out, part, cores }: RunOptions): Promise<0 | 1> {
+  // Messages of policies would fill the log that has the results.
+  const loaded = await loadStudy(study, out === "-");
+  const { manifest } = loaded;
+  const indexes = indexesOf(manifest, part ?? undefined);
+  if (out === "-") {
+    const print = (text: string) => {
+      const bytes = new TextEncoder().encode(text);
+      for (let at = 0; at < bytes.length;) at += Deno.stdout.writeSync(bytes.subarray(at));
+    };
+    print(formatLines([manifest]));
+    return warnOfProblems(
+      await runStudy(loaded, indexes, cores, (run) => print(formatLines([run]))),
+    );
+  }
+  const file = join(out, `part-${part?.number ?? 1}-of-${part?.count ?? 1}.jsonl`);
+  const runs = await runInto(file, loaded, indexes, cores);
+  if (part !== null) {
+    console.log(`${runs.length} of ${indexesOf(manifest).length} runs in ${file}`);
+    return warnOfProblems(runs);
+  }
+  const code = await writeReport({ manifest, runs }, out);
+  await Deno.remove(file);
+  return code;
+}
+
+/** A part with a failed policy is complete, and a Job must not retry it; `merge` fails instead. */
+function warnOfProblems(runs: readonly StoredRun[]): 0 {
+  const failed = runs.find(({ result }) => problemOf(result) !== "");
+  if (failed) console.error(`${describeRun(failed)}: ${problemOf(failed.result)}`);
+  return 0;
+}
+
+/** Appends each run to a file, and reuses those that an interrupted command left in it. */
+async function runInto(
+  file: string,
+  loaded: LoadedStudy,
+  indexes: readonly number[],
+  cores: number,
+): Promise<StoredRun[]> {
+  const { manifest } = loaded;
+  const runs = new Map<number, StoredRun>();
+  for await (const line of existsSync(file) ? readStored(file) : []) {
+    if (line.kind === "run" && line.experiment === manifest.experiment) runs.set(line.index, line);
+  }
+  if (runs.size > 0) console.error(`resuming: ${file} has ${runs.size} runs`);
+  await writeFile("--out", file, formatLines([manifest, ...runs.values()]));
+  await runStudy(loaded, indexes.filter((index) => !runs.has(index)), cores, (run) => {
+    Deno.writeTextFileSync(file, formatLines([run]), { append: true });
+    runs.set(run.index, run);
+  });
+  return indexes.map((index) => runs.get(index)!);
+}
+
+/** @returns the exit code: 1 if a policy failed */
+export async function mergeCommand(paths: readonly string[], out: string): Promise<0 | 1> {
+  return await writeReport(await mergeParts(...paths), out);
+}
+
+/** @returns the exit code: 1 if a policy failed */
+export async function writeReport(results: StudyResults, out: string): Promise<0 | 1> {
+  const { files, summary, problems } = reportOf(results);
+  for (const [path, text] of files) await writeFile("--out", join(out, path), text);
+  for (const problem of problems) console.error(problem);
+  console.log(summary);
+  console.log(`\n${results.runs.length} runs; report: ${join(out, "report.html")}`);
+  return problems.length === 0 ? 0 : 1;
+}

@@ -1,0 +1,171 @@
+/** `balsa evaluate`: one score for a policy, for programs that search for policies. */
+import { StartupError } from "../../../machine/startup_error.ts";
+import { TextFileError } from "../../../machine/text_file.ts";
+import { describeSkipped } from "../../simulation/describe_skipped.ts";
+import { type Figure, FIGURES } from "../../simulation/figures.ts";
+import { locatePolicy } from "../../simulation/policies/load_policy.ts";
+import { type Sampling, workloadOf } from "../../simulation/resample.ts";
+import { POLICIES } from "../../simulation/policies/policies.ts";
+import { run } from "../../simulation/run.ts";
+import { type Estimate, estimate, meanOf } from "../../simulation/statistics.ts";
+import { loadEntry, type Study } from "../study.ts";
+import {
+  type Limits,
+  type Metrics,
+  type Outcome,
+  type Problem,
+  runLimited,
+} from "./limited_process.ts";
+
+export interface EvaluateOptions extends Limits {
+  readonly study: Study;
+  /** Uses the held-out workloads instead of the others. */
+  readonly heldOut: boolean;
+  /** Policy to compare with; null = none. */
+  readonly baseline: string | null;
+}
+
+export interface Failure extends Problem {
+  readonly workload?: string;
+  readonly seed?: number;
+}
+
+/** See README.md. */
+export interface Evaluation {
+  readonly schemaVersion: 1;
+  readonly policy: string;
+  readonly metric: string;
+  readonly heldOut: boolean;
+  readonly seeds: readonly number[];
+  readonly score: number | null;
+  readonly failure: Failure | null;
+  readonly workloads: readonly {
+    readonly name: string;
+    readonly score: number;
+    readonly metrics: Metrics;
+    readonly baseline?: Baseline;
+  }[];
+  readonly baseline?: Baseline;
+}
+
+interface Baseline {
+  readonly score: number;
+  /** The policy's score minus the baseline's, over the seeds; one seed gives no interval. */
+  readonly difference: Estimate | {
+    readonly mean: number;
+    readonly low: null;
+    readonly high: null;
+  };
+}
+
+/** Errors: rejects with StartupError, TextFileError if something other than the policy is wrong. */
+export async function evaluate(policy: string, options: EvaluateOptions): Promise<Evaluation> {
+  const { study: { seeds, metric }, heldOut, baseline } = options;
+  const workloads = await loadWorkloads(options);
+  const head = { schemaVersion: 1, policy, metric, heldOut, seeds } as const;
+  const ours = await measure(policy, workloads, options);
+  if ("reason" in ours) return { ...head, score: null, failure: ours, workloads: [] };
+  const theirs = baseline === null ? null : await measure(baseline, workloads, options);
+  if (theirs !== null && "reason" in theirs) {
+    throw new StartupError(`--baseline ${baseline} failed: ${theirs.message}`);
+  }
+  const figure = FIGURES.find(({ name }) => name === metric)!;
+  /** One per seed: the mean over some workloads. */
+  const scoresOf = (runs: readonly (readonly Metrics[])[]) =>
+    seeds.map((_, at) => meanOf(runs.map((bySeed) => scoreOf(figure, bySeed[at]))));
+  const summarise = (from: number, to: number) => {
+    const scores = scoresOf(ours.slice(from, to));
+    if (theirs === null) return { score: meanOf(scores) };
+    const others = scoresOf(theirs.slice(from, to));
+    const range = estimate(scores.map((score, at) => score - others[at]));
+    const difference = seeds.length > 1 ? range : { mean: range.mean, low: null, high: null };
+    return { score: meanOf(scores), baseline: { score: meanOf(others), difference } };
+  };
+  return {
+    ...head,
+    ...summarise(0, workloads.length),
+    failure: null,
+    workloads: workloads.map(({ name }, at) => ({
+      name,
+      ...summarise(at, at + 1),
+      metrics: meansOf(ours[at]),
+    })),
+  };
+}
+
+type NamedSampling = Sampling & { readonly name: string };
+
+async function loadWorkloads({ study, heldOut }: EvaluateOptions): Promise<NamedSampling[]> {
+  const workloads: NamedSampling[] = [];
+  for (const entry of study.workloads.filter((it) => (it.heldOut ?? false) === heldOut)) {
+    if (entry.demand && study.metric.includes("waiting")) {
+      throw new StartupError(
+        `workload ${entry.name} has a demand, so its times have no meaning; set --metric to another one`,
+      );
+    }
+    const { skipped, ...sampling } = await loadEntry(entry);
+    for (const line of describeSkipped(skipped)) console.error(line);
+    workloads.push({ name: entry.name, ...sampling });
+  }
+  if (workloads.length > 0) return workloads;
+  throw new StartupError(
+    heldOut
+      ? "--held-out: no workload is held out; set `heldOut: true` on some in the experiment file"
+      : "all workloads are held out; set --held-out to use them",
+  );
+}
+
+/** @returns metrics by workload and seed */
+async function measure(
+  policy: string,
+  workloads: readonly NamedSampling[],
+  options: EvaluateOptions,
+): Promise<Metrics[][] | Failure> {
+  const { seeds, metric } = options.study;
+  const { runs, problem } = await locatePolicy(policy).then(
+    (policy) => runLimited({ policy, workloads, seeds }, options),
+    (error): Outcome => {
+      if (!(error instanceof StartupError || error instanceof TextFileError)) throw error;
+      return { runs: [], problem: { reason: "load", message: error.message } };
+    },
+  );
+  if (problem?.reason === "load") return problem;
+  for (const [index, workload] of workloads.entries()) {
+    for (const [at, seed] of seeds.entries()) {
+      const metrics = runs[index * seeds.length + at];
+      const found = metrics === undefined ? problem : findUnplaced(workload, seed, metrics);
+      if (found !== null) return { ...found, workload: workload.name, seed };
+      if (metrics[metric] !== undefined) continue;
+      throw new StartupError(
+        `workload ${workload.name} has no metric ${metric}; set --metric to another one`,
+      );
+    }
+  }
+  return workloads.map((_, at) => runs.slice(at * seeds.length, (at + 1) * seeds.length));
+}
+
+/** Times count only pods that ran, so a policy could improve them by rejecting pods. */
+function findUnplaced(sampling: Sampling, seed: number, metrics: Metrics): Problem | null {
+  const { demandPercent, trace } = sampling;
+  const count = metrics.unschedulable_pods;
+  if (count === 0 || demandPercent !== null) return null;
+  // If pods keep their nodes, better and worse policies differ in the number that they place.
+  if (trace.pods.some(({ durationMillis }) => durationMillis === null)) return null;
+  const policy = POLICIES.find(({ name }) => name === "first-fit")!;
+  const workload = workloadOf(sampling, seed);
+  const { unschedulable } = run({ workload, policy, seed, typicalPods: [] });
+  return count <= unschedulable ? null : {
+    reason: "unplaced",
+    message: `${count} pods never got a node; with first-fit, ${unschedulable} don't`,
+  };
+}
+
+/** Higher is better. */
+function scoreOf({ name, better }: Figure, metrics: Metrics): number {
+  return better === "higher" ? metrics[name] : 0 - metrics[name];
+}
+
+function meansOf(runs: readonly Metrics[]): Metrics {
+  const names = Object.keys(runs[0]).filter((name) => runs.every((run) => name in run));
+  return Object.fromEntries(names.map((name) => [name, meanOf(runs.map((run) => run[name]))]));
+}

@@ -1,0 +1,31 @@
+/** The process of `limited_process.ts`: reads an assignment, and reports each run in a line. */
+import { deserialize } from "node:v8";
+import { metricsOf, problemOf } from "../../simulation/figures.ts";
+import { loadPolicy } from "../../simulation/policies/load_policy.ts";
+import { workloadOf } from "../../simulation/resample.ts";
+import { run, typicalPodsIn } from "../../simulation/run.ts";
+import type { Assignment, Report } from "./limited_process.ts";
+
+const MOST_MESSAGE_CHARACTERS = 2000;
+
+const input = await new Response(Deno.stdin.readable).bytes();
+const { policy: source, workloads, seeds, mark }: Assignment = deserialize(input);
+const { log } = console;
+const report = (report: Report) => log(`\n${mark}${JSON.stringify(report)}`);
+
+function fail(reason: "load" | "error", message: string): never {
+  report({ problem: { reason, message: message.slice(0, MOST_MESSAGE_CHARACTERS) } });
+  Deno.exit(1);
+}
+
+for (const sampling of workloads) {
+  for (const seed of seeds) {
+    const policy = await loadPolicy(source).catch(({ message }) => fail("load", message));
+    const workload = workloadOf(sampling, seed);
+    const result = run({ workload, policy, seed, typicalPods: typicalPodsIn(sampling.trace) });
+    if (problemOf(result) !== "") fail("error", problemOf(result));
+    report({ metrics: metricsOf(result) });
+  }
+}
+// Timers of the policy must not keep the process alive.
+Deno.exit(0);

@@ -1,0 +1,127 @@
+/** `balsa experiment pack`: one directory with inputs, policies, program and results. */
+import { existsSync } from "node:fs";
+import { basename, dirname, extname, join, relative } from "node:path";
+import { stringify } from "yaml";
+import { StartupError } from "../../machine/startup_error.ts";
+import {
+  COMMIT_FILE,
+  describeFile,
+  inputsOf,
+  policyFiles,
+  SOURCE_ROOT,
+  sourceFiles,
+} from "../simulation/report/provenance.ts";
+import { writeFile } from "../simulation/report/write_results.ts";
+import { filesBelow } from "../simulation/traces/read_trace.ts";
+import { writeReport } from "./commands.ts";
+import { containerfileOf, readmeOf, startScriptOf } from "./pack_texts.ts";
+import { indexesOf, mergeParts } from "./parts.ts";
+import { PUBLISHED_METRICS } from "./published.ts";
+import { loadStudy, runStudy } from "./run_study.ts";
+import { mapPaths, readStudy, sourceOf, type Study } from "./study.ts";
+
+export const PACK = {
+  study: "experiment.yaml",
+  results: "results",
+  digests: "SHA256SUMS",
+  source: "source",
+} as const;
+
+export interface PackOptions {
+  /** A new or empty directory. */
+  readonly out: string;
+  /** Output of `run` or `merge` to use; null = run the experiment. */
+  readonly results: string | null;
+  readonly inputsOnly: boolean;
+  readonly cores: number;
+}
+
+/**
+ * @returns the exit code: 1 if a policy failed
+ * Errors: rejects with StartupError, TextFileError.
+ */
+export async function packCommand(study: Study, options: PackOptions): Promise<0 | 1> {
+  const { out, inputsOnly, cores } = options;
+  if (existsSync(out) && (await filesBelow(out)).length > 0) {
+    throw new StartupError(`--out ${out} is not empty; name a new directory`);
+  }
+  const { manifest } = await loadStudy(study);
+  const given = options.results === null ? null : await mergeParts(options.results);
+  if (given !== null && given.manifest.experiment !== manifest.experiment) {
+    throw new StartupError(
+      `--results ${options.results} is from other inputs, policies, seeds or another version of ` +
+        "Balsa; omit the flag to run the experiment again",
+    );
+  }
+  const { copies, packed } = await planCopies(study);
+  for (const [to, from] of copies) {
+    await Deno.mkdir(dirname(join(out, to)), { recursive: true });
+    await Deno.copyFile(from, join(out, to));
+  }
+  const write = (name: string, text: string) => writeFile("--out", join(out, name), text);
+  const { commit, deno } = manifest.program;
+  if (commit !== null) await write(join(PACK.source, COMMIT_FILE), `${commit}\n`);
+  await write(PACK.study, stringify(packed, { aliasDuplicateObjects: false }));
+  await write("README.md", readmeOf(manifest, !inputsOnly));
+  await write("Containerfile", containerfileOf(deno));
+  await write("balsa", startScriptOf(deno));
+  await Deno.chmod(join(out, "balsa"), 0o755);
+  // Loading the copies shows that they are complete.
+  const loaded = await loadStudy(await readStudy(join(out, PACK.study), null));
+  let code: 0 | 1 = 0;
+  if (!inputsOnly) {
+    const runs = given?.runs ?? await runStudy(loaded, indexesOf(loaded.manifest), cores);
+    code = await writeReport({ manifest: loaded.manifest, runs }, join(out, PACK.results));
+  }
+  const digests: string[] = [];
+  for (const path of await filesBelow(out)) {
+    digests.push(`${(await describeFile(path)).sha256}  ${relative(out, path)}\n`);
+  }
+  await write(PACK.digests, digests.join(""));
+  console.log(`${digests.length} files in ${out}; its README.md says how to use them`);
+  return code;
+}
+
+/** @returns sources by their path in the pack, and the study with those paths */
+async function planCopies(study: Study): Promise<{ copies: Map<string, string>; packed: Study }> {
+  const copies = new Map<string, string>();
+  for (
+    const path of [...await sourceFiles(["agents", "scheduler", "store"]), "deno.json", "LICENSE"]
+  ) {
+    copies.set(join(PACK.source, path), join(SOURCE_ROOT, path));
+  }
+  const policies = new Map<string, string>();
+  for (const path of new Set(study.policies.filter((it) => extname(it) !== ""))) {
+    const files = await policyFiles(path);
+    let root = dirname(path);
+    while (!files.every((file) => isBelow(root, file))) root = dirname(root);
+    const place = (file: string) =>
+      join("policies", String(policies.size + 1), relative(root, file));
+    for (const file of files) copies.set(place(file), file);
+    policies.set(path, place(path));
+  }
+  const { published } = study;
+  const used = published ? PUBLISHED_METRICS.map(({ file }) => join(published, file)) : [];
+  for (const entry of study.workloads) {
+    used.push(...(await inputsOf(sourceOf(entry))).files, ...entry.quotas ? [entry.quotas] : []);
+  }
+  // Formats are recognised by the names of files, so only their directories are replaced.
+  const directories: string[] = [];
+  const placeData = (path: string) => {
+    // The directories of a partition name its table.
+    const kept = /[^/]+(\/(day|hour)=\d+)+(\/[^/]+)?$/.exec(path)?.[0] ?? basename(path);
+    const parent = path.slice(0, -kept.length);
+    if (!directories.includes(parent)) directories.push(parent);
+    const directory = join("inputs", String(directories.indexOf(parent) + 1));
+    for (const file of used.filter((file) => isBelow(path, file))) {
+      copies.set(join(directory, relative(parent, file)), file);
+    }
+    return join(directory, kept);
+  };
+  return { copies, packed: mapPaths(study, placeData, (path) => policies.get(path)!) };
+}
+
+/** True also for the path itself. */
+export function isBelow(directory: string, path: string): boolean {
+  return !/^\.\.(\/|$)/.test(relative(directory, path));
+}

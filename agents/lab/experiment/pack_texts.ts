@@ -1,0 +1,77 @@
+/** PURE. The files of a pack that explain and start it. */
+import { formatProgram } from "../simulation/report/provenance_html.ts";
+import { indexesOf, type Manifest } from "./parts.ts";
+
+/** The pack's place in its image. */
+export const IMAGE_DIRECTORY = "/experiment";
+
+export function readmeOf(manifest: Manifest, hasResults: boolean): string {
+  const { title, workloads, policies, seeds, program } = manifest;
+  const origins = [...new Set(workloads.map(({ origin }) => origin))];
+  const verify = `## Verify
+
+    ./balsa experiment verify .
+
+This checks the digests of all files, repeats every run, and compares all results bit for bit; the
+exit code is 0 if nothing differs. \`--part 1/16\` repeats only a sixteenth of the runs.
+`;
+  return `# ${title}
+
+Runs: ${
+    indexesOf(manifest).length
+  } (workloads: ${workloads.length}, policies: ${policies.length}, seeds: ${seeds.length}).
+Program: ${formatProgram(program)}.
+
+\`./balsa\` needs Linux or macOS with Deno ${program.deno}, or with Node, which then fetches Deno. Its first
+start downloads the npm packages that \`source/agents/deno.lock\` pins. It runs the code in this
+directory with your permissions.
+
+${hasResults ? verify : "This pack has no results yet.\n"}
+## Run
+
+    ./balsa experiment run experiment.yaml --out ../results
+
+On a Kubernetes cluster:
+
+    docker build -f Containerfile -t IMAGE . && docker push IMAGE
+    ./balsa experiment job --image IMAGE --parts 16 | kubectl apply -f -
+    kubectl wait --for condition=complete --timeout 24h job/experiment
+    kubectl logs --selector job-name=experiment --tail -1 > ../parts.log
+    ./balsa experiment merge ../parts.log --out ../results
+
+## Contents
+
+| path | content |
+| --- | --- |
+| \`experiment.yaml\` | workloads, policies and seeds |
+| \`inputs/\` | the data |
+| \`policies/\` | policies that are not built in, if any |
+| \`results/report.html\` | tables, figures, definitions of the metrics, digests of the inputs |
+| \`results/tables/\`, \`results/figures/\` | LaTeX, CSV and SVG |
+| \`results/runs.jsonl\` | the result of each run |
+| \`source/\` | Balsa (MIT licence); \`source/agents/lab/experiment/README.md\` is the manual |
+| \`SHA256SUMS\` | digests, for \`sha256sum --check\` |
+
+The data remains under the terms of its publishers. Origin:
+
+${origins.map((origin) => `- ${origin}\n`).join("")}`;
+}
+
+export function startScriptOf(denoVersion: string): string {
+  return `#!/bin/sh
+# Starts the copy of Balsa in this directory.
+source=$(dirname "$0")/source
+deno="npx -y deno@${denoVersion}"
+if [ "$(deno -v 2>/dev/null)" = "deno ${denoVersion}" ]; then deno=deno; fi
+exec $deno run --quiet --no-config --import-map="$source/deno.json" \\
+  --lock="$source/agents/deno.lock" --frozen --allow-all "$source/agents/main.ts" "$@"
+`;
+}
+
+export function containerfileOf(denoVersion: string): string {
+  return `FROM denoland/deno:${denoVersion}
+COPY . ${IMAGE_DIRECTORY}
+# Downloads the packages, so that pods need no network.
+RUN ${IMAGE_DIRECTORY}/balsa experiment run --help && chmod -R a+rX ${IMAGE_DIRECTORY} "$DENO_DIR"
+`;
+}

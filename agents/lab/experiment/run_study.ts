@@ -1,0 +1,93 @@
+/** Runs a study, or some of its runs. */
+import { createHash } from "node:crypto";
+import { describeSkipped } from "../simulation/describe_skipped.ts";
+import { type Experiment, tasksOf, WorkerPool } from "../simulation/experiment.ts";
+import { findPolicySources } from "../simulation/policies/load_policy.ts";
+import { Progress } from "../simulation/progress.ts";
+import {
+  describePolicy,
+  describeProgram,
+  describeWorkload,
+  type WorkloadFacts,
+} from "../simulation/report/provenance.ts";
+import type { Manifest, StoredRun } from "./parts.ts";
+import { readPublished } from "./published.ts";
+import { loadEntry, sourceOf, type Study } from "./study.ts";
+
+export interface LoadedStudy {
+  readonly manifest: Manifest;
+  /** One per workload. */
+  readonly experiments: readonly Experiment[];
+}
+
+/**
+ * @param isQuiet see `Experiment`
+ * Errors: rejects with StartupError, TextFileError.
+ */
+export async function loadStudy(study: Study, isQuiet = false): Promise<LoadedStudy> {
+  const { title, metric, seeds } = study;
+  const policies = await findPolicySources(study.policies);
+  const experiments: Experiment[] = [];
+  const workloads: WorkloadFacts[] = [];
+  for (const entry of study.workloads) {
+    const { skipped, ...sampling } = await loadEntry(entry);
+    for (const line of describeSkipped(skipped)) console.error(line);
+    experiments.push({ ...sampling, policies, seeds, isStrict: true, isQuiet });
+    const { name, origin, quotas, heldOut } = entry;
+    const facts = { name, origin, quotas, source: sourceOf(entry), skippedRows: skipped.length };
+    const settings = heldOut ? { "held out": true } : undefined;
+    workloads.push(await describeWorkload({ ...sampling, ...facts, settings }));
+  }
+  const program = await describeProgram();
+  const content = {
+    title,
+    metric,
+    seeds,
+    policies: await Promise.all(policies.map((it, at) => describePolicy(study.policies[at], it))),
+    workloads,
+    ...study.published && { published: await readPublished(study.published) },
+  };
+  const experiment = sha256Of([program.sha256, content]).slice(0, 32);
+  const manifest = { kind: "manifest", schemaVersion: 1, experiment, program, ...content } as const;
+  return { manifest, experiments };
+}
+
+/**
+ * @param indexes see `StoredRun`
+ * @param onRun called in the order of completion
+ * @returns the runs, by index
+ */
+export async function runStudy(
+  { manifest, experiments }: LoadedStudy,
+  indexes: readonly number[],
+  cores: number,
+  onRun: (run: StoredRun) => void = () => {},
+): Promise<StoredRun[]> {
+  const runs: StoredRun[] = [];
+  const progress = new Progress(indexes.length);
+  using pool = new WorkerPool(cores);
+  for (const [at, experiment] of experiments.entries()) {
+    const tasks = tasksOf(experiment);
+    const own = indexes.filter((index) => Math.floor(index / tasks.length) === at);
+    await pool.run(experiment, own.map((index) => tasks[index % tasks.length]), (result, task) => {
+      // Without a demand there can be thousands, and reports only need to know that GPUs exist.
+      const samples = result.isUntimed ? result.samples : result.samples.slice(-1);
+      const run: StoredRun = {
+        kind: "run",
+        experiment: manifest.experiment,
+        index: own[task],
+        workload: manifest.workloads[at].name,
+        placementsSha256: sha256Of(result.placements),
+        result: { ...result, samples, placements: [] },
+      };
+      onRun(run);
+      progress.show(runs.push(run));
+    });
+  }
+  progress.end();
+  return runs.sort((a, b) => a.index - b.index);
+}
+
+function sha256Of(value: unknown): string {
+  return createHash("sha256").update(JSON.stringify(value)).digest("hex");
+}

@@ -1,0 +1,157 @@
+/**
+ * Experiment files: several workloads, with the policies and seeds to run on each. The code calls
+ * this a study; an `Experiment` has one workload.
+ */
+import { dirname, extname, resolve } from "node:path";
+import { z } from "zod";
+import { parseConfigText } from "../../api/text/config_text.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { readTextFile } from "../../machine/text_file.ts";
+import { FIGURES } from "../simulation/figures.ts";
+import { loadWorkload, named, type WorkloadSource } from "../simulation/load_workload.ts";
+import type { Sampling } from "../simulation/resample.ts";
+import { parseSeeds } from "../simulation/seeds.ts";
+import type { SkippedRow } from "../simulation/workload.ts";
+import { FRAGMENTATION_PAPER, fragmentationStudy } from "./fragmentation_paper.ts";
+
+const text = z.string().min(1);
+const paths = z.union([text.transform((path) => [path]), z.array(text).min(1)]);
+
+const WORKLOAD = z.strictObject({
+  // It becomes part of file names.
+  name: z.string().regex(/^\w[\w.-]{0,62}$/, "must be up to 63 letters, digits, `_`, `.` and `-`"),
+  origin: text.optional(),
+  trace: paths.optional(),
+  part: z.number().positive().max(100).optional(),
+  machines: z.int().min(1).max(1_000_000).optional(),
+  workload: text.optional(),
+  nodes: text.optional(),
+  pods: text.optional(),
+  manifests: paths.optional(),
+  quotas: text.optional(),
+  demand: z.int().min(1).max(1000).optional(),
+  scale: z.number().positive().optional(),
+  heldOut: z.boolean().optional(),
+}).refine((it) => {
+  const sources = [it.trace, it.pods, it.manifests].filter(Boolean);
+  return sources.length === 1 && (it.manifests || Boolean(it.nodes) === Boolean(it.pods));
+}, "needs one of trace, nodes with pods, and manifests")
+  .refine((it) => it.trace || !(it.part ?? it.machines ?? it.workload), {
+    error: "part, machines and workload need a trace",
+  }).refine((it) => !it.demand || !it.scale, "demand and scale can't be combined");
+
+const seed = z.union([z.int(), z.string()]);
+const SEEDS = z.union([seed, z.array(seed).min(1)]).transform((given, context) =>
+  [given].flat().flatMap((it) => String(it).split(",")).flatMap((it) => {
+    const parsed = parseSeeds(it.trim());
+    if ("problem" in parsed) context.addIssue(parsed.problem);
+    return "value" in parsed ? parsed.value : [];
+  })
+);
+
+const isUnique = (items: readonly unknown[]) => new Set(items).size === items.length;
+
+const STUDY = z.strictObject({
+  title: text.default("Scheduling policies compared"),
+  workloads: z.array(WORKLOAD).min(1).refine(
+    (all) => isUnique(all.map(({ name }) => name.toLowerCase())),
+    "two have the same name",
+  ),
+  policies: z.array(text).min(1).default(["default", "best-fit"]),
+  seeds: SEEDS.refine(isUnique, "a seed is listed twice").prefault("42..51"),
+  /** Ranks the policies. */
+  metric: z.enum(FIGURES.map(({ name }) => name)).optional(),
+  /** Directory with the results of "Beware of Fragmentation". */
+  published: text.optional(),
+}).transform(({ metric, ...study }) => ({
+  ...study,
+  metric: metric ??
+    (study.workloads.every((it) => it.demand) ? "gpu_allocated_percent" : "waiting_mean_seconds"),
+}));
+
+export type Study = z.output<typeof STUDY>;
+export type StudyWorkload = z.output<typeof WORKLOAD>;
+
+/**
+ * @param name path of an experiment file, or the name of a built-in experiment
+ * @param data directory that paths of data are relative to; null = that of the file
+ * @returns the study, with absolute paths
+ * Errors: rejects with StartupError, TextFileError.
+ */
+export async function readStudy(name: string, data: string | null): Promise<Study> {
+  const isBuiltIn = name === FRAGMENTATION_PAPER;
+  if (isBuiltIn && data === null) {
+    throw new StartupError(
+      `${name} needs its data: set --data to a clone of hkust-adsl/kubernetes-scheduler-simulator`,
+    );
+  }
+  const value = isBuiltIn
+    ? fragmentationStudy()
+    : await named(name, async () => parseConfigText(await readTextFile(name)));
+  return mapPaths(
+    checkStudy(name, value),
+    (path) => resolve(data ?? dirname(name), path),
+    (path) => resolve(dirname(name), path),
+  );
+}
+
+/** Errors: throws StartupError. */
+export function checkStudy(name: string, value: unknown): Study {
+  const parsed = STUDY.safeParse(value);
+  if (parsed.success) return parsed.data;
+  const problems = parsed.error.issues.map(({ path, message }) =>
+    path.length === 0 ? message : `${z.core.toDotPath(path)}: ${message}`
+  );
+  throw new StartupError(`${name}: ${problems.join("; ")}`);
+}
+
+/** Replaces the paths of data and of policies. */
+export function mapPaths(
+  study: Study,
+  data: (path: string) => string,
+  policy: (path: string) => string,
+): Study {
+  return {
+    ...study,
+    workloads: study.workloads.map((it) => ({
+      ...it,
+      trace: it.trace?.map((path) => data(path)),
+      nodes: it.nodes && data(it.nodes),
+      pods: it.pods && data(it.pods),
+      manifests: it.manifests?.map((path) => data(path)),
+      quotas: it.quotas && data(it.quotas),
+    })),
+    policies: study.policies.map((it) => extname(it) === "" ? it : policy(it)),
+    published: study.published && data(study.published),
+  };
+}
+
+export function sourceOf(entry: StudyWorkload): WorkloadSource {
+  const { trace, part = 100, machines = null, workload = null, nodes, pods, manifests } = entry;
+  if (trace !== undefined) {
+    return {
+      kind: "trace",
+      paths: trace,
+      options: { part: part / 100, seed: 1, machines, workload },
+    };
+  }
+  return manifests === undefined
+    ? { kind: "tables", nodes: nodes!, pods: pods! }
+    : { kind: "manifests", files: manifests, nodes };
+}
+
+export interface LoadedEntry extends Sampling {
+  readonly skipped: readonly SkippedRow[];
+}
+
+/** Errors: rejects with StartupError, TextFileError. */
+export async function loadEntry(entry: StudyWorkload): Promise<LoadedEntry> {
+  const { name, demand = null, scale = 1 } = entry;
+  const { workload: trace, skipped } = await loadWorkload(sourceOf(entry), entry.quotas);
+  if (demand !== null && !trace.nodes.some(({ gpus }) => gpus !== undefined)) {
+    throw new StartupError(
+      `workload ${name}: demand is a percentage of the GPUs, but no node has any`,
+    );
+  }
+  return { trace, demandPercent: demand, scale, skipped };
+}

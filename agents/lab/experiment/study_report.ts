@@ -1,0 +1,189 @@
+/** PURE. All files of a study's results. They depend on nothing but its manifest and runs. */
+import { compareAll, type Comparison } from "../simulation/compare.ts";
+import { type Figure, FIGURES } from "../simulation/figures.ts";
+import { nameOf } from "../simulation/format_table.ts";
+import { barChart } from "../simulation/report/bar_chart.ts";
+import { chartsOf } from "../simulation/report/charts.ts";
+import {
+  cellsOf,
+  comparisonTable,
+  headsOf,
+  legendOf,
+} from "../simulation/report/comparison_table.ts";
+import {
+  COMPARISON_COLUMNS,
+  comparisonLines,
+  RUN_COLUMNS,
+  runLine,
+  toCsv,
+} from "../simulation/report/format_csv.ts";
+import { formatPage } from "../simulation/report/format_html.ts";
+import { escapeXml, lineChart } from "../simulation/report/line_chart.ts";
+import {
+  definitionsAsHtml,
+  provenanceAsHtml,
+  workloadTable,
+} from "../simulation/report/provenance_html.ts";
+import { type Table, tableAsHtml, tableAsLatex, tableAsText } from "../simulation/report/tables.ts";
+import type { RunResult } from "../simulation/run.ts";
+import {
+  deviationLines,
+  deviationsOf,
+  deviationSummary,
+  deviationTable,
+  paperFigures,
+} from "./paper_report.ts";
+import { formatLines, type Manifest, RUNS_FILE, type StudyResults } from "./parts.ts";
+import { formatReversals, rankingsOf, rankingTable } from "./ranking.ts";
+
+export interface StudyReport {
+  /** Text by relative path. */
+  readonly files: ReadonlyMap<string, string>;
+  /** For the terminal. */
+  readonly summary: string;
+  /** Of policies whose results are not valid. */
+  readonly problems: readonly string[];
+}
+
+/** By workload. */
+type Compared = ReadonlyMap<string, Comparison>;
+
+export function reportOf({ manifest, runs }: StudyResults): StudyReport {
+  const workloads = new Map(manifest.workloads.map(({ name }) => [name, [] as RunResult[]]));
+  for (const { workload, result } of runs) workloads.get(workload)!.push(result);
+  const metric = FIGURES.find(({ name }) => name === manifest.metric)!;
+  const compared = compareWorkloads(workloads, metric);
+  const files = new Map([[RUNS_FILE, formatLines([manifest, ...runs])]]);
+  const runLines = runs.map(({ workload, result }) => [workload, ...runLine(result)]);
+  files.set("tables/runs.csv", toCsv([["workload", ...RUN_COLUMNS], ...runLines]));
+  const lines = [...compared].flatMap(([name, it]) =>
+    comparisonLines(it).map((it) => [name, ...it])
+  );
+  files.set("tables/comparison.csv", toCsv([["workload", ...COMPARISON_COLUMNS], ...lines]));
+  const tables = new Map([["comparison", metricTable(compared, metric)]]);
+  const rankings = rankingsOf(workloads, metric);
+  const policies = headsOf([...compared.values()]);
+  if (rankings.length > 1 && policies.length > 1) {
+    tables.set("ranking", rankingTable(rankings, policies, manifest.seeds.length));
+    const lines = rankings.map((
+      it,
+    ) => [it.workload, ...it.ranks.map((rank) => rank ?? ""), it.tau ?? "", formatReversals(it)]);
+    files.set(
+      "tables/ranking.csv",
+      toCsv([["workload", ...policies, "tau", "reversed"], ...lines]),
+    );
+  }
+  const { published } = manifest;
+  if (published !== undefined) {
+    const deviations = deviationsOf(workloads, published);
+    files.set("tables/deviations.csv", toCsv(deviationLines(deviations)));
+    tables.set("deviations", deviationTable(deviations));
+    tables.set("deviations_summary", deviationSummary(deviations));
+  }
+  const details = new Map([...compared].map(([name, comparison]) => [
+    `workload_${name}`,
+    comparisonTable(comparison, `Workload ${name}.`),
+  ]));
+  const described = ["workloads", workloadTable(manifest.workloads)] as const;
+  for (const [name, table] of [...tables, ...details, described]) {
+    files.set(`tables/${name}.tex`, tableAsLatex(table));
+  }
+  const figures = published
+    ? paperFigures(workloads, published)
+    : chartsFor(workloads, compared, metric);
+  for (const [name, svg] of figures) files.set(`figures/${name}.svg`, `${svg}\n`);
+  const problems = problemsOf(compared);
+  const sections = [
+    ...problems.map((problem) => `<p class="worse">${escapeXml(problem)}</p>`),
+    ...[...tables.values()].map(tableAsHtml),
+    ...figures.values(),
+    "<h2>All metrics</h2>",
+    ...[...details.values()].map(tableAsHtml),
+  ];
+  files.set("report.html", formatReport(manifest, compared, sections));
+  return { files, summary: [...tables.values()].map(tableAsText).join("\n\n"), problems };
+}
+
+/** The ranking metric is one family of tests, all other metrics together are another. */
+function compareWorkloads(workloads: ReadonlyMap<string, RunResult[]>, metric: Figure): Compared {
+  const runs = [...workloads.values()];
+  const primary = compareAll(runs, [metric]);
+  const others = compareAll(runs, FIGURES.filter((it) => it !== metric));
+  return new Map([...workloads.keys()].map((name, at) => [
+    name,
+    { ...primary[at], figures: [...primary[at].figures, ...others[at].figures] },
+  ]));
+}
+
+function metricTable(compared: Compared, metric: Figure): Table {
+  const comparisons = [...compared.values()];
+  const head = ["workload", ...headsOf(comparisons), "bound"];
+  return {
+    caption: `${nameOf(metric)}, ${metric.better} is better. ${legendOf(comparisons)}`,
+    head,
+    rows: [...compared].map(([name, { figures: [first], seeds }]) => [
+      name,
+      ...first.figure === metric ? cellsOf(first, seeds) : head.slice(1).map(() => "n/a"),
+    ]),
+  };
+}
+
+/** As many groups of bars as have room for their names. */
+const WORKLOADS_PER_CHART = 5;
+
+function chartsFor(
+  workloads: ReadonlyMap<string, RunResult[]>,
+  compared: Compared,
+  metric: Figure,
+): Map<string, string> {
+  const charts = new Map<string, string>();
+  const all = [...compared].filter(([, { figures }]) => figures[0].figure === metric);
+  for (const [page, shown] of Map.groupBy(all, (_, at) => Math.floor(at / WORKLOADS_PER_CHART))) {
+    const chart = barChart({
+      title: metric.title,
+      xTitle: "workload",
+      yTitle: metric.unit,
+      categories: shown.map(([name]) => name),
+      series: shown[0][1].policies.map((name, at) => ({
+        name,
+        bars: shown.map(([, { figures }]) => figures[0].estimates[at]),
+      })),
+    });
+    charts.set(page === 0 ? "comparison" : `comparison_${page + 1}`, chart);
+  }
+  for (const [name, runs] of workloads) {
+    // In a trace with times, demand adds up pods that have ended.
+    if (!runs[0].isUntimed) continue;
+    for (const chart of chartsOf(runs)) {
+      charts.set(
+        `${chart.name}_${name}`,
+        lineChart({ ...chart, title: `${chart.title}: ${name}` }),
+      );
+    }
+  }
+  return charts;
+}
+
+function problemsOf(compared: Compared): string[] {
+  return [...compared].flatMap(([workload, { policies, problems }]) =>
+    problems.flatMap((problem, at) =>
+      problem === ""
+        ? []
+        : [`policy ${policies[at]} failed on ${workload}, its results are not valid: ${problem}`]
+    )
+  );
+}
+
+function formatReport(manifest: Manifest, compared: Compared, results: readonly string[]): string {
+  const { title, seeds, experiment, workloads, published } = manifest;
+  const used = new Set([...compared.values()].flatMap((it) => it.figures.map((it) => it.figure)));
+  const assumptions = new Set(workloads.flatMap(({ assumptions }) => assumptions));
+  return formatPage(title, [
+    `<p>${escapeXml(`Experiment ${experiment}; seeds ${seeds.join(", ")}.`)}</p>`,
+    ...[...assumptions].map((text) => `<p>Note: ${escapeXml(text)}.</p>`),
+    ...results,
+    "<p>The tests of the first table are corrected together, and those of all other metrics.</p>",
+    definitionsAsHtml(FIGURES.filter((it) => used.has(it))),
+    provenanceAsHtml(manifest, published?.inputs),
+  ]);
+}

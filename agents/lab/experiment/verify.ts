@@ -1,0 +1,95 @@
+/** `balsa experiment verify`: repeats the experiment of a pack, and compares bit for bit. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { StartupError } from "../../machine/startup_error.ts";
+import { readTextFile } from "../../machine/text_file.ts";
+import { describeFile } from "../simulation/report/provenance.ts";
+import { filesBelow } from "../simulation/traces/read_trace.ts";
+import { isBelow, PACK } from "./pack.ts";
+import { describeRun, indexesOf, mergeParts, type Part, RUNS_FILE } from "./parts.ts";
+import { loadStudy, runStudy } from "./run_study.ts";
+import { readStudy } from "./study.ts";
+import { reportOf } from "./study_report.ts";
+
+const MOST_LISTED = 10;
+
+/**
+ * @param part null = repeat all runs
+ * @returns the exit code: 1 if anything differs
+ * Errors: rejects with StartupError, TextFileError.
+ */
+export async function verifyCommand(
+  pack: string,
+  part: Part | null,
+  cores: number,
+): Promise<0 | 1> {
+  if (!existsSync(join(pack, PACK.digests))) {
+    throw new StartupError(
+      `${pack} has no ${PACK.digests}; name the output of \`experiment pack\``,
+    );
+  }
+  if (!await checkDigests(pack)) return 1;
+  const results = join(pack, PACK.results);
+  if (!existsSync(results)) {
+    throw new StartupError(`${pack} has no results to compare; pack it without --inputs-only`);
+  }
+  const stored = await mergeParts(join(results, RUNS_FILE));
+  const loaded = await loadStudy(await readStudy(join(pack, PACK.study), null));
+  const { manifest } = stored;
+  const { program, experiment } = manifest;
+  if (loaded.manifest.program.sha256 !== program.sha256) {
+    console.error(`note: this is not the packed version of Balsa, which ${pack}/balsa starts`);
+  }
+  const current = { ...loaded.manifest, program, experiment };
+  if (JSON.stringify(current) !== JSON.stringify(manifest)) {
+    throw new StartupError(`${results} is not from the inputs, policies and seeds of ${pack}`);
+  }
+  const runs = await runStudy(
+    { ...loaded, manifest },
+    indexesOf(manifest, part ?? undefined),
+    cores,
+  );
+  const changed = runs.filter((run) =>
+    JSON.stringify(run) !== JSON.stringify(stored.runs[run.index])
+  );
+  const total = stored.runs.length;
+  const areRunsEqual = report(
+    `${runs.length} of ${total} runs were repeated, with identical results`,
+    changed.map((run) => `${describeRun(run)}: the result differs`),
+  );
+  const { files } = reportOf(stored);
+  const stale: string[] = [];
+  for (const [path, text] of files) {
+    const packed = await Deno.readTextFile(join(results, path)).catch(() => null);
+    if (packed !== text) stale.push(`${join(results, path)} does not follow from the runs`);
+  }
+  const areFilesEqual = report(`${files.size} files of results follow from the runs`, stale);
+  return areRunsEqual && areFilesEqual ? 0 : 1;
+}
+
+async function checkDigests(pack: string): Promise<boolean> {
+  const lines = (await readTextFile(join(pack, PACK.digests))).split("\n").filter(Boolean);
+  const problems: string[] = [];
+  const parts = [PACK.study, PACK.results, PACK.source, "inputs", "policies"];
+  const existing = parts.map((it) => join(pack, it)).filter((it) => existsSync(it));
+  const unlisted = new Set((await Promise.all(existing.map(filesBelow))).flat());
+  for (const [at, line] of lines.entries()) {
+    const [, sha256, name] = /^([0-9a-f]{64}) [ *](.+)$/.exec(line) ?? [];
+    const path = join(pack, name ?? "..");
+    unlisted.delete(path);
+    if (!isBelow(pack, path)) {
+      problems.push(`${PACK.digests}: line ${at + 1} names no file of the pack`);
+    } else if (!existsSync(path)) problems.push(`${path} is missing`);
+    else if ((await describeFile(path)).sha256 !== sha256) problems.push(`${path} was changed`);
+  }
+  for (const path of unlisted) problems.push(`${path} is not in ${PACK.digests}`);
+  return report(`${lines.length} files match their digests`, problems);
+}
+
+/** @returns true if there are no problems */
+function report(success: string, problems: readonly string[]): boolean {
+  if (problems.length === 0) console.log(`ok: ${success}`);
+  for (const problem of problems.slice(0, MOST_LISTED)) console.error(problem);
+  if (problems.length > MOST_LISTED) console.error(`and ${problems.length - MOST_LISTED} more`);
+  return problems.length === 0;
+}

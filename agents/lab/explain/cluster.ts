@@ -1,0 +1,316 @@
+/**
+ * The cluster as the scheduler would see it, read once, now or as of a revision. Promises of
+ * preemptions are left out.
+ */
+import { findCondition } from "../../api/conditions.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import {
+  deviceClasses,
+  deviceTaintRules,
+  findResource,
+  namespaces,
+  nodes,
+  podGroups,
+  pods,
+  resourceClaims,
+  resourceSlices,
+} from "../../api/resources.ts";
+import type {
+  DeviceClass,
+  DeviceTaintRule,
+  ResourceClaim,
+  ResourceSlice,
+} from "../../api/schema/generated/resource_v1.ts";
+import type { Resource } from "../../api/resource.ts";
+import { ApiError } from "../../api/status.ts";
+import type { Client } from "../../client/client.ts";
+import { Scheduler } from "../../../scheduler/mod.ts";
+import type { PodRow, SchedulerConfig } from "../../../scheduler/mod.ts";
+import { DeviceSelector } from "../../kube_scheduler/devices/device_selector.ts";
+import { encodeClaim, keyOf as claimKeyOf } from "../../kube_scheduler/devices/encode_claims.ts";
+import {
+  encodeClass,
+  encodeSlice,
+  withRuleTaints,
+} from "../../kube_scheduler/devices/encode_devices.ts";
+import { type ClaimLookup, resolveClaims } from "../../kube_scheduler/devices/pod_claims.ts";
+import {
+  encodeBudget,
+  encodeGroup,
+  encodeNode,
+  encodePod,
+  encodeSpec,
+  isFinished,
+} from "../../kube_scheduler/encode.ts";
+import { resolveVolumes } from "../../kube_scheduler/encode_volumes.ts";
+import type {
+  Claim,
+  CsiDriver,
+  PersistentVolume,
+  StorageCapacity,
+  StorageClass,
+  VolumeLookup,
+} from "../../kube_scheduler/encode_volumes.ts";
+import type { ContextParts, GroupParts, PodState } from "./pod_context.ts";
+import { volumeClaimsOf } from "./pod_volumes.ts";
+import type { Node, Pod, PodDisruptionBudget, PodGroup, Selecting } from "../../api/types.ts";
+import { CONTROLLERS, SERVICES } from "../../kube_scheduler/selectors.ts";
+import { defaultSelector } from "../../kube_scheduler/spread_selector.ts";
+import type { Selectors } from "../../kube_scheduler/spread_selector.ts";
+import {
+  attachedBy,
+  CSI_NODES,
+  type CsiNode,
+  driversOf,
+  VOLUME_ATTACHMENTS,
+  type VolumeAttachment,
+} from "../../kube_scheduler/storage/node_storage.ts";
+import type { NodeStorageRow } from "../../kube_scheduler/encode.ts";
+import { VOLUME_RESOURCES } from "../../kube_scheduler/volume_binder.ts";
+
+export interface ExplainTarget {
+  readonly namespace: string;
+  readonly name: string;
+  /** Revision to read, "" = now. */
+  readonly at: string;
+}
+
+export interface ExplainedCluster extends ContextParts {
+  /** The revision that was read. */
+  readonly revision: string;
+}
+
+/** The required operations of a cluster, live or saved. */
+export type ListingClient = Pick<Client, "list">;
+
+type Read = <T extends KubeObject>(resource: Resource | undefined) => Promise<readonly T[]>;
+
+function reader(client: ListingClient, revision: string): Read {
+  const options = { resourceVersion: revision, resourceVersionMatch: "Exact" } as const;
+  return async <T extends KubeObject>(resource: Resource | undefined) =>
+    resource === undefined ? [] : (await client.list<T>(resource, options)).items;
+}
+
+function keyOf({ metadata: { namespace = "", name = "" } }: KubeObject): string {
+  return `${namespace}/${name}`;
+}
+
+async function readSelectors(read: Read): Promise<Selectors> {
+  const services = await read<Selecting>(SERVICES);
+  const controllers = new Map<string, Selecting>();
+  for (const resource of CONTROLLERS) {
+    for (const one of await read<Selecting>(resource)) {
+      controllers.set(`${resource!.kind}/${keyOf(one)}`, one);
+    }
+  }
+  return {
+    services: (namespace) => services.filter((it) => it.metadata.namespace === namespace),
+    controller: (kind, { namespace, name }) => controllers.get(`${kind}/${namespace}/${name}`),
+  };
+}
+
+async function readVolumes(read: Read): Promise<VolumeLookup> {
+  const byKey = <T extends KubeObject>(items: readonly T[]) =>
+    new Map(items.map((item) => [keyOf(item), item]));
+  const claims = byKey(await read<Claim>(VOLUME_RESOURCES.claims));
+  const volumes = byKey(await read<PersistentVolume>(VOLUME_RESOURCES.volumes));
+  const classes = byKey(await read<StorageClass>(VOLUME_RESOURCES.classes));
+  const drivers = byKey(await read<CsiDriver>(VOLUME_RESOURCES.drivers));
+  const capacities = await read<StorageCapacity>(VOLUME_RESOURCES.capacities);
+  return {
+    claim: (namespace, name) => claims.get(`${namespace}/${name}`),
+    volume: (name) => volumes.get(`/${name}`),
+    volumes: () => [...volumes.values()],
+    storageClass: (name) => classes.get(`/${name}`),
+    driver: (name) => drivers.get(`/${name}`),
+    capacities: () => capacities,
+  };
+}
+
+/** @returns by node name. */
+async function readNodeStorage(
+  read: Read,
+  { volume }: VolumeLookup,
+): Promise<(nodeName: string) => NodeStorageRow> {
+  const csiNodes = await read<CsiNode>(CSI_NODES);
+  const byName = new Map(csiNodes.map((it) => [it.metadata.name, it]));
+  const attachments = await read<VolumeAttachment>(VOLUME_ATTACHMENTS);
+  const byNode = Map.groupBy(attachments, ({ spec }) => spec?.nodeName ?? "");
+  return (name) => ({
+    ...driversOf(byName.get(name)),
+    attached: attachedBy(byNode.get(name) ?? [], volume),
+  });
+}
+
+/** A cluster at one revision. */
+export interface ClusterSnapshot {
+  readonly revision: string;
+  readonly scheduler: Scheduler;
+  readonly pods: readonly Pod[];
+  readonly volumes: VolumeLookup;
+  readonly read: Read;
+  /** @param waits whether the pod is pending */
+  readonly rowOf: (pod: Pod, waits: boolean) => PodRow;
+  /** The template of a pending pod with the same spec. */
+  readonly replacementOf: (pod: Pod) => PodRow["template"];
+}
+
+/**
+ * Reads a whole cluster. All lists have the same revision.
+ * @param isLeftOut selects a pod to ignore
+ * Errors: rejects with ApiError if a list is rejected, for example for a compacted revision.
+ */
+export async function readSnapshot(
+  client: ListingClient,
+  { at = "", config = {}, isLeftOut = () => false }: {
+    readonly at?: string;
+    readonly config?: SchedulerConfig;
+    readonly isLeftOut?: (pod: Pod) => boolean;
+  } = {},
+): Promise<ClusterSnapshot> {
+  const first = await client.list<Pod>(
+    pods,
+    at === "" ? {} : { resourceVersion: at, resourceVersionMatch: "Exact" },
+  );
+  const revision = at === "" ? first.metadata.resourceVersion ?? "" : at;
+  const read = reader(client, revision);
+  const selector = new DeviceSelector();
+  const scheduler = new Scheduler({ matchDevice: selector.matches, ...config });
+  const claims = await readDevices(read, scheduler, selector);
+  const volumes = await readVolumes(read);
+  const storageOf = await readNodeStorage(read, volumes);
+  for (const node of await read<Node>(nodes)) {
+    scheduler.setNode(encodeNode(node, storageOf(node.metadata.name ?? "")), 0);
+  }
+  for (const { metadata } of await read(namespaces)) {
+    scheduler.setNamespace(metadata.name ?? "", metadata.labels ?? {});
+  }
+  const budgets = findResource("policy", "v1", "poddisruptionbudgets");
+  for (const budget of await read<PodDisruptionBudget>(budgets)) {
+    scheduler.setBudget(keyOf(budget), encodeBudget(budget));
+  }
+  const selectors = await readSelectors(read);
+  const rowOf = (pod: Pod, waits: boolean) => {
+    const spec = encodeSpec(pod, {
+      defaultSpreadSelector: waits ? defaultSelector(pod, selectors) : [],
+      volumes: resolveVolumes(pod, volumes).needs,
+      devices: resolveClaims(pod, claims),
+    });
+    return encodePod(pod, scheduler.templates.intern(spec));
+  };
+  const replacementOf = (pod: Pod) => {
+    const placed = scheduler.table.pod(pod.metadata.uid!)?.pod.template;
+    if (placed === undefined) return rowOf(pod, true).template;
+    const defaultSpreadSelector = defaultSelector(pod, selectors);
+    return scheduler.templates.vary(placed, { ...placed.spec, defaultSpreadSelector });
+  };
+  for (const pod of first.items) {
+    const { nodeName = "" } = pod.spec;
+    if (isLeftOut(pod) || nodeName === "" || isFinished(pod)) continue;
+    scheduler.setAssigned(rowOf(pod, false), nodeName, 0);
+  }
+  return { revision, scheduler, pods: first.items, volumes, read, rowOf, replacementOf };
+}
+
+/**
+ * Reads the cluster for explaining one pod.
+ * Errors: as `readSnapshot`.
+ * @returns null if the pod does not exist at that revision.
+ */
+export async function readCluster(
+  client: ListingClient,
+  { namespace, name, at }: ExplainTarget,
+  config: SchedulerConfig = {},
+): Promise<ExplainedCluster | null> {
+  const isLeftOut = ({ metadata }: Pod) =>
+    metadata.namespace === namespace && metadata.name === name;
+  const snapshot = await readSnapshot(client, { at, config, isLeftOut });
+  const { scheduler, read, rowOf, revision, volumes } = snapshot;
+  const wanted = snapshot.pods.find(isLeftOut);
+  if (wanted === undefined) return null;
+  const pod = { ...rowOf(wanted, true), nominatedNode: "" };
+  const members = snapshot.pods.filter((it) => pod.group !== "" && groupOf(it) === pod.group);
+  const group = await readGroup(read, { name: pod.group, members, rowOf });
+  return {
+    scheduler,
+    pod,
+    schedulerName: schedulerOf(wanted),
+    nodeName: wanted.spec.nodeName ?? "",
+    podState: podStateOf(wanted),
+    volumes: volumeClaimsOf(wanted, volumes),
+    group,
+    revision,
+  };
+}
+
+function podStateOf(pod: Pod): PodState {
+  const { phase = "", nominatedNodeName = "", conditions } = pod.status ?? {};
+  const condition = findCondition(conditions, "PodScheduled");
+  return {
+    phase,
+    isTerminating: pod.metadata.deletionTimestamp !== undefined,
+    nominatedNode: nominatedNodeName,
+    lastWord: condition?.status === "False" ? condition.message ?? "" : "",
+  };
+}
+
+function schedulerOf({ spec }: Pod): string {
+  return spec.schedulerName ?? "default-scheduler";
+}
+
+function groupOf({ metadata, spec }: Pod): string {
+  return `${metadata.namespace}/${spec.schedulingGroup?.podGroupName ?? ""}`;
+}
+
+/**
+ * Fills the ledger of devices.
+ * @returns a function that finds claims
+ */
+async function readDevices(
+  read: Read,
+  { devices }: Scheduler,
+  selector: DeviceSelector,
+): Promise<ClaimLookup> {
+  const rules = await read<DeviceTaintRule>(deviceTaintRules).catch((error) => {
+    // Clusters before Kubernetes 1.37 have no rules.
+    if (error instanceof ApiError && error.code === 404) return [];
+    throw error;
+  });
+  for (const slice of await read<ResourceSlice>(resourceSlices)) {
+    const tainted = withRuleTaints(slice, rules);
+    devices.setSlice(encodeSlice(tainted, (row, device) => selector.know(row, device)));
+  }
+  for (const one of await read<DeviceClass>(deviceClasses)) {
+    devices.setClass(one.metadata.name ?? "", encodeClass(one));
+  }
+  const claims = new Map<string, ResourceClaim>();
+  for (const claim of await read<ResourceClaim>(resourceClaims)) {
+    claims.set(claimKeyOf(claim), claim);
+    devices.setClaim(claimKeyOf(claim), encodeClaim(claim));
+  }
+  return (namespace, name) => claims.get(`${namespace}/${name}`);
+}
+
+async function readGroup(
+  read: Read,
+  { name, members, rowOf }: {
+    readonly name: string;
+    readonly members: readonly Pod[];
+    readonly rowOf: (pod: Pod, waits: boolean) => PodRow;
+  },
+): Promise<GroupParts | null> {
+  if (name === "") return null;
+  const group = (await read<PodGroup>(podGroups)).find((it) => keyOf(it) === name);
+  const alive = members.filter((pod) => !isFinished(pod));
+  return {
+    policy: group === undefined ? null : encodeGroup(group),
+    bound: alive.flatMap((pod) => {
+      const { nodeName = "" } = pod.spec;
+      return nodeName === "" ? [] : [{ row: rowOf(pod, false), nodeName }];
+    }),
+    waiting: alive.filter((pod) => !pod.spec.nodeName).map((pod) => ({
+      row: { ...rowOf(pod, true), nominatedNode: "" },
+      schedulerName: schedulerOf(pod),
+    })),
+  };
+}

@@ -1,0 +1,355 @@
+/**
+ * One fork: an image, and a cluster in virtual time that continues from it. The API server starts
+ * with the first request, the other components with the first change. Changes run one at a time,
+ * and everything follows from the image and the changes.
+ */
+import { Buffer } from "node:buffer";
+import { createCipheriv, createHash } from "node:crypto";
+import type { UserInfo } from "../../api/meta.ts";
+import { events } from "../../api/resources.ts";
+import { forbidden, internalError, serviceUnavailable } from "../../api/status.ts";
+import {
+  type ApiServer,
+  createApiServer,
+  DEFAULT_CONFIG,
+  type Random,
+  randomFrom,
+} from "../../apiserver/mod.ts";
+import { encodeKey, storagePrefix } from "../../apiserver/registry.ts";
+import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.ts";
+import { messageOf } from "../../machine/log.ts";
+import { ManualClock, settle } from "../../machine/manual_clock.ts";
+import { NO_KUBELETS } from "../simulation/controllers/no_kubelets.ts";
+import { withoutTimeSlices } from "../simulation/controllers/time_slices.ts";
+import type { Components } from "./components.ts";
+import { ForkStore, type StoredChange } from "./fork_store.ts";
+import type { Image, Origin } from "./image.ts";
+import {
+  decodePath,
+  isReadWithout,
+  type PartialHistory,
+  rejectPartialHistory,
+} from "./partial_reads.ts";
+
+export const FORK_USER: UserInfo = {
+  name: "kubernetes-admin",
+  groups: ["system:masters", "system:authenticated"],
+};
+
+/** After a write, time passes until nothing was written for this long: controllers batch work. */
+const QUIET_MILLIS = 1_000;
+/** Maximum virtual time that passes after a write. */
+const REACTION_MILLIS = 30_000;
+/** Real time after which a request is taken to wait for a virtual timer. */
+const STALL_MILLIS = 500;
+/** Real time in which the first requests are served before the rest is read, unless they need it. */
+const REST_DELAY_MILLIS = 500;
+/** Lifetime of Events, and the interval at which they expire. */
+const EVENT_MILLIS = 3_600_000;
+/** Webhooks are servers of the original; accounts may be unreadable. */
+const DISABLED_ADMISSION = [
+  ...["MutatingAdmissionWebhook", "ValidatingAdmissionWebhook", "ServiceAccount"],
+];
+/** Subresources that would connect to the machines of the original. */
+const CONNECTS =
+  /^\/+api\/+v1\/+(?:namespaces\/+[^/]+\/+)?(pods|services|nodes)\/+([^/]+)\/+(log|exec|attach|portforward|proxy)(\/|$)/;
+/** A measurement takes virtual time, and would change what autoscalers read. */
+const METRICS = /^\/apis\/metrics\.k8s\.io\/[^/]+\/./;
+const REVIEWS = /^\/apis\/auth(orization|entication)\.k8s\.io\//;
+
+/** The part of an origin that is read after its fork has opened. */
+export interface Rest {
+  /** Of the resources with missing objects. */
+  readonly plurals: readonly string[];
+  /** @returns the complete origin */
+  read(signal: AbortSignal): Promise<Origin>;
+}
+
+/** A clock whose random numbers can start again. */
+class ForkClock extends ManualClock {
+  source: Random = seeded("");
+
+  override random(): number {
+    return this.source.integer(2 ** 32) / 2 ** 32;
+  }
+}
+
+function seeded(seed: string): Random {
+  const key = createHash("sha256").update(seed).digest();
+  const stream = createCipheriv("aes-256-ctr", key, new Uint8Array(16));
+  return randomFrom((bytes) => bytes.set(stream.update(new Uint8Array(bytes.length))));
+}
+
+interface Running {
+  readonly server: ApiServer;
+  readonly store: ForkStore;
+}
+
+export class Fork {
+  #origin: Origin;
+  /** Plurals of the resources with missing objects. */
+  #incomplete: readonly string[] = [];
+  /** The history of these resources lacks objects before the revision. */
+  #partial: PartialHistory = { plurals: [], untilRevision: 0 };
+  #completion: Promise<void> = Promise.resolve();
+  /** Resolved to start reading the rest. */
+  readonly #need = Promise.withResolvers<void>();
+  readonly #closing = new AbortController();
+  readonly #pkiDirectory: string;
+  readonly #clock: ForkClock;
+  #start: Image;
+  #starting: Promise<Running> | null = null;
+  #store: ForkStore | null = null;
+  #components: Components | null = null;
+  #mustRestart = false;
+  #turn: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+  #interruptions = 0;
+
+  /** @param pkiDirectory keys of the API server; forks can share them */
+  constructor(origin: Origin, image: Image, pkiDirectory: string) {
+    this.#origin = origin;
+    this.#start = image;
+    this.#pkiDirectory = pkiDirectory;
+    this.#clock = new ForkClock(image.nowMillis);
+  }
+
+  get origin(): Origin {
+    return this.#origin;
+  }
+
+  /** Resolves when the fork has all objects. Errors: rejects with ApiError. */
+  whenComplete(): Promise<void> {
+    this.#need.resolve();
+    return this.#completion;
+  }
+
+  /**
+   * Adds the rest of the origin to a new fork. Until then, only reads of other resources are served;
+   * all other requests wait, and fail if the rest can't be read.
+   */
+  complete(rest: Rest): void {
+    this.#incomplete = rest.plurals;
+    this.#completion = this.#addRest(rest).catch((error) => {
+      throw internalError(
+        `the fork is incomplete, because reading ${this.#origin.source} failed ` +
+          `(${messageOf(error)}); discard it and fork again`,
+      );
+    });
+    this.#completion.catch(() => {});
+  }
+
+  async #addRest({ read }: Rest): Promise<void> {
+    const timer = setTimeout(this.#need.resolve, REST_DELAY_MILLIS);
+    await this.#need.promise;
+    clearTimeout(timer);
+    const { store } = await this.#running();
+    const before = this.#origin.image.entries;
+    const origin = await read(this.#closing.signal);
+    const after = origin.image.entries;
+    for (const [key, { value }] of after) {
+      const known = before.get(key)?.value;
+      if (known !== undefined && Buffer.compare(known, value) === 0) continue;
+      void store.put({ kind: "put", key: encodeKey(key), value });
+    }
+    this.#partial = { plurals: this.#incomplete, untilRevision: store.revision };
+    this.#origin = origin;
+    this.#start = store.image();
+    this.#incomplete = [];
+  }
+
+  /** The state at its creation, with the objects that every API server adds once it has started. */
+  get start(): Image {
+    return this.#start;
+  }
+
+  get nowMillis(): number {
+    return this.#clock.nowMillis();
+  }
+
+  /** The current entries, also during a change. */
+  get entries(): Image["entries"] {
+    return (this.#store ?? this.#start).entries;
+  }
+
+  /** The state after the changes that were requested so far. */
+  image(): Promise<Image> {
+    return this.#inTurn(() => Promise.resolve(this.#store?.image() ?? this.#start));
+  }
+
+  /**
+   * A fork of this one. Controllers have state outside of the store, so those of both forks start
+   * afresh, as after a change of the leader; that keeps the two identical.
+   */
+  fork(): Promise<Fork> {
+    return this.#inTurn(() => {
+      this.#mustRestart = true;
+      return Promise.resolve(this.from(this.#store?.image() ?? this.#start));
+    });
+  }
+
+  /** Another fork of the same origin. */
+  from(image: Image): Fork {
+    return new Fork(this.origin, image, this.#pkiDirectory);
+  }
+
+  /** Starts the API server. */
+  async open(): Promise<void> {
+    await this.#running();
+  }
+
+  /** @returns a function that removes the listener */
+  async listen(listener: (changes: readonly StoredChange[]) => void): Promise<() => void> {
+    return (await this.#running()).store.listen(listener);
+  }
+
+  /** Serves a request; the response to a write follows the cluster's immediate reactions. */
+  async handle(request: ApiRequest): Promise<ApiResponse> {
+    const { method, path, query } = request;
+    const [, resource, name] = CONNECTS.exec(decodePath(path)) ?? [];
+    if (resource !== undefined) {
+      throw forbidden({ group: "", resource }, name, "a fork has no containers to connect to");
+    }
+    if (METRICS.test(path)) throw serviceUnavailable("a fork has no containers to measure");
+    if (this.#incomplete.length > 0 && !isReadWithout(this.#incomplete, request)) {
+      await this.whenComplete();
+    }
+    rejectPartialHistory(this.#partial, request);
+    const { server, store } = await this.#running();
+    if (method === "GET" || method === "HEAD" || REVIEWS.test(path)) {
+      // Without a timeout the server would draw a random one, and readers would change the fork.
+      const isOpenWatch = /(^|&)watch=/.test(query) && !/(^|&)timeoutSeconds=[1-9]/.test(query);
+      const limited = isOpenWatch ? `timeoutSeconds=${10 ** 9}&${query}` : query;
+      return await server.handler({ ...request, query: limited });
+    }
+    return await this.#change(async () => {
+      const response = await this.#drive(server.handler(request));
+      await this.#react(store);
+      return response;
+    });
+  }
+
+  /** Runs the cluster for a virtual time. */
+  advance(millis: number): Promise<void> {
+    const interruptions = this.#interruptions;
+    const isStopped = () => this.#isClosed || this.#interruptions !== interruptions;
+    return this.#change(async ({ store }) => {
+      const endMillis = this.nowMillis + millis;
+      const clock = this.#clock;
+      while (!isStopped() && clock.nowMillis() < endMillis) {
+        const hourMillis = (Math.floor(clock.nowMillis() / EVENT_MILLIS) + 1) * EVENT_MILLIS;
+        const untilMillis = Math.min(hourMillis, endMillis);
+        while (!isStopped() && clock.nextMillis <= untilMillis) await clock.tick();
+        if (isStopped()) break;
+        await clock.advance(untilMillis - clock.nowMillis());
+        if (untilMillis < hourMillis) break;
+        store.expire(storagePrefix(events), hourMillis - EVENT_MILLIS);
+      }
+      if (!this.#isClosed) await clock.advance(0);
+    });
+  }
+
+  /** Ends the calls of `advance` that run or wait, at the time that they have reached. */
+  interrupt(): void {
+    this.#interruptions++;
+  }
+
+  /** Ends a running `advance`, and all watches. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#closing.abort();
+    await this.whenComplete().catch(() => {});
+    await this.#turn;
+    if (this.#components !== null) await this.#drive(this.#components.stop());
+    await (await this.#starting?.catch(() => null))?.server.close();
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#turn.then(() => {
+      if (this.#isClosed) throw serviceUnavailable("the fork was discarded");
+      return this.#incomplete.length > 0 ? this.whenComplete().then(work) : work();
+    });
+    this.#turn = result.catch(() => {});
+    return result;
+  }
+
+  #change<T>(work: (running: Running) => Promise<T>): Promise<T> {
+    return this.#inTurn(async () => {
+      const running = await this.#running();
+      return await withoutTimeSlices(async () => {
+        if (this.#components === null || this.#mustRestart) await this.#restart(running);
+        return await work(running);
+      });
+    });
+  }
+
+  async #restart({ server, store }: Running): Promise<void> {
+    this.#mustRestart = false;
+    // Loaded with the first change, so that a new fork answers sooner.
+    const { startComponents } = await import("./components.ts" as string);
+    if (this.#components !== null) await this.#drive(this.#components.stop());
+    this.#clock.source = seeded(`${store.revision} ${this.nowMillis}`);
+    this.#components = startComponents(server.port, this.#clock, this.origin) as Components;
+    await this.#drive(this.#components.ready);
+    await this.#clock.advance(0);
+  }
+
+  /** Waits for work that can need timers; virtual time passes only if it stalls otherwise. */
+  async #drive<T>(work: Promise<T>): Promise<T> {
+    let isDone = false;
+    const done = work.then(() => {}, () => {}).then(() => void (isDone = true));
+    await this.#clock.advance(0);
+    for (let waited = 0; !isDone; waited++) {
+      await Promise.race([done, new Promise((resolve) => setTimeout(resolve, 1))]);
+      if (waited > STALL_MILLIS && !isDone) await this.#clock.tick();
+      await this.#clock.advance(0);
+    }
+    return await work;
+  }
+
+  async #react(store: ForkStore): Promise<void> {
+    const limitMillis = this.nowMillis + REACTION_MILLIS;
+    let quietMillis = this.nowMillis + QUIET_MILLIS;
+    await settle();
+    while (this.#clock.nextMillis <= Math.min(quietMillis, limitMillis)) {
+      const { revision } = store;
+      await this.#clock.tick();
+      if (store.revision !== revision) quietMillis = this.nowMillis + QUIET_MILLIS;
+    }
+  }
+
+  #running(): Promise<Running> {
+    return this.#starting ??= withoutTimeSlices(() => this.#startServer());
+  }
+
+  async #startServer(): Promise<Running> {
+    const clock = this.#clock;
+    const store = new ForkStore(this.#start, () => clock.nowMillis());
+    clock.source = seeded(`server ${store.revision}`);
+    const config = {
+      ...DEFAULT_CONFIG,
+      pkiDirectory: this.#pkiDirectory,
+      disabledAdmission: DISABLED_ADMISSION,
+    };
+    const server = await createApiServer(config, {
+      store,
+      clock,
+      log: () => {},
+      random: {
+        uuid: () => clock.source.uuid(),
+        integer: (below) => clock.source.integer(below),
+        suffix: (length) => clock.source.suffix(length),
+      },
+      kubelets: {
+        ...NO_KUBELETS,
+        // For null, the server would call the node of the original.
+        resourceMetrics: (name) =>
+          Promise.resolve(this.#components?.nodes.resourceMetrics(name) ?? ""),
+      },
+    });
+    await clock.advance(0);
+    if (store.revision !== this.#start.revision) this.#start = store.image();
+    this.#store = store;
+    return { server, store };
+  }
+}

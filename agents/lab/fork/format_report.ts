@@ -1,0 +1,92 @@
+/** PURE. Reports as text, YAML, JSON or a page that needs nothing else. */
+import { escapeControls } from "../../machine/log.ts";
+import defer * as yaml from "../../api/text/yaml.ts";
+import { escapeXml } from "../simulation/report/line_chart.ts";
+import type { Omission, Report, Section } from "./reports.ts";
+
+export type ReportFormat = "text" | "yaml" | "json" | "html";
+
+/** Maximum number of listed names; the rest are counted. */
+const MOST_NAMES = 5;
+const LEFT_OUT = "Left out of the simulation";
+const STYLE = `:root{color-scheme:light dark}
+body{font:15px/1.5 system-ui,sans-serif;max-width:75rem;margin:2rem auto;padding:0 1rem}
+table{border-collapse:collapse}tr+tr{border-top:1px solid #8884}
+th,td{padding:.25rem 1rem .25rem 0;text-align:left;vertical-align:top}`;
+
+export function listed(names: readonly string[]): string {
+  const more = names.length - MOST_NAMES;
+  return more > 0 ? `${names.slice(0, MOST_NAMES).join(", ")} and ${more} more` : names.join(", ");
+}
+
+/** `1 pod`, `2 pods` */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** The scheduler's message without the results of preemption and other PostFilter plugins. */
+export function filterMessage(message = ""): string {
+  return message.replace(/ (no new claims to deallocate|preemption:).*/s, "");
+}
+
+/** @returns the section, or none if it has no rows */
+export function section(title: string, columns: string[], rows: Section["rows"]): Section[] {
+  return rows.length === 0 ? [] : [{ title, columns, rows }];
+}
+
+export function formatResult(result: { readonly report: Report }, format: ReportFormat): string {
+  const { report, ...data } = result;
+  const { summary, omissions } = report;
+  switch (format) {
+    case "text":
+      return formatText(report);
+    case "html":
+      return formatHtml(report);
+    case "json":
+      return JSON.stringify({ summary, ...data, omissions }, null, 2);
+    case "yaml":
+      return yaml.formatYaml({ summary, ...data, omissions }).trimEnd();
+  }
+}
+
+export function formatOmissions(omissions: readonly Omission[]): string {
+  const lines = omissions.map(({ what, effect }) => oneLine(`  - ${what}: ${effect}`));
+  return [`${LEFT_OUT}:`, ...lines].join("\n");
+}
+
+/** Aligns cells; the last column is not padded. */
+export function formatColumns(rows: Section["rows"]): string[] {
+  const cells = rows.map((row) => row.map(oneLine));
+  const widths = cells[0].map((_, at) =>
+    cells.reduce((most, row) => Math.max(most, row[at].length), 0)
+  );
+  return cells.map((row) => row.map((cell, at) => cell.padEnd(widths[at])).join("  ").trimEnd());
+}
+
+function oneLine(text: string): string {
+  return escapeControls(text.replaceAll("\n", " "));
+}
+
+function formatText({ title, summary, sections, omissions }: Report): string {
+  const tables = sections.map(({ title, columns, rows }) => {
+    const lines = formatColumns([columns.map((it) => it.toUpperCase()), ...rows]);
+    return [`${title}:`, ...lines.map((line) => `  ${line}`)].join("\n");
+  });
+  const head = [title, ...summary].map(oneLine).join("\n");
+  return [head, ...tables, formatOmissions(omissions)].join("\n\n");
+}
+
+function formatHtml({ title, summary, sections, omissions }: Report): string {
+  const tag = (name: string) => (text: string) => `<${name}>${escapeXml(text)}</${name}>`;
+  const rows = omissions.map(({ what, effect }) => [what, effect]);
+  const tables = [...sections, ...section(LEFT_OUT, ["part", "effect"], rows)].map((it) =>
+    `${tag("h2")(it.title)}\n<table><tr>${it.columns.map(tag("th")).join("")}</tr>\n` +
+    `${it.rows.map((row) => `<tr>${row.map(tag("td")).join("")}</tr>`).join("\n")}</table>`
+  );
+  return [
+    '<!doctype html>\n<html lang="en"><meta charset="utf-8">',
+    '<meta name="viewport" content="width=device-width,initial-scale=1">',
+    `${tag("title")(title)}<style>${STYLE}</style>`,
+    ...[tag("h1")(title), ...summary.map(tag("p")), ...tables, "</html>"],
+  ].join("\n");
+}

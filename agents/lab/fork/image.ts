@@ -1,0 +1,76 @@
+/**
+ * The state of a cluster at one time, as the API server stores it. An image never changes, so forks
+ * share it and its entries.
+ */
+import type { KubeObject } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
+import { storagePrefix } from "../../apiserver/registry.ts";
+import type { SchedulerConfig } from "../../../scheduler/mod.ts";
+import type { Pod } from "../../api/types.ts";
+import type { ListingClient } from "../explain/cluster.ts";
+import type { Omission } from "./reports.ts";
+
+/** One version of an object. */
+export interface Entry {
+  /** JSON without a resourceVersion. */
+  readonly value: Uint8Array;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly writtenMillis: number;
+}
+
+export interface Image {
+  readonly nowMillis: number;
+  readonly revision: number;
+  /** By their keys in the store. */
+  readonly entries: ReadonlyMap<string, Entry>;
+}
+
+/** The cluster that a fork and all its descendants come from. */
+export interface Origin {
+  /** An address or a file name. */
+  readonly source: string;
+  readonly image: Image;
+  readonly scheduler: SchedulerConfig;
+  /** Resources whose objects were not read, such as `secrets` or `deployments.apps`. */
+  readonly unread: ReadonlySet<string>;
+  /** Pods that no longer exist, from a recording. */
+  readonly pastPods: readonly Pod[];
+  readonly omissions: readonly Omission[];
+}
+
+const decoder = new TextDecoder();
+
+export function decodeEntry<T extends KubeObject>({ value }: Entry): T {
+  return JSON.parse(decoder.decode(value));
+}
+
+/** Decodes the objects of a resource, in the order of their keys. */
+export function objectsOf<T extends KubeObject>({ entries }: Image, resource: Resource): T[] {
+  return keysOf(entries, resource).sort().map((key) => decodeEntry<T>(entries.get(key)!));
+}
+
+export function keysOf(entries: Image["entries"], resource: Resource): string[] {
+  const prefix = storagePrefix(resource);
+  const keys: string[] = [];
+  for (const key of entries.keys()) if (key.startsWith(prefix)) keys.push(key);
+  return keys;
+}
+
+/** Lists like a cluster; each resource is decoded once. */
+export function listingOf(image: Image): ListingClient {
+  const decoded = new Map<Resource, KubeObject[]>();
+  return {
+    list: <T extends KubeObject>(resource: Resource) => {
+      if (!decoded.has(resource)) decoded.set(resource, objectsOf(image, resource));
+      const metadata = { resourceVersion: String(image.revision) };
+      return Promise.resolve({ metadata, items: decoded.get(resource) as T[] });
+    },
+  };
+}
+
+/** `namespace/name`, or the name of a cluster-scoped object. */
+export function nameOf({ metadata: { namespace, name = "" } }: KubeObject): string {
+  return namespace ? `${namespace}/${name}` : name;
+}

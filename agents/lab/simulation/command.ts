@@ -1,0 +1,167 @@
+/**
+ * Runs the experiments of `balsa simulate`, `compare` and `replay`, prints their results and writes
+ * them to files.
+ */
+import { StartupError } from "../../machine/startup_error.ts";
+import { compare } from "./compare.ts";
+import { describeSkipped } from "./describe_skipped.ts";
+import { type Experiment, runExperiment, tasksOf } from "./experiment.ts";
+import { problemOf } from "./figures.ts";
+import { formatTable } from "./format_table.ts";
+import { KeptResults } from "./kept_results.ts";
+import { type LoadedWorkload, loadWorkload, type WorkloadSource } from "./load_workload.ts";
+import { findMoves, formatMoves } from "./moved.ts";
+import { findPolicySources } from "./policies/load_policy.ts";
+import { Progress } from "./progress.ts";
+import {
+  describePolicy,
+  describeProgram,
+  describeWorkload,
+  type Provenance,
+} from "./report/provenance.ts";
+import { type ResultFiles, writeResults } from "./report/write_results.ts";
+import type { RunResult } from "./run.ts";
+
+export interface SimulateOptions extends ResultFiles {
+  readonly source: WorkloadSource;
+  /** Table of quotas; absent or null = none. */
+  readonly quotas?: string | null;
+  readonly demand: number | null;
+  readonly scale: number;
+  /** Number of pods to explain that the first two policies place differently; null = none. */
+  readonly moved: number | null;
+  /** File to save results to and resume from; null = none. */
+  readonly resume: string | null;
+  readonly policies: readonly string[];
+  readonly seeds: readonly number[];
+  /**
+   * True if controllers act on the objects of the source; `durationSeconds` limits a
+   * run.
+   */
+  readonly controllers?: boolean;
+  readonly durationSeconds?: number;
+  /**
+   * Shows all metrics, with effect sizes; otherwise those that are 0 for every policy are omitted.
+   */
+  readonly isFull?: boolean;
+  /** The command line, for reproducing the results. */
+  readonly command: string;
+}
+
+const DAY_SECONDS = 86_400;
+
+/**
+ * @returns the exit code: 1 if the results of a policy are not valid
+ * Errors: rejects with StartupError, TextFileError, ApiError.
+ */
+export async function simulate(options: SimulateOptions): Promise<0 | 1> {
+  if (options.moved !== null && options.policies.length < 2) {
+    throw new StartupError(
+      "--moved compares two policies; set them with --policy default,best-fit",
+    );
+  }
+  const { workload, skipped, cluster } = await load(options);
+  for (const line of describeSkipped(skipped)) console.error(line);
+  for (const assumption of workload.assumptions ?? []) console.error(`note: ${assumption}`);
+  if (options.demand !== null && !workload.nodes.some(({ gpus }) => gpus !== undefined)) {
+    throw new StartupError(
+      "--demand is a percentage of the GPUs, but no node of the workload has any",
+    );
+  }
+  const experiment: Experiment = {
+    trace: workload,
+    policies: await findPolicySources(options.policies),
+    seeds: options.seeds,
+    demandPercent: options.demand,
+    scale: options.scale,
+    ...(cluster && { cluster }),
+  };
+  const kept = options.resume === null ? null : await resume(options.resume, experiment);
+  const progress = new Progress(tasksOf(experiment).length);
+  const runs = await runExperiment(
+    experiment,
+    navigator.hardwareConcurrency,
+    (done) => progress.show(done),
+    kept,
+  );
+  progress.end();
+  for (const problem of problemsOf(runs)) console.error(problem);
+  const moves = options.moved === null ? null : await findMoves(experiment, runs, options.moved);
+  const { command } = options;
+  const { assumptions } = workload;
+  const skippedRows = skipped.length;
+  const provenance = (options.json ?? options.html) === null
+    ? undefined
+    : await provenanceOf(options, experiment, skippedRows);
+  await writeResults(options, { runs, skippedRows, assumptions, command, moves, provenance });
+  console.log(formatTable(compare(runs), options.isFull));
+  if (moves !== null) console.log(`\n${formatMoves(moves)}`);
+  return runs.some((run) => problemOf(run) !== "") ? 1 : 0;
+}
+
+async function resume(path: string, experiment: Experiment): Promise<KeptResults> {
+  const kept = await KeptResults.open(path, experiment);
+  if (kept.outdated > 0) {
+    console.error(
+      `note: ${path} has runs of an earlier release (${kept.outdated}); they lack newer metrics, ` +
+        "and are repeated",
+    );
+  }
+  return kept;
+}
+
+async function provenanceOf(
+  { source, quotas, policies, controllers }: SimulateOptions,
+  experiment: Experiment,
+  skippedRows: number,
+): Promise<Provenance> {
+  const settings = controllers ? { controllers } : undefined;
+  const workload = { ...experiment, name: "workload", source, quotas, skippedRows, settings };
+  return {
+    program: await describeProgram(),
+    policies: await Promise.all(
+      experiment.policies.map((it, at) => describePolicy(policies[at], it)),
+    ),
+    workloads: [await describeWorkload(workload)],
+  };
+}
+
+interface Loaded extends LoadedWorkload {
+  readonly cluster?: Experiment["cluster"];
+}
+
+/** Errors: rejects with StartupError, TextFileError, ApiError. */
+async function load(options: SimulateOptions): Promise<Loaded> {
+  const { controllers = false, source, demand, scale, moved, quotas } = options;
+  if (!controllers) return await loadWorkload(source, quotas);
+  if (quotas) {
+    throw new StartupError(
+      "--quotas can't be combined with --controllers; add ResourceQuotas to the objects",
+    );
+  }
+  const other = demand !== null ? "--demand" : scale !== 1 ? "--scale" : moved ? "--moved" : null;
+  if (other !== null) {
+    throw new StartupError(
+      `${other} can't be combined with --controllers: it needs all pods at the start`,
+    );
+  }
+  const { loadObjects } = await import("./controllers/load_objects.ts");
+  const { objects, ...loaded } = await loadObjects(source);
+  const limitMillis = (options.durationSeconds ?? DAY_SECONDS) * 1000;
+  return { ...loaded, cluster: { objects, limitMillis } };
+}
+
+/** Problems of policies and controllers, without duplicates. */
+function problemsOf(runs: readonly RunResult[]): string[] {
+  const failed = runs.filter((run) => problemOf(run) !== "");
+  const lines = failed.map((run) =>
+    [
+      run.policy,
+      `policy ${run.policy} failed, its results are not valid: ${problemOf(run)}`,
+    ] as const
+  );
+  // Pods have other names in each run, their controllers don't.
+  const warnings = runs.flatMap(({ warnings = [] }) => warnings)
+    .map((line) => [line.slice(0, line.indexOf(": ")), line] as const);
+  return [...new Map([...lines, ...warnings]).values()];
+}

@@ -1,0 +1,108 @@
+/** Finds the Kubernetes objects of a run with controllers, and the nodes that it begins with. */
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Resource } from "../../../api/resource.ts";
+import { nodes, resources } from "../../../api/resources.ts";
+import { ApiError } from "../../../api/status.ts";
+import type { ListingClient } from "../../explain/cluster.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import {
+  emptyWorkload,
+  type LoadedWorkload,
+  named,
+  readManifest,
+  withLiveCluster,
+  withNodes,
+  type WorkloadSource,
+} from "../load_workload.ts";
+import { openSavedCluster } from "../saved_cluster.ts";
+import { type ManifestObject, objectsOf, toWorkload } from "../traces/manifests.ts";
+import type { SkippedRow } from "../workload.ts";
+import { isTaken, type TimedObject, toTimeline } from "./timeline.ts";
+
+/** The workload has the nodes, and pods that represent those of the objects. */
+export interface LoadedObjects extends LoadedWorkload {
+  readonly objects: readonly TimedObject[];
+}
+
+/** Errors: rejects with StartupError, TextFileError, ApiError. */
+export async function loadObjects(source: WorkloadSource): Promise<LoadedObjects> {
+  const loaded = await load(source);
+  const { workload, objects, skipped } = loaded;
+  const isEmpty = workload.nodes.length + (workload.nodeChanges?.length ?? 0) === 0;
+  if (!isEmpty && objects.length > 0) return loaded;
+  throw emptyWorkload(source, isEmpty ? "nodes" : "pods", skipped);
+}
+
+async function load(source: WorkloadSource): Promise<LoadedObjects> {
+  switch (source.kind) {
+    case "manifests": {
+      const files = await Promise.all(source.files.map(readManifest));
+      const unread: SkippedRow[] = [];
+      const found = await named("--manifests", () => objectsOf(files, (row) => unread.push(row)));
+      const { workload, objects, skipped: useless } = fromObjects(found);
+      const skipped = [...unread, ...useless];
+      const trace = await withNodes({ ...workload, skipped }, source.nodes ?? null);
+      return { workload: trace, objects, skipped: trace.skipped };
+    }
+    case "snapshot": {
+      const { client, skipped } = openSavedCluster(source.file);
+      const read = fromObjects(await listObjects(client, source.file));
+      return { ...read, skipped: [...skipped, ...read.skipped] };
+    }
+    case "cluster":
+      return fromObjects(
+        await withLiveCluster(source.kubeconfig, (client) => listObjects(client, "the cluster")),
+      );
+    default:
+      throw new StartupError(
+        "--controllers needs objects; set --manifests, --cluster or --snapshot",
+      );
+  }
+}
+
+/** Divides objects into nodes, objects to apply, and irrelevant ones. */
+export function fromObjects(found: readonly ManifestObject[]): LoadedObjects {
+  const placeOf = new Map(found.map(({ object, file, line }) => [object, { file, line }]));
+  const skipped: SkippedRow[] = [];
+  const objects = toTimeline(
+    found.map(({ object }) => object),
+    (object, reason) => void skipped.push({ ...placeOf.get(object)!, reason }),
+  );
+  const { skipped: _skipped, ...workload } = toWorkload(
+    found.map((it) => ({ ...it, object: asOneJob(it.object) })),
+  );
+  return { workload, objects, skipped };
+}
+
+/** One run of a CronJob represents all of them. */
+function asOneJob(object: KubeObject): KubeObject {
+  const { kind, metadata, spec } = object;
+  return kind === "CronJob" ? { kind: "Job", metadata, spec: spec?.jobTemplate?.spec } : object;
+}
+
+/** Lists all relevant objects of a cluster; an API that it doesn't serve has none. */
+export async function listObjects(client: ListingClient, file: string): Promise<ManifestObject[]> {
+  const objects = new Map<string, ManifestObject>();
+  for (const resource of [nodes, ...resources.filter(isTaken)]) {
+    for (const item of await list(client, resource)) {
+      const { group, version, kind } = resource;
+      const apiVersion = group === "" ? version : `${group}/${version}`;
+      const { namespace = "", name } = item.metadata;
+      // Some kinds are served in several versions.
+      const key = `${group}/${kind}/${namespace}/${name}`;
+      if (objects.has(key)) continue;
+      // Items of a list lack their apiVersion; those of a snapshot have it, as they were stored.
+      objects.set(key, { object: { apiVersion, kind, ...item }, file, line: objects.size + 1 });
+    }
+  }
+  return [...objects.values()];
+}
+
+async function list(client: ListingClient, resource: Resource): Promise<readonly KubeObject[]> {
+  try {
+    return (await client.list(resource)).items;
+  } catch (error) {
+    if (error instanceof ApiError && error.code === 404) return [];
+    throw error;
+  }
+}

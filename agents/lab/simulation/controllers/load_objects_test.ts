@@ -1,0 +1,65 @@
+/** Tests of loading the objects of a running cluster for a simulation. */
+import assert from "node:assert/strict";
+import { withCluster } from "../../../../tests/control_plane/cluster.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Resource } from "../../../api/resource.ts";
+import { daemonSets, deployments, jobs, pods, statefulSets } from "../../../api/resources.ts";
+import { POLICIES } from "../policies/policies.ts";
+import { fromObjects, listObjects, type LoadedObjects, loadObjects } from "./load_objects.ts";
+import { runCluster } from "./run.ts";
+
+const template = (app: string, more = {}) => ({
+  metadata: { labels: { app }, annotations: { "balsa/run-seconds": "86400" } },
+  spec: { containers: [{ name: app, image: "i" }], ...more },
+});
+const selecting = (app: string) => ({
+  selector: { matchLabels: { app } },
+  template: template(app),
+});
+const claim = {
+  metadata: { name: "data" },
+  spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
+};
+
+const OBJECTS: readonly (readonly [Resource, string, Record<string, unknown>])[] = [
+  [deployments, "web", { replicas: 3, ...selecting("web") }],
+  [statefulSets, "db", {
+    replicas: 2,
+    serviceName: "db",
+    ...selecting("db"),
+    volumeClaimTemplates: [claim],
+  }],
+  [daemonSets, "agent", selecting("agent")],
+  [jobs, "work", { parallelism: 2, template: template("work", { restartPolicy: "Never" }) }],
+  [pods, "alone", template("alone").spec],
+];
+const PODS = 3 + 2 + 3 + 2 + 1;
+
+Deno.test("a cluster's objects create the same pods again", async () => {
+  let loaded: LoadedObjects | undefined;
+  await withCluster(async ({ client, clock }) => {
+    const user = client("user");
+    for (const [resource, name, spec] of OBJECTS) {
+      await user.create<KubeObject>(resource, { metadata: { name, namespace: "default" }, spec });
+    }
+    await clock.advance(60_000);
+    assert.equal((await user.list(pods)).items.length, PODS);
+    loaded = fromObjects(await listObjects(user, "cluster"));
+  });
+  assert.deepEqual(loaded!.skipped, []);
+  const [policy] = POLICIES;
+  const options = { limitMillis: 3_600_000, policy, seed: 1, typicalPods: [] };
+  const result = await runCluster({ ...loaded!, ...options });
+  assert.deepEqual(result.warnings, []);
+  assert.deepEqual([result.pods, result.unschedulable], [PODS, 0]);
+});
+
+Deno.test("the error for a source without objects or nodes contains the missing flag", async () => {
+  const tables = loadObjects({ kind: "tables", nodes: "n.csv", pods: "p.csv" });
+  await assert.rejects(tables, /--controllers needs objects; set --manifests/);
+  const path = await Deno.makeTempFile();
+  await Deno.writeTextFile(path, JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata: {} }));
+  const nodeless = loadObjects({ kind: "manifests", files: [path] });
+  await assert.rejects(nodeless, /the workload has no nodes; save a cluster with `kubectl get/);
+  await Deno.remove(path);
+});

@@ -1,0 +1,23 @@
+/** PURE. The Lease of a simulated node. */
+import type { KubeObject } from "../../../api/meta.ts";
+import { formatMicroTime } from "../../../api/time.ts";
+import { LEASE_NAMESPACE } from "../../../kubelet/hollow/plan_hollow.ts";
+
+/** A healthy node renews its lease rarely: heartbeats would be most of the simulation's work. */
+const LEASE_SECONDS_WHEN_WELL = 30 * 365 * 86_400;
+/** The kubelet's duration. It applies from the last heartbeat on. */
+const LEASE_SECONDS = 40;
+
+/** @param isWell whether the node continues to run; otherwise this is its last heartbeat */
+export function leaseObject(name: string, isWell: boolean, nowMillis: number): KubeObject {
+  return {
+    apiVersion: "coordination.k8s.io/v1",
+    kind: "Lease",
+    metadata: { name, namespace: LEASE_NAMESPACE },
+    spec: {
+      holderIdentity: name,
+      leaseDurationSeconds: isWell ? LEASE_SECONDS_WHEN_WELL : LEASE_SECONDS,
+      renewTime: formatMicroTime(nowMillis),
+    },
+  };
+}

@@ -1,0 +1,215 @@
+/**
+ * Lets a simulated cluster act on objects as they are applied, and measures what comes of it.
+ * Everything follows from the objects, the policy and the seed.
+ */
+import type { KubeObject } from "../../../api/meta.ts";
+import { cronJobs, jobs } from "../../../api/resources.ts";
+import type { CronJob, Job, Pod } from "../../../api/types.ts";
+import type { Change } from "../../../client/informer.ts";
+import { ManualClock } from "../../../machine/manual_clock.ts";
+import { isFinished } from "../../../controller_manager/batch/job_pods.ts";
+import { gpuDemandOf } from "../../../kube_scheduler/gpu_shares.ts";
+import type { NodeRow, TypicalPod } from "../../../../scheduler/mod.ts";
+import { type ClusterMeans, ClusterMeter } from "../cluster_meter.ts";
+import { GpuSampler } from "../gpu_samples.ts";
+import type { Policy } from "../policies/policies.ts";
+import type { RunResult } from "../run.ts";
+import { spreadOf } from "../statistics.ts";
+import type { Workload } from "../workload.ts";
+import { type SimulatedCluster, startCluster } from "./cluster.ts";
+import { PodHistory } from "./pod_history.ts";
+import { resourceOf, type TimedObject } from "./timeline.ts";
+
+export interface ClusterRunInput {
+  /** Only its nodes are used; pods are created from the objects. */
+  readonly workload: Workload;
+  readonly objects: readonly TimedObject[];
+  /** Virtual time after which the run ends, if there is still activity. */
+  readonly limitMillis: number;
+  readonly policy: Policy;
+  readonly seed: number;
+  readonly typicalPods: readonly TypicalPod[];
+}
+
+/** A Monday; it matters for CronJobs. */
+const START_MILLIS = Date.UTC(2026, 0, 5);
+/** Time until every node is ready. */
+const WARM_UP_MILLIS = 20_000;
+/** Longer than any delay before further activity: a failed job is retried after ten minutes. */
+const QUIET_MILLIS = 15 * 60_000;
+
+export async function runCluster(input: ClusterRunInput): Promise<RunResult> {
+  const { policy, seed, typicalPods, workload } = input;
+  const clock = new ManualClock(START_MILLIS - WARM_UP_MILLIS, seed);
+  // The server ends long work by the machine's clock; the virtual clock does not advance between
+  // two events.
+  const { now } = performance;
+  performance.now = () => clock.nowMillis() - START_MILLIS;
+  try {
+    let problem = "";
+    const onProblem = (message: string) => void (problem ||= message);
+    const profile = policy.profile({ typicalPods, onProblem });
+    const cluster = await startCluster(clock, { profile, seed });
+    try {
+      for (const node of workload.nodes) await changeNode(cluster, node.name, node);
+      await clock.advance(START_MILLIS - clock.nowMillis());
+      const run = new ClusterRun(cluster, clock, input);
+      await run.toEnd();
+      return { ...run.result(), problem };
+    } finally {
+      await cluster.stop();
+    }
+  } finally {
+    performance.now = now;
+  }
+}
+
+/** @param node null = the node fails */
+function changeNode(
+  { nodes, warnings }: SimulatedCluster,
+  name: string,
+  node: NodeRow | null,
+): Promise<void> {
+  return warnings.during(
+    `Node ${name}`,
+    () => node === null ? nodes.fail(name) : nodes.join(node),
+  );
+}
+
+/** Metrics at the last time that a pod was created, bound or deleted. */
+interface Measured {
+  readonly means: ClusterMeans;
+  readonly energyKwh: number;
+}
+
+class ClusterRun {
+  readonly #cluster: SimulatedCluster;
+  readonly #clock: ManualClock;
+  readonly #input: ClusterRunInput;
+  readonly #history = new PodHistory();
+  readonly #meter: ClusterMeter;
+  readonly #sampler: GpuSampler | null;
+  /** GPU requests of pods that arrived since the last sample. */
+  #arrived: number[] = [];
+  #hasChanged = false;
+  #measured: Measured;
+  /** Number of pending changes to objects and nodes. */
+  #toCome = 0;
+  /** Time of the next check for further activity. */
+  #quietMillis = START_MILLIS + QUIET_MILLIS;
+
+  constructor(cluster: SimulatedCluster, clock: ManualClock, input: ClusterRunInput) {
+    this.#cluster = cluster;
+    this.#clock = clock;
+    this.#input = input;
+    const { workload: { nodes, nodeChanges = [] }, objects, typicalPods } = input;
+    const { scheduler } = cluster;
+    const everyNode = [...nodes, ...nodeChanges.map(({ node }) => node)];
+    const hasGpus = everyNode.some((node) => (node?.gpus?.count ?? 0) > 0);
+    this.#sampler = hasGpus ? new GpuSampler(scheduler, typicalPods) : null;
+    this.#meter = new ClusterMeter(scheduler, 0, this.#sampler);
+    this.#measured = { means: this.#meter.means(), energyKwh: 0 };
+    cluster.pods.addHandler((changes) => this.#observe(changes));
+    for (const change of nodeChanges) {
+      this.#at(change.atMillis, () => changeNode(cluster, change.name, change.node));
+    }
+    for (const { atMillis, object } of objects) this.#at(atMillis, () => this.#apply(object));
+  }
+
+  #at(atMillis: number, act: () => Promise<void>): void {
+    this.#toCome++;
+    this.#clock.after(atMillis, () => {
+      this.#toCome--;
+      // The effects of a node's failure on its pods follow minutes later.
+      this.#quietMillis = this.#clock.nowMillis() + QUIET_MILLIS;
+      void act();
+    });
+  }
+
+  async toEnd(): Promise<void> {
+    const endMillis = START_MILLIS + this.#input.limitMillis;
+    const { table } = this.#cluster.scheduler;
+    for (;;) {
+      const dueMillis = this.#clock.nextMillis;
+      if (dueMillis > this.#clock.nowMillis()) this.#sample();
+      if (dueMillis > endMillis) return;
+      if (dueMillis > this.#quietMillis) {
+        if (!await this.#willGoOn()) return;
+        this.#quietMillis = dueMillis + QUIET_MILLIS;
+      }
+      this.#meter.advance(dueMillis - START_MILLIS);
+      const nodes = table.nodeCount;
+      await this.#clock.tick();
+      if (table.nodeCount !== nodes) this.#meter.checkAgain();
+      if (!this.#hasChanged) continue;
+      this.#hasChanged = false;
+      this.#meter.refresh();
+      this.#measured = { means: this.#meter.means(), energyKwh: this.#meter.energyKwh };
+      this.#quietMillis = dueMillis + QUIET_MILLIS;
+    }
+  }
+
+  /** Takes a sample when the scheduler has processed the pods that arrived. */
+  #sample(): void {
+    for (const gpuMilli of this.#arrived) this.#sampler?.arrived(gpuMilli);
+    this.#arrived = [];
+  }
+
+  /** True if activity is expected after a quiet time. */
+  async #willGoOn(): Promise<boolean> {
+    const { client, nodes } = this.#cluster;
+    if (this.#toCome > 0 || nodes.ending > 0) return true;
+    const { items: schedules } = await client.list<CronJob>(cronJobs);
+    if (schedules.some(({ spec }) => spec?.suspend !== true)) return true;
+    const { items: running } = await client.list<Job>(jobs);
+    return running.some((job) => job.spec?.activeDeadlineSeconds !== undefined && !isFinished(job));
+  }
+
+  #observe(changes: readonly Change[]): void {
+    const nowMillis = this.#clock.nowMillis();
+    for (const { type, object } of changes) {
+      if (type === "delete") {
+        if (this.#history.forget(object.metadata.uid!)) this.#hasChanged = true;
+        continue;
+      }
+      if (this.#history.observe(object as Pod, nowMillis)) this.#hasChanged = true;
+      if (type === "add") {
+        const gpu = gpuDemandOf(object as Pod);
+        this.#arrived.push(gpu === undefined ? 0 : gpu.count * gpu.milli);
+      }
+    }
+  }
+
+  /** Like `kubectl apply`, or `kubectl create` for an object with `generateName`. */
+  async #apply(object: KubeObject): Promise<void> {
+    const { client, warnings } = this.#cluster;
+    const { name, namespace, generateName } = object.metadata;
+    const resource = resourceOf(object)!;
+    await warnings.during(`${object.kind} ${namespace}/${name ?? generateName ?? ""}`, () => {
+      if (name === undefined) return client.create(resource, object);
+      const patch = { type: "application/apply-patch+yaml", body: object } as const;
+      const options = { fieldManager: "balsa-simulate", force: true };
+      return client.patch(resource, { namespace, name }, patch, options);
+    });
+  }
+
+  result(): Omit<RunResult, "problem"> {
+    const { policy, seed } = this.#input;
+    const { waitedMillis, completedMillis, count, unplaced, preemptions } = this.#history;
+    const { lines } = this.#cluster.warnings;
+    return {
+      policy: policy.name,
+      seed,
+      pods: count,
+      unschedulable: unplaced,
+      preemptions,
+      waitingSeconds: spreadOf(waitedMillis.map((millis) => millis / 1000)),
+      completionSeconds: spreadOf(completedMillis.map((millis) => millis / 1000)),
+      ...this.#measured,
+      mostNodesUsed: this.#meter.mostNodesUsed,
+      placements: [],
+      samples: this.#sampler?.samples() ?? [],
+      warnings: lines,
+    };
+  }
+}

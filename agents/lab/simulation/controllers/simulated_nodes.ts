@@ -1,0 +1,235 @@
+/**
+ * Nodes without machines, of any shape. What their pods do is decided as for the hollow nodes of a
+ * cluster; unlike those they write nothing while nothing happens.
+ */
+import type { KubeObject } from "../../../api/meta.ts";
+import { leases, nodes, pods } from "../../../api/resources.ts";
+import { ApiError } from "../../../api/status.ts";
+import type { Client } from "../../../client/client.ts";
+import type { Cancel, Clock } from "../../../machine/clock.ts";
+import type { Change, Informer } from "../../../client/informer.ts";
+import { nodeConditions } from "../../../kubelet/hollow/node_conditions.ts";
+import { planPod } from "../../../kubelet/hollow/plan_hollow_pod.ts";
+import {
+  newUsageMemory,
+  planUsage,
+  type RuledUsage,
+  type UsageMemory,
+} from "../../../kubelet/hollow/plan_usage.ts";
+import { formatResourceMetrics } from "../../../kubelet/usage/resource_metrics.ts";
+import type { NodeRow } from "../../../../scheduler/mod.ts";
+import { LEASE_NAMESPACE } from "../../../kubelet/hollow/plan_hollow.ts";
+import { leaseObject } from "./node_lease.ts";
+import { nodeObject } from "./node_objects.ts";
+
+export interface SimulatedNodesOptions {
+  readonly client: Client;
+  readonly clock: Clock;
+  /** All pods, with the index `BY_NODE`. */
+  readonly pods: Informer;
+  /** The pod as its node is to see it; null = the node leaves it as it is. Default: unchanged. */
+  readonly view?: (pod: KubeObject) => KubeObject | null;
+  /** Usage of containers without an annotation. Default: half of their requests. */
+  readonly usage?: RuledUsage;
+}
+
+interface SimulatedNode {
+  readonly address: string;
+  /** The node has failed: its pods do nothing, and it reports nothing. */
+  isSilent: boolean;
+  /** Created when its usage is read for the first time. */
+  usage?: UsageMemory;
+}
+
+export const BY_NODE = "node";
+const MERGE = "application/merge-patch+json";
+
+export class SimulatedNodes {
+  readonly #options: SimulatedNodesOptions;
+  readonly #nodes = new Map<string, SimulatedNode>();
+  /** Timers for pods with a limited duration, by uid. */
+  readonly #checks = new Map<string, Cancel>();
+  #addresses = 0;
+
+  constructor(options: SimulatedNodesOptions) {
+    this.#options = options;
+    options.pods.addHandler((changes) => this.#observe(changes));
+  }
+
+  /** Number of pods that will end by themselves. */
+  get ending(): number {
+    return this.#checks.size;
+  }
+
+  /**
+   * Adds a node, restores it, or changes its properties.
+   * Errors: rejects with ApiError.
+   */
+  async join(row: NodeRow): Promise<void> {
+    const { client, clock, pods } = this.#options;
+    const { name } = row;
+    const nowMillis = clock.nowMillis();
+    const object = nodeObject(row, nowMillis);
+    const known = this.#nodes.get(name);
+    if (known === undefined) {
+      this.#nodes.set(name, { address: this.#nextAddress(false), isSilent: false });
+      await client.create(nodes, object);
+      await client.create(leases, leaseObject(name, true, nowMillis));
+      return;
+    }
+    known.isSilent = false;
+    const { metadata: { labels }, spec, status } = object;
+    await this.#renewLease(name, true);
+    await client.patch(nodes, { name }, { type: MERGE, body: { metadata: { labels }, spec } });
+    await this.#patchStatus(name, status);
+    for (const pod of pods.lister.byIndex(BY_NODE, name)) this.#check(pod);
+  }
+
+  /**
+   * Runs the pods of a Node that exists.
+   * @param isNew whether it has yet to report that it is ready
+   */
+  async adopt({ metadata, status }: KubeObject, isNew: boolean): Promise<void> {
+    const { client, clock, pods } = this.#options;
+    const name = metadata.name!;
+    if (this.#nodes.has(name)) return;
+    const address = status?.addresses?.find(({ type }: KubeObject) => type === "InternalIP");
+    this.#nodes.set(name, {
+      address: address?.address ?? this.#nextAddress(false),
+      isSilent: false,
+    });
+    for (const pod of pods.lister.byIndex(BY_NODE, name)) this.#check(pod);
+    const nowMillis = clock.nowMillis();
+    // A copy of another node is ready, but has no lease.
+    const lease = { namespace: LEASE_NAMESPACE, name };
+    const create = () => client.create(leases, leaseObject(name, true, nowMillis));
+    await untilGone(client.get(leases, lease).catch(create));
+    if (!isNew) return;
+    const conditions = nodeConditions({ nowMillis, startedMillis: nowMillis });
+    await untilGone(this.#patchStatus(name, { conditions }));
+  }
+
+  /** Leaves the pods of a node as they are. */
+  release(name: string): void {
+    this.#nodes.delete(name);
+  }
+
+  stop(): void {
+    this.#nodes.clear();
+    for (const uid of this.#checks.keys()) this.#forget(uid);
+  }
+
+  /**
+   * Stops a node's heartbeats, as if its machine failed.
+   * Errors: rejects with ApiError.
+   */
+  async fail(name: string): Promise<void> {
+    const node = this.#nodes.get(name);
+    if (node === undefined || node.isSilent) return;
+    node.isSilent = true;
+    const { clock, pods } = this.#options;
+    for (const { metadata } of pods.lister.byIndex(BY_NODE, name)) this.#forget(metadata.uid!);
+    // The last heartbeat: the node controller's grace period starts here.
+    await this.#renewLease(name, false);
+    const nowMillis = clock.nowMillis();
+    const conditions = nodeConditions({ nowMillis, startedMillis: nowMillis });
+    await this.#patchStatus(name, { conditions });
+  }
+
+  /** The node's response to `/metrics/resource`. */
+  resourceMetrics(name: string): string | null {
+    const node = this.#nodes.get(name);
+    if (node === undefined || node.isSilent) return null;
+    const nowMillis = this.#options.clock.nowMillis();
+    node.usage ??= newUsageMemory(nowMillis);
+    const bound = this.#options.pods.lister.byIndex(BY_NODE, name);
+    const usage = planUsage(bound, node.usage, nowMillis, this.#options.usage);
+    return formatResourceMetrics(usage.node, usage.containers);
+  }
+
+  #observe(changes: readonly Change[]): void {
+    for (const { type, object } of changes) {
+      if (type === "delete") this.#forget(object.metadata.uid!);
+      else this.#check(object);
+    }
+  }
+
+  /** Advances a pod's state, if it is on a healthy node. */
+  #check(pod: KubeObject): void {
+    const node = this.#nodes.get(pod.spec.nodeName ?? "");
+    if (node === undefined || node.isSilent) return;
+    const { clock, view } = this.#options;
+    const uid = pod.metadata.uid!;
+    this.#forget(uid);
+    const seen = view === undefined ? pod : view(pod);
+    if (seen === null) return;
+    const action = planPod(seen, {
+      hostAddress: node.address,
+      podAddress: pod.status?.podIP ?? this.#nextAddress(true),
+      nowMillis: clock.nowMillis(),
+      startMillis: 0,
+    });
+    const place = { namespace: pod.metadata.namespace, name: pod.metadata.name! };
+    switch (action.kind) {
+      case "none":
+        return;
+      case "wait":
+        this.#checks.set(uid, clock.after(action.millis, () => this.#check(pod)));
+        return;
+      case "remove":
+        // Finalizers can delay its removal; there is nothing left to do here.
+        if (pod.metadata.deletionGracePeriodSeconds !== 0) void this.#remove(place, uid);
+        return;
+      case "report":
+        void this.#report(pod, action.status);
+    }
+  }
+
+  #forget(uid: string): void {
+    this.#checks.get(uid)?.();
+    this.#checks.delete(uid);
+  }
+
+  async #remove(place: Place, uid: string): Promise<void> {
+    const options = { gracePeriodSeconds: 0, preconditions: { uid } };
+    await untilGone(this.#options.client.delete(pods, place, options));
+  }
+
+  /** After a conflict, the watch delivers the pod again. */
+  async #report(pod: KubeObject, status: Record<string, unknown>): Promise<void> {
+    const object = { ...pod, status: { ...pod.status, ...status } };
+    await untilGone(this.#options.client.update(pods, object, { subresource: "status" }));
+  }
+
+  async #renewLease(name: string, isWell: boolean): Promise<void> {
+    const { spec } = leaseObject(name, isWell, this.#options.clock.nowMillis());
+    const place = { namespace: LEASE_NAMESPACE, name };
+    await this.#options.client.patch(leases, place, { type: MERGE, body: { spec } });
+  }
+
+  async #patchStatus(name: string, status: Record<string, unknown>): Promise<void> {
+    const target = { name, subresource: "status" };
+    await this.#options.client.patch(nodes, target, { type: MERGE, body: { status } });
+  }
+
+  /** Nodes get addresses in the lower half of 10.0.0.0/8, pods in the upper half. */
+  #nextAddress(isPod: boolean): string {
+    const number = ++this.#addresses;
+    const [high, middle, low] = [number >> 16 & 127, number >> 8 & 255, number & 255];
+    return `10.${high + (isPod ? 128 : 0)}.${middle}.${low}`;
+  }
+}
+
+interface Place {
+  readonly namespace?: string;
+  readonly name: string;
+}
+
+/** Ignores the errors for a pod that was deleted or replaced. */
+async function untilGone(write: Promise<unknown>): Promise<void> {
+  try {
+    await write;
+  } catch (error) {
+    if (!(error instanceof ApiError) || (error.code !== 404 && error.code !== 409)) throw error;
+  }
+}

@@ -1,0 +1,223 @@
+/**
+ * PURE. Kubernetes objects from manifests or a cluster, with the time at which each is applied to a
+ * new cluster. Omits objects that controllers create.
+ */
+import { MIRROR_ANNOTATION } from "../../../api/kinds/pod/subresources.ts";
+import { LOCAL_PATH } from "../../../api/kinds/storage/local_path.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Resource } from "../../../api/resource.ts";
+import { findKind } from "../../../api/resources.ts";
+import { isFinished as isFinishedJob } from "../../../controller_manager/batch/job_pods.ts";
+import { isFinished } from "../../../kube_scheduler/encode.ts";
+import { RUN_SECONDS } from "../../../kubelet/hollow/plan_hollow_pod.ts";
+import type { Job, Pod } from "../../../api/types.ts";
+import { readTimes, type Times } from "../traces/times.ts";
+
+/** An object to apply: it is created, or updated if it exists. */
+export interface TimedObject {
+  /** Time since the start. */
+  readonly atMillis: number;
+  readonly object: KubeObject;
+}
+
+/** Kinds that affect the number of pods, or where they can run. */
+const TAKEN: ReadonlySet<string> = new Set([
+  ...["Namespace", "Pod", "ReplicationController", "Service", "ResourceQuota", "LimitRange"],
+  ...["PersistentVolumeClaim", "PersistentVolume", "StorageClass"],
+  ...["Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job", "CronJob"],
+  ...["HorizontalPodAutoscaler", "PodDisruptionBudget", "PriorityClass", "PodGroup"],
+  ...["RuntimeClass", "DeviceClass", "ResourceClaim", "ResourceClaimTemplate", "ResourceSlice"],
+]);
+
+/** Kinds that others need are applied first. */
+const FIRST = ["Namespace", "PriorityClass", "StorageClass", "LimitRange", "ResourceQuota"];
+
+/** There are no drivers: every volume is created on its pod's node. */
+const LOCAL_CLASS = { provisioner: LOCAL_PATH, volumeBindingMode: "WaitForFirstConsumer" };
+
+/** Labels that the API server sets on the pods of a Job; a new Job has others. */
+const JOB_LABELS = /(^|\/)(controller-uid|job-name)$/;
+const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
+/** Annotations that bind claims and volumes to each other. */
+const BINDING = /^(pv|volume|volume\.beta)\.kubernetes\.io\//;
+
+export function isTaken({ kind }: Pick<Resource, "kind">): boolean {
+  return TAKEN.has(kind);
+}
+
+/** @returns undefined for an unknown version */
+export function resourceOf({ apiVersion = "", kind = "" }: KubeObject): Resource | undefined {
+  const [version, group = ""] = apiVersion.split("/").reverse();
+  return findKind(group, version, kind);
+}
+
+/**
+ * @param skip called with the reason for a skipped object
+ * @returns objects to apply, sorted by time
+ */
+export function toTimeline(
+  objects: readonly KubeObject[],
+  skip: (object: KubeObject, reason: string) => void,
+): TimedObject[] {
+  const known = new Set(objects.map(({ kind, metadata }) => nameOf(kind, metadata)));
+  const isRecreated = ({ metadata }: KubeObject) =>
+    metadata?.ownerReferences?.some(({ kind, name }) =>
+      known.has(nameOf(kind, { namespace: metadata.namespace, name }))
+    ) === true;
+  const timeline: TimedObject[] = [];
+  for (const object of objects) {
+    const { kind } = object;
+    if (kind === "Node" || isRecreated(object) || isOver(object)) continue;
+    if (!TAKEN.has(kind ?? "")) {
+      skip(object, `a ${kind ?? "document without kind"} has no part in scheduling`);
+    } else if (resourceOf(object) === undefined) {
+      skip(object, `${kind} of ${object.apiVersion} is unknown`);
+    } else {
+      const timed = toApply(object);
+      if ("reason" in timed) skip(object, timed.reason);
+      else timeline.push(timed);
+    }
+  }
+  const missing = [...missingNamespaces(timeline), ...missingClasses(timeline)];
+  const rankOf = ({ object }: TimedObject) => {
+    const rank = FIRST.indexOf(object.kind!);
+    return rank < 0 ? FIRST.length : rank;
+  };
+  return [...missing.map((object) => ({ atMillis: 0, object })), ...timeline]
+    .sort((a, b) => a.atMillis - b.atMillis || rankOf(a) - rankOf(b));
+}
+
+function nameOf(
+  kind = "",
+  { namespace = "default", name = "" }: KubeObject["metadata"] = {},
+): string {
+  return `${kind} ${namespace}/${name}`;
+}
+
+/** Pods and Jobs that have ended, and volumes that will be provisioned again. */
+function isOver({ kind, metadata, status }: KubeObject): boolean {
+  if (kind === "Pod") return isFinished({ status } as Pod);
+  if (kind === "PersistentVolume") return metadata?.annotations?.[PROVISIONED_BY] !== undefined;
+  return kind === "Job" && isFinishedJob({ status } as Job);
+}
+
+/**
+ * An object without the fields that a cluster added, and with its pods' times in the format of
+ * nodes.
+ */
+function toApply(object: KubeObject): TimedObject | { readonly reason: string } {
+  const { name, generateName, namespace, labels, annotations } = object.metadata ?? {};
+  const { status: _status, ...rest } = structuredClone(object);
+  const draft: KubeObject = {
+    ...rest,
+    metadata: {
+      name,
+      generateName,
+      namespace,
+      labels: { ...labels },
+      annotations: { ...annotations },
+    },
+  };
+  if (resourceOf(object)!.namespaced) draft.metadata.namespace ??= "default";
+  makeNew(draft);
+  const template = templateOf(draft);
+  const title = name ?? generateName ?? "";
+  const own = readTimes(object.metadata, title);
+  const times = readTimes(template?.metadata, title);
+  if ("reason" in own) return own;
+  if ("reason" in times) return times;
+  if (template !== undefined) makePodsNew(template, times);
+  // Without a controller, the node would restart it forever.
+  if (draft.kind === "Pod" && draft.spec !== undefined && times.durationMillis !== null) {
+    if ((draft.spec.restartPolicy ?? "Always") === "Always") draft.spec.restartPolicy = "Never";
+  }
+  return { atMillis: own.arrivalMillis ?? times.arrivalMillis ?? 0, object: draft };
+}
+
+/** The pod template of an object. */
+function templateOf(object: KubeObject): Template | undefined {
+  const { kind, spec } = object;
+  if (kind === "Pod") return object;
+  return kind === "CronJob" ? spec?.jobTemplate?.spec?.template : spec?.template;
+}
+
+interface Template {
+  metadata?: KubeObject["metadata"];
+  readonly spec?: KubeObject["spec"];
+}
+
+function makePodsNew(template: Template, { durationMillis }: Times): void {
+  // One profile schedules all pods, and a pod's priority is computed from its class.
+  for (const field of ["schedulerName", "priority", "preemptionPolicy"]) {
+    delete template.spec?.[field];
+  }
+  // Mirror pods of static pods stay on their node.
+  const { annotations = {} } = template.metadata ?? {};
+  if (annotations[MIRROR_ANNOTATION] === undefined) delete template.spec?.nodeName;
+  else delete annotations[MIRROR_ANNOTATION];
+  if (durationMillis === null) return;
+  const { metadata } = template;
+  const seconds = String(durationMillis / 1000);
+  template.metadata = {
+    ...metadata,
+    annotations: { ...metadata?.annotations, [RUN_SECONDS]: seconds },
+  };
+}
+
+/** Removes fields that are only valid in the original cluster. */
+function makeNew(draft: KubeObject): void {
+  const { kind, spec } = draft;
+  if (kind === "Job" && spec?.manualSelector !== true) {
+    delete spec?.selector;
+    const labels = spec?.template?.metadata?.labels ?? {};
+    for (const key of Object.keys(labels)) if (JOB_LABELS.test(key)) delete labels[key];
+  } else if (kind === "PersistentVolumeClaim" || kind === "PersistentVolume") {
+    delete spec?.volumeName;
+    delete spec?.claimRef;
+    const { annotations = {} } = draft.metadata;
+    for (const key of Object.keys(annotations)) if (BINDING.test(key)) delete annotations[key];
+  }
+  if (kind === "StorageClass") {
+    delete draft.allowedTopologies;
+    Object.assign(draft, LOCAL_CLASS);
+  }
+  // The scheduler needs its selector for spreading, but not its address.
+  if (kind === "Service") draft.spec = { clusterIP: "None", selector: spec?.selector };
+}
+
+/** Namespaces that the manifests use but don't contain. */
+function missingNamespaces(timeline: readonly TimedObject[]): KubeObject[] {
+  const known = new Set(
+    timeline.filter(({ object }) => object.kind === "Namespace").map(({ object }) =>
+      object.metadata.name
+    ),
+  );
+  const wanted = new Set(timeline.flatMap(({ object }) => object.metadata.namespace ?? []));
+  return [...wanted].filter((name) => name !== "default" && !known.has(name)).map((name) => ({
+    apiVersion: "v1",
+    kind: "Namespace",
+    metadata: { name },
+  }));
+}
+
+/** Storage classes that every cluster of that provider has. */
+function missingClasses(timeline: readonly TimedObject[]): KubeObject[] {
+  const objects = timeline.map(({ object }) => object);
+  const known = new Set(
+    objects.filter(({ kind }) => kind === "StorageClass").map(({ metadata }) => metadata.name),
+  );
+  const claims = objects.flatMap(({ kind, spec }) =>
+    kind === "PersistentVolumeClaim" ? [spec] : spec?.volumeClaimTemplates?.map(specOf) ?? []
+  );
+  const wanted = new Set<string>(claims.flatMap((claim) => claim?.storageClassName || []));
+  return [...wanted].filter((name) => !known.has(name)).map((name) => ({
+    apiVersion: "storage.k8s.io/v1",
+    kind: "StorageClass",
+    metadata: { name },
+    ...LOCAL_CLASS,
+  }));
+}
+
+function specOf({ spec }: KubeObject): KubeObject["spec"] {
+  return spec;
+}

@@ -1,0 +1,65 @@
+/**
+ * Events of components in a simulated cluster. Storing all would double its size: only warnings are
+ * kept, the first of each reason.
+ */
+import type { ApiPort } from "../../../api/call.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import { ApiError } from "../../../api/status.ts";
+
+/** The metrics already contain unschedulable pods and failed nodes. */
+const COUNTED = /^(FailedScheduling|Preempted|NodeNotReady|TaintManagerEviction|BackOff)$/;
+/** Event of an autoscaler before its first pods have metrics. */
+const TOO_EARLY = /no metrics returned from resource metrics API/;
+const MOST = 20;
+
+export class Warnings {
+  /** Keyed by object and reason. */
+  readonly #lines = new Map<string, string>();
+
+  get lines(): readonly string[] {
+    return [...this.#lines.values()];
+  }
+
+  /** @param about the object, such as `Job default/report` */
+  add(about: string, reason: string, message: string): void {
+    const key = `${about} ${reason}`;
+    if (this.#lines.has(key) || this.#lines.size === MOST) return;
+    this.#lines.set(key, `${about}: ${message}`);
+  }
+
+  /**
+   * Runs a request and records a rejection.
+   * @param about as in `add`
+   */
+  async during(about: string, act: () => Promise<unknown>): Promise<void> {
+    try {
+      await act();
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      this.add(about, "Refused", error.message);
+    }
+  }
+
+  /** The same API port, without the events of clients. */
+  behind(port: ApiPort): ApiPort {
+    return {
+      call: (call) => {
+        if (call.resource.kind !== "Event") return port.call(call);
+        const object = call.verb === "create" ? call.object : { metadata: { name: call.name } };
+        this.#take(object);
+        return Promise.resolve({ kind: "object", object, created: true });
+      },
+      // Clients reconnect every few minutes, so that servers get equal load; here there is one
+      // server.
+      watch: (target, { timeoutSeconds: _ends, ...options }) => port.watch(target, options),
+      bindMany: (user, bindings) => port.bindMany(user, bindings),
+      reportMany: (user, reports) => port.reportMany(user, reports),
+    };
+  }
+
+  #take({ type, reason, message, involvedObject }: KubeObject): void {
+    if (type !== "Warning" || COUNTED.test(reason) || TOO_EARLY.test(message)) return;
+    const { kind, namespace, name } = involvedObject ?? {};
+    this.add(`${kind} ${namespace}/${name}`, reason, message);
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * Stores the results of finished runs in a file, one per line, so that an interrupted experiment
+ * can be resumed.
+ */
+import { fileProblem } from "../../machine/text_file.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import type { Experiment, Task } from "./experiment.ts";
+import type { RunResult } from "./run.ts";
+import { describeTrace } from "./trace_command/describe.ts";
+
+export class KeptResults {
+  /** The number of runs that are repeated because they lack metrics of this release. */
+  readonly outdated: number;
+  readonly #path: string;
+  readonly #results: ReadonlyMap<string, RunResult>;
+
+  private constructor(path: string, results: readonly RunResult[]) {
+    this.#path = path;
+    this.#results = new Map(results.filter(isComplete).map((result) => [keyOf(result), result]));
+    this.outdated = new Set(results.map(keyOf)).size - this.#results.size;
+  }
+
+  /** Errors: rejects with StartupError if the file belongs to another experiment. */
+  static async open(path: string, experiment: Experiment): Promise<KeptResults> {
+    const head = JSON.stringify({ experiment: await fingerprintOf(experiment) });
+    try {
+      const text = await Deno.readTextFile(path).catch((error) => {
+        if (error instanceof Deno.errors.NotFound) return "";
+        throw error;
+      });
+      // An incomplete last line, from an interrupted write, is ignored, and its task runs again.
+      const whole = text.slice(0, text.lastIndexOf("\n") + 1);
+      const [first, ...lines] = whole.split("\n").filter((line) => line !== "");
+      if (text !== "" && first !== head) {
+        throw new StartupError(`--resume ${path} belongs to another experiment; name a new file`);
+      }
+      await Deno.writeTextFile(path, whole || `${head}\n`);
+      return new KeptResults(path, lines.map((line) => JSON.parse(line)));
+    } catch (error) {
+      if (error instanceof StartupError) throw error;
+      throw new StartupError(`--resume ${path}: ${fileProblem(error as Error)}`);
+    }
+  }
+
+  find({ policy, seed }: Task): RunResult | undefined {
+    return this.#results.get(keyOf({ policy: policy.name, seed }));
+  }
+
+  async add(result: RunResult): Promise<void> {
+    await Deno.writeTextFile(this.#path, `${JSON.stringify(result)}\n`, { append: true });
+  }
+}
+
+/** False for a run of an earlier release, which lacks this metric and all that are as new. */
+function isComplete({ means }: RunResult): boolean {
+  return means.gpuFragmented !== undefined;
+}
+
+function keyOf({ policy, seed }: Pick<RunResult, "policy" | "seed">): string {
+  return `${seed} ${policy}`;
+}
+
+/**
+ * Hash of the parameters that affect the results, except seeds and policies, which can be added
+ * later.
+ */
+async function fingerprintOf(experiment: Experiment): Promise<string> {
+  const { trace, policies, demandPercent, scale, cluster } = experiment;
+  const own = await Promise.all(
+    policies.filter(({ kind }) => kind !== "builtIn").map(async (source) =>
+      source.kind === "module" ? await Deno.readTextFile(new URL(source.url)) : source
+    ),
+  );
+  const text = JSON.stringify([
+    describeTrace(trace),
+    own,
+    demandPercent,
+    scale,
+    ...cluster ? [cluster] : [],
+    ...trace.quotas ? [[...trace.quotas]] : [],
+  ]);
+  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text));
+  return new Uint8Array(hash).toHex();
+}

@@ -1,0 +1,227 @@
+/** Finds the workload of an experiment: a trace, manifests, a recording, or a cluster as it is. */
+import { createHttpsClient } from "../../client/https.ts";
+import { fileProblem, readTextFile } from "../../machine/text_file.ts";
+import { findCluster } from "../explain/command.ts";
+import { type ListingClient, readSnapshot } from "../explain/cluster.ts";
+import { isFinished } from "../../kube_scheduler/encode.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { describeSkipped } from "./describe_skipped.ts";
+import { withSlices } from "./mig.ts";
+import { openSavedCluster } from "./saved_cluster.ts";
+import { type ReadEvents, readEvents } from "./recording/format.ts";
+import { toWorkload } from "./recording/to_workload.ts";
+import { type ManifestFile, readManifests } from "./traces/manifests.ts";
+import { openb, OPENB_NODES, OPENB_PODS } from "./traces/openb.ts";
+import { readQuotas } from "./traces/quotas.ts";
+import { readTrace, type TraceOptions } from "./traces/read_trace.ts";
+import { type LoadedTrace, WorkloadBuilder } from "./traces/workload_builder.ts";
+import type { SkippedRow, Workload } from "./workload.ts";
+
+/** Source of a workload. */
+export type WorkloadSource =
+  | { readonly kind: "tables"; readonly nodes: string; readonly pods: string }
+  | { readonly kind: "trace"; readonly paths: readonly string[]; readonly options: TraceOptions }
+  /** @param nodes table of additional nodes; absent or null = only the nodes in the files */
+  | {
+    readonly kind: "manifests";
+    readonly files: readonly string[];
+    readonly nodes?: string | null;
+  }
+  | { readonly kind: "recording"; readonly file: string; readonly speed: number }
+  /** @param kubeconfig null = the usual kubeconfig of kubectl */
+  | { readonly kind: "cluster"; readonly kubeconfig: string | null }
+  /** An etcd snapshot of a cluster. */
+  | { readonly kind: "snapshot"; readonly file: string };
+
+export interface LoadedWorkload {
+  readonly workload: Workload;
+  readonly skipped: readonly SkippedRow[];
+}
+
+const RECORDING_START_BYTES = 100;
+const LARGEST_MANIFEST = 1024 * 2 ** 20;
+
+/**
+ * @param quotas table of quotas; null = none
+ * Errors: rejects with StartupError, TextFileError, ApiError.
+ */
+export async function loadWorkload(
+  source: WorkloadSource,
+  quotas: string | null = null,
+): Promise<LoadedWorkload> {
+  const loaded = await load(source);
+  const { nodes, nodeChanges = [], pods } = loaded.workload;
+  const missing: "nodes" | "pods" | "" = nodes.length + nodeChanges.length === 0
+    ? "nodes"
+    : pods.length === 0
+    ? "pods"
+    : "";
+  if (missing !== "") {
+    throw emptyWorkload(source, missing, loaded.skipped);
+  }
+  const workload = withSlices(loaded.workload);
+  if (quotas === null) return { ...loaded, workload };
+  const skipped = [...loaded.skipped];
+  const read = await named(
+    "--quotas",
+    () => readQuotas(quotas, workload, (it) => skipped.push(it)),
+  );
+  return { workload: { ...workload, quotas: read }, skipped };
+}
+
+export function emptyWorkload(
+  source: WorkloadSource,
+  missing: "nodes" | "pods",
+  skipped: readonly SkippedRow[],
+): StartupError {
+  const reason = `the workload has no ${missing}; ${remedyFor(source, missing)}`;
+  return new StartupError([reason, ...describeSkipped(skipped)].join("\n"));
+}
+
+function remedyFor({ kind }: WorkloadSource, missing: "nodes" | "pods"): string {
+  switch (kind) {
+    case "tables":
+      return `check that --${missing} refers to a table of ${missing}`;
+    case "trace":
+      return "set --trace to all files of the trace, or to their directory";
+    case "manifests": {
+      const command = "save a cluster with `kubectl get nodes,pods -A -o yaml`";
+      return missing === "nodes" ? `${command}, or set --nodes to a table of nodes` : command;
+    }
+    case "recording":
+    case "cluster":
+    case "snapshot":
+      return `it was read from a ${kind} without ${missing}`;
+  }
+}
+
+async function load(source: WorkloadSource): Promise<LoadedWorkload> {
+  switch (source.kind) {
+    case "tables": {
+      const builder = new WorkloadBuilder();
+      const { nodes, pods } = source;
+      await readNodes(nodes, builder);
+      await named("--pods", () => readOpenb(new Map([[OPENB_PODS.name, [pods]]]), builder));
+      return splitSkipped(builder.finish());
+    }
+    case "trace":
+      if (source.paths.length === 1 && await isRecording(source.paths[0])) {
+        return await load({ kind: "recording", file: source.paths[0], speed: 1 });
+      }
+      return splitSkipped(await named("--trace", () => readTrace(source.paths, source.options)));
+    case "manifests": {
+      const files = await Promise.all(source.files.map(readManifest));
+      const read = await named("--manifests", () => readManifests(files));
+      return splitSkipped(await withNodes(read, source.nodes ?? null));
+    }
+    case "recording": {
+      const { events, isCut } = await readRecording(source.file);
+      const reason = "the recording ends in the middle of a record";
+      const skipped = isCut ? [{ file: source.file, line: events.length + 1, reason }] : [];
+      return { workload: toWorkload(events, source.speed), skipped };
+    }
+    case "cluster":
+      return { workload: await withLiveCluster(source.kubeconfig, readCluster), skipped: [] };
+    case "snapshot": {
+      const { client, skipped } = openSavedCluster(source.file);
+      return { workload: await readCluster(client), skipped };
+    }
+  }
+}
+
+/** Errors: rejects with StartupError. */
+export async function readRecording(file: string): Promise<ReadEvents> {
+  const bytes = await Deno.readFile(file).catch((error: Error) => {
+    throw new StartupError(`${file}: ${fileProblem(error)}`);
+  });
+  return await named(file, () => readEvents(bytes));
+}
+
+/** True if a file has the format of `balsa record` and `balsa trace`. */
+export async function isRecording(path: string): Promise<boolean> {
+  try {
+    using file = await Deno.open(path);
+    const start = new Uint8Array(RECORDING_START_BYTES);
+    await file.read(start);
+    return new TextDecoder().decode(start).includes("formatVersion");
+  } catch {
+    // The reader of the trace reports the reason.
+    return false;
+  }
+}
+
+function readOpenb(
+  files: ReadonlyMap<string, readonly string[]>,
+  builder: WorkloadBuilder,
+): Promise<void> {
+  return openb.read({ files, builder, machines: null, workload: null });
+}
+
+async function readNodes(path: string, builder: WorkloadBuilder): Promise<void> {
+  await named("--nodes", () => readOpenb(new Map([[OPENB_NODES.name, [path]]]), builder));
+}
+
+/**
+ * Adds the nodes of a table.
+ * @param path null = no table.
+ * Errors: rejects with StartupError.
+ */
+export async function withNodes(trace: LoadedTrace, path: string | null): Promise<LoadedTrace> {
+  if (path === null) return trace;
+  const builder = new WorkloadBuilder();
+  await readNodes(path, builder);
+  const { nodes, skipped } = builder.finish();
+  return {
+    ...trace,
+    nodes: [...trace.nodes, ...nodes],
+    skipped: [...skipped, ...trace.skipped],
+  };
+}
+
+function splitSkipped({ skipped, ...workload }: LoadedTrace): LoadedWorkload {
+  return { workload, skipped };
+}
+
+/** Errors: rejects with TextFileError. */
+export async function readManifest(name: string): Promise<ManifestFile> {
+  return { name, text: await readTextFile(name, { limitBytes: LARGEST_MANIFEST }) };
+}
+
+/** Adds the file's name to its syntax errors. */
+export async function named<T>(name: string, read: () => T | Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (error) {
+    if (error instanceof SyntaxError) throw new StartupError(`${name}: ${error.message}`);
+    throw error;
+  }
+}
+
+/** Errors: rejects with StartupError, ApiError. */
+export async function withLiveCluster<T>(
+  kubeconfig: string | null,
+  read: (client: ListingClient) => Promise<T>,
+): Promise<T> {
+  const connection = await findCluster(kubeconfig ?? undefined);
+  if (connection.kind === "problem") throw new StartupError(connection.message);
+  const client = createHttpsClient(connection.options);
+  try {
+    return await read(client);
+  } finally {
+    client.close();
+  }
+}
+
+/** The nodes of a cluster, and its pods with the same arrival time. */
+async function readCluster(client: ListingClient): Promise<Workload> {
+  const { scheduler, pods, rowOf } = await readSnapshot(client);
+  return {
+    nodes: scheduler.table.nodes.filter((node) => node !== undefined),
+    pods: pods.filter((pod) => !isFinished(pod)).map((pod) => ({
+      name: `${pod.metadata.namespace}/${pod.metadata.name}`,
+      spec: rowOf(pod, true).template.spec,
+      arrivalMillis: 0,
+      durationMillis: null,
+    })),
+  };
+}

@@ -1,0 +1,133 @@
+/** Policies by name, from a scheduler's configuration, or written by the user. */
+import { basename, extname, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import {
+  CUSTOM_POLICY,
+  type ProfileConfig,
+  type SchedulingPolicy,
+} from "../../../../scheduler/mod.ts";
+import { readTextFile } from "../../../machine/text_file.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { createCheckedPolicy } from "./checked_scores.ts";
+import { divertConsole } from "./divert_console.ts";
+import { importAfresh } from "./import_afresh.ts";
+import { GPU_FILTERS, POLICIES, type Policy, withGpuShare } from "./policies.ts";
+
+type ConfigModule = typeof import("../../../kube_scheduler/config.ts");
+
+/** Source of a policy, in a form that can be sent to another thread. */
+export type PolicySource =
+  /** @param policy its name in `POLICIES` */
+  | { readonly kind: "builtIn"; readonly name: string; readonly policy: string }
+  | { readonly kind: "profile"; readonly name: string; readonly profile: ProfileConfig }
+  | { readonly kind: "module"; readonly name: string; readonly url: string };
+
+/**
+ * @param text a policy's name, or the path of a KubeSchedulerConfiguration or of a module
+ * Errors: rejects with StartupError, TextFileError.
+ */
+export async function findPolicySource(text: string): Promise<PolicySource> {
+  const source = await locatePolicy(text);
+  using _console = divertConsole();
+  await loadPolicy(source);
+  return source;
+}
+
+/** Like `findPolicySource`, with unique names. */
+export async function findPolicySources(texts: readonly string[]): Promise<PolicySource[]> {
+  const sources: PolicySource[] = [];
+  // One after the other, because each replaces `console` for a while.
+  for (const text of texts) sources.push(await findPolicySource(text));
+  return nameApart(sources);
+}
+
+/** Like `findPolicySource`, but runs no code of a module. */
+export async function locatePolicy(text: string): Promise<PolicySource> {
+  if (POLICIES.some(({ name }) => name === text)) {
+    return { kind: "builtIn", name: text, policy: text };
+  }
+  const extension = extname(text).toLowerCase();
+  const name = basename(text, extname(text));
+  if (/^\.(ts|js|mjs)$/.test(extension)) {
+    return { kind: "module", name, url: pathToFileURL(resolve(text)).href };
+  }
+  if (/^\.(ya?ml|json)$/.test(extension)) {
+    // Imported on demand: the processes of `balsa evaluate` start faster without it.
+    const { parseSchedulerConfig } = await import(
+      "../../../kube_scheduler/config.ts" as string
+    ) as ConfigModule;
+    const parsed = parseSchedulerConfig(await readTextFile(text));
+    if (parsed.kind !== "ok") {
+      throw new StartupError(`--policy ${text}: ${parsed.problems.join("; ")}`);
+    }
+    return { kind: "profile", name, profile: parsed.config.profiles?.[0] ?? {} };
+  }
+  throw new StartupError(
+    `--policy ${text} is neither a file of TypeScript or YAML nor one of ${
+      POLICIES.map(({ name }) => name).join(", ")
+    }`,
+  );
+}
+
+/**
+ * Makes the names of policies unique, also if a policy is compared with itself: `fgd`, `fgd (2)`.
+ */
+export function nameApart(sources: readonly PolicySource[]): PolicySource[] {
+  const counts = new Map<string, number>();
+  return sources.map((source) => {
+    const count = (counts.get(source.name) ?? 0) + 1;
+    counts.set(source.name, count);
+    return count === 1 ? source : { ...source, name: `${source.name} (${count})` };
+  });
+}
+
+/**
+ * Each call evaluates a module again: call it for each run, so that no state is carried over.
+ * @param onClamped called for each score outside of 0..100; absent = such a score is a failure
+ * Errors: rejects with StartupError if a module is not a policy.
+ */
+export async function loadPolicy(
+  source: PolicySource,
+  onClamped?: (score: number) => void,
+): Promise<Policy> {
+  const { name } = source;
+  switch (source.kind) {
+    case "builtIn":
+      return { ...POLICIES.find((it) => it.name === source.policy)!, name };
+    case "profile": {
+      const filters = withGpuShare(source.profile.filters);
+      const profile = { ...source.profile, filters, schedulerName: undefined };
+      return { name, description: "", profile: () => profile };
+    }
+    case "module": {
+      const policy = await importPolicy(source.url);
+      return {
+        name,
+        description: "",
+        profile: ({ onProblem, isPreemptive = false }) => ({
+          plugins: [createCheckedPolicy(policy, onProblem, onClamped)],
+          filters: policy.filter ? [...GPU_FILTERS, CUSTOM_POLICY] : GPU_FILTERS,
+          scores: policy.score || policy.scoreRows ? [{ name: CUSTOM_POLICY, weight: 1 }] : [],
+          ties: "first",
+          preemption: isPreemptive,
+        }),
+      };
+    }
+  }
+}
+
+async function importPolicy(url: string): Promise<SchedulingPolicy> {
+  const path = new URL(url).pathname;
+  let module: { readonly default?: SchedulingPolicy };
+  try {
+    module = await importAfresh(url);
+  } catch (error) {
+    throw new StartupError(`--policy ${path} can't be loaded: ${(error as Error).message}`);
+  }
+  const policy = module.default;
+  const functions = [policy?.filter, policy?.score, policy?.scoreRows];
+  if (functions.some((it) => typeof it === "function")) return policy!;
+  throw new StartupError(
+    `--policy ${path} has no default export with a function filter, score or scoreRows`,
+  );
+}

@@ -1,0 +1,74 @@
+/** `balsa record`: writes a cluster's history to a file until it is stopped. */
+import { systemClock } from "../../../machine/clock.ts";
+import { createHttpsClient } from "../../../client/https.ts";
+import { fileProblem } from "../../../machine/text_file.ts";
+import { findCluster } from "../../explain/command.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { EventEncoder } from "./format.ts";
+import { Recorder } from "./recorder.ts";
+
+export interface RecordOptions {
+  readonly file: string;
+  readonly kubeconfig: string | null;
+}
+
+/**
+ * Starts recording.
+ * @returns stops it; resolves when the file is complete
+ * Errors: rejects with StartupError.
+ */
+export async function startRecording(
+  { file: path, kubeconfig }: RecordOptions,
+  print: (line: string) => void,
+): Promise<{ readonly failed: Promise<Error>; readonly stop: () => Promise<void> }> {
+  const connection = await findCluster(kubeconfig ?? undefined);
+  if (connection.kind === "problem") throw new StartupError(connection.message);
+  const file = await openNew(path);
+  const client = createHttpsClient(connection.options);
+  const encoder = new EventEncoder();
+  const failed = Promise.withResolvers<Error>();
+  let events = 0;
+  const recorder = new Recorder({
+    client,
+    clock: systemClock,
+    onFailure: print,
+    onEvent(event) {
+      try {
+        writeAll(file, encoder.encode(event));
+        events++;
+      } catch (error) {
+        failed.resolve(new StartupError(`${path}: ${(error as Error).message}`));
+      }
+    },
+  });
+  await recorder.start();
+  print(
+    `recording to ${path}; Ctrl-C ends it. Next: balsa replay ${path} --policy default,best-fit`,
+  );
+  return {
+    failed: failed.promise,
+    stop() {
+      recorder.stop();
+      client.close();
+      file.syncSync();
+      file.close();
+      print(`${events} events in ${path}`);
+      return Promise.resolve();
+    },
+  };
+}
+
+async function openNew(path: string): Promise<Deno.FsFile> {
+  try {
+    return await Deno.open(path, { write: true, createNew: true, mode: 0o600 });
+  } catch (error) {
+    const reason = error instanceof Deno.errors.AlreadyExists
+      ? "the file already exists; choose another name"
+      : fileProblem(error as Error);
+    throw new StartupError(`${path}: ${reason}`);
+  }
+}
+
+function writeAll(file: Deno.FsFile, bytes: Uint8Array): void {
+  for (let at = 0; at < bytes.length;) at += file.writeSync(bytes.subarray(at));
+}

@@ -1,0 +1,129 @@
+/**
+ * Tests of workloads in virtual time: waiting, terminating, eviction, and the same result for the
+ * same seed.
+ */
+import assert from "node:assert/strict";
+import { EMPTY_NODE, EMPTY_SPEC, type NodeRow, type PodSpecRow } from "../../../scheduler/mod.ts";
+import { POLICIES } from "./policies/policies.ts";
+import { gpuMilliOf, resample, scale } from "./resample.ts";
+import { run, typicalPodsIn } from "./run.ts";
+import { readManifests } from "./traces/manifests.ts";
+import type { SimulatedPod, Workload } from "./workload.ts";
+
+const node = (name: string, cpuMilli: number, gpus?: number): NodeRow => ({
+  ...EMPTY_NODE,
+  name,
+  allocatable: { ...EMPTY_NODE.allocatable, cpuMilli, memoryBytes: 1e12 },
+  allowedPods: 110,
+  ...(gpus && { gpus: { count: gpus, model: "T4" } }),
+});
+
+const pod = (
+  name: string,
+  cpuMilli: number,
+  arrivalSeconds: number,
+  seconds: number | null = null,
+  more: Partial<PodSpecRow> = {},
+): SimulatedPod => ({
+  name,
+  spec: {
+    ...EMPTY_SPEC,
+    requests: { ...EMPTY_SPEC.requests, cpuMilli },
+    nonzeroCpuMilli: cpuMilli,
+    ...more,
+  },
+  arrivalMillis: arrivalSeconds * 1000,
+  durationMillis: seconds === null ? null : seconds * 1000,
+});
+
+const runWith = (workload: Workload, policy = "first-fit", seed = 1) =>
+  run({
+    workload,
+    policy: POLICIES.find(({ name }) => name === policy)!,
+    seed,
+    typicalPods: typicalPodsIn(workload),
+  });
+
+Deno.test("a pod is pending until another one ends", () => {
+  const result = runWith({
+    nodes: [node("a", 1000)],
+    pods: [pod("first", 600, 10, 60), pod("second", 600, 20, 30), pod("huge", 5000, 30)],
+  });
+  assert.equal(result.unschedulable, 1);
+  assert.deepEqual(result.waitingSeconds, {
+    count: 2,
+    mean: 25,
+    p50: 0,
+    p90: 50,
+    p99: 50,
+    most: 50,
+  });
+  assert.equal(result.completionSeconds.most, 80);
+  assert.equal(result.means.cpuAllocated, 0.6);
+  assert.deepEqual(result.samples, []);
+});
+
+Deno.test("a Job creates its next pod when one has ended", () => {
+  const job = (parallelism: number) =>
+    JSON.stringify({
+      apiVersion: "batch/v1",
+      kind: "Job",
+      metadata: { name: "work" },
+      spec: {
+        completions: 4,
+        parallelism,
+        template: {
+          metadata: { annotations: { "balsa.dev/duration": "60s" } },
+          spec: { containers: [{ name: "c", image: "i", resources: { requests: { cpu: "1" } } }] },
+        },
+      },
+    });
+  const usedOf = (parallelism: number) => {
+    const { pods } = readManifests([{ name: "job", text: job(parallelism) }]);
+    const result = runWith({ nodes: [node("a", 4000)], pods });
+    return [
+      result.completionSeconds.count,
+      result.completionSeconds.most,
+      result.means.cpuAllocated,
+    ];
+  };
+  assert.deepEqual([1, 2, 4].map(usedOf), [[4, 60, 0.25], [4, 60, 0.5], [4, 60, 1]]);
+});
+
+const GPU_TRACE = {
+  nodes: [node("a", 64_000, 8), node("b", 64_000, 4), node("c", 32_000, 2)],
+  pods: Array.from({ length: 60 }, (_, at) =>
+    pod(`p${at}`, 1000 + 500 * (at % 5), at, null, {
+      ...(at % 6 > 0 && {
+        gpu: {
+          count: at % 7 === 0 ? 2 : 1,
+          milli: at % 7 === 0 ? 1000 : 200 * (at % 6),
+          models: [],
+        },
+      }),
+    })),
+};
+
+Deno.test("every policy gives the same result for the same seed, and never exceeds the capacity", () => {
+  for (const { name } of POLICIES) {
+    const workload = resample(GPU_TRACE, 130, 42);
+    const result = runWith(workload, name, 42);
+    assert.deepEqual(runWith(resample(GPU_TRACE, 130, 42), name, 42), result);
+    const last = result.samples.at(-1)!;
+    assert(last.allocatedPercent > 70 && last.allocatedPercent <= 100, `${name}: ${last}`);
+    assert(last.allocatedPercent + last.fragmentedPercent <= 100.001, name);
+    assert.deepEqual(result.samples.map(({ demandPercent }) => demandPercent), [
+      ...Array(result.samples.length).keys(),
+    ]);
+  }
+});
+
+Deno.test("a resampled workload requests the given amount of GPUs", () => {
+  for (const demand of [50, 130, 300]) {
+    const { pods } = resample(GPU_TRACE, demand, 7);
+    const asked = pods.reduce((sum, it) => sum + gpuMilliOf(it), 0) / 14_000 * 100;
+    assert(asked <= demand && asked > demand - 15, `${asked} for ${demand}`);
+  }
+  assert.equal(scale(GPU_TRACE, 2, 1).pods.length, 120);
+  assert(Math.abs(scale(GPU_TRACE, 1.5, 1).pods.length - 90) < 12);
+});

@@ -1,0 +1,80 @@
+/** `balsa trace`: describes traces, and generates new ones. */
+import { fileProblem } from "../../../machine/text_file.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { describeSkipped } from "../describe_skipped.ts";
+import { loadWorkload, type WorkloadSource } from "../load_workload.ts";
+import { EventEncoder } from "../recording/format.ts";
+import { toEvents } from "../recording/from_workload.ts";
+import type { Workload } from "../workload.ts";
+import { describeTrace } from "./describe.ts";
+import { formatDescription } from "./format_description.ts";
+import { synthesise, type SyntheticSize } from "./synthesise.ts";
+
+/** Errors of all three: rejects with StartupError, TextFileError, ApiError. */
+export async function describeCommand(
+  source: WorkloadSource,
+  output: "table" | "json",
+): Promise<0> {
+  const { workload, skipped } = await loadWorkload(source);
+  const description = { ...describeTrace(workload), skippedRows: skipped.length };
+  for (const line of describeSkipped(skipped)) console.error(line);
+  console.log(
+    output === "json" ? JSON.stringify(description, null, 2) : formatDescription(description),
+  );
+  return 0;
+}
+
+/** @param path of a new file */
+export async function sampleCommand(source: WorkloadSource, path: string): Promise<0> {
+  return await write(await load(source), path);
+}
+
+/** @param path of a new file */
+export async function synthesiseCommand(
+  source: WorkloadSource,
+  size: SyntheticSize,
+  path: string,
+): Promise<0> {
+  return await write(synthesise(await load(source), size), path);
+}
+
+async function load(source: WorkloadSource): Promise<Workload> {
+  const { workload, skipped } = await loadWorkload(source);
+  for (const line of describeSkipped(skipped)) console.error(line);
+  if (workload.pods.some(({ gang, tenant, isSpot }) => gang || tenant || isSpot)) {
+    console.error("note: the new file has priorities, but no gangs, tenants and spot pods");
+  }
+  return workload;
+}
+
+const BATCH_BYTES = 1 << 20;
+
+async function write(workload: Workload, path: string): Promise<0> {
+  try {
+    using file = await Deno.open(path, { write: true, createNew: true });
+    const writer = file.writable.getWriter();
+    const encoder = new EventEncoder();
+    let batch = new Uint8Array(BATCH_BYTES);
+    let filled = 0;
+    for (const event of toEvents(workload)) {
+      const bytes = encoder.encode(event);
+      if (filled + bytes.length > batch.length) {
+        await writer.write(batch.subarray(0, filled));
+        batch = new Uint8Array(Math.max(BATCH_BYTES, bytes.length));
+        filled = 0;
+      }
+      batch.set(bytes, filled);
+      filled += bytes.length;
+    }
+    await writer.write(batch.subarray(0, filled));
+    await writer.close();
+  } catch (error) {
+    const reason = error instanceof Deno.errors.AlreadyExists
+      ? "the file already exists; choose another name"
+      : fileProblem(error as Error);
+    throw new StartupError(`--out ${path}: ${reason}`);
+  }
+  const { pods, nodes } = workload;
+  console.log(`${pods.length} pods and ${nodes.length} nodes in ${path}`);
+  return 0;
+}

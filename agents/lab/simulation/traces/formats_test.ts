@@ -1,0 +1,252 @@
+/**
+ * Tests of each published trace format with a few rows: plain, compressed, complete and damaged.
+ */
+import assert from "node:assert/strict";
+import { DatabaseSync } from "node:sqlite";
+import { gzipSync, zstdCompressSync } from "node:zlib";
+import { readTraceFiles, WHOLE_TRACE } from "../../../../tests/support/trace_files.ts";
+import type { LoadedTrace } from "./workload_builder.ts";
+
+const GIB = 2 ** 30;
+
+const podsOf = ({ pods }: LoadedTrace) =>
+  pods.map(({ name, spec, arrivalMillis, durationMillis }) => [
+    name,
+    spec.requests.cpuMilli,
+    spec.requests.memoryBytes / GIB,
+    arrivalMillis / 1000,
+    durationMillis === null ? null : durationMillis / 1000,
+  ]);
+
+const ALIBABA = {
+  "machine_meta.csv": "m_1,0,6,1045,96,100,USING\nm_1,60,6,1045,64,100,USING\nm_2,0,7,9,96,50,\n",
+  "container_meta.csv":
+    "c_1,m_1,0,app_5,started,400,800,1.5\nc_1,m_1,90,app_5,stopped,400,800,1.5\n",
+  "batch_task.csv": "M1,2.0,j_1,1,Terminated,100,160,50.0,0.5\nR2_1,1.0,j_1,1,Failed,161,0,100,\n",
+};
+
+Deno.test("Alibaba 2018: machines, containers that stay, tasks of several instances", async () => {
+  const trace = await readTraceFiles(ALIBABA);
+  assert.deepEqual(trace.nodes.map(({ name, allocatable }) => [name, allocatable.cpuMilli]), [
+    ["m_1", 96_000],
+    ["m_2", 96_000],
+  ]);
+  assert.equal(trace.nodeChanges?.[0].node?.allocatable.cpuMilli, 64_000);
+  assert.deepEqual(podsOf(trace), [
+    ["c_1", 4000, 1.5, 0, null],
+    ["j_1-M1-0", 500, 0.5, 100, 60],
+    ["j_1-M1-1", 500, 0.5, 100, 60],
+  ]);
+  assert.deepEqual(trace.skipped, [
+    { file: "batch_task.csv", line: 2, reason: "plan_mem is empty" },
+  ]);
+});
+
+Deno.test("a line without end is rejected before it fills the memory", async () => {
+  const endless = new Uint8Array(gzipSync(new Uint8Array(80 * 2 ** 20).fill(0x61)));
+  await assert.rejects(
+    readTraceFiles({ "machine_meta.csv": endless }),
+    /machine_meta\.csv: line 1 is longer than 64 MiB/,
+  );
+});
+
+Deno.test("compressed files, also in several parts, are read like plain ones", async () => {
+  const plain = await readTraceFiles(ALIBABA);
+  const encoder = new TextEncoder();
+  for (const compress of [gzipSync, zstdCompressSync]) {
+    const packed = Object.entries(ALIBABA).map(([name, text]) => {
+      const half = text.length >> 1;
+      const parts = [text.slice(0, half), text.slice(half)].map((part) =>
+        new Uint8Array(compress(encoder.encode(part)))
+      );
+      return [`${name}.packed`, Uint8Array.from(parts.flatMap((part) => [...part]))] as const;
+    });
+    const read = await readTraceFiles(Object.fromEntries(packed));
+    assert.deepEqual(read.pods, plain.pods);
+    assert.deepEqual(read.nodes, plain.nodes);
+    const [name, bytes] = packed[0];
+    await assert.rejects(
+      readTraceFiles({ [name]: bytes.subarray(0, bytes.length - 12) }),
+      /machine_meta.csv.packed: the compressed data are truncated/,
+    );
+  }
+});
+
+const event = (time: number, type: string, more: object = {}) =>
+  JSON.stringify({
+    time: String(time * 1e6),
+    type,
+    collection_id: "7",
+    instance_index: "0",
+    alloc_collection_id: "0",
+    priority: "200",
+    resource_request: { cpus: 0.02, memory: 0.01 },
+    ...more,
+  });
+
+const GOOGLE_MACHINES = [
+  `{"time":"0","machine_id":"1","type":"1","capacity":{"cpus":0.5,"memory":0.25}}`,
+  `{"time":"700000000","machine_id":"1","type":"2"}`,
+  `{"time":"0","machine_id":"2","type":"ADD","capacity":null}`,
+].join("\n");
+
+Deno.test("Google 2019: unordered events, evictions, reservations", async () => {
+  const trace = await readTraceFiles({
+    "machine_events-000000000000.json": GOOGLE_MACHINES,
+    "instance_events-000000000000.json": [
+      event(1000, "6"),
+      event(610, "3"),
+      event(600, "0"),
+      event(650, "4"),
+      event(900, "SCHEDULE"),
+      event(600, "0", { alloc_collection_id: "5", instance_index: "1" }),
+    ].join("\n"),
+    "instance_events-000000000001.json": event(800, "0", { instance_index: "2" }),
+  });
+  assert.deepEqual(trace.nodes.map(({ allocatable }) => allocatable.cpuMilli), [50_000]);
+  assert.deepEqual(trace.nodeChanges, [{ atMillis: 700_000, name: "1", node: null }]);
+  assert.deepEqual(podsOf(trace), [["7-0", 2000, 1, 600, 140], ["7-2", 2000, 1, 800, null]]);
+  assert.deepEqual(trace.skipped.map(({ line, reason }) => [line, reason]), [
+    [3, "capacity_cpus is empty"],
+  ]);
+});
+
+Deno.test("Google 2019 exported from a spreadsheet", async () => {
+  const { nodes } = await readTraceFiles({
+    "machine_events.csv": "Machines\n\ntime;machine_id;type;capacity.cpus;capacity.memory\n" +
+      "0;1;1;0,5;0,25\n",
+  });
+  assert.equal(nodes[0].allocatable.memoryBytes, 25 * GIB);
+});
+
+Deno.test("Philly: one pod per machine of a job, with the duration of all attempts", async () => {
+  const attempt = (start: string, end: string | null, ...gpus: number[]) => ({
+    start_time: `2017-10-07 ${start}`,
+    end_time: end && `2017-10-07 ${end}`,
+    detail: gpus.map((count) => ({ ip: "m1", gpus: Array(count).fill("gpu0") })),
+  });
+  const jobs = [
+    {
+      jobid: "a",
+      submitted_time: "2017-10-07 01:00:00",
+      attempts: [attempt("01:01:00", "01:02:00", 1), attempt("01:10:00", "01:12:00", 8, 4)],
+    },
+    { jobid: "b", submitted_time: "2017-10-07 02:00:00", attempts: [attempt("02:00:01", null, 1)] },
+    { jobid: "c", submitted_time: "2017-10-07 02:00:00", attempts: [] },
+    { jobid: "d", submitted_time: "soon", attempts: [attempt("02:00:01", null, 1)] },
+  ];
+  const trace = await readTraceFiles({
+    "cluster_machine_list": "machineId,number of GPUs, single GPU mem\nm1,8, 24GB\n",
+    "cluster_job_log": JSON.stringify(jobs, null, 4),
+  });
+  assert.deepEqual(trace.nodes[0].gpus, { count: 8, model: "24GB" });
+  assert.deepEqual(
+    trace.pods.map(({ name, spec, durationMillis }) => [name, spec.gpu?.count, durationMillis]),
+    [["a-0", 8, 180_000], ["a-1", 4, 180_000], ["b", 1, null]],
+  );
+  assert.deepEqual(trace.skipped.map(({ reason }) => reason), [
+    "c never ran, so its GPU request is unknown",
+    '"soon" is not a time such as 2017-10-07 01:12:09',
+  ]);
+});
+
+async function azureDatabase(): Promise<Uint8Array> {
+  const path = await Deno.makeTempFile();
+  const database = new DatabaseSync(path);
+  database.exec(`
+    CREATE TABLE vmType (id, vmTypeId, machineId, core, memory, hdd, ssd, nic);
+    INSERT INTO vmType VALUES (0, 1, 16, 0.5, 0.25, NULL, 0.1, 0.01), (1, 2, 3, 1, 1, 0, 0, 0);
+    CREATE TABLE vm (vmId, tenantId, vmTypeId, priority, starttime, endtime);
+    INSERT INTO vm VALUES (0, 0, 1, 0, -5, 1), (1, 0, 1, 1, 0.5, NULL), (2, 0, 1, 1, 0.5, 0.75),
+      (3, 0, 2, 0, 1, 2)`);
+  database.close();
+  const bytes = await Deno.readFile(path);
+  await Deno.remove(path);
+  return bytes;
+}
+
+Deno.test("Azure 2020: machines of the type that supports most VMs, as many as needed", async () => {
+  const database = await azureDatabase();
+  for (const bytes of [database, new Uint8Array(gzipSync(database))]) {
+    const trace = await readTraceFiles({ "packing_trace_zone_a_v1.sqlite": bytes });
+    assert.equal(trace.nodes.length, 2);
+    assert.deepEqual(podsOf(trace), [
+      ["vm-0", 50_000, 25, 0, 86_400],
+      ["vm-1", 50_000, 25, 43_200, null],
+      ["vm-2", 50_000, 25, 43_200, 21_600],
+    ]);
+    assert.deepEqual(trace.pods.map(({ spec }) => spec.priority), [1, 0, 0]);
+    assert.deepEqual(trace.skipped.map(({ line, reason }) => [line, reason]), [
+      [4, "vmTypeId 2 doesn't run on machines of the kind 16"],
+    ]);
+  }
+  const options = { ...WHOLE_TRACE, machines: 7 };
+  assert.equal((await readTraceFiles({ "vms.sqlite": database }, options)).nodes.length, 7);
+});
+
+Deno.test("files of no trace, or of two traces, are rejected", async () => {
+  const cases: readonly [Record<string, string>, RegExp][] = [
+    [
+      { "notes.txt": "hello" },
+      /has no file of a trace; files are recognised by their names: openb/,
+    ],
+    [{ ...ALIBABA, "machine_events.json": GOOGLE_MACHINES }, /one is|choose one trace/],
+    [{ "packing_trace.sqlite": "no database" }, /packing_trace.sqlite/],
+    [{ "machine_events.csv": "a,b\n1,2\n" }, /line 1 contains no column time, machine_id, type/],
+  ];
+  for (const [files, message] of cases) await assert.rejects(readTraceFiles(files), message);
+});
+
+const PERFORMANCE = `
+- name: Spread
+  defaultPodTemplatePath: pod.yaml
+  workloadTemplate:
+  - opcode: createNodes
+    countParam: $initNodes
+    labelNodePrepareStrategy: {labelKey: zone, labelValues: [a, b]}
+  - opcode: createPods
+    countParam: $pods
+    namespace: main
+  - opcode: churn
+    mode: create
+  - opcode: createPodSets
+    count: 2
+    namespacePrefix: set
+    createPodsOp: {opcode: createPods, countParam: $pods}
+  workloads:
+  - {name: 3Nodes, params: {initNodes: 3, pods: 2}}
+  - {name: 900Nodes, params: {initNodes: 900}}
+`;
+const POD = "metadata: {generateName: p-}\n" +
+  "spec: {containers: [{name: c, image: i, resources: {requests: {cpu: 100m}}}]}\n";
+
+Deno.test("scheduler_perf: nodes and pods of its operations", async () => {
+  const files = { "performance-config.yaml": PERFORMANCE, "pod.yaml": POD };
+  const trace = await readTraceFiles(files, { ...WHOLE_TRACE, workload: "Spread/3Nodes" });
+  assert.deepEqual(trace.nodes.map(({ labels }) => labels.zone), ["a", "b", "a"]);
+  assert.deepEqual(
+    trace.pods.map(({ name, spec, arrivalMillis }) => [
+      name,
+      spec.namespace,
+      spec.requests.cpuMilli,
+      arrivalMillis,
+    ]),
+    [
+      ["main/p-0", "main", 100, 1000],
+      ["main/p-1", "main", 100, 1000],
+      ["set-0/p-0", "set-0", 100, 3000],
+      ["set-0/p-1", "set-0", 100, 3000],
+      ["set-1/p-0", "set-1", 100, 3000],
+      ["set-1/p-1", "set-1", 100, 3000],
+    ],
+  );
+  assert.deepEqual(trace.skipped.map(({ reason }) => reason), [
+    "operation churn of Spread is not supported in a simulation",
+  ]);
+  await assert.rejects(
+    readTraceFiles(files),
+    /set --workload to one of its workloads: Spread\/3Nodes, Spread\/900Nodes/,
+  );
+  const workload = "Spread/900Nodes";
+  await assert.rejects(readTraceFiles(files, { ...WHOLE_TRACE, workload }), /no parameter \$pods/);
+});

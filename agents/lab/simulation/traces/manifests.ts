@@ -1,0 +1,189 @@
+/**
+ * Kubernetes objects as a workload: nodes, pods, and the pods that controllers would make.
+ */
+import type { KubeObject } from "../../../api/meta.ts";
+import { resources } from "../../../api/resources.ts";
+import { checkAs } from "../../../api/schema/strict.ts";
+import type { Deployment, Node, Pod } from "../../../api/types.ts";
+import { objectsIn } from "../../../api/text/manifest_objects.ts";
+import { encodeNode, encodeSpec } from "../../../kube_scheduler/encode.ts";
+import type { NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
+import type { NodeChange, SimulatedPod, SkippedRow, Workload } from "../workload.ts";
+import { readTimes } from "./times.ts";
+
+export interface ManifestFile {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** The fields of a controller that determine the number of its pods. */
+interface Replicated extends KubeObject {
+  readonly spec?: {
+    readonly replicas?: number;
+    readonly parallelism?: number;
+    readonly completions?: number;
+    readonly template?: Deployment["spec"]["template"];
+  };
+}
+
+const CONTROLLERS: ReadonlySet<string> = new Set([
+  "Deployment",
+  "ReplicaSet",
+  "ReplicationController",
+  "StatefulSet",
+  "Job",
+]);
+
+/** An object with its location in the file. */
+export interface ManifestObject {
+  readonly object: KubeObject;
+  readonly file: string;
+  readonly line: number;
+}
+
+/** @param skip called for objects with invalid fields */
+export function objectsOf(
+  files: readonly ManifestFile[],
+  skip: (row: SkippedRow) => void,
+): ManifestObject[] {
+  const objects: ManifestObject[] = [];
+  for (const { name: file, text } of files) {
+    for (const { object, line } of objectsIn(file, text)) {
+      const decoded = decode(object);
+      if ("reason" in decoded) skip({ file, line, reason: decoded.reason });
+      else objects.push({ file, line, object: decoded });
+    }
+  }
+  return objects;
+}
+
+/** Decodes an object like the API server. Unknown kinds are returned unchanged. */
+function decode(object: KubeObject): KubeObject | { readonly reason: string } {
+  const resource = resources.find(({ kind }) => kind === object.kind);
+  if (resource === undefined) return object;
+  const checked = checkAs(resource, object);
+  if (checked.kind === "error") return { reason: checked.message };
+  return { ...checked.value, metadata: checked.value.metadata ?? {} };
+}
+
+/** @returns nodes, pods by arrival, and skipped objects */
+export function readManifests(
+  files: readonly ManifestFile[],
+): Workload & { readonly skipped: readonly SkippedRow[] } {
+  const skipped: SkippedRow[] = [];
+  const read = toWorkload(objectsOf(files, (row) => skipped.push(row)));
+  return { ...read, skipped: [...skipped, ...read.skipped] };
+}
+
+/** @returns as `readManifests` */
+export function toWorkload(
+  objects: readonly ManifestObject[],
+): Workload & { readonly skipped: readonly SkippedRow[] } {
+  const nodes: NodeRow[] = [];
+  const nodeChanges: NodeChange[] = [];
+  const pods: SimulatedPod[] = [];
+  const skipped: SkippedRow[] = [];
+  const specs = new SpecPool();
+  for (const { object, file, line } of objects) {
+    const skip = (reason: string) => skipped.push({ file, line, reason });
+    if (object.kind === "Node") addNode(object as Node, { nodes, nodeChanges, skip });
+    else if (object.kind === "Pod") addPods(pods, object as Pod, ONE, specs, skip);
+    else if (isController(object.kind)) {
+      const { pod, ...copies } = podsOf(object as Replicated);
+      addPods(pods, pod, copies, specs, skip);
+    } else skip(`a ${object.kind ?? "document without kind"} has no part in scheduling`);
+  }
+  pods.sort((a, b) => a.arrivalMillis - b.arrivalMillis);
+  nodeChanges.sort((a, b) => a.atMillis - b.atMillis);
+  return { nodes, ...(nodeChanges.length > 0 && { nodeChanges }), pods, skipped };
+}
+
+/** Adds a node that exists from the start, or is added and removed. */
+function addNode(
+  node: Node,
+  { nodes, nodeChanges, skip }: {
+    readonly nodes: NodeRow[];
+    readonly nodeChanges: NodeChange[];
+    readonly skip: (reason: string) => void;
+  },
+): void {
+  const { name = "" } = node.metadata;
+  const times = readTimes(node.metadata, name);
+  if ("reason" in times) return skip(times.reason);
+  const { arrivalMillis, durationMillis } = times;
+  const row = encodeNode(node);
+  const atMillis = arrivalMillis ?? 0;
+  if (atMillis > 0) nodeChanges.push({ atMillis, name, node: row });
+  else nodes.push(row);
+  if (durationMillis !== null) {
+    nodeChanges.push({ atMillis: atMillis + durationMillis, name, node: null });
+  }
+}
+
+/** True if a kind creates pods. */
+export function isController(kind: string | undefined): boolean {
+  return CONTROLLERS.has(kind ?? "");
+}
+
+interface Copies {
+  readonly count: number;
+  /** Number of concurrent pods; each further one is created when another has ended. */
+  readonly atOnce: number;
+}
+
+const ONE: Copies = { count: 1, atOnce: 1 };
+
+/** The pods that a controller creates. */
+export function podsOf(
+  { kind, metadata, spec = {} }: Replicated,
+): Copies & { readonly pod: Pod } {
+  const { replicas, parallelism, completions, template } = spec;
+  const pod = {
+    kind: "Pod",
+    metadata: { ...template?.metadata, name: metadata.name, namespace: metadata.namespace },
+    spec: template?.spec ?? { containers: [] },
+  };
+  return {
+    count: replicas ?? completions ?? parallelism ?? 1,
+    atOnce: kind === "Job" ? parallelism ?? 1 : Infinity,
+    pod: pod as Pod,
+  };
+}
+
+function addPods(
+  pods: SimulatedPod[],
+  pod: Pod,
+  { count, atOnce }: Copies,
+  specs: SpecPool,
+  skip: (reason: string) => void,
+): void {
+  const { name = "", namespace = "default" } = pod.metadata;
+  if (!Array.isArray(pod.spec?.containers)) return skip(`${name} has no containers`);
+  const times = readTimes(pod.metadata, name);
+  if ("reason" in times) return skip(times.reason);
+  const { arrivalMillis, durationMillis } = times;
+  const spec = specs.share(encodeSpec({ ...pod, metadata: { ...pod.metadata, namespace } }));
+  // A pod that never ends leaves no place for the next.
+  const isWaitedFor = durationMillis !== null && atOnce >= 1;
+  for (let at = 0; at < count; at++) {
+    pods.push({
+      name: count === 1 ? name : `${name}-${at}`,
+      ...(isWaitedFor && at >= atOnce && { after: `${name}-${at - atOnce}` }),
+      spec,
+      arrivalMillis: arrivalMillis ?? 0,
+      durationMillis,
+    });
+  }
+}
+
+/** Shares one object between equal specs. */
+class SpecPool {
+  readonly #specs = new Map<string, PodSpecRow>();
+
+  share(spec: PodSpecRow): PodSpecRow {
+    const key = JSON.stringify(spec);
+    const known = this.#specs.get(key);
+    if (known === undefined) this.#specs.set(key, spec);
+    return known ?? spec;
+  }
+}

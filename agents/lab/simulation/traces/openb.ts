@@ -1,0 +1,103 @@
+/**
+ * The openb trace: a production cluster's GPU nodes and pods.
+ * Source: Alibaba's cluster-trace-gpu-v2023; hkust-adsl/kubernetes-scheduler-simulator, data/.
+ */
+import { GPU_MILLI, type ScalarAmount } from "../../../../scheduler/mod.ts";
+import { type Row, type TableLayout, Unreadable } from "./table.ts";
+import { eachRow, type TraceFormat } from "./trace_format.ts";
+import { MEBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";
+
+export const OPENB_NODES: TableLayout = {
+  name: "openb_node_list",
+  columns: ["sn", "cpu_milli", "memory_mib", "gpu", "model"],
+  required: ["sn", "cpu_milli", "memory_mib", "gpu", "model"],
+  hasHeader: true,
+};
+
+export const OPENB_PODS: TableLayout = {
+  name: "openb_pod_list",
+  columns: [
+    "name",
+    "cpu_milli",
+    "memory_mib",
+    "num_gpu",
+    "gpu_milli",
+    "gpu_spec",
+    "qos",
+    "pod_phase",
+    "creation_time",
+    "deletion_time",
+    "scheduled_time",
+    // Users can add these.
+    "gang",
+    "priority",
+    "spot",
+    "tenant",
+  ],
+  required: ["name", "cpu_milli", "memory_mib", "num_gpu", "gpu_milli"],
+  hasHeader: true,
+};
+
+export const openb: TraceFormat = {
+  title: "Alibaba's GPU trace of 2023 (openb)",
+  tables: [OPENB_NODES, OPENB_PODS],
+  async read(input) {
+    const { builder } = input;
+    await eachRow(input, OPENB_NODES, (row) => {
+      const count = row.whole("gpu");
+      builder.addNode(nodeOf(
+        row.name("sn"),
+        {
+          cpuMilli: row.whole("cpu_milli"),
+          memoryBytes: row.whole("memory_mib") * MEBIBYTE,
+          scalars: migAmounts(row),
+        },
+        count > 0 ? { gpus: { count, model: row.text("model") } } : {},
+      ));
+    });
+    await eachRow(input, OPENB_PODS, (row) => {
+      const pod = podOf(row);
+      builder.addPod(pod);
+      if (pod.priority !== undefined) builder.preempt();
+    });
+  },
+};
+
+/** Columns such as `nvidia.com/mig-1g.5gb`, which users can add to the trace's. */
+function migAmounts(row: Row): readonly ScalarAmount[] {
+  return [...row.columnsLike("nvidia_com_mig_")].flatMap(([profile, column]) => {
+    const amount = row.optionalWhole(column) ?? 0;
+    const name = `nvidia.com/mig-${profile.replaceAll("_", ".")}`;
+    return amount === 0 ? [] : [{ name, amount }];
+  });
+}
+
+function isSpot(text: string): boolean {
+  if (/^(|0|false|no)$/i.test(text)) return false;
+  if (/^(1|true|yes)$/i.test(text)) return true;
+  throw new Unreadable(`spot is ${JSON.stringify(text)}, not true or false`);
+}
+
+function podOf(row: Row): TracedPod {
+  const count = row.whole("num_gpu");
+  const milli = Math.min(row.whole("gpu_milli"), GPU_MILLI);
+  const models = row.text("gpu_spec").split("|").filter((model) => model !== "");
+  const arrivalSeconds = row.optionalNumber("creation_time");
+  const endSeconds = row.optionalNumber("deletion_time");
+  const startSeconds = row.optionalNumber("scheduled_time") ?? arrivalSeconds;
+  return {
+    name: row.name("name"),
+    cpuMilli: row.whole("cpu_milli"),
+    memoryBytes: row.whole("memory_mib") * MEBIBYTE,
+    scalars: migAmounts(row),
+    ...(count > 0 && milli > 0 && { gpu: { count, milli, models } }),
+    gang: row.text("gang"),
+    tenant: row.text("tenant"),
+    priority: row.optionalWhole("priority") ?? undefined,
+    isSpot: isSpot(row.text("spot")),
+    arrivalMillis: (arrivalSeconds ?? 0) * 1000,
+    durationMillis: endSeconds === null || startSeconds === null
+      ? null
+      : Math.max(0, endSeconds - startSeconds) * 1000,
+  };
+}

@@ -1,0 +1,123 @@
+/**
+ * Microsoft's Philly traces: training jobs on a cluster of GPUs.
+ * Source: README.md of msr-fiddle/philly-traces.
+ */
+import { GPU_MILLI } from "../../../../scheduler/mod.ts";
+import { type JsonObject, ObjectSplitter } from "./json_objects.ts";
+import { Unreadable } from "./table.ts";
+import type { TableLayout } from "./table.ts";
+import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
+import { readLines } from "./trace_lines.ts";
+import { type Amounts, GIBIBYTE, nodeOf } from "./workload_builder.ts";
+
+const MACHINES: TableLayout = {
+  name: "cluster_machine_list",
+  columns: ["machineid", "number_of_gpus", "single_gpu_mem"],
+  required: ["machineid", "number_of_gpus"],
+  hasHeader: true,
+};
+
+const JOBS: TableLayout = {
+  name: "cluster_job_log",
+  columns: ["jobid", "submitted_time", "attempts"],
+  required: ["jobid", "submitted_time", "attempts"],
+  hasHeader: true,
+};
+
+/** CPU and memory are not published; they were allocated in proportion to GPUs. */
+const PER_GPU: Amounts = { cpuMilli: 1000, memoryBytes: GIBIBYTE };
+
+interface Job {
+  readonly jobid?: string;
+  readonly submitted_time?: string;
+  readonly attempts?: readonly Attempt[];
+}
+
+interface Attempt {
+  readonly start_time?: string | null;
+  readonly end_time?: string | null;
+  readonly detail?: readonly { readonly ip: string; readonly gpus: readonly string[] }[];
+}
+
+export const philly: TraceFormat = {
+  title: "Microsoft's Philly traces",
+  tables: [MACHINES, JOBS],
+  assumptions: [
+    "the Philly traces publish no CPU and memory; each GPU counts as 1 CPU and 1 GiB, so results for " +
+    "CPU, memory and energy are not those of the cluster",
+  ],
+  async read(input) {
+    await eachRow(input, MACHINES, (row) => {
+      const count = row.whole("number_of_gpus");
+      const model = row.text("single_gpu_mem");
+      input.builder.addNode(
+        nodeOf(row.name("machineid"), timesGpus(count), { gpus: { count, model } }),
+      );
+    });
+    for (const path of input.files.get(JOBS.name) ?? []) await readJobs(path, input);
+  },
+};
+
+async function readJobs(file: string, { builder }: TraceInput): Promise<void> {
+  const objects = new ObjectSplitter();
+  const read = ({ line, text }: JsonObject) => {
+    try {
+      addJob(JSON.parse(text), builder);
+    } catch (error) {
+      if (!(error instanceof Unreadable) && !(error instanceof SyntaxError)) throw error;
+      builder.skip({ file, line, reason: error.message });
+    }
+  };
+  for await (const lines of readLines(file)) objects.add(lines, read);
+  if (objects.isOpen) {
+    const reason = "the file ends in the middle of a job";
+    builder.skip({ file, line: objects.line, reason });
+  }
+}
+
+/** Adds one pod per machine of the job's last attempt. */
+function addJob({ jobid, submitted_time, attempts }: Job, builder: TraceInput["builder"]): void {
+  if (!jobid) throw new Unreadable("jobid is missing");
+  if (!Array.isArray(attempts)) throw new Unreadable(`attempts of ${jobid} is not a list`);
+  const placed = attempts.findLast(({ detail }) => (detail?.length ?? 0) > 0);
+  if (placed === undefined) {
+    throw new Unreadable(`${jobid} never ran, so its GPU request is unknown`);
+  }
+  const arrivalMillis = timeOf(submitted_time);
+  if (arrivalMillis === null) throw new Unreadable(`submitted_time of ${jobid} is missing`);
+  const { detail } = placed;
+  for (const [at, { gpus }] of detail!.entries()) {
+    const count = gpus?.length ?? 0;
+    builder.addPod({
+      name: detail!.length === 1 ? jobid : `${jobid}-${at}`,
+      ...timesGpus(count),
+      ...(count > 0 && { gpu: { count, milli: GPU_MILLI, models: [] } }),
+      arrivalMillis,
+      durationMillis: runMillisOf(attempts),
+    });
+  }
+}
+
+/** Total duration of all attempts; null = the last one was still running. */
+function runMillisOf(attempts: readonly Attempt[]): number | null {
+  if (timeOf(attempts.at(-1)?.end_time) === null) return null;
+  return attempts.reduce((sum, { start_time, end_time }) => {
+    const [start, end] = [timeOf(start_time), timeOf(end_time)];
+    return start === null || end === null ? sum : sum + Math.max(0, end - start);
+  }, 0);
+}
+
+const TIME = /^(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?: P[SD]T)?$/;
+
+/** @returns null = missing */
+function timeOf(text: string | null | undefined): number | null {
+  if (text === undefined || text === null || text === "" || text === "None") return null;
+  const match = TIME.exec(text);
+  const millis = match === null ? NaN : Date.parse(`${match[1]}T${match[2]}Z`);
+  if (!Number.isNaN(millis)) return millis;
+  throw new Unreadable(`${JSON.stringify(text)} is not a time such as 2017-10-07 01:12:09`);
+}
+
+function timesGpus(count: number): Amounts {
+  return { cpuMilli: PER_GPU.cpuMilli * count, memoryBytes: PER_GPU.memoryBytes * count };
+}

@@ -1,0 +1,151 @@
+/** Reads a trace of any supported format, which it recognises by file and column names. */
+import { basename, join } from "node:path";
+import { fileProblem } from "../../../machine/text_file.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { alibaba2018 } from "./alibaba_2018.ts";
+import { alibabaAsi } from "./alibaba_asi.ts";
+import { alibabaGfs } from "./alibaba_gfs.ts";
+import { azurePacking2020 } from "./azure_packing_2020.ts";
+import { google2019 } from "./google_2019.ts";
+import { openb } from "./openb.ts";
+import { philly } from "./philly.ts";
+import { schedulerPerf } from "./scheduler_perf.ts";
+import { namesTable, type TableLayout } from "./table.ts";
+import type { TraceFormat } from "./trace_format.ts";
+import { begins, readContent, readLines, SQLITE } from "./trace_lines.ts";
+import { type LoadedTrace, type ReadOptions, WorkloadBuilder } from "./workload_builder.ts";
+
+export const FORMATS: readonly TraceFormat[] = [
+  openb,
+  alibaba2018,
+  alibabaGfs,
+  alibabaAsi,
+  azurePacking2020,
+  google2019,
+  philly,
+  schedulerPerf,
+];
+
+export interface TraceOptions extends ReadOptions {
+  /** Number of machines for traces that don't contain it; null = as many as needed. */
+  readonly machines: number | null;
+  /**
+   * Workload to use from a file with several, e.g. SchedulingBasic/500Nodes; null = the file has
+   * only one.
+   */
+  readonly workload: string | null;
+}
+
+interface FoundTable {
+  readonly format: TraceFormat;
+  readonly table: TableLayout;
+}
+
+/**
+ * @param paths files of one trace, or directories with them
+ * Errors: rejects with StartupError, TextFileError, SyntaxError.
+ */
+export async function readTrace(
+  paths: readonly string[],
+  { machines, workload, ...options }: TraceOptions,
+): Promise<LoadedTrace> {
+  const { format, files } = await findTrace(paths);
+  const builder = new WorkloadBuilder(options);
+  await format.read({ files, builder, machines, workload });
+  const { assumptions } = format;
+  return { ...builder.finish(), ...(assumptions && { assumptions }) };
+}
+
+/**
+ * @returns the format of a trace, and its files by the name of their table
+ * Errors: rejects with StartupError, TextFileError.
+ */
+export async function findTrace(
+  paths: readonly string[],
+): Promise<{ readonly format: TraceFormat; readonly files: ReadonlyMap<string, string[]> }> {
+  const files = new Map<string, string[]>();
+  const formats = new Map<TraceFormat, string>();
+  for (const path of paths) {
+    const inDirectory = await filesIn(path);
+    for (const file of inDirectory ?? [path]) {
+      const found = await findTable(file);
+      if (found === null) {
+        // Directories also contain tables that are irrelevant to scheduling, such as usage.
+        if (inDirectory !== null) continue;
+        throw new StartupError(`unknown trace format: ${file}; ${KNOWN}`);
+      }
+      formats.set(found.format, file);
+      files.set(found.table.name, [...files.get(found.table.name) ?? [], file]);
+    }
+  }
+  const [first, second] = formats;
+  if (first === undefined) {
+    throw new StartupError(`${paths.join(", ")} has no file of a trace; ${KNOWN}`);
+  }
+  if (second !== undefined) {
+    throw new StartupError(
+      `${first[1]} belongs to ${first[0].title}, ${second[1]} to ${
+        second[0].title
+      }; choose one trace`,
+    );
+  }
+  return { format: first[0], files };
+}
+
+const KNOWN = `files are recognised by their names: ${
+  FORMATS.flatMap(({ tables }) => tables.map(({ name }) => name)).join(", ")
+}`;
+
+/**
+ * @returns the files in a directory and its subdirectories, sorted; for a file, itself
+ * Errors: rejects with StartupError.
+ */
+export async function filesBelow(path: string): Promise<string[]> {
+  try {
+    if (!(await Deno.stat(path)).isDirectory) return [path];
+    const files: string[] = [];
+    for await (const { name, isDirectory } of Deno.readDir(path)) {
+      files.push(...isDirectory ? await filesBelow(join(path, name)) : [join(path, name)]);
+    }
+    return files.sort();
+  } catch (error) {
+    if (error instanceof StartupError) throw error;
+    throw new StartupError(`${path}: ${fileProblem(error as Error)}`);
+  }
+}
+
+/** Subdirectories that are read too: those of partitioned tables. */
+const PARTITION = /^(asi_opensource_\w+_hourly|day=\d+|hour=\d+)$/;
+
+/** @returns null if the path is not a directory */
+async function filesIn(path: string): Promise<string[] | null> {
+  try {
+    if (!(await Deno.stat(path)).isDirectory) return null;
+    const files: string[] = [];
+    for await (const { name, isDirectory } of Deno.readDir(path)) {
+      if (!isDirectory) files.push(join(path, name));
+      else if (PARTITION.test(name)) files.push(...await filesBelow(join(path, name)));
+    }
+    return files.sort();
+  } catch (error) {
+    throw new StartupError(`${path}: ${fileProblem(error as Error)}`);
+  }
+}
+
+async function findTable(file: string): Promise<FoundTable | null> {
+  const all = FORMATS.flatMap((format) => format.tables.map((table) => ({ format, table })));
+  const name = basename(file).toLowerCase();
+  // A partition has the name of its table in a directory: TABLE/day=0/hour=00/part-000.parquet.
+  const partitioned = /([^/]+)(\/(day|hour)=\d+)+\/[^/._][^/]*$/.exec(file)?.[1] ?? "";
+  const byName = all.find(({ table }) => name.includes(table.name) || partitioned === table.name);
+  if (byName !== undefined) return byName;
+  for await (const chunk of readContent(file)) {
+    if (begins(chunk, SQLITE)) return all.find(({ format }) => format === azurePacking2020)!;
+    break;
+  }
+  if (!/\.(csv|tsv|txt|json|jsonl)(\.|$)/.test(name)) return null;
+  for await (const lines of readLines(file)) {
+    return all.find(({ table }) => table.hasHeader && namesTable(lines, table)) ?? null;
+  }
+  return null;
+}

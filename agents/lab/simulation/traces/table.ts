@@ -1,0 +1,283 @@
+/**
+ * Reads the tables of traces, CSV, JSON or Parquet, as published or as saved by other programs: with other
+ * separators, titles above the header, or reordered columns. Reports rows that it can't read.
+ */
+import { readCsv } from "../../../api/text/csv.ts";
+import type { SkippedRow } from "../workload.ts";
+import { type JsonObject, ObjectSplitter } from "./json_objects.ts";
+import { readLines } from "./trace_lines.ts";
+
+type ParquetModule = typeof import("./parquet.ts");
+
+export interface TableLayout {
+  /** The publisher's file name; it identifies files whose names contain it. */
+  readonly name: string;
+  /** In the publisher's order, a nested field with its parent as prefix: `capacity_cpus`. */
+  readonly columns: readonly string[];
+  /** Columns without which the table can't be used. */
+  readonly required: readonly string[];
+  /** True if the publisher's file starts with the names of its columns. */
+  readonly hasHeader: boolean;
+}
+
+/** Reason why a row is skipped. */
+export class Unreadable extends Error {}
+
+/** Errors: all except `text` throw Unreadable. */
+export class Row {
+  readonly #columns: ReadonlyMap<string, number>;
+  readonly #fields: readonly string[];
+  readonly #hasDecimalCommas: boolean;
+
+  constructor(
+    columns: ReadonlyMap<string, number>,
+    fields: readonly string[],
+    hasDecimalCommas = false,
+  ) {
+    this.#columns = columns;
+    this.#fields = fields;
+    this.#hasDecimalCommas = hasDecimalCommas;
+  }
+
+  /** "" = missing. */
+  text(column: string): string {
+    return this.#fields[this.#columns.get(column) ?? -1]?.trim() ?? "";
+  }
+
+  name(column: string): string {
+    return this.text(column) || fail(`${column} is empty`);
+  }
+
+  number(column: string): number {
+    return this.optionalNumber(column) ?? fail(`${column} is empty`);
+  }
+
+  /** null if the column or its value is missing. */
+  optionalNumber(column: string): number | null {
+    const text = this.text(column);
+    if (text === "") return null;
+    let number = Number(this.#hasDecimalCommas ? text.replace(",", ".") : text);
+    if (Number.isNaN(number)) number = Number(withoutGroups(text, this.#hasDecimalCommas));
+    if (!(number >= 0 && number < Infinity)) {
+      if (/^(null|none|nan)$/i.test(text)) return null;
+      throw new Unreadable(`${column} is ${JSON.stringify(text)}, not a number from 0 up`);
+    }
+    if (this.#hasDecimalCommas && THOUSANDS.test(text)) {
+      const meanings = `${number} or ${1000 * number}`;
+      throw new Unreadable(`${column} is ${JSON.stringify(text)}, which can mean ${meanings}`);
+    }
+    return number;
+  }
+
+  /** Additional columns with a prefix, each with the rest of its name. */
+  *columnsLike(start: string): Generator<readonly [rest: string, column: string]> {
+    for (const column of this.#columns.keys()) {
+      if (column.startsWith(start)) yield [column.slice(start.length), column];
+    }
+  }
+
+  /** An integer. */
+  whole(column: string): number {
+    return this.optionalWhole(column) ?? fail(`${column} is empty`);
+  }
+
+  optionalWhole(column: string): number | null {
+    const number = this.optionalNumber(column);
+    const text = this.text(column);
+    // In a file with commas between columns, a comma is never a decimal separator.
+    const isSure = !THOUSANDS.test(text) || !this.#hasDecimalCommas && text.includes(",");
+    if (number === null || Number.isInteger(number) && isSure) return number;
+    throw new Unreadable(`${column} is ${JSON.stringify(text)}, not a whole number`);
+  }
+}
+
+/** Numbers in which `.` or `,` can be a thousands separator or a decimal separator. */
+const THOUSANDS = /^[1-9]\d{0,2}[.,]\d{3}$/;
+
+/**
+ * Removes unambiguous thousands separators, as in `1 000` and `1.000.000`, and converts full-width
+ * digits.
+ * @returns the text unchanged if there are none
+ */
+function withoutGroups(text: string, hasDecimalCommas: boolean): string {
+  const plain = text.normalize("NFKC").replace(/(?<=\d)[\s'’](?=\d{3}(?!\d))/g, "");
+  const groups = hasDecimalCommas ? /^\d{1,3}(?:\.\d{3}){2,}$/ : /^\d{1,3}(?:,\d{3})+$/;
+  return groups.test(plain) ? plain.replace(/[.,]/g, "") : plain;
+}
+
+function fail(message: string): never {
+  throw new Unreadable(message);
+}
+
+/** Separator and column positions of a file. */
+interface Dialect {
+  readonly separator: string;
+  readonly columns: ReadonlyMap<string, number>;
+  /** Line of the header, from 1; 0 = none. */
+  readonly headerLine: number;
+}
+
+const SEPARATORS = [",", ";", "\t", "|"] as const;
+/** Labels that spreadsheets put before the sums below a table. */
+const TOTALS = /^\s*(grand )?(total|sum)s?:?\s*$/i;
+/** Maximum number of lines before the header. */
+const MOST_TITLES = 20;
+
+/**
+ * Passes the rows to a callback, one by one.
+ * Errors: rejects with TextFileError, or with SyntaxError if the file is another table.
+ */
+export async function readTable(
+  file: string,
+  layout: TableLayout,
+  onRow: (row: Row) => void,
+  onSkipped: (row: SkippedRow) => void,
+): Promise<void> {
+  const attempt = (line: number, makeRow: () => Row) => {
+    try {
+      onRow(makeRow());
+    } catch (error) {
+      if (!(error instanceof Unreadable) && !(error instanceof SyntaxError)) throw error;
+      onSkipped({ file, line, reason: error.message.replace(/^line \d+: /, "") });
+    }
+  };
+  if (/\.parquet$/i.test(file)) {
+    const { readParquet } = await import("./parquet.ts" as string) as ParquetModule;
+    const places = new Map(layout.columns.map((name, at) => [name, at]));
+    let line = 0;
+    for await (const rows of readParquet(file, layout)) {
+      for (const fields of rows) attempt(++line, () => new Row(places, fields));
+    }
+    return;
+  }
+  let read: ((lines: readonly string[]) => void) | null = null;
+  let isJson = false;
+  const objects = new ObjectSplitter();
+  for await (const lines of readLines(file)) {
+    if (read === null) {
+      const first = lines.find((line) => line.trim() !== "");
+      if (first === undefined) continue;
+      isJson = /^\s*[[{]/.test(first);
+      read = isJson
+        ? (more) => objects.add(more, (object) => attempt(object.line, () => rowOf(layout, object)))
+        : rowReader(findDialect(file, layout, lines), attempt);
+    }
+    read(lines);
+  }
+  if (isJson && objects.isOpen) {
+    onSkipped({ file, line: objects.line, reason: "the file ends in the middle of an object" });
+  }
+}
+
+function rowReader(
+  { separator, columns, headerLine }: Dialect,
+  attempt: (line: number, makeRow: () => Row) => void,
+): (lines: readonly string[]) => void {
+  let line = 0;
+  const hasDecimalCommas = separator !== ",";
+  return (lines) => {
+    for (const text of lines) {
+      line++;
+      if (line <= headerLine || isBlank(text, separator)) continue;
+      attempt(line, () => {
+        const fields = fieldsOf(text, separator);
+        if (TOTALS.test(fields.find((field) => field !== "") ?? "")) fail("it contains totals");
+        return new Row(columns, fields, hasDecimalCommas);
+      });
+    }
+  };
+}
+
+/** Spreadsheets save an empty row as separators alone. */
+function isBlank(line: string, separator: string): boolean {
+  const [first = " "] = line;
+  return (first === separator || first.trim() === "") &&
+    line.replaceAll(separator, "").trim() === "";
+}
+
+/** In tables of traces, fields contain no line ends. */
+function fieldsOf(line: string, separator: string): readonly string[] {
+  if (!line.includes('"')) return line.split(separator);
+  for (const { fields } of readCsv(line, { separator })) return fields;
+  return [];
+}
+
+/** Normalises names such as `capacity.cpus`, `CPU milli` and `cpu_milli`. */
+function columnName(text: string): string {
+  return text.trim().toLowerCase().replace(/[^\p{L}\p{N}]+/gu, "_").replace(/^_|_$/g, "");
+}
+
+/** True if the first lines of a file contain the column names of a table. */
+export function namesTable(lines: readonly string[], layout: TableLayout): boolean {
+  return findHeader(lines, layout) !== null;
+}
+
+function findHeader(lines: readonly string[], { required }: TableLayout): Dialect | null {
+  for (const [at, line] of lines.slice(0, MOST_TITLES).entries()) {
+    for (const separator of SEPARATORS) {
+      const names = namesIn(line, separator);
+      if (required.every((name) => names.has(name))) {
+        return { separator, columns: names, headerLine: at + 1 };
+      }
+    }
+  }
+  return null;
+}
+
+function findDialect(file: string, layout: TableLayout, lines: readonly string[]): Dialect {
+  const { columns, required, hasHeader } = layout;
+  const header = findHeader(lines, layout);
+  if (header !== null) return header;
+  const start = lines.findIndex((line) => line.trim() !== "");
+  if (hasHeader) {
+    const best = SEPARATORS.map((separator) => namesIn(lines[start], separator)).reduce((a, b) =>
+      missing(required, b).length < missing(required, a).length ? b : a
+    );
+    throw new SyntaxError(
+      `${file}: line ${start + 1} contains no column ${missing(required, best).join(", ")}`,
+    );
+  }
+  const width = (separator: string) => lines[start].split(separator).length;
+  const separator = SEPARATORS.reduce((a, b) => width(b) > width(a) ? b : a);
+  return { separator, columns: new Map(columns.map((name, at) => [name, at])), headerLine: 0 };
+}
+
+function namesIn(line: string, separator: string): ReadonlyMap<string, number> {
+  try {
+    return new Map(fieldsOf(line, separator).map((name, at) => [columnName(name), at]));
+  } catch {
+    return new Map();
+  }
+}
+
+function missing(required: readonly string[], names: ReadonlyMap<string, number>): string[] {
+  return required.filter((name) => !names.has(name));
+}
+
+const placesOf = new WeakMap<TableLayout, ReadonlyMap<string, number>>();
+
+function rowOf(layout: TableLayout, { text }: JsonObject): Row {
+  const object = JSON.parse(text) as Record<string, unknown>;
+  const fields = layout.columns.map((column) => textOf(fieldOf(object, column)));
+  let places = placesOf.get(layout);
+  if (places === undefined) {
+    places = new Map(layout.columns.map((name, at) => [name, at]));
+    placesOf.set(layout, places);
+  }
+  return new Row(places, fields);
+}
+
+/** `capacity_cpus` of `{capacity: {cpus: 1}}`. */
+function fieldOf(object: Record<string, unknown>, column: string): unknown {
+  if (column in object) return object[column];
+  for (const [name, value] of Object.entries(object)) {
+    if (typeof value === "object" && value !== null && column.startsWith(`${name}_`)) {
+      return fieldOf(value as Record<string, unknown>, column.slice(name.length + 1));
+    }
+  }
+  return undefined;
+}
+
+function textOf(value: unknown): string {
+  return value === undefined || value === null ? "" : String(value);
+}

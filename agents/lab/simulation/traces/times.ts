@@ -1,0 +1,31 @@
+/** Arrival times and durations of nodes and pods, from their annotations. */
+import type { KubeObject } from "../../../api/meta.ts";
+import { parseDuration } from "../../../api/time.ts";
+
+/** Time since the start, e.g. 90s. Default: at the start. */
+export const ARRIVAL = "balsa.dev/arrival";
+/** Duration of a pod from its binding, of a node from its arrival. Default: it never ends. */
+export const DURATION = "balsa.dev/duration";
+
+/** null = not set. */
+export interface Times {
+  readonly arrivalMillis: number | null;
+  readonly durationMillis: number | null;
+}
+
+const NANOS_PER_MILLI = 1e6;
+
+/** @param name name of the object, for messages */
+export function readTimes(
+  { annotations = {} }: NonNullable<KubeObject["metadata"]> = {},
+  name: string,
+): Times | { readonly reason: string } {
+  const [arrivalMillis, durationMillis] = [ARRIVAL, DURATION].map((key) => {
+    const text = annotations[key];
+    return text === undefined ? null : (parseDuration(String(text)) ?? NaN) / NANOS_PER_MILLI;
+  });
+  const isWrong = (millis: number | null) => millis !== null && !(millis >= 0);
+  const wrong = isWrong(arrivalMillis) ? ARRIVAL : isWrong(durationMillis) ? DURATION : null;
+  if (wrong !== null) return { reason: `${wrong} of ${name} is not a time such as 90s` };
+  return { arrivalMillis, durationMillis };
+}

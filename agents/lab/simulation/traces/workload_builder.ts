@@ -1,0 +1,201 @@
+/** Collects what a trace holds: nodes, pods and the rows that were left out. */
+import {
+  EMPTY_NODE,
+  EMPTY_SPEC,
+  GPU_MILLI,
+  type GpuDemand,
+  type Labels,
+  type NodeRow,
+  type PodSpecRow,
+  type ScalarAmount,
+} from "../../../../scheduler/mod.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { SeededRandom } from "../random.ts";
+import type { NodeChange, SimulatedPod, SkippedRow, Workload } from "../workload.ts";
+import { Unreadable } from "./table.ts";
+
+export const MEBIBYTE = 2 ** 20;
+export const GIBIBYTE = 2 ** 30;
+/** Of nodes in traces without memory; their pods request none. */
+export const UNPUBLISHED_MEMORY_BYTES = 1024 * GIBIBYTE;
+/** Below the default, 0. */
+const SPOT_PRIORITY = -1;
+/** Traces contain no limit; this is higher than the number of pods on any of their machines. */
+const PODS_PER_NODE = 1001;
+/** The maximum that fits into a process, including a copy in each thread of an experiment. */
+const MOST_PODS = 10_000_000;
+const RANDOM_STEPS = 2 ** 30;
+
+export interface Amounts {
+  readonly cpuMilli: number;
+  readonly memoryBytes: number;
+  readonly ephemeralBytes?: number;
+  readonly scalars?: readonly ScalarAmount[];
+}
+
+export interface TracedPod extends Amounts, Pick<SimulatedPod, "gang" | "tenant" | "isSpot"> {
+  readonly name: string;
+  readonly gpu?: GpuDemand;
+  readonly priority?: number;
+  readonly labels?: Labels;
+  /** Number of pods; default 1. */
+  readonly count?: number;
+  /** Relative to any start time that the trace uses. */
+  readonly arrivalMillis: number;
+  /** null = the pod never ends. */
+  readonly durationMillis: number | null;
+}
+
+export interface ReadOptions {
+  /** Fraction of the nodes and pods to keep, 0..1. */
+  readonly part: number;
+  readonly seed: number;
+}
+
+export type LoadedTrace = Workload & { readonly skipped: readonly SkippedRow[] };
+
+export class WorkloadBuilder {
+  readonly #nodes: NodeRow[] = [];
+  readonly #nodeChanges: NodeChange[] = [];
+  readonly #pods: SimulatedPod[] = [];
+  readonly #skipped: SkippedRow[] = [];
+  readonly #specs = new Map<string, PodSpecRow>();
+  /** The first pod of each gang. */
+  readonly #gangs = new Map<string, TracedPod>();
+  #isPreemptive = false;
+  readonly #options: ReadOptions;
+  readonly #random: SeededRandom;
+
+  constructor(options: ReadOptions = { part: 1, seed: 1 }) {
+    this.#options = options;
+    this.#random = new SeededRandom(options.seed);
+  }
+
+  readonly skip = (row: SkippedRow): void => void this.#skipped.push(row);
+
+  /** Adds a node that exists from the start. */
+  addNode(node: NodeRow): void {
+    if (this.#keepsName(node.name)) this.#nodes.push(node);
+  }
+
+  changeNode(change: NodeChange): void {
+    if (this.#keepsName(change.name)) this.#nodeChanges.push(change);
+  }
+
+  /** Errors: throws Unreadable if the pod differs from its gang. */
+  addPod(pod: TracedPod): void {
+    const { name, count = 1, arrivalMillis, durationMillis, gang, tenant, isSpot } = pod;
+    if (gang) this.#joinGang(gang, pod);
+    if (isSpot) this.preempt();
+    this.addPods({
+      name,
+      count,
+      spec: this.#specOf(pod),
+      arrivalMillis,
+      durationMillis,
+      ...(gang && { gang }),
+      ...(tenant && { tenant }),
+      ...(isSpot && { isSpot }),
+    });
+  }
+
+  /** Sets `isPreemptive` of the workload. */
+  preempt(): void {
+    this.#isPreemptive = true;
+  }
+
+  #joinGang(gang: string, pod: TracedPod): void {
+    const first = this.#gangs.get(gang);
+    if (first === undefined) return void this.#gangs.set(gang, pod);
+    const isAlike = first.tenant === pod.tenant && first.isSpot === pod.isSpot;
+    if (isAlike && this.#specOf(first).priority === this.#specOf(pod).priority) return;
+    throw new Unreadable(`tenant, priority or spot differs from ${first.name} of gang ${gang}`);
+  }
+
+  addPods({ name, count, ...pod }: SimulatedPod & { readonly count: number }): void {
+    for (let at = 0; at < count; at++) {
+      if (!(pod.gang ? this.#keepsName(pod.gang) : this.#keeps(this.#random))) continue;
+      if (this.#pods.length === MOST_PODS) {
+        throw new StartupError(
+          `the trace has more than ${MOST_PODS} pods; use a part of them, e.g. --part 1`,
+        );
+      }
+      this.#pods.push({ name: count === 1 ? name : `${name}-${at}`, ...pod });
+    }
+  }
+
+  /** Returns nodes and pods sorted by time. */
+  finish(): LoadedTrace {
+    const byTime = <T>(items: T[], timeOf: (item: T) => number) =>
+      items.sort((a, b) => timeOf(a) - timeOf(b));
+    return {
+      nodes: this.#nodes,
+      ...(this.#nodeChanges.length > 0 && {
+        nodeChanges: byTime(this.#nodeChanges, ({ atMillis }) => atMillis),
+      }),
+      pods: byTime(this.#pods, ({ arrivalMillis }) => arrivalMillis),
+      ...(this.#isPreemptive && { isPreemptive: true }),
+      skipped: this.#skipped,
+    };
+  }
+
+  #keeps(random: SeededRandom): boolean {
+    const { part } = this.#options;
+    return part >= 1 || random.below(RANDOM_STEPS) < part * RANDOM_STEPS;
+  }
+
+  /** Depends only on the name, so that a node is kept with all its changes, a gang with all its pods. */
+  #keepsName(name: string): boolean {
+    let seed = this.#options.seed;
+    for (let at = 0; at < name.length; at++) seed = Math.imul(31, seed) + name.charCodeAt(at);
+    return this.#keeps(new SeededRandom(seed));
+  }
+
+  /** Equal requests share an object, which the scheduler recognises. */
+  #specOf(pod: TracedPod): PodSpecRow {
+    const { cpuMilli, memoryBytes, ephemeralBytes = 0, scalars = [], gpu } = pod;
+    const { labels = EMPTY_SPEC.labels, priority = pod.isSpot ? SPOT_PRIORITY : 0 } = pod;
+    const isPlain = scalars.length === 0 && gpu === undefined && labels === EMPTY_SPEC.labels;
+    const rest = isPlain ? "" : JSON.stringify([scalars, gpu, labels]);
+    const key = `${cpuMilli} ${memoryBytes} ${ephemeralBytes} ${priority} ${rest}`;
+    let spec = this.#specs.get(key);
+    if (spec !== undefined) return spec;
+    spec = {
+      ...EMPTY_SPEC,
+      labels,
+      priority,
+      requests: { cpuMilli, memoryBytes, ephemeralBytes, scalars },
+      nonzeroCpuMilli: cpuMilli || EMPTY_SPEC.nonzeroCpuMilli,
+      nonzeroMemoryBytes: memoryBytes || EMPTY_SPEC.nonzeroMemoryBytes,
+      ...(gpu && { gpu }),
+    };
+    this.#specs.set(key, spec);
+    return spec;
+  }
+}
+
+/**
+ * @param gpus a share of one GPU, or a number of GPUs, which is rounded up
+ * @param model "" = any
+ */
+export function gpuDemandOf(gpus: number, model: string): GpuDemand | undefined {
+  if (gpus === 0) return undefined;
+  const milli = Math.min(GPU_MILLI, Math.max(1, Math.round(gpus * GPU_MILLI)));
+  return { count: Math.ceil(gpus), milli, models: model === "" ? [] : [model] };
+}
+
+/** A node with a practically unlimited number of pods. */
+export function nodeOf(
+  name: string,
+  { cpuMilli, memoryBytes, ephemeralBytes = 0, scalars = [] }: Amounts,
+  more: Partial<NodeRow> = {},
+): NodeRow {
+  return {
+    ...EMPTY_NODE,
+    name,
+    allocatable: { cpuMilli, memoryBytes, ephemeralBytes, scalars },
+    allowedPods: PODS_PER_NODE,
+    ...more,
+    labels: { "kubernetes.io/hostname": name, ...more.labels },
+  };
+}

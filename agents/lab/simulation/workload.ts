@@ -1,0 +1,58 @@
+/** The input of a simulation: nodes, and pods that arrive and leave. */
+import type { NodeRow, PodSpecRow } from "../../../scheduler/mod.ts";
+
+export interface SimulatedPod {
+  readonly name: string;
+  readonly spec: PodSpecRow;
+  /** Since the start of the trace. */
+  readonly arrivalMillis: number;
+  /** Time from binding to end; null = the pod never ends. */
+  readonly durationMillis: number | null;
+  /** Name of a pod that must end first: then a Job creates the next one. */
+  readonly after?: string;
+  /** Pods of a gang start together, and restart together if one of them loses its node. */
+  readonly gang?: string;
+  /** Owner of the quota that the pod counts against. */
+  readonly tenant?: string;
+  /** True if the pod uses spare capacity: it has a low priority and counts against no quota. */
+  readonly isSpot?: boolean;
+}
+
+/** The most that a tenant's admitted pods can request together; Infinity = no limit. */
+export interface Quota {
+  readonly gpuMilli: number;
+  readonly cpuMilli: number;
+}
+
+export interface NodeChange {
+  readonly atMillis: number;
+  readonly name: string;
+  /** null = the node is removed. */
+  readonly node: NodeRow | null;
+}
+
+export interface Workload {
+  /** Nodes that exist from the start. */
+  readonly nodes: readonly NodeRow[];
+  /** Sorted by time; absent = the nodes don't change. */
+  readonly nodeChanges?: readonly NodeChange[];
+  /** Sorted by arrival. */
+  readonly pods: readonly SimulatedPod[];
+  /** By tenant; other tenants have no limit. */
+  readonly quotas?: ReadonlyMap<string, Quota>;
+  /** True if policies that only score nodes preempt too, as priorities are part of the workload. */
+  readonly isPreemptive?: boolean;
+  /** Values that the trace does not publish, and their replacements. */
+  readonly assumptions?: readonly string[];
+  /** True if the seed sampled these pods from a trace; otherwise all seeds share one workload. */
+  readonly isSampled?: boolean;
+  /** True if arrival times are meaningless, so that only the final state can be measured. */
+  readonly isUntimed?: boolean;
+}
+
+/** A skipped row of a trace. */
+export interface SkippedRow {
+  readonly file: string;
+  readonly line: number;
+  readonly reason: string;
+}
