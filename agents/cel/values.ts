@@ -3,6 +3,7 @@
  * views, so that a JSON document is read in place and never copied.
  * Source: the CEL language definition; upstream's pkg/cel/common.
  */
+import { exactInteger, int64Of } from "../api/large_integers.ts";
 import {
   formatSeconds,
   formatTimestamp,
@@ -250,8 +251,6 @@ export class LazyMap extends MapValue {
   }
 }
 
-const MAX_INT = 2 ** 63;
-
 /**
  * A JSON value as a value of expressions.
  * @param type from its schema; DYN reads numbers without a fraction as ints.
@@ -263,10 +262,8 @@ export function fromJson(raw: unknown, type: CelType): Value {
     case "boolean":
       return raw;
     case "number":
-      if (type.kind === "double") return raw;
-      return Number.isInteger(raw) && Math.abs(raw) < MAX_INT ? BigInt(raw) : raw;
     case "bigint":
-      return raw;
+      return type.kind === "double" ? Number(raw) : int64Of(raw) ?? raw;
     case "undefined":
       return null;
     case "object":
@@ -328,8 +325,8 @@ function isValue(raw: object): raw is Exclude<Value, null | string | number | bi
 export function toJson(value: Value): unknown {
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (typeof value === "number") return value;
-  if (typeof value === "bigint") return Number(value);
-  if (value instanceof Uint) return Number(value.amount);
+  if (typeof value === "bigint") return exactInteger(value);
+  if (value instanceof Uint) return exactInteger(value.amount);
   if (value instanceof ListValue) return Array.from(value, toJson);
   if (value instanceof JsonMap) return value.raw;
   if (value instanceof MapValue) {

@@ -265,7 +265,7 @@ export function encodeNode(
     ...nodeAllocatable(status?.allocatable),
     images: (status?.images ?? []).map(({ names, sizeBytes }) => ({
       names: names ?? [],
-      sizeBytes: sizeBytes ?? 0,
+      sizeBytes: Number(sizeBytes ?? 0),
     })),
     attachLimits,
     attached,

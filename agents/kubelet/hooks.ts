@@ -49,7 +49,7 @@ async function run(hook: Spec, target: HookTarget) {
     await callHttp(hook.httpGet, { ...request, userAgent: USER_AGENT }, target.onHttpFallback);
   } else if (hook.sleep) {
     await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, hook.sleep.seconds * 1000);
+      const timer = setTimeout(resolve, Number(hook.sleep.seconds) * 1000);
       signal.addEventListener("abort", () => clearTimeout(timer), { once: true });
     });
   } else {

@@ -280,7 +280,7 @@ class Draft {
       this.actions.push({
         kind: "stopContainer",
         container: latest,
-        graceSeconds: own ?? graceOf(pod),
+        graceSeconds: Number(own ?? graceOf(pod)),
         reason,
       });
       return true;

@@ -130,8 +130,8 @@ export function containersOf(pod: KubeObject): SpecContainer[] {
 
 /** Seconds that a pod's containers get to end by themselves. */
 export function graceOf(pod: KubeObject): number {
-  return pod.metadata.deletionGracePeriodSeconds ?? pod.spec.terminationGracePeriodSeconds ??
-    DEFAULT_GRACE_SECONDS;
+  const seconds = pod.metadata.deletionGracePeriodSeconds ?? pod.spec.terminationGracePeriodSeconds;
+  return Number(seconds ?? DEFAULT_GRACE_SECONDS);
 }
 
 /** True if a pod in this phase never runs again. */

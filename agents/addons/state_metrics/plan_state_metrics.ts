@@ -104,7 +104,7 @@ export function planStateMetrics(list: (resource: Resource) => readonly KubeObje
       const found: Sample[] = objects.flatMap(({ object, own }) =>
         samples(object).map(([more, value]) => ({
           labels: formatLabels({ ...own, ...more }),
-          value,
+          value: Number(value),
         }))
       );
       const type = name.endsWith("_total") ? "counter" : "gauge";

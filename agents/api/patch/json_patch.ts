@@ -4,6 +4,7 @@
  * Source: gopkg.in/evanphx/json-patch.v4 and apiserver's handlers/patch.go (v1.36).
  */
 import { equalJson } from "../json_values.ts";
+import { parseExactJson } from "../large_integers.ts";
 import { becomesTooDeep, isDeeperThan, MAX_STORED_NESTING, TOO_DEEP } from "../nesting.ts";
 import { isObject, setOwn } from "./merge_patch.ts";
 import type { Json, PatchOutcome } from "./outcome.ts";
@@ -71,7 +72,7 @@ export function applyJsonPatch(document: Json, patch: Json): PatchOutcome {
     operations.push(operation);
   }
   // Unlike `structuredClone`, this separates the places that share one object.
-  let value = JSON.parse(JSON.stringify(document));
+  let value = parseExactJson(JSON.stringify(document));
   try {
     const budget = { copied: 0 };
     for (const operation of operations) value = perform(value, operation, budget);
@@ -229,7 +230,7 @@ function bounded(value: Json): Json {
 function copyOf(value: Json, budget: { copied: number }): Json {
   const text = JSON.stringify(bounded(value));
   budget.copied += text.length;
-  if (budget.copied <= MAX_COPIED) return JSON.parse(text);
+  if (budget.copied <= MAX_COPIED) return parseExactJson(text);
   throw new Unappliable(
     `Unable to complete the copy, the accumulated size increase of copy is ${budget.copied}, ` +
       `exceeding the limit ${MAX_COPIED}`,

@@ -95,7 +95,7 @@ function isAlive({ metadata, status }: KubeObject, nowMillis: number): boolean {
   if (status?.phase === "Failed" || status?.phase === "Succeeded") return false;
   const { deletionTimestamp, deletionGracePeriodSeconds } = metadata;
   if (deletionTimestamp === undefined || deletionGracePeriodSeconds === undefined) return true;
-  return nowMillis <= parseMillis(deletionTimestamp) + deletionGracePeriodSeconds * 1000;
+  return nowMillis <= parseMillis(deletionTimestamp) + Number(deletionGracePeriodSeconds) * 1000;
 }
 
 /** During a resize, the larger of the allocated and the requested resources counts. */

@@ -5,6 +5,7 @@
  * floats, which Go's clients refuse for integer fields.
  * Source: RFC 8949; apimachinery runtime/serializer/cbor; KEP-4222.
  */
+import { exactInteger, int64Of, type Integer } from "../large_integers.ts";
 import { encodeBase64 } from "./protobuf.ts";
 import { GrowingBytes } from "./growing_bytes.ts";
 
@@ -97,9 +98,9 @@ class CborReader {
     const head = this.#head();
     switch (head.major) {
       case MAJOR.unsigned:
-        return head.value;
+        return head.info < 27 ? head.value : exactInteger(this.#lastArgument());
       case MAJOR.negative:
-        return -1 - head.value;
+        return head.info < 27 ? -1 - head.value : exactInteger(-1n - this.#lastArgument());
       case MAJOR.bytes:
         return asText(this.#string(head), tag);
       case MAJOR.text:
@@ -156,6 +157,11 @@ class CborReader {
         return Number(wide);
       }
     }
+  }
+
+  /** The argument of eight bytes that was just read. */
+  #lastArgument(): bigint {
+    return this.#view.getBigUint64(this.at - 8);
   }
 
   #byte(): number {
@@ -341,7 +347,7 @@ class CborWriter extends GrowingBytes {
 
   item(value: unknown): void {
     if (typeof value === "string") this.#string(value);
-    else if (typeof value === "number") this.#number(value);
+    else if (typeof value === "number" || typeof value === "bigint") this.#number(value);
     else if (typeof value === "boolean") this.#head(MAJOR.simple, value ? 21 : 20);
     else if (value === null || value === undefined) this.#head(MAJOR.simple, 22);
     else if (Array.isArray(value)) {
@@ -374,19 +380,21 @@ class CborWriter extends GrowingBytes {
     this.raw(bytes);
   }
 
-  #number(value: number): void {
-    if (Number.isSafeInteger(value)) {
-      if (value < 0) this.#head(MAJOR.negative, -1 - value);
-      else this.#head(MAJOR.unsigned, value);
+  #number(value: Integer): void {
+    const integer = Number.isSafeInteger(value) ? value : int64Of(value);
+    if (integer !== null) {
+      if (integer >= 0) this.#head(MAJOR.unsigned, integer);
+      else this.#head(MAJOR.negative, typeof integer === "number" ? -1 - integer : -1n - integer);
       return;
     }
     this.reserve(9);
     this.bytes[this.length] = MAJOR.simple << 5 | 27;
-    this.#view.setFloat64(this.length + 1, value);
+    this.#view.setFloat64(this.length + 1, Number(value));
     this.length += 9;
   }
 
-  #head(major: number, value: number): void {
+  #head(major: number, argument: Integer): void {
+    const value = Number(argument);
     this.reserve(9);
     const at = this.length;
     const first = major << 5;
@@ -407,7 +415,7 @@ class CborWriter extends GrowingBytes {
       this.length += 5;
     } else {
       this.bytes[at] = first | 27;
-      this.#view.setBigUint64(at + 1, BigInt(value));
+      this.#view.setBigUint64(at + 1, BigInt(argument));
       this.length += 9;
     }
   }

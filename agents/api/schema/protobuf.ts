@@ -4,6 +4,7 @@
  * Source: apimachinery runtime/serializer/protobuf; the protobuf wire format.
  */
 import { knownDocument } from "../field_documents.ts";
+import { parseExactJson } from "../large_integers.ts";
 import { isDeeperThan, MAX_NESTING, TOO_DEEP } from "../nesting.ts";
 import { objectMaker } from "../plain_objects.ts";
 import { formatQuantity, parseQuantity } from "../quantity.ts";
@@ -235,8 +236,8 @@ function readSpecial({ kind }: Slot, reader: ProtobufReader): Json {
     const tag = reader.tag();
     const wire = tag & 7;
     hasInteger ||= wire === VARINT;
-    if (tag === 1 * 8 + VARINT) first = reader.integer(wire, 64);
-    else if (tag === 2 * 8 + VARINT) second = reader.integer(wire, isText ? 32 : 64);
+    if (tag === 1 * 8 + VARINT) first = Number(reader.integer(wire, 64));
+    else if (tag === 2 * 8 + VARINT) second = Number(reader.integer(wire, 32));
     else if (wire !== DELIMITED) reader.skip(wire);
     else if (isText) text = reader.text(wire);
     else bytes = reader.bytes(wire);
@@ -302,7 +303,7 @@ function decodeEmbedded(bytes: Uint8Array): Json {
     return inner.value;
   }
   try {
-    return JSON.parse(decodeText(bytes));
+    return parseExactJson(decodeText(bytes));
   } catch (error) {
     if (error instanceof SyntaxError) throw new Malformed("embedded object is not valid JSON");
     throw error;

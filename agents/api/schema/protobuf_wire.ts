@@ -3,6 +3,7 @@
  * buffer and one cursor. Errors: the reader throws Malformed, which the codecs of this directory
  * turn into an outcome.
  */
+import { exactInteger, int64Of, type Integer } from "../large_integers.ts";
 import { GrowingBytes } from "./growing_bytes.ts";
 
 /** Invalid protobuf; never thrown outside this directory. */
@@ -64,13 +65,13 @@ export class ProtobufReader {
     return this.#varint() !== 0;
   }
 
-  /** A signed integer of this many bits; the nearest number if it exceeds 2^53. */
-  integer(wire: number, bits: 32 | 64): number {
+  /** A signed integer of this many bits. */
+  integer(wire: number, bits: 32 | 64): Integer {
     expectWire(wire, VARINT);
     const start = this.#at;
     const value = this.#varint();
     if (value <= 0x7fffffff || (bits === 64 && value <= Number.MAX_SAFE_INTEGER)) return value;
-    return Number(BigInt.asIntN(bits, this.#exact(start)));
+    return exactInteger(BigInt.asIntN(bits, this.#exact(start)));
   }
 
   double(wire: number): number {
@@ -204,13 +205,13 @@ export class ProtobufWriter extends GrowingBytes {
   }
 
   /** @param value negative ones take ten bytes, in two's complement */
-  integerField(number: number, value: number): void {
+  integerField(number: number, value: Integer): void {
     this.#tag(number, VARINT, 10);
-    if (value >= 0 && value <= 0x7fffffff) {
+    if (typeof value === "number" && value >= 0 && value <= 0x7fffffff) {
       this.length = writeVarint(this.bytes, this.length, value);
       return;
     }
-    let rest = BigInt.asUintN(64, BigInt(value));
+    let rest = BigInt.asUintN(64, int64Of(value) ?? BigInt(value));
     for (; rest >= 0x80n; rest >>= 7n) this.bytes[this.length++] = Number(rest & 0x7fn) | 0x80;
     this.bytes[this.length++] = Number(rest);
   }

@@ -3,6 +3,7 @@
  * is changed in place.
  * Source: sigs.k8s.io/json; encoding/json's messages.
  */
+import { MIN_INT64 } from "../large_integers.ts";
 import { canonicalQuantity, parseQuantity } from "../quantity.ts";
 import { formatInstant, parseDuration, parseTime } from "../time.ts";
 import { type FieldPlace, keepsEmpty } from "./empty_fields.ts";
@@ -80,6 +81,7 @@ export function strictMessage(problems: readonly string[]): string {
 function typeOfJson(value: Json): string {
   if (value === null) return "null";
   if (Array.isArray(value)) return "array";
+  if (typeof value === "bigint") return "number";
   return typeof value === "boolean" ? "bool" : typeof value;
 }
 
@@ -229,14 +231,16 @@ function checkValue(owner: TypeInfo, field: Field, value: Json, walk: Walk): Jso
     case "int64": {
       if (found !== "number") mismatch({ found, owner, goType: goType(), walk });
       const limit = INT_LIMITS[field.kind];
-      if (!Number.isInteger(value) || value < -limit || value >= limit) {
+      const isInteger = Number.isInteger(value) || typeof value === "bigint";
+      if (!isInteger || value < -limit || value >= limit) {
         mismatch({ found: `number ${value}`, owner, goType: goType(), walk });
       }
-      return value;
+      // Earlier releases stored the least int64 with rounded digits, which Go rejects.
+      return value === -INT_LIMITS.int64 ? MIN_INT64 : value;
     }
     case "double":
       if (found !== "number") mismatch({ found, owner, goType: goType(), walk });
-      return value;
+      return Number(value);
     case "message": {
       const type = mustTypeInfo(field.ref);
       if (type.wrapped) return checkWrapped(type, value, walk);
@@ -266,6 +270,7 @@ function checkSpecial(field: Field, value: Json, found: string, refuse: () => ne
   switch (field.kind) {
     case "Quantity": {
       if (found !== "string" && found !== "number") refuse();
+      if (typeof value === "bigint") value = String(value);
       const canonical = canonicalQuantity(value);
       if (canonical !== null) return canonical;
       const parsed = parseQuantity(value);

@@ -237,9 +237,10 @@ function taggedValue(tag: string, text: string): unknown {
     case "bool":
       return typeof value === "boolean" ? value : undefined;
     case "int":
+      if (typeof value === "bigint") return value;
       return Number.isInteger(value) && !/[.eE]/.test(text) ? value : undefined;
     case "float":
-      return typeof value === "number" ? value : undefined;
+      return typeof value === "number" || typeof value === "bigint" ? Number(value) : undefined;
     case "binary":
       return /^[A-Za-z\d+/\s]*[=\s]*$/.test(text)
         ? new TextDecoder().decode(Uint8Array.fromBase64(text))

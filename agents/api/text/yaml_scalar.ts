@@ -3,6 +3,7 @@
  * YAML 1.1 without its numbers to the base 60, and with Go's integer literals.
  * Source: resolve.go of go.yaml.in/yaml/v2.
  */
+import { exactInteger } from "../large_integers.ts";
 
 const WORDS: ReadonlyMap<string, boolean | null> = new Map<string, boolean | null>([
   ...spellings(true, "y", "yes", "true", "on"),
@@ -28,7 +29,7 @@ const BASE_60 = /^[-+]?\d[\d_]*(?::[0-5]?\d)+(?:\.[\d_]*)?$/;
 const LARGEST = 2n ** 64n;
 const LARGEST_SIGNED = 2n ** 63n;
 
-export type PlainValue = string | number | boolean | null;
+export type PlainValue = string | number | bigint | boolean | null;
 
 /** @returns NaN or an infinity if the text specifies them, which JSON can't represent */
 export function resolvePlain(text: string): PlainValue {
@@ -38,7 +39,7 @@ export function resolvePlain(text: string): PlainValue {
   if (INFINITE.test(text)) return /nan/i.test(text) ? NaN : text[0] === "-" ? -Infinity : Infinity;
   const digits = withoutUnderscores(text);
   const integer = integerOf(digits);
-  if (integer !== null) return Number(integer);
+  if (integer !== null) return exactInteger(integer);
   const value = FLOAT.test(digits) ? Number(digits) : NaN;
   return Number.isFinite(value) ? value : text;
 }

@@ -253,9 +253,10 @@ function lost(place: Place, at: string): Place {
 function declaredCount(schema: Schema): number | null {
   switch (schema.type) {
     case "object":
-      return schema.additionalProperties === undefined ? 1 : schema.maxProperties ?? null;
+      if (schema.additionalProperties === undefined) return 1;
+      return schema.maxProperties === undefined ? null : Number(schema.maxProperties);
     case "array":
-      return schema.maxItems ?? null;
+      return schema.maxItems === undefined ? null : Number(schema.maxItems);
     default:
       return 1;
   }

@@ -4,6 +4,7 @@
  */
 import type { ApiCall } from "../../api/call.ts";
 import type { APIService } from "../../api/kinds/extensions/api_service.ts";
+import { parseExactJson } from "../../api/large_integers.ts";
 import {
   ApiError,
   internalError,
@@ -55,7 +56,7 @@ async function textOf({ body }: ApiResponse): Promise<string> {
 // deno-lint-ignore no-explicit-any
 function parse(text: string): any {
   try {
-    return JSON.parse(text);
+    return parseExactJson(text);
   } catch {
     return undefined;
   }

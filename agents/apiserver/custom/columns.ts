@@ -44,9 +44,11 @@ function cellOf(type: string, found: readonly unknown[], nowMillis: number): Cel
   const [first] = found;
   switch (type) {
     case "integer":
+      // The type of cells is that of int64 fields.
+      if (typeof first === "bigint") return first as unknown as number;
       return typeof first === "number" ? Math.trunc(first) : null;
     case "number":
-      return typeof first === "number" ? first : null;
+      return typeof first === "number" || typeof first === "bigint" ? Number(first) : null;
     case "boolean":
       return typeof first === "boolean" ? first : null;
     case "date":

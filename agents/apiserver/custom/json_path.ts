@@ -3,6 +3,7 @@
  * Regular expressions and functions are not supported.
  * Source: client-go's util/jsonpath (v1.36).
  */
+import { parseExactJson } from "../../api/large_integers.ts";
 
 type Step = (values: readonly unknown[]) => unknown[];
 
@@ -63,7 +64,8 @@ const COMPARISONS: Readonly<Record<string, (a: unknown, b: unknown) => boolean>>
 };
 
 function isOrdered(a: unknown, b: unknown): boolean {
-  return typeof a === typeof b && (typeof a === "number" || typeof a === "string");
+  const isNumber = (value: unknown) => typeof value === "number" || typeof value === "bigint";
+  return isNumber(a) && isNumber(b) || typeof a === "string" && typeof b === "string";
 }
 
 class PathParser {
@@ -157,7 +159,7 @@ class PathParser {
     }
     const literal = this.#take(/-?\d+(?:\.\d+)?|true|false|null/);
     if (literal !== null) {
-      const value: unknown = JSON.parse(literal[0]);
+      const value: unknown = parseExactJson(literal[0]);
       return () => value;
     }
     if (this.#take(/@/) === null) throw this.#unexpected();

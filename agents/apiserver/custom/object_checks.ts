@@ -84,7 +84,7 @@ function checkScale(scale: NonNullable<Scale>, object: Record<string, unknown>):
   const errors = [specReplicasPath, statusReplicasPath].flatMap((path): FieldError[] => {
     const { value, problem } = valueAt(object, path, "int64");
     if (problem !== undefined) return [{ type: "invalid", path, value: 0, detail: problem }];
-    const count = typeof value === "number" ? value : 0;
+    const count = typeof value === "number" || typeof value === "bigint" ? value : 0;
     if (count >= 0 && count <= MAX_REPLICAS) return [];
     const detail = count < 0
       ? "should be a non-negative integer"
@@ -129,6 +129,8 @@ function goTypeOf(value: unknown): string {
   switch (typeof value) {
     case "number":
       return Number.isInteger(value) ? "int64" : "float64";
+    case "bigint":
+      return "int64";
     case "boolean":
       return "bool";
     case "string":

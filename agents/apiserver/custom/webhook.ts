@@ -11,6 +11,7 @@ import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions } from "../../api/resources.ts";
 import { internalError } from "../../api/status.ts";
 import { copyJson, deepFreeze } from "../../api/json_values.ts";
+import { parseExactJson } from "../../api/large_integers.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
 import { cacheOf, prefixOf } from "../cache/lookup.ts";
 import type { Clock, Random } from "../interfaces.ts";
@@ -158,7 +159,7 @@ function readReview(
 ): readonly KubeObject[] | string {
   let review: Review;
   try {
-    review = JSON.parse(text);
+    review = parseExactJson(text);
   } catch (error) {
     return `invalid response: ${(error as Error).message}`;
   }

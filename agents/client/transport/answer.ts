@@ -2,6 +2,7 @@
  * Bodies of requests, answers and watches between objects and bytes, for every transport. Never
  * trusts that an answer is a Status: proxies and load balancers give their own.
  */
+import { parseExactJson } from "../../api/large_integers.ts";
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import { ApiError, serviceUnavailable, type Status, type StatusReason } from "../../api/status.ts";
 import { joinBytes } from "../../api/text/join_bytes.ts";
@@ -59,7 +60,7 @@ export class EventLines<T extends KubeObject> {
 
 function readEvent<T extends KubeObject>(line: string): WatchEvent<T> {
   try {
-    return JSON.parse(line);
+    return parseExactJson(line);
   } catch {
     throw unreadable(200, "an event of the watch is not JSON");
   }
@@ -69,7 +70,7 @@ function readEvent<T extends KubeObject>(line: string): WatchEvent<T> {
 export function parseAnswer(code: number, text: string): unknown | ApiError {
   let answer: unknown;
   try {
-    answer = JSON.parse(text);
+    answer = parseExactJson(text);
   } catch {
     return unreadable(code, text);
   }

@@ -55,7 +55,7 @@ function byRevision(left: ControllerRevision, right: ControllerRevision): number
   const [older, newer] = [left, right].map(({ metadata }) =>
     parseMillis(metadata.creationTimestamp) || 0
   );
-  return left.revision - right.revision || older - newer ||
+  return Number(left.revision) - Number(right.revision) || older - newer ||
     (left.metadata.name! < right.metadata.name! ? -1 : 1);
 }
 
@@ -89,7 +89,7 @@ export function historyOf(
     equalTemplates(templateOf(revision), owner.spec.template);
   const equal = revisions.filter(isEqual);
   const older = revisions.filter((revision) => !equal.includes(revision));
-  const next = (older.at(-1)?.revision ?? 0) + 1;
+  const next = Number(older.at(-1)?.revision ?? 0) + 1;
   const found = equal.pop();
   if (found === undefined) {
     return { ...draftRevision(options, next), duplicates: [], older };

@@ -45,7 +45,7 @@ export function untilDeadline(job: Job, nowMillis: number): number | undefined {
   if (activeDeadlineSeconds === undefined || suspend === true) return undefined;
   const startMillis = parseMillis(job.status?.startTime);
   const passed = Number.isNaN(startMillis) ? 0 : nowMillis - startMillis;
-  return activeDeadlineSeconds * 1000 - passed;
+  return Number(activeDeadlineSeconds) * 1000 - passed;
 }
 
 function failure(reason: string, message: string): Ending {

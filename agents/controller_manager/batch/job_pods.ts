@@ -4,6 +4,7 @@
  * Source: pkg/controller/job (v1.36): indexed_job_utils.go, backoff_utils.go.
  */
 import { findCondition } from "../../api/conditions.ts";
+import { durationMillis } from "../../api/large_integers.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { ContainerStatus, Job, Pod } from "../../api/types.ts";
 
@@ -82,5 +83,5 @@ export function endedMillis(pod: Pod): number {
   if (!Number.isNaN(unready)) return unready;
   const { deletionTimestamp, deletionGracePeriodSeconds = 0, creationTimestamp } = pod.metadata;
   if (deletionTimestamp === undefined) return parseMillis(creationTimestamp);
-  return parseMillis(deletionTimestamp) - deletionGracePeriodSeconds * 1000;
+  return parseMillis(deletionTimestamp) - durationMillis(deletionGracePeriodSeconds);
 }

@@ -199,7 +199,7 @@ function planStart(cronJob: CronJob, input: StartInput): Start {
   const { schedule } = parsed;
   // The last time and all before it are done with.
   const last = parseMillis(input.status.lastScheduleTime ?? metadata.creationTimestamp);
-  const deadline = nowMillis - (startingDeadlineSeconds ?? Infinity) * 1000;
+  const deadline = nowMillis - Number(startingDeadlineSeconds ?? Infinity) * 1000;
   const due = dueTime(schedule, { since: Math.max(last, known.since, deadline), nowMillis });
   if (due.kind === "never") {
     const reason = "time difference between two schedules is less than 1 second";

@@ -22,7 +22,7 @@ export function tolerationSeconds(
     if (covering.length === 0) return 0;
     // The first that covers the taint counts, as in upstream.
     const { tolerationSeconds: seconds } = covering[0];
-    if (seconds !== undefined) least = Math.min(least, Math.max(0, seconds));
+    if (seconds !== undefined) least = Math.min(least, Math.max(0, Number(seconds)));
   }
   return least;
 }

@@ -14,6 +14,7 @@ import {
   type Value,
 } from "../../cel/mod.ts";
 import type { DeviceMatcher, DeviceRow } from "../../../scheduler/mod.ts";
+import { int64Of } from "../../api/large_integers.ts";
 
 /** Cost limit of evaluating one expression for one device. */
 const COST_LIMIT = 1_000_000;
@@ -76,7 +77,7 @@ export function deviceValue(driver: string, device: Device): Record<string, unkn
     driver,
     allowMultipleAllocations,
     attributes: byDomain(driver, attributes, (attribute): Value => {
-      if (attribute.int !== undefined) return BigInt(attribute.int);
+      if (attribute.int !== undefined) return int64Of(attribute.int);
       if (attribute.version !== undefined) return semverOf(attribute.version);
       return attribute.bool ?? attribute.string ?? null;
     }),

@@ -37,7 +37,7 @@ function encodeAlternative(
     className: ask.deviceClassName,
     selectors: selectorsOf(ask.selectors),
     mode: ask.allocationMode === "All" ? "All" : "ExactCount",
-    count: ask.count ?? 1,
+    count: Number(ask.count ?? 1),
     adminAccess: "adminAccess" in ask && ask.adminAccess === true,
     tolerations: (ask.tolerations ?? []).map((it) => ({
       key: it.key ?? "",

@@ -127,8 +127,8 @@ export function encodeSlice(
     name: slice.metadata.name ?? "",
     driver: spec.driver,
     pool: spec.pool.name,
-    generation: spec.pool.generation ?? 0,
-    sliceCount: spec.pool.resourceSliceCount,
+    generation: Number(spec.pool.generation ?? 0),
+    sliceCount: Number(spec.pool.resourceSliceCount),
     reach: isEach ? null : reachOf(spec),
     devices: (spec.devices ?? []).map((device) => {
       const row = encodeDevice(slice, device);

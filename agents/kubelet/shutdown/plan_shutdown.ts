@@ -62,7 +62,7 @@ export function shutdownEnding({ spec }: KubeObject, groupSeconds: number): PodE
   return {
     reason: TERMINATED,
     message: "Pod was terminated in response to imminent node shutdown.",
-    graceSeconds: Math.min(spec.terminationGracePeriodSeconds ?? Infinity, groupSeconds),
+    graceSeconds: Math.min(Number(spec.terminationGracePeriodSeconds ?? Infinity), groupSeconds),
     isDisruption: true,
   };
 }

@@ -6,6 +6,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
+import { parseExactJson } from "../../api/large_integers.ts";
 import type { Pod } from "../../api/types.ts";
 import type { ListingClient } from "../explain/cluster.ts";
 import type { Omission } from "./reports.ts";
@@ -43,7 +44,7 @@ export interface Origin {
 const decoder = new TextDecoder();
 
 export function decodeEntry<T extends KubeObject>({ value }: Entry): T {
-  return JSON.parse(decoder.decode(value));
+  return parseExactJson(decoder.decode(value));
 }
 
 /** Decodes the objects of a resource, in the order of their keys. */

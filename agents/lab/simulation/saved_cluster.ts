@@ -9,6 +9,7 @@ import { fileProblem } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { Client } from "../../client/client.ts";
 import { readLatestValues, type SnapshotValue } from "../../../store/mod.ts";
+import { parseExactJson } from "../../api/large_integers.ts";
 import type { ManifestFile } from "./traces/manifests.ts";
 import type { SkippedRow } from "./workload.ts";
 
@@ -117,7 +118,7 @@ function parseJson(
   const text = new TextDecoder().decode(value);
   if (SEALED.test(text)) return { kind: "malformed", message: "the object is encrypted" };
   try {
-    const object = JSON.parse(text);
+    const object = parseExactJson(text);
     if (typeof object?.kind === "string" && typeof object.metadata === "object") {
       return { kind: "ok", value: object };
     }

@@ -8,6 +8,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import { namespaces, pods } from "../../../api/resources.ts";
 import { ApiError } from "../../../api/status.ts";
 import { qosClassOf } from "../../../api/kinds/pod/qos.ts";
+import { parseExactJson } from "../../../api/large_integers.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import { cachedObject } from "../../cache/lookup.ts";
 import type { AdmissionPlugin } from "../admission.ts";
@@ -71,7 +72,7 @@ function tolerationsIn(
   if (text === "") return [];
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseExactJson(text);
   } catch (error) {
     throw plain((error as Error).message);
   }

@@ -4,6 +4,7 @@
  * Source: apiserver's webhook/mutating/dispatcher.go (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";
+import { parseExactJson } from "../../../api/large_integers.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { TOO_DEEP } from "../../../api/nesting.ts";
 import { applyJsonPatch } from "../../../api/patch/json_patch.ts";
@@ -77,7 +78,7 @@ async function callOne(
   const patched = outcome.patch !== "" && await patch(deps.log, hook, { ...parts, outcome });
   if (patched) {
     const { patch: text, patchType } = outcome;
-    const patchNote = { configuration, webhook, patch: JSON.parse(text), patchType };
+    const patchNote = { configuration, webhook, patch: parseExactJson(text), patchType };
     annotate(request, PATCH + at, JSON.stringify(patchNote));
   }
   annotate(request, MUTATION + at, JSON.stringify({ configuration, webhook, mutated: patched }));
@@ -97,7 +98,7 @@ async function patch(
   const { versions, shown: { resource, object }, outcome: verdict } = parts;
   let operations: unknown;
   try {
-    operations = JSON.parse(verdict.patch);
+    operations = parseExactJson(verdict.patch);
   } catch {
     operations = null;
   }

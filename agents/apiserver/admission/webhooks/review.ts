@@ -3,6 +3,7 @@
  * Source: apiserver's webhook/request/admissionreview.go (v1.36).
  */
 import type { DeleteOptions, WriteOptions } from "../../../api/call.ts";
+import { parseExactJson } from "../../../api/large_integers.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { checkDecoded } from "../../../api/schema/strict.ts";
 import type { Status } from "../../../api/status.ts";
@@ -118,7 +119,7 @@ export function readVerdict(
 ): Verdict {
   let review: Json;
   try {
-    review = JSON.parse(text);
+    review = parseExactJson(text);
   } catch {
     return malformed("couldn't get version/kind; json parse error: the response is not JSON");
   }

@@ -115,12 +115,12 @@ function mapType(schema: Schema, values: Schema): SeenType | null {
 }
 
 function bound(limit: number | undefined): number | undefined {
-  return limit === undefined ? undefined : Math.max(0, limit);
+  return limit === undefined ? undefined : Math.max(0, Number(limit));
 }
 
 /** A character is four bytes at most. */
 function maxCharacters({ maxLength }: Schema): number {
-  return maxLength === undefined ? MAX_REQUEST - 2 : Math.max(0, maxLength) * 4;
+  return maxLength === undefined ? MAX_REQUEST - 2 : Math.max(0, Number(maxLength)) * 4;
 }
 
 function textType(schema: Schema): SeenType {
@@ -164,7 +164,7 @@ function withHeader(properties: Readonly<Record<string, Schema>>): Record<string
     [apiVersion, kind, name, generateName].every((part) => part?.type === "string");
   if (isWhole) return { ...properties };
   const atMost = (most: number, own: Schema | undefined): Schema => (
-    { type: "string", maxLength: Math.min(most, own?.maxLength ?? most) }
+    { type: "string", maxLength: Math.min(most, Number(own?.maxLength ?? most)) }
   );
   const names = { name: atMost(253, name), generateName: atMost(252, generateName) };
   return { ...properties, ...HEADER, metadata: { type: "object", properties: names } };

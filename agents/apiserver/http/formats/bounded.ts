@@ -3,6 +3,7 @@
  * length of the text, whatever is nested, repeated or referenced in it.
  * Source: sigs.k8s.io/json (depth), the advisory on YAML aliases (CVE-2019-11253).
  */
+import { parseExactJson } from "../../../api/large_integers.ts";
 import { MAX_NESTING, TOO_DEEP } from "../../../api/nesting.ts";
 import { findDuplicates } from "../../../api/schema/duplicates.ts";
 import { requestEntityTooLarge } from "../../../api/status.ts";
@@ -14,7 +15,7 @@ export const YAML_LIMIT_BYTES = 256 * 1024;
 /** Errors: throws SyntaxError. */
 export function parseJson(text: string): unknown {
   if (mightBeDeep(text) && depthOf(text) > MAX_NESTING) throw new SyntaxError(TOO_DEEP);
-  return JSON.parse(text);
+  return parseExactJson(text);
 }
 
 /** Errors: throws SyntaxError, or ApiError 413. */

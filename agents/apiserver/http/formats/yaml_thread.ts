@@ -2,6 +2,7 @@
  * Reads long YAML on a thread of its own, as it takes some microseconds a byte: other requests are
  * served meanwhile.
  */
+import { parseExactJson } from "../../../api/large_integers.ts";
 import { requestEntityTooLarge } from "../../../api/status.ts";
 import { decodeText } from "../../../api/text/decode_text.ts";
 import type { ParsedYaml } from "../../../api/text/yaml.ts";
@@ -79,7 +80,7 @@ function end(): void {
 function contentOf(answer: YamlAnswer): ParsedYaml {
   switch (answer.kind) {
     case "value":
-      return { value: JSON.parse(answer.json), duplicates: answer.duplicates };
+      return { value: parseExactJson(answer.json), duplicates: answer.duplicates };
     case "tooLarge":
       throw requestEntityTooLarge(BODY_LIMIT_BYTES);
     case "malformed":
