@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { readPages } from "./markdown.ts";
 import { projectRoot, readSourceTree } from "./source_tree.ts";
 
 /**
@@ -33,18 +34,8 @@ function missingPaths(from: string, text: string): string[] {
     .map((path) => `${from} mentions ${path}`);
 }
 
-/** README.md of a directory and of all below it. */
-function readmes(directory: string): string[] {
-  return [...Deno.readDirSync(join(projectRoot(), directory))].flatMap((entry) => {
-    const path = directory === "" ? entry.name : `${directory}/${entry.name}`;
-    if (entry.name === "README.md") return [path];
-    return entry.isDirectory && !/^(\.|node_modules)/.test(entry.name) ? readmes(path) : [];
-  });
-}
-
-Deno.test("every path in a README exists", () => {
-  const missing = readmes("").flatMap((path) => {
-    const text = Deno.readTextFileSync(join(projectRoot(), path));
+Deno.test("every path in a Markdown page exists", () => {
+  const missing = [...readPages()].flatMap(([path, text]) => {
     // In quotes of code only: prose has words with slashes.
     return [...text.matchAll(/`([^`\n]+)`/g)].flatMap(([, code]) => missingPaths(path, code));
   });

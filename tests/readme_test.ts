@@ -28,3 +28,10 @@ Deno.test("every table in the documentation matches bench/results", () => {
     assert.equal(squeeze(tables(text)), squeeze(text), "run: deno run -A bench/readme.ts");
   }
 });
+
+Deno.test("the README's count of Conformance specs is the sum of the report's table", () => {
+  const path = join(projectRoot(), "tests/conformance/kubernetes/README.md");
+  const rows = [...Deno.readTextFileSync(path).matchAll(/^\| `\[sig-.*?\| (\d+) +\| (\d+) /gm)];
+  const sum = (column: number) => rows.reduce((total, row) => total + Number(row[column]), 0);
+  assert.match(readme, new RegExp(`\\[${sum(2)} of ${sum(1)} Conformance specs`));
+});

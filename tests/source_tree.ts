@@ -31,20 +31,21 @@ let tree: readonly SourceFile[] | null = null;
 
 /** @returns every TypeScript source below the root, sorted by path; read once. */
 export function readSourceTree(): readonly SourceFile[] {
-  return tree ??= readAll();
+  return tree ??= listFiles(/\.tsx?$/).map(readSource);
 }
 
-function readAll(): readonly SourceFile[] {
-  const files: SourceFile[] = [];
+/** @returns the sorted paths, relative to the root, that match a pattern */
+export function listFiles(pattern: RegExp): string[] {
+  const files: string[] = [];
   const visit = (directory: string) => {
     for (const entry of Deno.readDirSync(join(ROOT, directory))) {
       const path = directory === "" ? entry.name : `${directory}/${entry.name}`;
       if (entry.isDirectory && !SKIPPED.has(entry.name)) visit(path);
-      else if (entry.isFile && /\.tsx?$/.test(path)) files.push(readSource(path));
+      else if (entry.isFile && pattern.test(path)) files.push(path);
     }
   };
   visit("");
-  return files.sort((a, b) => (a.path < b.path ? -1 : 1));
+  return files.sort();
 }
 
 function readSource(path: string): SourceFile {

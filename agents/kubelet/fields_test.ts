@@ -11,9 +11,9 @@ const TYPES = [
 ];
 
 for (const type of TYPES) {
-  Deno.test(`README.md describes each field of ${type}`, () => {
+  Deno.test(`the manual describes each field of ${type}`, () => {
     const fields = [...mustTypeInfo(fullTypeName("core.v1", type)).byName.keys()];
-    const manual = Deno.readTextFileSync(new URL("./README.md", import.meta.url));
+    const manual = Deno.readTextFileSync(new URL("../docs/nodes.md", import.meta.url));
     assert.deepEqual(fields.filter((name) => !manual.includes(`\`${name}\``)), []);
   });
 }

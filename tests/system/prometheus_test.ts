@@ -287,6 +287,6 @@ async function checkNames(prometheus: TestPrometheus): Promise<void> {
   }
   assert.deepEqual(wrong, []);
   assert.deepEqual(ABSENT.filter((name) => names.has(name)), [], "these have series after all");
-  const readme = await Deno.readTextFile(join(projectRoot(), "agents/up/README.md"));
+  const readme = await Deno.readTextFile(join(projectRoot(), "agents/docs/monitoring.md"));
   assert.deepEqual(ABSENT.filter((name) => !readme.includes(`\`${name}\``)), [], "not explained");
 }

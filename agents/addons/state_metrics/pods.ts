@@ -1,4 +1,4 @@
-/** PURE. Metrics about pods and their containers. Source: docs/metrics/workload/pod-metrics.md. */
+/** PURE. Metrics about pods and their containers. Source: kube-state-metrics, pod-metrics.md. */
 import { findCondition } from "../../api/conditions.ts";
 import { claimNameOf } from "../../api/kinds/pod/claims.ts";
 import type { ContainerStatus, Pod, StatusCondition } from "../../api/types.ts";

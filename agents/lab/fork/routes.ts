@@ -1,4 +1,4 @@
-/** The JSON routes for forks and advice, for the commands and the web UI; README.md lists them. */
+/** JSON routes of forks and advice, for the commands and the web UI (`agents/docs/forks.md`). */
 import * as z from "zod";
 import { badRequest, unknownPath } from "../../api/status.ts";
 import { objectsIn } from "../../api/text/manifest_objects.ts";

@@ -1,5 +1,5 @@
 /**
- * Tests of upgrading three servers of an earlier release one by one, as agents/up/README.md
+ * Tests of upgrading three servers of an earlier release one by one, as agents/docs/upgrades.md
  * describes it, while clients behind a load balancer write: no write fails, and none waits longer
  * than two seconds.
  */

@@ -1,7 +1,7 @@
 /**
  * PURE. Annotations of ingress-nginx. Each is applied, or reported to its owner as not supported;
  * an unsupported one that protects something closes the route.
- * Source: ingress-nginx 1.14, docs/user-guide/nginx-configuration/annotations.md.
+ * Source: ingress-nginx 1.14, annotations.md of its user guide.
  */
 import { type Block, parseAddress, parseBlock } from "../../../api/ip.ts";
 import type { Secret } from "../../../api/types.ts";

@@ -1,4 +1,4 @@
-/** One run in which an agent chooses the nodes; `agents/lab/experiment/evaluate/README.md` has the messages. */
+/** One run in which an agent chooses the nodes; `agents/docs/experiments.md` has the messages. */
 import { buildProfile, type Plugin } from "../../../../scheduler/mod.ts";
 import { metricsOf } from "../../simulation/figures.ts";
 import { GPU_FILTERS, type Policy } from "../../simulation/policies/policies.ts";

@@ -30,7 +30,7 @@ export interface Failure extends Problem {
   readonly seed?: number;
 }
 
-/** See README.md. */
+/** `agents/docs/experiments.md` describes the fields. */
 export interface Evaluation {
   readonly schemaVersion: 1;
   readonly policy: string;

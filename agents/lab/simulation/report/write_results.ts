@@ -37,7 +37,7 @@ export async function writeResults(files: ResultFiles, results: Results): Promis
   }
 }
 
-/** See README.md for the format. */
+/** `agents/docs/laboratory.md` describes the format. */
 function formatJson({ runs, skippedRows, moves, provenance, assumptions = [] }: Results): string {
   const withoutPlacements = runs.map(({ placements: _left, ...run }) => run);
   return JSON.stringify({
