@@ -11,6 +11,7 @@ import { customResourceDefinitions, inStoredVersion, pods } from "../../api/reso
 import { checkAs, checkDecoded } from "../../api/schema/strict.ts";
 import { fillZeroValues } from "../../api/schema/zero_values.ts";
 import { deepFreeze } from "../../api/json_values.ts";
+import { parseExactJson } from "../../api/large_integers.ts";
 import { formatResourceVersion, freezeStored, prefixOfKey, rowOfPrefix } from "../registry.ts";
 import { SimilarReader } from "./similar_reading.ts";
 
@@ -36,7 +37,7 @@ export function readStored(key: string, value: Uint8Array, revision: number): Re
     const row = rowOfPrefix(prefixOfKey(key) ?? "");
     const similar = row === pods ? readSimilarPod(text, value, revision) : null;
     if (similar !== null) return { object: similar, isFilled: false, isConverted: false };
-    const parsed = JSON.parse(text);
+    const parsed = parseExactJson(text);
     if (!hasMetadata(parsed)) return null;
     // A text in place of a part of a schema would make the definition unreadable.
     const isFolded = text.length > 2 * MAX_STORED_NESTING && row !== customResourceDefinitions &&

@@ -4,6 +4,7 @@
  * Source: apiserver's registry/rest/delete.go and generic store's Delete (v1.36).
  */
 import type { CallTarget, DeleteOptions } from "../../api/call.ts";
+import { durationMillis } from "../../api/large_integers.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { FieldError, Resource } from "../../api/resource.ts";
 import { conflict, invalid, success } from "../../api/status.ts";
@@ -218,7 +219,7 @@ function markDeleted(
   const { markDeleted } = resource.rules;
   const nowMillis = clock.nowMillis();
   if (isSooner) {
-    draft.metadata.deletionTimestamp = formatTime(nowMillis + grace * 1000);
+    draft.metadata.deletionTimestamp = formatTime(nowMillis + durationMillis(grace));
     if (markDeleted === undefined) {
       draft.metadata.deletionGracePeriodSeconds = grace;
       if (!isMarked && before.generation) draft.metadata.generation = before.generation + 1;

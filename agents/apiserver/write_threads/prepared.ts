@@ -6,6 +6,7 @@
  *   text := Prepared as JSON, then one line of JSON per shared part
  */
 import { deepFreeze } from "../../api/json_values.ts";
+import { parseExactJson } from "../../api/large_integers.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { sharedJson, type SharedSpecs } from "../cache/shared_specs.ts";
 import type { Layout } from "../cache/stored_bytes.ts";
@@ -54,7 +55,7 @@ export class PreparedParser {
   /** @param specs the valid specs of the draft's resource, if it has them */
   parse(text: string, old: KubeObject | null, specs: SharedSpecs | undefined): Prepared {
     const lines = text.split("\n");
-    const envelope: Envelope = JSON.parse(lines[0]);
+    const envelope: Envelope = parseExactJson(lines[0]);
     const { draft } = envelope;
     for (const field of envelope.kept) draft[field] = old![field];
     draft.metadata.managedFields?.forEach((entry: { fieldsV1?: unknown }, i) => {
@@ -81,7 +82,7 @@ export class PreparedParser {
 function specOf(text: string, specs: SharedSpecs | undefined): object {
   const known = specs?.find(text);
   if (known !== undefined) return known;
-  const spec = JSON.parse(text);
+  const spec = parseExactJson(text);
   specs?.add(detached(text), spec);
   return spec;
 }

@@ -4,6 +4,7 @@
  * is declined, and the main thread performs it from the start.
  */
 import type { ApiCall } from "../../api/call.ts";
+import { parseExactJson } from "../../api/large_integers.ts";
 import { customResourceDefinitions, findResource } from "../../api/resources.ts";
 import { admissionChain } from "../admission/plugins.ts";
 import { keyOf, prefixOf } from "../cache/lookup.ts";
@@ -115,7 +116,7 @@ interface Inputs {
 /** With a layout, the new version reuses the bytes of the parts that it shares. */
 function decodeOld(key: string, value: Uint8Array, { layout, revision }: Job): StoredObject {
   // The main thread knows the layout only of bytes that it has encoded from a valid object.
-  const made = layout && { draft: JSON.parse(decoder.decode(value)), layout };
+  const made = layout && { draft: parseExactJson(decoder.decode(value)), layout };
   return new StoredObject(key, value, revision, made ?? undefined);
 }
 

@@ -5,6 +5,7 @@
  */
 import type { KubeObject, ManagedFieldsEntry } from "../../meta.ts";
 import { copyJson, equalJson } from "../../json_values.ts";
+import { parseExactJson } from "../../large_integers.ts";
 import { withoutNotedFields } from "../../schema/empty_fields.ts";
 import { typeInfo } from "../../schema/fields.ts";
 import { checkDecoded } from "../../schema/strict.ts";
@@ -275,7 +276,7 @@ function lastAppliedPaths(parts: ApplyParts): readonly string[] {
   if (!text) return [];
   let object: Json;
   try {
-    object = JSON.parse(text);
+    object = parseExactJson(text);
   } catch {
     return [];
   }

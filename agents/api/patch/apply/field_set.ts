@@ -6,6 +6,8 @@
  */
 import { type FieldsV1, formsOf, LEAF, sharedDocument } from "../../field_documents.ts";
 import { sortTexts } from "../../json_values.ts";
+import { parseExactJson } from "../../large_integers.ts";
+import { withGoEscapes } from "./element_text.ts";
 
 export type { FieldsV1 };
 
@@ -58,7 +60,9 @@ function parseNode(value: unknown, depth: number): FieldSet | null {
     if (!isElement(element)) return null;
     const child = parseNode(inner, depth + 1);
     if (child === null) return null;
-    children.set(element, child);
+    // Earlier releases stored keys and values without Go's escapes.
+    const spelled = element[0] === "f" ? element : withGoEscapes(element);
+    children.set(spelled, child);
   }
   // A field without parts is written as {}.
   return fieldNode(owned || (elements.length === 0 && depth > 0), children);
@@ -205,12 +209,12 @@ export function formatElement(element: string): string {
     case "f":
       return `.${rest}`;
     case "k": {
-      const key = JSON.parse(rest) as Record<string, unknown>;
+      const key = parseExactJson(rest) as Record<string, unknown>;
       const parts = Object.keys(key).sort().map((name) => `${name}=${JSON.stringify(key[name])}`);
       return `[${parts.join(",")}]`;
     }
     case "v":
-      return `[=${rest}]`;
+      return `[=${JSON.stringify(parseExactJson(rest))}]`;
     default:
       return `[${rest}]`;
   }

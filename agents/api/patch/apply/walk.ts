@@ -5,6 +5,7 @@
 import { equalJson } from "../../json_values.ts";
 import { isObject } from "../merge_patch.ts";
 import type { Json } from "../outcome.ts";
+import { withGoEscapes } from "./element_text.ts";
 import { fieldNode, type FieldSet, formatElement, isEmptySet, LEAF_SET } from "./field_set.ts";
 import type { Shape } from "./shape.ts";
 
@@ -55,7 +56,7 @@ export function elementOf(shape: Associative, item: Json, position: number): str
         `element ${position}: associative list without keys has an element ${what}`,
       );
     }
-    return "v:" + JSON.stringify(item);
+    return "v:" + withGoEscapes(JSON.stringify(item));
   }
   if (!isObject(item)) {
     const detail = item === null
@@ -71,7 +72,7 @@ export function elementOf(shape: Associative, item: Json, position: number): str
     key[name] = value;
     isAny = true;
   }
-  if (isAny) return "k:" + JSON.stringify(key);
+  if (isAny) return "k:" + withGoEscapes(JSON.stringify(key));
   const names = shape.keys.map((name) => JSON.stringify(name)).join(" ");
   throw new BadValue(
     "",

@@ -5,6 +5,7 @@
  * validation/ratcheting.go (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";
+import { int64Of, type Integer } from "../../../api/large_integers.ts";
 import type { FieldError } from "../../../api/resource.ts";
 import { isKnownFormat, isOfFormat } from "../../../api/schema/formats.ts";
 import { compileRegex } from "../../../api/regex.ts";
@@ -161,9 +162,10 @@ function tooMany(path: string, count: number, limit: number): FieldError {
 function typeOf(value: unknown): string {
   if (value === null) return "null";
   if (Array.isArray(value)) return "array";
+  if (typeof value === "bigint") return "integer";
   if (typeof value !== "number") return typeof value;
   // Go decodes what does not fit into 64 bits as a float, and its clients could not read it.
-  return Number.isInteger(value) && Math.abs(value) <= 2 ** 63 ? "integer" : "number";
+  return Number.isSafeInteger(value) || int64Of(value) !== null ? "integer" : "number";
 }
 
 /** Formats a number like Go's %v. */
@@ -230,7 +232,7 @@ const RANGES: Readonly<Record<string, readonly [number, number]>> = {
 };
 
 function checkNumber(schema: Schema, value: unknown, at: string): FieldError[] {
-  if (typeof value !== "number") return [];
+  if (typeof value !== "number" && typeof value !== "bigint") return [];
   const errors: FieldError[] = [];
   const { maximum, minimum, multipleOf, exclusiveMaximum, exclusiveMinimum, format } = schema;
   const [least, most] = RANGES[format ?? ""] ?? [-Infinity, Infinity];
@@ -254,8 +256,11 @@ function checkNumber(schema: Schema, value: unknown, at: string): FieldError[] {
   return errors;
 }
 
-function isMultiple(value: number, factor: number): boolean {
-  const quotient = value / factor;
+function isMultiple(value: Integer, factor: number): boolean {
+  if (typeof value === "bigint" && Number.isInteger(factor) && factor !== 0) {
+    return value % BigInt(factor) === 0n;
+  }
+  const quotient = Number(value) / factor;
   return Math.abs(quotient - Math.round(quotient)) < 1e-9 * Math.max(1, Math.abs(quotient));
 }
 

@@ -151,7 +151,7 @@ function refuseOtherAccount({ metadata }: KubeObject, account: KubeObject): void
 
 function refuseLifetime(seconds: unknown, name: string): void {
   const path = "spec.expirationSeconds";
-  if (typeof seconds !== "number" || !Number.isInteger(seconds)) {
+  if (typeof seconds !== "bigint" && (typeof seconds !== "number" || !Number.isInteger(seconds))) {
     throw badRequest(`${path} must be an integer`);
   }
   if (seconds >= MIN_SECONDS && seconds <= MAX_SECONDS) return;
