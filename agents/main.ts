@@ -3,25 +3,25 @@ import { closest } from "../store/flags/flag_table.ts";
 import { escapeConsole } from "../store/process_output.ts";
 import { type ExitCode, formatHelp } from "./commands/command.ts";
 import { describeFailure } from "./commands/failure.ts";
-import { COMMANDS } from "./commands/list.ts";
+import { formatCommands, OVERVIEW } from "./commands/help.ts";
+import { ALIASES, COMMANDS } from "./commands/list.ts";
 
 const HELP: readonly (string | undefined)[] = ["help", "--help", "-h"];
+const ACCEPTED = { ...COMMANDS, ...ALIASES };
 
 /** @returns the exit code */
 export async function main(words: readonly string[]): Promise<ExitCode> {
   const [word] = words;
   if (word === undefined) {
-    console.error(formatCommands());
+    console.error(OVERVIEW);
     return 1;
   }
   if (HELP.includes(word)) return await printHelp(words.slice(1));
   if (word === "--version") return await main(["version"]);
   const { name, args } = splitName(words);
-  if (!Object.hasOwn(COMMANDS, name)) {
-    if (membersOf(name).length > 0 && HELP.includes(args[0])) return await printHelp([name]);
-    return refuseCommand(name, args[0]);
-  }
-  const { command } = await COMMANDS[name].load();
+  if (membersOf(name).length > 0 && HELP.includes(args[0])) return await printHelp([name]);
+  if (!Object.hasOwn(ACCEPTED, name)) return refuseCommand(name, args[0]);
+  const { command } = await ACCEPTED[name].load();
   try {
     return await command.run(name, args);
   } catch (error) {
@@ -50,12 +50,14 @@ function membersOf(first: string): readonly string[] {
 
 async function printHelp(words: readonly string[]): Promise<ExitCode> {
   const { name, args } = splitName(words);
-  if (words.length === 0) console.log(formatCommands());
-  else if (Object.hasOwn(COMMANDS, name)) {
-    console.log(formatHelp(name, (await COMMANDS[name].load()).command));
-  } else if (membersOf(name).length > 0 && args.length === 0) {
-    console.log(formatCommands((one) => one.startsWith(`${name} `)));
-  } else return refuseCommand(name, args[0]);
+  const members = membersOf(name).length > 0 ? formatCommands(`${name} `) : "";
+  if (words.length === 0) console.log(OVERVIEW);
+  else if (name === "all") console.log(formatCommands(""));
+  else if (Object.hasOwn(ACCEPTED, name)) {
+    const { command } = await ACCEPTED[name].load();
+    console.log(`${formatHelp(name, command)}\n\n${members}`.trimEnd());
+  } else if (members !== "" && args.length === 0) console.log(members);
+  else return refuseCommand(name, args[0]);
   return 0;
 }
 
@@ -69,24 +71,9 @@ function refuseCommand(word: string, next?: string): ExitCode {
     return 1;
   }
   const close = closest(word, Object.keys(COMMANDS).map((name) => name.split(" ")[0]));
-  const hint = close === null ? "balsa help lists every command" : `did you mean ${close}?`;
+  const hint = close === null ? "balsa help all lists every command" : `did you mean ${close}?`;
   console.error(`balsa: unknown command ${JSON.stringify(word)} (${hint})`);
   return 1;
-}
-
-function formatCommands(isShown: (name: string) => boolean = () => true): string {
-  const names = Object.keys(COMMANDS).filter(isShown);
-  const width = Math.max(...names.map((name) => name.length));
-  const lines = names.map((name) => `  ${name.padEnd(width)}  ${COMMANDS[name].summary}`);
-  return [
-    "A Kubernetes-compatible cluster: store, API server, scheduler, controllers, nodes",
-    "",
-    "Usage: balsa COMMAND [flags]",
-    "",
-    ...lines,
-    "",
-    "balsa COMMAND --help lists the flags of a command.",
-  ].join("\n");
 }
 
 if (import.meta.main) {

@@ -31,13 +31,18 @@ export function completionCommand(commands: CommandList): Command {
       const offers = await Promise.all(
         Object.entries(commands).map(async ([name, { summary, load }]) => {
           const { command: { sections } } = await load();
-          return { name, summary, flags: Object.values(sections).flatMap(flagsOf) };
+          const flags = Object.values(sections).flatMap(flagsOf).map(withoutAliases);
+          return { name, summary, flags };
         }),
       );
       console.log(SHELLS[parsed.value](offers));
       return 0;
     },
   });
+}
+
+function withoutAliases(flag: Flag): Flag {
+  return { ...flag, names: flag.names.filter((name, at) => at === 0 || name.length === 1) };
 }
 
 /** `--data-dir`, `-n`. */

@@ -16,6 +16,9 @@ export const CONFIG_FLAGS = {
 /** Variables with the prefix BALSA_ that are not flags. */
 const OTHER_VARIABLES = ["BALSA_CONFIG", "BALSA_SNAPSHOT_PASSPHRASE", CORES_VARIABLE];
 
+/** Aliases of flags that also have a variable. */
+const ALIASES = ["address", "bind", "container-runtime-endpoint", "kubeconfig"];
+
 export interface ConfiguredValue {
   readonly texts: readonly string[];
   /** A file's path, or a variable's name. */
@@ -61,22 +64,22 @@ export async function readConfiguration(
       );
     }
   }
-  for (const { names: [name] } of flags) {
-    const source = variableOf(name);
-    const text = environment[source];
-    if (text) values.set(name, { texts: [text], source });
+  for (const flag of flags) {
+    const source = variablesOf(flag).find((variable) => environment[variable]);
+    if (source !== undefined) values.set(flag.names[0], { texts: [environment[source]], source });
   }
   return { values, problems };
 }
 
-export function variableOf(name: string): string {
-  return `BALSA_${name.toUpperCase().replaceAll("-", "_")}`;
+function variablesOf({ names }: Flag): string[] {
+  return names.filter((name, at) => at === 0 || ALIASES.includes(name))
+    .map((name) => `BALSA_${name.toUpperCase().replaceAll("-", "_")}`);
 }
 
 /** @returns one line per unknown variable with the prefix of flags */
 export function strayVariables(sections: FlagSections, environment: Environment): string[] {
   const flags = Object.values(sections).flatMap(flagsOf);
-  const known = [...flags.map(({ names }) => variableOf(names[0])), ...OTHER_VARIABLES];
+  const known = [...flags.flatMap(variablesOf), ...OTHER_VARIABLES];
   return Object.keys(environment)
     .filter((name) => name.startsWith("BALSA_") && !known.includes(name))
     .map((name) => {

@@ -1,7 +1,9 @@
 /** `balsa explain pod NAME`: why a pod is, or would be, on its node. */
-import { choice, file, integer, name, optional } from "../../store/flags/flag_types.ts";
+import { file, integer, optional } from "../../store/flags/flag_types.ts";
 import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
+import { outputFlag } from "../flags/types.ts";
 import { defineCommand } from "./command.ts";
+import { NAMESPACE_FLAG } from "./source_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -11,7 +13,7 @@ export const command = defineCommand({
   sections: {
     "Flags": {
       ...KUBECONFIG_FLAG,
-      "namespace n": [optional(name), "", "namespace of the pod (default: the kubeconfig's)"],
+      ...NAMESPACE_FLAG,
       "at": [
         optional(integer(1)),
         "",
@@ -22,7 +24,7 @@ export const command = defineCommand({
         "",
         "scheduler configuration, if the scheduler has one (KubeSchedulerConfiguration file)",
       ],
-      "output o": [choice(["table", "json", "html"]), "table", "output format"],
+      ...outputFlag("json", "html"),
     },
   },
   async run(flags, [kind, name]) {

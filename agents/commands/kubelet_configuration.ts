@@ -21,7 +21,7 @@ const KIND = "KubeletConfiguration";
 
 /** Fields with an equivalent flag. */
 const FLAGS: Readonly<Record<string, string>> = {
-  address: "address",
+  address: "bind-address",
   port: "port",
   tlsCertFile: "tls-cert-file",
   tlsPrivateKeyFile: "tls-private-key-file",
@@ -29,7 +29,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   "authentication.x509.clientCAFile": "client-ca-file",
   clusterDomain: "cluster-domain",
   clusterDNS: "cluster-dns",
-  containerRuntimeEndpoint: "container-runtime-endpoint",
+  containerRuntimeEndpoint: "cri",
   kubeReserved: "kube-reserved",
   systemReserved: "system-reserved",
   enforceNodeAllocatable: "enforce-node-allocatable",

@@ -161,24 +161,12 @@ export const COMMANDS: CommandList = {
     load: () => import("./explain.ts" as string),
   },
   record: {
-    summary: "Record a cluster's nodes, pods and bindings for balsa replay, until Ctrl-C",
+    summary: "Record a cluster's nodes, pods and bindings for balsa simulate, until Ctrl-C",
     load: () => import("./record.ts" as string),
   },
-  replay: {
-    summary: "Replay a recording under other scheduling policies",
-    load: () => import("./replay.ts" as string),
-  },
-  fit: {
-    summary: "Check whether pods would fit into a cluster, and what prevents it",
-    load: () => import("./fit.ts" as string),
-  },
   simulate: {
-    summary: "Compare scheduling policies on a trace, in virtual time",
+    summary: "Compare scheduling policies on a trace, a recording or a cluster, in virtual time",
     load: () => import("./simulate.ts" as string),
-  },
-  compare: {
-    summary: "Compare scheduling policies metric by metric, and show which pods moved and why",
-    load: () => import("./compare.ts" as string),
   },
   "trace describe": {
     summary: "Summarise the nodes and pods of a trace",
@@ -216,6 +204,10 @@ export const COMMANDS: CommandList = {
     summary: "End a fork and delete its kubeconfig",
     load: () => import("./fork/discard.ts" as string),
   },
+  "advise fit": {
+    summary: "Check whether pods would fit into a cluster, and what prevents it",
+    load: () => import("./advise/fit.ts" as string),
+  },
   "advise nodes": {
     summary: "Find nodes that can be removed, the savings, and the steps",
     load: () => import("./advise/nodes.ts" as string),
@@ -252,9 +244,9 @@ export const COMMANDS: CommandList = {
     summary: "Let a program choose nodes step by step, over JSON lines",
     load: () => import("./experiment/env.ts" as string),
   },
-  evaluate: {
+  "experiment score": {
     summary: "Score a scheduling policy as JSON, within time and memory limits",
-    load: () => import("./evaluate.ts" as string),
+    load: () => import("./experiment/score.ts" as string),
   },
   completion: {
     summary: "Print a script that completes commands and flags in bash, zsh or fish",
@@ -267,4 +259,18 @@ export const COMMANDS: CommandList = {
     summary: "Print the versions of Balsa and of the Kubernetes API it serves",
     load: () => import("./version.ts" as string),
   },
+};
+
+/** Names that the help and shell completion don't show; `summary` is the equivalent command. */
+export const ALIASES: CommandList = {
+  compare: {
+    summary: "simulate --all-metrics --seeds 42..46 --moved 3",
+    load: async () => ({ command: (await import("./simulate.ts" as string)).compare }),
+  },
+  replay: {
+    summary: "simulate --recording FILE",
+    load: async () => ({ command: (await import("./simulate.ts" as string)).replay }),
+  },
+  fit: { ...COMMANDS["advise fit"], summary: "advise fit" },
+  evaluate: { ...COMMANDS["experiment score"], summary: "experiment score" },
 };

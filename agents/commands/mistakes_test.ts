@@ -26,14 +26,21 @@ const MISTAKES: readonly (readonly [args: string, line: RegExp])[] = [
   ["fork advance -1h", /^balsa fork advance: "-1h" must be a time such as 90s, .* from 0s to 31d$/],
   ["up now", /^balsa up: unexpected argument "now"$/],
   [
-    "simulate --controllers --nodes @nodes.csv --pods @pods.csv",
-    /--controllers needs objects; set --manifests, --cluster or --snapshot$/,
+    "simulate --with-controllers --nodes @nodes.csv --pods @pods.csv",
+    /--with-controllers needs objects; set --manifests, --cluster or --snapshot$/,
   ],
   [
-    "simulate --controllers --manifests @app.yaml --demand 100",
-    /--demand can't be combined with --controllers: /,
+    "simulate --with-controllers --manifests @app.yaml --demand 100",
+    /--demand can't be combined with --with-controllers: /,
   ],
-  ["up --bind 192.0.2.1", /--bind: 192\.0\.2\.1 is not an address of this machine$/],
+  ["simulate --manifests @app.yaml --speed 2", /^balsa simulate: --speed needs --recording$/],
+  ["simulate --kubeconfig @forbidden", /^balsa simulate: go away$/],
+  ["simulate --snapshot @text", /--snapshot \S+text: .* with balsa snapshot extract$/],
+  ["advise nodes --snapshot a --recording b", /name one cluster, not --snapshot and --recording$/],
+  [
+    "up --bind-address 192.0.2.1",
+    /--bind-address: 192\.0\.2\.1 is not an address of this machine$/,
+  ],
   ["up --port @takenPort", /port \d+ of 127\.0\.0\.1 is already in use; .*--port$/],
   [
     "up --port 0 --etcd-port @takenPort",
@@ -52,7 +59,10 @@ const MISTAKES: readonly (readonly [args: string, line: RegExp])[] = [
     "up --port 0 --data-dir @text",
     /can't create \S+text: not a directory; choose another .*--data-dir$/,
   ],
-  ["up --port 0 --kubeconfig @text", /--kubeconfig \S+text: this is not a kubeconfig; choose/],
+  [
+    "up --port 0 --write-kubeconfig @text",
+    /--write-kubeconfig \S+text: this is not a kubeconfig; choose/,
+  ],
   [
     "up --port 0 --cri unix://@none",
     /no container runtime responds at unix:\S+none: no such socket;/,
@@ -62,23 +72,23 @@ const MISTAKES: readonly (readonly [args: string, line: RegExp])[] = [
   ["up --encryption-provider-config @directory", /@?\S+: this is a directory, not a file$/],
   ["apiserver", /--datastore-endpoint is required \(URLs of the etcd or Balsa store/],
   [
-    "kubelet --container-runtime-endpoint /x --kubeconfig @none",
+    "kubelet --cri /x --kubeconfig @none",
     /no kubeconfig at \S+none; is the/,
   ],
   [
-    "kubelet --container-runtime-endpoint /x --kubeconfig @forbidden",
+    "kubelet --cri /x --kubeconfig @forbidden",
     /may not register nodes: go away;/,
   ],
   [
-    "dns --address 0.0.0.0",
-    /^balsa dns: --address 0\.0\.0\.0 must be one address of this machine: /,
+    "dns --bind-address 0.0.0.0",
+    /^balsa dns: --bind-address 0\.0\.0\.0 must be one address of this machine: /,
   ],
   [
-    "dns --address 192.0.2.1 --port 0",
-    /--address: 192\.0\.2\.1 is not an address of this machine$/,
+    "dns --bind-address 192.0.2.1 --port 0",
+    /--bind-address: 192\.0\.2\.1 is not an address of this machine$/,
   ],
   [
-    "dns --address 127.0.0.1 --port 0 --http-port 0 --kubeconfig @forbidden",
+    "dns --bind-address 127.0.0.1 --port 0 --health-port 0 --kubeconfig @forbidden",
     /may not read namespaces: go away;/,
   ],
   ["kube-proxy --metrics-bind-address 5", /--metrics-bind-address 5 must be IP:PORT, such as 127/],

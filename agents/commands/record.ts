@@ -7,7 +7,7 @@ export const command = defineCommand({
   description:
     "Records the nodes and pods of a running cluster, with the times of their creation, deletion\n" +
     "and scheduling, until Ctrl-C. Works with any Kubernetes cluster; reads only nodes and pods.\n" +
-    "Example: balsa record monday.cbor, then balsa replay monday.cbor --policy default,best-fit",
+    "Example: balsa record monday.cbor, then balsa simulate --recording monday.cbor",
   operands: ["FILE"],
   sections: {
     "Flags": {

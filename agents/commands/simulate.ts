@@ -1,6 +1,8 @@
-/** `balsa simulate`: what scheduling policies make of a workload. */
-import { defineCommand } from "./command.ts";
-import { DEMAND_FLAG, EXPERIMENT_FLAGS, QUOTAS_FLAG } from "../flags/experiment_flags.ts";
+/** `balsa simulate`: compares scheduling policies on a workload; and its aliases. */
+import type { FlagValues } from "../../store/flags/flag_table.ts";
+import { DEMAND_FLAG, EXPERIMENT_FLAGS, positive, QUOTAS_FLAG } from "../flags/experiment_flags.ts";
+import type { SimulateOptions } from "../lab/simulation/command.ts";
+import { defineCommand, type ExitCode } from "./command.ts";
 import {
   CONTROLLERS_FLAGS,
   NAME_ONE_WORKLOAD,
@@ -8,24 +10,79 @@ import {
   WORKLOAD_FLAGS,
 } from "./workload_flags.ts";
 
+const SPEED_FLAG = {
+  "speed": [positive, "1", "factor by which --recording is replayed faster, e.g. 2 or 0.5"],
+} as const;
+
+const sections = {
+  "Workload": WORKLOAD_FLAGS,
+  "Changes of the workload": {
+    ...SPEED_FLAG,
+    ...QUOTAS_FLAG,
+    ...DEMAND_FLAG,
+    ...CONTROLLERS_FLAGS,
+  },
+  ...EXPERIMENT_FLAGS,
+} as const;
+
+function check(flags: FlagValues<typeof sections>): string[] {
+  if (sourceOf(flags) === null) return [NAME_ONE_WORKLOAD];
+  return flags.speed !== 1 && flags.recording === null ? ["--speed needs --recording"] : [];
+}
+
+async function run(
+  flags: FlagValues<typeof EXPERIMENT_FLAGS> & Pick<SimulateOptions, "demand" | "source">,
+): Promise<ExitCode> {
+  const { simulate } = await import("../lab/simulation/command.ts");
+  const command = ["balsa", ...Deno.args].join(" ");
+  return await simulate({
+    ...flags,
+    moved: flags.moved || null,
+    seeds: flags.seeds.flat(),
+    command,
+  });
+}
+
 export const command = defineCommand({
   description:
     "Schedules the pods of a workload on its nodes in virtual time, with the scheduler of real\n" +
     "clusters, and compares policies. The same files, flags and seeds give identical results.\n" +
-    "Example: balsa simulate --nodes nodes.csv --pods pods.csv --policy best-fit,fgd --demand 130",
+    "Examples:\n" +
+    "  balsa simulate --nodes nodes.csv --pods pods.csv --policy best-fit,fgd --demand 130\n" +
+    "  balsa simulate --recording monday.cbor --seeds 42..46 --all-metrics --moved 3",
+  sections,
+  check,
+  run: (flags) => run({ ...flags, source: sourceOf(flags, flags.speed)! }),
+});
+
+const { seeds } = EXPERIMENT_FLAGS.Experiment;
+const { moved } = EXPERIMENT_FLAGS.Results;
+
+export const compare = defineCommand({
+  description: "An alias of balsa simulate --all-metrics --seeds 42..46 --moved 3.",
   sections: {
-    "Workload": { ...WORKLOAD_FLAGS, ...QUOTAS_FLAG, ...DEMAND_FLAG, ...CONTROLLERS_FLAGS },
-    ...EXPERIMENT_FLAGS,
+    ...sections,
+    "Experiment": { ...sections.Experiment, "seeds": [seeds[0], "42..46", seeds[2]] },
+    "Results": { ...sections.Results, "moved": [moved[0], "3", moved[2]] },
   },
-  check: (flags) => sourceOf(flags) === null ? [NAME_ONE_WORKLOAD] : [],
-  async run(flags) {
-    const { simulate } = await import("../lab/simulation/command.ts");
-    const command = ["balsa", ...Deno.args].join(" ");
-    return await simulate({
+  check: (flags) => [
+    ...check(flags),
+    ...flags.policies.length < 2 ? ["--policy names one; a comparison needs two or more"] : [],
+  ],
+  run: (flags) =>
+    run({
       ...flags,
-      source: sourceOf(flags)!,
-      seeds: flags.seeds.flat(),
-      command,
-    });
-  },
+      // Controllers generate other pod names in each run.
+      moved: flags.controllers ? 0 : flags.moved,
+      source: sourceOf(flags, flags.speed)!,
+      isFull: true,
+    }),
+});
+
+export const replay = defineCommand({
+  description: "An alias of balsa simulate --recording FILE.",
+  operands: ["FILE"],
+  sections: { "Workload": SPEED_FLAG, ...EXPERIMENT_FLAGS },
+  run: ({ speed, ...flags }, [file]) =>
+    run({ ...flags, demand: null, source: { kind: "recording", file, speed } }),
 });

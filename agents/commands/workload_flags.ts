@@ -1,4 +1,5 @@
 /** The flags that name a workload, for each command that takes one. */
+import type { TableValues } from "../../store/flags/flag_table.ts";
 import {
   boolean,
   file,
@@ -11,6 +12,7 @@ import {
 import type { WorkloadSource } from "../lab/simulation/load_workload.ts";
 import { percent } from "../flags/experiment_flags.ts";
 import { seconds } from "../flags/types.ts";
+import { CLUSTER_SOURCE_FLAGS } from "./source_flags.ts";
 
 export const WORKLOAD_FLAGS = {
   "trace": [
@@ -19,7 +21,7 @@ export const WORKLOAD_FLAGS = {
     "files of a published trace, or their directory: Alibaba 2018, openb, GFS or ASI, " +
     "Azure packing 2020, Google 2019, Philly, scheduler_perf; plain, gzip or zstd",
   ],
-  "part": [percent, "100", "use this % of the trace's nodes and pods, chosen at random"],
+  "sample part": [percent, "100", "use this % of the trace's nodes and pods, chosen at random"],
   "machines": [
     optional(integer(1, 1_000_000)),
     "",
@@ -36,73 +38,48 @@ export const WORKLOAD_FLAGS = {
     "nodes of a trace: CSV as in Alibaba's openb trace; also for the pods of --manifests",
   ],
   "pods": [file, "", "pods of a trace: CSV as in Alibaba's openb trace"],
-  "manifests": [
-    repeatable(path),
-    "",
-    "Kubernetes objects instead of a trace: nodes, pods, Deployments, …, as of kubectl get -o yaml",
-  ],
-  "cluster": [
-    boolean,
-    "false",
-    "use the nodes and pods of a running cluster instead of a trace",
-  ],
-  "kubeconfig": [
-    file,
-    "",
-    "kubeconfig for --cluster (default: KUBECONFIG, .balsa/kubeconfig or ~/.kube/config)",
-  ],
-  "snapshot": [
-    file,
-    "",
-    "use the nodes and pods of an etcd snapshot: a file of etcdctl snapshot save",
-  ],
+  ...CLUSTER_SOURCE_FLAGS,
+  "cluster": [boolean, "false", "read the running cluster of the default kubeconfig"],
 } as const;
 
 export const CONTROLLERS_FLAGS = {
-  "controllers": [
+  "with-controllers controllers": [
     boolean,
     "false",
     "run the objects of --manifests, --cluster or --snapshot on the API server and controllers of " +
     "a cluster: CronJobs fire, Jobs continue, Deployments are rolled out",
+    "controllers",
   ],
   "duration": [
     seconds,
     "24h",
-    "virtual time after which a run with --controllers ends, if there is still activity",
+    "virtual time after which a run with controllers ends, if there is still activity",
     "durationSeconds",
   ],
 } as const;
 
 export const NAME_ONE_WORKLOAD =
-  "name one workload: --trace, --nodes with --pods, --manifests, --cluster, or --snapshot";
-
-export interface WorkloadFlags {
-  readonly nodes: string | null;
-  readonly pods: string | null;
-  readonly trace: readonly string[];
-  readonly part: number;
-  readonly machines: number | null;
-  readonly workload: string | null;
-  readonly manifests: readonly string[];
-  readonly cluster: boolean;
-  readonly kubeconfig: string | null;
-  readonly snapshot: string | null;
-}
+  "name one workload: --trace, --nodes with --pods, --manifests, --recording, --cluster, or --snapshot";
 
 /** @returns null if the flags name no workload, or several */
-export function sourceOf(flags: WorkloadFlags): WorkloadSource | null {
-  const { nodes, pods, trace, manifests, cluster, kubeconfig, snapshot } = flags;
+export function sourceOf(
+  flags: TableValues<typeof WORKLOAD_FLAGS>,
+  speed = 1,
+): WorkloadSource | null {
+  const { nodes, pods, trace, manifests, cluster, kubeconfig, recording, snapshot } = flags;
   const sources: WorkloadSource[] = [];
   if (nodes !== null && pods !== null) sources.push({ kind: "tables", nodes, pods });
   if (trace.length > 0) {
-    const { part, machines, workload } = flags;
-    const options = { part: part / 100, seed: 1, machines, workload };
+    const { sample, machines, workload } = flags;
+    const options = { part: sample / 100, seed: 1, machines, workload };
     sources.push({ kind: "trace", paths: trace, options });
   }
   if (manifests.length > 0) {
     sources.push({ kind: "manifests", files: manifests, nodes: pods === null ? nodes : null });
   }
-  if (cluster) sources.push({ kind: "cluster", kubeconfig });
+  if (recording !== null) sources.push({ kind: "recording", file: recording, speed });
   if (snapshot !== null) sources.push({ kind: "snapshot", file: snapshot });
+  const isOnlyKubeconfig = kubeconfig !== null && sources.length === 0 && (nodes ?? pods) === null;
+  if (cluster || isOnlyKubeconfig) sources.push({ kind: "cluster", kubeconfig });
   return sources.length === 1 ? sources[0] : null;
 }

@@ -30,7 +30,7 @@ export const KUBELET_CLIENT_FLAGS = {
 // deno-fmt-ignore
 export const KEY_FLAGS = {
   "pki-dir": [path, ".balsa/pki", "directory of the cluster's CA, keys and certificates; copy it to every API server", "pkiDirectory"],
-  "kubeconfig": [optional(path), "", "write an admin kubeconfig to this file; other clusters in it are kept (default: none)"],
+  "write-kubeconfig kubeconfig": [optional(path), "", "write an admin kubeconfig to this file; other clusters in it are kept (default: none)", "kubeconfig"],
 } as const satisfies FlagTable;
 
 /** How to reach the kubelets of other machines; null = defaults. */

@@ -2,6 +2,7 @@
 import type { FlagTable, FlagType, TableValues } from "../../store/flags/flag_table.ts";
 import { choice, list, single, text } from "../../store/flags/flag_types.ts";
 import { type AddressRange, parseAddressRange } from "../addons/cloud/address_range.ts";
+import { withAliases } from "./types.ts";
 
 const ranges = list(single<AddressRange>("RANGE", (value) => {
   const range = parseAddressRange(value);
@@ -11,8 +12,7 @@ const ranges = list(single<AddressRange>("RANGE", (value) => {
 
 /** Upstream's programs use an empty text for no cloud. */
 function cloud<const Word extends string>(words: readonly Word[]): FlagType<Word> {
-  const type = choice(words);
-  return { ...type, parse: (texts) => type.parse([texts.at(-1) || "none"]) };
+  return withAliases(choice(words), { "": "none" });
 }
 
 // deno-fmt-ignore

@@ -28,7 +28,7 @@ export const dnsChoice = single<DnsChoice>("auto|none|IP", (text) => {
 
 // deno-fmt-ignore
 export const DNS_FLAGS = {
-  "address": [optional(dnsAddress), "", "IP address to listen on (default: the first of this machine that others can reach)"],
+  "bind-address address": [optional(dnsAddress), "", "IP address to listen on (default: the first of this machine that others can reach)", "address"],
   "port": [port, "53", "UDP and TCP port to listen on; 0 = any free port"],
   "cluster-domain": [name, "cluster.local", "DNS domain of Services"],
   "resolv-conf": [path, "/etc/resolv.conf", "file with the name servers for all other names"],
@@ -36,8 +36,8 @@ export const DNS_FLAGS = {
 
 // deno-fmt-ignore
 export const DNS_HEALTH_FLAGS = {
-  "http-address": [dnsAddress, "127.0.0.1", "IP address of --http-port; every client that reaches it can read the metrics"],
-  "http-port": [port, "9153", "HTTP port of /health, /ready and /metrics; 0 = any free port"],
+  "health-address http-address": [dnsAddress, "127.0.0.1", "IP address of --health-port; every client that reaches it can read the metrics"],
+  "health-port http-port": [port, "9153", "HTTP port of /health, /ready and /metrics; 0 = any free port"],
 } as const satisfies FlagTable;
 
 export type DnsFlags = TableValues<typeof DNS_FLAGS> & TableValues<typeof DNS_HEALTH_FLAGS>;

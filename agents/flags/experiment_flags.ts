@@ -1,5 +1,13 @@
 /** Flags of the commands that run experiments. */
-import { file, integer, list, optional, path, single } from "../../store/flags/flag_types.ts";
+import {
+  boolean,
+  file,
+  integer,
+  list,
+  optional,
+  path,
+  single,
+} from "../../store/flags/flag_types.ts";
 import { POLICIES } from "../lab/simulation/policies/policies.ts";
 import { parseSeeds } from "../lab/simulation/seeds.ts";
 
@@ -51,9 +59,15 @@ export const EXPERIMENT_FLAGS = {
       "save results to this file after each run, and resume from it",
     ],
     "moved": [
-      optional(integer(1, 10_000)),
-      "",
+      integer(0, 10_000),
+      "0",
       "explain this many pods that the first two policies place on different nodes",
+    ],
+    "all-metrics": [
+      boolean,
+      "false",
+      "show all metrics, and the size of each difference",
+      "isFull",
     ],
     "json": [file, "", "write all results to this file"],
     "csv": [file, "", "write one line per run to this file"],

@@ -170,7 +170,7 @@ Deno.test("a node has one address, or one per IP family", () => {
 Deno.test("an invalid value is rejected with the flag's name and the value", () => {
   const sections = { "Cluster": CLUSTER_FLAGS, ...API_SERVER_SECTIONS };
   const table: readonly (readonly [flag: string, value: string, problem: RegExp])[] = [
-    ["--bind", "example", /is not an IP address/],
+    ["--bind-address", "example", /is not an IP address/],
     ["--cri", "docker", /must be auto, none or unix:/],
     ["--datastore-endpoint", "localhost:2379", /must be http:\/\/HOST:PORT/],
     ["--tls-san", "https://x", /is neither a DNS name nor an IP address/],

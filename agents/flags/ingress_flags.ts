@@ -3,16 +3,18 @@ import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
 import { choice, list, optional, port, single } from "../../store/flags/flag_types.ts";
 import { parseAddress } from "../api/ip.ts";
 import { checkDns1123Subdomain } from "../api/names.ts";
-import { address, addressRanges, seconds } from "./types.ts";
+import { address, addressRanges, seconds, withAliases } from "./types.ts";
 
 const place = single<string>("ADDRESS", (value) => {
   const isPlace = parseAddress(value) !== null || checkDns1123Subdomain(value).length === 0;
   return isPlace ? { value } : { problem: "must be an IP address or a DNS name" };
 });
 
+const serving = withAliases(choice(["auto", "none"]), { on: "auto", off: "none" });
+
 // deno-fmt-ignore
 export const UP_INGRESS_FLAGS = {
-  "ingress": [choice(["on", "off"]), "on", "serve Ingresses and HTTPRoutes on this machine, if it runs pods; off = leave them to another proxy"],
+  "ingress": [serving, "auto", "serve Ingresses and HTTPRoutes on this machine, if it runs pods; none = leave them to another proxy"],
   "ingress-http-port": [port, "80", "HTTP port of --ingress; 0 = any free port"],
   "ingress-https-port": [port, "443", "HTTPS port of --ingress; 0 = any free port"],
   "ingress-idle-timeout": [seconds, "75s", "time after which --ingress closes a client's connection without requests; set it above that of load balancers before this machine, e.g. 620s for Google Cloud"],
@@ -23,12 +25,12 @@ export const UP_INGRESS_FLAGS = {
 // deno-fmt-ignore
 export const AGENT_INGRESS_FLAGS = {
   ...UP_INGRESS_FLAGS,
-  "ingress": [choice(["on", "off"]), "off", "serve Ingresses and HTTPRoutes on this machine, when the node has permission to read Secrets; the agent prints how to grant it"],
+  "ingress": [serving, "none", "auto = serve Ingresses and HTTPRoutes on this machine, when the node has permission to read Secrets; the agent prints how to grant it"],
 } as const satisfies FlagTable;
 
 // deno-fmt-ignore
 export const INGRESS_FLAGS = {
-  "address": [optional(address), "", "IP address to listen on (default: every address of this machine)"],
+  "bind-address address": [optional(address), "", "IP address to listen on (default: every address of this machine)", "address"],
   "http-port": [port, "80", "HTTP port; 0 = any free port"],
   "https-port": [port, "443", "HTTPS port; 0 = any free port"],
   "idle-timeout": [seconds, "75s", "time after which a client's connection without requests is closed; set it above that of load balancers in front of this machine, e.g. 620s for Google Cloud"],

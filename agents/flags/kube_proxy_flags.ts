@@ -13,7 +13,7 @@ export interface Binding {
 }
 
 const binding = single<Binding | null>("IP:PORT", (text) => {
-  if (text === "") return { value: null };
+  if (text === "" || text === "none") return { value: null };
   const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(text);
   const address = match?.[1] ?? match?.[2] ?? "";
   const port = Number(match?.[3]);
@@ -30,13 +30,13 @@ const nodePortAddress = single<string>("CIDR", (value) => {
 // deno-fmt-ignore
 export const KUBE_PROXY_FLAGS = {
   ...CONNECTION_FLAGS,
-  "hostname-override": [optional(nodeName), "", "name of the node (default: this machine's host name)"],
+  "node-name hostname-override": [optional(nodeName), "", "name of the node (default: this machine's host name)", "hostnameOverride"],
   "proxy-mode": [choice(["nftables", "ipvs"]), "nftables", "proxy implementation: nftables rules, or the kernel's load balancer IPVS"],
   "ipvs-scheduler": [choice(SCHEDULERS), "rr", "with --proxy-mode ipvs: how a pod of the Service is chosen, e.g. rr = round-robin, lc = fewest connections"],
   "cluster-cidr": [addressRanges, "", "IP ranges of pods; connections of other clients to Services are masqueraded with this node's address (default: the node's own range)"],
   "nodeport-addresses": [list(nodePortAddress), "", "ranges of the machine's addresses on which node ports are open; 0.0.0.0/0 = all (default: the node's primary address)"],
-  "healthz-bind-address": [binding, "0.0.0.0:10256", "address of /healthz for load balancers, over plain HTTP; \"\" = off"],
-  "metrics-bind-address": [binding, "127.0.0.1:10249", "address of /metrics, over plain HTTP; \"\" = off"],
+  "healthz-bind-address": [binding, "0.0.0.0:10256", "address of /healthz for load balancers, over plain HTTP; none = not served"],
+  "metrics-bind-address": [binding, "127.0.0.1:10249", "address of /metrics, over plain HTTP; none = not served"],
   "cleanup": [boolean, "false", "remove the rules that an earlier run left on this machine, of either mode, and exit"],
 } as const satisfies FlagTable;
 

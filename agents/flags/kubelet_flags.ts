@@ -50,16 +50,16 @@ export const KUBELET_FILE_FLAGS = {
 
 // deno-fmt-ignore
 export const KUBELET_FLAGS = {
-  "container-runtime-endpoint": [required(socket), "", "socket of the container runtime, e.g. unix:///run/containerd/containerd.sock"],
+  "cri container-runtime-endpoint": [required(socket), "", "socket of the container runtime, e.g. unix:///run/containerd/containerd.sock", "containerRuntimeEndpoint"],
   "kubeconfig": [file, "", "kubeconfig with which this node registers (default: .balsa/kubeconfig)"],
   "bootstrap-kubeconfig": [file, "", "kubeconfig with a bootstrap token, with which this node requests its certificate and writes --kubeconfig, if that is missing or has expired"],
-  "hostname-override": [optional(nodeName), "", "name of the node (default: this machine's host name)"],
+  "node-name hostname-override": [optional(nodeName), "", "name of the node (default: this machine's host name)", "hostnameOverride"],
   "node-ip": [nodeAddresses, "", "IP address of the node, or one per IP family, the primary one first (default: the first that other machines can reach)"],
   "node-labels node-label": [list(label), "", "labels with which this node registers, e.g. disk=ssd"],
   "register-with-taints node-taint": [list(taint), "", "taints with which this node registers, e.g. dedicated=web:NoSchedule"],
   ...NODE_CLOUD_FLAGS,
   "max-pods": [integer(1, 100_000), "110", "maximum number of pods on this node"],
-  "address": [address, "0.0.0.0", "IP address that the kubelet listens on for the API server"],
+  "bind-address address": [address, "0.0.0.0", "IP address that the kubelet listens on for the API server", "address"],
   "port": [port, "10250", "TCP port that the kubelet listens on; 0 = any free port"],
   "root-dir": [path, ".balsa/kubelet", "directory of volumes and plugins of pods"],
   "pod-logs-dir": [optional(path), "", "directory of containers' logs, e.g. /var/log/pods: log collectors then find links in /var/log/containers (default: /var/log/pods if --root-dir is /var/lib/kubelet, else logs in --root-dir)"],

@@ -26,7 +26,7 @@ export function nodeSettingsOf(
     & Pick<TableValues<typeof CLUSTER_FLAGS>, "clusterDns" | "networkPolicy" | "oomScoreAdj">,
 ): NodeSettings {
   const { clusterDns: dns, networkPolicy, oomScoreAdj, serviceProxy } = flags;
-  const ingress = flags.ingress === "off" ? null : {
+  const ingress = flags.ingress === "none" ? null : {
     httpPort: flags.ingressHttpPort,
     httpsPort: flags.ingressHttpsPort,
     idleTimeout: flags.ingressIdleTimeout,

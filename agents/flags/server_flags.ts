@@ -49,7 +49,7 @@ const { "API server": apiServer, ...securitySections } = API_SERVER_SECTIONS;
 // deno-fmt-ignore
 const STORE_FLAGS = {
   "data-dir": [path, "/var/lib/balsa", "data directory: store, keys, kubeconfig"],
-  "kubeconfig": CLUSTER_FLAGS.kubeconfig,
+  "write-kubeconfig kubeconfig": CLUSTER_FLAGS["write-kubeconfig kubeconfig"],
   "node-name name": [optional(memberName), "", "name of this server, unique in the cluster (default: this machine's host name)"],
   "cluster-cidr": clusterCidr,
   "state-metrics": stateMetrics,
@@ -71,16 +71,16 @@ export const SERVER_SECTIONS = {
   },
   "API server": {
     ...apiServer,
-    "bind": [address, "0.0.0.0", "IP address that this server listens on; 0.0.0.0 = every address of this machine"],
+    "bind-address bind": [address, "0.0.0.0", "IP address that this server listens on; 0.0.0.0 = every address of this machine", "bind"],
   },
   ...securitySections,
 } as const;
 
 const {
-  "container-runtime-endpoint": _runtime,
+  "cri container-runtime-endpoint": _runtime,
   kubeconfig: _kubeconfig,
   "bootstrap-kubeconfig": _bootstrap,
-  "hostname-override": _hostname,
+  "node-name hostname-override": _hostname,
   "root-dir": _root,
   "cluster-dns": _dns,
   "network-policy-kubeconfig": _policies,
@@ -92,7 +92,7 @@ export const AGENT_SECTIONS = {
   "Joining": JOIN_FLAGS,
   "Node": {
     "data-dir": [path, "/var/lib/balsa-agent", "data directory: this node's certificate"],
-    "container-runtime-endpoint cri": [optional(socket), "", "socket of the container runtime (default: the usual socket of CRI-O or containerd)"],
+    "cri container-runtime-endpoint": [optional(socket), "", "socket of the container runtime (default: the usual socket of CRI-O or containerd)", "containerRuntimeEndpoint"],
     "root-dir": CLUSTER_FLAGS["root-dir"],
     "node-name hostname-override": [optional(memberName), "", "name of the node (default: this machine's host name)"],
     ...nodeFlags,

@@ -184,3 +184,20 @@ export const taint = single<Taint>("KEY=VALUE:EFFECT", (given) => {
   if (problem !== undefined) return { problem: `is not a taint: ${problem}` };
   return { value: { key, ...(value === undefined ? {} : { value }), effect } };
 });
+
+/** As `type`, with other words for some of its values; the help does not show them. */
+export function withAliases<T>(
+  type: FlagType<T>,
+  aliases: Readonly<Record<string, string>>,
+): FlagType<T> {
+  const words = new Map(Object.entries(aliases));
+  const parse = (texts: readonly string[]) =>
+    type.parse(texts.map((text) => words.get(text.toLowerCase()) ?? text));
+  return { ...type, parse };
+}
+
+/** `-o`: text, which is the default, or one of these formats. */
+export function outputFlag<const Format extends string>(...formats: readonly Format[]) {
+  const type = withAliases(choice<"text" | Format>(["text", ...formats]), { table: "text" });
+  return { "output o": [type, "text", "output format"] } as const;
+}

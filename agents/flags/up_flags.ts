@@ -37,7 +37,7 @@ const [oomScore, usualOomScore] = OOM_FLAGS["oom-score-adj"];
 // deno-fmt-ignore
 export const CLUSTER_FLAGS = {
   "data-dir": [path, ".balsa", "data directory: store, keys, kubeconfig"],
-  "kubeconfig": [optional(path), "", "write the admin kubeconfig to this file, e.g. ~/.kube/config; other clusters in it are kept (default: DATA-DIR/kubeconfig)"],
+  "write-kubeconfig kubeconfig": [optional(path), "", "write the admin kubeconfig to this file, e.g. ~/.kube/config; other clusters in it are kept (default: DATA-DIR/kubeconfig)", "kubeconfig"],
   "cri": [runtime, "auto", "container runtime for this machine's pods; auto = CRI-O or containerd on its usual socket, if nothing else uses it"],
   "root-dir": [optional(path), "", `directory of the kubelet: volumes and plugins of pods ${ROOT_DEFAULT}`],
   "oom-score-adj": [oomScore, usualOomScore, "oom_score_adj of this process if this machine runs pods; when memory runs out, the kernel kills those with higher values first"],

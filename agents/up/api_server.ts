@@ -103,7 +103,10 @@ export async function prepareApiServer(
     kubelet: await readKubeletClient(config.kubelet),
   };
   refuseInvalid(server);
-  checkAddress({ address: config.bind, port: config.port }, { address: "--bind", port: "--port" });
+  checkAddress({ address: config.bind, port: config.port }, {
+    address: "--bind-address",
+    port: "--port",
+  });
   const host = isUnspecified(config.bind) ? advertiseAddress : config.bind;
   return async (deps) => {
     const metrics = () => [...deps.metrics?.() ?? [], ...counters.lines()];

@@ -25,7 +25,7 @@ export async function usualSocket(): Promise<string> {
   for (const path of USUAL_SOCKETS) if (await exists(path)) return path;
   throw new StartupError(
     `no container runtime listens at ${USUAL_SOCKETS.join(" or ")}`,
-    "start CRI-O or containerd, or set its socket with --container-runtime-endpoint",
+    "start CRI-O or containerd, or set its socket with --cri",
   );
 }
 

@@ -13,16 +13,16 @@ import type { RunningCluster } from "./progress.ts";
 
 /** Errors: rejects with StartupError. */
 export async function bringUpDns(
-  { address, clusterDomain, httpAddress, httpPort, kubeconfig, port, resolvConf }: DnsFlags & {
+  { address, clusterDomain, healthAddress, healthPort, kubeconfig, port, resolvConf }: DnsFlags & {
     readonly kubeconfig: string | null;
   },
   print: (line: string) => void,
 ): Promise<RunningCluster> {
   const listen = { address: address ?? machineAddress(), port };
   await readNamed("--resolv-conf", resolvConf);
-  checkAddress(listen, { address: "--address", port: "--port" });
-  const http = { address: httpAddress, port: httpPort };
-  checkAddress(http, { address: "--http-address", port: "--http-port" });
+  checkAddress(listen, { address: "--bind-address", port: "--port" });
+  const http = { address: healthAddress, port: healthPort };
+  checkAddress(http, { address: "--health-address", port: "--health-port" });
   return await bringUpComponent({
     name: "dns",
     userAgent: "balsa-dns",

@@ -22,7 +22,7 @@ export async function bringUpIngress(
   const { healthAddress, healthPort, httpPort, httpsPort, publishAddress } = config;
   const listenAddress = config.address ?? everyAddress();
   const checkPort = (port: number, flag: string) =>
-    checkAddress({ address: listenAddress, port }, { address: "--address", port: flag });
+    checkAddress({ address: listenAddress, port }, { address: "--bind-address", port: flag });
   checkPort(httpPort, "--http-port");
   checkPort(httpsPort, "--https-port");
   const health = { address: healthAddress, port: healthPort };

@@ -48,7 +48,7 @@ export async function addToKubeconfig(
     const reason = error instanceof Error ? error.message : String(error);
     throw new StartupError(
       `can't write the kubeconfig ${path}: ${reason}`,
-      "choose another with --kubeconfig",
+      "choose another with --write-kubeconfig",
     );
   }
 }
@@ -63,7 +63,7 @@ export async function readKubeconfigFile(
   read: (path: string) => Promise<string> = readTextFile,
 ): Promise<KubeconfigDocument> {
   const refuse = (reason: string) =>
-    new StartupError(`--kubeconfig ${path}: ${reason}`, "choose another file");
+    new StartupError(`--write-kubeconfig ${path}: ${reason}`, "choose another file");
   const text = await read(path).catch((error: TextFileError) => {
     if (error.isMissing) return "";
     throw refuse(error.reason);

@@ -67,7 +67,7 @@ export async function bringUpKubelet(
     takeRoot = () => Promise.resolve(resolve(config.rootDir)),
   }: KubeletSurroundings = {},
 ): Promise<RunningCluster> {
-  checkAddress(config, { address: "--address", port: "--port" });
+  checkAddress(config, { address: "--bind-address", port: "--port" });
   const name = config.hostnameOverride ?? Deno.hostname().toLowerCase();
   const { bootstrapKubeconfig, kubeconfig } = config;
   if (bootstrapKubeconfig !== null && kubeconfig !== null) {

@@ -169,7 +169,10 @@ systemTest(
       await Deno.writeTextFile(kubeconfig, "my notes");
       const refused = await balsa("up", "--data-dir", options.dataDir, "--port", "0", ...flags);
       assert.deepEqual([refused.code, refused.stdout], [1, ""]);
-      assert.match(refused.stderr, /^balsa up: --kubeconfig \S+: this is not a kubeconfig;.*\n$/);
+      assert.match(
+        refused.stderr,
+        /^balsa up: --write-kubeconfig \S+: this is not a kubeconfig;.*\n$/,
+      );
       assert.equal(await Deno.readTextFile(kubeconfig), "my notes");
     } finally {
       await Deno.remove(directory, { recursive: true });

@@ -2,7 +2,7 @@
 import { path, repeatable } from "../../../store/flags/flag_types.ts";
 import { applyCommand } from "../../lab/advise/command.ts";
 import { defineCommand } from "../command.ts";
-import { checkSource, NAMESPACE_FLAG, OUTPUT_FLAG, SOURCE_FLAGS } from "../fork/flags.ts";
+import { checkSource, NAMESPACE_FLAG, OUTPUT_FLAG, SOURCE_FLAGS } from "../source_flags.ts";
 
 export const command = defineCommand({
   description:

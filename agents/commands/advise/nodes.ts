@@ -2,7 +2,7 @@
 import { file } from "../../../store/flags/flag_types.ts";
 import { nodesCommand } from "../../lab/advise/command.ts";
 import { defineCommand } from "../command.ts";
-import { checkSource, OUTPUT_FLAG, SOURCE_FLAGS } from "../fork/flags.ts";
+import { checkSource, OUTPUT_FLAG, SOURCE_FLAGS } from "../source_flags.ts";
 
 export const command = defineCommand({
   description:

@@ -1,7 +1,7 @@
 /** `balsa advise start POD|JOB`. */
 import { startCommand } from "../../lab/advise/command.ts";
 import { defineCommand } from "../command.ts";
-import { checkSource, NAMESPACE_FLAG, OUTPUT_FLAG, SOURCE_FLAGS } from "../fork/flags.ts";
+import { checkSource, NAMESPACE_FLAG, OUTPUT_FLAG, SOURCE_FLAGS } from "../source_flags.ts";
 
 export const command = defineCommand({
   description:

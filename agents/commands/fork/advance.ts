@@ -1,7 +1,7 @@
 /** `balsa fork advance DURATION`. */
 import { advanceCommand } from "../../lab/fork/commands.ts";
 import { type Command, defineCommand } from "../command.ts";
-import { NAME_FLAG } from "./flags.ts";
+import { NAME_FLAG } from "../source_flags.ts";
 
 const advance = defineCommand({
   description:

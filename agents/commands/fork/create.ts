@@ -6,7 +6,7 @@ import { FORK_NAME, forkOfKubeconfig, NAME_RULE } from "../../lab/fork/fork_file
 import { fileSourceOf, type SourceFlags } from "../../lab/fork/sources.ts";
 import { startCommand } from "../../up/machine/start_command.ts";
 import { type Command, defineCommand, type ExitCode } from "../command.ts";
-import { checkSource, SOURCE_FLAGS } from "./flags.ts";
+import { checkSource, SOURCE_FLAGS } from "../source_flags.ts";
 
 type RemoteModule = typeof import("../../lab/fork/remote.ts");
 type ServeModule = typeof import("../../lab/fork/serve.ts");

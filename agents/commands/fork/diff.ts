@@ -2,7 +2,7 @@
 import { name, optional } from "../../../store/flags/flag_types.ts";
 import { diffCommand } from "../../lab/fork/commands.ts";
 import { defineCommand } from "../command.ts";
-import { NAME_FLAG, OUTPUT_FLAG } from "./flags.ts";
+import { NAME_FLAG, OUTPUT_FLAG } from "../source_flags.ts";
 
 export const command = defineCommand({
   description:

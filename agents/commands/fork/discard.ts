@@ -2,7 +2,7 @@
 import { boolean } from "../../../store/flags/flag_types.ts";
 import { discardCommand } from "../../lab/fork/commands.ts";
 import { defineCommand } from "../command.ts";
-import { NAME_FLAG } from "./flags.ts";
+import { NAME_FLAG } from "../source_flags.ts";
 
 export const command = defineCommand({
   description: "Ends a fork and deletes its kubeconfig. Forks of it continue.",

@@ -1,7 +1,7 @@
 /** `balsa fork ui`. */
 import { linkCommand } from "../../lab/fork/commands.ts";
 import { defineCommand } from "../command.ts";
-import { NAME_FLAG } from "./flags.ts";
+import { NAME_FLAG } from "../source_flags.ts";
 
 export const command = defineCommand({
   description: "Prints a link to the web UI of a fork. It signs in once, within 15 minutes.",

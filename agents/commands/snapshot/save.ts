@@ -5,7 +5,7 @@ import { SAVE_FLAGS } from "../../flags/snapshot_flags.ts";
 export const command = defineCommand({
   description:
     "Writes the store's data, the cluster's CA, keys, tokens and configuration to one encrypted\n" +
-    "file. The cluster can be running. Without --passphrase-file the passphrase is\n" +
+    "file. The cluster can be running. Without --snapshot-passphrase-file the passphrase is\n" +
     "DATA-DIR/snapshot-passphrase, which is created if missing: keep a copy of it elsewhere.",
   sections: { "Flags": SAVE_FLAGS },
   async run({ dataDir: given, label, passphraseFile, snapshotDir, ...s3 }) {

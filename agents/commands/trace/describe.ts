@@ -1,5 +1,5 @@
 /** `balsa trace describe`: what a trace is made of. */
-import { choice } from "../../../store/flags/flag_types.ts";
+import { outputFlag } from "../../flags/types.ts";
 import { defineCommand } from "../command.ts";
 import { NAME_ONE_WORKLOAD, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.ts";
 
@@ -8,9 +8,7 @@ export const command = defineCommand({
     "Example: balsa trace describe --trace clusterdata/",
   sections: {
     "Workload": WORKLOAD_FLAGS,
-    "Results": {
-      "output o": [choice(["table", "json"]), "table", "output format"],
-    },
+    "Results": outputFlag("json"),
   },
   check: (flags) => sourceOf(flags) === null ? [NAME_ONE_WORKLOAD] : [],
   async run(flags) {

@@ -4,9 +4,8 @@ import { defineCommand } from "../command.ts";
 import { NAME_ONE_WORKLOAD, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.ts";
 
 export const command = defineCommand({
-  description:
-    "Writes a part of a trace to a file, as input for balsa simulate --trace and balsa replay.\n" +
-    "Example: balsa trace sample --trace clusterdata/ --part 1 --out small.cbor",
+  description: "Writes a part of a trace to a file, as input for balsa simulate --trace.\n" +
+    "Example: balsa trace sample --trace clusterdata/ --sample 1 --out small.cbor",
   sections: {
     "Workload": WORKLOAD_FLAGS,
     "Results": { "out": [required(path), "", "write the sample to this new file"] },

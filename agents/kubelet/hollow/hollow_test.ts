@@ -20,7 +20,7 @@ import {
   podPrefixOf,
   validateHollowConfig,
 } from "./plan_hollow.ts";
-import { EXIT_CODE, planPod, RUN_SECONDS } from "./plan_hollow_pod.ts";
+import { planPod } from "./plan_hollow_pod.ts";
 import { runHollowNodes } from "./run.ts";
 import { parseKwokObjects } from "./kwok_objects.ts";
 
@@ -315,7 +315,7 @@ Deno.test("hollow: containers with a run time exit, and restart according to res
     { policy: "Always", code: "0", phase: undefined, restarts: 1 },
   ];
   for (const { policy, code, phase, restarts } of cases) {
-    const annotations = { [RUN_SECONDS]: "5", [EXIT_CODE]: code };
+    const annotations = { "balsa.dev/duration": "5s", "balsa.dev/exit-code": code };
     const bound = pod("job", { uid: "u", annotations }, { restartPolicy: policy });
     const start = planPod(bound, place);
     assert.ok(start.kind === "report");
@@ -350,7 +350,7 @@ Deno.test("hollow: pods of a Job terminate by themselves, and report their phase
     const last = planPod(deleted, place);
     assert.equal(last.kind === "report" && last.status.phase, "Failed");
   }
-  const annotations = { [EXIT_CODE]: "1" };
+  const annotations = { "balsa/exit-code": "1" };
   const failing = { ...running, spec: { ...bound.spec, restartPolicy: "OnFailure" } };
   const again = planPod({ ...failing, metadata: { ...running.metadata, annotations } }, place);
   assert.ok(again.kind === "report");
@@ -430,7 +430,7 @@ Deno.test("hollow: a changed spec updates the status, and running containers con
 
 Deno.test("hollow: sidecars terminate after the main containers", () => {
   const place = { hostAddress: "h", podAddress: "p", startMillis: 0, nowMillis: 0 };
-  const annotations = { [RUN_SECONDS]: "5" };
+  const annotations = { "balsa/run-seconds": "5" };
   const initContainers = [{ name: "sidecar", restartPolicy: "Always" }];
   const job = pod("job", { uid: "u", annotations }, { restartPolicy: "Never", initContainers });
   const start = planPod(job, place);

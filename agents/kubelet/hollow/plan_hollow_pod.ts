@@ -5,11 +5,7 @@
 import { datedCondition, findCondition, isConditionTrue } from "../../api/conditions.ts";
 import type { Condition, KubeObject } from "../../api/meta.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";
-
-/** Seconds its containers run before they exit. Default: 0 for a job's pods, for ever for others. */
-export const RUN_SECONDS = "balsa/run-seconds";
-/** Exit code of the containers. Default 0. */
-export const EXIT_CODE = "balsa/exit-code";
+import { annotated, annotatedRunMillis } from "./annotations.ts";
 
 /** Exit code of a container that was terminated. */
 const TERMINATED = 143;
@@ -73,16 +69,16 @@ function boundSince(pod: KubeObject): number {
 /** Containers of a pod with a duration exit together. */
 function planExit(pod: KubeObject, nowMillis: number): PodAction {
   const isOfJob = pod.metadata.ownerReferences?.some(({ kind }) => kind === "Job") === true;
-  const runSeconds = Number(pod.metadata.annotations?.[RUN_SECONDS] ?? (isOfJob ? 0 : NaN));
-  if (!(runSeconds >= 0)) return { kind: "none" };
+  const runMillis = annotatedRunMillis(pod) ?? (isOfJob ? 0 : NaN);
+  if (!(runMillis >= 0)) return { kind: "none" };
   const [first] = pod.status.containerStatuses ?? [];
   const startedMillis = parseMillis(first?.state?.running?.startedAt);
   if (Number.isNaN(startedMillis)) return { kind: "none" };
   // One that is started again and again must not keep the cluster busy.
-  const least = first.restartCount > 0 ? 1 : 0;
-  const wait = startedMillis + Math.max(runSeconds, least) * 1000 - nowMillis;
+  const least = first.restartCount > 0 ? 1000 : 0;
+  const wait = startedMillis + Math.max(runMillis, least) - nowMillis;
   if (wait > 0) return { kind: "wait", millis: wait };
-  const exitCode = Number(pod.metadata.annotations?.[EXIT_CODE] ?? 0) || 0;
+  const exitCode = Number(annotated(pod, "exitCode") ?? 0) || 0;
   const policy = pod.spec.restartPolicy ?? "Always";
   const restarts = policy === "Always" || (policy === "OnFailure" && exitCode !== 0);
   return {

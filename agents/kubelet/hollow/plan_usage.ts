@@ -7,10 +7,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { milliOf, unitsOf } from "../../api/quantity.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { ContainerUsage, Usage } from "../usage/resource_metrics.ts";
-
-/** Resource usage of each container of a pod, as quantities. */
-export const USAGE_CPU = ["balsa/usage-cpu", "kwok.x-k8s.io/usage-cpu"];
-export const USAGE_MEMORY = ["balsa/usage-memory", "kwok.x-k8s.io/usage-memory"];
+import { annotated } from "./annotations.ts";
 
 const SHARE_OF_REQUEST = 0.5;
 const LEAST_CPU_MILLI = 1;
@@ -80,13 +77,10 @@ export function planUsage(
 }
 
 function usesOf(pod: KubeObject, container: string, ruled: RuledUsage) {
-  const annotations = pod.metadata.annotations ?? {};
-  const annotated = (names: readonly string[]) =>
-    names.map((name) => annotations[name]).find((value) => value !== undefined);
   const spec = pod.spec.containers.find((one: { name: string }) => one.name === container);
   const requests = spec?.resources?.requests ?? {};
-  const cpu = annotated(USAGE_CPU);
-  const memory = annotated(USAGE_MEMORY);
+  const cpu = annotated(pod, "cpu");
+  const memory = annotated(pod, "memory");
   const named = spec ?? { name: container };
   const cores = cpu === undefined ? ruled("cpu", pod, named) : milliOf(cpu) / 1000;
   const bytes = memory === undefined ? ruled("memory", pod, named) : unitsOf(memory);

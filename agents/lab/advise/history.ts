@@ -9,9 +9,8 @@ import { parseMillis } from "../../api/time.ts";
 import type { Pod } from "../../api/types.ts";
 import { isFinished } from "../../kube_scheduler/encode.ts";
 import { gpuDemandOf } from "../../kube_scheduler/gpu_shares.ts";
-import { RUN_SECONDS } from "../../kubelet/hollow/plan_hollow_pod.ts";
+import { annotatedRunMillis } from "../../kubelet/hollow/annotations.ts";
 import { SeededRandom } from "../simulation/random.ts";
-import { readTimes } from "../simulation/traces/times.ts";
 
 interface Observation {
   readonly millis: number;
@@ -41,11 +40,9 @@ export function canEnd({ spec }: Pod): boolean {
 }
 
 /** The duration in a pod's annotations. */
-export function declaredMillis({ metadata }: Pod): number | null {
-  const seconds = Number(metadata.annotations?.[RUN_SECONDS] ?? NaN);
-  if (seconds >= 0) return seconds * 1000;
-  const times = readTimes(metadata, "");
-  return "reason" in times ? null : times.durationMillis;
+export function declaredMillis(pod: Pod): number | null {
+  const millis = annotatedRunMillis(pod) ?? NaN;
+  return millis >= 0 ? millis : null;
 }
 
 /** @returns NaN for a pod without a node */

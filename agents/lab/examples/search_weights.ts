@@ -1,7 +1,7 @@
 /**
- * Searches for the weights of `weighted_policy.ts` by hill climbing, with `balsa evaluate`:
+ * Searches for the weights of `weighted_policy.ts` by hill climbing, with `balsa experiment score`:
  *
- *     deno run -A search_weights.ts MINUTES best.ts balsa evaluate --experiment FILE --seeds 1
+ *     deno run -A search_weights.ts MINUTES best.ts balsa experiment score --experiment FILE --seeds 1
  *
  * Prints one line of JSON per evaluation, and writes the best policy so far to the file.
  */

@@ -44,7 +44,7 @@ export const FAMILIES = [
   },
 ] as const;
 
-/** `balsa evaluate` holds the other mixes out. The split is not the paper's, which trains nothing. */
+/** `balsa experiment score` holds the other mixes out. The split is not the paper's, which trains nothing. */
 const TRAINING = ["default", "gpushare80", "multigpu30"];
 
 /** @returns the content of its experiment file, with paths in the authors' repository */

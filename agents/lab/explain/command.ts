@@ -21,7 +21,7 @@ export type ExplainResult =
 const OWN_KUBECONFIG = ".balsa/kubeconfig";
 
 const FORMATS = {
-  table: formatTable,
+  text: formatTable,
   json: (explanation: Explanation) => `${JSON.stringify(explanation, null, 2)}\n`,
   html: formatHtml,
 } as const;

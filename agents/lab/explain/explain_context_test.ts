@@ -36,7 +36,7 @@ function pod(name: string, spec: object = {}): object {
 async function tell(
   objects: Objects,
   name: string,
-  { format = "table", config }: { format?: ExplainFormat; config?: string } = {},
+  { format = "text", config }: { format?: ExplainFormat; config?: string } = {},
 ): Promise<string> {
   const parsed = parseSchedulerConfig(config);
   assert(parsed.kind === "ok");

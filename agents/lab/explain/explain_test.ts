@@ -52,7 +52,7 @@ async function textOf(name: string, format: ExplainFormat, at = ""): Promise<str
 }
 
 Deno.test("the selected node is listed with the difference in scores", async () => {
-  const text = await textOf("web", "table");
+  const text = await textOf("web", "text");
   assert.match(text, /^Pod default\/web, default-scheduler, revision 42\n/);
   assert.match(text, /(large|small) wins: total \d+ against \d+ of (large|small) \(.*\+\d+.*\)/);
   assert.match(text, /2 of 3 nodes are feasible/);
@@ -64,7 +64,7 @@ Deno.test("the selected node is listed with the difference in scores", async () 
 });
 
 Deno.test("for an unschedulable pod, each requirement is listed with the number of excluded nodes", async () => {
-  const text = await textOf("huge", "table");
+  const text = await textOf("huge", "text");
   assert.match(text, /0 of 3 nodes are feasible/);
   assert.match(text, /NodeResourcesFit +requests cpu 6 +2 +4 would fit\n/);
   assert.match(text, /TaintToleration +untolerated taint k<b>:NoSchedule +1\n/);
@@ -78,7 +78,7 @@ Deno.test("for a bound pod, its node is listed, and whether it would be selected
   const drawn = [node("a", "8"), node("b", "8")];
   const on = async (nodes: readonly KubeObject[], nodeName: string) => {
     const client = clientOf({ nodes, pods: [pod("it", "1", nodeName)] });
-    const result = await explainPod(client, { namespace: "default", name: "it", at: "" }, "table");
+    const result = await explainPod(client, { namespace: "default", name: "it", at: "" }, "text");
     return result.kind === "text" ? result.text : result.message;
   };
   for (const name of ["a", "b"]) {
@@ -122,7 +122,7 @@ Deno.test("HTML is a page without external resources, and text of the cluster is
 
 Deno.test("every list is read at the requested revision", async () => {
   asked.length = 0;
-  assert.match(await textOf("web", "table", "17"), /revision 17/);
+  assert.match(await textOf("web", "text", "17"), /revision 17/);
   assert.ok(asked.length > 5);
   for (const options of asked) {
     assert.deepEqual(options, { resourceVersion: "17", resourceVersionMatch: "Exact" });
@@ -131,10 +131,10 @@ Deno.test("every list is read at the requested revision", async () => {
 
 Deno.test("a pod that can't be explained results in an error message", async () => {
   const target = { namespace: "default", name: "nobody", at: "" };
-  const missing = await explainPod(clientOf(CLUSTER), target, "table");
+  const missing = await explainPod(clientOf(CLUSTER), target, "text");
   const words = 'pods "nobody" not found in namespace "default"';
   assert.deepEqual(missing, { kind: "problem", message: words });
-  const then = await explainPod(clientOf(CLUSTER), { ...target, at: "9" }, "table");
+  const then = await explainPod(clientOf(CLUSTER), { ...target, at: "9" }, "text");
   assert.deepEqual(then, { kind: "problem", message: `${words} at revision 9` });
   const status = {
     apiVersion: "v1",
@@ -146,14 +146,14 @@ Deno.test("a pod that can't be explained results in an error message", async () 
     metadata: {},
   } as const;
   const refusing = { list: () => Promise.reject(new ApiError(status)) } as unknown as Client;
-  const refused = await explainPod(refusing, { ...target, at: "9" }, "table");
+  const refused = await explainPod(refusing, { ...target, at: "9" }, "text");
   assert.deepEqual(refused, {
     kind: "problem",
     message: "revision 9 is compacted; choose a later one, or omit --at",
   });
-  const now = await explainPod(refusing, target, "table");
+  const now = await explainPod(refusing, target, "text");
   assert.deepEqual(now, { kind: "problem", message: "the revision is compacted" });
-  for (const flags of [{ output: "xml" }, { output: "table", at: "-1" }]) {
+  for (const flags of [{ output: "xml" }, { output: "text", at: "-1" }]) {
     const result = await runExplain("web", flags);
     assert.equal(result.kind, "problem");
   }

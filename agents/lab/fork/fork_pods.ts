@@ -8,7 +8,7 @@ import { milliOf } from "../../api/quantity.ts";
 import { autoscalers, pods } from "../../api/resources.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { Pod } from "../../api/types.ts";
-import { RUN_SECONDS } from "../../kubelet/hollow/plan_hollow_pod.ts";
+import { DURATION } from "../../kubelet/hollow/annotations.ts";
 import type { RuledUsage } from "../../kubelet/hollow/plan_usage.ts";
 import { canEnd, declaredMillis, History } from "../advise/history.ts";
 import { objectsOf, type Origin } from "./image.ts";
@@ -46,8 +46,12 @@ export function simulatedPod(pod: KubeObject, origin: Origin): KubeObject | null
   // Third-party controllers would set them.
   if (spec.readinessGates !== undefined) spec = { ...spec, readinessGates: undefined };
   if (status.phase === "Running" && canEnd(pod as Pod)) {
-    const seconds = String(Math.ceil(runMillisOf(pod as Pod, origin) / 1000));
-    metadata = { ...metadata, annotations: { ...metadata.annotations, [RUN_SECONDS]: seconds } };
+    const duration = `${Math.ceil(runMillisOf(pod as Pod, origin) / 1000)}s`;
+    metadata = { ...metadata, annotations: { ...metadata.annotations, [DURATION]: duration } };
+  } else if (metadata.annotations?.[DURATION] !== undefined) {
+    // The node would restart its containers after that time.
+    const { [DURATION]: _duration, ...annotations } = metadata.annotations;
+    metadata = { ...metadata, annotations };
   }
   return { ...pod, metadata, spec, status };
 }

@@ -1,7 +1,4 @@
-/**
- * Runs the experiments of `balsa simulate`, `compare` and `replay`, prints their results and writes
- * them to files.
- */
+/** Runs the experiments of `balsa simulate`, prints their results and writes them to files. */
 import { StartupError } from "../../machine/startup_error.ts";
 import { compare } from "./compare.ts";
 import { describeSkipped } from "./describe_skipped.ts";
@@ -136,13 +133,13 @@ async function load(options: SimulateOptions): Promise<Loaded> {
   if (!controllers) return await loadWorkload(source, quotas);
   if (quotas) {
     throw new StartupError(
-      "--quotas can't be combined with --controllers; add ResourceQuotas to the objects",
+      "--quotas can't be combined with --with-controllers; add ResourceQuotas to the objects",
     );
   }
   const other = demand !== null ? "--demand" : scale !== 1 ? "--scale" : moved ? "--moved" : null;
   if (other !== null) {
     throw new StartupError(
-      `${other} can't be combined with --controllers: it needs all pods at the start`,
+      `${other} can't be combined with --with-controllers: it needs all pods at the start`,
     );
   }
   const { loadObjects } = await import("./controllers/load_objects.ts");

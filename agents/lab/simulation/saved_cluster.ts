@@ -94,7 +94,7 @@ function readValues(path: string): ReturnType<typeof readLatestValues> {
     const reason = fileProblem(error as Error);
     throw new StartupError(
       `--snapshot ${path}: ${reason}`,
-      "create one with etcdctl snapshot save",
+      "create one with etcdctl snapshot save, or from a snapshot of Balsa with balsa snapshot extract",
     );
   }
 }

@@ -38,8 +38,8 @@ export async function bringUpServer(
   }
   const { bind, clientPort, peerPort } = config;
   const address = bind === "localhost" ? "127.0.0.1" : bind;
-  checkAddress({ address, port: peerPort }, { address: "--bind", port: "--peer-port" });
-  checkAddress({ address, port: clientPort }, { address: "--bind", port: "--etcd-port" });
+  checkAddress({ address, port: peerPort }, { address: "--bind-address", port: "--peer-port" });
+  checkAddress({ address, port: clientPort }, { address: "--bind-address", port: "--etcd-port" });
   const host = config.advertiseAddress ?? serverAddress(address).address;
   const group = {
     name: candidate,

@@ -174,7 +174,7 @@ export async function readArchive(
   if (!isEqual(check, fromBase64(head.check))) {
     throw new StartupError(
       `${path}: wrong passphrase`,
-      "set --passphrase-file to the file that contains it",
+      "set --snapshot-passphrase-file to the file that contains it",
     );
   }
   const { size } = await Deno.stat(path);

@@ -54,7 +54,7 @@ export async function askPassphrase(file: string | null): Promise<string> {
   if (!Deno.stdin.isTerminal()) {
     throw new StartupError(
       "the snapshot's passphrase is needed",
-      `set --passphrase-file to the file that contains it, or set ${VARIABLE}`,
+      `set --snapshot-passphrase-file to the file that contains it, or set ${VARIABLE}`,
     );
   }
   await Deno.stderr.write(new TextEncoder().encode("Passphrase of the snapshot: "));

@@ -7,7 +7,7 @@ import { explainPod } from "../../../agents/lab/explain/command.ts";
 import { schedulingTest, type SchedulingWorld } from "../../fakes/scheduling_world.ts";
 
 async function tell(world: SchedulingWorld, name: string, at = ""): Promise<string> {
-  const result = await explainPod(world.client, { namespace: "default", name, at }, "table");
+  const result = await explainPod(world.client, { namespace: "default", name, at }, "text");
   return result.kind === "text" ? result.text : `problem: ${result.message}`;
 }
 

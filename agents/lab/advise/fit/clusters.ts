@@ -1,4 +1,4 @@
-/** The cluster that `balsa fit` evaluates: a live one, or a saved one. */
+/** The cluster that `balsa advise fit` evaluates: a live one, or a saved one. */
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { ApiError, invalid } from "../../../api/status.ts";

@@ -1,4 +1,4 @@
-/** `balsa fit`: reads a cluster and manifests, and reports whether the pods would fit. */
+/** `balsa advise fit`: reads a cluster and manifests, and reports whether the pods would fit. */
 import type { KubeObject } from "../../../api/meta.ts";
 import { podGroups, priorityClasses, resources } from "../../../api/resources.ts";
 import type { Pod, PodGroup } from "../../../api/types.ts";
@@ -19,7 +19,7 @@ export interface FitOptions extends SavedFiles {
   readonly files: readonly string[];
   readonly kubeconfig: string | null;
   readonly namespace: string | null;
-  readonly output: "table" | "json";
+  readonly output: "text" | "json";
 }
 
 /**

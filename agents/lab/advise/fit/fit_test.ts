@@ -144,7 +144,7 @@ Deno.test("a YAML error in the pods or the cluster is reported with its file and
     const unset = { snapshot: null, recording: null, kubeconfig: null, namespace: null };
     for (const [file, cluster] of [[bad, good], [good, bad]]) {
       await assert.rejects(
-        fitCommand({ ...unset, files: [file], manifests: [cluster], output: "table" }),
+        fitCommand({ ...unset, files: [file], manifests: [cluster], output: "text" }),
         (error) => error instanceof StartupError && /bad.yaml: yaml: line 4/.test(error.message),
       );
     }

@@ -1,4 +1,4 @@
-/** Answers of `balsa fit` for the terminal. */
+/** Answers of `balsa advise fit` for the terminal. */
 import type { Fit, Obstacle } from "./fit.ts";
 
 /** Maximum number of listed names; the rest are counted. */

@@ -55,7 +55,7 @@ async function load(source: WorkloadSource): Promise<LoadedObjects> {
       );
     default:
       throw new StartupError(
-        "--controllers needs objects; set --manifests, --cluster or --snapshot",
+        "--with-controllers needs objects; set --manifests, --cluster or --snapshot",
       );
   }
 }

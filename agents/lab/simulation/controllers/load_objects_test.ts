@@ -56,7 +56,7 @@ Deno.test("a cluster's objects create the same pods again", async () => {
 
 Deno.test("the error for a source without objects or nodes contains the missing flag", async () => {
   const tables = loadObjects({ kind: "tables", nodes: "n.csv", pods: "p.csv" });
-  await assert.rejects(tables, /--controllers needs objects; set --manifests/);
+  await assert.rejects(tables, /--with-controllers needs objects; set --manifests/);
   const path = await Deno.makeTempFile();
   await Deno.writeTextFile(path, JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata: {} }));
   const nodeless = loadObjects({ kind: "manifests", files: [path] });

@@ -9,9 +9,8 @@ import type { Resource } from "../../../api/resource.ts";
 import { findKind } from "../../../api/resources.ts";
 import { isFinished as isFinishedJob } from "../../../controller_manager/batch/job_pods.ts";
 import { isFinished } from "../../../kube_scheduler/encode.ts";
-import { RUN_SECONDS } from "../../../kubelet/hollow/plan_hollow_pod.ts";
 import type { Job, Pod } from "../../../api/types.ts";
-import { readTimes, type Times } from "../traces/times.ts";
+import { readTimes } from "../traces/times.ts";
 
 /** An object to apply: it is created, or updated if it exists. */
 export interface TimedObject {
@@ -126,7 +125,7 @@ function toApply(object: KubeObject): TimedObject | { readonly reason: string } 
   const times = readTimes(template?.metadata, title);
   if ("reason" in own) return own;
   if ("reason" in times) return times;
-  if (template !== undefined) makePodsNew(template, times);
+  if (template !== undefined) makePodsNew(template);
   // Without a controller, the node would restart it forever.
   if (draft.kind === "Pod" && draft.spec !== undefined && times.durationMillis !== null) {
     if ((draft.spec.restartPolicy ?? "Always") === "Always") draft.spec.restartPolicy = "Never";
@@ -146,7 +145,7 @@ interface Template {
   readonly spec?: KubeObject["spec"];
 }
 
-function makePodsNew(template: Template, { durationMillis }: Times): void {
+function makePodsNew(template: Template): void {
   // One profile schedules all pods, and a pod's priority is computed from its class.
   for (const field of ["schedulerName", "priority", "preemptionPolicy"]) {
     delete template.spec?.[field];
@@ -155,13 +154,6 @@ function makePodsNew(template: Template, { durationMillis }: Times): void {
   const { annotations = {} } = template.metadata ?? {};
   if (annotations[MIRROR_ANNOTATION] === undefined) delete template.spec?.nodeName;
   else delete annotations[MIRROR_ANNOTATION];
-  if (durationMillis === null) return;
-  const { metadata } = template;
-  const seconds = String(durationMillis / 1000);
-  template.metadata = {
-    ...metadata,
-    annotations: { ...metadata?.annotations, [RUN_SECONDS]: seconds },
-  };
 }
 
 /** Removes fields that are only valid in the original cluster. */

@@ -52,7 +52,7 @@ export async function locatePolicy(text: string): Promise<PolicySource> {
     return { kind: "module", name, url: pathToFileURL(resolve(text)).href };
   }
   if (/^\.(ya?ml|json)$/.test(extension)) {
-    // Imported on demand: the processes of `balsa evaluate` start faster without it.
+    // Imported on demand: the processes of `balsa experiment score` start faster without it.
     const { parseSchedulerConfig } = await import(
       "../../../kube_scheduler/config.ts" as string
     ) as ConfigModule;

@@ -43,7 +43,7 @@ export async function startRecording(
   });
   await recorder.start();
   print(
-    `recording to ${path}; Ctrl-C ends it. Next: balsa replay ${path} --policy default,best-fit`,
+    `recording to ${path}; Ctrl-C ends it. Next: balsa simulate --recording ${path} --policy default,best-fit`,
   );
   return {
     failed: failed.promise,

@@ -13,7 +13,7 @@ import { synthesise, type SyntheticSize } from "./synthesise.ts";
 /** Errors of all three: rejects with StartupError, TextFileError, ApiError. */
 export async function describeCommand(
   source: WorkloadSource,
-  output: "table" | "json",
+  output: "text" | "json",
 ): Promise<0> {
   const { workload, skipped } = await loadWorkload(source);
   const description = { ...describeTrace(workload), skippedRows: skipped.length };

@@ -1,13 +1,12 @@
 /** Arrival times and durations of nodes and pods, from their annotations. */
 import type { KubeObject } from "../../../api/meta.ts";
 import { parseDuration } from "../../../api/time.ts";
+import { DURATION } from "../../../kubelet/hollow/annotations.ts";
 
 /** Time since the start, e.g. 90s. Default: at the start. */
 export const ARRIVAL = "balsa.dev/arrival";
-/** Duration of a pod from its binding, of a node from its arrival. Default: it never ends. */
-export const DURATION = "balsa.dev/duration";
 
-/** null = not set. */
+/** null = not set. The duration of a pod counts from its binding, of a node from its arrival. */
 export interface Times {
   readonly arrivalMillis: number | null;
   readonly durationMillis: number | null;

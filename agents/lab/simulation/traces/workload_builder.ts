@@ -117,7 +117,7 @@ export class WorkloadBuilder {
       if (!(pod.gang ? this.#keepsName(pod.gang) : this.#keeps(this.#random))) continue;
       if (this.#pods.length === MOST_PODS) {
         throw new StartupError(
-          `the trace has more than ${MOST_PODS} pods; use a part of them, e.g. --part 1`,
+          `the trace has more than ${MOST_PODS} pods; use a part of them, e.g. --sample 1`,
         );
       }
       this.#pods.push({ name: count === 1 ? name : `${name}-${at}`, ...pod });

@@ -1,17 +1,17 @@
-/** `balsa evaluate`: the score of one policy, as JSON. */
-import { boolean, choice, integer, optional } from "../../store/flags/flag_types.ts";
-import { policy, seeds } from "../flags/experiment_flags.ts";
-import { seconds } from "../flags/types.ts";
-import { FIGURES } from "../lab/simulation/figures.ts";
-import { defineCommand } from "./command.ts";
-import { checkStudyFlags, STUDY_FLAGS, studyOf } from "./experiment/study_flags.ts";
+/** `balsa experiment score`: the score of one policy, as JSON. */
+import { boolean, choice, integer, optional } from "../../../store/flags/flag_types.ts";
+import { policy, seeds } from "../../flags/experiment_flags.ts";
+import { seconds } from "../../flags/types.ts";
+import { FIGURES } from "../../lab/simulation/figures.ts";
+import { defineCommand } from "../command.ts";
+import { checkStudyFlags, STUDY_FLAGS, studyOf } from "./study_flags.ts";
 
 export const command = defineCommand({
   description:
     "Runs a policy in a process with time and memory limits, and prints one line of JSON: its score\n" +
     "(higher is better), or why it failed; then the exit code is 1. Held-out workloads are used only\n" +
     "with --held-out, so that a search can't adapt to them.\n" +
-    "Example: balsa evaluate mine.ts --experiment experiment.yaml --held-out --baseline fgd",
+    "Example: balsa experiment score mine.ts --experiment experiment.yaml --held-out --baseline fgd",
   operands: ["POLICY"],
   sections: {
     "Workloads": {
@@ -39,7 +39,7 @@ export const command = defineCommand({
   },
   check: checkStudyFlags,
   async run(flags, [policy]) {
-    const { evaluate } = await import("../lab/experiment/evaluate/evaluate.ts");
+    const { evaluate } = await import("../../lab/experiment/evaluate/evaluate.ts");
     const given = await studyOf(flags);
     const seeds = flags.seeds.length > 0 ? [...new Set(flags.seeds.flat())] : given.seeds;
     const study = { ...given, seeds, metric: flags.metric ?? given.metric };
