@@ -121,6 +121,19 @@ for (const directory of LAYERED) {
   });
 }
 
+/** Flags and commands are the user interface of all parts; `up/addons/` starts the add-ons. */
+const OUTSIDE_CORE = /^agents\/(addons|lab|commands|flags|up\/addons|simulation|ui)\//;
+
+Deno.test("the core imports neither add-ons nor the laboratory", () => {
+  const trespasses = readSourceTree().filter(isShipped)
+    .filter(({ path }) => !OUTSIDE_CORE.test(path))
+    .flatMap(({ path, imports }) =>
+      imports.filter(({ target }) => /^agents\/(addons|lab)\//.test(target))
+        .map(({ target }) => `${path} imports ${target}`)
+    );
+  assert.deepEqual(trespasses, []);
+});
+
 Deno.test("PURE files use no clock, random numbers, I/O or asynchronous code", () => {
   const trespasses: string[] = [];
   for (const file of readSourceTree().filter(isShipped)) {
@@ -215,7 +228,7 @@ Deno.test("every local import refers to an existing file", () => {
   assert.deepEqual(missing, []);
 });
 
-Deno.test("a server that runs no pods does not load the kubelet", () => {
+Deno.test("a server that runs no pods loads no kubelet, no add-on of nodes and no simulation", () => {
   const files = new Map(readSourceTree().map((file) => [file.path, file]));
   const loaded = new Set<string>();
   const load = (path: string) => {
@@ -228,4 +241,6 @@ Deno.test("a server that runs no pods does not load the kubelet", () => {
   load("agents/up/server/server.ts");
   assert(loaded.has("agents/up/cluster.ts"));
   assert(!loaded.has("agents/kubelet/run.ts"), "a quarter of the program, and of its memory");
+  const optional = /^agents\/(lab|addons(?!\/cloud))\//;
+  assert.deepEqual([...loaded].filter((path) => optional.test(path)), []);
 });

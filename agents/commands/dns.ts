@@ -15,7 +15,7 @@ export const command = defineCommand({
     "Health and metrics": DNS_HEALTH_FLAGS,
   },
   async run(flags) {
-    const { bringUpDns } = await import("../up/dns_process.ts");
+    const { bringUpDns } = await import("../up/addons/dns_process.ts");
     return await keepRunning((print) => bringUpDns(flags, print));
   },
 });

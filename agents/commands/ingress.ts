@@ -14,7 +14,7 @@ export const command = defineCommand({
     "Health and metrics": INGRESS_HEALTH_FLAGS,
   },
   async run(flags) {
-    const { bringUpIngress } = await import("../up/ingress_process.ts");
+    const { bringUpIngress } = await import("../up/addons/ingress_process.ts");
     return await keepRunning((print) => bringUpIngress(flags, print));
   },
 });

@@ -25,7 +25,7 @@ export const command = defineCommand({
     if (Deno.execPath().includes("/_npx/")) {
       console.log(`note: the service runs ${Deno.execPath()}, which npm deletes with its cache;`);
       console.log(
-        "  to avoid that, install Deno or the package (agents/package/README.md) and run this again",
+        "  to avoid that, install Deno or the package (agents/docs/operating.md) and run this again",
       );
     }
     const joining = role === "agent" ? " (server and token-file at least)" : "";

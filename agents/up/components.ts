@@ -14,9 +14,8 @@ import { runControllerManager } from "../controller_manager/run.ts";
 import { runKubeScheduler } from "../kube_scheduler/run.ts";
 import type { Log } from "../machine/log.ts";
 import type { ServingConfig } from "./api_server.ts";
-import { cloudOf } from "./cloud.ts";
+import { addonControllers, ADDONS } from "./addons/control_plane.ts";
 import { runHelmCharts } from "./helm/run_charts.ts";
-import { runStateMetrics } from "../addons/state_metrics/run.ts";
 import { provideLocalPath } from "../controller_manager/storage/local_path_class.ts";
 import type { LoadedSchedulerConfig } from "./scheduler_file.ts";
 import type { Work } from "./server/leading.ts";
@@ -70,15 +69,7 @@ export const COMPONENTS: readonly Component[] = [
     start: startControllers,
   },
   { name: "scheduler", user: "kube-scheduler", healthName: "scheduler", start: startScheduler },
-  {
-    name: "state metrics",
-    user: "state-metrics",
-    isWanted: ({ stateMetrics }) => stateMetrics,
-    start: async ({ clientOf }) => {
-      const ports = { client: clientOf("state-metrics"), clock: systemClock };
-      return { detail: "kube_… at /metrics", ...await runStateMetrics(ports) };
-    },
-  },
+  ...ADDONS,
 ];
 
 async function startControllers(
@@ -93,7 +84,7 @@ async function startControllers(
       caPem,
       signing: signingBy(api.pki.ca),
       clusterInfo: { server: url, caPem },
-      others: cloudOf(config.cloud, config.clusterCidr),
+      others: addonControllers(config.cloud),
       nodeRanges: {
         clusterCidrs: config.clusterCidr,
         serviceCidrs: config.settings.serviceCidr.split(","),

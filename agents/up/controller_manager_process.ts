@@ -12,7 +12,7 @@ import {
   completeElection,
   type LeaderElectionConfig,
 } from "../runtime/election/election_config.ts";
-import { cloudOf } from "./cloud.ts";
+import { addonControllers } from "./addons/control_plane.ts";
 import { readKubeconfig } from "./component.ts";
 import { bringUpElected } from "./elected_component.ts";
 import type { RunningCluster } from "./progress.ts";
@@ -24,7 +24,7 @@ export interface ControllerManagerProcess {
   readonly election: Partial<LeaderElectionConfig>;
   readonly serving: ServingFlags;
   readonly signing: SigningFlags;
-  readonly cloud: CloudFlags & { readonly clusterCidr: readonly string[] };
+  readonly cloud: CloudFlags;
   /** Settings of the controllers. */
   readonly settings: ControllerManagerConfig;
 }
@@ -35,7 +35,7 @@ export async function bringUpControllerManager(
   say: (line: string) => void,
 ): Promise<RunningCluster> {
   const signers = await readSigners(signing);
-  const others = cloudOf(cloud, cloud.clusterCidr);
+  const others = addonControllers(cloud);
   const options = await readKubeconfig(kubeconfig);
   return await bringUpElected({
     name: "kube-controller-manager",

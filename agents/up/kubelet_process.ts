@@ -26,12 +26,13 @@ import { CertificateMetrics } from "./node_certificates/certificate_metrics.ts";
 import { nodeCredentials } from "./node_certificates/client_certificate.ts";
 import { keepNodeCertificates } from "./node_certificates/keep_node_certificates.ts";
 import { storedServingPair } from "./node_certificates/serving_certificate.ts";
-import { addressOf, type StartingNode, startNode } from "./node_components.ts";
+import { addressOf, startNode } from "./node_components.ts";
 import type { RunningCluster } from "./progress.ts";
 import { openClientCa } from "./client_ca.ts";
 import type { Reloadable } from "../apiserver/reloadable.ts";
 import { refusalOf, type ServerAdvice } from "./reach_server.ts";
 import { servingPair } from "./serving_pair.ts";
+import type { StartingNode } from "./starting_node.ts";
 
 const ACTION = "register nodes";
 

@@ -5,10 +5,11 @@ import { readMachine } from "../kubelet/node.ts";
 import type { RunningKubelet } from "../kubelet/run.ts";
 import { KUBELET_VERSION } from "../machine/version.ts";
 import type { FoundRuntime } from "./container_runtime.ts";
-import { addressOf, type StartingNode, startNode } from "./node_components.ts";
+import { addressOf, startNode } from "./node_components.ts";
 import { claimRoot } from "./node_directories.ts";
 import { USUAL_CGROUPS } from "./pod_cgroups.ts";
 import type { Part } from "./progress.ts";
+import type { StartingNode } from "./starting_node.ts";
 
 export interface MachineConfig extends NodeSettings {
   readonly dataDir: string;

@@ -2,8 +2,6 @@
 import type { ServiceProxyChoice } from "../flags/types.ts";
 import { endpointSlices } from "../api/resources.ts";
 import type { Client } from "../client/client.ts";
-import { addressHost } from "../addons/network/announce/host.ts";
-import { runAnnouncer } from "../addons/network/announce/run.ts";
 import type { HttpPort } from "../kube_proxy/health_ports.ts";
 import { conntrackTable } from "../kube_proxy/conntrack.ts";
 import { openIpvsDataPlane, removeIpvs } from "../kube_proxy/ipvs/data_plane.ts";
@@ -11,6 +9,7 @@ import { openNftables } from "../kube_proxy/nftables/nft.ts";
 import { type KubeProxyConfig, runKubeProxy, type RunningKubeProxy } from "../kube_proxy/run.ts";
 import type { Log } from "../machine/log.ts";
 import { findNft } from "../machine/nft.ts";
+import { startAnnouncer } from "./addons/announcer.ts";
 import type { NodeContext } from "./component.ts";
 import { openProxyPorts, USUAL_BINDINGS } from "./kube_proxy_ports.ts";
 
@@ -56,12 +55,7 @@ export async function proxyServices(
       context.log("warn", "failed to remove the IPVS rules of an earlier run", { reason: message });
     });
   }
-  const announcer = runAnnouncer({
-    ...context,
-    host: addressHost(),
-    serves: (service) => proxy.servesOutside(service),
-    hasBalancers: () => proxy.hasBalancers(),
-  });
+  const announcer = startAnnouncer(context, proxy);
   const stop = async () => {
     await announcer.stop();
     await proxy.stop();

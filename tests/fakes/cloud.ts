@@ -3,7 +3,6 @@ import type {
   BalancerRequest,
   CloudProvider,
   Instance,
-  Route,
 } from "../../agents/addons/cloud/provider.ts";
 
 export class FakeCloud implements CloudProvider {
@@ -14,7 +13,6 @@ export class FakeCloud implements CloudProvider {
   readonly machines = new Map<string, Instance>();
   /** Nodes behind each service's load balancer. */
   readonly targets = new Map<string, readonly string[]>();
-  known: Route[] = [];
   /** Rejects while it is set. */
   fault: string | null = null;
 
@@ -31,20 +29,6 @@ export class FakeCloud implements CloudProvider {
       }),
     release: ({ metadata }: { metadata: { name?: string } }) =>
       this.#do(`release ${metadata.name}`, () => void this.targets.delete(metadata.name!)),
-  };
-
-  readonly routes = {
-    list: () => this.#do("", () => this.known),
-    create: (route: Route) =>
-      this.#do(`create ${route.cidr} ${route.node}`, () => void this.known.push(route)),
-    delete: (route: Route) =>
-      this.#do(`delete ${route.cidr} ${route.node}`, () => {
-        this.known = this.known.filter((one) => one !== route);
-      }),
-  };
-
-  readonly volumes = {
-    labelsOf: () => this.#do("", () => ({ "topology.kubernetes.io/zone": "z1" })),
   };
 
   /** @param what for the log; empty = not worth a line */

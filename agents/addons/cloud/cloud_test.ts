@@ -6,7 +6,7 @@ import { FakeCloud } from "../../../tests/fakes/cloud.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { events, nodes, persistentVolumes, services } from "../../api/resources.ts";
+import { events, nodes, services } from "../../api/resources.ts";
 import type { Node, Service } from "../../api/types.ts";
 import { runControllerManager } from "../../controller_manager/run.ts";
 import { parseAddressRange } from "./address_range.ts";
@@ -48,8 +48,8 @@ async function world() {
     client,
     clock,
     config: {
-      controllers: ["cloud-node", "service", "route", "cloud-volume-controller"],
-      others: cloudControllers(cloud, ["10.42.0.0/16"]),
+      controllers: ["cloud-node", "service"],
+      others: cloudControllers(cloud),
     },
   });
   await clock.advance(0);
@@ -130,38 +130,6 @@ Deno.test("a Node gets its cloud metadata, and is deleted with its machine", asy
   assert(find(nodes, "n1") !== undefined, "a ready Node is kept");
   await turn("Unknown");
   assert.equal(find(nodes, "n1"), undefined);
-  await manager.stop();
-});
-
-Deno.test("each Node has a route for its pods, and a condition for it", async () => {
-  const { client, cloud, manager, settle, find } = await world();
-  for (const name of ["n1", "n2"]) {
-    cloud.machines.set(name, { providerId: `fake://${name}`, addresses: [] });
-  }
-  cloud.known = [{ node: "gone", cidr: "10.42.9.0/24" }, { node: "vpn", cidr: "172.16.0.0/12" }];
-  const available = (name: string) =>
-    find<Node>(nodes, name)?.status?.conditions
-      ?.find(({ type }) => type === "NetworkUnavailable")?.reason;
-  await client.create(nodes, nodeOf("n1"));
-  await settle();
-  assert.deepEqual(cloud.log, ["delete 10.42.9.0/24 gone", "create 10.42.1.0/24 n1"]);
-  assert.equal(available("n1"), "RouteCreated");
-  cloud.fault = "table is full";
-  await client.create(nodes, nodeOf("n2"));
-  await settle();
-  cloud.fault = null;
-  await settle(30);
-  assert.equal(available("n2"), "RouteCreated");
-  assert.deepEqual(cloud.known.map(({ node }) => node), ["vpn", "n1", "n2"]);
-  await manager.stop();
-});
-
-Deno.test("a volume is labelled with its zone", async () => {
-  const { client, manager, settle, find } = await world();
-  await client.create(persistentVolumes, { metadata: { name: "disk" }, spec: {} });
-  await settle();
-  const labels = find(persistentVolumes, "disk")?.metadata.labels;
-  assert.deepEqual(labels, { "topology.kubernetes.io/zone": "z1" });
   await manager.stop();
 });
 

@@ -3,20 +3,12 @@
  * controllers of missing parts don't run. Methods must be idempotent; a rejected call is retried.
  * Source: k8s.io/cloud-provider (v1.36).
  */
-import type {
-  LoadBalancerIngress,
-  Node,
-  NodeAddress,
-  PersistentVolume,
-  Service,
-} from "../../api/types.ts";
+import type { LoadBalancerIngress, Node, Service } from "../../api/types.ts";
 
 export interface CloudProvider {
   readonly name: string;
   readonly instances?: Instances;
   readonly balancers?: LoadBalancers;
-  readonly routes?: Routes;
-  readonly volumes?: Volumes;
 }
 
 /** The cloud's machines, one per Node. */
@@ -52,23 +44,4 @@ export interface LoadBalancers {
   ensure(request: BalancerRequest): Promise<readonly LoadBalancerIngress[]>;
   /** Deletes the load balancer, if there is one. */
   release(service: Service): Promise<void>;
-}
-
-/** Routes the packets for a range of pod addresses to their node. */
-export interface Route {
-  readonly node: string;
-  /** Range of pod addresses. */
-  readonly cidr: string;
-}
-
-export interface Routes {
-  /** Routes of this cluster. */
-  list(): Promise<readonly Route[]>;
-  create(route: Route): Promise<void>;
-  delete(route: Route): Promise<void>;
-}
-
-export interface Volumes {
-  /** Topology labels of a volume, such as `topology.kubernetes.io/zone`. */
-  labelsOf(volume: PersistentVolume): Promise<Readonly<Record<string, string>>>;
 }

@@ -6,7 +6,7 @@ export const command = defineCommand({
   description:
     "Lets another program choose the node of each pod, for reinforcement learning: reads actions from\n" +
     "the standard input and prints observations, one line of JSON each. The protocol is in\n" +
-    "agents/lab/experiment/evaluate/README.md, an agent in agents/lab/examples/agent.py.\n" +
+    "agents/docs/experiments.md, an agent in agents/lab/examples/agent.py.\n" +
     "Example: python3 agent.py balsa experiment env --nodes nodes.csv --pods pods.csv --demand 130",
   sections: { "Workloads": STUDY_FLAGS },
   check: checkStudyFlags,

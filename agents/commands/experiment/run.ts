@@ -7,7 +7,7 @@ export const command = defineCommand({
   description:
     "Runs every policy and seed of an experiment file on each of its workloads, and writes a report,\n" +
     "tables in LaTeX and CSV, and figures in SVG. The same command resumes after an interruption.\n" +
-    "EXPERIMENT is a file (agents/lab/experiment/README.md), or beware-of-fragmentation for the 1,020\n" +
+    "EXPERIMENT is a file (agents/docs/experiments.md), or beware-of-fragmentation for the 1,020\n" +
     "runs of that paper.\n" +
     "Example: balsa experiment run beware-of-fragmentation --data kubernetes-scheduler-simulator",
   operands: ["EXPERIMENT"],

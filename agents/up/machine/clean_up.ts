@@ -21,8 +21,8 @@ import {
   readRecord,
   USUAL_ROOT,
 } from "../node_directories.ts";
-import { CNI_DIRECTORY } from "../pod_network.ts";
-import { removeNetwork } from "./remove_network.ts";
+import { CNI_DIRECTORY } from "../addons/pod_network.ts";
+import { removeNetwork } from "../addons/remove_network.ts";
 
 /** Default data directories of `balsa up` and `balsa agent`. */
 const USUAL_DATA = [".balsa", "/var/lib/balsa-agent"];

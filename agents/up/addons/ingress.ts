@@ -2,17 +2,17 @@
  * The ingress proxy of a machine that runs pods, and its IngressClass. Never ends `up` because a
  * port is in use, or changes an existing class.
  */
-import { parseBlock } from "../api/ip.ts";
-import { ingressClasses } from "../api/resources.ts";
-import { ApiError } from "../api/status.ts";
-import type { IngressClass } from "../api/types.ts";
-import type { Client } from "../client/client.ts";
-import type { IngressSettings } from "../flags/ingress_flags.ts";
-import { CLASS_NAME, CONTROLLER, DEFAULT_CLASS } from "../addons/ingress/plan/plan_table.ts";
-import { type IngressOptions, runIngress, type RunningIngress } from "../addons/ingress/run.ts";
-import { machineAddress } from "../kubelet/node.ts";
-import type { NodeContext } from "./component.ts";
-import { servingPair } from "./serving_pair.ts";
+import { parseBlock } from "../../api/ip.ts";
+import { ingressClasses } from "../../api/resources.ts";
+import { ApiError } from "../../api/status.ts";
+import type { IngressClass } from "../../api/types.ts";
+import type { Client } from "../../client/client.ts";
+import type { IngressSettings } from "../../flags/ingress_flags.ts";
+import { CLASS_NAME, CONTROLLER, DEFAULT_CLASS } from "../../addons/ingress/plan/plan_table.ts";
+import { type IngressOptions, runIngress, type RunningIngress } from "../../addons/ingress/run.ts";
+import { machineAddress } from "../../kubelet/node.ts";
+import type { NodeContext } from "../component.ts";
+import { servingPair } from "../serving_pair.ts";
 
 /** Problems are only printed: pods run without ingresses, too. */
 export async function startIngress(

@@ -1,23 +1,23 @@
 /** The pod network of this machine, where nothing else has set one up. */
 import { join } from "node:path";
-import type { KubeObject } from "../api/meta.ts";
-import { nodes } from "../api/resources.ts";
-import { ApiError } from "../api/status.ts";
-import type { Node } from "../api/types.ts";
-import type { Client } from "../client/client.ts";
-import { findNft } from "../machine/nft.ts";
-import { type Clock, sleep } from "../machine/clock.ts";
-import { registerNode } from "../kubelet/node.ts";
-import type { ContainerRuntime } from "../kubelet/runtime_port.ts";
-import type { PodNetworkChoice } from "../flags/types.ts";
-import { type NetworkHost, networkHost } from "../addons/network/host.ts";
-import { TUNNEL_ANNOTATION, TUNNEL_KIND } from "../addons/network/node_facts.ts";
-import { choosesTunnel } from "../addons/network/plan_tunnel.ts";
-import { runPodNetwork } from "../addons/network/run.ts";
-import { type WireguardHost, wireguardHost } from "../addons/network/wireguard_host.ts";
-import { withdrawWireguard } from "../addons/network/withdraw_wireguard.ts";
-import type { Log } from "../machine/log.ts";
-import { StartupError } from "../machine/startup_error.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { nodes } from "../../api/resources.ts";
+import { ApiError } from "../../api/status.ts";
+import type { Node } from "../../api/types.ts";
+import type { Client } from "../../client/client.ts";
+import { findNft } from "../../machine/nft.ts";
+import { type Clock, sleep } from "../../machine/clock.ts";
+import { registerNode } from "../../kubelet/node.ts";
+import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
+import type { PodNetworkChoice } from "../../flags/types.ts";
+import { type NetworkHost, networkHost } from "../../addons/network/host.ts";
+import { TUNNEL_ANNOTATION, TUNNEL_KIND } from "../../addons/network/node_facts.ts";
+import { choosesTunnel } from "../../addons/network/plan_tunnel.ts";
+import { runPodNetwork } from "../../addons/network/run.ts";
+import { type WireguardHost, wireguardHost } from "../../addons/network/wireguard_host.ts";
+import { withdrawWireguard } from "../../addons/network/withdraw_wireguard.ts";
+import type { Log } from "../../machine/log.ts";
+import { StartupError } from "../../machine/startup_error.ts";
 
 /** Default CNI configuration directory of CRI-O and containerd. */
 export const CNI_DIRECTORY = "/etc/cni/net.d";

@@ -1,15 +1,15 @@
 /** The cluster's DNS server as a process of its own. */
-import { formatHostPort } from "../api/ip.ts";
-import { namespaces } from "../api/resources.ts";
-import { answerHttp } from "../addons/dns/endpoints.ts";
-import { runDns } from "../addons/dns/run.ts";
-import type { DnsFlags } from "../flags/dns_flags.ts";
-import { machineAddress } from "../kubelet/node.ts";
-import { followText } from "../machine/followed_file.ts";
-import { bringUpComponent, readKubeconfig, serveHealth } from "./component.ts";
-import { checkAddress } from "./listen_address.ts";
-import { readNamed } from "./named_file.ts";
-import type { RunningCluster } from "./progress.ts";
+import { formatHostPort } from "../../api/ip.ts";
+import { namespaces } from "../../api/resources.ts";
+import { answerHttp } from "../../addons/dns/endpoints.ts";
+import { runDns } from "../../addons/dns/run.ts";
+import type { DnsFlags } from "../../flags/dns_flags.ts";
+import { machineAddress } from "../../kubelet/node.ts";
+import { followText } from "../../machine/followed_file.ts";
+import { bringUpComponent, readKubeconfig, serveHealth } from "../component.ts";
+import { checkAddress } from "../listen_address.ts";
+import { readNamed } from "../named_file.ts";
+import type { RunningCluster } from "../progress.ts";
 
 /** Errors: rejects with StartupError. */
 export async function bringUpDns(

@@ -1,16 +1,16 @@
 /** The DNS server of this machine's pods: one in this process, or the one that a flag names. */
-import { isLoopback, parseAddress, unmapped } from "../api/ip.ts";
-import type { Client } from "../client/client.ts";
-import type { Clock } from "../machine/clock.ts";
-import { machineAddress } from "../kubelet/node.ts";
-import { announceServer } from "../addons/dns/announce_server.ts";
-import { runDns } from "../addons/dns/run.ts";
-import { DNS_PORT } from "../addons/dns/forward/resolv_conf.ts";
-import { followText } from "../machine/followed_file.ts";
-import type { DnsChoice } from "../flags/dns_flags.ts";
-import type { Log } from "../machine/log.ts";
-import { StartupError } from "../machine/startup_error.ts";
-import { checkAddress } from "./listen_address.ts";
+import { isLoopback, parseAddress, unmapped } from "../../api/ip.ts";
+import type { Client } from "../../client/client.ts";
+import type { Clock } from "../../machine/clock.ts";
+import { machineAddress } from "../../kubelet/node.ts";
+import { announceServer } from "../../addons/dns/announce_server.ts";
+import { runDns } from "../../addons/dns/run.ts";
+import { DNS_PORT } from "../../addons/dns/forward/resolv_conf.ts";
+import { followText } from "../../machine/followed_file.ts";
+import type { DnsChoice } from "../../flags/dns_flags.ts";
+import type { Log } from "../../machine/log.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { checkAddress } from "../listen_address.ts";
 
 const FLAG = "--cluster-dns";
 const RESOLV_CONF = "/etc/resolv.conf";

@@ -12,8 +12,8 @@ import { sleep, within } from "../../machine/clock.ts";
 import { Informer } from "../../client/informer.ts";
 import type { IngressSettings } from "../../flags/ingress_flags.ts";
 import type { NodeContext } from "../component.ts";
-import { startIngress } from "../ingress.ts";
-import { INGRESS_ROLE } from "./agent_rights.ts";
+import { startIngress } from "./ingress.ts";
+import { INGRESS_ROLE } from "../server/agent_rights.ts";
 
 /** Label of nodes that serve ingresses, whose addresses are in the statuses. */
 const LABEL = "balsa.dev/ingress";

@@ -1,14 +1,14 @@
 /** Tests of joining the pod network, and of reasons not to start. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { ManualClock } from "../machine/manual_clock.ts";
-import { MemoryApi } from "../../tests/fakes/memory_api.ts";
-import { nodes } from "../api/resources.ts";
-import { forbidden } from "../api/status.ts";
-import type { Node } from "../api/types.ts";
-import type { Client } from "../client/client.ts";
-import type { ContainerRuntime } from "../kubelet/runtime_port.ts";
-import { StartupError } from "../machine/startup_error.ts";
+import { ManualClock } from "../../machine/manual_clock.ts";
+import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
+import { nodes } from "../../api/resources.ts";
+import { forbidden } from "../../api/status.ts";
+import type { Node } from "../../api/types.ts";
+import type { Client } from "../../client/client.ts";
+import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
+import { StartupError } from "../../machine/startup_error.ts";
 import { registerWithTunnel, startPodNetwork } from "./pod_network.ts";
 
 Deno.test("pods of another network would not be encrypted, so the node does not start", async () => {

@@ -1,18 +1,18 @@
 /**
  * Network policies for the pods of this machine, in force before a pod's first container starts.
  */
-import { networkPolicies } from "../api/rows/networking.ts";
-import { createHttpsClient } from "../client/https.ts";
-import type { ContainerRuntime } from "../kubelet/runtime_port.ts";
-import { type NetworkHost, networkHost } from "../addons/network/host.ts";
-import { runNetworkPolicy, type RunningNetworkPolicy } from "../addons/network_policy/run.ts";
-import { findNft, nftRunner } from "../machine/nft.ts";
-import { Turns } from "../runtime/turns.ts";
-import { StartupError } from "../machine/startup_error.ts";
-import { type NodeContext, readKubeconfig } from "./component.ts";
+import { networkPolicies } from "../../api/rows/networking.ts";
+import { createHttpsClient } from "../../client/https.ts";
+import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
+import { type NetworkHost, networkHost } from "../../addons/network/host.ts";
+import { runNetworkPolicy, type RunningNetworkPolicy } from "../../addons/network_policy/run.ts";
+import { findNft, nftRunner } from "../../machine/nft.ts";
+import { Turns } from "../../runtime/turns.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { type NodeContext, readKubeconfig } from "../component.ts";
 import { CNI_DIRECTORY } from "./pod_network.ts";
-import type { Part } from "./progress.ts";
-import { reachServer } from "./reach_server.ts";
+import type { Part } from "../progress.ts";
+import { reachServer } from "../reach_server.ts";
 
 export interface GuardedRuntime {
   readonly runtime: ContainerRuntime;

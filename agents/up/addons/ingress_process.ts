@@ -1,16 +1,16 @@
 /** The ingress proxy as a process of its own, of which any number may run: each serves. */
-import { ingresses } from "../api/resources.ts";
-import type { IngressFlags } from "../flags/ingress_flags.ts";
-import { runIngress, type RunningIngress } from "../addons/ingress/run.ts";
-import { machineAddress } from "../kubelet/node.ts";
-import { StartupError } from "../machine/startup_error.ts";
-import { metricsResponse } from "./metrics_response.ts";
-import { processMetrics } from "../runtime/serving/process_metrics.ts";
-import { bringUpComponent, readKubeconfig, serveHealth } from "./component.ts";
+import { ingresses } from "../../api/resources.ts";
+import type { IngressFlags } from "../../flags/ingress_flags.ts";
+import { runIngress, type RunningIngress } from "../../addons/ingress/run.ts";
+import { machineAddress } from "../../kubelet/node.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { metricsResponse } from "../metrics_response.ts";
+import { processMetrics } from "../../runtime/serving/process_metrics.ts";
+import { bringUpComponent, readKubeconfig, serveHealth } from "../component.ts";
 import { describeIngress, everyAddress, provideIngressClass, proxyOptions } from "./ingress.ts";
-import { checkAddress } from "./listen_address.ts";
-import type { RunningCluster } from "./progress.ts";
-import { runWhileLeading } from "./server/leading.ts";
+import { checkAddress } from "../listen_address.ts";
+import type { RunningCluster } from "../progress.ts";
+import { runWhileLeading } from "../server/leading.ts";
 
 const NAME = "balsa-ingress";
 

@@ -1,0 +1,17 @@
+/** Lets a node hold and announce the addresses of load balancers that its service proxy serves. */
+import { addressHost } from "../../addons/network/announce/host.ts";
+import { runAnnouncer } from "../../addons/network/announce/run.ts";
+import type { RunningKubeProxy } from "../../kube_proxy/run.ts";
+import type { NodeContext } from "../component.ts";
+
+export function startAnnouncer(
+  context: NodeContext,
+  proxy: RunningKubeProxy,
+): ReturnType<typeof runAnnouncer> {
+  return runAnnouncer({
+    ...context,
+    host: addressHost(),
+    serves: (service) => proxy.servesOutside(service),
+    hasBalancers: () => proxy.hasBalancers(),
+  });
+}

@@ -1,0 +1,40 @@
+/** The add-ons of the control plane: components, one row each, and controllers. */
+import { bareMetal } from "../../addons/cloud/bare_metal.ts";
+import { cloudControllers } from "../../addons/cloud/controllers.ts";
+import { addressLeaseController } from "../../addons/cloud/plan_address_leases.ts";
+import { unservedServiceController } from "../../addons/cloud/plan_unserved_service.ts";
+import type { Client } from "../../client/client.ts";
+import type { CloudFlags } from "../../flags/cloud_flags.ts";
+import { systemClock } from "../../machine/clock.ts";
+import type { Controller } from "../../runtime/controller.ts";
+
+type StateMetrics = typeof import("../../addons/state_metrics/run.ts");
+
+/** Rows as in `../components.ts`. */
+export const ADDONS = [
+  {
+    name: "state metrics",
+    user: "state-metrics",
+    isWanted: (config: { readonly stateMetrics: boolean }) => config.stateMetrics,
+    async start({ clientOf }: { readonly clientOf: (component: string) => Client }) {
+      const module: StateMetrics = await import("../../addons/state_metrics/run.ts" as string);
+      const ports = { client: clientOf("state-metrics"), clock: systemClock };
+      return { detail: "kube_… at /metrics", ...await module.runStateMetrics(ports) };
+    },
+  },
+];
+
+/** The controllers of each value of `--cloud-provider`. */
+const CLOUDS: Record<CloudFlags["cloudProvider"], (flags: CloudFlags) => readonly Controller[]> = {
+  "none": () => [unservedServiceController],
+  "external": () => [],
+  "bare-metal": ({ loadBalancerAddresses: pool }) => [
+    ...cloudControllers(bareMetal(pool)),
+    ...(pool.length > 0 ? [addressLeaseController(pool)] : []),
+  ],
+};
+
+/** The controller manager runs them with its own. */
+export function addonControllers(flags: CloudFlags): readonly Controller[] {
+  return CLOUDS[flags.cloudProvider](flags);
+}
