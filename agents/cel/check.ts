@@ -1,5 +1,5 @@
 /**
- * Gives every node of a tree its type, and every call the overloads that may answer it.
+ * Type-checks an expression: assigns each node its type, and each call its candidate overloads.
  * Source: the CEL language definition, section Gradual Type Checking; messages worded as cel-go
  * words them.
  */

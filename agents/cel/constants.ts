@@ -1,6 +1,6 @@
 /**
- * Parts of an expression that no variable changes: made once, when it is compiled, and free of cost
- * from then on, as cel-go's interpreter/decorators.go has it.
+ * Constant folding: parts without variables are evaluated at compile time and cost nothing
+ * afterwards, as in cel-go's interpreter/decorators.go.
  */
 import type { Step } from "./frame.ts";
 import { CelError, keyText, ListValue, type Value } from "./values.ts";

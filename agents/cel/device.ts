@@ -1,5 +1,5 @@
 /**
- * The language of selectors of devices: expressions over one variable, `device`.
+ * The environment of device selectors: expressions over the variable `device`.
  * Source: dynamic-resource-allocation/cel of Kubernetes v1.36.
  */
 import {

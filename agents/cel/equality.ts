@@ -1,6 +1,5 @@
 /**
- * When two values are equal, and which comes first. Never fails on values of different types: they
- * differ.
+ * Equality and ordering of values. Values of different types are unequal, without an error.
  * Source: the CEL language definition, section Equality; upstream's pkg/cel/common/maplist.go for
  * lists that are sets or maps.
  */

@@ -1,7 +1,7 @@
 /**
- * Turns a checked tree into a function: one closure a node, variables in slots. Never runs on when
- * the frame's budget is spent; a failure of the expression is a CelError that `&&`, `||`, `all` and
- * `exists` may absorb.
+ * Compiles a checked tree to closures, one per node, with variables in slots. Evaluation stops when
+ * the frame's budget is spent. A failure is a CelError, which `&&`, `||`, `all` and `exists` can
+ * absorb.
  * Source: the CEL language definition, section Evaluation; costs as in cel-go's
  * interpreter/runtimecost.go.
  */

@@ -1,6 +1,6 @@
 /**
- * Finds what a checked expression shows to be wrong before it runs: lists of mixed types, times and
- * patterns that are none, arguments that don't fit their format.
+ * Validates literals at compile time: lists of mixed types, invalid timestamps and patterns,
+ * arguments that don't fit their format.
  * Source: cel-go's cel/validator.go and ext/formatting.go.
  */
 import type { FunctionTable } from "./functions.ts";

@@ -1,5 +1,5 @@
 /**
- * Evaluates the macros that walk a list, a map or an optional. Never walks past the frame's budget.
+ * Evaluates the macros that iterate over a list, a map or an optional, within the frame's budget.
  * Source: the CEL language definition, section Macros; costs are those of the folds that cel-go
  * expands them to.
  */

@@ -1,6 +1,6 @@
 /**
- * The only door to the expression language of policies, custom resources and device selectors.
- * Never I/O, clocks, or more steps than its budget allows.
+ * The public interface of CEL, for policies, custom resources and device selectors. Evaluation is
+ * pure, and limited by a cost budget.
  * Source: the CEL language definition; upstream's apiserver/pkg/cel/environment/base.go (v1.36).
  */
 import { check } from "./check.ts";

@@ -1,5 +1,5 @@
 /**
- * The types of the expression language: what a variable, a field or a function's argument may be.
+ * The types of CEL variables, fields and function arguments.
  * Source: the CEL language definition; upstream's pkg/cel/types.go (v1.36).
  */
 

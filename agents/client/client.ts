@@ -1,6 +1,6 @@
 /**
- * The one way every component talks to the API server, in one process or across machines. Never
- * caches (that is the informer) or retries (that is the caller's plan).
+ * The interface through which components call the API server, in one process or across machines. It
+ * neither caches nor retries: informers and the callers' plans do.
  */
 import type {
   Binding,

@@ -1,6 +1,6 @@
 /**
- * Checks whether a wrong clock explains a rejected certificate or token. Never sends credentials
- * for this.
+ * Checks whether a wrong clock explains a rejected certificate or token. The check sends no
+ * credentials.
  */
 import { request } from "node:https";
 import { formatAge } from "../api/time.ts";

@@ -1,6 +1,6 @@
 /**
- * The client of a component on another machine: HTTPS, on HTTP/2 where the server speaks it. Never
- * retries, caches, or logs a credential. A broken connection reads as an ApiError with 503.
+ * The HTTPS client, with HTTP/2 if the server supports it. It does not retry, cache, or log
+ * credentials. A broken connection is an ApiError with 503.
  */
 import type { Binding, DeleteOptions, PodReport, WatchStream } from "../api/call.ts";
 import type { KubeList, KubeObject } from "../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
- * The client of a component that lives in the API server's own process: a direct call. Never
- * encodes, copies or opens a socket; authorization still happens behind the port.
+ * The client of a component in the API server's process: direct calls, without encoding, copies or
+ * sockets. Authorization still happens behind the port.
  */
 import type {
   ApiAnswer,

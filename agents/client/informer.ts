@@ -1,6 +1,6 @@
 /**
- * Keeps a local copy of one resource: a list, then a watch that is resumed for as long as it runs.
- * Never writes, polls, or calls handlers before its store shows the whole batch.
+ * Maintains a read-only local copy of one resource: a list, then a watch that is resumed as needed.
+ * Handlers are called after the store has the whole batch.
  * Source: client-go's reflector (0.8 s..30 s backoff, 5..10 min watches, 410 means list again).
  */
 import type { WatchStream } from "../api/call.ts";

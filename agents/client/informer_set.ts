@@ -1,4 +1,4 @@
-/** One informer a resource, shared by all who watch it in one component. */
+/** One informer per resource, shared by all watchers of a component. */
 import type { KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
 import type { ApiError } from "../api/status.ts";

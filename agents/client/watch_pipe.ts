@@ -1,6 +1,6 @@
 /**
- * A watch stream that one side fills and the other side iterates. Never drops or reorders; a slow
- * reader is reported through `onFull`, so the source can pause.
+ * A watch stream that one side fills and the other side iterates. Events are neither dropped nor
+ * reordered; a slow reader is reported through `onFull`, so the source can pause.
  */
 import type { WatchStream } from "../api/call.ts";
 import type { KubeObject, WatchEvent } from "../api/meta.ts";

@@ -1,4 +1,4 @@
-/** `balsa check`: whether a machine can be a server or a node. */
+/** `balsa check`: checks that a machine can be a server or a node. */
 import { defineCommand } from "./command.ts";
 import { CHECK_FLAGS } from "../flags/server_flags.ts";
 

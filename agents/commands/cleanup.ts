@@ -1,4 +1,4 @@
-/** `balsa cleanup`: a machine without what its node left. */
+/** `balsa cleanup`: removes what a stopped node left on its machine. */
 import { defineCommand } from "./command.ts";
 import { CLEANUP_FLAGS } from "../flags/server_flags.ts";
 

@@ -1,4 +1,4 @@
-/** `balsa simulate`: compares scheduling policies on a workload; and its aliases. */
+/** `balsa simulate`: runs scheduling policies on a workload. */
 import type { FlagValues } from "../../store/flags/flag_table.ts";
 import { DEMAND_FLAG, EXPERIMENT_FLAGS, positive, QUOTAS_FLAG } from "../flags/experiment_flags.ts";
 import type { SimulateOptions } from "../lab/simulation/command.ts";

@@ -1,4 +1,4 @@
-/** `balsa uninstall`: takes back what `balsa install` did. */
+/** `balsa uninstall`: removes the files of `balsa install`. */
 import { defineCommand } from "./command.ts";
 import { INSTALL_FLAGS } from "../flags/server_flags.ts";
 import { readRole } from "./install.ts";

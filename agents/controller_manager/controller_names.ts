@@ -1,5 +1,5 @@
 /**
- * PURE. Which controllers run, by the names that kube-controller-manager gives them.
+ * PURE. Selects controllers by kube-controller-manager's names.
  * Source: cmd/kube-controller-manager/names and the descriptors' aliases (v1.37).
  */
 

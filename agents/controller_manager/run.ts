@@ -1,5 +1,5 @@
 /**
- * Runs all controllers of a cluster in one process, over one set of informers. One row a
+ * Runs all controllers of a cluster in one process, over one set of informers. One row per
  * controller; adding one: see README.md.
  */
 import {

@@ -1,4 +1,7 @@
-/** Flags of servers, agents and what lets them in. Source: k3s's server and agent for names. */
+/**
+ * Flags of servers, agents and join tokens.
+ * Source: k3s's server and agent for names.
+ */
 import type { FlagTable } from "../../store/flags/flag_table.ts";
 import {
   boolean,

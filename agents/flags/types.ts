@@ -1,4 +1,4 @@
-/** Types of flags that speak of the cluster: addresses, names, times. */
+/** Flag types for addresses, names and durations. */
 import type { FlagTable, FlagType } from "../../store/flags/flag_table.ts";
 import { boolean, choice, integer, list, path, single } from "../../store/flags/flag_types.ts";
 import { parseAddress, parseBlock } from "../api/ip.ts";

@@ -1,5 +1,5 @@
 /**
- * PURE. A service and its endpoint slices become the frontends that this node offers.
+ * PURE. Converts a Service and its EndpointSlices to this node's frontends.
  * Source: pkg/proxy/serviceport.go and pkg/proxy/nftables/proxier.go (v1.36).
  */
 import { firstOf, formatAddress, parseAddress, parseBlock } from "../api/ip.ts";

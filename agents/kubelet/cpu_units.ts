@@ -1,5 +1,5 @@
 /**
- * PURE. Thousandths of a CPU in the kernel's words.
+ * PURE. Converts millicores to the kernel's units.
  * Source: MilliCPUToShares, MilliCPUToQuota of pkg/kubelet/cm/helpers_linux.go (v1.36).
  */
 

@@ -1,4 +1,4 @@
-/** The names that a pod's containers know without asking a server. */
+/** A pod's `/etc/hosts`. */
 import { join } from "node:path";
 import type { KubeObject } from "../api/meta.ts";
 import { readSmallFile } from "./small_file.ts";

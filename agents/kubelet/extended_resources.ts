@@ -1,6 +1,7 @@
 /**
- * PURE. Resources that others write into a node's capacity, such as `example.com/dongle`: the
- * kubelet offers them to pods. Source: pkg/kubelet/nodestatus/setters.go (v1.36).
+ * PURE. Extended resources in a node's capacity, such as `example.com/dongle`, which the kubelet
+ * makes allocatable.
+ * Source: pkg/kubelet/nodestatus/setters.go (v1.36).
  */
 import type { KubeObject } from "../api/meta.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Carries out one pod's plan on the machine: images, volumes, sandboxes, containers. A failure is
- * remembered, and the next plan takes it from there.
+ * recorded for the next plan.
  */
 import { basename, dirname, join } from "node:path";
 import type { KubeObject } from "../api/meta.ts";

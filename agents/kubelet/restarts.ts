@@ -1,6 +1,7 @@
 /**
- * PURE. Which containers run again after they ended, and when a pod is over.
- * Source: pkg/api/v1/pod/util.go (ContainerShouldRestart), pkg/kubelet/container/helpers.go (v1.36).
+ * PURE. Decides which ended containers restart, and when a pod has terminated.
+ * Source: pkg/api/v1/pod/util.go (ContainerShouldRestart), pkg/kubelet/container/helpers.go
+ * (v1.36).
  */
 import type { KubeObject } from "../api/meta.ts";
 import {

@@ -1,5 +1,5 @@
 /**
- * PURE. A pod's spec in the runtime's words: sandbox and container configurations of CRI v1.
+ * PURE. Converts a pod's spec to the sandbox and container configurations of CRI v1.
  * Source: kubelet's kuberuntime (labels, security context, cgroup shares), CRI v1.
  */
 import { podTotal } from "../api/kinds/pod/totals.ts";

@@ -1,4 +1,4 @@
-/** A pod's sandbox in the runtime's words, with what the machine adds to it. */
+/** The CRI configuration of a pod's sandbox, with the settings of this machine. */
 import type { KubeObject } from "../api/meta.ts";
 import { type DnsConfig, dnsOf, parseResolvConf } from "./dns_config.ts";
 import type { PerformContext } from "./perform_context.ts";

@@ -1,4 +1,4 @@
-/** Which security modules this machine's kernel runs. */
+/** Detects the security modules of this machine's kernel. */
 
 async function read(path: string): Promise<string> {
   return await Deno.readTextFile(path).then((text) => text.trim(), () => "");

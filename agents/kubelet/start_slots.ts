@@ -1,7 +1,7 @@
 /**
- * Lets the runtime work for a few pods at a time. With a hundred at once it takes longer for all of
- * them, and none is ready before the last: on two cores, pods that came together are ready in half
- * the time on average.
+ * Limits the number of pods that the runtime starts concurrently. Without a limit, none of a
+ * hundred pods is ready before the last; with it, they are ready in half the time on average, on
+ * two cores.
  */
 import type { Clock } from "../machine/clock.ts";
 

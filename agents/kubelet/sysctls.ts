@@ -1,6 +1,6 @@
 /**
- * PURE. Which of the kernel's settings pods may change for themselves: the safe ones, and those that
- * the node's administrator allows.
+ * PURE. The sysctls that pods may set: the safe ones, and those that the node's administrator
+ * allows.
  * Source: pkg/kubelet/sysctl, component-helpers' node/util/sysctl (v1.37).
  */
 import type { KubeObject } from "../api/meta.ts";

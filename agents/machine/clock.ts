@@ -1,4 +1,4 @@
-/** The time and the chance that all components run on; tests drive one by hand. */
+/** The clock and the random numbers of all components; tests use a manual one. */
 
 /** Cancels what it was returned for; calling it twice does nothing. */
 export type Cancel = () => void;

@@ -1,6 +1,6 @@
 /**
- * Reads a file again while it is in use. Never returns what a program is still writing: the caller
- * keeps the last good text, and logs the reason.
+ * Rereads a file while it is in use. If a program is still writing it, the caller keeps the last
+ * valid text and logs the reason.
  */
 import { readDatedText, readTextFile, TextFileError } from "./text_file.ts";
 

@@ -1,4 +1,4 @@
-/** Rules of the kernel's packet filter: one `nft` process a change, taken whole or not at all. */
+/** Runs `nft`: one process and one atomic transaction per change. */
 import { namespaceFile } from "./netlink/namespace.ts";
 import { readTables } from "./netlink/nftables.ts";
 import { runProgram } from "./program.ts";

@@ -1,6 +1,6 @@
 /**
- * A failure to start that the user can do something about. Never for our own bugs; those crash with
- * their stack.
+ * A startup failure that the user can fix. Bugs are not reported this way; they crash with their
+ * stack.
  */
 export class StartupError extends Error {
   override readonly name = "StartupError";

@@ -1,6 +1,6 @@
 /**
- * Reads the text files that users hand over: configuration, kubeconfigs, tokens, certificates.
- * Whatever the encoding and the line ends they were saved with, the text is the same.
+ * Reads users' text files: configuration, kubeconfigs, tokens, certificates. Encodings and line
+ * endings are normalised.
  */
 import { decodeText } from "../api/text/decode_text.ts";
 import { joinBytes } from "../api/text/join_bytes.ts";

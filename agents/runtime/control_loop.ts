@@ -1,6 +1,6 @@
 /**
- * The loop of one controller: changes become keys, keys become plans, plans are performed. Never
- * plans a key twice at a time, or before the informers show what was written for it.
+ * The loop of one controller: changes become keys, keys become plans, plans are performed. A key is
+ * planned by one worker at a time, and only after the informers have its last writes.
  */
 import type { KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";

@@ -1,7 +1,8 @@
 /**
- * Records Event objects about other objects, in the background. Never delays or fails its caller;
- * when the queue is full, events are dropped and counted. Events of different objects are written
- * at the same time, so that they share a sync of the store; those of one object keep their order.
+ * Records Event objects about other objects, in the background. It does not block or fail its
+ * caller; if the queue is full, events are dropped and counted. Events of different objects are
+ * written at the same time, so that they share a sync of the store; those of one object keep their
+ * order.
  * Source: client-go's tools/record (12 tries, 10 s apart).
  */
 import type { KubeObject } from "../api/meta.ts";

@@ -1,7 +1,6 @@
 /**
- * Remembers what was written for each key until the informers show it, so that a plan never acts on
- * a state that lacks its own writes, and nothing is created twice. Never waits longer than five
- * minutes.
+ * Tracks the writes for each key until the informers have them, for five minutes at most, so that a
+ * plan sees its own writes and creates nothing twice.
  * Source: pkg/controller's expectations.
  */
 import type { KubeObject } from "../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
- * Performs the actions of a plan through a Client, in order. Never retries; whatever went wrong,
- * the key is planned again from what is true then.
+ * Performs the actions of a plan through a Client, in order. It does not retry: after a failure,
+ * the key is planned again from the current state.
  */
 import type { DeleteOptions } from "../api/call.ts";
 import type { KubeObject } from "../api/meta.ts";

@@ -1,4 +1,4 @@
-/** Private keys of authorities, as programs that make them write them. */
+/** Parses the private keys of CAs in their common formats. */
 import { createPrivateKey, type KeyObject } from "node:crypto";
 import { selectPem } from "../../store/pem.ts";
 

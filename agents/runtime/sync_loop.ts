@@ -1,6 +1,6 @@
 /**
- * Keeps one thing equal to the observed state, such as the rules in the kernel: one run at a time,
- * for all changes until its start, and another one later if it fails.
+ * Reconciles one target, such as the kernel's rules: one run at a time covers all earlier changes,
+ * and a failed run is retried.
  * Source: the BoundedFrequencyRunner of kube-proxy.
  */
 import type { Cancel, Clock } from "../machine/clock.ts";

@@ -1,6 +1,6 @@
 /**
- * The queue of keys between what a component observes and what it plans. Never holds objects, or
- * gives one key to two workers; a key added while in work comes again.
+ * A component's work queue. It holds keys, not objects. Only one worker has a key at a time; a key
+ * that is added meanwhile is queued again.
  * Source: client-go's workqueue (5 ms first retry, doubling, 1,000 s at most).
  */
 import type { Cancel, Clock } from "../machine/clock.ts";

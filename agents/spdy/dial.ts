@@ -1,6 +1,7 @@
 /**
  * A SPDY/3.1 connection to an HTTP server that switches protocols, such as a runtime's streaming
- * server. Never follows a redirect. Errors: rejects with what the server said instead of switching.
+ * server. Redirects are not followed.
+ * Errors: rejects with the server's response if it does not switch.
  */
 import { request } from "node:http";
 import { request as requestTls } from "node:https";

@@ -1,6 +1,5 @@
 /**
- * The words that both ends of a SPDY/3 connection know before the first header block. Never
- * changes; a byte of difference makes every header unreadable.
+ * The zlib dictionary of SPDY/3 header blocks. It must match the peer's byte for byte.
  * Source: the SPDY protocol, draft 3, section 2.6.10.1.
  */
 

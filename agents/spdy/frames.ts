@@ -1,6 +1,6 @@
 /**
- * Frames of SPDY/3.1 as bytes. Errors: `FrameReader.push` throws SpdyError for what is no frame of
- * this version.
+ * Frames of SPDY/3.1 as bytes.
+ * Errors: `FrameReader.push` throws SpdyError for bytes that are not a frame of this version.
  * Source: SPDY draft 3.1, sections 2.2 and 2.6.
  */
 

@@ -1,7 +1,7 @@
 /**
- * Header blocks of SPDY/3: name-value pairs under one zlib stream for each direction. Never
- * compresses what it writes — stored blocks are zlib too, and the headers here are few. Errors:
- * `HeaderReader.read` rejects for a block that is not one; the connection is lost then.
+ * Header blocks of SPDY/3: name-value pairs under one zlib stream for each direction. Output is
+ * written as stored zlib blocks, since there are few headers.
+ * Errors: `HeaderReader.read` rejects for a malformed block; the connection is lost then.
  * Source: SPDY draft 3.1, section 2.6.10; RFC 1950 and 1951 for the envelope.
  */
 import { createInflate, type Inflate } from "node:zlib";

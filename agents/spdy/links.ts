@@ -1,6 +1,6 @@
 /**
- * The transport below a SPDY connection: an upgraded socket, or a WebSocket as a tunnel. Never
- * buffers without limit: a slow reader pauses the source.
+ * The transport below a SPDY connection: an upgraded socket, or a WebSocket as a tunnel. Buffers
+ * are bounded: a slow reader pauses the source.
  * Source: client-go tools/portforward/tunneling_connection.go for the tunnel.
  */
 import type { Duplex } from "node:stream";

@@ -1,6 +1,6 @@
 /**
  * Port-forward sessions: pairs of streams, one for data and one for errors, each a connection to a
- * port of the pod. Never lets one failed connection end the others.
+ * port of the pod. A failed connection does not end the others.
  * Source: portforward.k8s.io (cri-streaming pkg/streaming/portforward/httpstream.go), v1.36.
  */
 import { type Link, SpdySession, type SpdyStream } from "./session.ts";

@@ -1,7 +1,7 @@
 /**
- * One SPDY/3.1 connection: many streams over one link, from either end. Waits for no WINDOW_UPDATE:
- * the peers of this protocol send none, so what holds a sender back is the link itself, and a
- * reader that does not read holds the link. Errors: a broken link or frame ends every stream.
+ * One SPDY/3.1 connection, client or server: many streams over one link. Peers send no
+ * WINDOW_UPDATE, so the link provides the backpressure, and a stalled reader blocks it.
+ * Errors: a broken link or frame ends every stream.
  * Source: SPDY draft 3.1; the behaviour of Kubernetes' clients (apimachinery util/httpstream).
  */
 import {

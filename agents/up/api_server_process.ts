@@ -1,4 +1,7 @@
-/** `balsa apiserver`: keys are shared files and all else is the datastore's, so any number may run. */
+/**
+ * `balsa apiserver`: keys are in shared files and all other state in the datastore, so any number
+ * can run.
+ */
 import type { DatastoreFlags } from "../flags/apiserver_flags.ts";
 import { stderrLog } from "../machine/log.ts";
 import { prepareApiServer, type ServingConfig } from "./api_server.ts";

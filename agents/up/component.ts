@@ -1,4 +1,4 @@
-/** Components as processes of their own: connection, output and end, which all have in common. */
+/** The code that all separate component processes share: connection, output and shutdown. */
 import { formatHostPort } from "../api/ip.ts";
 import type { Client } from "../client/client.ts";
 import type { HttpsClientOptions } from "../client/https.ts";

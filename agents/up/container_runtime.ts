@@ -1,4 +1,4 @@
-/** Finds the container runtime that runs this machine's pods, and leaves one that is in use alone. */
+/** Finds the container runtime for this machine's pods, and skips one that is in use. */
 import { pods } from "../api/resources.ts";
 import type { Client } from "../client/client.ts";
 import type { RuntimeChoice } from "../flags/up_flags.ts";

@@ -1,4 +1,4 @@
-/** Which cluster of this machine a command means. */
+/** Selects the data directory that a command uses. */
 import { StartupError } from "../machine/startup_error.ts";
 
 /** Of `balsa up`, and of `balsa server`. */

@@ -1,4 +1,4 @@
-/** The files by which a datastore that runs elsewhere is reached. */
+/** The TLS files for an external datastore. */
 import type { RemoteStoreConfig } from "../../store/client.ts";
 import { readNamed } from "./named_file.ts";
 

@@ -1,6 +1,6 @@
 /**
- * A component of which any number of processes can run: the one with the lease works, and each
- * serves its health and metrics.
+ * A component with leader election: the holder of the Lease is active, and every process serves
+ * health and metrics.
  */
 import { leases } from "../api/resources.ts";
 import type { HealthChecks } from "../api/text/health.ts";

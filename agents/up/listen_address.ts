@@ -1,4 +1,4 @@
-/** Finds out before anything has started whether an address can be listened on. */
+/** Checks that an address can be bound, before anything starts. */
 import { formatHostPort } from "../api/ip.ts";
 import { StartupError } from "../machine/startup_error.ts";
 

@@ -1,4 +1,4 @@
-/** The nodes of `balsa up`: this machine where a container runtime answers, hollow ones otherwise. */
+/** The nodes of `balsa up`: this machine if it has a container runtime, otherwise hollow nodes. */
 import type { Duplex } from "node:stream";
 import { nodeUser } from "../api/component_users.ts";
 import type { UserInfo } from "../api/meta.ts";

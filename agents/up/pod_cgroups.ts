@@ -1,4 +1,4 @@
-/** Control groups for this machine's pods, as far as the machine lets us. */
+/** Cgroups for this machine's pods, if the machine permits them. */
 import { findHierarchy } from "../kubelet/cgroups/hierarchy.ts";
 import { hasSwapController, type MemoryControl } from "../kubelet/cgroups/memory_control.ts";
 import { NO_CGROUPS, openPodCgroups, type PodCgroups } from "../kubelet/cgroups/pod_cgroups.ts";

@@ -1,7 +1,6 @@
 /**
- * The certificate that a kubelet or another component of its own serves with. One of its own making
- * is never stored; the next start makes another. Files that would only fail its clients are
- * refused.
+ * The serving certificate of a kubelet or another separate component. A self-signed one is not
+ * stored, but generated at each start. Files that clients could not use are rejected.
  */
 import { isKeyOf, parseCertificate, selectPem } from "../../store/pem.ts";
 import { issueCertificate, makeAuthority, type PemPair } from "../apiserver/auth/certificates.ts";

@@ -1,6 +1,6 @@
 /**
- * Static bearer tokens from a file, as kube-apiserver's --token-auth-file has them: CSV of token,
- * user, uid and, in one field, groups. Problems name the line alone, never a token.
+ * Parses static bearer tokens in the format of kube-apiserver's --token-auth-file: CSV of token,
+ * user, uid and, in one field, groups. Errors name the line, not the token.
  * Source: apiserver's authentication/token/tokenfile (v1.36).
  */
 import type { UserInfo } from "../api/meta.ts";

@@ -1,4 +1,4 @@
-/** PURE. Ranges of addresses, as people write them. */
+/** PURE. Parses ranges of IP addresses. */
 import { firstOf, parseAddress, parseBlock } from "../../api/ip.ts";
 
 /** First and last address, both of the same family. */

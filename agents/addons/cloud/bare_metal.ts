@@ -1,6 +1,6 @@
 /**
- * A cloud for machines that have none: services of type LoadBalancer get addresses of a pool, for
- * which one node at a time answers (`network/announce/`), or those of the nodes.
+ * The provider for machines without a cloud: LoadBalancer Services get the nodes' addresses, or an
+ * address of a pool that one node at a time announces (`network/announce/`).
  */
 import { isConditionTrue } from "../../api/conditions.ts";
 import { formatAddress, parseAddress } from "../../api/ip.ts";

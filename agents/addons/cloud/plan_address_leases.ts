@@ -1,6 +1,6 @@
 /**
- * Makes a lease for each address of the pool that a service has, so that one node answers for it, and
- * takes away those that no service has any more.
+ * Creates a Lease for each pool address that a Service has, so that one node announces it, and
+ * deletes the Leases of unused addresses.
  */
 import { ADDRESS_LEASES, newAddressLease, readAddressLease } from "../../api/address_lease.ts";
 import { parseAddress } from "../../api/ip.ts";

@@ -1,6 +1,6 @@
 /**
  * Without `--cloud-provider`, a Service of type LoadBalancer stays pending unless another program
- * serves it, such as MetalLB. Creates an Event that says so, and how to get an address.
+ * serves it, such as MetalLB. Creates an Event that explains how to get an address.
  */
 import { services } from "../../api/resources.ts";
 import { parseMillis } from "../../api/time.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps the annotation of a Node that names its DNS server, by which the Service
- * `kube-system/kube-dns` finds it. The Node may be registered later, or again.
+ * Maintains the Node annotation by which the Service `kube-system/kube-dns` finds the node's DNS
+ * server. The Node can be registered later, or again.
  */
 import { DNS_SERVER_ANNOTATION } from "../../api/dns_server.ts";
 import { nodes } from "../../api/resources.ts";

@@ -1,6 +1,6 @@
 /**
- * A UDP socket that answers those who write to it. Deno's own sockets cost half of node:dgram's,
- * but exist only with `--unstable-net`.
+ * A UDP server socket. Deno's own sockets take half the CPU time of node:dgram's, but require
+ * `--unstable-net`.
  */
 import { createSocket } from "node:dgram";
 

@@ -1,4 +1,4 @@
-/** Tests of the DNS server on a local port, queried with the platform's own resolver. */
+/** Tests of the DNS server on a local port, queried with Deno's resolver. */
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";

@@ -1,6 +1,6 @@
 /**
- * Whose turn it is among the endpoints of a service.
- * Never: sends anything to one that just refused, as long as there are others.
+ * Round-robin selection of a Service's endpoints. One that has just refused a connection is used
+ * only if there is no other.
  */
 import type { PortEndpoints } from "./plan/plan_endpoints.ts";
 

@@ -1,4 +1,4 @@
-/** PURE. Fields that routes add, set and remove; cookies that keep a client with an endpoint. */
+/** PURE. Header fields that routes add, set and remove; cookies for session affinity. */
 import { createHash } from "node:crypto";
 import type { FieldChanges } from "./routes.ts";
 

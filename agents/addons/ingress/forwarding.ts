@@ -1,8 +1,8 @@
 /**
- * One request on its way to an endpoint and its answer on the way back. Another endpoint is tried as
- * long as that can do no harm: nothing has been sent, or the request may be repeated.
- * Never: keeps a body; sends anything of an answer that is not the backend's.
- * Source: RFC 9110 section 9.2.2 for what may be repeated.
+ * Forwards one request to an endpoint, and its response to the client, without buffering a body.
+ * Retries with another endpoint if nothing was sent or the request is safe to repeat. The client
+ * receives only the backend's response.
+ * Source: RFC 9110 section 9.2.2 (idempotent methods).
  */
 import type { OutgoingHead } from "./http/backend_http1.ts";
 import type { BackendProtocol, Backends, Timeouts } from "./http/backends.ts";

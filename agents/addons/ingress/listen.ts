@@ -1,7 +1,6 @@
 /**
- * The sockets that clients reach: plain and TLS, HTTP/1.1 and HTTP/2 on both.
- * In: an address, certificates by name, what takes requests. Out: open ports.
- * Never: ends a connection because the configuration changed; lets silent ones stay for ever.
+ * The proxy's listeners: plain and TLS, each with HTTP/1.1 and HTTP/2. Connections survive
+ * configuration changes; idle ones are closed.
  * Source: RFC 9113 section 3.3 for HTTP/2 without TLS.
  */
 import type { Socket } from "node:net";

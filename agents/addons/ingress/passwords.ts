@@ -1,6 +1,6 @@
 /**
- * Passwords as `htpasswd` keeps them. What was right once is known again by a hash of this process's
- * own, as bcrypt takes a tenth of a second each time.
+ * Verifies `htpasswd` passwords. Successful checks are cached by a hash that is private to this
+ * process, because bcrypt takes a tenth of a second.
  * Source: Apache's apr_md5.c for the first format.
  */
 import { Buffer } from "node:buffer";

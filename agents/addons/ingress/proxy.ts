@@ -1,7 +1,6 @@
 /**
- * Answers requests by the routing table: guards first, then redirects, then a backend.
- * In: requests, whichever protocol brought them. Out: answers.
- * Never: lets a request pass where a guard can't be applied.
+ * Handles a request by the routing table: access control, then redirects, then a backend. Rejects
+ * the request if its access control can't be applied.
  */
 import { type Block, contains, parseAddress } from "../../api/ip.ts";
 import { corsFields, isPreflight } from "./cors.ts";

@@ -1,7 +1,6 @@
 /**
- * The ingress proxy: follows the cluster, plans the routing table, answers on its ports.
- * In: a client, where to listen. Out: open ports, statuses, events, metrics.
- * Never: ends a connection because a route, an endpoint or a certificate changed.
+ * The ingress proxy: watches the cluster, plans the routing table, serves its ports, and writes
+ * statuses and Events. Connections survive changes of routes, endpoints and certificates.
  */
 import type { Block } from "../../api/ip.ts";
 import type { Client } from "../../client/client.ts";

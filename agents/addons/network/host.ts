@@ -1,6 +1,6 @@
 /**
- * The machine as the pod network changes it: routes, rules, settings, one file. What it did not
- * make it leaves alone.
+ * Applies the pod network to the machine: routes, rules, kernel settings and the CNI file. It
+ * changes only what it created.
  */
 import { join } from "node:path";
 import { firstOf, formatAddress, parseBlock } from "../../api/ip.ts";

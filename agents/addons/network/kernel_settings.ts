@@ -1,6 +1,6 @@
 /**
- * Kernel settings that pods' packets need. Other programs reset them, such as `sysctl --system`, so
- * that they are checked again and again; a setting that is right already is never written.
+ * Kernel settings for pod traffic. They are checked periodically, because programs such as `sysctl
+ * --system` reset them, and written only if they differ.
  * Source: Documentation/networking/ip-sysctl.rst of Linux.
  */
 import type { Finished } from "../../machine/program.ts";

@@ -1,6 +1,7 @@
 /**
- * WireGuard on this machine: its private key in a file, and one interface, by the kernel's module or
- * the program wireguard-go. The key is in no argument, which others could read, and in no message.
+ * WireGuard on this machine: its private key in a file, and one interface, by the kernel's module
+ * or the program wireguard-go. The key is not passed in arguments, which other users can read, and
+ * is not logged.
  */
 import { dirname } from "node:path";
 import { parseAddresses } from "../../machine/network_interfaces.ts";

@@ -1,6 +1,6 @@
 /**
- * PURE. Which connections the pods of one node may make and take. The node's own traffic always
- * passes.
+ * PURE. Computes the allowed ingress and egress of one node's pods. Traffic of the node itself is
+ * always allowed.
  * Source: the NetworkPolicy API reference (v1.36).
  */
 import { formatAddress, parseAddress } from "../../api/ip.ts";

@@ -8,10 +8,10 @@
  *
  * Neighbour discovery of IPv6 always passes `forward`.
  *
- * A group is the policies that count for a pod; what none of them allows is refused at its end.
- * IPVS takes packets for services in and sends them out with a pod's address, so that these are not
- * forwarded: they are checked in `output`, where their source distinguishes them from what the node
- * itself sends, such as probes.
+ * A group is the policies that select a pod; other packets are rejected at its end. IPVS takes
+ * packets for services in and sends them out with a pod's address, so that these are not forwarded:
+ * they are checked in `output`, where their source distinguishes them from what the node itself
+ * sends, such as probes.
  */
 import {
   type AllowRule,

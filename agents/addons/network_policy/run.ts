@@ -1,6 +1,6 @@
 /**
- * Keeps one node's rules for its pods' connections, as policies, pods and namespaces change. A pod
- * starts only when its rules are in the kernel, whose own state is never listed.
+ * Reconciles one node's policy rules with NetworkPolicies, Pods and Namespaces. A pod starts only
+ * after its rules are in the kernel. Rules are not read back from the kernel.
  */
 import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,6 +1,5 @@
 /**
- * PURE. An nftables table as data, and the commands for `nft -f -` that turn one into the next; the
- * kernel takes them whole or not at all.
+ * PURE. An nftables table as data, and the `nft -f -` commands that update it in one transaction.
  * Source: nft(8).
  */
 

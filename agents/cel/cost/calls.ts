@@ -1,5 +1,5 @@
 /**
- * The most that one call of a function may cost beside its arguments, and how large its result is.
+ * The maximum cost of a function call, excluding its arguments, and the size of its result.
  * Sources: upstream's pkg/cel/library/cost.go; cel-go's checker/cost.go, ext/lists.go, ext/sets.go.
  */
 import type { Node } from "../syntax/ast.ts";

@@ -1,8 +1,7 @@
 /**
- * The most that a program may cost, whatever values it meets. Which definitions the API accepts
- * depends on this number, so it is reckoned in the same steps as in cel-go's checker/cost.go, also
- * where those are rough: a value that an expression made has no place in the schema, and what is
- * taken out of it counts as if it were taken out of the schema's root.
+ * Estimates the maximum cost of a program. The API accepts definitions by this number, so it
+ * follows cel-go's checker/cost.go step by step, including its approximations: a computed value has
+ * no place in the schema, and its members count as members of the schema's root.
  */
 import type { FunctionTable } from "../functions.ts";
 import type { Call, List, Loop, MapNode, Node, Select } from "../syntax/ast.ts";

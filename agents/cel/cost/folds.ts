@@ -1,6 +1,6 @@
 /**
- * What the macros stand for: `all`, `map` and their kin go over a range and gather a result step by
- * step, as cel-go's parser/macro.go and its extensions write them out. Costs follow from that form.
+ * The folds that `all`, `map` and the other macros expand to in cel-go's parser/macro.go and its
+ * extensions. Their costs follow from that form.
  */
 import type { Call, Ident, Literal, Loop, Node } from "../syntax/ast.ts";
 import { BOOL, type CelType, INT, listOf, optionalOf } from "../types.ts";

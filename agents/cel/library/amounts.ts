@@ -1,5 +1,5 @@
 /**
- * Amounts such as `500m`, versions such as `1.2.3`, and named formats of text.
+ * Quantities such as `500m`, semantic versions, and named string formats.
  * Source: upstream's library/{quantity,semverlib,format}.go (v1.36); semver.org 2.0.0.
  */
 import { isOfFormat, parseRequestUri } from "../../api/schema/formats.ts";

@@ -1,5 +1,5 @@
 /**
- * Times and durations as expressions read and print them, to the nanosecond.
+ * Parses and formats timestamps and durations, with nanosecond precision.
  * Source: RFC 3339; the Go duration syntax; the CEL language definition.
  */
 import { civilFromDays, daysFromCivil } from "../../api/time.ts";

@@ -1,5 +1,5 @@
 /**
- * Functions on lists and sets, and on values that may be absent.
+ * Functions on lists, sets and optional values.
  * Source: upstream's library/lists.go; cel-go's ext/lists.go (version 3), ext/sets.go and
  * cel/library.go (optional types).
  */

@@ -1,5 +1,5 @@
 /**
- * Addresses, blocks of addresses, and URLs.
+ * IP addresses, CIDRs and URLs.
  * Source: upstream's library/{ip,cidr,urls}.go (v1.36).
  */
 import { parseRequestUri, type UrlParts } from "../../api/schema/formats.ts";

@@ -1,5 +1,5 @@
 /**
- * The functions that every expression has: sizes, conversions, text tests, parts of times.
+ * The standard functions: sizes, conversions, string tests, timestamp accessors.
  * Source: the CEL language definition, section Standard Definitions.
  */
 import { type Declaration, global, member, readsFirst, runsPattern } from "../functions.ts";

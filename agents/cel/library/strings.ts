@@ -1,5 +1,5 @@
 /**
- * Functions on text, and patterns that find parts of it. Offsets count characters.
+ * String and regex functions. Offsets count characters.
  * Source: cel-go's ext/strings.go (version 2); upstream's library/regex.go.
  */
 import {

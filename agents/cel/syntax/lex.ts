@@ -1,5 +1,5 @@
 /**
- * Cuts an expression into tokens.
+ * Splits an expression into tokens.
  * Source: the CEL language definition, section Syntax.
  */
 import { Uint, type Value } from "../values.ts";

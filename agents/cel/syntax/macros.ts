@@ -1,5 +1,5 @@
 /**
- * Calls that are not calls: `has(a.b)`, `list.all(x, …)` and their kin become nodes of their own.
+ * Expands macros such as `has(a.b)` and `list.all(x, …)` to their own node types.
  * Source: the CEL language definition, section Macros; cel-go's ext/comprehensions.
  */
 import type { Loop, Node } from "./ast.ts";

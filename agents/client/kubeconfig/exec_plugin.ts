@@ -1,6 +1,6 @@
 /**
- * Credentials that a program prints: the exec plugins of cloud providers and single sign-on.
- * They are kept until they expire or the server refuses them; then the program runs again.
+ * Credentials that a program prints: the exec plugins of cloud providers and single sign-on. They
+ * are cached until they expire or the server rejects them; then the program runs again.
  * Source: client-go's plugin/pkg/client/auth/exec/exec.go (v1.36).
  */
 import { z } from "zod";

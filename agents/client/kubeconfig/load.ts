@@ -1,5 +1,5 @@
 /**
- * From kubeconfig files, or from the files that a pod is given, to the options of a client.
+ * Loads client options from kubeconfig files, or from a pod's service account.
  * Source: client-go's tools/clientcmd/loader.go, client_config.go and rest/config.go (v1.36).
  */
 import { join } from "node:path";

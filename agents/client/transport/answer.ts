@@ -1,6 +1,6 @@
 /**
- * Bodies of requests, answers and watches between objects and bytes, for every transport. Never
- * trusts that an answer is a Status: proxies and load balancers give their own.
+ * Encodes requests and decodes responses and watch events, for every transport. An error response
+ * need not be a Status: proxies and load balancers send their own.
  */
 import { parseExactJson } from "../../api/large_integers.ts";
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";

@@ -1,4 +1,4 @@
-/** What proves to an API server who asks, and what renews it. */
+/** A client's credentials, and their renewal. */
 
 export interface Credentials {
   /** Value of the `Authorization` header. */

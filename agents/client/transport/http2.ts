@@ -1,9 +1,8 @@
 /**
- * Requests and watch streams as streams of few HTTP/2 connections over TLS. A connection that goes
- * away is dialled again by the next request; one that is full, or sends GOAWAY, gets a companion.
- * Only a request that the server has certainly not seen is sent again. A connection shows one
- * client certificate: with a new one, new connections take over. Never knows a resource, follows a
- * redirect, or reads on for a reader that has fallen behind.
+ * Multiplexes requests and watches over a few HTTP/2 connections with TLS. The next request redials
+ * a closed connection; another one is opened if one is full, sends GOAWAY, or the client
+ * certificate changes. A request is retried only if the server has certainly not seen it. Redirects
+ * are not followed, and a slow reader pauses its stream.
  */
 import { ErrorCode } from "../../../store/wire/http2/frames.ts";
 import { socketOfTls } from "../../../store/wire/http2/socket.ts";

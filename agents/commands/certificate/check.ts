@@ -1,4 +1,4 @@
-/** `balsa certificate check`: what expires when. */
+/** `balsa certificate check`: lists the expiry of certificates. */
 import { defineCommand } from "../command.ts";
 import { ADMIN_FLAGS } from "../../flags/server_flags.ts";
 

@@ -1,4 +1,4 @@
-/** `balsa certificate rotate`: new certificates before their time. */
+/** `balsa certificate rotate`: reissues certificates. */
 import { defineCommand } from "../command.ts";
 import { ADMIN_FLAGS } from "../../flags/server_flags.ts";
 

@@ -1,4 +1,4 @@
-/** `balsa certificate rotate-ca`: another authority for the cluster, while it runs. */
+/** `balsa certificate rotate-ca`: replaces the CA of a running cluster. */
 import { defineCommand } from "../command.ts";
 import { ROTATE_CA_FLAGS } from "../../flags/server_flags.ts";
 

@@ -1,4 +1,4 @@
-/** `balsa config show`: what a command would start with. */
+/** `balsa config show`: prints the effective flags of a command. */
 import { flagsOf } from "../../../store/flags/flag_table.ts";
 import { formatYaml } from "../../api/text/yaml.ts";
 import { type Command, type CommandList, defineCommand } from "../command.ts";

@@ -1,4 +1,4 @@
-/** `balsa config validate`: whether a command would start with a file. */
+/** `balsa config validate`: validates a configuration file. */
 import { type Command, type CommandList, defineCommand } from "../command.ts";
 import { CONFIG_FLAGS } from "../configuration.ts";
 import { findConfigurable } from "./configurable.ts";

@@ -1,4 +1,4 @@
-/** `balsa snapshot extract`: what is in a snapshot, as files for other tools. */
+/** `balsa snapshot extract`: decrypts a snapshot into files for other tools. */
 import { defineCommand } from "../command.ts";
 import { PASSPHRASE_FLAGS } from "../../flags/snapshot_flags.ts";
 

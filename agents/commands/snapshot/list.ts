@@ -1,4 +1,4 @@
-/** `balsa snapshot list`: what there is to restore. */
+/** `balsa snapshot list`. */
 import { defineCommand } from "../command.ts";
 import { LIST_FLAGS } from "../../flags/snapshot_flags.ts";
 

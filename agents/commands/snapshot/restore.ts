@@ -1,4 +1,4 @@
-/** `balsa snapshot restore`: a cluster from a snapshot, on whatever machine. */
+/** `balsa snapshot restore`: creates a data directory from a snapshot. */
 import { defineCommand } from "../command.ts";
 import { PASSPHRASE_FLAGS, RESTORE_FLAGS } from "../../flags/snapshot_flags.ts";
 

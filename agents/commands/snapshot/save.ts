@@ -1,4 +1,4 @@
-/** `balsa snapshot save`: everything that a cluster needs to live on elsewhere, in one file. */
+/** `balsa snapshot save`: saves a whole cluster to one file. */
 import { defineCommand } from "../command.ts";
 import { SAVE_FLAGS } from "../../flags/snapshot_flags.ts";
 

@@ -1,4 +1,4 @@
-/** `balsa token create`: lets a machine in. */
+/** `balsa token create`: creates a join token. */
 import { defineCommand } from "../command.ts";
 import { TOKEN_FLAGS } from "../../flags/server_flags.ts";
 

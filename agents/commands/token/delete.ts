@@ -1,4 +1,4 @@
-/** `balsa token delete`: shuts a door. */
+/** `balsa token delete`: deletes a join token. */
 import { defineCommand } from "../command.ts";
 import { ADMIN_FLAGS } from "../../flags/server_flags.ts";
 

@@ -1,4 +1,4 @@
-/** `balsa token list`: who may still join. */
+/** `balsa token list`: lists the join tokens. */
 import { escapeControls } from "../../../store/process_output.ts";
 import { defineCommand } from "../command.ts";
 import { ADMIN_FLAGS } from "../../flags/server_flags.ts";

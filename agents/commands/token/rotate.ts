@@ -1,4 +1,4 @@
-/** `balsa token rotate`: a new token for an old one. */
+/** `balsa token rotate`: replaces a join token. */
 import { defineCommand } from "../command.ts";
 import { TOKEN_FLAGS } from "../../flags/server_flags.ts";
 

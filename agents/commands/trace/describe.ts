@@ -1,4 +1,4 @@
-/** `balsa trace describe`: what a trace is made of. */
+/** `balsa trace describe`: summarises a trace. */
 import { outputFlag } from "../../flags/types.ts";
 import { defineCommand } from "../command.ts";
 import { NAME_ONE_WORKLOAD, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps the status of PodDisruptionBudgets: how many of their pods may be evicted now. Evictions
- * wait for it, so where it can't be calculated none is allowed.
+ * Computes the status of PodDisruptionBudgets: the number of allowed disruptions. Evictions depend
+ * on it, so it is zero if it can't be computed.
  * Source: pkg/controller/disruption (v1.36).
  */
 import { setCondition } from "../../api/conditions.ts";

@@ -1,7 +1,6 @@
 /**
- * PURE. Keeps a ReplicaSet's number of pods: adopts, creates, deletes, and reports, with at most
- * 500 creates or deletes a plan. Other kinds that read as ReplicaSets are kept by the same plan,
- * see plan_replication_controller.ts.
+ * PURE. Reconciles a ReplicaSet: adopts, creates and deletes pods, at most 500 creates or deletes
+ * per plan, and writes the status. plan_replication_controller.ts uses the same plan.
  * Source: pkg/controller/replicaset (v1.36), wording of events and conditions included.
  */
 import { equalJson } from "../../api/json_values.ts";

@@ -1,5 +1,5 @@
 /**
- * PURE. Keeps a ReplicationController's number of pods, by the plan of ReplicaSets.
+ * PURE. Reconciles a ReplicationController, with the plan of ReplicaSets.
  * Source: pkg/controller/replication (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

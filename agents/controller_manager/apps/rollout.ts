@@ -1,6 +1,6 @@
 /**
- * PURE. One plan in the making: ReplicaSets as they will be, and at most one update for each, with
- * the events that go with it.
+ * PURE. Accumulates a Deployment's plan: the resulting ReplicaSets, at most one update for each,
+ * and the Events.
  * Source: pkg/controller/deployment scaleReplicaSet (v1.36).
  */
 import { replicaSets } from "../../api/resources.ts";

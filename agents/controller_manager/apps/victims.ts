@@ -1,5 +1,5 @@
 /**
- * PURE. Which pods a ReplicaSet gives up first when it has too many.
+ * PURE. The order in which a ReplicaSet deletes surplus pods.
  * Source: pkg/controller ActivePodsWithRanks (v1.36).
  */
 import { parseMillis } from "../../api/time.ts";

@@ -1,5 +1,5 @@
 /**
- * PURE. Keeps a number of replicas within bounds, and from changing too soon or too fast.
+ * PURE. Limits a replica count by its bounds, stabilization windows and scaling policies.
  * Source: normalizeDesiredReplicas… in pkg/controller/podautoscaler/horizontal.go (v1.36).
  */
 import type { HorizontalPodAutoscalerSpec, HPAScalingRules } from "../../api/types.ts";

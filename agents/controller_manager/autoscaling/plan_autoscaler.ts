@@ -1,9 +1,9 @@
 /**
- * PURE. Sets the scale of what an autoscaler names to what its metrics ask for, every 15 s.
+ * PURE. Scales the target of a HorizontalPodAutoscaler by its metrics, every 15 s.
  *
  *     scale ─▶ metrics ─▶ proposals ─▶ limits ─▶ new scale, status
  *
- * The first two are asked of the API server as calls, whose answers the plan goes on with.
+ * The first two are calls to the API server; the plan continues with their results.
  * Source: reconcileAutoscaler in pkg/controller/podautoscaler/horizontal.go (v1.37).
  */
 import { isConditionTrue, setCondition } from "../../api/conditions.ts";

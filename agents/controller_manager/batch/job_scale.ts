@@ -1,5 +1,5 @@
 /**
- * PURE. Brings a job's active pods to the number it wants, or ends them.
+ * PURE. Scales a Job's active pods to the desired number, or terminates them.
  * Source: manageJob in pkg/controller/job/job_controller.go (v1.36).
  */
 import { pods } from "../../api/resources.ts";

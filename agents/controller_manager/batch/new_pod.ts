@@ -1,5 +1,5 @@
 /**
- * PURE. The pod a job makes from its template, with its completion index where it has one.
+ * PURE. Builds a Job's pod from its template, with a completion index if the Job is indexed.
  * Source: pkg/controller/job/indexed_job_utils.go (v1.36).
  */
 import { jobs } from "../../api/resources.ts";

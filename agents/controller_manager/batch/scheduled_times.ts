@@ -1,5 +1,5 @@
 /**
- * PURE. Which time of its schedule a cron job is due for, and when the next one comes.
+ * PURE. The most recent due time of a CronJob's schedule, and the next one.
  * Source: mostRecentScheduleTime in pkg/controller/cronjob/utils.go (v1.36).
  */
 import type { Schedule } from "../../api/cron/schedule.ts";

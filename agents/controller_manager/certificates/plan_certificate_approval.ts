@@ -1,5 +1,6 @@
 /**
- * Approves the client certificates of kubelets, where the requester may have one.
+ * Approves CertificateSigningRequests for kubelet client certificates, if the requester is
+ * authorized.
  * Source: pkg/controller/certificates/approver (v1.36).
  */
 import { certificateSigningRequests } from "../../api/resources.ts";

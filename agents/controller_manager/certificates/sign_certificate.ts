@@ -1,6 +1,6 @@
 /**
- * Makes a certificate out of a signing request that was checked and approved. No log and no error
- * names a key.
+ * Issues the certificate of a validated and approved CertificateSigningRequest. Logs and errors
+ * contain no keys.
  * Source: pkg/controller/certificates/authority (v1.36).
  */
 import defer * as x509 from "../../runtime/x509.ts";

@@ -1,5 +1,5 @@
 /**
- * PURE. Bootstrap tokens, with which machines join a cluster, as secrets of kube-system keep them.
+ * PURE. Bootstrap tokens, as the Secrets of kube-system store them.
  * Source: k8s.io/cluster-bootstrap (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps the configmap `cluster-info` of kube-public, by which a machine that has but a bootstrap
- * token finds the cluster and knows it for the right one: each token signs what is published.
+ * Maintains the ConfigMap `cluster-info` of kube-public, signed with each bootstrap token. A
+ * joining machine uses it to find and verify the cluster.
  * Source: pkg/controller/bootstrap/bootstrapsigner.go, kubeadm's clusterinfo phase (v1.36).
  */
 import { semanticEqual } from "../../api/json_values.ts";

@@ -1,7 +1,6 @@
 /**
- * PURE. Counts what the objects of a namespace use of its quotas, and writes it into their status.
- * It never lowers what is used while admission is spending it: an object that is charged may not be
- * seen here yet.
+ * PURE. Computes the usage in the status of ResourceQuotas. It does not lower the usage while
+ * admission is charging it, because the informers might lack a charged object.
  * Source: pkg/controller/resourcequota (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

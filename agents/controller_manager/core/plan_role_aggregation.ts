@@ -1,6 +1,6 @@
 /**
- * Keeps the cluster roles that gather the rules of others, such as `admin`, `edit` and `view`.
- * Balsa's API server does so itself, at once; others leave it to this controller.
+ * Reconciles aggregated ClusterRoles, such as `admin`, `edit` and `view`. Balsa's API server
+ * aggregates them itself; other API servers need this controller.
  * Source: pkg/controller/clusterroleaggregation (v1.36).
  */
 import { AGGREGATION, aggregationOf } from "../../api/kinds/access/aggregation.ts";

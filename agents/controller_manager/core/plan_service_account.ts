@@ -1,6 +1,6 @@
 /**
- * PURE. Gives each namespace that isn't being deleted its service account `default` and the
- * configmap `kube-root-ca.crt`.
+ * PURE. Creates the ServiceAccount `default` and the ConfigMap `kube-root-ca.crt` in each active
+ * namespace.
  * Source: pkg/controller/serviceaccount and certificates/rootcacertpublisher (v1.36).
  */
 import { configMaps, namespaces, serviceAccounts } from "../../api/resources.ts";

@@ -1,5 +1,5 @@
 /**
- * Deletes bootstrap tokens whose time is over.
+ * Deletes expired bootstrap tokens.
  * Source: pkg/controller/bootstrap/tokencleaner.go (v1.36).
  */
 import { secrets } from "../../api/resources.ts";

@@ -1,6 +1,6 @@
 /**
- * PURE. Evicts pods whose claims hold devices with NoExecute taints, when their time of toleration
- * is over, and reports the progress in the status of DeviceTaintRules.
+ * PURE. Evicts pods whose claims hold devices with NoExecute taints, when their toleration expires,
+ * and reports the progress in the status of DeviceTaintRules.
  * Source: pkg/controller/devicetainteviction (v1.37), wording of events and conditions included.
  */
 import { equalJson } from "../../api/json_values.ts";

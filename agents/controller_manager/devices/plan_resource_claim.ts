@@ -1,7 +1,7 @@
 /**
  * PURE. Creates the ResourceClaims of pods from templates, and releases claims that no pod uses.
  * The scheduler allocates them; before a claim is released because its pod is missing, the API
- * server is asked for the pod.
+ * server is queried for the pod.
  * Source: pkg/controller/resourceclaim (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

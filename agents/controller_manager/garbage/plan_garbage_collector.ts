@@ -1,7 +1,7 @@
 /**
  * PURE. Deletes objects whose owners no longer exist, and finalizes owners by their propagation
- * policy. Before a deletion, the API server is asked for the missing owners; an owner of an unknown
- * kind counts as existing.
+ * policy. Before a deletion, the API server is queried for the missing owners; an owner of an
+ * unknown kind counts as existing.
  * Source: pkg/controller/garbagecollector (v1.36): background, foreground, orphan.
  */
 import { resourceName } from "../../client/informer_set.ts";

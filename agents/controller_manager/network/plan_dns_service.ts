@@ -1,8 +1,7 @@
 /**
- * Keeps the Service `kube-system/kube-dns`, which programs expect in every cluster, such as nginx with
- * `resolver kube-dns.kube-system.svc.cluster.local`. Its endpoints are the DNS servers of nodes. A
- * Service of that name that a user made is left alone, and so is ours once it has a selector, as
- * after `kubectl apply` of CoreDNS.
+ * Maintains the Service `kube-system/kube-dns`, which programs such as nginx expect in every
+ * cluster. Its endpoints are the nodes' DNS servers. The Service is not changed if a user created
+ * it, or once it has a selector, as after `kubectl apply` of CoreDNS.
  */
 import { isConditionTrue } from "../../api/conditions.ts";
 import { DNS_SERVER_ANNOTATION } from "../../api/dns_server.ts";

@@ -1,5 +1,5 @@
 /**
- * Keeps the EndpointSlices of each service that selects pods.
+ * Reconciles the EndpointSlices of each Service with a selector.
  * Source: pkg/controller/endpointslice, k8s.io/endpointslice (v1.36).
  */
 import { findCondition } from "../../api/conditions.ts";

@@ -1,6 +1,6 @@
 /**
- * PURE. Keeps the Endpoints object of each service that selects pods; those that someone else wrote
- * for a service without a selector stay as they are.
+ * PURE. Reconciles the Endpoints of each Service with a selector; those of other Services are not
+ * changed.
  * Source: pkg/controller/endpoint (v1.36): 1,000 addresses at most.
  */
 import { semanticEqual } from "../../api/json_values.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps an IPAddress for each cluster IP of each service, by which people and other allocators see
- * what is taken.
+ * Maintains an IPAddress for each cluster IP, so that users and other allocators see which are
+ * allocated.
  * Source: pkg/registry/core/service/ipallocator/controller/repairip.go (v1.36), which repairs what
  * the API server's allocator writes; here the allocation is part of the service's own write.
  */

@@ -1,5 +1,5 @@
 /**
- * PURE. Cuts a range of addresses into blocks of one size, and knows which are taken.
+ * PURE. Divides an address range into blocks of one size, and tracks the allocated ones.
  * Source: pkg/controller/nodeipam/ipam/cidrset (v1.36): the next free one after the last given out,
  * so that the block of a node that went is not reused at once.
  */

@@ -1,5 +1,5 @@
 /**
- * PURE. The ranges of pod addresses that a cluster has for its nodes, and whether they go together.
+ * PURE. The cluster's pod CIDRs for nodes, and their validation.
  * Source: cmd/kube-controller-manager/app/core.go, pkg/controller/nodeipam (v1.36).
  */
 import { contains, parseBlock } from "../../api/ip.ts";

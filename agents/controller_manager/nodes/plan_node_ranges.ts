@@ -1,5 +1,5 @@
 /**
- * Gives each node its own range of pod addresses, one of each family that the cluster has.
+ * Allocates a pod CIDR of each of the cluster's IP families to every node.
  * Source: pkg/controller/nodeipam/ipam/range_allocator.go (v1.36).
  */
 import { parseBlock } from "../../api/ip.ts";

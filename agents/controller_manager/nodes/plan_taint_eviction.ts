@@ -1,5 +1,5 @@
 /**
- * PURE. Evicts pods from nodes with NoExecute taints when their time of toleration is over.
+ * PURE. Evicts pods from nodes with NoExecute taints when their toleration expires.
  * Source: pkg/controller/tainteviction (v1.36), wording of events and conditions included.
  */
 import { equalJson } from "../../api/json_values.ts";

@@ -1,6 +1,6 @@
 /**
- * Gives a cluster a class of volumes that need nothing but its nodes' disks: `local-path`, the
- * default one unless there is another. A class that is there stays as it is.
+ * Creates the StorageClass `local-path`, as the default unless there is another. An existing class
+ * is not changed.
  */
 import { LOCAL_PATH } from "../../api/kinds/storage/local_path.ts";
 import { isDefaultClass } from "../../api/kinds/storage/storage_class.ts";

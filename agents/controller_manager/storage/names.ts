@@ -1,5 +1,5 @@
 /**
- * Annotations and finalizers by which the scheduler, the volume controller and provisioners talk.
+ * Annotations and finalizers that the scheduler, the volume controller and provisioners share.
  * Source: component-helpers/storage/volume/pv_helpers.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
- * PURE. Makes the claims behind pods' ephemeral volumes; they go with their pods. A claim that was
- * made for something else is not taken over.
+ * PURE. Creates the claims of generic ephemeral volumes, owned by their pods. A claim with another
+ * owner is not adopted.
  * Source: pkg/controller/volume/ephemeral (v1.36).
  */
 import { claimKeysOf, claimNameOf } from "../../api/kinds/pod/claims.ts";

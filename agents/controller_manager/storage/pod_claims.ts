@@ -1,6 +1,4 @@
-/**
- * The pods that use a claim, and what of them counts.
- */
+/** Finds the pods that use a claim. */
 import type { KubeObject } from "../../api/meta.ts";
 import { pods } from "../../api/resources.ts";
 import type { Pod } from "../../api/types.ts";

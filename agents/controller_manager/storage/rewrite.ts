@@ -1,4 +1,4 @@
-/** Has the API server write each object of a resource, unchanged. */
+/** Rewrites each object of a resource through the API server, unchanged. */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { ApiError } from "../../api/status.ts";

@@ -1,6 +1,6 @@
 /**
- * PURE. The virtual servers that IPVS must have for the frontends of a node, and the requests by which
- * it gets there. A TCP endpoint that goes keeps the connections it has: its weight is 0 until then.
+ * PURE. Computes the IPVS virtual servers for a node's frontends, and the requests that update
+ * them. A removed TCP endpoint has the weight 0 until its connections have ended.
  */
 import { familyOf } from "../nftables/base_table.ts";
 import { frontendKey } from "../nftables/render_frontend.ts";

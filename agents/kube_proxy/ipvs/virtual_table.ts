@@ -1,6 +1,6 @@
 /**
- * The part of the rules that no service changes, where IPVS leads connections. It takes packets that
- * the kernel thinks its own, and sends them on with an endpoint's address:
+ * The static nftables rules of the IPVS mode. IPVS receives packets that are routed as local, and
+ * forwards them to an endpoint's address:
  *
  *     check     blocked / blocked-ports    may this client connect, is there an endpoint?
  *     serve     services / node-ports      who from inside goes past IPVS, to any endpoint?

@@ -1,5 +1,5 @@
 /**
- * The part of the rules that no service changes: maps, and where packets meet them.
+ * The static nftables rules: the maps, and the chains that look packets up in them.
  *
  * A connection is looked up once, by address, protocol and port:
  *

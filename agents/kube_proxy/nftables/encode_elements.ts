@@ -1,6 +1,6 @@
 /**
- * PURE. Changes of elements as one transaction in netlink's bytes: what `nft` would send, without its
- * start, its reading of the table and its wait for the kernel's clean-up.
+ * PURE. Encodes changes of elements as one netlink transaction. This avoids starting `nft`, which
+ * also reads the table and waits for the kernel's clean-up.
  * Source: include/uapi/linux/netfilter/{nfnetlink,nf_tables}.h; libnftnl for the order of bytes.
  */
 import { parseAddress } from "../../api/ip.ts";

@@ -1,4 +1,6 @@
-/** PURE. Changes of a family's table as commands of nft, in an order that the kernel takes. */
+/**
+ * PURE. Formats changes of a family's table as nft commands, in an order that the kernel accepts.
+ */
 import type { Family } from "../data_plane.ts";
 import { TABLE, wordsOf } from "./base_table.ts";
 import type { Changed, Changes, ElementChanges } from "./ruleset.ts";

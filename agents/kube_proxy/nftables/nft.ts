@@ -1,7 +1,6 @@
 /**
- * The nftables data plane: each change is one transaction, which the kernel takes whole or not at
- * all. It never lists what the kernel holds, which is slow and breaks where another version of nft
- * wrote rules too.
+ * The nftables data plane: each change is one atomic transaction. It does not list the kernel's
+ * rules, which is slow and fails if another version of nft has written some.
  */
 import type { DataPlane, NodeNetwork, ServiceChanges } from "../data_plane.ts";
 import { formatBaseTable } from "./base_table.ts";

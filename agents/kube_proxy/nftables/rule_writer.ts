@@ -1,7 +1,7 @@
 /**
- * Brings a family's tables into the kernel, in one transaction a change. Most changes are of elements
- * only, and go straight to the kernel where a netlink socket is given. Chains and sets need an `nft`
- * process: some 5 ms, and 15 where it deletes any, for it waits until the kernel has cleaned up.
+ * Writes a family's tables to the kernel, one transaction per change. Most changes affect only
+ * elements, and use the netlink socket if there is one. Chains and sets need an `nft` process:
+ * about 5 ms, or 15 ms for deletions, since it waits for the kernel's clean-up.
  */
 import { namespaceFile, namespacePrefix } from "../../machine/netlink/namespace.ts";
 import {

@@ -1,7 +1,7 @@
 /**
- * PURE. The control groups (cgroups) of pods: their names, and what each may use.
- * Source: pkg/kubelet/cm (cgroup_manager_linux.go, helpers_linux.go, pod_container_manager_linux.go,
- * qos_container_manager_linux.go, v1.36).
+ * PURE. The cgroups of pods: their names and limits.
+ * Source: pkg/kubelet/cm (cgroup_manager_linux.go, helpers_linux.go,
+ * pod_container_manager_linux.go, qos_container_manager_linux.go, v1.36).
  */
 import { podTotalWithOverhead } from "../../api/kinds/pod/totals.ts";
 import { type QosClass, qosClassOf } from "../../api/kinds/pod/qos.ts";

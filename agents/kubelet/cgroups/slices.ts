@@ -1,5 +1,5 @@
 /**
- * Control groups that systemd keeps: each is a slice unit, which lives until it is stopped.
+ * Cgroups that systemd manages: each is a slice unit, which exists until it is stopped.
  * Source: systemd's org.freedesktop.systemd1.Manager (StartTransientUnit, SetUnitProperties).
  */
 import { type CgroupLimits, type CgroupName, cpuWeight, sliceName } from "./plan_cgroups.ts";

@@ -1,6 +1,6 @@
 /**
  * A ContainerRuntime over the CRI v1 gRPC socket of CRI-O, containerd or any other runtime.
- * Statuses of containers are read once per state, for a stopped one never changes again.
+ * Statuses of containers are read once per state, since a stopped container does not change.
  * Source: the runtime.v1 services (cri-api 0.36).
  */
 import { MessageCodec } from "../../runtime/grpc/codec.ts";

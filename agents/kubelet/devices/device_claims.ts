@@ -1,5 +1,5 @@
 /**
- * Has the drivers of dynamic resource allocation make a pod's devices ready, and take them back.
+ * Prepares and unprepares a pod's ResourceClaims through their DRA drivers.
  * Source: pkg/kubelet/cm/dra (v1.36).
  */
 import { join } from "node:path";

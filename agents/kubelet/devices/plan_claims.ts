@@ -1,5 +1,5 @@
 /**
- * PURE. ResourceClaims of a pod: which there are, and which of their devices a container gets.
+ * PURE. The ResourceClaims of a pod, and the devices that each container gets from them.
  * Source: pkg/kubelet/cm/dra (manager.go, claiminfo.go), v1.36.
  */
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,5 +1,5 @@
 /**
- * PURE. Which devices a container gets, and how many the node offers.
+ * PURE. Allocates devices to containers, and computes the node's device capacity.
  * Source: pkg/kubelet/cm/devicemanager/manager.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,4 +1,4 @@
-/** Reads the objects of KWOK that simulated nodes go by, out of one YAML file. */
+/** Reads KWOK's objects for simulated nodes from one YAML file. */
 import { parseYaml } from "../../api/text/yaml.ts";
 import { parseStage, type Stage } from "./stages/stage.ts";
 import { parseUsageRule, type UsageClock, type UsageRule } from "./usage_rules.ts";

@@ -1,6 +1,6 @@
 /**
- * Runs any number of nodes without machines in one loop: one timer, one watch on pods. Bound pods
- * become Running, exit and go, and no container is ever started.
+ * Runs any number of simulated nodes in one loop, with one timer and one watch of pods. Bound pods
+ * become Running, exit and are deleted without containers.
  */
 import { isServerPod } from "../../api/kinds/pod/server_pods.ts";
 import { events, leases, nodes, pods } from "../../api/resources.ts";

@@ -1,6 +1,6 @@
 /**
- * KWOK's ResourceUsage and ClusterResourceUsage: what the containers of simulated pods use. In
- * expressions amounts are numbers, of cores or bytes, that may be calculated with.
+ * KWOK's ResourceUsage and ClusterResourceUsage: the usage of simulated containers. In expressions,
+ * quantities are numbers of cores or bytes.
  * Source: kwok.x-k8s.io/v1alpha1, pkg/apis/v1alpha1/resource_usage_types.go; pkg/utils/cel.
  */
 import type { KubeObject } from "../../api/meta.ts";

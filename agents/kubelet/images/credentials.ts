@@ -1,5 +1,5 @@
 /**
- * PURE. Which of a pod's image pull secrets speak of an image's registry.
+ * PURE. Selects the image pull secrets of a pod that match an image's registry.
  * Source: pkg/credentialprovider (config.go, keyring.go, v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

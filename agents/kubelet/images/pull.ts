@@ -1,4 +1,4 @@
-/** Has an image ready for a container that is about to start. */
+/** Ensures that a container's image is present before it starts. */
 import type { KubeObject } from "../../api/meta.ts";
 import { orAborted } from "../hooks.ts";
 import { type PerformContext, recordContainer } from "../perform_context.ts";

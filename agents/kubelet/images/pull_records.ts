@@ -1,7 +1,7 @@
 /**
  * Records which credentials pulled an image: a pod can use a local image if it was pulled without a
- * login or imported by hand, or if the pod has a login that pulled it. Others have to ask the
- * registry.
+ * login or imported by hand, or if the pod has a login that pulled it. Others have to pull it from
+ * the registry.
  * Source: pkg/kubelet/images/pullmanager (v1.36).
  */
 import type { ImageCredentials } from "../runtime_port.ts";

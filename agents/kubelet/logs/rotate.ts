@@ -1,6 +1,6 @@
 /**
- * Keeps containers' logs from filling the disk: a full one is set aside and a new one begun, older
- * ones are compressed, the oldest go.
+ * Rotates container logs: starts a new file when one is full, compresses older ones and deletes the
+ * oldest.
  * Source: pkg/kubelet/logs/container_log_manager.go (v1.36).
  */
 import { basename, dirname, join } from "node:path";

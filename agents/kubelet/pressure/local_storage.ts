@@ -1,5 +1,5 @@
 /**
- * PURE. Pods that write more to the machine's disk than they said they would.
+ * PURE. Finds pods that exceed their ephemeral storage limits.
  * Source: pkg/kubelet/eviction/eviction_manager.go (localStorageEviction, v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

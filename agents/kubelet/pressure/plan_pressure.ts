@@ -1,5 +1,5 @@
 /**
- * PURE. When a machine runs short of memory or disk, and which pod has to leave it.
+ * PURE. Detects memory and disk pressure, and selects the pod to evict.
  * Source: pkg/kubelet/eviction (defaults_linux.go, helpers.go, eviction_manager.go, v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,7 +1,7 @@
 /**
- * TLS 1.2 with CBC cipher suites, for probes of servers that offer nothing newer; the platform's TLS
- * does not support these suites, and Go's does. Accepts any certificate, as all probes do, so the
- * signature of the server's key is not verified either. Never for anything secret.
+ * TLS 1.2 with CBC cipher suites, for probes of servers that offer nothing newer; Deno's TLS does
+ * not support these suites, and Go's does. Accepts any certificate, as all probes do, so the
+ * signature of the server's key is not verified either. Do not use it for secrets.
  * Source: RFC 5246, RFC 8422.
  */
 import {

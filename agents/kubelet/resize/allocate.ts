@@ -1,5 +1,6 @@
 /**
- * PURE. The size that a pod was given, as the kubelet remembers it, and what runs with another one.
+ * PURE. The resources that were allocated to a pod, and the containers that run with different
+ * ones.
  * Source: pkg/kubelet/allocation/allocation_manager.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
- * PURE. Pods whose resources are changed while they run: a new size counts from when the node has
- * room for it; until then, and in whatever is started meanwhile, the old one does.
+ * PURE. Plans the in-place resize of pods. The new size applies once the node has room; until then
+ * the old one does, also to containers that start meanwhile.
  * Source: pkg/kubelet/allocation (allocation_manager.go, handlers.go), computePodResizeAction of
  * pkg/kubelet/kuberuntime (v1.36).
  */

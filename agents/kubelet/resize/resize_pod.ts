@@ -1,5 +1,5 @@
 /**
- * Gives running containers, and the control group around them, their new size.
+ * Applies new resources to running containers and their pod's cgroup.
  * Source: doPodResizeAction of pkg/kubelet/kuberuntime/kuberuntime_manager.go (v1.36).
  */
 import { unitsOf } from "../../api/quantity.ts";

@@ -1,6 +1,6 @@
 /**
- * Lets pods end before the machine shuts down: holds the shutdown up, ends them group by group, and
- * goes back to work where it is cancelled.
+ * Graceful node shutdown: delays the shutdown, terminates pods group by group, and resumes if the
+ * shutdown is cancelled.
  * Source: pkg/kubelet/nodeshutdown/nodeshutdown_manager_linux.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

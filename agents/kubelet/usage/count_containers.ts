@@ -1,6 +1,6 @@
 /**
- * All counts of the running containers of a node: from their control groups, and from the container
- * runtime where a group can't be read, such as that of a virtual machine.
+ * Statistics of a node's running containers: from their cgroups, or from the runtime if a cgroup
+ * can't be read, such as that of a virtual machine.
  */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Container, ContainerRuntime, RuntimeUsage } from "../runtime_port.ts";

@@ -1,4 +1,4 @@
-/** Room that lives as long as its pod: on the disk, or in memory. */
+/** emptyDir: a directory with the pod's lifetime, on disk or in memory. */
 import type { KubeObject } from "../../api/meta.ts";
 import { unitsOf } from "../../api/quantity.ts";
 import type { PodVolume, VolumeContext, VolumeKind } from "./contract.ts";

@@ -1,4 +1,4 @@
-/** The files of an image, read-only. The runtime mounts them; `startContainer` has the image ready. */
+/** The files of an image, read-only. The runtime mounts them; `startContainer` pulls the image. */
 import type { KubeObject } from "../../api/meta.ts";
 import { isContainerdBefore, type RuntimeVersion } from "../runtime_port.ts";
 import type { Source, VolumeKind } from "./contract.ts";

@@ -1,5 +1,5 @@
 /**
- * Volumes in memory: a tmpfs each, which goes with its pod.
+ * Volumes in memory: a tmpfs each, unmounted with its pod.
  * Source: pkg/volume/emptydir/empty_dir.go (v1.36).
  */
 import { statfs } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** All volumes of a pod: made ready, kept up to date, and taken down with the pod. */
+/** Sets up, refreshes and tears down all volumes of a pod. */
 import { join } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
 import { markWithoutRecord } from "../csi/volume_records.ts";

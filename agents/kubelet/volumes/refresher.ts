@@ -1,6 +1,6 @@
 /**
- * Decides when the volumes of running pods are brought up to date: when something that they show
- * has changed, and before a token expires.
+ * Schedules the refresh of running pods' volumes: when a source has changed, and before a token
+ * expires.
  */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Client } from "../../client/client.ts";

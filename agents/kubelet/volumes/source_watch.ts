@@ -1,4 +1,4 @@
-/** Follows the ConfigMaps and Secrets that the volumes of this node's pods show. */
+/** Watches the ConfigMaps and Secrets that the volumes of this node's pods use. */
 import type { KubeObject } from "../../api/meta.ts";
 import { configMaps, secrets } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";

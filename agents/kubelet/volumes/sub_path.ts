@@ -1,7 +1,7 @@
 /**
- * Part of a volume, for a container that wants no more of it. Containers can change what is in the
- * volume at any moment, also into links: a part is opened name by name, and what is open is mounted
- * at a place that no container reaches.
+ * Mounts a `subPath`. Containers can replace any part of the path with a link at any time, so it is
+ * opened component by component, and the open file is mounted at a place that containers can't
+ * reach.
  * Source: pkg/volume/util/subpath/subpath_linux.go (v1.36).
  */
 import { chmodSync, closeSync, constants, fstatSync, mkdirSync, openSync } from "node:fs";

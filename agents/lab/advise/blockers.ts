@@ -1,6 +1,6 @@
 /**
  * PURE. What prevents draining a node, other than a lack of room elsewhere.
- * Source: the rules of kubectl drain, and the annotations of Karpenter and cluster-autoscaler.
+ * Source: kubectl drain, and the annotations of Karpenter and cluster-autoscaler.
  */
 import { MIRROR_ANNOTATION } from "../../api/kinds/pod/subresources.ts";
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
  * PURE. The progress of a workload's rollout.
- * Source: the rules of kubectl rollout status.
+ * Source: kubectl rollout status.
  */
 import { findCondition } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";

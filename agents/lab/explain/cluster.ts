@@ -1,6 +1,6 @@
 /**
- * The cluster as the scheduler would see it, read once, now or as of a revision. Promises of
- * preemptions are left out.
+ * Reads the cluster once for the scheduler, now or at a revision. Nominations of preemptions are
+ * omitted.
  */
 import { findCondition } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
- * `balsa explain pod NAME`: why a pod is, or would be, where it is. What the user can mend comes
- * back as a problem, not as a throw.
+ * `balsa explain pod NAME`: explains a pod's placement. Errors that the user can fix are returned
+ * as problems, not thrown.
  */
 import type { Client } from "../../client/client.ts";
 import { createHttpsClient } from "../../client/https.ts";

@@ -1,7 +1,4 @@
-/**
- * Explanations of what hangs on more than nodes: groups, claims, gates, and the profile that the
- * pod names.
- */
+/** Tests of explanations that involve groups, claims, gates, and the pod's profile. */
 import assert from "node:assert/strict";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";

@@ -1,6 +1,6 @@
 /**
- * Explanations of pods in a cluster in memory: who wins and why, what would free nodes, the three
- * forms, revisions, and kubeconfigs that can't be used.
+ * Tests of explanations in an in-memory cluster: scores, remedies, the three formats, revisions,
+ * and invalid kubeconfigs.
  */
 import assert from "node:assert/strict";
 import type { KubeObject } from "../../api/meta.ts";

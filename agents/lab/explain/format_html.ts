@@ -1,6 +1,6 @@
 /**
- * An explanation as one HTML page that needs nothing else: no script, no link, no image. Never lets
- * text from the cluster become markup; all of it is escaped.
+ * An explanation as one self-contained HTML page, without scripts, links or images. All text from
+ * the cluster is escaped.
  */
 import type { NodeAccount, ScoreAccount } from "../../../scheduler/mod.ts";
 import type { Explanation } from "./explanation.ts";

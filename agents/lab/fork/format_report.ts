@@ -1,4 +1,4 @@
-/** PURE. Reports as text, YAML, JSON or a page that needs nothing else. */
+/** PURE. Reports as text, YAML, JSON or self-contained HTML. */
 import { escapeControls } from "../../machine/log.ts";
 import defer * as yaml from "../../api/text/yaml.ts";
 import { escapeXml } from "../simulation/report/line_chart.ts";

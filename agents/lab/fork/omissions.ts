@@ -1,4 +1,4 @@
-/** PURE. What a fork leaves out of a cluster, and how that affects results. */
+/** PURE. The parts of a cluster that a fork omits, and their effect on results. */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import * as rows from "../../api/resources.ts";

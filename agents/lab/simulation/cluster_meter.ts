@@ -1,4 +1,4 @@
-/** Measures a cluster while virtual time goes by: means weigh each state by how long it lasted. */
+/** Measures a cluster in virtual time, as time-weighted means. */
 import { GPU_MILLI, powerOf, type Scheduler } from "../../../scheduler/mod.ts";
 import type { GpuSampler } from "./gpu_samples.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Policies against the first one. Runs of one seed have the same workload, so they are compared in
- * pairs: what differs from seed to seed alone falls out.
+ * Compares policies with the first one. Runs of one seed have the same workload, so they are
+ * compared in pairs, which cancels the variation between seeds.
  */
 import { type Figure, FIGURES, problemOf } from "./figures.ts";
 import type { RunResult } from "./run.ts";

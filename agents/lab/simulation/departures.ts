@@ -1,4 +1,4 @@
-/** When placed pods end, earliest first; of equals the pod that arrived first. */
+/** The end times of placed pods, earliest first; ties are ordered by arrival. */
 
 export class Departures {
   /** End time of each pod, by its index in the workload; NaN = it has none. */

@@ -1,4 +1,7 @@
-/** The figures that runs are compared by: one entry each. Tables, files and reports follow. */
+/**
+ * The metrics that runs are compared by, one entry each. Tables, files and reports are derived from
+ * them.
+ */
 import type { RunResult } from "./run.ts";
 
 export interface Figure {

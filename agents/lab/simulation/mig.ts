@@ -1,7 +1,7 @@
 /**
- * NVIDIA's MIG profiles, such as the resource nvidia.com/mig-2g.10gb. Where nodes offer them as
- * resources, their GPUs are partitioned already, and they count as any other. Where they offer whole
- * GPUs, a pod takes slices of one.
+ * NVIDIA's MIG profiles, such as the resource nvidia.com/mig-2g.10gb. If nodes offer them as
+ * resources, their GPUs are already partitioned, and they count like any other resource. If nodes
+ * offer whole GPUs, a pod takes slices of one.
  * Source: NVIDIA Multi-Instance GPU User Guide, "Supported MIG Profiles"; NVIDIA/k8s-device-plugin.
  */
 import {

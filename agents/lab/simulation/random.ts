@@ -1,4 +1,4 @@
-/** Random numbers that one seed decides, so that a run can be repeated bit for bit. */
+/** Seeded random numbers, so that a run can be repeated bit for bit. */
 
 export class SeededRandom {
   #state: number;

@@ -1,6 +1,6 @@
 /**
- * Makes a workload of a trace that asks for a given part of the cluster's GPUs: nodes and pods in a
- * random order, then pods left out, or drawn again, until the demand is met.
+ * Resamples a trace to a given share of the cluster's GPUs: shuffles nodes and pods, then drops or
+ * repeats pods until the demand is met.
  * Source: the experiments of "Beware of Fragmentation" (USENIX ATC 2023), as
  * hkust-adsl/kubernetes-scheduler-simulator runs them.
  */

@@ -1,4 +1,7 @@
-/** Tests of p-values, their correction, rankings, and independence from the platform. */
+/**
+ * Tests of p-values, their correction, rankings, and independence from the operating system and
+ * CPU.
+ */
 import assert from "node:assert/strict";
 import { readTraceFiles } from "../../../tests/support/trace_files.ts";
 import { compare } from "./compare.ts";

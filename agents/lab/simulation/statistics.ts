@@ -1,4 +1,4 @@
-/** Figures that sum up many. */
+/** Summary statistics. */
 
 export interface Spread {
   readonly count: number;

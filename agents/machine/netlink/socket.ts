@@ -1,6 +1,6 @@
 /**
- * Talks to the kernel by netlink. Deno has no such sockets, so this calls the C library, on another
- * thread where the kernel may hold a request while others change rules.
+ * A netlink socket. Deno has none, so this calls the C library, on another thread if the kernel can
+ * block the request while other programs change rules.
  */
 import { decodeMessages, DONE, DUMP, ERROR, errorNumberOf, type Message } from "./message.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Authenticates and authorizes clients of a component through the API server. Never stores or logs
- * a token; no response never means allowed.
+ * Authenticates and authorizes clients of a component through the API server. Tokens are not stored
+ * or logged. Without a response, access is denied.
  * Source: apiserver's authorizerfactory and authenticatorfactory, delegating (v1.36).
  */
 import type { KubeObject, UserInfo } from "../../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
  * Applies a rotation of the CA on one server: reads its files from the store at start and while it
- * runs. Never reverts manual changes of the files.
+ * runs. Manual changes of the files are not reverted.
  */
 import { join } from "node:path";
 import type { Store } from "../../../store/mod.ts";

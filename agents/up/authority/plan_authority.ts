@@ -1,4 +1,4 @@
-/** PURE. The cluster's authority while another one takes its place: both are trusted meanwhile. */
+/** PURE. The cluster's CA during a rotation, while the old and the new one are both trusted. */
 
 /** PEM, all of them. */
 export interface Authority {

@@ -1,4 +1,6 @@
-/** PURE. How short memory and the store's quota are, and which writes are accepted then. */
+/**
+ * PURE. Levels of shortage of memory and of the store's quota, and the writes that each accepts.
+ */
 import type { Problem } from "../../api/diagnose.ts";
 import type { SizedWrite } from "../../apiserver/mod.ts";
 import { formatSize } from "../../machine/memory_limit.ts";

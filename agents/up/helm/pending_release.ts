@@ -1,6 +1,6 @@
 /**
- * PURE. Releases that helm was still changing when it was killed. helm refuses every later upgrade of
- * one, so its last revision is marked as failed.
+ * PURE. Releases that helm was still changing when it was killed. helm rejects every later upgrade
+ * of one, so its last revision is marked as failed.
  * Source: helm's pkg/storage/driver (Secrets), and k3s's klipper-helm for the remedy.
  */
 import { gunzipSync, gzipSync } from "node:zlib";

@@ -1,4 +1,4 @@
-/** The certificates in a server's data directory: when they expire, and new ones for all. */
+/** Lists and reissues the certificates in a server's data directory. */
 import { join } from "node:path";
 import { renewLeaves } from "../../apiserver/mod.ts";
 import { readCertificate } from "../../apiserver/auth/certificates.ts";

@@ -1,6 +1,6 @@
 /**
- * Makes a machine start a server or an agent by systemd, and takes that back. It overwrites no
- * file, and removes none that it did not make or that was changed since.
+ * Installs and uninstalls the systemd service of a server or an agent. It overwrites no file, and
+ * removes only unchanged files that it created.
  */
 import { createHash } from "node:crypto";
 import { dirname, join } from "node:path";

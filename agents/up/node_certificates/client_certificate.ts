@@ -1,6 +1,6 @@
 /**
- * The client certificate by which a node is known to its cluster, renewed in the kubeconfig that
- * holds it. The rest of that file stays as it is, and so does a certificate that is no node's.
+ * Renews a node's client certificate in its kubeconfig. The rest of the file is not changed, nor is
+ * a certificate that is not a node's.
  */
 import { X509Certificate } from "node:crypto";
 import { writeSecret } from "../../apiserver/auth/ca.ts";

@@ -1,4 +1,4 @@
-/** Renews what a node has from its cluster while its kubelet runs. */
+/** Renews a node's certificates while its kubelet runs. */
 import type { PemPair } from "../../apiserver/auth/certificates.ts";
 import type { Client } from "../../client/client.ts";
 import { systemClock } from "../../machine/clock.ts";

@@ -1,6 +1,6 @@
 /**
- * Gives Secrets a new key while the cluster runs, step by step as `plan_rotation.ts` has it.
- * In: a server's data directory. Never: leaves a Secret that a server can't read.
+ * Rotates the encryption key of Secrets in a running cluster, by the steps of `plan_rotation.ts`.
+ * Every server can read every Secret at each step.
  */
 import { join } from "node:path";
 import type { KeyValue, Store } from "../../../store/mod.ts";

@@ -1,7 +1,7 @@
 /**
  * Permissions of nodes in a cluster with agents: read access to the objects for DNS and network
- * policies, all of which any pod can find out by queries. Never grants writes or access to Secrets;
- * a role for the latter exists, and an administrator binds it to single nodes.
+ * policies, all of which any pod can find out by queries. They include no writes and no access to
+ * Secrets; a role for the latter exists, and an administrator binds it to single nodes.
  * Source: kubeadm's role `system:coredns` for names.
  */
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,4 +1,4 @@
-/** Questions to a group of servers that may be electing its leader. */
+/** Requests to a group of servers, which might be electing a leader. */
 import { askMembers, type MembersAnswer } from "../../../store/client.ts";
 
 const ELECTION_TRIES = 40;

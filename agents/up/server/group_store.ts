@@ -1,6 +1,6 @@
 /**
- * This server's member of the store's group: first of all, one that joins, or back after a restart.
- * It counts for the quorum only once it has the data.
+ * This server's store member: the first of a cluster, a joining one, or a restarted one. It counts
+ * for the quorum only once it has the data.
  */
 import { join } from "node:path";
 import type { ClusterMember } from "../../../store/client.ts";

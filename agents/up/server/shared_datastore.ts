@@ -1,7 +1,7 @@
 /**
- * Servers without stores of their own: all share a datastore, such as an etcd, and one authority.
- * In: flags, and for all but the first server a token. Out: the cluster's keys in the data directory.
- * Never: begins a second cluster on a datastore that has one.
+ * Servers that share an external datastore, such as etcd, and one CA. All but the first need a
+ * token, with which they get the cluster's keys. A datastore that has a cluster does not get a
+ * second one.
  */
 import { join } from "node:path";
 import { openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";

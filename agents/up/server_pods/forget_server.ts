@@ -1,4 +1,4 @@
-/** Removes the pods of a server that left for good; its node may stay. */
+/** Deletes the pods of a removed server; its node can remain. */
 import { isServerPod, SERVER_PODS_NAMESPACE } from "../../api/kinds/pod/server_pods.ts";
 import { pods } from "../../api/resources.ts";
 import type { KubeObject } from "../../api/meta.ts";

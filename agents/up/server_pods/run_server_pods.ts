@@ -1,6 +1,6 @@
 /**
- * Keeps one pod a component in line with what runs in this process, for as long as the node is
- * there. The pods stay when the server stops; they go with their node.
+ * Maintains one pod per component of this process while the node exists. The pods remain when the
+ * server stops, and are deleted with their node.
  */
 import { createHash } from "node:crypto";
 import { LEAVES_SERVER_PODS, SERVER_PODS_NAMESPACE } from "../../api/kinds/pod/server_pods.ts";

@@ -1,4 +1,7 @@
-/** Answers for the logs of servers' pods: its own from their files, others by asking their server. */
+/**
+ * Serves the logs of servers' pods: this server's from its files, others by a request to their
+ * server.
+ */
 import { isServerPod, SERVER_URL } from "../../api/kinds/pod/server_pods.ts";
 import { pods } from "../../api/resources.ts";
 import { getStream } from "../../apiserver/kubelets/remote_kubelets.ts";

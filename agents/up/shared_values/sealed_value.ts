@@ -1,6 +1,6 @@
 /**
- * A secret that all servers of a cluster share through its store: sealed with the key by which
- * service accounts' tokens are signed, which every server has and the store has not.
+ * A secret that all servers share through the store, encrypted with the service account signing
+ * key, which only the servers have.
  */
 import { Buffer } from "node:buffer";
 import { createHash, hkdfSync } from "node:crypto";

@@ -1,4 +1,4 @@
-/** A command's side of a shared value: hands it to all servers, and waits until they use it. */
+/** Publishes a shared value to all servers, and waits until they use it. */
 import { join } from "node:path";
 import { openRemoteStore } from "../../../store/client.ts";
 import { denoPorts, type Store } from "../../../store/mod.ts";

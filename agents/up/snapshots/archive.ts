@@ -1,6 +1,6 @@
 /**
  * The archive of a cluster: an etcd snapshot and the files beside it, compressed and encrypted in
- * one file of mode 0600. Only what was authenticated is handed back.
+ * one file of mode 0600. Only authenticated contents are returned.
  *
  * Version 1: a line of JSON (`ArchiveHead`), ciphertext, a tag of 16 bytes. The ciphertext is
  * AES-256-GCM, the line with its line end is its additional data, and the key is made of the

@@ -1,6 +1,6 @@
 /**
  * Takes a snapshot of the cluster of a data directory, running or not, without stopping or slowing
- * writes. An unfinished file is taken away.
+ * writes. An unfinished file is deleted.
  */
 import { join } from "node:path";
 import { readSnapshot } from "../../../store/client.ts";

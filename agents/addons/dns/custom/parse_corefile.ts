@@ -1,5 +1,5 @@
 /**
- * PURE. The text of a Corefile, in any line ends, as blocks and directives with their line numbers.
+ * PURE. Parses a Corefile into blocks and directives with their line numbers.
  * Source: CoreDNS's manual, "Configuration"; caddyfile syntax.
  */
 

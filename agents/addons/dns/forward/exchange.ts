@@ -1,6 +1,6 @@
 /**
- * One question to one server, over UDP or TCP. Each question leaves from a port of its own, which
- * who wants to forge an answer must guess.
+ * Sends one query to one server, over UDP or TCP. Each query has its own source port, which an
+ * attacker has to guess to forge a response.
  */
 import { createSocket } from "node:dgram";
 import { number16 } from "../wire/message.ts";

@@ -1,4 +1,7 @@
-/** DNS messages on a stream, each behind its length. Source: RFC 7766. */
+/**
+ * Length-prefixed DNS messages on a stream.
+ * Source: RFC 7766.
+ */
 import { put16 } from "../wire/message.ts";
 
 const CHUNK_BYTES = 4_096;

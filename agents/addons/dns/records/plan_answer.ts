@@ -1,7 +1,6 @@
 /**
- * PURE. Answers questions about the cluster's domain and its addresses.
- * Source: Kubernetes DNS-Based Service Discovery 1.1; where it says nothing, CoreDNS's kubernetes
- * plugin.
+ * PURE. Resolves queries for the cluster's domain and its addresses.
+ * Source: Kubernetes DNS-Based Service Discovery 1.1; otherwise CoreDNS's kubernetes plugin.
  */
 import type { Address } from "../../../api/ip.ts";
 import { parseAddress } from "../../../api/ip.ts";

@@ -1,4 +1,7 @@
-/** PURE. The names under which addresses are looked up backwards. Source: RFC 1035, 3.5; 3596. */
+/**
+ * PURE. Names for reverse lookups of addresses.
+ * Source: RFC 1035, 3.5; 3596.
+ */
 import { type Address, formatAddress } from "../../../api/ip.ts";
 import { splitName } from "../wire/name.ts";
 

@@ -1,5 +1,5 @@
 /**
- * PURE. DNS messages as bytes: queries are read, answers written, names compressed.
+ * PURE. Decodes DNS queries, and encodes responses with compressed names.
  * Source: RFC 1035, 6891 (EDNS), 2782 (SRV), 8482 (ANY).
  */
 import { MalformedMessage, NameWriter, parseLabels, readName } from "./name.ts";

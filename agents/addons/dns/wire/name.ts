@@ -1,6 +1,6 @@
 /**
- * PURE. Domain names as they travel, and as text in lower case without the last dot; "" is the
- * root. A dot or an unusual byte within a label is written `\.` and `\DDD`, as zone files have it.
+ * PURE. Domain names in wire format, and as text in lower case without the last dot; "" is the
+ * root. A dot or an unusual byte within a label is written `\.` and `\DDD`, as in zone files.
  * Source: RFC 1035, 3.1 and 4.1.4.
  */
 

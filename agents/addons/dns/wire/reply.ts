@@ -1,5 +1,6 @@
 /**
- * PURE. Questions to other servers, and their answers: checked, kept, and handed on as they came.
+ * PURE. Encodes queries to upstream servers, and validates their responses for caching and
+ * forwarding.
  * Source: RFC 1035, 2308 (negative answers), 5452 (what a reply must match), 6891.
  */
 import {

@@ -1,6 +1,6 @@
 /**
  * Requests to backends with HTTP/2, such as gRPC servers: one connection per backend, one stream
- * per request. Never reports a request as unsent if its header was sent.
+ * per request. A request counts as sent once its header is.
  */
 import type { Http2Client } from "../../../../store/wire/http2_client.ts";
 import { encodeStateless } from "../../../../store/wire/http2/hpack.ts";

@@ -1,6 +1,6 @@
 /**
- * A client's HTTP/1.1 connection: requests one after the other, bodies as they come.
- * Never reads further than the proxy takes; never guesses where a malformed message ends.
+ * A client's HTTP/1.1 connection: sequential requests with streamed bodies. Reads only as fast as
+ * the proxy consumes, and does not guess the end of a malformed message.
  * Source: RFC 9112 sections 9.3 (persistence) and 9.6 (how to close).
  */
 import { Buffer } from "node:buffer";

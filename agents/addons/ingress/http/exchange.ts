@@ -1,6 +1,6 @@
 /**
- * One request on its way through the proxy, the same over HTTP/1.1 and HTTP/2. Text of heads is one
- * character a byte, so that whatever a client sent reaches the backend unchanged.
+ * One proxied request, independent of the HTTP version. Header text has one character per byte, so
+ * that it reaches the backend unchanged.
  */
 
 export interface RequestHead {

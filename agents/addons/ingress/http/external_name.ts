@@ -1,6 +1,6 @@
 /**
- * Addresses of ExternalName services. Never one of this machine alone: the author of a Service must
- * not reach what listens on the loopback interface, or the metadata service of a cloud.
+ * Resolves ExternalName Services. Rejects loopback and link-local addresses, so that the author of
+ * a Service can't reach local listeners or a cloud's metadata service.
  */
 import { lookup } from "node:dns/promises";
 import { contains, parseAddress, parseBlock } from "../../../api/ip.ts";

@@ -1,6 +1,6 @@
 /**
- * Heads of HTTP/1.1 messages: text to fields and back. What two readers could understand in two
- * ways is no message: that is how requests are smuggled past a proxy.
+ * Parses and formats the heads of HTTP/1.1 messages. Rejects ambiguous ones, which would allow
+ * request smuggling.
  * Source: RFC 9112 sections 3 to 6.
  */
 import type { Buffer } from "node:buffer";

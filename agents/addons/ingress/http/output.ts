@@ -1,6 +1,6 @@
 /**
- * Bytes on their way to a socket: what is written in one turn of the event loop leaves in one call.
- * Never keeps a view of what it was given.
+ * Buffers output for a socket, and sends the writes of one event loop turn in one call. It retains
+ * no view of the caller's bytes.
  */
 import { Buffer } from "node:buffer";
 import type { ByteSocket } from "../../../../store/wire/http2/socket.ts";

@@ -1,4 +1,6 @@
-/** PURE. Paths that are patterns: matched from their start, in either case, as ingress-nginx does. */
+/**
+ * PURE. Regular expression paths: anchored at the start and case-insensitive, as in ingress-nginx.
+ */
 import { compileGroups } from "../../../api/regex_groups.ts";
 import type { PathMatch } from "../routes.ts";
 

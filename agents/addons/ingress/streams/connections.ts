@@ -1,6 +1,6 @@
 /**
- * Forwards TCP connections to endpoints: all of a port, or by the server name of their TLS handshake.
- * Never: reads beyond the ClientHello of a connection that is passed through.
+ * Forwards TCP connections to endpoints: all of a port, or by the server name of their TLS
+ * handshake. With passthrough, only the ClientHello is parsed.
  */
 import { Buffer } from "node:buffer";
 import { once } from "node:events";

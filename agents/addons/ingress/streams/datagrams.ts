@@ -1,6 +1,6 @@
 /**
  * Forwards the datagrams of a UDP port. Each client address keeps its endpoint, through a socket of
- * its own, until it has been silent for a minute or the endpoint is removed.
+ * its own, until it has been idle for a minute or the endpoint is removed.
  */
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import { once } from "node:events";

@@ -1,6 +1,6 @@
 /**
- * The ports of TCP, TLS and UDP listeners, opened and closed as Gateways change.
- * Never: ends a connection because a route or a listener changed.
+ * The ports of TCP, TLS and UDP listeners, opened and closed as Gateways change. Connections
+ * survive changes of routes and listeners.
  */
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";

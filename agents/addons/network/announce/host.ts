@@ -1,6 +1,6 @@
 /**
- * The machine's interfaces, as the announcer changes them. Addresses are added for a few seconds at a
- * time: the kernel itself takes them away when this program dies, so that no two nodes answer.
+ * Adds and removes the announcer's addresses on the machine's interfaces. Their lifetime is a few
+ * seconds, so the kernel removes them after a crash and no two nodes have the same one.
  */
 import { type Interface, parseInterfaces } from "../../../machine/network_interfaces.ts";
 import { runProgram } from "../../../machine/program.ts";

@@ -1,4 +1,4 @@
-/** Whole Ethernet frames, through the C library: Deno has no such sockets. */
+/** A raw Ethernet socket, through the C library, because Deno has none. */
 import {
   inNamespace,
   NAMESPACE_FUNCTIONS,

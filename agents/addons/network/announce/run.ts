@@ -1,7 +1,7 @@
 /**
- * Has one node at a time answer for each address of the load balancers' pool: the holder of the
- * address's lease. When it dies, its kernel takes the address away. While no lease can be renewed, it
- * stays until another machine has it: clients need no API server.
+ * Announces each load balancer address from the node that holds its Lease. If that node crashes,
+ * its kernel removes the address. If the Lease can't be renewed, the address stays until another
+ * machine has it, so that clients don't depend on the API server.
  */
 import { ADDRESS_LEASES } from "../../../api/address_lease.ts";
 import type { KubeObject } from "../../../api/meta.ts";

@@ -1,4 +1,4 @@
-/** Buttons and keys for what the user can do with the chosen objects. */
+/** Buttons and keys for the actions on the selected objects. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Action, ACTIONS } from "./actions.ts";
 import { type Shell, useKeys, useShell } from "./context.ts";

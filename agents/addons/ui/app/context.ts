@@ -1,4 +1,4 @@
-/** What all pages need, and the hooks that connect them to live lists. */
+/** The shared context of all pages, and the hooks that connect them to live lists. */
 import { createContext } from "preact";
 import {
   useContext,

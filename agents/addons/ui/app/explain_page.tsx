@@ -1,4 +1,4 @@
-/** Why a pod is, or would be, on its node: the answer of `balsa explain pod`. */
+/** The scheduling explanation of a pod, as of `balsa explain pod`. */
 import { useEffect, useState } from "preact/hooks";
 import type { ExplainedNode, ExplainedPod } from "../scheduling/questions.ts";
 import { useBackKey, useShell } from "./context.ts";

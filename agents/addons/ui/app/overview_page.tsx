@@ -1,4 +1,4 @@
-/** The cluster's problems with their remedies, by the rules of `balsa status`, and its counts. */
+/** The cluster's problems with their remedies, as in `balsa status`, and its counts. */
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { KubeObject } from "../../../api/meta.ts";
 import { isReady, nodeProblem, podProblem, type Problem } from "../../../api/diagnose.ts";

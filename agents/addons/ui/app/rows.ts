@@ -1,6 +1,6 @@
 /**
- * PURE. The rows of a list: filtered, sorted, and updated one by one. Never sorts everything again
- * for a changed row, so that a list of 100,000 objects stays fluent while it changes.
+ * PURE. The rows of a list: filtered, sorted, and updated one by one. A changed row does not sort
+ * the whole list again, so that 100,000 objects stay responsive.
  */
 /** Cores and bytes. */
 export interface Amounts {

@@ -1,6 +1,6 @@
 /**
  * Requests to the API server with the user's credentials: a bearer token, or the browser's client
- * certificate. Never sends the token to another server, or keeps it after the browser is closed.
+ * certificate. The token is sent only to that server, and is discarded when the browser closes.
  */
 import { yamlMessage } from "./formats.ts";
 

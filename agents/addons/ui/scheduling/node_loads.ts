@@ -1,4 +1,4 @@
-/** PURE. How full each node is: requests and usage as shares of what its pods can use. */
+/** PURE. Requests and usage of each node, as shares of its allocatable resources. */
 import { isConditionTrue } from "../../../api/conditions.ts";
 import type { Node, Pod } from "../../../api/types.ts";
 import { isFinished } from "../../../kube_scheduler/encode.ts";

@@ -1,5 +1,5 @@
 /**
- * PURE. Keeps one pod of a DaemonSet on every node that fits, and rolls new templates out. The
+ * PURE. Reconciles a DaemonSet: one pod on every eligible node, and rollouts of new templates. The
  * scheduler binds the pods, by the affinity to their nodes. One plan makes at most 250 creates and
  * 250 deletes.
  * Source: pkg/controller/daemon (v1.36), wording of events included.

@@ -1,6 +1,6 @@
 /**
- * PURE. Which pods of a DaemonSet make way for the new template, within maxUnavailable, or which
- * nodes get a second pod first, within maxSurge, so that none goes without.
+ * PURE. The rolling update of a DaemonSet: selects the pods to delete within maxUnavailable, or the
+ * nodes that first get a second pod within maxSurge.
  * Source: rollingUpdate of pkg/controller/daemon/update.go (v1.36).
  */
 import { resolveShare } from "../../../api/intstr.ts";

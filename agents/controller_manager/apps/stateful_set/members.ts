@@ -1,6 +1,6 @@
 /**
- * PURE. Which pods of a StatefulSet are created, deleted or replaced next, in an order that keeps
- * the set's promises: with OrderedReady one at a time, other than by maxUnavailable.
+ * PURE. Selects the pods of a StatefulSet to create, delete or replace next. With OrderedReady it
+ * is one at a time, unless maxUnavailable allows more.
  * Source: updateStatefulSet of pkg/controller/statefulset/stateful_set_control.go (v1.37).
  */
 import { resolveShare } from "../../../api/intstr.ts";

@@ -1,5 +1,5 @@
 /**
- * PURE. The writes on pods and claims of one StatefulSet, with the events that go with them.
+ * PURE. The writes to the pods and claims of one StatefulSet, with their Events.
  * Source: pkg/controller/statefulset/stateful_pod_control.go (v1.36), wording of events included.
  */
 import { persistentVolumeClaims, pods, statefulSets } from "../../../api/resources.ts";

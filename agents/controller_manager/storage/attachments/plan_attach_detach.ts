@@ -1,6 +1,6 @@
 /**
- * PURE. Has CSI drivers attach volumes to the nodes of their pods, and detach them afterwards. What
- * a node still has mounted is detached only when the node is out of service, or not ready for six
+ * PURE. Creates and deletes the VolumeAttachments of CSI volumes for the nodes of their pods. A
+ * volume that is still mounted is detached only if its node is out of service, or not ready for six
  * minutes.
  * Source: pkg/controller/volume/attachdetach (v1.36). Volumes of drivers that were built in once
  * are not translated for the drivers that replaced them.

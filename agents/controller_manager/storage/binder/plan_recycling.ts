@@ -1,5 +1,5 @@
 /**
- * PURE. Empties a released volume with a pod, so that another claim may have it.
+ * PURE. Recycles a released volume with a pod that empties it.
  * Source: recycleVolumeOperation of pv_controller.go, pkg/volume/util/recyclerclient (v1.36). The
  * policy is deprecated, and knows volumes of the kinds hostPath and nfs only.
  */

@@ -1,6 +1,6 @@
 /**
- * PURE. The writes by which claims and volumes are bound to each other and let go. A spec is
- * changed only as long as the object is the one that the plan saw.
+ * PURE. The writes that bind and release claims and volumes. A spec is changed only if the object
+ * is still the one that the plan read.
  * Source: pkg/controller/volume/persistentvolume/pv_controller.go (v1.36).
  */
 import { semanticEqual } from "../../../api/json_values.ts";

@@ -1,7 +1,7 @@
 /**
  * The jq expressions that KWOK's own stages select by: `.status.phase`,
  * `.metadata.labels["example.com/x"]`, `.metadata.ownerReferences.[].kind`, and
- * `.status.conditions.[] | select( .type == "Ready" ) | .status`. Others are refused.
+ * `.status.conditions.[] | select( .type == "Ready" ) | .status`. Others are rejected.
  */
 
 /** @returns what is there; missing fields are none */

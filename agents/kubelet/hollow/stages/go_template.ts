@@ -1,6 +1,6 @@
 /**
- * The part of Go's text/template that KWOK's own stages are written in: fields, variables, pipelines,
- * if, range and with. Anything else is refused by name as the template is read.
+ * The part of Go's text/template that KWOK's own stages are written in: fields, variables,
+ * pipelines, if, range and with. Anything else is rejected by name when the template is parsed.
  * Source: text/template's documentation.
  */
 

@@ -1,4 +1,7 @@
-/** PURE. Which stage an object is in for, when, and what it changes. Source: KWOK's pkg/utils/lifecycle. */
+/**
+ * PURE. Selects an object's next stage, with its delay and its changes.
+ * Source: KWOK's pkg/utils/lifecycle.
+ */
 import type { KubeObject } from "../../../api/meta.ts";
 import type { PatchType } from "../../../api/call.ts";
 import { parseYaml } from "../../../api/text/yaml.ts";

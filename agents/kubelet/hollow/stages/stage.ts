@@ -1,6 +1,5 @@
 /**
- * KWOK's Stage objects for pods and nodes, as people have them in files: when one is played, and what
- * it does.
+ * Parses KWOK's Stage objects for pods and nodes: their selectors and effects.
  * Source: kwok.x-k8s.io/v1alpha1, pkg/apis/v1alpha1/stage_types.go.
  */
 import type { PatchType } from "../../../api/call.ts";

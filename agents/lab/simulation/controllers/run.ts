@@ -1,6 +1,6 @@
 /**
- * Lets a simulated cluster act on objects as they are applied, and measures what comes of it.
- * Everything follows from the objects, the policy and the seed.
+ * Applies objects to a simulated cluster, and measures the result. It is determined by the objects,
+ * the policy and the seed.
  */
 import type { KubeObject } from "../../../api/meta.ts";
 import { cronJobs, jobs } from "../../../api/resources.ts";

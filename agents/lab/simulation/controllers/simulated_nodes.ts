@@ -1,6 +1,6 @@
 /**
- * Nodes without machines, of any shape. What their pods do is decided as for the hollow nodes of a
- * cluster; unlike those they write nothing while nothing happens.
+ * Simulated nodes of any shape. Their pods behave as on hollow nodes, but the nodes write nothing
+ * while they are idle.
  */
 import type { KubeObject } from "../../../api/meta.ts";
 import { leases, nodes, pods } from "../../../api/resources.ts";

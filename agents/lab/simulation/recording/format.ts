@@ -1,7 +1,6 @@
 /**
- * The file that keeps a cluster's history: records of CBOR, each behind its length in four bytes, the
- * highest first. Structures are described where they come first and named from then on, so that a pod
- * costs few bytes.
+ * The file format of recordings: CBOR records, each with a big-endian length prefix of four bytes.
+ * A structure is defined at its first use and referenced afterwards, so that a pod takes few bytes.
  */
 import { Decoder, Encoder } from "cbor-x";
 import type { NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";

@@ -1,4 +1,4 @@
-/** An experiment as one page that needs nothing else: table, charts, and how to repeat it. */
+/** An experiment as one self-contained page: table, charts, and how to repeat it. */
 import { compare, type Difference } from "../compare.ts";
 import { formatBound, formatEstimate, isTelling, SAME_WORKLOAD } from "../format_table.ts";
 import { formatMoves } from "../moved.ts";

@@ -1,5 +1,5 @@
 /**
- * Azure's trace for packing of 2020: virtual machines that ask for parts of physical ones.
+ * Azure's trace for packing of 2020: virtual machines that request parts of physical ones.
  * Source: AzureTracesForPacking2020.md of Azure/AzurePublicDataset.
  */
 import { DatabaseSync } from "node:sqlite";

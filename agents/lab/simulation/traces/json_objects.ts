@@ -1,6 +1,6 @@
 /**
- * Finds the objects of a JSON file one by one, so that none has to fit into memory as a whole: one a
- * line, spread over lines, or the items of one list.
+ * Streams the objects of a JSON file, which need not fit into memory: one per line, spread over
+ * lines, or the items of one list.
  */
 
 export interface JsonObject {

@@ -1,7 +1,4 @@
-/**
- * Follows a trace's file line by line, however large it is: plain, gzip or zstd, in any encoding
- * that text files have.
- */
+/** Streams the lines of a trace file: plain, gzip or zstd, in any supported text encoding. */
 import { Readable } from "node:stream";
 import { createGunzip, createZstdDecompress } from "node:zlib";
 import { decodeText } from "../../../api/text/decode_text.ts";

@@ -1,5 +1,5 @@
 /**
- * Splits Zstandard files into their frames: the runtime's decoder stops after the first one.
+ * Splits Zstandard files into their frames: Deno's decoder stops after the first one.
  * Source: RFC 8878, section 3.
  */
 

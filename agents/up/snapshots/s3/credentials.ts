@@ -1,6 +1,6 @@
 /**
- * Credentials for an S3 service: from variables, or from a file that only its owner can read. Never
- * logged.
+ * Credentials for an S3 service: from variables, or from a file that only its owner can read. They
+ * must not be logged.
  */
 import { readTextFile, type TextFileError } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";

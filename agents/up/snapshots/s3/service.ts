@@ -1,6 +1,6 @@
 /**
- * Requests to an S3 service: signed, with time limits, and repeated with back-off where the service
- * is busy or unreachable. Never follows the service to another address.
+ * Requests to an S3 service: signed, with timeouts, and retried with back-off if the service is
+ * busy or unreachable. Redirects are not followed.
  * Source: Amazon's S3 guide, "Retry requests for latency-sensitive applications".
  */
 import {

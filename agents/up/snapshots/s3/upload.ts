@@ -1,6 +1,6 @@
 /**
- * Stores a file in a bucket, in parts where it is large, so that no more than one part is in memory.
- * A failed upload leaves nothing in the bucket.
+ * Stores a file in a bucket, in parts if it is large, so that no more than one part is in memory. A
+ * failed upload leaves nothing in the bucket.
  * Source: "Multipart upload" of Amazon's S3 guide.
  */
 import { elementOf } from "./bucket_name.ts";

@@ -1,6 +1,6 @@
 /**
- * PURE. The rules of one HTTPRoute as routes.
- * Source: Gateway API 1.7, HTTPRouteRule; what can't be resolved is answered with 500, as it says.
+ * PURE. Converts the rules of one HTTPRoute to routes.
+ * Source: Gateway API 1.7, HTTPRouteRule; unresolved references return 500.
  */
 import { compileRegex } from "../../../../api/regex.ts";
 import { parseDuration } from "../../../../api/time.ts";

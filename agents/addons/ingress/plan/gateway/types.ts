@@ -1,5 +1,5 @@
 /**
- * The parts of Gateway API's objects that are read here. Its definitions are the user's to install.
+ * The Gateway API fields that the proxy reads. The user installs the CRDs.
  * Source: Gateway API 1.7, apis/v1 (standard channel).
  */
 import type { KubeObject } from "../../../../api/meta.ts";
