@@ -135,9 +135,7 @@ class RevisionWalk implements EntryWalk {
   }
 
   get valueBytes(): number {
-    const { arena } = this.#kv.history;
-    if (!this.#isDeleted) return arena.lengthAt(this.#kv.versions.addressOf(this.#version));
-    return this.value.length;
+    return this.#isDeleted ? this.value.length : this.#kv.history.lengthOf(this.#version);
   }
 
   get key(): Uint8Array {

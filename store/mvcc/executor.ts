@@ -49,7 +49,7 @@ export class Executor {
     kv.begin();
     const previous = kv.put(source, 0n);
     if (previous !== 0 && this.#leases.size > 0) {
-      const lease = kv.history.read(previous, this.#fields).lease;
+      const lease = kv.history.readHead(previous, this.#fields).lease;
       if (lease !== 0n) this.#leases.move(kv.versions.keyOf(previous), lease, 0n);
     }
     kv.commit();
@@ -65,7 +65,7 @@ export class Executor {
     kv.begin();
     const previous = kv.putIf(source, lease, check);
     if (previous >= 0 && this.#leases.size > 0) {
-      const had = previous === 0 ? 0n : kv.history.read(previous, this.#fields).lease;
+      const had = previous === 0 ? 0n : kv.history.readHead(previous, this.#fields).lease;
       if (had !== lease) this.#leases.move(kv.versions.keyOf(kv.changes[0]), had, lease);
     }
     kv.commit();
@@ -126,7 +126,9 @@ export class Executor {
     const kvs = new Array<KeyValue>(selected.versions.length);
     const keysOnly = request.keysOnly === true;
     for (let i = 0; i < kvs.length; i++) {
-      kvs[i] = kv.history.read(selected.versions[i], this.#fields).toKeyValue(keysOnly);
+      if (keysOnly) kv.history.readHead(selected.versions[i], this.#fields);
+      else kv.history.read(selected.versions[i], this.#fields);
+      kvs[i] = this.#fields.toKeyValue(keysOnly);
     }
     const { count, more } = selected;
     return { kind: "range", revision: kv.readRevision, kvs, more, count };
@@ -279,7 +281,7 @@ export class Executor {
       if (request.prevKv) response.prevKv = fields.toKeyValue();
     }
     const previous = kv.put(source, lease);
-    const had = previous === 0 ? 0n : kv.history.read(previous, this.#fields).lease;
+    const had = previous === 0 ? 0n : kv.history.readHead(previous, this.#fields).lease;
     if (had !== lease) {
       this.#leases.move(kv.versions.keyOf(kv.changes[kv.changes.length - 1]), had, lease);
     }
@@ -297,7 +299,7 @@ export class Executor {
   #delete(id: number): void {
     const kv = this.#kv;
     if (this.#leases.size > 0) {
-      const { lease } = kv.history.read(kv.keys.newest(id), this.#fields);
+      const { lease } = kv.history.readHead(kv.keys.newest(id), this.#fields);
       if (lease !== 0n) this.#leases.move(id, lease, 0n);
     }
     kv.delete(id);

@@ -59,7 +59,7 @@ class KvHash implements HashReader {
       if (!old || !versions.isTombstone(version)) {
         const sub = history.subOf(version);
         this.#add(Uint8Array.of(sub, sub >>> 8, sub >>> 16, sub >>> 24));
-        this.#add(history.arena.viewAt(versions.addressOf(version)));
+        this.#add(history.recordOf(version));
         added++;
       }
       if (old) break;

@@ -11,7 +11,9 @@ import { NaiveStore } from "../../tests/support/mvcc/naive_store.ts";
 
 const key = fc.constantFrom("a", "aa", "ab", "b", "ba", "c", "cc", "d").map(bytes);
 const rangeEnd = fc.constantFrom("", "b", "c", "zz", "\0").map(bytes);
-const value = fc.constantFrom("", "x", "y", "zzz", "0".repeat(300)).map(bytes);
+/** Large and similar, so that old versions become deltas. */
+const LARGE = [0, 150, 600].map((at) => [...Array(600).keys()].toSpliced(at, 9, -at).join());
+const value = fc.constantFrom("", "x", "y", "zzz", "0".repeat(300), ...LARGE, ...LARGE).map(bytes);
 const lease = fc.constantFrom(0n, 0n, 0n, 7n, 8n, -9n);
 const small = fc.nat(25);
 
@@ -303,6 +305,20 @@ class Comparison {
       later.some((other) => other.split(" ").slice(1, 3).join(" ") === `${key} ${revision}`);
   }
 }
+
+Deno.test("a read of one key with a limit, as kube-apiserver sends it, is not decoded", () => {
+  const drive = new Drive();
+  drive.put("a", "x");
+  const header = { clusterId: 1n, memberId: 2n, raftTerm: 3 };
+  for (const limit of [1, 2, -1]) {
+    const request = { kind: "range", key: bytes("a"), limit } as const;
+    const [message, point, wanted] = [new ProtoWriter(), new ProtoWriter(), new ProtoWriter()];
+    encodeRange(message, request);
+    assert.ok(drive.machine.encodePointInto(point, message.view(), header));
+    drive.machine.encodeRangeInto(wanted, request, header);
+    assert.deepEqual(point.finish(), wanted.finish());
+  }
+});
 
 Deno.test("random histories answer as the naive store does", () => {
   fc.assert(

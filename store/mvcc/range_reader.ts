@@ -1,10 +1,12 @@
 /**
  * Reads the key of a RangeRequest for one key at the current revision: the most frequent read. A
  * request that is not plain, or malformed, is decoded in full.
- * Source: etcd v3.6 rpc.proto RangeRequest { key 1, range_end 2, …, serializable 7, … }.
+ * Source: etcd v3.6 rpc.proto RangeRequest { key 1, range_end 2, limit 3, …, serializable 7, … }.
  */
 import { EMPTY_BYTES, ProtoReader } from "./proto.ts";
 
+/** kube-apiserver sends 1; no limit changes the response for one key. */
+const LIMIT = 3;
 const SERIALIZABLE = 7;
 
 export class RangeReader {
@@ -27,7 +29,7 @@ export class RangeReader {
         const length = reader.span();
         this.keyEnd = reader.position;
         this.keyStart = reader.position - length;
-      } else if (reader.field === SERIALIZABLE) reader.int64();
+      } else if (reader.field === LIMIT || reader.field === SERIALIZABLE) reader.int64();
       else return false;
     }
     return !reader.failed && this.keyEnd > this.keyStart;

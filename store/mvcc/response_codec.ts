@@ -65,7 +65,7 @@ export function encodeSelection(
   if (keysOnly) {
     const fields = new RecordFields();
     for (const version of selection.versions) {
-      history.read(version, fields).encodeKeyInto(writer, 2);
+      history.readHead(version, fields).encodeKeyInto(writer, 2);
     }
   } else for (const version of selection.versions) history.encodeInto(writer, 2, version);
   writer.boolField(3, selection.more);

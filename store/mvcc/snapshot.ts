@@ -94,7 +94,7 @@ class StateReader implements SnapshotViewer {
       this.#ended = true;
       return;
     }
-    const record = history.arena.viewAt(versions.addressOf(version));
+    const record = history.recordOf(version);
     const isDeleted = versions.isTombstone(version);
     this.#encoder.record(record, history.subOf(version), { isDeleted, isBase: this.#inBase });
   }

@@ -147,7 +147,7 @@ export class StateMachine {
   apply(command: Uint8Array): ApplyOutcome {
     this.#command.parse(command, 0, command.length);
     const outcome = this.#apply(command, command.length);
-    this.#hub.publish();
+    this.#finishEntry();
     return outcome;
   }
 
@@ -163,8 +163,14 @@ export class StateMachine {
       const { requestId } = command;
       onOutcome(requestId, this.#apply(batch, reader.end));
     }
-    this.#hub.publish();
+    this.#finishEntry();
     return reader.failed ? malformed("batch") : undefined;
+  }
+
+  /** Watchers come first, so that they get previous values without a copy. */
+  #finishEntry(): void {
+    this.#hub.publish();
+    this.#state.kv.history.large.shrinkReplaced();
   }
 
   /** Applies the command that `#command` was set on. */

@@ -54,7 +54,7 @@ export class OpMaker {
 
   #put(key: string): PutOp {
     this.#value += CLIENT_STRIDE;
-    const size = this.#random.chance(0.03) ? 2_000 : 9 + this.#random.nextInt(40);
+    const size = this.#random.chance(0.03) ? 2_100 : 9 + this.#random.nextInt(40);
     const prevKv = this.#random.chance(0.3);
     return { kind: "put", key, value: this.#value, size, lease: 0n, prevKv };
   }

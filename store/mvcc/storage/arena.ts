@@ -136,6 +136,11 @@ export class Arena {
   }
 }
 
+/** @returns the bytes that a payload takes in a segment */
+export function recordBytes(length: number): number {
+  return HEADER_UNITS * 4 + ((length + 3) & ~3);
+}
+
 /** Position of a record inside a segment, moved by `nextRecord`. */
 export function recordAddress(segment: Segment, unit: number): number {
   return ((segment.id << UNIT_BITS) | unit) >>> 0;

@@ -74,7 +74,7 @@ export class Compaction {
       if (version === 0 || versions.revisionOf(version) > this.#target) {
         this.finishedRevision = this.#target;
         this.#walk = undefined;
-        this.#retire();
+        this.#kv.history.retire(this.finishedRevision);
         this.#phase = "segments";
         return left;
       }
@@ -95,20 +95,6 @@ export class Compaction {
     const key = versions.keyOf(version);
     if (keys.newest(key) === version) this.#kv.forget(key);
     history.free(version);
-  }
-
-  /** Takes the segments that hold nothing at or after the compact revision out of the order. */
-  #retire(): void {
-    const { recent, base, arena } = this.#kv.history;
-    let count = 0;
-    while (
-      count < recent.segments.length - 1 &&
-      recent.segments[count].lastRevision < this.finishedRevision
-    ) count++;
-    for (const segment of recent.segments.splice(0, count)) {
-      if (segment.live === 0) arena.drop(segment);
-      else base.segments.unshift(segment);
-    }
   }
 
   #sweepSegments(budget: number): number {

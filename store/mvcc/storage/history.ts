@@ -3,7 +3,8 @@
  *
  * Two streams: `recent` holds every record at or after the last finished compaction in exact
  * order, so watchers can replay it; `base` holds what older compactions kept, in no order. A key
- * has at most one record in `base`, older than all its records in `recent`.
+ * has at most one record in `base`, older than all its records in `recent`. Of a record with a
+ * large value the streams hold only the head, which is the record without that value.
  */
 import { type ProtoWriter, putVarint } from "../proto.ts";
 import {
@@ -13,49 +14,86 @@ import {
   DEAD,
   ownerAt,
   recordAddress,
+  recordBytes,
   type Segment,
   Stream,
 } from "./arena.ts";
+import { LargeRecords } from "./large_records.ts";
 import { RecordFields } from "./record.ts";
 import type { VersionTable } from "./version_table.ts";
 
 export class History {
   readonly arena: Arena;
+  readonly large: LargeRecords;
   readonly recent = new Stream();
   readonly base = new Stream();
   readonly #versions: VersionTable;
+  readonly #markBytes: number;
+  /** Runs of `recent` with about a segment's size of whole records each, oldest first. */
+  readonly #marks = [{ bytes: 0, lastRevision: 0 }];
 
   constructor(versions: VersionTable, segmentBytes: number) {
     this.#versions = versions;
+    this.#markBytes = segmentBytes;
     this.arena = new Arena(segmentBytes);
+    this.large = new LargeRecords(segmentBytes);
   }
 
-  /** Reserves the record of the next version in revision order; the caller fills it. */
+  /**
+   * Reserves the record of the next version in revision order; the caller fills it. A large record
+   * is added to `large` first, and only its head is reserved here.
+   */
   append(length: number, version: number, sub: number, revision: number): number {
     const address = this.arena.append(this.recent, length, version, sub);
     const segment = this.recent.segments[this.recent.segments.length - 1];
     if (segment.firstRevision === 0) segment.firstRevision = revision;
     segment.lastRevision = revision;
+    const mark = this.#marks[this.#marks.length - 1];
+    mark.bytes += recordBytes(length) +
+      (this.large.has(version) ? this.large.lengthOf(version) : 0);
+    mark.lastRevision = revision;
+    if (mark.bytes >= this.#markBytes) this.#marks.push({ bytes: 0, lastRevision: revision });
     return address;
   }
 
   /** Points `fields` at a version's record. */
   read(version: number, fields: RecordFields): RecordFields {
+    if (!this.large.has(version)) return this.readHead(version, fields);
+    const record = this.large.recordOf(version);
+    return fields.read(record, 0, record.length);
+  }
+
+  /** As `read`, for callers that don't need the value: a large one is left out. */
+  readHead(version: number, fields: RecordFields): RecordFields {
     const address = this.#versions.addressOf(version);
     const { arena } = this;
     return fields.read(arena.bytesAt(address), arena.offsetOf(address), arena.lengthAt(address));
   }
 
-  /** Appends a version's record, which is an encoded KeyValue, as a field of a message. */
+  /** @returns a version's record, which is an encoded KeyValue; its bytes never change */
+  recordOf(version: number): Uint8Array {
+    if (this.large.has(version)) return this.large.recordOf(version);
+    return this.arena.viewAt(this.#versions.addressOf(version));
+  }
+
+  /** @returns the length of `recordOf` */
+  lengthOf(version: number): number {
+    if (this.large.has(version)) return this.large.lengthOf(version);
+    return this.arena.lengthAt(this.#versions.addressOf(version));
+  }
+
+  /** Appends a version's record as a field of a message. */
   encodeInto(writer: ProtoWriter, field: number, version: number): void {
     const address = this.#versions.addressOf(version);
-    const { arena } = this;
-    const length = arena.lengthAt(address);
+    const { arena, large } = this;
+    const isLarge = large.has(version);
+    const length = isLarge ? large.lengthOf(version) : arena.lengthAt(address);
     const start = arena.offsetOf(address);
     writer.reserve(length + 20);
     let at = putVarint(writer.bytes, writer.length, (field << 3) | 2);
     at = putVarint(writer.bytes, at, length);
-    copyBytes(arena.bytesAt(address), start, start + length, writer.bytes, at);
+    if (isLarge) large.copyInto(version, writer.bytes, at);
+    else copyBytes(arena.bytesAt(address), start, start + length, writer.bytes, at);
     writer.length = at + length;
   }
 
@@ -82,12 +120,21 @@ export class History {
    * size; 0 if all records that watchers can replay take less
    */
   revisionBefore(bytes: number): number {
-    const { segments } = this.recent;
-    for (let i = segments.length - 1, sum = 0; i > 0; i--) {
-      sum += segments[i].used * 4;
-      if (sum >= bytes) return segments[i - 1].lastRevision;
+    const marks = this.#marks;
+    for (let i = marks.length - 1, sum = 0; i > 0; i--) {
+      sum += marks[i].bytes;
+      if (sum >= bytes) return marks[i - 1].lastRevision;
     }
     return 0;
+  }
+
+  /** Moves the segments that hold nothing at or after a compacted revision to the base. */
+  retire(revision: number): void {
+    for (const segment of takeBefore(this.recent.segments, revision)) {
+      if (segment.live === 0) this.arena.drop(segment);
+      else this.base.segments.unshift(segment);
+    }
+    takeBefore(this.#marks, revision);
   }
 
   /** @returns a walk over the records of the base. */
@@ -98,6 +145,7 @@ export class History {
   /** Forgets a version and its record. */
   free(version: number): void {
     this.arena.free(this.#versions.addressOf(version));
+    this.large.free(version);
     this.#versions.free(version);
   }
 
@@ -111,6 +159,13 @@ export class History {
     arena.free(from);
     this.#versions.setAddress(version, to);
   }
+}
+
+/** Removes and returns the runs that end before a revision, except the last, which is being filled. */
+function takeBefore<Run extends { lastRevision: number }>(runs: Run[], revision: number): Run[] {
+  let count = 0;
+  while (count < runs.length - 1 && runs[count].lastRevision < revision) count++;
+  return runs.splice(0, count);
 }
 
 /** A walk that stays valid while records are appended, but not across a compaction step. */

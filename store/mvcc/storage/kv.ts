@@ -8,6 +8,7 @@ import { Compaction } from "./compaction.ts";
 import { History } from "./history.ts";
 import { KeyOrder, type OrderCursor } from "./key_order.ts";
 import { hashKey, KeyTable } from "./key_table.ts";
+import { LARGE_VALUE_BYTES } from "./large_records.ts";
 import {
   type PutNumbers,
   putSize,
@@ -124,7 +125,7 @@ export class Kv {
     numbers.modRevision = revision;
     numbers.lease = lease;
     if (existed) {
-      const previous = this.history.read(newest, this.#previous);
+      const previous = this.history.readHead(newest, this.#previous);
       numbers.createRevision = previous.createRevision;
       numbers.version = previous.version + 1;
     } else {
@@ -132,17 +133,30 @@ export class Kv {
       numbers.version = 1;
       this.existingCount++;
     }
-    const size = putSize(keyEnd - keyStart, source.valueEnd - source.valueStart, numbers);
     const version = this.versions.allocate();
+    const isLarge = source.valueEnd - source.valueStart >= LARGE_VALUE_BYTES;
+    const head = isLarge ? this.#addLarge(source, version, newest) : source;
+    const size = putSize(keyEnd - keyStart, head.valueEnd - head.valueStart, numbers);
     const address = this.history.append(size, version, this.changes.length, revision);
     const { arena } = this.history;
-    writePut(arena.bytesAt(address), arena.offsetOf(address), source, numbers);
+    writePut(arena.bytesAt(address), arena.offsetOf(address), head, numbers);
     this.versions.set(version, id, hash, address, revision, newest, false);
     this.keys.setNewest(id, version);
     if (isNew) this.order.insert(id, true, keyBytes, keyStart, keyEnd);
     else if (!existed) this.order.setExists(true, keyBytes, keyStart, keyEnd);
     this.changes.push(version);
     return existed ? newest : 0;
+  }
+
+  /** Stores the record of a put with a large value. @returns the put without that value */
+  #addLarge(source: PutSource, version: number, previous: number): PutSource {
+    const { keyBytes, keyStart, keyEnd, valueStart, valueEnd } = source;
+    const numbers = this.#numbers;
+    const record = new Uint8Array(putSize(keyEnd - keyStart, valueEnd - valueStart, numbers));
+    writePut(record, 0, source, numbers);
+    this.history.large.add(version, record);
+    this.history.large.noteReplaced(previous, version, numbers.version);
+    return { keyBytes, keyStart, keyEnd, valueBytes: EMPTY_BYTES, valueStart: 0, valueEnd: 0 };
   }
 
   /** Deletes an existing key in the current command. */
@@ -205,13 +219,16 @@ export class Kv {
     return (isOpen ? order.moveToEnd(to) : order.moveTo(to, end, 0, end.length)) - before;
   }
 
-  /** Bytes held, and bytes of them in live use. */
+  /**
+   * Bytes held, and bytes of them in live use. A delta counts as its whole record, so that the quota
+   * also bounds the size of a snapshot.
+   */
   get dbSizeBytes(): number {
-    return this.history.arena.allocatedBytes + this.#indexBytes;
+    return this.history.arena.allocatedBytes + this.history.large.wholeBytes + this.#indexBytes;
   }
 
   get dbSizeInUseBytes(): number {
-    return this.history.arena.liveBytes + this.#indexBytes;
+    return this.history.arena.liveBytes + this.history.large.wholeBytes + this.#indexBytes;
   }
 
   get #indexBytes(): number {

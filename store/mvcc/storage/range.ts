@@ -155,7 +155,7 @@ function filter(kv: Kv, request: RangeRequest, versions: number[]): number[] {
   const minCreate = request.minCreateRevision || -Infinity;
   const fields = new RecordFields();
   return versions.filter((version) => {
-    const { modRevision, createRevision } = kv.history.read(version, fields);
+    const { modRevision, createRevision } = kv.history.readHead(version, fields);
     return modRevision <= maxMod && modRevision >= minMod && createRevision <= maxCreate &&
       createRevision >= minCreate;
   });
@@ -172,8 +172,8 @@ function sort(kv: Kv, request: RangeRequest, versions: number[]): void {
   const left = new RecordFields();
   const right = new RecordFields();
   const compare = (a: number, b: number): number => {
-    kv.history.read(a, left);
-    kv.history.read(b, right);
+    kv.history.readHead(a, left);
+    kv.history.readHead(b, right);
     switch (target) {
       case "version":
         return left.version - right.version;
@@ -182,6 +182,8 @@ function sort(kv: Kv, request: RangeRequest, versions: number[]): void {
       case "mod":
         return left.modRevision - right.modRevision;
       case "value":
+        kv.history.read(a, left);
+        kv.history.read(b, right);
         return compareBytes(
           left.bytes.subarray(left.valueStart, left.valueEnd),
           right.bytes.subarray(right.valueStart, right.valueEnd),

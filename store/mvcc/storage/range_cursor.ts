@@ -38,7 +38,7 @@ abstract class PinnedCursor {
 
   protected write(writer: ProtoWriter, version: number, keysOnly: boolean): void {
     const { history } = this.kv;
-    if (keysOnly) history.read(version, this.#fields).encodeKeyInto(writer, 2);
+    if (keysOnly) history.readHead(version, this.#fields).encodeKeyInto(writer, 2);
     else history.encodeInto(writer, 2, version);
   }
 

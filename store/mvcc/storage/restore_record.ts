@@ -2,6 +2,7 @@
 import type { LeaseTable } from "../lease/lease_table.ts";
 import { hashKey } from "./key_table.ts";
 import type { Kv } from "./kv.ts";
+import { LARGE_VALUE_BYTES } from "./large_records.ts";
 import { RecordFields } from "./record.ts";
 
 export interface RestoredRecord {
@@ -30,12 +31,19 @@ export function restoreRecord(restored: RestoredRecord): boolean {
   const newest = keys.newest(id);
   if (newest !== 0 && (base || versions.revisionOf(newest) > modRevision)) return false;
   const existed = newest !== 0 && !versions.isTombstone(newest);
-  const had = existed ? history.read(newest, fields).lease : 0n;
   const version = versions.allocate();
+  const isLarge = fields.valueEnd - fields.valueStart >= LARGE_VALUE_BYTES;
+  if (isLarge) {
+    history.large.add(version, new Uint8Array(record));
+    history.large.noteReplaced(newest, version, fields.version);
+    history.large.shrinkReplaced();
+  }
+  const head = isLarge ? withoutValue(fields) : record;
+  const had = existed ? history.readHead(newest, fields).lease : 0n;
   const address = base
-    ? history.arena.append(history.base, record.length, version, restored.sub)
-    : history.append(record.length, version, restored.sub, modRevision);
-  history.arena.bytesAt(address).set(record, history.arena.offsetOf(address));
+    ? history.arena.append(history.base, head.length, version, restored.sub)
+    : history.append(head.length, version, restored.sub, modRevision);
+  history.arena.bytesAt(address).set(head, history.arena.offsetOf(address));
   versions.set(version, id, hash, address, modRevision, newest, tombstone);
   keys.setNewest(id, version);
   if (isNew) order.insert(id, !tombstone, record, keyStart, keyEnd);
@@ -43,6 +51,13 @@ export function restoreRecord(restored: RestoredRecord): boolean {
   leases.move(id, had, lease);
   if (existed === tombstone) kv.existingCount += tombstone ? -1 : 1;
   return true;
+}
+
+function withoutValue({ bytes, valueTag, valueEnd }: RecordFields): Uint8Array {
+  const head = new Uint8Array(bytes.length - (valueEnd - valueTag));
+  head.set(bytes.subarray(0, valueTag));
+  head.set(bytes.subarray(valueEnd), valueTag);
+  return head;
 }
 
 /** True if the bytes are as `record.ts` writes them: nothing missing, nothing left over. */

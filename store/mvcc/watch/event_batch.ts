@@ -38,15 +38,13 @@ export class EventBatch {
       const deleted = kv.versions.isTombstone(version);
       if (deleted ? options.noDelete : options.noPut) continue;
       if (deleted || this.#deleted !== NOTHING) this.#noteDeleted(deleted);
-      this.#records.push(kv.history.arena.viewAt(kv.versions.addressOf(version)));
+      this.#records.push(kv.history.recordOf(version));
       if (!options.prevKv) continue;
       const previous = kv.versions.previousOf(version);
       const shown = previous !== 0 && !kv.versions.isTombstone(previous) &&
         kv.versions.revisionOf(version) - 1 >= kv.compactRevision;
       if (this.#previous === NOTHING) this.#previous = [];
-      this.#previous.push(
-        shown ? kv.history.arena.viewAt(kv.versions.addressOf(previous)) : undefined,
-      );
+      this.#previous.push(shown ? kv.history.recordOf(previous) : undefined);
     }
   }
 

@@ -1,0 +1,147 @@
+/**
+ * The records with large values, by version. A key's newest one has a buffer of its own, so a view
+ * of it retains nothing else and never moves. A replaced one is stored as a delta from its successor,
+ * which compaction always frees later.
+ *
+ *   stored delta := length of the record u32, delta (`delta.ts`); `extra` is the successor
+ */
+import { Arena, Stream } from "./arena.ts";
+import { applyDelta, DeltaEncoder } from "./delta.ts";
+
+/** A buffer costs about 250 bytes, so shorter values stay in the arena. */
+export const LARGE_VALUE_BYTES = 2048;
+/** Every eighth version of a key stays whole, so a read applies at most seven deltas. */
+const WHOLE_EVERY = 8;
+const PAGE_BITS = 10;
+const PAGE_MASK = (1 << PAGE_BITS) - 1;
+
+/** A whole record, or the address of its delta. */
+type Stored = Uint8Array | number;
+
+const encoder = new DeltaEncoder();
+
+export class LargeRecords {
+  /** The sum of the records' lengths. */
+  wholeBytes = 0;
+  #bufferBytes = 0;
+  readonly #pages: ((Stored | undefined)[] | undefined)[] = [];
+  readonly #deltas: Arena;
+  /** In the order of their successors, which is the order in which they are freed. */
+  readonly #stream = new Stream();
+  /** Pairs of a version and its successor that wait for `shrinkReplaced`. */
+  readonly #replaced: number[] = [];
+  /** Hold the versions between a delta and the next whole record, alternately. */
+  readonly #between = [new Uint8Array(0), new Uint8Array(0)];
+
+  constructor(segmentBytes: number) {
+    this.#deltas = new Arena(segmentBytes);
+  }
+
+  /** Bytes of the whole records and the deltas. */
+  get storedBytes(): number {
+    return this.#bufferBytes + this.#deltas.liveBytes;
+  }
+
+  has(version: number): boolean {
+    return this.#get(version) !== undefined;
+  }
+
+  /** @param record has a buffer of its own, and is not changed afterwards */
+  add(version: number, record: Uint8Array): void {
+    const page = version >>> PAGE_BITS;
+    while (this.#pages.length <= page) this.#pages.push(undefined);
+    this.#pages[page] ??= new Array(1 << PAGE_BITS).fill(undefined);
+    this.#set(version, record);
+    this.wholeBytes += record.length;
+    this.#bufferBytes += record.length;
+  }
+
+  /**
+   * Notes that a large record follows another version of its key.
+   * @param count of the key's versions since its creation, including `successor`
+   */
+  noteReplaced(version: number, successor: number, count: number): void {
+    if (count % WHOLE_EVERY !== 1 && this.has(version)) this.#replaced.push(version, successor);
+  }
+
+  /** Turns the noted records into deltas, if that halves them. Call it before any is freed. */
+  shrinkReplaced(): void {
+    const replaced = this.#replaced;
+    if (replaced.length === 0) return;
+    for (let i = 0; i < replaced.length; i += 2) this.#shrink(replaced[i], replaced[i + 1]);
+    replaced.length = 0;
+  }
+
+  #shrink(version: number, successor: number): void {
+    const record = this.recordOf(version);
+    const delta = encoder.encode(record, this.recordOf(successor), record.length >>> 1);
+    if (delta === null) return;
+    const deltas = this.#deltas;
+    const address = deltas.append(this.#stream, 4 + delta.length, version, successor);
+    const offset = deltas.offsetOf(address);
+    deltas.segmentOf(address).words[offset >>> 2] = record.length;
+    deltas.bytesAt(address).set(delta, offset + 4);
+    this.#set(version, address);
+    this.#bufferBytes -= record.length;
+  }
+
+  lengthOf(version: number): number {
+    const stored = this.#get(version)!;
+    if (typeof stored !== "number") return stored.length;
+    return this.#deltas.segmentOf(stored).words[this.#deltas.offsetOf(stored) >>> 2];
+  }
+
+  /** @returns bytes that never change */
+  recordOf(version: number): Uint8Array {
+    const stored = this.#get(version)!;
+    if (typeof stored !== "number") return stored;
+    const record = new Uint8Array(this.lengthOf(version));
+    this.#rebuild(stored, record, 0);
+    return record;
+  }
+
+  /** Writes the record at a position; `into` has room for `lengthOf`. */
+  copyInto(version: number, into: Uint8Array, at: number): void {
+    const stored = this.#get(version)!;
+    if (typeof stored === "number") this.#rebuild(stored, into.subarray(at), 0);
+    else into.set(stored, at);
+  }
+
+  /** @param side the buffer of `#between` that is not `into` */
+  #rebuild(address: number, into: Uint8Array, side: number): void {
+    const successor = this.#deltas.extraAt(address);
+    let source = this.#get(successor)!;
+    if (typeof source === "number") {
+      const length = this.lengthOf(successor);
+      if (this.#between[side].length < length) this.#between[side] = new Uint8Array(length);
+      const rebuilt = this.#between[side];
+      this.#rebuild(source, rebuilt, 1 - side);
+      source = rebuilt;
+    }
+    applyDelta(this.#deltas.viewAt(address).subarray(4), source, into);
+  }
+
+  /** Does nothing for a version without a large record. */
+  free(version: number): void {
+    const stored = this.#get(version);
+    if (stored === undefined) return;
+    this.wholeBytes -= this.lengthOf(version);
+    this.#set(version, undefined);
+    if (typeof stored !== "number") {
+      this.#bufferBytes -= stored.length;
+      return;
+    }
+    this.#deltas.free(stored);
+    const { segments } = this.#stream;
+    while (segments[0]?.live === 0) this.#deltas.drop(segments.shift()!);
+  }
+
+  #get(version: number): Stored | undefined {
+    const page = version >>> PAGE_BITS;
+    return page < this.#pages.length ? this.#pages[page]?.[version & PAGE_MASK] : undefined;
+  }
+
+  #set(version: number, stored: Stored | undefined): void {
+    this.#pages[version >>> PAGE_BITS]![version & PAGE_MASK] = stored;
+  }
+}
