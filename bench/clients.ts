@@ -8,7 +8,7 @@ import { boolean, file, integer } from "../store/flags/flag_types.ts";
 import { buildGo } from "../tests/system/clients/go_build.ts";
 import { run } from "../tests/system/cluster.ts";
 import { ensureTools, requireTool } from "../tests/system/tools.ts";
-import { describeKubernetes, type Kubernetes } from "./apiserver/kubernetes.ts";
+import { describeKubernetes, type Kubernetes, versionOf } from "./apiserver/kubernetes.ts";
 import { type ClientScale, type Group, groupsOf } from "./clients/rows.ts";
 import { type Target, withServer } from "./clients/servers.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
@@ -52,15 +52,23 @@ interface Sample {
 }
 
 /** Errors: rejects if a request fails, or if a watch event or a Scheduled Event is missing. */
-export async function benchClients(options: ClientBenchOptions): Promise<DataItem[]> {
-  const { scale, only, peer, say } = options;
-  const program = await buildLoad(scale === QUICK);
-  const peerName = peer === undefined ? "" : await describeKubernetes(peer);
+export function benchClients({ scale, ...options }: ClientBenchOptions): Promise<DataItem[]> {
+  return benchGroups(groupsOf(scale), { ...options, isQuick: scale === QUICK });
+}
+
+/** Errors: as `benchClients`; rejects if a scheduler violates a constraint. */
+export async function benchGroups(
+  groups: readonly Group[],
+  options: Omit<ClientBenchOptions, "scale"> & { readonly isQuick: boolean },
+): Promise<DataItem[]> {
+  const { isQuick, only, peer, say } = options;
+  const program = await buildLoad(isQuick);
   const items: DataItem[] = [];
-  for (const all of groupsOf(scale)) {
+  for (const all of groups) {
     const rows = all.rows.filter(({ id }) => only.length === 0 || only.includes(id));
     if (rows.length === 0) continue;
     const group = { ...all, rows };
+    const peerName = peer === undefined ? "" : await describePeer(group, peer);
     const measure = (side?: Kubernetes) => {
       say(`${side === undefined ? "Balsa" : peerName}: ${rows.map(({ id }) => id).join(" ")}`);
       return withServer(group, side, (target) => runLoad(program, group, target));
@@ -75,7 +83,7 @@ export async function benchClients(options: ClientBenchOptions): Promise<DataIte
         ours.filter((one) => one.id === id),
         theirs.filter((one) => one.id === id),
       );
-      const labels = { Name: (scale === QUICK ? QUICK_RUN : "") + name };
+      const labels = { Name: (isQuick ? QUICK_RUN : "") + name };
       items.push({ data, unit, labels: "Peer" in data ? { ...labels, Peer: peerName } : labels });
       const ratio = "CpuRatio" in data ? `, CPU ratio ${data.CpuRatio.toFixed(1)}` : "";
       say(`  ${labels.Name}: ${data.Perc50.toFixed(0)} ${unit}${ratio}`);
@@ -84,14 +92,23 @@ export async function benchClients(options: ClientBenchOptions): Promise<DataIte
   return items;
 }
 
-function buildLoad(isQuick: boolean): Promise<string> {
+async function describePeer({ isOfScheduler }: Group, peer: Kubernetes): Promise<string> {
+  if (isOfScheduler) return `kube-scheduler ${await versionOf(peer.scheduler)}`;
+  return await describeKubernetes(peer);
+}
+
+export function buildLoad(isQuick: boolean): Promise<string> {
   const directory = join(import.meta.dirname!, "clients");
   const sources = [...Deno.readDirSync(directory)].filter(({ name }) => name.endsWith(".go"))
     .map(({ name }) => join(directory, name)).sort();
   return buildGo("bench_clients", sources, isQuick ? "fast build" : "optimised");
 }
 
-async function runLoad(program: string, { rows, sizes }: Group, target: Target): Promise<Sample[]> {
+export async function runLoad(
+  program: string,
+  { rows, sizes }: Group,
+  target: Target,
+): Promise<Sample[]> {
   const { code, stdout, stderr } = await run(program, [
     ...[`-kubeconfig=${target.kubeconfig}`, `-pids=${target.pids}`],
     ...[`-rows=${rows.map(({ id }) => id)}`, `-nodes=${sizes.nodes}`],

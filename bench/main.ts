@@ -65,6 +65,11 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     name: "the ingress proxy beside nginx: requests a second over TLS",
   },
   {
+    id: "charts",
+    file: "scheduler_charts.ts",
+    name: "the scheduler beside kube-scheduler: 200 charts on mixed nodes that are 70 % full",
+  },
+  {
     id: "scheduler",
     file: "scheduler_perf/main.ts",
     name: "kube-scheduler's workloads end to end: pods bound a second",
@@ -115,6 +120,7 @@ const CLAIMS: readonly {
   { id: "up", flags: ["--idle-seconds", "10"], minutes: 1 },
   { id: "store", flags: ["--only", "put,range,watch"], minutes: 1 },
   { id: "clients", flags: ["--only", "create,status"], minutes: 2 },
+  { id: "charts", flags: ["--only", "charts"], minutes: 3 },
   { id: "scheduler", flags: ["--workload", "SchedulingBasic/5000Nodes_10000Pods"], minutes: 1 },
   { id: "decisions", flags: [], minutes: 2 },
 ];

@@ -23,6 +23,11 @@ const HEADLINES: readonly (readonly [result: string, row: string, what: string])
   ["clients", "create a pod", "API server: pods created with client-go"],
   ["clients", "patch a pod's status: running", "API server: status patches of kubelets"],
   [
+    "charts",
+    "pods of 200 charts on 2,000 mixed nodes, scheduler process",
+    "scheduler: pods of 200 charts on 2,000 mixed nodes",
+  ],
+  [
     "scheduler",
     "SchedulingBasic/5000Nodes_10000Pods/namespace-2",
     "equal small pods scheduled over 5,000 nodes, in process",
@@ -60,7 +65,7 @@ export function formatHeadlines(directory = RESULTS): string {
     ["", "SchedulingThroughput", "decision"].includes(Metric) && Client !== "https";
   const rows = HEADLINES.flatMap(([result, row, what]) => {
     const { dataItems } = readResult(result, directory);
-    if (dataItems.some(({ labels }) => labels.Name === QUICK_RUN + row)) return [];
+    if (dataItems.every(({ labels }) => labels.Name?.startsWith(QUICK_RUN))) return [];
     const found = dataItems.find((item) => item.labels.Name === row && isHeadline(item));
     if (found === undefined) throw new Error(`${result}.json has no row ${row}`);
     const { data, labels } = found;
@@ -82,7 +87,9 @@ function formatTable(result: BenchResult): string {
   if (has("decide")) return formatDecisions(result);
   if (has("GpuAllocated")) return formatSimulation(result);
   const { dataItems } = result;
-  if (dataItems.some(({ data }) => "OneClientPerc50" in data)) return formatClients(result);
+  const isOfClients = ({ data }: DataItem) =>
+    "OneClientPerc50" in data || "RequestedPercent" in data;
+  if (dataItems.some(isOfClients)) return formatClients(result);
   if (dataItems.some(({ labels }) => "Grows" in labels)) return formatScaling(result);
   if (dataItems.some(({ labels }) => "Cores" in labels)) return formatThreads(result);
   const peerName = dataItems.find((item) => item.labels.Peer !== undefined)?.labels.Peer;
@@ -129,7 +136,8 @@ export function clientTables(items: readonly DataItem[]): string[][][] {
     }),
   ];
   const requests = items.filter(({ data }) => "OneClientPerc50" in data);
-  const others = items.filter((item) => !requests.includes(item));
+  const charts = items.filter(({ data }) => "RequestedPercent" in data);
+  const others = items.filter((item) => !requests.includes(item) && !charts.includes(item));
   const latency = (name: string) => `${name}Perc50 / ${name}Perc99`;
   return [
     table(
@@ -146,6 +154,12 @@ export function clientTables(items: readonly DataItem[]): string[][][] {
       ["pods/s", "CPU µs per pod"],
       others.filter(({ data }) => "Rate" in data),
       ["Rate", "CpuMicros"],
+    ),
+    table(
+      ["pods/s", "peer", "ratio", "CPU µs per pod", "peer", "CPU ratio", "MB", "peer"],
+      charts,
+      ["Rate", "PeerRate", "Ratio", "CpuMicros", "PeerCpuMicros", "CpuRatio"]
+        .concat("ResidentMb", "PeerResidentMb"),
     ),
     table(
       ["kB per pod", "its JSON, kB", "whole process, MB"],

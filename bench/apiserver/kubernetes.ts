@@ -29,16 +29,20 @@ interface Credentials {
 
 const START_MILLIS = 300_000;
 /** Without the default limit of 50 requests per second, as in scheduler_perf. */
-const SCHEDULER_FLAGS = [
+export const SCHEDULER_FLAGS = [
   ...["--leader-elect=false", "--secure-port=0"],
   ...["--kube-api-qps=5000", "--kube-api-burst=5000"],
 ];
 
 /** `kube-apiserver 1.34.3, etcd 3.5.16` */
 export async function describeKubernetes({ apiserver, etcd }: Kubernetes): Promise<string> {
-  const { stdout } = await new Deno.Command(apiserver, { args: ["--version"] }).output();
-  const version = /\d+\.\d+\.\d+/.exec(new TextDecoder().decode(stdout))?.[0] ?? "?";
-  return `kube-apiserver ${version}, ${await etcdVersion(etcd)}`;
+  return `kube-apiserver ${await versionOf(apiserver)}, ${await etcdVersion(etcd)}`;
+}
+
+/** @param program a component of Kubernetes */
+export async function versionOf(program: string): Promise<string> {
+  const { stdout } = await new Deno.Command(program, { args: ["--version"] }).output();
+  return /\d+\.\d+\.\d+/.exec(new TextDecoder().decode(stdout))?.[0] ?? "?";
 }
 
 /**

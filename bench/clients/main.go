@@ -12,12 +12,13 @@ import (
 	"strconv"
 	"strings"
 
+	core "k8s.io/api/core/v1"
 	"k8s.io/client-go/tools/clientcmd"
 )
 
 var (
 	kubeconfig = flag.String("kubeconfig", "", "kubeconfig with a client certificate")
-	pidList    = flag.String("pids", "", "processes of the server and its store")
+	pidList    = flag.String("pids", "", "processes that are measured")
 	rowList    = flag.String("rows", "", "rows to measure")
 	warmUp     = flag.Int("warm-up", 0, "requests of each row before the measurement")
 	requests   = flag.Int("requests", 0, "requests of each row at the maximum load")
@@ -39,7 +40,13 @@ func main() {
 		check(err)
 		s.pids = append(s.pids, number)
 	}
-	s.registerNodes()
+	if isSelected(row{id: "charts"}) || isSelected(row{id: "charts-up"}) {
+		cluster := newChartCluster()
+		s.registerNodes(func(i int) *core.Node { return cluster.nodes[i] })
+		report(*rowList, cluster.measure(s))
+		return
+	}
+	s.registerNodes(node)
 	for _, rows := range s.sequences() {
 		// A row needs the objects as the rows before it leave them.
 		for len(rows) > 0 && !isSelected(rows[len(rows)-1]) {
@@ -47,10 +54,14 @@ func main() {
 		}
 		for _, row := range rows {
 			if data := row.run(isSelected(row)); data != nil {
-				check(json.NewEncoder(os.Stdout).Encode(object{"id": row.id, "data": data}))
+				report(row.id, data)
 			}
 		}
 	}
+}
+
+func report(id string, data result) {
+	check(json.NewEncoder(os.Stdout).Encode(object{"id": id, "data": data}))
 }
 
 func isSelected(r row) bool {

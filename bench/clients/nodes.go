@@ -23,14 +23,14 @@ func leasesPath(namespace string) string {
 	return "/apis/coordination.k8s.io/v1/namespaces/" + namespace + "/leases"
 }
 
-func (s *server) registerNodes() {
+func (s *server) registerNodes(nodeOf func(int) *core.Node) {
 	leases := leasesPath(core.NamespaceNodeLease)
 	until(100*time.Millisecond, func() error {
 		_, err := s.try(0, get("/api/v1/namespaces/"+core.NamespaceNodeLease))
 		return err
 	})
 	s.sendEach(*nodes, func(i int) request { return withProtobuf("POST", leases, lease(nodeName(i))) })
-	s.sendEach(*nodes, func(i int) request { return withProtobuf("POST", "/api/v1/nodes", node(i)) })
+	s.sendEach(*nodes, func(i int) request { return withProtobuf("POST", "/api/v1/nodes", nodeOf(i)) })
 	go func() {
 		for i := 0; ; i++ {
 			renewal := object{"spec": object{"renewTime": meta.NowMicro()}}

@@ -22,6 +22,8 @@ export interface Group {
   readonly isAudited?: boolean;
   /** True if Balsa's API server and store run without the other components. */
   readonly isSeparate?: boolean;
+  /** True if only a scheduler process is measured; both sides then use Balsa's API server. */
+  readonly isOfScheduler?: boolean;
   /** True if the rows need a whole cluster, which the peer is not. */
   readonly ownOnly?: boolean;
 }

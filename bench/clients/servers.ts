@@ -1,15 +1,21 @@
 /** Starts a new server of either side for a group of rows, and removes it afterwards. */
 import { join } from "node:path";
 import { freePort } from "../../tests/free_port.ts";
-import { HOLLOW, makeDataDir, startBalsa, startCluster } from "../../tests/system/cluster.ts";
-import { type Kubernetes, withKubernetes } from "../apiserver/kubernetes.ts";
+import {
+  type BalsaProcess,
+  HOLLOW,
+  makeDataDir,
+  startBalsa,
+  startCluster,
+} from "../../tests/system/cluster.ts";
+import { type Kubernetes, SCHEDULER_FLAGS, withKubernetes } from "../apiserver/kubernetes.ts";
 import { balsaSide, Servers } from "../store_servers.ts";
 import type { Group } from "./rows.ts";
 
 export interface Target {
   /** Has an admin's client certificate. */
   readonly kubeconfig: string;
-  /** Of the server and its store. */
+  /** Of the server and its store, or of the scheduler. */
   readonly pids: readonly number[];
 }
 
@@ -32,7 +38,7 @@ export async function withServer<T>(
   await using stack = new AsyncDisposableStack();
   const dataDir = stack.adopt(await makeDataDir(), (dir) => Deno.remove(dir, { recursive: true }));
   const flags = group.isAudited ? writeAuditPolicy(dataDir) : [];
-  if (peer !== undefined) return await withKubernetes(peer, use, flags);
+  if (peer !== undefined && !group.isOfScheduler) return await withKubernetes(peer, use, flags);
   const stop = async (running: { stop(): Promise<unknown> }) => void await running.stop();
   if (!group.isSeparate) {
     flags.push(...HOLLOW, "--hollow-nodes", "0", "--cluster-cidr", CLUSTER_CIDR);
@@ -46,7 +52,27 @@ export async function withServer<T>(
     ...["--pki-dir", join(dataDir, "pki"), "--kubeconfig", kubeconfig],
   );
   const apiserver = stack.adopt(await startBalsa(["apiserver", ...flags]), stop);
-  return await use({ kubeconfig, pids: [apiserver.pid, store.pid] });
+  if (!group.isOfScheduler) return await use({ kubeconfig, pids: [apiserver.pid, store.pid] });
+  const scheduler = stack.adopt(await startScheduler(kubeconfig, peer), stop);
+  return await use({ kubeconfig, pids: [scheduler.pid] });
+}
+
+/** @param peer absent = Balsa */
+async function startScheduler(
+  kubeconfig: string,
+  peer: Kubernetes | undefined,
+): Promise<Pick<BalsaProcess, "pid" | "stop">> {
+  const connection = `--kubeconfig=${kubeconfig}`;
+  if (peer === undefined) {
+    return await startBalsa(["scheduler", connection, "--leader-elect=false", "--secure-port=0"]);
+  }
+  const args = [connection, ...SCHEDULER_FLAGS];
+  const child = new Deno.Command(peer.scheduler, { args, stdout: "null", stderr: "null" }).spawn();
+  const stop = async () => {
+    await Promise.try(() => child.kill("SIGKILL")).catch(() => {});
+    return (await child.status).code;
+  };
+  return { pid: child.pid, stop };
 }
 
 /** @returns the flags, which are the same for both sides */

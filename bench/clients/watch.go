@@ -19,6 +19,8 @@ type watchers struct {
 	ctx    context.Context
 	stop   context.CancelFunc
 	events atomic.Int64
+	// Called with each event, whose bytes are reused afterwards. Optional.
+	observe func(frame []byte)
 }
 
 func (s *server) newWatchers() *watchers {
@@ -64,6 +66,9 @@ func (w *watchers) count(stream io.ReadCloser) (last []byte) {
 		frame = slices.Grow(frame[:0], size)[:size]
 		if _, err := io.ReadFull(stream, frame); err != nil {
 			return last
+		}
+		if w.observe != nil {
+			w.observe(frame)
 		}
 		last, frame = frame, last
 		w.events.Add(1)

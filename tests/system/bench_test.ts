@@ -2,7 +2,13 @@
 import assert from "node:assert/strict";
 import { benchApiserver, QUICK as QUICK_API } from "../../bench/apiserver.ts";
 import { API_ROWS } from "../../bench/apiserver/rows.ts";
-import { benchClients, QUICK as QUICK_CLIENTS } from "../../bench/clients.ts";
+import {
+  benchClients,
+  benchGroups,
+  buildLoad,
+  QUICK as QUICK_CLIENTS,
+  runLoad,
+} from "../../bench/clients.ts";
 import { benchDns } from "../../bench/dns.ts";
 import { benchKubelet } from "../../bench/kubelet.ts";
 import { benchIngress } from "../../bench/ingress.ts";
@@ -10,6 +16,7 @@ import { benchMicro } from "../../bench/micro.ts";
 import { clientTables } from "../../bench/readme.ts";
 import type { DataItem } from "../../bench/result.ts";
 import { benchScaling } from "../../bench/scaling.ts";
+import { chartGroups, QUICK_CHARTS } from "../../bench/scheduler_charts.ts";
 import { benchServer } from "../../bench/server.ts";
 import { benchServices } from "../../bench/services.ts";
 import { benchSoak } from "../../bench/soak.ts";
@@ -152,6 +159,37 @@ systemTest(
     assert.equal(data.CpuRatio, data.PeerCpuMicros / data.CpuMicros);
   },
 );
+
+systemTest(
+  "bench charts: measures both schedulers on a cluster that is 70 % full",
+  ["go-client", "kube-scheduler"],
+  async () => {
+    const peer = { apiserver: "", etcd: "", scheduler: requireTool("kube-scheduler") };
+    const options = { isQuick: true, samples: 1, only: ["charts"], peer, say: () => {} };
+    const items = await benchGroups(chartGroups(QUICK_CHARTS), options);
+    check(items, 1);
+    const [{ data, labels }] = items;
+    assert.match(labels.Peer, /^kube-scheduler 1\.\d+\.\d+$/);
+    assert(data.PeerCpuMicros > 0 && data.PeerResidentMb > 10, JSON.stringify(data));
+    assert(Math.abs(data.RequestedPercent - 70) < 6, JSON.stringify(data));
+    assert.deepEqual(clientTables(items).map((rows) => rows.length - 1), [1]);
+  },
+);
+
+systemTest("bench charts: fails if a scheduler ignores taints", ["go-client"], async () => {
+  await using stack = new AsyncDisposableStack();
+  const config = stack.adopt(await Deno.makeTempFile(), Deno.remove);
+  const profiles = [{ plugins: { multiPoint: { disabled: [{ name: "TaintToleration" }] } } }];
+  const type = { apiVersion: "kubescheduler.config.k8s.io/v1", kind: "KubeSchedulerConfiguration" };
+  await Deno.writeTextFile(config, JSON.stringify({ ...type, profiles }));
+  const program = await buildLoad(true);
+  const flags = [...HOLLOW, "--hollow-nodes", "0", "--scheduler-config", config];
+  await withCluster(flags, ({ kubeconfig, pid }) =>
+    assert.rejects(
+      runLoad(program, chartGroups(QUICK_CHARTS)[1], { kubeconfig, pids: [pid] }),
+      /must not be on node-\d+: a taint is not tolerated/,
+    ));
+});
 
 systemTest("bench store", ["h2load", "etcd-3.5"], async () => {
   const only = ["put", "list", "watch", "lease", "half-put", "p99", "size"];

@@ -1,0 +1,58 @@
+/**
+ * Claim: on workloads as published charts have them, Balsa's scheduler binds more pods per second
+ * than kube-scheduler, with less CPU time. The load is that of `bench/clients.ts`
+ * (`clients/chart_row.go`). Writes a table and bench/results/charts.json.
+ */
+import { boolean, integer } from "../store/flags/flag_types.ts";
+import { ensureTools, requireTool } from "../tests/system/tools.ts";
+import { benchGroups } from "./clients.ts";
+import type { ClientScale, Group } from "./clients/rows.ts";
+import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
+import { clientTables } from "./readme.ts";
+import { printTable, writeResult } from "./result.ts";
+
+export type ChartSizes = Pick<ClientScale, "nodes" | "warmUp" | "requests">;
+
+const FULL: ChartSizes = { nodes: 2_000, warmUp: 1_000, requests: 5_000 };
+/** Small enough for a test; every pool has nodes in every zone. */
+export const QUICK_CHARTS: ChartSizes = { nodes: 45, warmUp: 4, requests: 36 };
+
+export function chartGroups({ nodes, warmUp, requests }: ChartSizes): readonly Group[] {
+  const sizes = { nodes, warmUp, requests, halfLoad: 0, oneClient: 0 };
+  const row = (id: string, where: string) => {
+    const name = `pods of 200 charts on ${nodes.toLocaleString("en-US")} mixed nodes, ${where}`;
+    return { id, name, unit: "pods/s" };
+  };
+  return [
+    { sizes, isSeparate: true, isOfScheduler: true, rows: [row("charts", "scheduler process")] },
+    { sizes, ownOnly: true, rows: [row("charts-up", "whole `up`")] },
+  ];
+}
+
+if (import.meta.main) {
+  const rows = chartGroups(FULL).flatMap(({ rows }) => rows);
+  const values = readFlags("charts", {
+    "only": onlyFlag(rows),
+    "samples": [integer(1), "1", "times that each row is measured; the median counts"],
+    "nodes": [integer(QUICK_CHARTS.nodes), String(FULL.nodes), "nodes, each with about 11 pods"],
+    "warm-up": [integer(1), String(FULL.warmUp), "pods that arrive before the measurement"],
+    "pods": [integer(1), String(FULL.requests), "pods that arrive, and that end", "requests"],
+    "quick": [boolean, "false", "use the smallest sizes instead, which show that the bench works"],
+    "json": jsonFlag("charts"),
+    "alone": [boolean, "false", "measure no peer"],
+  }, rows);
+  await ensureTools(console.log);
+  const items = await benchGroups(chartGroups(values.quick ? QUICK_CHARTS : values), {
+    isQuick: values.quick,
+    samples: values.samples,
+    only: values.only,
+    peer: values.alone ? undefined : {
+      scheduler: requireTool("kube-scheduler"),
+      apiserver: requireTool("kube-apiserver"),
+      etcd: requireTool("etcd-3.5"),
+    },
+    say: console.log,
+  });
+  console.log(`written to ${await writeResult("charts", items, values.json ?? undefined)}\n`);
+  for (const table of clientTables(items)) printTable(table);
+}
