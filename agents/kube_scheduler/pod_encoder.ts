@@ -9,14 +9,16 @@ import { type ClaimLookup, resolveClaims } from "./devices/pod_claims.ts";
 import { encodePod, encodeSpec } from "./encode.ts";
 import { requestSameGpus } from "./gpu_shares.ts";
 import { equalJson } from "../api/json_values.ts";
-import type { Pod, PodSpec } from "../api/types.ts";
+import type { Container, Pod, PodSpec } from "../api/types.ts";
 import { useTheSame } from "./requests.ts";
 import { defaultSelector, type Selectors } from "./spread_selector.ts";
 
 type Labels = Readonly<Record<string, string>>;
 const NO_LABELS: Labels = {};
-/** The pods of one workload differ by the label of their zone, and by whether they run. */
-const RECENT = 8;
+/** Pods with equal labels can differ, for example by whether they run. */
+const PER_WORKLOAD = 8;
+/** The cache retains its pods, so it is emptied after this many were added. */
+const MOST_CACHED = 2048;
 
 /** A pod with the encoding of its own spec. */
 interface Encoded {
@@ -30,8 +32,9 @@ export class PodEncoder {
   readonly #claims: ClaimLookup;
   /** Keyed by spec, which equal pods can share. */
   readonly #encoded = new WeakMap<PodSpec, Encoded>();
-  /** The last encoded pods, newest first: pods of one workload arrive together. */
-  #recent: readonly Encoded[] = [];
+  /** The last encoded pods of each workload, newest first. */
+  readonly #byWorkload = new Map<string, readonly Encoded[]>();
+  #cached = 0;
 
   /** @param look functions that find Services and device claims */
   constructor(
@@ -73,12 +76,22 @@ export class PodEncoder {
   #templateOf(pod: Pod): PodTemplate {
     const sharing = this.#encoded.get(pod.spec);
     if (sharing !== undefined && demandTheSame(sharing.pod, pod)) return sharing.template;
-    for (const one of this.#recent) if (demandTheSame(one.pod, pod)) return one.template;
+    const workload = workloadOf(pod);
+    const recent = this.#byWorkload.get(workload) ?? [];
+    for (const one of recent) if (demandTheSame(one.pod, pod)) return one.template;
     const encoded = { pod, template: this.#templates.intern(encodeSpec(pod)) };
-    this.#recent = [encoded, ...this.#recent.slice(0, RECENT - 1)];
+    if (++this.#cached % MOST_CACHED === 0) this.#byWorkload.clear();
+    this.#byWorkload.set(workload, [encoded, ...recent.slice(0, PER_WORKLOAD - 1)]);
     this.#encoded.set(pod.spec, encoded);
     return encoded.template;
   }
+}
+
+/** @returns a key that the replicas of a workload share; other pods can have it, too */
+function workloadOf({ metadata: { namespace = "", labels = NO_LABELS } }: Pod): string {
+  let key = namespace;
+  for (const name in labels) key += labels[name];
+  return key;
 }
 
 /** True if two pods, or two versions of one, have the same scheduling requirements. */
@@ -90,19 +103,37 @@ function demandTheSame(a: Pod, b: Pod): boolean {
   return a.spec === b.spec || sameDemands(a.spec, b.spec);
 }
 
-/** As above. The node and the names of claims are not requirements. */
+/** Fields that `encodeSpec` does not read: those that differ among replicas, and large ones. */
+const UNREAD_IN_CONTAINER: ReadonlySet<string> = new Set([
+  ...["args", "command", "env", "envFrom", "volumeMounts", "securityContext"],
+  ...["livenessProbe", "readinessProbe", "startupProbe"],
+]);
+/** Fields that are not requirements, or are compared separately. */
+const OTHERS: ReadonlySet<string> = new Set([
+  ...["nodeName", "hostname", "volumes", "containers", "initContainers"],
+]);
+
 function sameDemands(a: PodSpec, b: PodSpec): boolean {
-  let fields = 0;
-  for (const name in a) if (!OTHERS.has(name)) fields++;
-  for (const name in b) {
-    if (OTHERS.has(name)) continue;
-    if (!equalJson(a[name as keyof PodSpec], b[name as keyof PodSpec])) return false;
-    fields--;
-  }
-  return fields === 0 && (a.volumes === b.volumes || !hasImages(a) && !hasImages(b));
+  return sameContainers(a.containers, b.containers) &&
+    sameContainers(a.initContainers, b.initContainers) && equalExcept(OTHERS, a, b) &&
+    (a.volumes === b.volumes || !hasImages(a) && !hasImages(b));
 }
 
-const OTHERS: ReadonlySet<string> = new Set(["nodeName", "volumes"]);
+function sameContainers(a: readonly Container[] = [], b: readonly Container[] = []): boolean {
+  return a === b ||
+    a.length === b.length && a.every((one, i) => equalExcept(UNREAD_IN_CONTAINER, one, b[i]));
+}
+
+function equalExcept<T extends object>(ignored: ReadonlySet<string>, a: T, b: T): boolean {
+  let fields = 0;
+  for (const name in a) if (!ignored.has(name)) fields++;
+  for (const name in b) {
+    if (ignored.has(name)) continue;
+    if (!equalJson(a[name], b[name])) return false;
+    fields--;
+  }
+  return fields === 0;
+}
 
 function hasImages({ volumes = [] }: PodSpec): boolean {
   for (const { image } of volumes) if (image !== undefined) return true;

@@ -64,6 +64,10 @@ Deno.test("the encoding of a pod does not depend on the pods before it", () => {
     { containers: [container, { name: "d" }] },
     { containers: [{ ...container, image: "web" }] },
     { containers: [{ ...container, ports: [{ hostPort: 80, containerPort: 80 }] }] },
+    { containers: [{ ...container, env: [{ name: "A", value: "1" }] }], hostname: "web-1" },
+    { containers: [{ ...container, resources: { requests: { cpu: "2" } } }] },
+    { initContainers: [container] },
+    { initContainers: [{ ...container, restartPolicy: "Always" }] },
     { volumes: claim },
     { volumes: volumes("a") },
     { volumes: volumes("b") },
@@ -79,6 +83,21 @@ Deno.test("the encoding of a pod does not depend on the pods before it", () => {
       assert.equal(template, templates.intern(encodeSpec(one)));
     }
   }));
+});
+
+Deno.test("each of 200 interleaved workloads is encoded once, whatever else its pods have", () => {
+  const { encoder, templates } = make();
+  const intern = templates.intern.bind(templates);
+  let encodings = 0;
+  templates.intern = (spec) => (encodings++, intern(spec));
+  for (let i = 0; i < 600; i++) {
+    const env = [{ name: "INDEX", value: `${i}` }];
+    const volumeMounts = [{ name: `kube-api-access-${i}`, mountPath: "/token" }];
+    const app = `app-${i % 200}`;
+    const one = pod({ app }, { containers: [{ name: "c", env, volumeMounts }] });
+    assert.deepEqual(encoder.waiting(one, NO_VOLUMES).template.spec.labels, { app });
+  }
+  assert.equal(encodings, 200);
 });
 
 Deno.test("a started pod is encoded with its status, before and after one that has not started", () => {

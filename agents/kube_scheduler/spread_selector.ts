@@ -4,7 +4,6 @@
  */
 import type { LabelSelector } from "../api/meta.ts";
 import type { Requirement } from "../../scheduler/mod.ts";
-import { matchesLabels } from "../../scheduler/mod.ts";
 import { encodeLabelMap, encodeSelector } from "./encode.ts";
 import type { Pod, Selecting } from "../api/types.ts";
 
@@ -24,11 +23,14 @@ function servicesOf(pod: Pod, selectors: Selectors): LabelMap {
   for (const { spec } of selectors.services(pod.metadata.namespace ?? "")) {
     const selector = spec?.selector as LabelMap | undefined;
     if (selector === undefined || selector === null) continue;
-    if (matchesLabels(encodeLabelMap(selector), pod.metadata.labels ?? {})) {
-      labels = { ...labels, ...selector };
-    }
+    if (hasAll(pod.metadata.labels ?? NO_LABELS, selector)) labels = { ...labels, ...selector };
   }
   return labels;
+}
+
+function hasAll(labels: LabelMap, wanted: LabelMap): boolean {
+  for (const key in wanted) if (labels[key] !== wanted[key]) return false;
+  return true;
 }
 
 /** @returns the merged selector. */
