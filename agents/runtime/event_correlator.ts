@@ -36,8 +36,10 @@ const SIMILAR_LIMIT = 10;
 const SIMILAR_INTERVAL_MILLIS = 600_000;
 const SPAM_BURST = 25;
 const SPAM_REFILL_MILLIS = 300_000;
-/** Maximum entries of each of the three tables; the least recently used one is removed first. */
+/** Entries that each of the three tables retains; the least recently used ones are removed. */
 const TABLE_LIMIT = 4096;
+/** Entries are removed together: each search for the oldest one passes all removed ones. */
+const TABLE_SLACK = 512;
 
 interface Similar {
   readonly messages: Set<string>;
@@ -62,7 +64,8 @@ export class EventCorrelator {
 
   /** @param nowMillis wall clock, milliseconds since 1970. */
   correlate(event: EventObject, nowMillis: number): Correlated {
-    const { key, message } = this.#combine(event, nowMillis);
+    const source = sourceKey(event);
+    const { key, message } = this.#combine(event, source, nowMillis);
     const known = this.#known.get(key);
     const counted: EventObject = {
       ...event,
@@ -78,7 +81,7 @@ export class EventCorrelator {
       firstTimestamp: counted.firstTimestamp,
       count: counted.count,
     });
-    if (!this.#takeToken(event, nowMillis)) return { kind: "drop" };
+    if (!this.#takeToken(source, nowMillis)) return { kind: "drop" };
     return { kind: known === undefined ? "create" : "patch", event: counted, key };
   }
 
@@ -87,8 +90,12 @@ export class EventCorrelator {
     this.#known.delete(key);
   }
 
-  #combine(event: EventObject, nowMillis: number): { key: string; message: string } {
-    const group = groupKey(event);
+  #combine(
+    event: EventObject,
+    source: string,
+    nowMillis: number,
+  ): { key: string; message: string } {
+    const group = `${source}\n${event.involvedObject.fieldPath ?? ""}\n${event.reason}`;
     let similar = this.#similar.get(group);
     if (similar === undefined || nowMillis - similar.lastMillis > SIMILAR_INTERVAL_MILLIS) {
       similar = { messages: new Set(), lastMillis: nowMillis };
@@ -106,8 +113,7 @@ export class EventCorrelator {
     return { key: group, message: `(combined from similar events): ${event.message}` };
   }
 
-  #takeToken(event: EventObject, nowMillis: number): boolean {
-    const key = sourceKey(event);
+  #takeToken(key: string, nowMillis: number): boolean {
     const bucket = this.#buckets.get(key) ?? { tokens: SPAM_BURST, lastMillis: nowMillis };
     const refilled = bucket.tokens + (nowMillis - bucket.lastMillis) / SPAM_REFILL_MILLIS;
     bucket.tokens = Math.min(SPAM_BURST, refilled);
@@ -133,17 +139,13 @@ function sourceKey(event: EventObject): string {
   ].join("\n");
 }
 
-function groupKey(event: EventObject): string {
-  return `${sourceKey(event)}\n${event.involvedObject.fieldPath ?? ""}\n${event.reason}`;
-}
-
-/** Puts an entry last and removes the first one of a full table. */
+/** Puts an entry last and removes the first ones of a full table. */
 function remember<V>(table: Map<string, V>, key: string, value: V): void {
   table.delete(key);
   table.set(key, value);
-  if (table.size <= TABLE_LIMIT) return;
+  if (table.size <= TABLE_LIMIT + TABLE_SLACK) return;
   for (const oldest of table.keys()) {
+    if (table.size === TABLE_LIMIT) return;
     table.delete(oldest);
-    return;
   }
 }
