@@ -4,6 +4,7 @@ import { formatHelp } from "../../agents/commands/command.ts";
 import { readConfiguration, strayVariables } from "../../agents/commands/configuration.ts";
 import { ALIASES, COMMANDS } from "../../agents/commands/list.ts";
 import { annotated, annotatedRunMillis } from "../../agents/kubelet/hollow/annotations.ts";
+import { main } from "../../agents/main.ts";
 import { parseFlags } from "../../store/flags/flag_table.ts";
 
 const FLAGS: readonly (readonly [commands: string, released: string, present: string])[] = [
@@ -71,6 +72,39 @@ Deno.test("released commands accept their command lines", async () => {
   ) {
     const [name, ...args] = line.split(" ");
     assert.deepEqual(await (await ALIASES[name].load()).command.examine(args), [], line);
+  }
+});
+
+const NODES = "sn,cpu_milli,memory_mib,gpu,model\na,8000,8000,0,\nb,8000,8000,0,\n";
+const APP = `apiVersion: v1
+kind: Pod
+metadata: { name: web }
+spec: { containers: [{ name: web, image: web, resources: { requests: { cpu: "1" } } }] }`;
+
+Deno.test("released commands print the same as their present names", async () => {
+  const directory = await Deno.makeTempDir();
+  const { log } = console;
+  const print = async (line: string) => {
+    const lines: string[] = [];
+    console.log = (text: string) => void lines.push(text);
+    const args = line.split(" ").map((word) => word.replace("@", `${directory}/`));
+    assert.equal(await main(args), 0, line);
+    return lines;
+  };
+  try {
+    await Deno.writeTextFile(`${directory}/nodes.csv`, NODES);
+    await Deno.writeTextFile(`${directory}/app.yaml`, APP);
+    await print("trace sample --manifests @app.yaml --nodes @nodes.csv --out @r");
+    for (
+      const [released, present] of [
+        ["replay @r --speed 2", "simulate --recording @r --speed 2"],
+        ["compare --trace @r", "simulate --trace @r --all-metrics --seeds 42..46 --moved 3"],
+        ["fit -f @app.yaml --recording @r", "advise fit -f @app.yaml --recording @r"],
+      ]
+    ) assert.deepEqual(await print(released), await print(present), released);
+  } finally {
+    console.log = log;
+    await Deno.remove(directory, { recursive: true });
   }
 });
 

@@ -3,7 +3,7 @@
  * controllers of missing parts don't run. Methods must be idempotent; a rejected call is retried.
  * Source: k8s.io/cloud-provider (v1.36).
  */
-import type { LoadBalancerIngress, Node, Service } from "../../api/types.ts";
+import type { LoadBalancerIngress, Node, NodeAddress, Service } from "../../api/types.ts";
 
 export interface CloudProvider {
   readonly name: string;

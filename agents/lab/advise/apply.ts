@@ -76,7 +76,8 @@ export async function adviseApply(
     const succeeds = rejected.length === 0 && pods.every(({ change }) => change !== "pending") &&
       rollouts.every(({ state }) => state !== "stalled");
     const advice = { succeeds, rejected, rollouts, budgets, quotas, evicted, pods };
-    return { ...advice, report: reportOf(advice, objects.length, fork.origin.omissions) };
+    const counts = { count: objects.length, violated: seen.violated.size };
+    return { ...advice, report: reportOf(advice, counts, fork.origin.omissions) };
   } finally {
     await fork.close();
   }
@@ -196,14 +197,13 @@ async function follow(
 
 function reportOf(
   advice: Omit<ApplyAdvice, "report">,
-  count: number,
+  { count, violated }: { readonly count: number; readonly violated: number },
   omissions: readonly Omission[],
 ): Report {
   const { rejected, rollouts, budgets, quotas, evicted, pods } = advice;
   const pending = pods.filter(({ change }) => change === "pending").length;
   const inState = (wanted: Rollout["state"]) =>
     rollouts.filter(({ state }) => state === wanted).length;
-  const violated = budgets.filter(({ message }) => message.startsWith("violated")).length;
   const [verdict, joint] = advice.succeeds ? ["succeeds", "but"] : ["does not succeed", "and"];
   const violation = `, ${joint} violates ${counted(violated, "disruption budget")}`;
   const summary = [

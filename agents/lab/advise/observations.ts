@@ -13,6 +13,8 @@ const [BUDGETS, QUOTAS, PODS, EVENTS] = [disruptionBudgets, resourceQuotas, pods
 /** Each map has messages by the object's name. */
 export class Observations {
   readonly budgets = new Map<string, string>();
+  /** Those of `budgets` with fewer healthy pods than they need. */
+  readonly violated = new Set<string>();
   readonly quotas = new Map<string, string>();
   readonly evicted = new Map<string, string>();
   /** Reasons why controllers could not create pods, by `Kind namespace/name`. */
@@ -60,7 +62,9 @@ export class Observations {
     if (spareOf(budget) > 0 || expectedPods === 0 || isNew || !isWorse) return;
     if (currentHealthy > (this.#fewestHealthy.get(name) ?? Infinity)) return;
     this.#fewestHealthy.set(name, currentHealthy);
-    const verdict = currentHealthy < desiredHealthy ? "violated" : "allows no eviction";
+    if (currentHealthy < desiredHealthy) this.violated.add(name);
+    else this.violated.delete(name);
+    const verdict = this.violated.has(name) ? "violated" : "allows no eviction";
     this.budgets.set(name, `${verdict}: ${currentHealthy} pods healthy, ${desiredHealthy} needed`);
   }
 

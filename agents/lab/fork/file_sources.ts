@@ -7,14 +7,16 @@ import { objectsIn } from "../../api/text/manifest_objects.ts";
 import { parseMillis } from "../../api/time.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { resourceOf } from "../simulation/controllers/timeline.ts";
-import { named, readManifest, readRecording } from "../simulation/load_workload.ts";
+import { named, readRecording } from "../simulation/load_workload.ts";
+import { readManifestFiles } from "../simulation/read_cluster.ts";
 import { readSnapshotObjects } from "../simulation/saved_cluster.ts";
 import type { Origin } from "./image.ts";
 import { COPIED, customResourceOf, toOrigin } from "./import_objects.ts";
 import { fromRecording } from "./recorded_objects.ts";
 
 export type FileSource =
-  | { readonly kind: "snapshot" | "recording"; readonly file: string }
+  | { readonly kind: "snapshot"; readonly file: string }
+  | { readonly kind: "recording"; readonly file: string }
   | { readonly kind: "manifests"; readonly files: readonly string[] };
 
 /** The time of files that contain none: a Monday, as in other simulations. */
@@ -29,7 +31,7 @@ export async function readFiles(source: FileSource): Promise<Origin> {
       return originOf(objects, source.file);
     }
     case "manifests": {
-      const files = await Promise.all(source.files.map(readManifest));
+      const files = await readManifestFiles(source.files);
       const read = () => files.flatMap(({ name, text }) => [...objectsIn(name, text)]);
       const found = await named("--manifests", read);
       return originOf(found.map(({ object }) => object), source.files.join(", "));

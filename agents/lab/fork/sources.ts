@@ -32,7 +32,9 @@ export interface Beginning {
 const START_MILLIS = 5_000;
 
 /** @returns null if the flags name no files */
-export function fileSourceOf({ snapshot, recording, manifests }: SourceFlags): FileSource | null {
+export function fileSourceOf(
+  { snapshot, recording, manifests }: Omit<SourceFlags, "from">,
+): FileSource | null {
   if (snapshot !== null) return { kind: "snapshot", file: snapshot };
   if (recording !== null) return { kind: "recording", file: recording };
   return manifests.length > 0 ? { kind: "manifests", files: manifests } : null;

@@ -1,16 +1,14 @@
 /** Finds the workload of an experiment: a trace, manifests, a recording, or a cluster as it is. */
-import { createHttpsClient } from "../../client/https.ts";
-import { fileProblem, readTextFile } from "../../machine/text_file.ts";
-import { findCluster } from "../explain/command.ts";
+import { fileProblem } from "../../machine/text_file.ts";
 import { type ListingClient, readSnapshot } from "../explain/cluster.ts";
 import { isFinished } from "../../kube_scheduler/encode.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { describeSkipped } from "./describe_skipped.ts";
 import { withSlices } from "./mig.ts";
-import { openSavedCluster } from "./saved_cluster.ts";
+import { type ClusterSource, readCluster, readManifestFiles } from "./read_cluster.ts";
 import { type ReadEvents, readEvents } from "./recording/format.ts";
 import { toWorkload } from "./recording/to_workload.ts";
-import { type ManifestFile, readManifests } from "./traces/manifests.ts";
+import { readManifests } from "./traces/manifests.ts";
 import { openb, OPENB_NODES, OPENB_PODS } from "./traces/openb.ts";
 import { readQuotas } from "./traces/quotas.ts";
 import { readTrace, type TraceOptions } from "./traces/read_trace.ts";
@@ -28,10 +26,7 @@ export type WorkloadSource =
     readonly nodes?: string | null;
   }
   | { readonly kind: "recording"; readonly file: string; readonly speed: number }
-  /** @param kubeconfig null = the usual kubeconfig of kubectl */
-  | { readonly kind: "cluster"; readonly kubeconfig: string | null }
-  /** An etcd snapshot of a cluster. */
-  | { readonly kind: "snapshot"; readonly file: string };
+  | Exclude<ClusterSource, { kind: "manifests" }>;
 
 export interface LoadedWorkload {
   readonly workload: Workload;
@@ -39,7 +34,6 @@ export interface LoadedWorkload {
 }
 
 const RECORDING_START_BYTES = 100;
-const LARGEST_MANIFEST = 1024 * 2 ** 20;
 
 /**
  * @param quotas table of quotas; null = none
@@ -110,7 +104,7 @@ async function load(source: WorkloadSource): Promise<LoadedWorkload> {
       }
       return splitSkipped(await named("--trace", () => readTrace(source.paths, source.options)));
     case "manifests": {
-      const files = await Promise.all(source.files.map(readManifest));
+      const files = await readManifestFiles(source.files);
       const read = await named("--manifests", () => readManifests(files));
       return splitSkipped(await withNodes(read, source.nodes ?? null));
     }
@@ -121,11 +115,11 @@ async function load(source: WorkloadSource): Promise<LoadedWorkload> {
       return { workload: toWorkload(events, source.speed), skipped };
     }
     case "cluster":
-      return { workload: await withLiveCluster(source.kubeconfig, readCluster), skipped: [] };
-    case "snapshot": {
-      const { client, skipped } = openSavedCluster(source.file);
-      return { workload: await readCluster(client), skipped };
-    }
+    case "snapshot":
+      return await readCluster(source, async ({ client, skipped }) => ({
+        workload: await workloadOf(client),
+        skipped,
+      }));
   }
 }
 
@@ -182,11 +176,6 @@ function splitSkipped({ skipped, ...workload }: LoadedTrace): LoadedWorkload {
   return { workload, skipped };
 }
 
-/** Errors: rejects with TextFileError. */
-export async function readManifest(name: string): Promise<ManifestFile> {
-  return { name, text: await readTextFile(name, { limitBytes: LARGEST_MANIFEST }) };
-}
-
 /** Adds the file's name to its syntax errors. */
 export async function named<T>(name: string, read: () => T | Promise<T>): Promise<T> {
   try {
@@ -197,23 +186,8 @@ export async function named<T>(name: string, read: () => T | Promise<T>): Promis
   }
 }
 
-/** Errors: rejects with StartupError, ApiError. */
-export async function withLiveCluster<T>(
-  kubeconfig: string | null,
-  read: (client: ListingClient) => Promise<T>,
-): Promise<T> {
-  const connection = await findCluster(kubeconfig ?? undefined);
-  if (connection.kind === "problem") throw new StartupError(connection.message);
-  const client = createHttpsClient(connection.options);
-  try {
-    return await read(client);
-  } finally {
-    client.close();
-  }
-}
-
 /** The nodes of a cluster, and its pods with the same arrival time. */
-async function readCluster(client: ListingClient): Promise<Workload> {
+async function workloadOf(client: ListingClient): Promise<Workload> {
   const { scheduler, pods, rowOf } = await readSnapshot(client);
   return {
     nodes: scheduler.table.nodes.filter((node) => node !== undefined),

@@ -5,6 +5,7 @@ import { encodeRevision } from "../../../store/bolt/revision_walk.ts";
 import { ProtoWriter } from "../../../store/mvcc/proto.ts";
 import { encodeObject } from "../../api/schema/protobuf_encode.ts";
 import { savedCluster } from "../advise/fit/clusters.ts";
+import { readCluster } from "./read_cluster.ts";
 import { fitManifests } from "../advise/fit/command.ts";
 import { loadWorkload } from "./load_workload.ts";
 
@@ -101,9 +102,9 @@ Deno.test("the newest version of each object is used, in protobuf or JSON", asyn
 Deno.test("pods are fitted into the cluster of a snapshot", async () => {
   const file = await Deno.makeTempFile();
   await Deno.writeFile(file, snapshotOf([["/registry/minions/a", json(node("a", "4"))]]));
-  const cluster = await savedCluster({ snapshot: file, manifests: [], recording: null });
+  const cluster = await readCluster({ kind: "snapshot", file }, savedCluster);
   const text = JSON.stringify(pod("x", "5"));
-  const [{ obstacles }] = await fitManifests(cluster!, [{ name: "x", text }], "default");
+  const [{ obstacles }] = await fitManifests(cluster, [{ name: "x", text }], "default");
   await Deno.remove(file);
   assert.deepEqual(obstacles, [{ nodes: ["a"], changes: ["request cpu 4 instead of 5"] }]);
 });

@@ -1,4 +1,4 @@
-/** Tests of `balsa evaluate`: scores, held-out workloads, limits, and reasons for failures. */
+/** Tests of `balsa experiment score`: scores, held-out workloads, limits, and reasons for failures. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -100,7 +100,8 @@ Deno.test("each kind of faulty policy has its reason; output of a policy is harm
 
 Deno.test("the example of a search writes the policy that it evaluated", () =>
   withExperiment(async (directory) => {
-    const examples = join(projectRoot(), "agents/lab/examples");
+    // The released path, which forwards to `agents/lab/examples/`.
+    const examples = join(projectRoot(), "agents/simulation/examples");
     const best = join(directory, "best.ts");
     const { stdout, stderr } = await run(Deno.execPath(), [
       ...[
@@ -112,7 +113,14 @@ Deno.test("the example of a search writes the policy that it evaluated", () =>
         best,
         ...SOURCES.command,
       ],
-      ...["evaluate", "--experiment", join(directory, "experiment.yaml"), "--seeds", "1"],
+      ...[
+        "experiment",
+        "score",
+        "--experiment",
+        join(directory, "experiment.yaml"),
+        "--seeds",
+        "1",
+      ],
     ]);
     assert(JSON.parse(stdout).score > 80, stderr);
     assert.equal(

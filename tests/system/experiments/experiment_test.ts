@@ -181,7 +181,8 @@ systemTest(
   ["python-client"],
   () =>
     withExperiment(async (directory) => {
-      const agent = join(projectRoot(), "agents/lab/examples/agent.py");
+      // The released path, which forwards to `agents/lab/examples/`.
+      const agent = join(projectRoot(), "agents/simulation/examples/agent.py");
       const environment = ["experiment", "env", "--experiment", join(directory, "experiment.yaml")];
       // Without -S, packages of the machine could be imported.
       const { code, stdout, stderr } = await run("/usr/bin/python3", [

@@ -1,6 +1,7 @@
-/** Tests of `balsa fit` with a cluster's API, to which it writes nothing. */
+/** Tests of `balsa advise fit` with a cluster's API, to which it writes nothing. */
 import assert from "node:assert/strict";
-import { fitInto } from "../../../agents/lab/advise/fit/command.ts";
+import { liveCluster } from "../../../agents/lab/advise/fit/clusters.ts";
+import { fitManifests } from "../../../agents/lab/advise/fit/command.ts";
 import { formatFits } from "../../../agents/lab/advise/fit/format_fits.ts";
 import { schedulingTest } from "../../fakes/scheduling_world.ts";
 
@@ -37,7 +38,11 @@ schedulingTest(
       }),
       "kind: ConfigMap\napiVersion: v1\nmetadata: {name: aside}",
     ].join("\n---\n");
-    const fits = await fitInto(world.client, [{ name: "app.yaml", text }], "default");
+    const fits = await fitManifests(
+      await liveCluster(world.client),
+      [{ name: "app.yaml", text }],
+      "default",
+    );
     const [web, db] = fits;
     assert.deepEqual(web.placements.toSorted(), ["big", "n1", "n2"]);
     assert.deepEqual(db.placements, ["big"]);
@@ -52,7 +57,11 @@ schedulingTest(
     );
     assert.deepEqual(await world.placements(), ["there@big"]);
     await assert.rejects(
-      fitInto(world.client, [{ name: "x.yaml", text: "kind: ConfigMap" }], "default"),
+      fitManifests(
+        await liveCluster(world.client),
+        [{ name: "x.yaml", text: "kind: ConfigMap" }],
+        "default",
+      ),
       /x\.yaml: no Pod, and no controller that creates pods/,
     );
   },

@@ -8,26 +8,15 @@ import { runningConfig } from "../../explain/find_explanation.ts";
 import { type ClusterSnapshot, readSnapshot } from "../../explain/cluster.ts";
 import { EMPTY_POD, type PodSpecRow, Scheduler } from "../../../../scheduler/mod.ts";
 import { describeSkipped } from "../../simulation/describe_skipped.ts";
-import { readManifest, readRecording } from "../../simulation/load_workload.ts";
+import { readRecording } from "../../simulation/load_workload.ts";
 import type { RecordedEvent } from "../../simulation/recording/format.ts";
-import {
-  openExportedCluster,
-  openSavedCluster,
-  type SavedCluster,
-} from "../../simulation/saved_cluster.ts";
+import type { SavedCluster } from "../../simulation/saved_cluster.ts";
 
 /** A cluster to fit pods into. */
 export interface FitCluster {
   readonly snapshot: Pick<ClusterSnapshot, "scheduler" | "rowOf" | "read">;
   /** Returns the object as this cluster would store it. */
   readonly check: (resource: Resource, object: KubeObject) => Promise<KubeObject>;
-}
-
-/** Paths of a saved cluster; exactly one of them, otherwise the cluster is live. */
-export interface SavedFiles {
-  readonly snapshot: string | null;
-  readonly manifests: readonly string[];
-  readonly recording: string | null;
 }
 
 export async function liveCluster(client: Client): Promise<FitCluster> {
@@ -44,21 +33,12 @@ export async function liveCluster(client: Client): Promise<FitCluster> {
   return { snapshot, check };
 }
 
-/**
- * @returns null if no file is set
- * Errors: rejects with StartupError, TextFileError.
- */
-export async function savedCluster(files: SavedFiles): Promise<FitCluster | null> {
-  const { snapshot, manifests, recording } = files;
-  if (snapshot !== null) return await fromObjects(openSavedCluster(snapshot));
-  if (manifests.length > 0) {
-    return await fromObjects(openExportedCluster(await Promise.all(manifests.map(readManifest))));
-  }
-  if (recording === null) return null;
-  return { snapshot: atItsEnd((await readRecording(recording)).events), check };
+/** Errors: rejects with StartupError. */
+export async function recordedCluster(file: string): Promise<FitCluster> {
+  return { snapshot: atItsEnd((await readRecording(file)).events), check };
 }
 
-async function fromObjects({ client, skipped }: SavedCluster): Promise<FitCluster> {
+export async function savedCluster({ client, skipped }: SavedCluster): Promise<FitCluster> {
   for (const line of describeSkipped(skipped)) console.error(line);
   return { snapshot: await readSnapshot(client), check };
 }

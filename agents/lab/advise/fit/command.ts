@@ -2,22 +2,20 @@
 import type { KubeObject } from "../../../api/meta.ts";
 import { podGroups, priorityClasses, resources } from "../../../api/resources.ts";
 import type { Pod, PodGroup } from "../../../api/types.ts";
-import type { Client } from "../../../client/client.ts";
-import { createHttpsClient } from "../../../client/https.ts";
 import { readTextFile } from "../../../machine/text_file.ts";
 import { encodeGroup } from "../../../kube_scheduler/encode.ts";
-import { findCluster } from "../../explain/command.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import { isController, type ManifestFile, podsOf } from "../../simulation/traces/manifests.ts";
-import { type FitCluster, liveCluster, savedCluster, type SavedFiles } from "./clusters.ts";
+import { fileSourceOf, type SourceFlags } from "../../fork/sources.ts";
+import { readCluster } from "../../simulation/read_cluster.ts";
+import { type FitCluster, liveCluster, recordedCluster, savedCluster } from "./clusters.ts";
 import { type Fit, fit, type WantedPods } from "./fit.ts";
 import { formatFits } from "./format_fits.ts";
 
-export interface FitOptions extends SavedFiles {
+export interface FitOptions extends Omit<SourceFlags, "from"> {
   /** Paths of manifests. */
   readonly files: readonly string[];
-  readonly kubeconfig: string | null;
   readonly namespace: string | null;
   readonly output: "text" | "json";
 }
@@ -31,38 +29,23 @@ export async function fitCommand(options: FitOptions): Promise<0 | 1> {
     name,
     text: await readTextFile(name),
   })));
-  const fits = await savedCluster(options).then((saved) =>
-    saved === null
-      ? fitLive(files, options)
-      : fitManifests(saved, files, options.namespace ?? "default")
-  ).catch((error) => {
+  const fits = await fitFiles(files, options).catch((error) => {
     throw error instanceof SyntaxError ? new StartupError(error.message) : error;
   });
   console.log(options.output === "json" ? JSON.stringify(fits, null, 2) : formatFits(fits));
   return fits.every(({ placements, wanted }) => placements.length === wanted) ? 0 : 1;
 }
 
-async function fitLive(files: readonly ManifestFile[], options: FitOptions): Promise<Fit[]> {
-  const connection = await findCluster(options.kubeconfig ?? undefined);
-  if (connection.kind === "problem") throw new StartupError(connection.message);
-  const client = createHttpsClient(connection.options);
-  try {
-    return await fitInto(client, files, options.namespace ?? connection.namespace);
-  } finally {
-    client.close();
+async function fitFiles(files: readonly ManifestFile[], options: FitOptions): Promise<Fit[]> {
+  const { kubeconfig, namespace } = options;
+  const source = fileSourceOf(options) ?? { kind: "cluster", kubeconfig };
+  if (source.kind === "recording") {
+    return await fitManifests(await recordedCluster(source.file), files, namespace ?? "default");
   }
-}
-
-/**
- * Fits the pods of manifests into a live cluster.
- * @param namespace default for objects without one
- */
-export async function fitInto(
-  client: Client,
-  files: readonly ManifestFile[],
-  namespace: string,
-): Promise<Fit[]> {
-  return await fitManifests(await liveCluster(client), files, namespace);
+  return await readCluster(source, async ({ live, ...saved }) => {
+    const cluster = await (live ? liveCluster(live.client) : savedCluster(saved));
+    return await fitManifests(cluster, files, namespace ?? live?.namespace ?? "default");
+  });
 }
 
 /** Errors: rejects with StartupError, ApiError, SyntaxError. */

@@ -1,11 +1,12 @@
 /**
- * Tests of `balsa fit` with saved clusters: whether pods fit, and what each kind of node requires.
+ * Tests of `balsa advise fit` with saved clusters: whether pods fit, and what each kind of node requires.
  */
 import assert from "node:assert/strict";
 import { EMPTY_SPEC } from "../../../../scheduler/mod.ts";
 import { encodeNode } from "../../../kube_scheduler/encode.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import type { RecordedEvent } from "../../simulation/recording/format.ts";
+import { readCluster } from "../../simulation/read_cluster.ts";
 import { atItsEnd, savedCluster } from "./clusters.ts";
 import { fitCommand, fitManifests } from "./command.ts";
 import { formatFits } from "./format_fits.ts";
@@ -55,9 +56,9 @@ async function ask(...objects: object[]): Promise<string[]> {
   const path = await Deno.makeTempFile();
   try {
     await Deno.writeTextFile(path, CLUSTER);
-    const cluster = await savedCluster({ manifests: [path], snapshot: null, recording: null });
+    const cluster = await readCluster({ kind: "manifests", files: [path] }, savedCluster);
     const text = objects.map((object) => JSON.stringify(object)).join("\n---\n");
-    const fits = await fitManifests(cluster!, [{ name: "app.yaml", text }], "default");
+    const fits = await fitManifests(cluster, [{ name: "app.yaml", text }], "default");
     return formatFits(fits).split("\n").filter((line) => !line.includes("nodes are available"));
   } finally {
     await Deno.remove(path);
@@ -130,7 +131,7 @@ Deno.test("a recording is used with its final state", async () => {
 Deno.test("a file without nodes is rejected", async () => {
   const path = await Deno.makeTempFile();
   await Deno.writeTextFile(path, "kind: Pod\napiVersion: v1\nmetadata: {name: x}");
-  const asked = savedCluster({ manifests: [path], snapshot: null, recording: null });
+  const asked = readCluster({ kind: "manifests", files: [path] }, savedCluster);
   await assert.rejects(asked, /they contain no Node/);
   await Deno.remove(path);
 });

@@ -1,4 +1,4 @@
-/** `balsa evaluate`: one score for a policy, for programs that search for policies. */
+/** `balsa experiment score`: one score for a policy, for programs that search for policies. */
 import { StartupError } from "../../../machine/startup_error.ts";
 import { TextFileError } from "../../../machine/text_file.ts";
 import { describeSkipped } from "../../simulation/describe_skipped.ts";

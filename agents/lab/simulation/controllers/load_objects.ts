@@ -9,12 +9,10 @@ import {
   emptyWorkload,
   type LoadedWorkload,
   named,
-  readManifest,
-  withLiveCluster,
   withNodes,
   type WorkloadSource,
 } from "../load_workload.ts";
-import { openSavedCluster } from "../saved_cluster.ts";
+import { readCluster, readManifestFiles } from "../read_cluster.ts";
 import { type ManifestObject, objectsOf, toWorkload } from "../traces/manifests.ts";
 import type { SkippedRow } from "../workload.ts";
 import { isTaken, type TimedObject, toTimeline } from "./timeline.ts";
@@ -36,7 +34,7 @@ export async function loadObjects(source: WorkloadSource): Promise<LoadedObjects
 async function load(source: WorkloadSource): Promise<LoadedObjects> {
   switch (source.kind) {
     case "manifests": {
-      const files = await Promise.all(source.files.map(readManifest));
+      const files = await readManifestFiles(source.files);
       const unread: SkippedRow[] = [];
       const found = await named("--manifests", () => objectsOf(files, (row) => unread.push(row)));
       const { workload, objects, skipped: useless } = fromObjects(found);
@@ -44,15 +42,13 @@ async function load(source: WorkloadSource): Promise<LoadedObjects> {
       const trace = await withNodes({ ...workload, skipped }, source.nodes ?? null);
       return { workload: trace, objects, skipped: trace.skipped };
     }
-    case "snapshot": {
-      const { client, skipped } = openSavedCluster(source.file);
-      const read = fromObjects(await listObjects(client, source.file));
-      return { ...read, skipped: [...skipped, ...read.skipped] };
-    }
+    case "snapshot":
     case "cluster":
-      return fromObjects(
-        await withLiveCluster(source.kubeconfig, (client) => listObjects(client, "the cluster")),
-      );
+      return await readCluster(source, async ({ client, skipped }) => {
+        const name = source.kind === "snapshot" ? source.file : "the cluster";
+        const read = fromObjects(await listObjects(client, name));
+        return { ...read, skipped: [...skipped, ...read.skipped] };
+      });
     default:
       throw new StartupError(
         "--with-controllers needs objects; set --manifests, --cluster or --snapshot",
