@@ -1,31 +1,33 @@
 /**
- * The `fieldsV1` documents that this process has written. They are nearly half of a pod, and the
- * pods of a template have the same. So equal documents are one frozen tree, which knows its JSON.
+ * Shared `fieldsV1` documents. They are nearly half of a pod, and the pods of a template have the
+ * same. So equal documents are one frozen tree, which knows its JSON, for as long as one is in use.
  */
-import { TextCache } from "./text/text_cache.ts";
 
 /** FieldsV1 as JSON carries it. */
 export interface FieldsV1 {
   [element: string]: FieldsV1;
 }
 
-/** Derived forms of a shared document. */
-export interface DocumentForms<Parsed = unknown> {
+/** The properties of a shared document. */
+export interface DocumentForms {
   readonly text: string;
-  /** The set of fields, once it is known. */
-  parsed?: Parsed;
+  /** The store's key of the last object that was created with these fields; "" if there is none. */
+  createdKey: string;
 }
 
 /** Not enumerable, so that only this file sees it. */
 const FORMS = Symbol("forms");
 
-const documents = new TextCache<FieldsV1>({ entries: 4096, chars: 4 * 1024 * 1024 });
+const documents = new Map<string, WeakRef<FieldsV1>>();
+const unused = new FinalizationRegistry<string>((text) => {
+  if (knownDocument(text) === undefined) documents.delete(text);
+});
 
 export const LEAF: FieldsV1 = Object.freeze({});
 
 /** @returns the shared document with this JSON, if there is one */
 export function knownDocument(text: string): FieldsV1 | undefined {
-  return documents.get(text);
+  return documents.get(text)?.deref();
 }
 
 /**
@@ -33,18 +35,36 @@ export function knownDocument(text: string): FieldsV1 | undefined {
  * @param build creates the tree if it is not shared yet; all but its root must be frozen
  */
 export function sharedDocument(text: string, build: () => FieldsV1): FieldsV1 {
-  let document = documents.get(text);
+  let document = knownDocument(text);
   if (document === undefined) {
-    const value: DocumentForms = { text, parsed: undefined };
+    const value: DocumentForms = { text, createdKey: "" };
     document = Object.freeze(Object.defineProperty(build(), FORMS, { value }));
-    documents.set(text, document);
+    documents.set(text, new WeakRef(document));
+    unused.register(document, text);
   }
   return document;
 }
 
+/** Freezes all but the root of a private tree, for `sharedDocument`. */
+export function shareLeaves(fields: FieldsV1): FieldsV1 {
+  for (const element in fields) {
+    const inner = fields[element];
+    // A stored document can contain any JSON.
+    if (typeof inner !== "object" || inner === null) continue;
+    if (isLeaf(inner) && element !== "__proto__") fields[element] = LEAF;
+    else Object.freeze(shareLeaves(inner));
+  }
+  return fields;
+}
+
+function isLeaf(fields: FieldsV1): boolean {
+  for (const _ in fields) return false;
+  return !Array.isArray(fields);
+}
+
 /** @returns undefined for any other value than a shared document */
-export function formsOf<Parsed>(value: unknown): DocumentForms<Parsed> | undefined {
-  return (value as { [FORMS]?: DocumentForms<Parsed> } | null | undefined)?.[FORMS];
+export function formsOf(value: unknown): DocumentForms | undefined {
+  return (value as { [FORMS]?: DocumentForms } | null | undefined)?.[FORMS];
 }
 
 export function documentText(value: unknown): string {

@@ -27,10 +27,14 @@ export function copyJson<T>(value: T): T {
   }
   const out = newObject();
   for (const name in value) {
+    // One read for all branches: with one in a rare branch, V8 optimises and deoptimises for ever.
+    const member = value[name];
+    const isShared = typeof member !== "object" ||
+      (name === "fieldsV1" && formsOf(member) !== undefined);
+    const copy = isShared ? member : copyJson(member);
     // Assigning this name would set the prototype; a ConfigMap can contain it as a key.
-    if (name === "__proto__") defineMember(out, name, copyJson(value[name]));
-    else if (name === "fieldsV1" && formsOf(value[name]) !== undefined) out[name] = value[name];
-    else out[name] = copyJson(value[name]);
+    if (name === "__proto__") defineMember(out, name, copy);
+    else out[name] = copy;
   }
   return out as T;
 }

@@ -51,6 +51,6 @@ export const CLUSTER_FLAGS = {
   "policy": [file, "", "custom scheduling policy, e.g. mine.ts; reloaded when the file changes"],
   "etcd-port": [optional(port), "", "also serve the store's etcd v3 API on this port of 127.0.0.1; 0 = any free port"],
   "etcd-client-cert-auth": [boolean, "true", "require a client certificate of DATA-DIR/pki/etcd on --etcd-port; false = accept plain HTTP too, from every user of this machine"],
-  "quota-backend-bytes": [integer(-(2 ** 50), 2 ** 50), "0", "size limit of the built-in store in bytes; creates are rejected at 90 % of it; 0 = 2 GiB, or a third of the memory limit if that is less; negative = no limit"],
+  "quota-backend-bytes": [integer(-(2 ** 50), 2 ** 50), "0", "size limit of the built-in store in bytes; creates are rejected at 90 % of it; 0 = 8 GiB, or a third of the memory limit if that is less; negative = no limit"],
   "datastore-endpoint": [endpoints, "", "use an external etcd instead of the built-in store, e.g. http://127.0.0.1:2379"],
 } as const satisfies FlagTable;

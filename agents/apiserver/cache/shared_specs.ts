@@ -1,22 +1,19 @@
 /**
- * Specs that many objects have in common: kept once, checked once, encoded once. Never shares
- * between resources, or keeps more than its limit; a forgotten spec is checked again.
+ * Specs that many objects have in common, such as those of replicas: retained, validated and encoded
+ * once. Each resource has its own, up to a limit; a forgotten spec is validated again.
  */
-import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { deepFreeze } from "../../api/json_values.ts";
 import type { Resource } from "../../api/resource.ts";
 import { resources } from "../../api/resources.ts";
-import type { KnownSpec } from "./stored_bytes.ts";
 
 /** Maximum number of characters of cached JSON. */
-const LIMIT_CHARACTERS = 8 * 1024 * 1024;
+const LIMIT_CHARACTERS = 4 * 1024 * 1024;
 
-/** JSON of shared specs, which all objects with the same spec use. */
-const encoded = new WeakMap<object, KnownSpec>();
+const texts = new WeakMap<object, string>();
 
-/** @returns the JSON of a spec if it is cached. */
-export function sharedJson(spec: unknown): KnownSpec | undefined {
-  return typeof spec === "object" && spec !== null ? encoded.get(spec) : undefined;
+/** @returns the JSON of a spec if it is shared */
+export function sharedJson(spec: unknown): string | undefined {
+  return typeof spec === "object" && spec !== null ? texts.get(spec) : undefined;
 }
 
 /** Creates the shared specs of each kind that is validated by its spec only. */
@@ -40,11 +37,12 @@ export class SharedSpecs {
   /** Shares a spec from now on; it is frozen. @param text its JSON */
   add(text: string, spec: object): void {
     if (this.#characters + text.length > LIMIT_CHARACTERS) {
+      for (const known of this.#specs.values()) texts.delete(known);
       this.#specs.clear();
       this.#characters = 0;
     }
     this.#characters += text.length;
     this.#specs.set(text, deepFreeze(spec));
-    encoded.set(spec, { bytes: encodeUtf8(text), tail: "" });
+    texts.set(spec, text);
   }
 }

@@ -4,15 +4,10 @@
  */
 import { documentText } from "../../api/field_documents.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import { isObject } from "../../api/patch/merge_patch.ts";
 import { inWrittenVersion } from "../../api/resources.ts";
 import { joinBytes } from "../../api/text/join_bytes.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
-
-/** JSON of a spec that is known already: bytes that many objects share, and what follows them. */
-export interface KnownSpec {
-  readonly bytes: Uint8Array;
-  readonly tail: string;
-}
 
 /** Offsets of the commas before the members' names. The status is last. */
 export interface Layout {
@@ -43,55 +38,67 @@ type Part = string | Uint8Array;
  */
 export function encodeStored(
   draft: KubeObject,
-  { spec, before }: { readonly spec?: KnownSpec; readonly before?: Replaced } = {},
+  { spec, before }: { readonly spec?: string; readonly before?: Replaced } = {},
 ): StoredBytes {
   draft.metadata.resourceVersion = undefined;
   const written = inWrittenVersion(draft);
   // The parts of another version must not be reused.
   if (written !== draft) return { value: encodeWhole(written).value, layout: null };
   const layout = before?.layout ?? null;
-  if (before !== undefined && layout !== null) {
-    const { value, object } = before;
-    const hasHead = hasHeadOf(draft, object);
-    if (sharesAllBut(["metadata", "status"], draft, object)) {
-      if (hasHead) {
-        const added = addedConditions(draft.status, object.status);
-        const parts = added === null
-          ? [value.subarray(0, layout.statusAt), endOf(draft)]
-          : [value.subarray(0, value.length - CONDITIONS_END.length), added];
-        return { value: join(parts), layout };
-      }
-      return encodeParts(headOf(draft), [value.subarray(layout.specAt, layout.statusAt)], draft);
-    }
-    if (hasHead && spec !== undefined) {
-      return encodeAround(value.subarray(0, layout.specAt), spec, draft);
-    }
-  }
-  return spec === undefined ? encodeWhole(draft) : encodeAround(headOf(draft), spec, draft);
+  if (before === undefined || layout === null) return encodeWhole(draft, spec);
+  const { value, object } = before;
+  const { specAt, statusAt } = layout;
+  return encodeParts(
+    hasHeadOf(draft, object) ? value.subarray(0, specAt) : headOf(draft),
+    reusedMiddle(draft, object, value.subarray(specAt, statusAt)) ?? middleOf(draft, spec),
+    draft.status === object.status ? value.subarray(statusAt) : endOf(draft),
+  );
 }
 
-function encodeWhole(draft: KubeObject): StoredBytes {
+function encodeWhole(draft: KubeObject, spec?: string): StoredBytes {
+  return encodeParts(headOf(draft), middleOf(draft, spec), endOf(draft));
+}
+
+/** The members between the metadata and the status, each after a comma. */
+function middleOf(draft: KubeObject, spec: string | undefined): Part[] {
   const { kind: _, apiVersion: __, metadata: ___, status: ____, ...fields } = draft;
+  if (spec !== undefined) fields.spec = undefined;
   const text = JSON.stringify(fields);
-  return encodeParts(headOf(draft), text === "{}" ? [] : [`,${text.slice(1, -1)}`], draft);
+  const rest = text === "{}" ? [] : [`,${text.slice(1, -1)}`];
+  return spec === undefined ? rest : [',"spec":', spec, ...rest];
 }
 
-/** @param head the bytes before the spec */
-function encodeAround(head: Part, { bytes, tail }: KnownSpec, draft: KubeObject): StoredBytes {
-  const { kind: _, apiVersion: __, metadata: ___, spec: ____, status: _____, ...others } = draft;
-  const text = JSON.stringify(others);
-  const rest = text === "{}" ? tail : `${tail},${text.slice(1, -1)}`;
-  return encodeParts(head, [',"spec":', bytes, rest], draft);
+const OUTER_MEMBERS = ["kind", "apiVersion", "metadata", "status"];
+
+/**
+ * @param bytes the middle of the previous version
+ * @returns null unless the middle is unchanged, or is a spec that only gains members, as in a binding
+ */
+function reusedMiddle(draft: KubeObject, before: KubeObject, bytes: Uint8Array): Part[] | null {
+  if (sharesAllBut(OUTER_MEMBERS, draft, before)) return [bytes];
+  const isSpec = (name: string) => name === "spec" || OUTER_MEMBERS.includes(name);
+  if (!Object.keys(draft).every(isSpec) || !Object.keys(before).every(isSpec)) return null;
+  const [now, was] = [draft.spec, before.spec];
+  if (!isObject(now) || !isObject(was) || bytes.length <= ',"spec":{}'.length) return null;
+  for (const name in was) if (now[name] !== was[name]) return null;
+  let added = "";
+  for (const name in now) {
+    if (now[name] === undefined || Object.hasOwn(was, name)) continue;
+    added += `,${JSON.stringify(name)}:${JSON.stringify(now[name])}`;
+  }
+  return [bytes.subarray(0, -1), `${added}}`];
 }
 
 /** @param middle from the spec to the status */
-function encodeParts(head: Part, middle: readonly Part[], draft: KubeObject): StoredBytes {
-  const parts = [head, ...middle, endOf(draft)];
-  const value = joinAscii(parts);
-  if (value === null) return { value: join(parts), layout: null };
-  const specAt = head.length;
-  const statusAt = middle.reduce((at, part) => at + part.length, specAt);
-  return { value, layout: { specAt, statusAt } };
+function encodeParts(head: Part, middle: readonly Part[], end: Part): StoredBytes {
+  let parts = [head, ...middle, end];
+  let value = joinAscii(parts);
+  if (value === null) {
+    const encoded = parts.map((part) => typeof part === "string" ? encodeUtf8(part) : part);
+    [parts, value] = [encoded, joinBytes(encoded)];
+  }
+  const layout = { specAt: parts[0].length, statusAt: value.length - parts.at(-1)!.length };
+  return { value, layout };
 }
 
 /** Marks the place of a document. In a string, its quotes would be escaped. */
@@ -117,32 +124,6 @@ function endOf({ status }: KubeObject): string {
   return status === undefined ? "}" : `,"status":${JSON.stringify(status)}}`;
 }
 
-/** The end of a status whose last member is `conditions`. */
-const CONDITIONS_END = "]}}";
-
-/**
- * The replacement for the end of the bytes if a status only has a few more conditions than the
- * previous one; null if it differs otherwise, or if the conditions are not last.
- */
-function addedConditions(
-  now: KubeObject["status"],
-  before: KubeObject["status"],
-): string | null {
-  const has = now?.conditions;
-  const had = before?.conditions;
-  if (!Array.isArray(has) || !Array.isArray(had) || had.length === 0) return null;
-  if (has.length <= had.length || had.some((condition, i) => has[i] !== condition)) return null;
-  if (lastOf(before!) !== "conditions" || !sharesAllBut(["conditions"], now!, before!)) return null;
-  return `,${JSON.stringify(has.slice(had.length)).slice(1, -1)}${CONDITIONS_END}`;
-}
-
-/** The name of the last member that JSON shows. */
-function lastOf(status: NonNullable<KubeObject["status"]>): string {
-  let last = "";
-  for (const name in status) if (status[name] !== undefined) last = name;
-  return last;
-}
-
 function hasHeadOf(draft: KubeObject, before: KubeObject): boolean {
   return draft.kind === before.kind && draft.apiVersion === before.apiVersion &&
     sharesAllBut(["resourceVersion"], draft.metadata, before.metadata);
@@ -153,11 +134,6 @@ function sharesAllBut<T extends object>(names: readonly string[], now: T, before
   for (const name in now) if (now[name] !== before[name] && !names.includes(name)) return false;
   for (const name in before) if (now[name] !== before[name] && !names.includes(name)) return false;
   return true;
-}
-
-function join(parts: readonly Part[]): Uint8Array {
-  return joinAscii(parts) ??
-    joinBytes(parts.map((part) => typeof part === "string" ? encodeUtf8(part) : part));
 }
 
 /** @returns null if a text contains non-ASCII characters, which take more than a byte each */

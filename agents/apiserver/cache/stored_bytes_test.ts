@@ -6,7 +6,7 @@ import { formatFields, parseFields } from "../../api/patch/apply/field_set.ts";
 import { sharedJson, SharedSpecs } from "./shared_specs.ts";
 import { encodeStored, type Replaced, type StoredBytes } from "./stored_bytes.ts";
 
-/** Half of them have one byte per character; otherwise little can be reused. */
+/** Half of them have one byte per character. */
 const texts = fc.oneof(fc.string(), fc.string({ unit: "grapheme" }));
 
 function read({ value }: StoredBytes): KubeObject {
@@ -31,12 +31,11 @@ Deno.test("stored bytes: the same with and without a known spec", () => {
       const { value: plain } = encodeStored(draft());
       specs.add(JSON.stringify(content), content);
       assert.deepEqual(encodeStored(draft(), { spec: sharedJson(content) }).value, plain);
-      const { bytes } = sharedJson(content)!;
-      const tail = `,"nodeName":${JSON.stringify(name)}}`;
-      const spec = { bytes: bytes.subarray(0, bytes.length - 1), tail };
       if (Object.hasOwn(content, "nodeName")) return;
-      const bound = () => ({ ...draft(), spec: { ...content, nodeName: name } });
-      assert.deepEqual(encodeStored(bound(), { spec }).value, encodeStored(bound()).value);
+      const object = draft();
+      const before = { ...encodeStored(object), object };
+      const bound = () => ({ ...object, spec: { ...content, nodeName: name } });
+      assert.deepEqual(encodeStored(bound(), { before }).value, encodeStored(bound()).value);
     },
   ));
 });
@@ -88,9 +87,7 @@ Deno.test("stored bytes: reused parts match a full encoding after any number of 
       let before: Replaced = { ...encodeStored(object, { spec: sharedJson(spec) }), object };
       for (const change of all) {
         object = changed(object, change);
-        const bytes = new TextEncoder().encode(JSON.stringify(object.spec));
-        const known = "nodeName" in change ? { bytes, tail: "" } : sharedJson(object.spec);
-        const made = encodeStored(object, { spec: known, before });
+        const made = encodeStored(object, { spec: sharedJson(object.spec), before });
         assert.deepEqual(read(made), JSON.parse(JSON.stringify(object)));
         assertLayout(made);
         before = { ...made, object };
@@ -127,21 +124,17 @@ Deno.test("stored bytes: unchanged parts are copied from the previous bytes", ()
   const status = { phase: "Running", message: "ä" };
   const reported = { ...object, metadata: { name: "p" }, status };
   assert.deepEqual(read(encodeStored(reported, { before })).metadata, taken);
-  const first = { ...object, metadata: { name: "p" }, status: withCondition({ phase: "p" }, "p") };
+  const first = { ...object, metadata: { name: "p" }, status: { phase: "p" } };
   const one = { ...encodeStored(first, { before }), object: first };
   one.value.set(new TextEncoder().encode('"q"'), one.value.lastIndexOf('"'.charCodeAt(0)) - 2);
-  const second = { ...first, metadata: { name: "p" }, status: withCondition(first.status, "ä") };
-  const added = { phase: "p", conditions: [{ type: "q" }, { type: "ä" }] };
-  assert.deepEqual(read(encodeStored(second, { before: one })).status, added);
-  const gone = { ...second, metadata: { name: "p" }, status: { phase: "p", conditions: [] } };
-  assert.deepEqual(read(encodeStored(gone, { before: one })).status, gone.status);
+  const second = { ...first, metadata: { name: "ä" } };
+  assert.deepEqual(read(encodeStored(second, { before: one })).status, { phase: "q" });
   const labelled = { name: "p", labels: { app: "p" } };
   const made = read(encodeStored({ ...object, metadata: { ...labelled } }, { before }));
   assert.deepEqual([made.metadata, made.spec], [labelled, { nodeName: "q" }]);
-  const bound = { ...object, metadata: { name: "p" }, spec: { nodeName: "r" } };
-  const known = { bytes: new TextEncoder().encode('{"nodeName":"r"'), tail: "}" };
-  const third = read(encodeStored(bound, { spec: known, before }));
-  assert.deepEqual([third.metadata, third.spec], [taken, bound.spec]);
+  const bound = { ...object, metadata: { name: "p" }, spec: { ...spec, priority: 1 } };
+  const third = read(encodeStored(bound, { before }));
+  assert.deepEqual([third.metadata, third.spec], [taken, { nodeName: "q", priority: 1 }]);
 });
 
 Deno.test("stored bytes: managed fields are inserted where JSON.stringify has them", () => {

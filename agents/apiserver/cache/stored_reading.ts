@@ -4,8 +4,10 @@
  * declared types.
  * Source: upstream decodes into Go's structs.
  */
+import { sharedDocument, shareLeaves } from "../../api/field_documents.ts";
 import type { KubeObject, ObjectMeta } from "../../api/meta.ts";
 import { foldDeepParts, isDeeperThan, MAX_STORED_NESTING } from "../../api/nesting.ts";
+import { isObject } from "../../api/patch/merge_patch.ts";
 import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions, inStoredVersion, pods } from "../../api/resources.ts";
 import { checkAs, checkDecoded } from "../../api/schema/strict.ts";
@@ -123,6 +125,11 @@ const MANAGED_FIELDS = {
       const { metadata } = JSON.parse(decoder.decode(stored.value));
       // Tidies it, as it did when the object was read.
       checkDecoded(OBJECT_META, metadata);
+      for (const entry of metadata.managedFields ?? []) {
+        const fields = entry?.fieldsV1;
+        if (!isObject(fields)) continue;
+        entry.fieldsV1 = sharedDocument(JSON.stringify(fields), () => shareLeaves(fields));
+      }
       stored.managedFields = deepFreeze(metadata.managedFields);
     }
     return stored.managedFields;

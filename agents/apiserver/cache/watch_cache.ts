@@ -314,15 +314,14 @@ export class WatchCache {
   #takeEvent({ type, kv }: StoreEvent): void {
     const { key: keyBytes, value, modRevision } = kv;
     const own = this.writes.take(keyBytes, type === "put" ? value : null);
-    if (own !== undefined) return takeOwn(own, modRevision);
+    if (own !== undefined) return takeOwn(own, value, modRevision);
     const key = decodeKey(keyBytes);
     const prefix = prefixOfKey(key);
     if (prefix === null) return;
     const cache = this.cache(prefix);
-    // A copy: the value is a view, which would retain a whole segment or message of the store in
-    // memory.
-    if (type === "put") cache.put(new StoredObject(key, cache.pack(value.slice()), modRevision));
-    else cache.delete(key, modRevision);
+    if (type !== "put") return cache.delete(key, modRevision);
+    const retained = cache.pack(hasOwnBuffer(value) ? value : value.slice());
+    cache.put(new StoredObject(key, retained, modRevision));
   }
 
   #advance(revision: number): void {
@@ -394,10 +393,19 @@ export class WatchCache {
   }
 }
 
-function takeOwn({ key, cache, put }: OwnWrite, revision: number): void {
+function takeOwn({ key, cache, put }: OwnWrite, value: Uint8Array, revision: number): void {
   if (put === null) return cache.delete(key, revision);
-  put.stored = new StoredObject(key, cache.pack(put.value), revision, put);
+  const retained = cache.pack(hasOwnBuffer(value) ? value : put.value);
+  put.stored = new StoredObject(key, retained, revision, put);
   cache.put(put.stored);
+}
+
+/**
+ * A store in this process keeps each large value in a buffer with its key, and the cache shares it.
+ * Other values are views, which would retain a whole segment or message in memory.
+ */
+function hasOwnBuffer(value: Uint8Array): boolean {
+  return value.buffer.byteLength - value.length < 1024;
 }
 
 /**

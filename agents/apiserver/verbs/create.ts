@@ -16,6 +16,8 @@ import type { VerbAnswer } from "../storage/answers.ts";
 import { type Dependencies, ruleContextOf, type WriteDependencies } from "../dependencies.ts";
 import { apiVersionOf, groupResourceOf } from "../../api/resource_names.ts";
 import { cacheOf, keyOf } from "../cache/lookup.ts";
+import { sharedJson } from "../cache/shared_specs.ts";
+import { rememberTemplate, shareWithTemplate } from "../cache/templates.ts";
 import { type ChangeOptions, trackDraft } from "./apply/managed.ts";
 import { fillDraft, formatTime, validateMeta } from "./meta_rules.ts";
 
@@ -82,7 +84,9 @@ async function createNamed(
     return await dryRunAnswer(deps, { resource, draft, created: true });
   }
   const stored = await commitPut(deps, { resource, key, draft, expectedRevision: 0 });
-  return stored === null ? null : { kind: "stored", stored, created: true };
+  if (stored === null) return null;
+  rememberTemplate(key, draft);
+  return { kind: "stored", stored, created: true };
 }
 
 /** Sets kind, apiVersion and namespace to those of the request, or rejects other values. */
@@ -200,6 +204,8 @@ function evaluateDraft(
   rules.prepareForCreate?.(draft, { ...context, warn: (text) => warn(request, text) });
   fillDraft(resource, draft);
   if (rules.generationFields?.length !== 0) metadata.generation = 1;
+  // No later step changes the draft.
+  shareWithTemplate(cacheOf(deps.watchCache, resource), draft);
   const errors = [...validateContent(deps.soundSpecs, resource, draft)];
   if (errors.length === 0 || !rules.validatesMetaLast) {
     errors.unshift(...validateMeta(resource, draft, null));
@@ -219,7 +225,7 @@ function validateContent(
   const validate = resource.rules.validateCreate ?? resource.rules.validate;
   const known = soundSpecs.get(resource);
   if (known === undefined) return validate?.(draft) ?? [];
-  const text = JSON.stringify(draft.spec);
+  const text = sharedJson(draft.spec) ?? JSON.stringify(draft.spec);
   const shared = known.find(text);
   if (shared !== undefined) {
     draft.spec = shared;

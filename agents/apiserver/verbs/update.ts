@@ -6,6 +6,7 @@
 import type { CallTarget, WriteOptions } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { FieldError, Resource, RuleContext, Rules } from "../../api/resource.ts";
+import { shareParts } from "../../api/shared_parts.ts";
 import { type ApiError, badRequest, conflict, invalid, uidConflict } from "../../api/status.ts";
 import { isAllowedOnUpdate } from "../../api/kinds/pod/validate_security.ts";
 import { admit, releasing } from "../admission/admission.ts";
@@ -189,7 +190,8 @@ function prepareUpdate(deps: WriteDependencies, parts: UpdateParts): void | Prom
   const isAdmitted = parts.options.spokenTo !== undefined;
   const evaluate = (): void | Promise<void> => {
     if (request.isRemade) applyRules(deps, parts);
-    if (resource.custom === undefined) shareSpec(draft, old);
+    // No later step changes the draft.
+    shareParts(draft, old);
     if (subresource !== "status") moveGeneration(resource, draft, old);
     return validateDraft(deps, request, ruleErrors(deps, parts), isAdmitted);
   };
@@ -197,14 +199,6 @@ function prepareUpdate(deps: WriteDependencies, parts: UpdateParts): void | Prom
     const pending = isAdmitted ? undefined : admit(deps, request);
     return pending === undefined ? evaluate() : pending.then(evaluate);
   });
-}
-
-/**
- * Most updates leave the spec as it was: the next version then shares it, so that it takes no
- * memory and is neither checked nor encoded again. Runs after the last step that changes a draft.
- */
-function shareSpec(draft: KubeObject, old: KubeObject): void {
-  if (draft.spec !== old.spec && equalJson(draft.spec, old.spec)) draft.spec = old.spec;
 }
 
 /** Fills defaults and puts back what the endpoint does not write. */

@@ -5,7 +5,7 @@
  *
  *   text := Prepared as JSON, then one line of JSON per shared part
  */
-import { deepFreeze } from "../../api/json_values.ts";
+import { knownDocument, sharedDocument, shareLeaves } from "../../api/field_documents.ts";
 import { parseExactJson } from "../../api/large_integers.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { sharedJson, type SharedSpecs } from "../cache/shared_specs.ts";
@@ -45,38 +45,28 @@ export function formatPrepared(prepared: Prepared, old: KubeObject | null): stri
   return [...lines, ...hasSpec ? [draft.spec] : []].map((line) => JSON.stringify(line)).join("\n");
 }
 
-/** Characters of all remembered field sets. */
-const FIELD_SET_CHARACTERS = 1024 * 1024;
+/** @param specs the valid specs of the draft's resource, if it has them */
+export function parsePrepared(
+  text: string,
+  old: KubeObject | null,
+  specs: SharedSpecs | undefined,
+): Prepared {
+  const lines = text.split("\n");
+  const envelope: Envelope = parseExactJson(lines[0]);
+  const { draft } = envelope;
+  for (const field of envelope.kept) draft[field] = old![field];
+  draft.metadata.managedFields?.forEach((entry: { fieldsV1?: unknown }, i) => {
+    if (lines[i + 1] === "null") delete entry.fieldsV1;
+    else entry.fieldsV1 = documentOf(lines[i + 1]);
+  });
+  if (envelope.hasSpec) draft.spec = specOf(lines.at(-1)!, specs);
+  return envelope;
+}
 
-export class PreparedParser {
-  readonly #fieldSets = new Map<string, unknown>();
-  #characters = 0;
-
-  /** @param specs the valid specs of the draft's resource, if it has them */
-  parse(text: string, old: KubeObject | null, specs: SharedSpecs | undefined): Prepared {
-    const lines = text.split("\n");
-    const envelope: Envelope = parseExactJson(lines[0]);
-    const { draft } = envelope;
-    for (const field of envelope.kept) draft[field] = old![field];
-    draft.metadata.managedFields?.forEach((entry: { fieldsV1?: unknown }, i) => {
-      if (lines[i + 1] === "null") delete entry.fieldsV1;
-      else entry.fieldsV1 = this.#fieldSet(lines[i + 1]);
-    });
-    if (envelope.hasSpec) draft.spec = specOf(lines.at(-1)!, specs);
-    return envelope;
-  }
-
-  #fieldSet(text: string): unknown {
-    const known = this.#fieldSets.get(text);
-    if (known !== undefined) return known;
-    if ((this.#characters += text.length) > FIELD_SET_CHARACTERS) {
-      this.#fieldSets.clear();
-      this.#characters = text.length;
-    }
-    const fields = deepFreeze(JSON.parse(text));
-    this.#fieldSets.set(detached(text), fields);
-    return fields;
-  }
+function documentOf(text: string): unknown {
+  if (text[0] !== "{") return parseExactJson(text);
+  return knownDocument(text) ??
+    sharedDocument(detached(text), () => shareLeaves(parseExactJson(text)));
 }
 
 function specOf(text: string, specs: SharedSpecs | undefined): object {

@@ -17,7 +17,9 @@ import { commitBytes } from "../storage/commit.ts";
 import { waitFresh } from "../storage/store_errors.ts";
 import { endpointOf } from "../verbs/special/endpoints.ts";
 import type { Job, WriteThreadSettings } from "./messages.ts";
-import { PreparedParser } from "./prepared.ts";
+import { shareParts } from "../../api/shared_parts.ts";
+import { rememberTemplate, shareWithTemplate } from "../cache/templates.ts";
+import { parsePrepared } from "./prepared.ts";
 import { type PoolLimits, ThreadPool } from "./thread_pool.ts";
 import type { WriteThread } from "./write_thread.ts";
 
@@ -65,7 +67,6 @@ export function openWriteThreads(
 export class WriteThreads {
   readonly #deps: Dependencies;
   readonly #pool: ThreadPool;
-  readonly #parser = new PreparedParser();
   readonly #counts = { completed: 0, repeated: 0 };
   #simultaneous = 0;
 
@@ -158,11 +159,14 @@ export class WriteThreads {
       return { answer: { kind: "stored", stored: old!, created: false }, warnings };
     }
     const specs = deps.soundSpecs.get(resource);
-    const prepared = this.#parser.parse(result.text, old?.object ?? null, specs);
+    const prepared = parsePrepared(result.text, old?.object ?? null, specs);
     if (!thread.isCurrent(prepared, revision)) return null;
     const { key, draft, layout, warnings } = prepared;
     const parts = { resource, key, draft, expectedRevision: job.revision };
+    if (old === null) shareWithTemplate(cache, draft);
+    else shareParts(draft, old.object);
     const stored = await commitBytes(deps, parts, { value: result.value, layout });
+    if (old === null && stored !== null) rememberTemplate(key, draft);
     return stored && { answer: { kind: "stored", stored, created: old === null }, warnings };
   }
 

@@ -18,7 +18,7 @@ import { pods } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { DEFAULT_ADMISSION } from "../admission/settings.ts";
 import { SharedSpecs } from "../cache/shared_specs.ts";
-import { formatPrepared, PreparedParser } from "./prepared.ts";
+import { formatPrepared, parsePrepared } from "./prepared.ts";
 
 const SPACE = "/api/v1/namespaces/default";
 const [PODS, MAPS] = [`${SPACE}/pods`, `${SPACE}/configmaps`];
@@ -271,7 +271,6 @@ Deno.test("a draft arrives at the main thread unchanged, whichever parts are sha
     requiredKeys: [],
   });
   const drafts = fc.record({ metadata, spec: object, status: object, data: object });
-  const parser = new PreparedParser();
   const check = (sent: object, keeps: string[], isSound: boolean) => {
     const draft: KubeObject = JSON.parse(JSON.stringify(sent));
     const old = deepFreeze({
@@ -280,7 +279,7 @@ Deno.test("a draft arrives at the main thread unchanged, whichever parts are sha
     });
     if (isSound) new SharedSpecs().add(JSON.stringify(draft.spec), draft.spec);
     const text = formatPrepared({ key: "k", layout: null, draft, warnings: [], read: [] }, old);
-    const parsed = parser.parse(text, old, new SharedSpecs()).draft;
+    const parsed = parsePrepared(text, old, new SharedSpecs()).draft;
     assert.equal(JSON.stringify(parsed), JSON.stringify(draft));
     for (const field of keeps) assert(parsed[field] === draft[field]);
   };

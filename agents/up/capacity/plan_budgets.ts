@@ -18,7 +18,7 @@ export function planBudgets(limitBytes: number): Budgets {
   const part = (divisor: number, mostMib: number) =>
     Math.max(1, Math.min(mostMib, Math.floor(limitBytes / divisor / MIB))) * MIB;
   return {
-    quotaBytes: part(3, 2048),
+    quotaBytes: part(3, 8192),
     historyBytes: part(16, 256),
     logBytes: part(16, 256),
     queueBytes: part(64, 64),

@@ -4,7 +4,7 @@
  * Source: structured-merge-diff's compare of an empty object with a new one; the fields that no
  * manager owns are those of util/managedfields/internal/stripmeta.go (v1.36).
  */
-import { type FieldsV1, LEAF, sharedDocument } from "../../field_documents.ts";
+import { type FieldsV1, sharedDocument, shareLeaves } from "../../field_documents.ts";
 import { sortedKeys, sortTexts } from "../../json_values.ts";
 import { TextCache } from "../../text/text_cache.ts";
 import { isObject } from "../merge_patch.ts";
@@ -48,15 +48,6 @@ export function createdFields(
   if (members === "") return null;
   const text = `{${members.slice(1)}}`;
   return sharedDocument(text, () => shareLeaves(JSON.parse(text)));
-}
-
-/** Freezes all but the root. */
-function shareLeaves(fields: FieldsV1): FieldsV1 {
-  for (const element in fields) {
-    const inner = fields[element];
-    fields[element] = isZero(inner) ? LEAF : Object.freeze(shareLeaves(inner));
-  }
-  return fields;
 }
 
 /** True if a field has its zero value, as if it was unset. */

@@ -7,6 +7,7 @@
 import { type FieldsV1, formsOf, LEAF, sharedDocument } from "../../field_documents.ts";
 import { sortTexts } from "../../json_values.ts";
 import { parseExactJson } from "../../large_integers.ts";
+import { TextCache } from "../../text/text_cache.ts";
 import { withGoEscapes } from "./element_text.ts";
 
 export type { FieldsV1 };
@@ -33,7 +34,24 @@ export function isEmptySet(set: FieldSet): boolean {
 /** Creates a node, or returns the shared one for a node without children. */
 export function fieldNode(owned: boolean, children: ReadonlyMap<string, FieldSet>): FieldSet {
   if (children.size === 0) return owned ? LEAF_SET : EMPTY_SET;
-  return { owned, children };
+  return new Branch(owned, children);
+}
+
+/** A node with children. Sets share their unchanged branches, whose JSON is written only once. */
+class Branch implements FieldSet {
+  #text: string | undefined;
+
+  constructor(readonly owned: boolean, readonly children: ReadonlyMap<string, FieldSet>) {}
+
+  get text(): string {
+    if (this.#text !== undefined) return this.#text;
+    let text = this.owned ? '{".":{}' : "";
+    for (const element of sortTexts([...this.children.keys()])) {
+      const inner = textOf(this.children.get(element)!);
+      text += `${text === "" ? "{" : ","}${JSON.stringify(element)}:${inner}`;
+    }
+    return this.#text = text + "}";
+  }
 }
 
 /**
@@ -41,9 +59,15 @@ export function fieldNode(owned: boolean, children: ReadonlyMap<string, FieldSet
  * @returns null when it is none
  */
 export function parseFields(value: unknown): FieldSet | null {
-  const forms = formsOf<FieldSet | null>(value);
-  return forms === undefined ? parseNode(value, 0) : forms.parsed ??= parseNode(value, 0);
+  const forms = formsOf(value);
+  if (forms === undefined) return parseNode(value, 0);
+  let set = parsed.get(forms.text);
+  if (set === undefined) parsed.set(forms.text, set = parseNode(value, 0));
+  return set;
 }
+
+/** The sets of shared documents, by their text. A set takes five times the memory of its text. */
+const parsed = new TextCache<FieldSet | null>({ entries: 2048, chars: 2 * 1024 * 1024 });
 
 function parseNode(value: unknown, depth: number): FieldSet | null {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return null;
@@ -92,15 +116,8 @@ export function formatFields(set: FieldSet): FieldsV1 {
   return sharedDocument(textOf(set), () => treeOf(set));
 }
 
-function textOf({ children, owned }: FieldSet): string {
-  if (children.size === 0) return "{}";
-  let text = owned ? '{".":{}' : "";
-  for (const element of sortTexts([...children.keys()])) {
-    text += `${text === "" ? "{" : ","}${JSON.stringify(element)}:${
-      textOf(children.get(element)!)
-    }`;
-  }
-  return text + "}";
+function textOf(set: FieldSet): string {
+  return set.children.size === 0 ? "{}" : (set as Branch).text;
 }
 
 function treeOf({ children, owned }: FieldSet): FieldsV1 {

@@ -14,8 +14,7 @@ import { pods } from "../../../api/resources.ts";
 import { badRequest, conflict, done, invalid, uidConflict } from "../../../api/status.ts";
 import { admitWhole } from "../../admission/admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
-import { sharedJson } from "../../cache/shared_specs.ts";
-import { encodeStored, type KnownSpec } from "../../cache/stored_bytes.ts";
+import { encodeStored } from "../../cache/stored_bytes.ts";
 import { commitBytes } from "../../storage/commit.ts";
 import type { VerbAnswer } from "../../storage/answers.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
@@ -126,8 +125,7 @@ async function bindOne(
     }
     if (labels !== undefined) draft.metadata.labels = { ...pod.metadata.labels, ...labels };
     const parts = { resource: pods, key: stored.key, draft, expectedRevision: stored.revision };
-    const spec = boundSpec(pod, nodeName);
-    const bytes = encodeStored(draft, { spec, before: stored });
+    const bytes = encodeStored(draft, { before: stored });
     if (await commitBytes(deps, parts, bytes) !== null) return;
     if (!mayRetry(deps.clock, attempt, startMillis)) throw conflict(BINDING, name);
   }
@@ -160,17 +158,6 @@ function admitBinding(
     dryRun: options.dryRun === true,
   };
   return admitWhole(deps, request);
-}
-
-/**
- * @returns JSON of the bound pod's spec, if that of the unbound one is cached; a spec is never
- *   empty.
- */
-function boundSpec({ spec }: KubeObject, nodeName: string): KnownSpec | undefined {
-  const json = sharedJson(spec);
-  if (json === undefined) return undefined;
-  const tail = `,"nodeName":${JSON.stringify(nodeName)}}`;
-  return { bytes: json.bytes.subarray(0, json.bytes.length - 1), tail };
 }
 
 function refuseUnbindable(pod: KubeObject, name: string): void {

@@ -1,0 +1,65 @@
+/**
+ * PURE. Replaces the parts of a new object with the equal parts of a stored one: its previous
+ * version, or another object of its template. Shared parts take no further memory, and comparisons
+ * and encoders recognise them by identity.
+ */
+import type { KubeObject } from "./meta.ts";
+import type { Json } from "./patch/outcome.ts";
+
+/**
+ * @param draft its metadata and the object itself stay private; other parts must not be changed
+ *   afterwards
+ * @param model frozen
+ */
+export function shareParts(draft: KubeObject, model: KubeObject): void {
+  for (const name in draft) {
+    if (name === "metadata") shareMembers(draft.metadata, model.metadata);
+    else if (Object.hasOwn(model, name) && isEqual(draft[name], model[name])) {
+      replace(draft, name, model[name]);
+    }
+  }
+}
+
+/** Shares the equal parts of a value that differs. Null differs from an absent member. */
+function isEqual(value: Json, model: Json): boolean {
+  if (value === model) return true;
+  if (typeof value !== "object" || value === null) return false;
+  if (typeof model !== "object" || model === null) return false;
+  if (Array.isArray(value)) return Array.isArray(model) && shareItems(value, model);
+  return !Array.isArray(model) && shareMembers(value, model);
+}
+
+function shareItems(list: Json[], model: readonly Json[]): boolean {
+  let isSame = list.length === model.length;
+  const count = Math.min(list.length, model.length);
+  for (let at = 0; at < count; at++) {
+    const item = list[at];
+    const known = model[at];
+    if (item === known) continue;
+    if (!isEqual(item, known)) isSame = false;
+    else if (Object.isExtensible(list)) list[at] = known;
+  }
+  return isSame;
+}
+
+function shareMembers(object: Json, model: Json): boolean {
+  let isSame = true;
+  let count = 0;
+  for (const name in object) {
+    const member = object[name];
+    const known = name === "__proto__" ? undefined : model[name];
+    if (member === undefined) continue;
+    count++;
+    if (member === known) continue;
+    if (isEqual(member, known)) replace(object, name, known);
+    else isSame = false;
+  }
+  if (!isSame) return false;
+  for (const name in model) if (model[name] !== undefined) count--;
+  return count === 0;
+}
+
+/** Frozen parts of a draft are shared already. */
+function replace(object: Json, name: string, value: Json): void {
+  if (Object.isExtensible(object) && name !== "__proto__") object[name] = value;
+}
