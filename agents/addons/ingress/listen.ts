@@ -74,7 +74,7 @@ const STREAM_WINDOW_BYTES = 256 * 1024;
 const MEMORY_SHARE = 1 / 8;
 const CLOSE_CHECK_MILLIS = 50;
 
-/** Errors: throws the platform's error where the port can't be had. */
+/** Errors: throws if it can't bind the port. */
 export function listenPlain(address: Address, options: ListenOptions): OpenPort {
   const listener = Deno.listen({ ...address, transport: "tcp" });
   const { port } = listener.addr;
@@ -104,7 +104,7 @@ export function listenPlain(address: Address, options: ListenOptions): OpenPort 
   };
 }
 
-/** Errors: rejects with the platform's error where the port can't be had. */
+/** Errors: rejects if it can't bind the port. */
 export async function listenTls(
   address: Address,
   { checkOf, contextOf, divert, fallback, needsName }: TlsOptions,
@@ -135,7 +135,7 @@ export async function listenTls(
       try {
         takeNamed(socket, name);
       } catch {
-        // The platform rejects a CA that it can't parse.
+        // Deno rejects a CA that it can't parse.
         socket.destroy();
       }
     });

@@ -1,8 +1,8 @@
 /**
  * The way of a request through the API server, to be read from top to bottom:
  *
- *   authenticate -> audit -> impersonate -> flow control -> authorize -> read the body -> admit ->
- *   perform -> encode
+ *   authenticate -> audit -> impersonate -> flow control -> authorize -> read the body ->
+ *   perform (the verb, with admission) -> encode
  *
  * A step returns a `Promise` only if it has to wait. Every failure becomes a Status.
  * Source of the order: DefaultBuildHandlerChain of apiserver's server/config.go (v1.36).

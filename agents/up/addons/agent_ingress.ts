@@ -1,6 +1,7 @@
 /**
  * The ingress proxy of a machine that `balsa agent` runs. It reads Secrets, which nodes can't: an
- * administrator grants this permission to single nodes. Never prevents the node from starting.
+ * administrator grants this permission to single nodes. A failure does not prevent the node from
+ * starting.
  */
 import { isConditionTrue } from "../../api/conditions.ts";
 import { parseAddress } from "../../api/ip.ts";

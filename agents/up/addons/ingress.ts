@@ -1,6 +1,6 @@
 /**
- * The ingress proxy of a machine that runs pods, and its IngressClass. Never ends `up` because a
- * port is in use, or changes an existing class.
+ * The ingress proxy of a machine that runs pods, and its IngressClass. A port in use does not stop
+ * `up`, and an existing class is not changed.
  */
 import { parseBlock } from "../../api/ip.ts";
 import { ingressClasses } from "../../api/resources.ts";

@@ -1,4 +1,4 @@
-/** The ingress proxy as a process of its own, of which any number may run: each serves. */
+/** The ingress proxy as a separate process; any number can serve at the same time. */
 import { ingresses } from "../../api/resources.ts";
 import type { IngressFlags } from "../../flags/ingress_flags.ts";
 import { runIngress, type RunningIngress } from "../../addons/ingress/run.ts";

@@ -1,4 +1,4 @@
-/** The pod network of this machine, where nothing else has set one up. */
+/** The pod network of this machine, unless another one is configured. */
 import { join } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
 import { nodes } from "../../api/resources.ts";

@@ -1,4 +1,4 @@
-/** Removes the pod network of this machine, and the rules of network policies. */
+/** Removes the pod network of this machine, and its NetworkPolicy rules. */
 import { join } from "node:path";
 import { CONFIG_FILE, networkHost } from "../../addons/network/host.ts";
 import { BRIDGE, NO_RULES } from "../../addons/network/plan_pod_network.ts";

@@ -24,7 +24,7 @@ export interface DirectoryReading {
   readonly problems: ReadonlyMap<string, string>;
 }
 
-/** Never rejects: an unreadable directory is reported in `problems`. */
+/** An unreadable directory is reported in `problems`, not as a rejection. */
 export async function readManifests(directory: string): Promise<DirectoryReading> {
   const paths: string[] = [];
   const files = new Map<string, DatedText>();
@@ -74,7 +74,7 @@ export function checksumOf(text: string): string {
   return createHash("sha256").update(text).digest("hex");
 }
 
-/** Never throws: errors in the text are in `problem`. */
+/** Errors in the text are returned in `problem`, not thrown. */
 export function parseManifest(file: string, text: string): ManifestFile {
   const steps = parseSteps(file, text);
   for (;;) {

@@ -59,7 +59,7 @@ export interface ArchiveContents {
   readonly database: AsyncIterable<Uint8Array>;
 }
 
-/** Errors: rejects with the platform's error, without leaving a file. */
+/** Errors: rejects with Deno's error, without leaving a file. */
 export async function writeArchive(
   path: string,
   facts: Pick<ArchiveHead, "takenAt" | "balsa" | "revision">,

@@ -215,7 +215,7 @@ function isCertificateProblem(error: unknown): boolean {
   return /certificate|UNABLE_TO_|SELF_SIGNED|ERR_TLS_CERT|CERT_/i.test(`${code} ${message}`);
 }
 
-/** The platform's error message, with that of its cause. */
+/** Deno's error message, with that of its cause. */
 function causeOf(error: unknown): string {
   const { cause, message = String(error) } = error as { cause?: unknown; message?: string };
   return cause instanceof Error ? `${message}: ${cause.message}` : message;

@@ -21,7 +21,7 @@ export function planParts(fileBytes: number): number {
   return Math.max(PART_BYTES, Math.ceil(fileBytes / MAX_PARTS / MEBIBYTE) * MEBIBYTE);
 }
 
-/** Errors: rejects with StartupError, or the platform's error if the file can't be read. */
+/** Errors: rejects with StartupError, or Deno's error if the file can't be read. */
 export async function uploadFile(service: S3Service, path: string, key: string): Promise<void> {
   const { size } = await Deno.stat(path);
   const partBytes = planParts(size);
