@@ -12,27 +12,19 @@ import type { PodTemplate } from "../rows/pod_row.ts";
 import type { Profile } from "../plugins/profile.ts";
 import { SharedColumn } from "./shared_column.ts";
 import type { SharedRefusal } from "./shared_column.ts";
+import { TemplateHistory } from "./template_history.ts";
 import { VolumeTwins } from "./volume_twins.ts";
 
 /** Rows times columns that a cache keeps at most: 8 Mi, about 200 MB. */
 const MAX_CELLS = 8 * 1024 * 1024;
 const MAX_COLUMNS = 64;
-const MET = 16_384;
-/** Decisions, for each column there is room for, after which a template counts as new again. */
-const RECENT = 4;
 
 /** Decides like `decide`, remembering columns of templates from pod to pod. */
 export class BatchDecider {
   readonly #scratch = new Scratch();
   readonly #twins = new VolumeTwins();
   readonly #columns = new Map<Profile, Map<PodTemplate, SharedColumn>>();
-  /** Ids of templates met lately, by their low bits: a column pays off from the second pod on. */
-  readonly #met = new Float64Array(MET);
-  /**
-   * The decision at which that was; the column of a template not used for long would be dropped.
-   */
-  readonly #metAt = new Float64Array(MET);
-  #decisions = 0;
+  readonly #history = new TemplateHistory();
   /** Templates that could not be shared while the nodes were as they are. */
   readonly #unshared = new WeakMap<PodTemplate, number>();
   readonly #refusals = new WeakMap<SharedRefusal, Outcome>();
@@ -50,12 +42,11 @@ export class BatchDecider {
     const input = this.#withTwin(original);
     const { pod: { nominatedNode }, table } = input;
     this.wasShared = false;
-    this.#decisions++;
     const column = this.#columnOf(input);
     // If filters depend on other rows, the nomination of another pod changes more than its own row.
     const isAlone = column === undefined ||
       (!column.checksNominations && hasNominatedRivals(input));
-    if (isAlone) return this.#pickReachable(input) ?? decide(original, this.#scratch);
+    if (isAlone) return this.#pickReachable(input) ?? this.#decideInFull(original, input);
     if (nominatedNode !== "") {
       this.#scratch.fit(table.rows);
       const row = fitsNominated(input, column.filtering, this.#scratch.verdicts);
@@ -69,6 +60,13 @@ export class BatchDecider {
     return sharedOutcome(column, row, column.feasibleCount, table.nodeName(row));
   }
 
+  /** @param shared the same input, with the template that a column would have */
+  #decideInFull(input: DecideInput, shared: DecideInput): Outcome {
+    const outcome = decide(input, this.#scratch);
+    this.#history.decided(shared, outcome);
+    return outcome;
+  }
+
   /** @returns the same input, for a template that more pods share */
   #withTwin(input: DecideInput): DecideInput {
     const { pod, table } = input;
@@ -77,15 +75,16 @@ export class BatchDecider {
   }
 
   #columnOf(input: DecideInput): SharedColumn | undefined {
-    const { pod: { template }, nominations } = input;
+    const { pod: { template }, nominations, table } = input;
+    const room = Math.max(1, Math.min(MAX_COLUMNS, Math.floor(MAX_CELLS / table.rows)));
+    const advice = this.#history.advise(input, room);
     const columns = this.#columnsOf(input.profile);
     const column = columns.get(template);
     if (column !== undefined) {
-      if (column.repair(nominations)) return column;
+      if (advice !== "drop" && column.repair(nominations)) return column;
       columns.delete(template);
-      this.#metAt[template.id % MET] = this.#decisions;
     }
-    return this.#make(columns, input);
+    return advice === "create" ? this.#make(columns, input, room) : undefined;
   }
 
   /**
@@ -122,23 +121,20 @@ export class BatchDecider {
     return columns;
   }
 
-  #make(columns: Map<PodTemplate, SharedColumn>, input: DecideInput): SharedColumn | undefined {
+  #make(
+    columns: Map<PodTemplate, SharedColumn>,
+    input: DecideInput,
+    room: number,
+  ): SharedColumn | undefined {
     const { pod: { template }, table } = input;
     if (table.nodeCount === 0) return undefined;
-    const limit = Math.max(1, Math.min(MAX_COLUMNS, Math.floor(MAX_CELLS / table.rows)));
-    const slot = template.id % MET;
-    const isNew = this.#met[slot] !== template.id;
-    const isLate = this.#decisions - this.#metAt[slot] > RECENT * limit;
-    this.#met[slot] = template.id;
-    this.#metAt[slot] = this.#decisions;
-    if (isNew || isLate) return undefined;
     if (this.#unshared.get(template) === table.structureGeneration) return undefined;
     const column = SharedColumn.make(input, this.#scratch);
     if (column === null) {
       this.#unshared.set(template, table.structureGeneration);
       return undefined;
     }
-    while (columns.size >= limit) columns.delete(columns.keys().next().value!);
+    while (columns.size >= room) columns.delete(columns.keys().next().value!);
     columns.set(template, column);
     return column;
   }

@@ -10,6 +10,7 @@ import type { PodAsk } from "../kernels/place_pod.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import {
   FEASIBLE,
+  feasibleBit,
   isRejection,
   normaliseScores,
   UNRESOLVABLE,
@@ -238,7 +239,8 @@ export function gatherFeasible(scratch: Scratch, rows: number): void {
   const { verdicts, feasibleRows } = scratch;
   let count = 0;
   for (let row = 0; row < rows; row++) {
-    if (verdicts[row] === FEASIBLE) feasibleRows[count++] = row;
+    feasibleRows[count] = row;
+    count += feasibleBit(verdicts[row]);
   }
   scratch.feasibleCount = count;
 }
@@ -280,16 +282,44 @@ export function scoreRows(scores: readonly PreparedScore[], scratch: Scratch, ro
   let ranges: RowRange[] | undefined;
   for (const { run, weight } of scores) {
     if (run.uniform !== undefined) continue;
-    const isArithmetic = run.least !== undefined || run.balance !== undefined;
-    if (isArithmetic && feasible.count * SPARSE < rows) {
+    if (isArithmetic(run) && feasible.count * SPARSE < rows) {
       for (const range of ranges ??= rangesOf(feasible)) run.score(raw, verdicts, range);
     } else run.score(raw, verdicts, { from: 0, to: rows });
     normaliseScores(run.normalise, raw, feasible);
-    for (let i = 0; i < feasible.count; i++) {
-      const row = feasible.rows[i];
-      totals[row] += weight * raw[row];
-    }
+    addWeighted(raw, weight, feasible, totals);
   }
+}
+
+function addWeighted(
+  scores: Float64Array,
+  weight: number,
+  { rows, count }: Feasible,
+  totals: Int32Array,
+): void {
+  for (let i = 0; i < count; i++) {
+    const row = rows[i];
+    totals[row] += weight * scores[row];
+  }
+}
+
+/** As `scoreRows`; the scores of cpu and memory are computed in lanes if that is possible. */
+function scoreInLanes(
+  table: NodeTable,
+  { filters }: Filtering,
+  scores: readonly PreparedScore[],
+  scratch: Scratch,
+): void {
+  const fits = filters.find(({ run }) => run.fits !== undefined)?.run.fits;
+  const isDense = scratch.feasibleCount * SPARSE >= table.rows;
+  const ask = fits !== undefined && isDense ? askOf(table, fits, scores) : null;
+  if (ask === null) return scoreRows(scores, scratch, table.rows);
+  scoreRows(scores.filter(({ run }) => !isArithmetic(run)), scratch, table.rows);
+  table.hot.addScores(ask, scratch.feasible, scratch.totals);
+}
+
+/** @returns whether the pass in lanes can compute a score */
+function isArithmetic({ least, balance }: ScoreRun): boolean {
+  return least !== undefined || balance !== undefined;
 }
 
 /** A seed that always picks the first. */
@@ -401,6 +431,8 @@ export interface Outcome {
   readonly scores: readonly PreparedScore[];
   /** Rows that rejected the pod in a way that eviction might change. */
   readonly helpable: number;
+  /** Set if one pass over the table gave the decision. */
+  readonly isInLanes?: true;
   /** @returns `Uint32Array[rows]` behind a refusal, good until the next decision. */
   verdicts(): Uint32Array;
 }
@@ -417,13 +449,12 @@ export function decide(input: DecideInput, scratch: Scratch): Outcome {
   scratch.fit(rows);
   const { verdicts } = scratch;
   const cycle: Cycle = { table, pod, spec: pod.template.spec, verdicts };
-  const outcome = (decision: Decision, filtering: Filtering, scores: readonly PreparedScore[]) => ({
-    decision,
-    filtering,
-    scores,
-    helpable: 0,
-    verdicts: () => verdicts,
-  });
+  const outcome = (
+    decision: Decision,
+    filtering: Filtering,
+    scores: readonly PreparedScore[],
+    isInLanes?: true,
+  ) => ({ decision, filtering, scores, helpable: 0, isInLanes, verdicts: () => verdicts });
   if (table.nodeCount === 0) {
     const filtering = { filters: [], rejection: "", onlyNodes: null, namedBy: [] };
     return outcome({ kind: "noNodes" }, filtering, []);
@@ -436,7 +467,7 @@ export function decide(input: DecideInput, scratch: Scratch): Outcome {
     const count = table.hot.place(rows, plain.ask);
     if (count > 0) {
       const row = pickPlaced(table.hot, rows, plain.ask, (ties) => pickRank(seed, ties));
-      return outcome(placed(table, row, count), filtering, plain.scores);
+      return outcome(placed(table, row, count), filtering, plain.scores, true);
     }
   }
   if (filtering.rejection === "") {
@@ -453,7 +484,7 @@ export function decide(input: DecideInput, scratch: Scratch): Outcome {
     return { ...outcome({ kind: "unschedulable", diagnosis }, filtering, []), helpable };
   }
   const scores = prepareScores(profile, cycle, scratch.feasible);
-  scoreRows(scores, scratch, rows);
+  scoreInLanes(table, filtering, scores, scratch);
   const row = pickRow(scratch, seed);
   return outcome(placed(table, row, feasibleCount), filtering, scores);
 }
@@ -492,8 +523,19 @@ function plainAsk(input: DecideInput, cycle: Cycle, filtering: Filtering): Plain
   if (input.inFull === true || nominations.size > 0) return null;
   const { filters, onlyNodes } = filtering;
   const fits = filters.length === 1 && onlyNodes === null ? filters[0].run.fits : undefined;
-  if (fits === undefined || table.hugeNodes > 0 || pod.nominatedNode !== "") return null;
+  if (fits === undefined || pod.nominatedNode !== "") return null;
   const scores = prepareScores(profile, cycle, NOWHERE);
+  if (scores.some(({ run }) => run.uniform === undefined && !isArithmetic(run))) return null;
+  const ask = askOf(table, fits, scores);
+  return ask === null ? null : { ask, scores };
+}
+
+/** @returns null if the pass in lanes can't count the nodes or the weights */
+function askOf(
+  table: NodeTable,
+  fits: TwoAmounts,
+  scores: readonly PreparedScore[],
+): PodAsk | null {
   let least: TwoAmounts | undefined;
   let balance: TwoAmounts | undefined;
   let leastWeight = 0;
@@ -502,9 +544,9 @@ function plainAsk(input: DecideInput, cycle: Cycle, filtering: Filtering): Plain
     if (run.uniform !== undefined) continue;
     if (run.least !== undefined) [least, leastWeight] = [run.least, weight];
     else if (run.balance !== undefined) [balance, balanceWeight] = [run.balance, weight];
-    else return null;
   }
-  const ask: PodAsk = {
+  if (table.hugeNodes > 0 || leastWeight + balanceWeight > MOST_WEIGHT) return null;
+  return {
     cpuFit: fits.cpuMilli > 0 ? fits.cpuMilli : -Infinity,
     memoryFit: fits.memoryBytes > 0 ? fits.memoryBytes : -Infinity,
     cpuScored: least?.cpuMilli ?? 0,
@@ -514,8 +556,6 @@ function plainAsk(input: DecideInput, cycle: Cycle, filtering: Filtering): Plain
     leastWeight,
     balanceWeight,
   };
-  if (leastWeight + balanceWeight > MOST_WEIGHT) return null;
-  return { ask, scores };
 }
 
 function placed(table: NodeTable, row: number, feasibleCount: number): Decision {

@@ -70,6 +70,24 @@ Deno.test("a pod whose equal came long ago is new again", () => {
   assert.equal(stream.next("a"), true);
 });
 
+Deno.test("templates that interleave are decided in full, and share when they form a series", () => {
+  const stream = new Stream();
+  for (let i = 0; i < 500; i++) assert.equal(stream.next(`job ${i % 100}`), false);
+  const series = Array.from({ length: 20 }, () => stream.next("job 7"));
+  assert.deepEqual(series.slice(10), Array(10).fill(true));
+});
+
+Deno.test("columns are not rebuilt for each pod while nodes keep changing", () => {
+  const stream = new Stream();
+  const round = () => Array.from({ length: 8 }, (_, job) => stream.next(`job ${job}`));
+  for (let i = 0; i < 10; i++) round();
+  assert.deepEqual(round(), Array(8).fill(true));
+  for (let i = 0; i < 5; i++) {
+    stream.setNode("n3", 32_000 + i);
+    assert.deepEqual(round(), Array(8).fill(false));
+  }
+});
+
 Deno.test("a column in use is rebuilt immediately when a node changes", () => {
   const stream = new Stream();
   for (let i = 0; i < 400; i++) stream.next("a");

@@ -39,6 +39,8 @@ const MOST_CPU_MILLI = 2 ** 24 - 1;
 const MOST_MEMORY_BYTES = 2 ** 43;
 /** Worths of two bytes hold two scores with weights that add up to this. */
 const MOST_QUICK_WEIGHT = 300;
+/** A worth counts BalancedAllocation less this. */
+const BALANCE_OFFSET = 49;
 /** Free share of a row that takes no more pods: less than any pod can do with. */
 const FULL = -(2 ** 15);
 
@@ -272,17 +274,33 @@ export class HotColumns {
     const blocks = Math.ceil(rows / BLOCK_ROWS);
     const kernels = this.#kernels;
     if (kernels === null) return this.#placeScalar({ from: 0, to: blocks }, ask);
-    kernels.ask(
-      ask.cpuFit,
-      ask.memoryFit,
-      ask.cpuScored,
-      ask.memoryScored,
-      ask.cpuExact,
-      ask.memoryExact,
-      ask.leastWeight,
-      ask.balanceWeight,
-    );
+    setAsk(kernels, ask);
     return isQuick(ask) ? kernels.placeQuickly(blocks, 0, 0) : kernels.placeExactly(blocks, 0);
+  }
+
+  /**
+   * Adds the exact weighted scores of some rows to their totals.
+   *
+   * @param rows `rows[0..count)`, ascending; the pod fits on each
+   */
+  addScores(
+    ask: PodAsk,
+    { rows, count }: { readonly rows: Int32Array; readonly count: number },
+    totals: Int32Array,
+  ): void {
+    const kernels = this.#kernels;
+    const worths = this.#worths;
+    const offset = BALANCE_OFFSET * ask.balanceWeight;
+    if (kernels !== null) setAsk(kernels, ask);
+    for (let i = 0; i < count;) {
+      const block = Math.floor(rows[i] / BLOCK_ROWS);
+      if (kernels === null) this.#placeScalar({ from: block, to: block + 1 }, ask);
+      else kernels.placeExactly(1, block);
+      const from = block * BLOCK_ROWS;
+      for (; i < count && rows[i] < from + BLOCK_ROWS; i++) {
+        totals[rows[i]] += worths[rows[i] - from] + offset;
+      }
+    }
   }
 
   /**
@@ -348,6 +366,19 @@ export class HotColumns {
     }
     return count;
   }
+}
+
+function setAsk(kernels: Kernels, ask: PodAsk): void {
+  kernels.ask(
+    ask.cpuFit,
+    ask.memoryFit,
+    ask.cpuScored,
+    ask.memoryScored,
+    ask.cpuExact,
+    ask.memoryExact,
+    ask.leastWeight,
+    ask.balanceWeight,
+  );
 }
 
 /** @returns whether the quick pass can hold the numbers of a pod. */

@@ -4,7 +4,9 @@
  * Source: Kubernetes v1.36 scheduler plugin ImageLocality.
  */
 
-import { MAX_NODE_SCORE } from "./plugin.ts";
+import type { NodeTable } from "../rows/node_table.ts";
+import type { PodSpecRow } from "../rows/pod_row.ts";
+import { copyRows, MAX_NODE_SCORE } from "./plugin.ts";
 import type { Plugin } from "./plugin.ts";
 
 const MEGABYTE = 1024 * 1024;
@@ -18,34 +20,34 @@ export function imageScore(bytes: number, containerCount: number): number {
   return Math.floor((MAX_NODE_SCORE * (clamped - LEAST_BYTES)) / (most - LEAST_BYTES));
 }
 
+/** @returns `Uint8Array[rows]` of scores */
+function scoreImages(table: NodeTable, { images, containerCount }: PodSpecRow): Uint8Array {
+  const bytes = new Float64Array(table.rows);
+  for (const name of images) {
+    const rows = table.images.get(name);
+    if (rows === undefined) continue;
+    const spread = rows.size / table.nodeCount;
+    rows.forEach((sizeBytes, row) => bytes[row] += Math.floor(sizeBytes * spread));
+  }
+  const scores = new Uint8Array(table.rows);
+  for (let row = 0; row < scores.length; row++) {
+    if (bytes[row] !== 0) scores[row] = imageScore(bytes[row], containerCount);
+  }
+  return scores;
+}
+
 export function createImageLocality(): Plugin {
   return {
     name: "ImageLocality",
     prepareScore({ table, spec }) {
-      const held = spec.images.flatMap((name) => {
-        const rows = table.images.get(name);
-        return rows === undefined ? [] : [{ rows, spread: rows.size / table.nodeCount }];
-      });
       // Without any image held anywhere every node scores 0, which changes no order.
-      if (held.length === 0) return null;
+      if (!spec.images.some((name) => table.images.has(name))) return null;
+      const key = JSON.stringify(["images", spec.images, spec.containerCount]);
+      const scores = table.derived.get(key, () => scoreImages(table, spec));
       return {
         local: true,
         normalise: "none",
-        score(out, _verdicts, { from, to }) {
-          out.fill(0, from, to);
-          for (const { rows, spread } of held) {
-            if (to === from + 1) {
-              out[from] += Math.floor((rows.get(from) ?? 0) * spread);
-              continue;
-            }
-            for (const [row, sizeBytes] of rows) {
-              if (row >= from && row < to) out[row] += Math.floor(sizeBytes * spread);
-            }
-          }
-          for (let row = from; row < to; row++) {
-            if (out[row] !== 0) out[row] = imageScore(out[row], spec.containerCount);
-          }
-        },
+        score: (out, _verdicts, range) => copyRows(scores, out, range),
       };
     },
   };

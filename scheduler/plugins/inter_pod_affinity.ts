@@ -285,8 +285,9 @@ function normaliseSpan(scores: Float64Array, rows: Int32Array, count: number): v
   let least = Infinity;
   let most = -Infinity;
   for (let i = 0; i < count; i++) {
-    least = Math.min(least, scores[rows[i]]);
-    most = Math.max(most, scores[rows[i]]);
+    const score = scores[rows[i]];
+    if (score < least) least = score;
+    if (score > most) most = score;
   }
   const span = most - least;
   for (let i = 0; i < count; i++) {

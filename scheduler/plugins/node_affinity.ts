@@ -5,8 +5,9 @@
  */
 
 import { demandedRows } from "../rows/demanded_rows.ts";
+import type { NodeTable } from "../rows/node_table.ts";
 import type { Labels, NodeTerm, PodSpecRow, WeightedNodeTerm } from "../rows/pod_row.ts";
-import { FEASIBLE, UNRESOLVABLE } from "./plugin.ts";
+import { copyRows, feasibleBit, UNRESOLVABLE } from "./plugin.ts";
 import type { Plugin } from "./plugin.ts";
 import {
   demandsNode,
@@ -15,6 +16,7 @@ import {
   matchesNodeTerm,
   matchNodeTerm,
   meetsNodeDemand,
+  type RowRange,
 } from "../rows/selector.ts";
 
 /** Affinity that a profile adds to every pod. */
@@ -59,6 +61,29 @@ function missedLabels({ nodeSelector }: PodSpecRow, labels: Labels): string {
     }).join(", ");
 }
 
+/** @param matches `Uint8Array[rows]` of 0 and 1 */
+function rejectOthers(
+  matches: Uint8Array,
+  verdicts: Uint32Array,
+  { from, to }: RowRange,
+  verdict: number,
+): void {
+  for (let row = from; row < to; row++) {
+    verdicts[row] |= verdict & -(feasibleBit(verdicts[row]) & ~matches[row]);
+  }
+}
+
+/** @returns `Int32Array[rows]`: the sum of the weights of the terms that a row matches */
+function sumWeights(table: NodeTable, terms: readonly WeightedNodeTerm[]): Int32Array {
+  const { rows } = table;
+  const [weights, matches] = [new Int32Array(rows), new Uint8Array(rows)];
+  for (const { weight, term } of terms) {
+    matchNodeTerm(table, term, matches, { from: 0, to: rows });
+    for (let row = 0; row < rows; row++) weights[row] += weight * matches[row];
+  }
+  return weights;
+}
+
 export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
   const added = args.addedRequired ?? null;
   const addedPreferred = meaningful(args.addedPreferred ?? []);
@@ -84,13 +109,11 @@ export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
       return {
         local: true,
         onlyNodes: onlyNodes ?? undefined,
-        filter(verdicts, { from, to }, mark) {
-          for (let row = from; row < to; row++) {
-            if (verdicts[row] !== FEASIBLE) continue;
-            if (enforced !== null && enforced[row] === 0) {
-              verdicts[row] = mark | UNRESOLVABLE | ENFORCED_DETAIL;
-            } else if (matches[row] === 0) verdicts[row] = mark | UNRESOLVABLE | POD_DETAIL;
+        filter(verdicts, range, mark) {
+          if (enforced !== null) {
+            rejectOthers(enforced, verdicts, range, mark | UNRESOLVABLE | ENFORCED_DETAIL);
           }
+          rejectOthers(matches, verdicts, range, mark | UNRESOLVABLE | POD_DETAIL);
         },
         reasons: (detail) => detail === ENFORCED_DETAIL ? ENFORCED_REASONS : POD_REASONS,
         explain: (row) => missedLabels(spec, table.nodes[row]?.labels ?? {}),
@@ -99,17 +122,12 @@ export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
     prepareScore({ table, spec }) {
       const terms = [...addedPreferred, ...meaningful(spec.preferredNodeTerms)];
       if (terms.length === 0) return null;
-      const matches = new Uint8Array(table.rows);
+      const key = JSON.stringify(["preferred", terms]);
+      const weights = table.derived.get(key, () => sumWeights(table, terms));
       return {
         local: true,
         normalise: "max",
-        score(out, _verdicts, range) {
-          out.fill(0, range.from, range.to);
-          for (const { weight, term } of terms) {
-            matchNodeTerm(table, term, matches, range);
-            for (let row = range.from; row < range.to; row++) out[row] += weight * matches[row];
-          }
-        },
+        score: (out, _verdicts, range) => copyRows(weights, out, range),
       };
     },
     hint(pod, event) {

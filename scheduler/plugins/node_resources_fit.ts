@@ -83,7 +83,6 @@ function rejectUnfit(
   const { ephemeralAllocatable, ephemeralRequested, podCount, podsAllowed } = table;
   const { cpuMilli, memoryBytes, ephemeralBytes } = request;
   for (let row = range.from; row < range.to; row++) {
-    if (verdicts[row] !== FEASIBLE) continue;
     let detail = podCount[row] + 1 > podsAllowed[row] ? PODS : 0;
     if (cpuMilli > 0 && cpuMilli > cpuAllocatable[row] - cpuRequested[row]) {
       detail |= cpuMilli > cpuAllocatable[row] ? CPU | UNRESOLVABLE : CPU;
@@ -96,7 +95,7 @@ function rejectUnfit(
     ) {
       detail |= ephemeralBytes > ephemeralAllocatable[row] ? EPHEMERAL | UNRESOLVABLE : EPHEMERAL;
     }
-    if (detail !== 0) verdicts[row] = mark | detail;
+    if (detail !== 0 && verdicts[row] === FEASIBLE) verdicts[row] = mark | detail;
   }
 }
 

@@ -31,6 +31,26 @@ export function verdictOrdinal(verdict: number): number {
   return verdict >>> ORDINAL_SHIFT;
 }
 
+/**
+ * Has no branch, which a processor could not predict if the nodes of pools are mixed.
+ *
+ * @returns 1 if a verdict is `FEASIBLE`, otherwise 0
+ */
+export function feasibleBit(verdict: number): number {
+  return Math.clz32(verdict) >> 5;
+}
+
+/** Writes the raw scores of a range from a column that has them all. */
+export function copyRows(
+  scores: Uint8Array | Int32Array,
+  out: Float64Array,
+  range: RowRange,
+): void {
+  const { from, to } = range;
+  if (to === from + 1) out[from] = scores[from];
+  else out.set(scores.subarray(from, to), from);
+}
+
 /** One attempt to place one pod. */
 export interface Cycle {
   readonly table: NodeTable;
@@ -173,8 +193,10 @@ export function normaliseScores(
     const score = scores[rows[i]];
     if (score > highest) highest = score;
   }
+  const reversed = rule === "reversedMax";
   for (let i = 0; i < count; i++) {
-    scores[rows[i]] = scaleToMax(scores[rows[i]], highest, rule === "reversedMax");
+    const row = rows[i];
+    scores[row] = scaleToMax(scores[row], highest, reversed);
   }
 }
 

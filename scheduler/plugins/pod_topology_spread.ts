@@ -131,12 +131,7 @@ function scoreRun(
   return {
     local: false,
     normalise: (scores, all, count) => normaliseCrowding(scores, all, count, having),
-    score(out, verdicts, { from, to }) {
-      for (let row = from; row < to; row++) {
-        if (verdicts[row] !== FEASIBLE) continue;
-        out[row] = having[row] === 0 ? 0 : crowding(wishes, row);
-      }
-    },
+    score: (out, _verdicts, range) => scoreCrowding(wishes, out, range),
     classing: () => scoreClassing(wishes, having),
   };
 }
@@ -150,17 +145,18 @@ function countDomains(
   having: Uint8Array,
   { rows, count }: Feasible,
 ): number {
+  let domainCount = 0;
+  if (byHost) {
+    for (let i = 0; i < count; i++) domainCount += having[rows[i]];
+    return domainCount;
+  }
   if (marks.length < counts.length) marks = new Uint8Array(2 * counts.length);
   const present = marks.fill(0, 0, counts.length);
-  let domainCount = 0;
   for (let i = 0; i < count; i++) {
     const row = rows[i];
-    if (having[row] === 0) continue;
-    if (byHost) domainCount++;
-    else if (present[ids[row]] === 0) {
-      present[ids[row]] = 1;
-      domainCount++;
-    }
+    if (present[ids[row]] !== 0 || having[row] === 0) continue;
+    present[ids[row]] = 1;
+    domainCount++;
   }
   return domainCount;
 }
@@ -221,14 +217,20 @@ function scoreClassing(
   };
 }
 
-function crowding(wishes: readonly Wish[], row: number): number {
-  let score = 0;
+/** Also scores rows that are not feasible or lack a key; normalisation ignores those. */
+function scoreCrowding(wishes: readonly Wish[], out: Float64Array, { from, to }: RowRange): void {
+  for (let row = from; row < to; row++) out[row] = 0;
   for (const { domains: { ids, counts, pods, constraint }, byHost, weight } of wishes) {
-    if (ids[row] === ABSENT) continue;
-    const count = byHost ? (pods.length === 0 ? 0 : pods[row]) : counts[ids[row]];
-    score += count * weight + (constraint.maxSkew - 1);
+    const skew = constraint.maxSkew - 1;
+    const isCounted = !byHost || pods.length > 0;
+    for (let row = from; row < to; row++) {
+      const id = ids[row];
+      if (id === ABSENT) continue;
+      out[row] += (isCounted ? byHost ? pods[row] : counts[id] : 0) * weight + skew;
+    }
   }
-  return Math.round(score);
+  // As `Math.round`, which has a branch: no sum is between 0 and 1/2.
+  for (let row = from; row < to; row++) out[row] = Math.floor(out[row] + 0.5);
 }
 
 /** The emptier, the higher; nodes that lack a topology key get 0. */
@@ -241,9 +243,11 @@ function normaliseCrowding(
   let least = Infinity;
   let most = 0;
   for (let i = 0; i < count; i++) {
-    if (having[rows[i]] === 0) continue;
-    least = Math.min(least, scores[rows[i]]);
-    most = Math.max(most, scores[rows[i]]);
+    const row = rows[i];
+    if (having[row] === 0) continue;
+    const score = scores[row];
+    if (score < least) least = score;
+    if (score > most) most = score;
   }
   for (let i = 0; i < count; i++) {
     const row = rows[i];

@@ -200,6 +200,8 @@ export interface Profile {
   readonly deviceTimeoutMs: number;
   readonly byName: ReadonlyMap<string, Plugin>;
   readonly ties: "random" | "first";
+  /** False if an optional or custom plugin filters or scores. */
+  readonly hasOnlyDefaultPlugins: boolean;
   /** Every plugin with a `reserve`: what placed pods hold is counted whatever a profile filters by. */
   readonly reserves: readonly Plugin[];
   /** The PostFilter plugin that precedes preemption. */
@@ -229,14 +231,16 @@ export function buildProfile(
     return plugin;
   }
 
+  const filters = config.filters?.map((name) => named(name, "prepareFilter")) ??
+    defaults.filter((it) => it.prepareFilter);
+  const scores = (config.scores ?? DEFAULT_PLUGINS.filter(({ weight }) => weight > 0)).map(
+    ({ name, weight }) => ({ plugin: named(name, "prepareScore"), weight }),
+  );
   return {
     schedulerName: config.schedulerName ?? "default-scheduler",
     gates: config.gates?.map((name) => named(name, "gate")) ?? defaults.filter((it) => it.gate),
-    filters: config.filters?.map((name) => named(name, "prepareFilter")) ??
-      defaults.filter((it) => it.prepareFilter),
-    scores: (config.scores ?? DEFAULT_PLUGINS.filter(({ weight }) => weight > 0)).map(
-      ({ name, weight }) => ({ plugin: named(name, "prepareScore"), weight }),
-    ),
+    filters,
+    scores,
     preemption: config.preemption ?? true,
     groupPreemption: config.groupPreemption ?? config.preemption ?? true,
     deallocation: config.deallocation ?? true,
@@ -244,6 +248,8 @@ export function buildProfile(
     deviceTimeoutMs: deviceTimeoutOf(args),
     byName,
     ties: config.ties ?? "random",
+    hasOnlyDefaultPlugins: [...filters, ...scores.map(({ plugin }) => plugin)]
+      .every((plugin) => defaults.includes(plugin) && !config.plugins?.includes(plugin)),
     reserves: [...byName.values()].filter((it) => it.reserve),
     postFilter: config.deallocation === false
       ? undefined

@@ -30,17 +30,20 @@ function matchingPods(
   return table.index.counter(query);
 }
 
-/** Marks nodes that have every topology key. */
+/** @returns `Uint8Array[rows]`: 1 where a node has every topology key. Not to be written. */
 export function havingKeys(
   table: NodeTable,
   constraints: readonly SpreadConstraint[],
 ): Uint8Array {
-  const having = table.alive.slice(0, table.rows);
-  for (const { topologyKey } of constraints) {
-    const ids = table.labelIds(topologyKey);
-    for (let row = 0; row < table.rows; row++) if (ids[row] === ABSENT) having[row] = 0;
-  }
-  return having;
+  const keys = constraints.map(({ topologyKey }) => topologyKey);
+  return table.derived.get(JSON.stringify(["having", keys]), () => {
+    const having = table.alive.slice(0, table.rows);
+    for (const key of keys) {
+      const ids = table.labelIds(key);
+      for (let row = 0; row < having.length; row++) if (ids[row] === ABSENT) having[row] = 0;
+    }
+    return having;
+  });
 }
 
 /** Which nodes count towards the domains of a constraint, by its two policies. */

@@ -7,7 +7,7 @@
 import type { NodeTable } from "../rows/node_table.ts";
 import type { Taint } from "../rows/node_row.ts";
 import type { PodSpecRow, Toleration } from "../rows/pod_row.ts";
-import { FEASIBLE, MAX_NODE_SCORE, UNRESOLVABLE } from "./plugin.ts";
+import { feasibleBit, MAX_NODE_SCORE, UNRESOLVABLE } from "./plugin.ts";
 import type { Plugin } from "./plugin.ts";
 import { isRepelled, toleratesTaint } from "./tolerations.ts";
 
@@ -64,10 +64,9 @@ export function createTaintToleration(): Plugin {
       return {
         local: true,
         filter(verdicts, { from, to }, mark) {
+          const verdict = mark | UNRESOLVABLE;
           for (let row = from; row < to; row++) {
-            if (repels[taintList[row]] !== 0 && verdicts[row] === FEASIBLE) {
-              verdicts[row] = mark | UNRESOLVABLE;
-            }
+            verdicts[row] |= verdict & -(feasibleBit(verdicts[row]) & repels[taintList[row]]);
           }
         },
         reasons: () => REASONS,

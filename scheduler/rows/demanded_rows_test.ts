@@ -13,8 +13,9 @@ Deno.test("the column is reused only for the same selector and the same nodes", 
     demandedRows(table, { nodeSelector, requiredNodeTerms: null });
   set("a", { pool: "x", disk: "ssd" });
   set("b", { pool: "x" });
-  assert.equal(rowsOf({ pool: "x" }), rowsOf({ pool: "x" }));
+  const first = rowsOf({ pool: "x" });
   assert.deepEqual([...rowsOf({ pool: "x", disk: "ssd" })], [1, 0]);
+  assert.equal(rowsOf({ pool: "x" }), first);
   assert.deepEqual([...rowsOf({ pool: "x" })], [1, 1]);
   set("a", { pool: "y" });
   assert.deepEqual([...rowsOf({ pool: "x" })], [0, 1]);

@@ -17,6 +17,7 @@ import { countHolder } from "./holders.ts";
 import type { Holders } from "./holders.ts";
 import { grown } from "./columns.ts";
 import { CountedNumbers } from "./counted_numbers.ts";
+import { NodeColumns } from "./node_columns.ts";
 import { NodeLabels } from "./node_labels.ts";
 import type { LabelColumns } from "./selector.ts";
 
@@ -74,6 +75,7 @@ export class NodeTable implements LabelColumns {
   readonly namespaceLabels = new Map<string, Readonly<Record<string, string>>>();
   readonly nodes: (NodeRow | undefined)[] = [];
   readonly index: PodIndex;
+  readonly derived: NodeColumns = new NodeColumns(this);
   readonly attachments = new AttachmentIndex(FIRST_CAPACITY);
   readonly gpus = new GpuTable(FIRST_CAPACITY);
 

@@ -1,0 +1,95 @@
+/**
+ * Decides which templates get a shared column. A column costs several full decisions to create, and
+ * must be updated for every row that changed since its last use. If many templates interleave, that
+ * costs more than a full decision.
+ */
+
+import type { Profile } from "../plugins/profile.ts";
+import type { NodeTable } from "../rows/node_table.ts";
+import { NO_DEVICES, NO_VOLUMES } from "../rows/pod_row.ts";
+import type { PodTemplate } from "../rows/pod_row.ts";
+import type { DecideInput, Outcome } from "./decide.ts";
+
+/** Templates share a slot by the low bits of their IDs. */
+const SLOTS = 16_384;
+/** Decisions, for each column there is room for, after which a template counts as new again. */
+const RECENT = 4;
+/** A template's second pod belongs to a series if at most this many rows changed since the first. */
+const ADJACENT = 4;
+/** Weight of the last interval in the mean. */
+const SMOOTHING = 1 / 4;
+
+/** Measured costs of a full decision, in updates of one row of a column. */
+const FIXED_COST = 32;
+const ROW_COST = 1 / 10;
+const ROW_COST_IN_LANES = 1 / 200;
+/** Cost of creating a column, in full decisions. */
+const CREATION = 6;
+
+export type Advice = "create" | "keep" | "drop";
+
+export class TemplateHistory {
+  readonly #ids = new Float64Array(SLOTS);
+  /** Number of the template's last decision, and the table's generations at that time. */
+  readonly #lastDecision = new Float64Array(SLOTS);
+  readonly #lastGeneration = new Float64Array(SLOTS);
+  readonly #lastStructure = new Float64Array(SLOTS);
+  /** Mean number of changes between two of its pods; NaN after the first pod. */
+  readonly #interval = new Float64Array(SLOTS);
+  /** Cost of a full decision; Infinity if it is unknown, and can be high. */
+  readonly #cost = new Float64Array(SLOTS);
+  #decisions = 0;
+
+  /**
+   * Records a pod that is about to be decided.
+   *
+   * @param room number of columns that can exist
+   * @returns "keep" = use a column if there is one
+   */
+  advise({ pod: { template }, table }: DecideInput, room: number): Advice {
+    const slot = template.id % SLOTS;
+    const isKnown = this.#ids[slot] === template.id;
+    const isLate = ++this.#decisions - this.#lastDecision[slot] > RECENT * room;
+    this.#ids[slot] = template.id;
+    this.#lastDecision[slot] = this.#decisions;
+    if (!isKnown) this.#cost[slot] = Infinity;
+    const cost = this.#cost[slot];
+    const changes = this.#takeChanges(slot, table);
+    if (!isKnown || isLate) {
+      this.#interval[slot] = NaN;
+      return changes > cost ? "drop" : "keep";
+    }
+    if (cost === Infinity) return "create";
+    const before = this.#interval[slot];
+    const interval = this.#interval[slot] = Number.isNaN(before)
+      ? changes <= ADJACENT ? changes : Math.max(changes, cost)
+      : before + SMOOTHING * (changes - before);
+    if (Math.min(interval, changes) > cost) return "drop";
+    // With longer intervals, more templates could qualify than there is room for.
+    return interval <= Math.min(cost / 2, Math.max(ADJACENT, 2 * room)) ? "create" : "keep";
+  }
+
+  /** @returns the cost of bringing a column up to date since the template's last pod */
+  #takeChanges(slot: number, { generation, structureGeneration }: NodeTable): number {
+    const changes = generation - this.#lastGeneration[slot];
+    const isOutdated = structureGeneration !== this.#lastStructure[slot];
+    this.#lastGeneration[slot] = generation;
+    this.#lastStructure[slot] = structureGeneration;
+    // A series goes on long enough to pay for a new column.
+    return isOutdated && changes > ADJACENT ? CREATION * this.#cost[slot] : changes;
+  }
+
+  /** Records the cost of a full decision. */
+  decided({ pod: { template }, profile, table }: DecideInput, outcome: Outcome): void {
+    // A rejection is followed by a search for victims, which equal pods share, too.
+    const isCheap = outcome.decision.kind === "placed" && hasCheapRuns(template, profile);
+    const perRow = outcome.isInLanes ? ROW_COST_IN_LANES : ROW_COST;
+    this.#cost[template.id % SLOTS] = isCheap ? FIXED_COST + perRow * table.rows : Infinity;
+  }
+}
+
+/** @returns whether all filters and scores are simple loops over columns */
+function hasCheapRuns({ spec }: PodTemplate, profile: Profile): boolean {
+  return profile.hasOnlyDefaultPlugins && spec.volumes === NO_VOLUMES &&
+    spec.devices === NO_DEVICES && spec.gpu === undefined;
+}
