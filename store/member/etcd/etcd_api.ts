@@ -34,10 +34,8 @@ import { Tokens } from "./tokens.ts";
 
 /** The etcd version whose API this follows. */
 export const ETCD_VERSION = "3.7.0";
-/** A longer list is encoded in parts, one a turn: about 1 ms. */
-const SHORT_LIST_KEYS = 1_000;
-/** Keys between two checks of a part's size. */
-const LIST_STEP_KEYS = 128;
+/** A longer list is encoded in parts, one a turn: about 1 ms. A page of 500 pods has 3 MB. */
+const SHORT_LIST_KEYS = 32;
 /** Records of a hash between two checks of the clock: about 0.2 ms. */
 const HASH_STEP_RECORDS = 500;
 const SNAPSHOT_CHUNK_BYTES = 64 * 1024;
@@ -355,9 +353,7 @@ export class EtcdApi implements MemberApi {
       if (parts.length === 0) {
         this.#headers.encode(writer, this.#currentHeader(), cursor.revision);
       }
-      while (!cursor.done && writer.length < PART_BYTES) {
-        cursor.encodeInto(writer, LIST_STEP_KEYS);
-      }
+      cursor.encodeInto(writer, Infinity, PART_BYTES);
       if (!cursor.done && !this.#member.stopped) {
         parts.push(writer.view());
         this.#timer.soon(step);

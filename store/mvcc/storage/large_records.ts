@@ -8,15 +8,15 @@
 import { Arena, Stream } from "./arena.ts";
 import { applyDelta, DeltaEncoder } from "./delta.ts";
 
-/** A buffer costs about 250 bytes, so shorter values stay in the arena. */
+/** A buffer costs about 200 bytes, so shorter values stay in the arena. */
 export const LARGE_VALUE_BYTES = 2048;
 /** Every eighth version of a key stays whole, so a read applies at most seven deltas. */
 const WHOLE_EVERY = 8;
 const PAGE_BITS = 10;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
 
-/** A whole record, or the address of its delta. */
-type Stored = Uint8Array | number;
+/** A whole record, or the address of its delta. A view would double the objects that V8 marks. */
+type Stored = ArrayBufferLike | number;
 
 const encoder = new DeltaEncoder();
 
@@ -51,7 +51,7 @@ export class LargeRecords {
     const page = version >>> PAGE_BITS;
     while (this.#pages.length <= page) this.#pages.push(undefined);
     this.#pages[page] ??= new Array(1 << PAGE_BITS).fill(undefined);
-    this.#set(version, record);
+    this.#set(version, record.buffer);
     this.wholeBytes += record.length;
     this.#bufferBytes += record.length;
   }
@@ -87,14 +87,14 @@ export class LargeRecords {
 
   lengthOf(version: number): number {
     const stored = this.#get(version)!;
-    if (typeof stored !== "number") return stored.length;
+    if (typeof stored !== "number") return stored.byteLength;
     return this.#deltas.segmentOf(stored).words[this.#deltas.offsetOf(stored) >>> 2];
   }
 
   /** @returns bytes that never change */
   recordOf(version: number): Uint8Array {
     const stored = this.#get(version)!;
-    if (typeof stored !== "number") return stored;
+    if (typeof stored !== "number") return new Uint8Array(stored);
     const record = new Uint8Array(this.lengthOf(version));
     this.#rebuild(stored, record, 0);
     return record;
@@ -104,21 +104,20 @@ export class LargeRecords {
   copyInto(version: number, into: Uint8Array, at: number): void {
     const stored = this.#get(version)!;
     if (typeof stored === "number") this.#rebuild(stored, into.subarray(at), 0);
-    else into.set(stored, at);
+    else into.set(new Uint8Array(stored), at);
   }
 
   /** @param side the buffer of `#between` that is not `into` */
   #rebuild(address: number, into: Uint8Array, side: number): void {
     const successor = this.#deltas.extraAt(address);
-    let source = this.#get(successor)!;
-    if (typeof source === "number") {
-      const length = this.lengthOf(successor);
-      if (this.#between[side].length < length) this.#between[side] = new Uint8Array(length);
-      const rebuilt = this.#between[side];
-      this.#rebuild(source, rebuilt, 1 - side);
-      source = rebuilt;
-    }
-    applyDelta(this.#deltas.viewAt(address).subarray(4), source, into);
+    const delta = this.#deltas.viewAt(address).subarray(4);
+    const source = this.#get(successor)!;
+    if (typeof source !== "number") return applyDelta(delta, new Uint8Array(source), into);
+    const length = this.lengthOf(successor);
+    if (this.#between[side].length < length) this.#between[side] = new Uint8Array(length);
+    const rebuilt = this.#between[side];
+    this.#rebuild(source, rebuilt, 1 - side);
+    applyDelta(delta, rebuilt, into);
   }
 
   /** Does nothing for a version without a large record. */
@@ -128,7 +127,7 @@ export class LargeRecords {
     this.wholeBytes -= this.lengthOf(version);
     this.#set(version, undefined);
     if (typeof stored !== "number") {
-      this.#bufferBytes -= stored.length;
+      this.#bufferBytes -= stored.byteLength;
       return;
     }
     this.#deltas.free(stored);

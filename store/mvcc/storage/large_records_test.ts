@@ -1,6 +1,7 @@
 /** Tests of large values: their old versions take little memory, and read as they were written. */
 import assert from "node:assert/strict";
 import { bytes, Drive, text } from "../../../tests/support/mvcc/drive.ts";
+import { ProtoWriter } from "../proto.ts";
 import type { KeyValue, StoreEvent } from "../types.ts";
 
 const VERSIONS = 20;
@@ -74,4 +75,16 @@ Deno.test("the size counts old versions whole until a compaction frees them", ()
   drive.settle();
   assert.ok(before - kv.dbSizeInUseBytes > (VERSIONS - 1) * valueOf(1).length);
   assert.equal(kv.history.large.storedBytes, kv.history.large.wholeBytes);
+});
+
+Deno.test("a cursor stops at the first value that fills its writer", () => {
+  const drive = new Drive();
+  for (const key of "abcde") drive.put(key, valueOf(1));
+  for (const sortOrder of ["ascend", "descend"] as const) {
+    const all = { kind: "range", key: bytes("a"), rangeEnd: bytes("z"), sortOrder } as const;
+    const cursor = drive.machine.openRange(all);
+    assert.ok(!("kind" in cursor));
+    const part = () => cursor.encodeInto(new ProtoWriter(), Infinity, 1.5 * valueOf(1).length);
+    assert.deepEqual([part(), part(), part(), cursor.done], [2, 2, 1, true]);
+  }
 });

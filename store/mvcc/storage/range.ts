@@ -105,7 +105,7 @@ function scan(
 }
 
 /** Counts at an old revision, key by key. */
-function countVisible(kv: Kv, from: OrderCursor, to: OrderCursor, revision: number): number {
+export function countVisible(kv: Kv, from: OrderCursor, to: OrderCursor, revision: number): number {
   let count = 0;
   for (let id = kv.order.next(from, to); id >= 0; id = kv.order.next(from, to)) {
     if (kv.visible(id, revision) !== 0) count++;

@@ -7,7 +7,14 @@ import type { ProtoWriter } from "../proto.ts";
 import type { RangeRequest, StoreFailure } from "../types.ts";
 import { OrderCursor } from "./key_order.ts";
 import type { Kv } from "./kv.ts";
-import { checkRevision, countRange, hasFilters, isKeyOrder, selectRange } from "./range.ts";
+import {
+  checkRevision,
+  countRange,
+  countVisible,
+  hasFilters,
+  isKeyOrder,
+  selectRange,
+} from "./range.ts";
 import { RecordFields } from "./record.ts";
 
 /** @returns a cursor. Errors: compacted, futureRevision. */
@@ -88,13 +95,13 @@ class SelectedCursor extends PinnedCursor implements RangeCursor {
     return this.#at >= this.#versions.length;
   }
 
-  encodeInto(writer: ProtoWriter, budgetKeys: number): number {
+  encodeInto(writer: ProtoWriter, budgetKeys: number, fullBytes = Infinity): number {
     const first = this.#at;
     const end = Math.min(this.#versions.length, first + budgetKeys);
-    for (; this.#at < end; this.#at++) {
+    for (; this.#at < end && writer.length < fullBytes; this.#at++) {
       this.write(writer, this.#versions[this.#at], this.#keysOnly);
     }
-    return end - first;
+    return this.#at - first;
   }
 }
 
@@ -130,14 +137,14 @@ class WalkingCursor extends PinnedCursor implements RangeCursor {
     return this.#total ?? this.#counted;
   }
 
-  encodeInto(writer: ProtoWriter, budgetKeys: number): number {
+  encodeInto(writer: ProtoWriter, budgetKeys: number, fullBytes = Infinity): number {
     const { kv } = this;
     const from = new OrderCursor();
     const to = new OrderCursor();
     kv.bounds(this.#after ?? this.#request.key, this.#rangeEnd, from, to);
     const before = this.#emitted;
     let last = -1;
-    for (let left = budgetKeys; left > 0 && !this.done;) {
+    for (let left = budgetKeys; left > 0 && !this.done && writer.length < fullBytes;) {
       const id = kv.order.next(from, to);
       if (id < 0) this.done = true;
       else {
@@ -147,6 +154,10 @@ class WalkingCursor extends PinnedCursor implements RangeCursor {
         if (seen) continue;
         this.#visit(writer, id);
         left--;
+        if (left === Infinity && this.more && !this.done) {
+          this.#counted += countVisible(kv, from, to, this.#at);
+          this.done = true;
+        }
       }
     }
     if (last >= 0) this.#after = kv.keys.bytesOf(last);

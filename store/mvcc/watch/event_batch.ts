@@ -3,12 +3,14 @@
  * Never reads the map later; it keeps views of the records, which stay true for ever.
  * Source: etcd v3.6 kv.proto Event { type 1, kv 2, prev_kv 3 }; WatchResponse.events is field 11.
  */
-import { ProtoWriter } from "../proto.ts";
+import { ProtoWriter, varintSize } from "../proto.ts";
 import type { Kv } from "../storage/kv.ts";
 import { RecordFields } from "../storage/record.ts";
 import type { StoreEvent } from "../types.ts";
 
 const EVENTS_FIELD = 11;
+/** A writer reserves this much for each varint. */
+const VARINT_ROOM = 10;
 /** Most batches hold one put and nothing else; they share what they leave empty. */
 const NOTHING: never[] = [];
 
@@ -30,6 +32,7 @@ export class EventBatch {
   #events: readonly StoreEvent[] | undefined;
   #encoded: Uint8Array | undefined;
   #ends: readonly number[] = [];
+  #wasWritten = false;
 
   /** @param revision last revision the batch covers. */
   constructor(kv: Kv, versions: readonly number[], options: EventOptions, revision: number) {
@@ -79,23 +82,48 @@ export class EventBatch {
     return this.#ends;
   }
 
+  /** The length of `encoded`. */
+  get encodedLength(): number {
+    if (this.#encoded !== undefined) return this.#encoded.length;
+    let length = 0;
+    for (let i = 0; i < this.#records.length; i++) length += fieldSize(this.#eventLength(i));
+    return length;
+  }
+
+  /** Appends `encoded`. Most batches are sent once, so the first call makes no shared copy. */
+  encodeInto(writer: ProtoWriter): void {
+    if (this.#wasWritten) return writer.raw(this.encoded);
+    this.#wasWritten = true;
+    for (let i = 0; i < this.#records.length; i++) this.#writeEvent(writer, i);
+  }
+
   #encode(): Uint8Array {
-    let room = 0;
-    for (const record of this.#records) room += record.length + 24;
-    for (const record of this.#previous) room += (record?.length ?? 0) + 12;
-    const writer = new ProtoWriter(room);
-    const ends: number[] = [];
-    for (let i = 0; i < this.#records.length; i++) {
-      const start = writer.beginMessage(EVENTS_FIELD);
-      if (this.#deleted[i]) writer.int64Field(1, 1);
-      writer.bytesFieldAlways(2, this.#records[i]);
-      writer.bytesField(3, this.#previous[i]);
-      writer.endMessage(start);
-      ends.push(writer.length);
-    }
-    this.#ends = ends;
+    const writer = new ProtoWriter(this.encodedLength + VARINT_ROOM);
+    this.#ends = this.#records.map((_, i) => {
+      this.#writeEvent(writer, i);
+      return writer.length;
+    });
     return writer.view();
   }
+
+  #writeEvent(writer: ProtoWriter, i: number): void {
+    writer.varint((EVENTS_FIELD << 3) | 2);
+    writer.varint(this.#eventLength(i));
+    if (this.#deleted[i]) writer.int64Field(1, 1);
+    writer.bytesFieldAlways(2, this.#records[i]);
+    writer.bytesField(3, this.#previous[i]);
+  }
+
+  #eventLength(i: number): number {
+    const previous = this.#previous[i];
+    return (this.#deleted[i] ? 2 : 0) + fieldSize(this.#records[i].length) +
+      (previous === undefined ? 0 : fieldSize(previous.length));
+  }
+}
+
+/** @returns the bytes of a length-delimited field with a number below 16 */
+function fieldSize(length: number): number {
+  return 1 + varintSize(length) + length;
 }
 
 const fields = new RecordFields();

@@ -84,6 +84,24 @@ memberTest("long lists at the same time keep their own bytes in reused buffers",
   }
 });
 
+memberTest("a page of large values is whole, also at an old revision", async (served) => {
+  await fill(served.local, 200, 10_000);
+  const { revision } = served.local;
+  await fill(served.local, 210, 9_000);
+  const shapeOf = (list: Awaited<ReturnType<Store["range"]>>) =>
+    "kvs" in list &&
+    [
+      list.count,
+      list.more,
+      list.kvs.map((kv) => [kv.modRevision, kv.value.length, kv.value.at(-1)]),
+    ];
+  for (const more of [{ limit: 150 }, { limit: 150, revision }, { limit: 200, revision }]) {
+    const request = { ...ALL, ...more };
+    const wanted = shapeOf(await served.local.range(request));
+    assert.deepEqual(shapeOf(await served.remote.range(request)), wanted);
+  }
+});
+
 memberTest("RangeStream: chunks grow from 10 keys; only the last has a header", async (served) => {
   await fill(served.local, 100);
   const shape = async (more: Partial<RangeRequest>) =>

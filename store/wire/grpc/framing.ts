@@ -33,12 +33,6 @@ export function beginFramed(writer: ProtoWriter): ProtoWriter {
   return writer;
 }
 
-/** @returns a copy of what was written since `beginFramed`, with its prefix */
-export function finishFramed(writer: ProtoWriter): Uint8Array {
-  writePrefix(writer.bytes, 0, writer.length - PREFIX_BYTES);
-  return writer.finish();
-}
-
 export class MessageReader {
   readonly #maxBytes: number;
   /** Value of `grpc-encoding`, to name in the refusal. */
