@@ -30,9 +30,14 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     name: "CPU time per request, pod and event with 1, 10 and 100 times the pods, nodes, watches",
   },
   {
+    id: "store_kubernetes",
+    file: "store_kubernetes.ts",
+    name: "the store beside etcd, with kube-apiserver's requests, values of 2 to 10 kB and TLS",
+  },
+  {
     id: "store",
     file: "store.ts",
-    name: "the store beside etcd: puts, reads, watches, leases, memory, start-up",
+    name: "the store with tiny values, without TLS: puts, reads, watches, leases, memory, start-up",
   },
   {
     id: "clients",
@@ -118,7 +123,11 @@ const CLAIMS: readonly {
   readonly minutes: number;
 }[] = [
   { id: "up", flags: ["--idle-seconds", "10"], minutes: 1 },
-  { id: "store", flags: ["--only", "put,range,watch"], minutes: 1 },
+  {
+    id: "store_kubernetes",
+    flags: ["--samples", "1", "--only", "create,get,update-watched"],
+    minutes: 1,
+  },
   { id: "clients", flags: ["--only", "create,status"], minutes: 2 },
   { id: "charts", flags: ["--only", "charts"], minutes: 3 },
   { id: "scheduler", flags: ["--workload", "SchedulingBasic/5000Nodes_10000Pods"], minutes: 1 },

@@ -17,9 +17,13 @@ const HEADLINES: readonly (readonly [result: string, row: string, what: string])
     "kubectl apply of 1000 replicas on 100 hollow nodes, all Running",
     "`kubectl apply` of 1,000 pods, until all are Running",
   ],
-  ["store", "Put, 1 member, 8 connections × 32 streams", "store: durable puts"],
-  ["store", "Range of one key, linearizable, 8 × 32", "store: linearizable reads"],
-  ["store", "Watch fan-out, 1 writer, 1,000 watchers", "store: events to 1,000 watches"],
+  ["store_kubernetes", "create a pod", "store: pods of 2 to 10 kB created, over TLS"],
+  [
+    "store_kubernetes",
+    "update a pod, watched with prev_kv",
+    "store: those pods updated and watched",
+  ],
+  ["store_kubernetes", "get a pod", "store: those pods read"],
   ["clients", "create a pod", "API server: pods created with client-go"],
   ["clients", "patch a pod's status: running", "API server: status patches of kubelets"],
   [

@@ -1,5 +1,6 @@
 /**
- * Claim: the store serves several times as many requests per second as etcd, both with fsync.
+ * Claim: the store serves several times as many requests per second as etcd, both with fsync,
+ * for values of 256 bytes without TLS (`store_kubernetes.ts` has the load of a cluster).
  * Writes a table with both sides and the ratio of their medians, and bench/results/store.json. The
  * sides alternate in one run, each sample on new data.
  */

@@ -1,9 +1,12 @@
 /**
- * A minimal client, so that the server is the bottleneck: HTTP/2 streams of gRPC messages on plain
- * TCP. It does not wait for the server's windows; `window` returns what the connection still
+ * A minimal client, so that the server is the bottleneck: HTTP/2 streams of gRPC messages, on TCP or
+ * TLS. It does not wait for the server's windows; `window` returns what the connection still
  * accepts.
- * Source: RFC 9113 section 4; the window granted to the server is 2 GiB per connection.
+ * Source: RFC 9113 section 4; the window granted to the server is 2 GiB per stream.
  */
+import { once } from "node:events";
+import { connectTls } from "../store/tls_client.ts";
+import { FrameParser, type FrameView } from "../store/wire/http2/frame_parser.ts";
 import {
   CLIENT_PREFACE,
   DEFAULT_WINDOW,
@@ -11,7 +14,6 @@ import {
   FrameType,
   MAX_WINDOW,
   OutputBuffer,
-  readUint24,
   readUint31,
   Setting,
   writeFrameHeader,
@@ -21,22 +23,34 @@ import {
   writeSettingsAck,
   writeWindowUpdate,
 } from "../store/wire/http2/frames.ts";
-import { encodeStateless } from "../store/wire/http2/hpack.ts";
+import { encodeStateless, HpackEncoder } from "../store/wire/http2/hpack.ts";
+import { type ByteSocket, socketOfConn, socketOfNet } from "../store/wire/http2/socket.ts";
 import { PREFIX_BYTES, writePrefix } from "../store/wire/grpc/framing.ts";
 
-const READ_BYTES = 256 * 1024;
+const MAX_FRAME_BYTES = 16_384;
+/** Of a request of kube-apiserver. */
+const TIMEOUT_MICROS = 34_000_000;
+
+/** PEM texts of a client. */
+export interface ClientTls {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+}
 
 /** Called with one gRPC message `bytes[start, end)`, valid during the call. */
 export type OnMessage = (bytes: Uint8Array, start: number, end: number, streamId: number) => void;
 
 export class RawClient {
-  readonly #conn: Deno.Conn;
+  readonly #conn: ByteSocket;
   readonly #onMessage: OnMessage;
   readonly #out = new OutputBuffer(64 * 1024);
-  readonly #head: Uint8Array;
-  #carry: Uint8Array = new Uint8Array(0);
+  readonly #nextHead: () => Uint8Array;
   /** Messages that a frame cut, by stream. */
-  readonly #partial = new Map<number, Uint8Array>();
+  readonly #partial = new Map<number, OutputBuffer>();
+  readonly #spare: OutputBuffer[] = [];
+  /** Bytes received since the connection's window was renewed. */
+  #ungranted = 0;
   #nextStream = 1;
   #flushing = false;
   /** Bytes of messages that the server takes on this connection before it grants more. */
@@ -48,25 +62,33 @@ export class RawClient {
   /** The connection ended. */
   onLost: () => void = () => {};
 
-  private constructor(conn: Deno.Conn, head: Uint8Array, onMessage: OnMessage) {
+  private constructor(conn: ByteSocket, nextHead: () => Uint8Array, onMessage: OnMessage) {
     this.#conn = conn;
-    this.#head = head;
+    this.#nextHead = nextHead;
     this.#onMessage = onMessage;
   }
 
-  static async connect(port: number, path: string, onMessage: OnMessage): Promise<RawClient> {
-    const conn = await Deno.connect({ hostname: "127.0.0.1", port });
-    conn.setNoDelay(true);
+  /** @param tls with it, requests also have the headers of kube-apiserver's client */
+  static async connect(
+    port: number,
+    path: string,
+    onMessage: OnMessage,
+    tls?: ClientTls,
+  ): Promise<RawClient> {
     const head = encodeStateless([
       ...[":method", "POST", ":scheme", "http", ":path", path, ":authority", "bench"],
       ...["content-type", "application/grpc", "te", "trailers"],
     ]);
-    const client = new RawClient(conn, head, onMessage);
+    const client = new RawClient(
+      await openSocket(port, tls),
+      tls ? grpcGoHeads(path) : () => head,
+      onMessage,
+    );
     client.#out.append(CLIENT_PREFACE);
     writeSettings(client.#out, [[Setting.initialWindowSize, MAX_WINDOW]]);
     writeWindowUpdate(client.#out, 0, MAX_WINDOW - DEFAULT_WINDOW);
     client.flush();
-    void client.#readLoop();
+    client.#startReading();
     return client;
   }
 
@@ -74,7 +96,10 @@ export class RawClient {
   open(): number {
     const id = this.#nextStream;
     this.#nextStream += 2;
-    writeHeaders(this.#out, this.#head, id, { endStream: false, maxFrameSize: 16384 });
+    writeHeaders(this.#out, this.#nextHead(), id, {
+      endStream: false,
+      maxFrameSize: MAX_FRAME_BYTES,
+    });
     return id;
   }
 
@@ -101,7 +126,7 @@ export class RawClient {
     this.#flushing = true;
     const bytes = this.#out.copy();
     this.#out.length = 0;
-    void this.#write(bytes).then(() => {
+    void this.#conn.write(bytes).then(() => {
       this.#flushing = false;
       this.flush();
     }, () => {});
@@ -111,60 +136,37 @@ export class RawClient {
     this.#conn.close();
   }
 
-  async #write(bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length;) at += await this.#conn.write(bytes.subarray(at));
+  #startReading(): void {
+    const parser = new FrameParser({
+      onFrame: (bytes, frame) => this.#frame(bytes, frame),
+      onBadPreface: () => this.close(),
+      onOversized: () => this.close(),
+      stopped: () => false,
+    }, { expectPreface: false });
+    this.#conn.start((bytes) => {
+      parser.receive(bytes);
+      this.onRead();
+      this.flush();
+    }, () => this.onLost());
   }
 
-  async #readLoop(): Promise<void> {
-    const buffer = new Uint8Array(READ_BYTES);
-    try {
-      for (;;) {
-        const count = await this.#conn.read(buffer);
-        if (count === null) break;
-        this.#take(buffer.subarray(0, count));
-        this.onRead();
-        this.flush();
-      }
-    } catch {
-      // Closed by `close`.
-    }
-    this.onLost();
-  }
-
-  #take(read: Uint8Array): void {
-    let bytes = read;
-    if (this.#carry.length > 0) {
-      bytes = new Uint8Array(this.#carry.length + read.length);
-      bytes.set(this.#carry);
-      bytes.set(read, this.#carry.length);
-    }
-    let at = 0;
-    while (bytes.length - at >= 9) {
-      const end = at + 9 + readUint24(bytes, at);
-      if (end > bytes.length) break;
-      this.#frame(bytes, at, end);
-      at = end;
-    }
-    this.#carry = bytes.slice(at);
-  }
-
-  #frame(bytes: Uint8Array, at: number, end: number): void {
-    const isAck = (bytes[at + 4] & 1) !== 0;
-    switch (bytes[at + 3]) {
+  #frame(bytes: Uint8Array, { type, flags, streamId, start, end }: FrameView): void {
+    const isAck = (flags & 1) !== 0;
+    switch (type) {
       case FrameType.data:
-        return this.#data(bytes, { start: at + 9, end, id: readUint31(bytes, at + 5) });
+        return this.#data(bytes, { start, end, id: streamId });
       case FrameType.headers:
-        if ((bytes[at + 4] & Flag.endStream) !== 0) this.onEnd(readUint31(bytes, at + 5));
+        if ((flags & Flag.endStream) !== 0) this.onEnd(streamId);
         return;
       case FrameType.rstStream:
-        return this.onEnd(readUint31(bytes, at + 5));
+        return this.onEnd(streamId);
       case FrameType.windowUpdate:
-        if (readUint31(bytes, at + 5) === 0) this.window += readUint31(bytes, at + 9);
+        if (streamId === 0) this.window += readUint31(bytes, start);
         return;
       case FrameType.settings:
         return isAck ? undefined : writeSettingsAck(this.#out);
       case FrameType.ping:
-        return isAck ? undefined : writePing(this.#out, true, bytes, at + 9);
+        return isAck ? undefined : writePing(this.#out, true, bytes, start);
     }
   }
 
@@ -172,24 +174,58 @@ export class RawClient {
     frame: Uint8Array,
     { start, end, id }: { readonly start: number; readonly end: number; readonly id: number },
   ): void {
-    let bytes = frame;
-    let at = start;
-    let stop = end;
-    const held = this.#partial.get(id);
-    if (held !== undefined) {
-      bytes = new Uint8Array(held.length + end - start);
-      bytes.set(held);
-      bytes.set(frame.subarray(start, end), held.length);
-      at = 0;
-      stop = bytes.length;
-      this.#partial.delete(id);
+    this.#ungranted += end - start;
+    if (this.#ungranted > MAX_WINDOW / 2) {
+      writeWindowUpdate(this.#out, 0, this.#ungranted);
+      this.#ungranted = 0;
     }
+    const held = this.#partial.get(id);
+    held?.append(frame.subarray(start, end));
+    const bytes = held?.bytes ?? frame;
+    const stop = held?.length ?? end;
+    let at = held === undefined ? start : 0;
     while (stop - at >= PREFIX_BYTES) {
-      const next = at + PREFIX_BYTES + readUint24(bytes, at + 2);
+      const next = at + PREFIX_BYTES + readUint31(bytes, at + 1);
       if (next > stop) break;
       this.#onMessage(bytes, at + PREFIX_BYTES, next, id);
       at = next;
     }
-    if (at < stop) this.#partial.set(id, bytes.slice(at, stop));
+    if (held !== undefined && at === 0) return;
+    if (held !== undefined) {
+      this.#partial.delete(id);
+      held.length = 0;
+    }
+    if (at < stop) {
+      const rest = held ?? this.#spare.pop() ?? new OutputBuffer(MAX_FRAME_BYTES);
+      rest.append(bytes.subarray(at, stop));
+      this.#partial.set(id, rest);
+    } else if (held !== undefined) this.#spare.push(held);
   }
+}
+
+async function openSocket(port: number, tls: ClientTls | undefined): Promise<ByteSocket> {
+  if (tls === undefined) return socketOfConn(await Deno.connect({ hostname: "127.0.0.1", port }));
+  // `Deno.connectTls` can't set TCP_NODELAY.
+  const socket = connectTls({ host: "127.0.0.1", port }, { ...tls, protocols: ["h2"] });
+  await once(socket, "secureConnect");
+  return socketOfNet(socket);
+}
+
+/** @returns header blocks as grpc-go encodes them: all indexed, and the timeout differs each time */
+function grpcGoHeads(path: string): () => Uint8Array {
+  const encoder = new HpackEncoder();
+  const block = new OutputBuffer(512);
+  const fields = [
+    ...[":method", "POST", ":scheme", "https", ":path", path, ":authority", "127.0.0.1"],
+    ...["content-type", "application/grpc", "user-agent", "grpc-go/1.79.3", "te", "trailers"],
+    ...["grpc-timeout", "", "client-api-version", "3.6.0"],
+  ];
+  let count = 0;
+  return () => {
+    block.length = 0;
+    for (let i = 0; i < fields.length; i += 2) {
+      encoder.field(block, fields[i], fields[i + 1] || `${TIMEOUT_MICROS - count++ % 997}u`);
+    }
+    return block.bytes.subarray(0, block.length);
+  };
 }

@@ -5,6 +5,7 @@
  */
 import { join } from "node:path";
 import { freePort } from "../tests/free_port.ts";
+import type { CertificateFiles } from "../tests/system/store/certificates.ts";
 import { type ThreadUse, ThreadWatch } from "./store_metrics.ts";
 
 const READY_MILLIS = 30_000;
@@ -56,6 +57,8 @@ interface Place {
   readonly directory: string;
   readonly clientPort: number;
   readonly peerPort: number;
+  /** A second port for clients, which need a certificate there. */
+  readonly tls?: { readonly port: number; readonly files: CertificateFiles };
 }
 
 /** A group of members of one side on fresh directories. */
@@ -82,10 +85,15 @@ export class Servers {
    * Starts a group and waits until each member serves.
    * @param options.members how many, default 1
    * @param options.flags of etcd, which both sides understand
+   * @param options.tls for `tlsPort`
    */
   static async start(
     side: Side,
-    options: { readonly members?: number; readonly flags?: readonly string[] } = {},
+    options: {
+      readonly members?: number;
+      readonly flags?: readonly string[];
+      readonly tls?: CertificateFiles;
+    } = {},
   ): Promise<Servers> {
     const root = await Deno.makeTempDir({ prefix: "balsa-bench-" });
     const places = Array.from({ length: options.members ?? 1 }, (_, i) => ({
@@ -93,6 +101,7 @@ export class Servers {
       directory: join(root, `m${i + 1}`),
       clientPort: freePort(),
       peerPort: freePort(),
+      tls: options.tls && { port: freePort(), files: options.tls },
     }));
     const servers = new Servers(side, { root, places, flags: options.flags ?? [] });
     await servers.run();
@@ -105,6 +114,10 @@ export class Servers {
 
   get port(): number {
     return this.#places[0].clientPort;
+  }
+
+  get tlsPort(): number {
+    return this.#places[0].tls!.port;
   }
 
   get pid(): number {
@@ -158,7 +171,7 @@ export class Servers {
     const flags: readonly (readonly [string, string])[] = [
       ["name", place.name],
       ["data-dir", place.directory],
-      ["listen-client-urls", client],
+      ...listenFlags(this.#side, client, place.tls),
       ["advertise-client-urls", client],
       ["listen-peer-urls", peer],
       ["initial-advertise-peer-urls", peer],
@@ -173,6 +186,17 @@ export class Servers {
       stderr: this.#side.name === "etcd" ? "null" : "inherit",
     }).spawn();
   }
+}
+
+function listenFlags(side: Side, plain: string, tls: Place["tls"]): [string, string][] {
+  if (tls === undefined) return [["listen-client-urls", plain]];
+  const secure = `https://127.0.0.1:${tls.port}`;
+  // etcd serves gRPC with TLS faster if other requests have a port of their own.
+  const urls: [string, string][] = side.name === "etcd"
+    ? [["listen-client-urls", secure], ["listen-client-http-urls", plain]]
+    : [["listen-client-urls", `${secure},${plain}`]];
+  const { ca, cert, key } = tls.files;
+  return [...urls, ["cert-file", cert], ["key-file", key], ["trusted-ca-file", ca]];
 }
 
 /** Both sides answer `/health` with 200 once a leader is known and reads are served. */

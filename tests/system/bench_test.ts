@@ -21,6 +21,8 @@ import { benchServer } from "../../bench/server.ts";
 import { benchServices } from "../../bench/services.ts";
 import { benchSoak } from "../../bench/soak.ts";
 import { benchStore, QUICK as QUICK_STORE } from "../../bench/store.ts";
+import { benchStoreKubernetes, QUICK as QUICK_PHASES } from "../../bench/store_kubernetes.ts";
+import { balsaSide, etcdSide } from "../../bench/store_servers.ts";
 import { benchUp } from "../../bench/up.ts";
 import { benchWorkloads } from "../../bench/workloads.ts";
 import { pods } from "../../agents/api/resources.ts";
@@ -197,6 +199,14 @@ systemTest("bench store", ["h2load", "etcd-3.5"], async () => {
   const items = await benchStore({ ...options, only });
   check(items, 27);
   for (const { labels } of items) assert.match(labels.Name, /^Quick run, no result: /);
+});
+
+systemTest("bench store_kubernetes", ["etcd-3.5"], async () => {
+  const sides = [balsaSide(), etcdSide(requireTool("etcd-3.5"))];
+  const options = { phases: QUICK_PHASES, samples: 1, only: [], say: () => {} };
+  const items = await benchStoreKubernetes({ ...options, sides });
+  check(items, 6);
+  for (const { data } of items) assert(data.CpuRatio > 0 && data.PeerOneClientPerc99 > 0);
 });
 
 systemTest("bench --list shows every benchmark with a result, and help its flags", [], async () => {
