@@ -40,13 +40,32 @@ export function int64Of(value: Integer): bigint | null {
 
 /** `JSON.parse` with exact integers. Errors: throws SyntaxError. */
 export function parseExactJson(text: string): Json {
-  return mightHaveLargeInteger(text) ? JSON.parse(text, reviveInteger) : JSON.parse(text);
+  const value = JSON.parse(text);
+  return mightHaveLargeInteger(text) ? withExactIntegers(value, text) : value;
 }
 
-function reviveInteger(_name: string, value: unknown, context?: { source?: string }): unknown {
-  if (typeof value !== "number" || Number.isSafeInteger(value)) return value;
-  const source = context?.source ?? "";
-  return /^-?\d{16,19}$/.test(source) ? exactInteger(BigInt(source)) : value;
+const STRING_OR_LARGE_INTEGER = /"[^"\\]*(?:\\.[^"\\]*)*"|(?<![-+.\deE])-?\d{16,19}(?![.\deE])/g;
+
+/**
+ * Parses the text again with large integers in quotes, and takes their digits from there. A reviver
+ * has the digits too, but is recursive, and takes more than a second for a body of small values.
+ */
+function withExactIntegers(value: Json, text: string): Json {
+  const quoted = text.replace(STRING_OR_LARGE_INTEGER, (one) => one[0] === '"' ? one : `"${one}"`);
+  if (quoted.length === text.length) return value;
+  const root = [value];
+  const pending: Json[] = [root, [JSON.parse(quoted)]];
+  while (pending.length > 0) {
+    const twin = pending.pop();
+    const tree = pending.pop();
+    for (const name of Array.isArray(tree) ? tree.keys() : Object.keys(tree)) {
+      const member = tree[name];
+      if (member === twin[name]) continue;
+      if (typeof member === "number") tree[name] = exactInteger(BigInt(twin[name]));
+      else pending.push(member, twin[name]);
+    }
+  }
+  return root[0];
 }
 
 /** 2^53 has this many digits. */
