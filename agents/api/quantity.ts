@@ -139,13 +139,14 @@ export function formatQuantity(quantity: Quantity): string {
   }
   let amount = size;
   let step = 0;
-  while (amount % 1000n === 0n && step < DECIMAL_NAMES.length - 1) {
+  const lastStep = format === "DecimalExponent" ? Infinity : DECIMAL_NAMES.length - 1;
+  while (amount % 1000n === 0n && step < lastStep) {
     amount /= 1000n;
     step++;
   }
-  const [name, exponent] = DECIMAL_NAMES[step];
-  const suffix = format !== "DecimalExponent" ? name : exponent === 0 ? "" : `e${exponent}`;
-  return `${sign}${amount}${suffix}`;
+  if (format !== "DecimalExponent") return `${sign}${amount}${DECIMAL_NAMES[step][0]}`;
+  const exponent = 3 * step - 9;
+  return `${sign}${amount}${exponent === 0 ? "" : `e${exponent}`}`;
 }
 
 const canonicalCache = new Map<string, string>();

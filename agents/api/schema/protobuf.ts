@@ -11,8 +11,9 @@ import { formatQuantity, parseQuantity } from "../quantity.ts";
 import { TextCache } from "../text/text_cache.ts";
 import { formatDuration, formatInstant } from "../time.ts";
 import { typeOfKind } from "./fields.ts";
+import { decodeGoText } from "./go_utf8.ts";
 import { type Plan, planOf, type Slot } from "./protobuf_plan.ts";
-import { decodeText, DELIMITED, Malformed, ProtobufReader, VARINT } from "./protobuf_wire.ts";
+import { DELIMITED, Malformed, ProtobufReader, VARINT } from "./protobuf_wire.ts";
 import { SCHEMA_TYPE, type SchemaChoice } from "./schema_choices.ts";
 
 // deno-lint-ignore no-explicit-any
@@ -38,6 +39,9 @@ const MAX_DEPTH = 200;
 
 const newMap = objectMaker();
 const NO_BYTES: Uint8Array = new Uint8Array(0);
+/** A zero, or a length of zero. */
+const EMPTY_VALUE: Uint8Array = Uint8Array.of(0);
+const ALL_NUMBERS = 2 ** 29;
 
 function guarded<T>(read: () => T): Decoded<T> {
   try {
@@ -67,18 +71,20 @@ export function decodeEnvelope(bytes: Uint8Array): Decoded<Envelope> {
     const reader = new ProtobufReader(bytes.subarray(4));
     while (!reader.done) {
       const tag = reader.tag();
-      if (tag === 1 * 8 + DELIMITED) {
-        const outer = reader.enter(DELIMITED);
+      const [number, wire] = [tag >>> 3, tag & 7];
+      if (number === 1) {
+        const outer = reader.enter(wire);
         while (!reader.done) {
           const inner = reader.tag();
-          if (inner === 1 * 8 + DELIMITED) envelope.apiVersion = reader.text(DELIMITED);
-          else if (inner === 2 * 8 + DELIMITED) envelope.kind = reader.text(DELIMITED);
+          if (inner >>> 3 === 1) envelope.apiVersion = reader.text(inner & 7);
+          else if (inner >>> 3 === 2) envelope.kind = reader.text(inner & 7);
           else reader.skip(inner & 7);
         }
         reader.leave(outer);
-      } else if (tag === 2 * 8 + DELIMITED) envelope.raw = reader.bytes(DELIMITED);
-      else if (tag === 4 * 8 + DELIMITED) envelope.contentType = reader.text(DELIMITED);
-      else reader.skip(tag & 7);
+      } else if (number === 2) envelope.raw = reader.bytes(wire);
+      else if (number === 3) reader.leave(reader.enter(wire));
+      else if (number === 4) envelope.contentType = reader.text(wire);
+      else reader.skip(wire);
     }
     return envelope;
   });
@@ -108,30 +114,40 @@ export function decodeMessage(typeName: string, bytes: Uint8Array): Decoded<Draf
   return guarded(() => readFields(planOf(typeName), new ProtobufReader(bytes), {}, 0));
 }
 
-function readFields({ byNumber }: Plan, reader: ProtobufReader, into: Draft, depth: number): Draft {
+/** @param highest field number that `into` might have already */
+function readFields(
+  { byNumber }: Plan,
+  reader: ProtobufReader,
+  into: Draft,
+  depth: number,
+  highest = 0,
+): Draft {
   if (depth > MAX_DEPTH) throw new Malformed("message is nested too deeply");
   while (!reader.done) {
     const tag = reader.tag();
     const wire = tag & 7;
-    const slot = tag >>> 3 < byNumber.length ? byNumber[tag >>> 3] : undefined;
+    const number = tag >>> 3;
+    const slot = number < byNumber.length ? byNumber[number] : undefined;
+    // Encoders write fields in order, and looking for an absent member is slow.
+    const mightRepeat = number <= highest;
+    if (!mightRepeat) highest = number;
     if (slot === undefined) reader.skip(wire);
     else if (slot.isInline) {
       const outer = reader.enter(wire);
-      readFields(slot.plan, reader, into, depth + 1);
+      readFields(slot.plan, reader, into, depth + 1, mightRepeat ? ALL_NUMBERS : 0);
       reader.leave(outer);
     } else if (slot.container === "one") {
-      const value = readValue(slot, reader, wire, depth);
-      if (value === undefined) continue;
-      const isEmpty = value === "" || value === 0 || value === false;
-      if (!isEmpty || !slot.dropsEmpty) into[slot.name] = value;
-      // The last value of a field counts.
-      else if (into[slot.name] !== undefined) delete into[slot.name];
+      if (mightRepeat) readAgain(slot, reader, wire, into, depth);
+      else {
+        const value = readValue(slot, reader, wire, depth);
+        if (!isOmitted(slot, value)) into[slot.name] = value;
+      }
     } else if (slot.container === "map") {
-      const outer = reader.enter(wire);
-      readEntry(slot, reader, into[slot.name] ??= newMap(), depth);
-      reader.leave(outer);
-    } else if (wire === DELIMITED && isVarint(slot)) {
-      readPacked(slot, reader, into[slot.name] ??= []);
+      readEntry(slot, reader, wire, into[slot.name] ??= newMap(), depth);
+    } else if (wire === DELIMITED && slot.wire === VARINT) {
+      for (const end = reader.endOf(wire); reader.isBefore(end);) {
+        (into[slot.name] ??= []).push(readValue(slot, reader, VARINT, depth));
+      }
     } else {
       const item = readValue(slot, reader, wire, depth) ?? null;
       const list: Json[] | undefined = into[slot.name];
@@ -143,24 +159,37 @@ function readFields({ byNumber }: Plan, reader: ProtobufReader, into: Draft, dep
   return into;
 }
 
-function isVarint({ kind }: Slot): boolean {
-  return kind === "int32" || kind === "int64" || kind === "bool";
+function isOmitted({ dropsEmpty }: Slot, value: Json): boolean {
+  if (value === undefined || value === null) return true;
+  return dropsEmpty && (value === "" || value === 0 || value === false);
 }
 
-function readPacked(slot: Slot, reader: ProtobufReader, list: Json[]): void {
-  const outer = reader.enter(DELIMITED);
-  while (!reader.done) list.push(readValue(slot, reader, VARINT, 0));
-  reader.leave(outer);
+/** Messages of a repeated field are merged; of other values, the last one counts. */
+function readAgain(slot: Slot, reader: ProtobufReader, wire: number, into: Draft, depth: number) {
+  const before = into[slot.name];
+  if (slot.kind === "message" && before !== undefined && !slot.plan.isWrapped) {
+    const outer = reader.enter(wire);
+    readFields(slot.plan, reader, before, depth + 1, ALL_NUMBERS);
+    return reader.leave(outer);
+  }
+  const value = readValue(slot, reader, wire, depth);
+  if (!isOmitted(slot, value)) into[slot.name] = value;
+  // Null is an embedded object without bytes, which changes nothing.
+  else if (value !== null) delete into[slot.name];
 }
 
-function readEntry(slot: Slot, reader: ProtobufReader, map: Draft, depth: number): void {
+/** Go ignores the wire types of key and value. */
+function readEntry(slot: Slot, reader: ProtobufReader, wire: number, map: Draft, depth: number) {
   let key = "";
-  let value: Json = slot.kind === "message" ? {} : slot.kind === "Quantity" ? "0" : "";
-  while (!reader.done) {
-    const tag = reader.tag();
-    if (tag >>> 3 === 1) key = reader.text(tag & 7);
-    else if (tag >>> 3 === 2) value = readValue(slot, reader, tag & 7, depth) ?? null;
+  let value: Json;
+  for (const end = reader.endOf(wire); reader.isBefore(end);) {
+    const tag = reader.anyTag();
+    if (tag >>> 3 === 1) key = reader.text(DELIMITED);
+    else if (tag >>> 3 === 2) value = readValue(slot, reader, slot.wire, depth) ?? null;
     else reader.skip(tag & 7);
+  }
+  if (value === undefined) {
+    value = readValue(slot, new ProtobufReader(EMPTY_VALUE), slot.wire, depth) ?? null;
   }
   // Assigning this name would set the prototype.
   if (key !== "__proto__") map[key] = value;
@@ -192,8 +221,11 @@ function readValue(slot: Slot, reader: ProtobufReader, wire: number, depth: numb
       return reader.integer(wire, 32);
     case "int64":
       return reader.integer(wire, 64);
-    case "double":
-      return reader.double(wire);
+    case "double": {
+      const value = reader.double(wire);
+      if (!Number.isFinite(value)) throw new Malformed(`unsupported value: ${value}`);
+      return value;
+    }
     case "bytes":
       return encodeBase64(reader.bytes(wire));
     default: {
@@ -224,50 +256,66 @@ function readChoice(choice: SchemaChoice, reader: ProtobufReader, depth: number)
   return schema ?? (choice.other === "boolean" ? isAllowed : list);
 }
 
-/** Types with a special JSON form: messages of at most two integers and one string. */
+/** Types with a special JSON form. */
 function readSpecial({ kind }: Slot, reader: ProtobufReader): Json {
-  const isText = kind === "Quantity" || kind === "IntOrString";
-  let first = 0;
-  let second = 0;
-  let hasInteger = false;
-  let text = "";
-  let bytes = NO_BYTES;
+  if (kind === "Time" || kind === "MicroTime") return readTime(kind, reader);
+  if (kind === "IntOrString") return readIntOrString(reader);
+  let value: Json = kind === "Quantity" ? "0" : kind === "Duration" ? 0 : NO_BYTES;
   while (!reader.done) {
     const tag = reader.tag();
-    const wire = tag & 7;
-    hasInteger ||= wire === VARINT;
-    if (tag === 1 * 8 + VARINT) first = Number(reader.integer(wire, 64));
-    else if (tag === 2 * 8 + VARINT) second = Number(reader.integer(wire, 32));
-    else if (wire !== DELIMITED) reader.skip(wire);
-    else if (isText) text = reader.text(wire);
-    else bytes = reader.bytes(wire);
+    if (tag >>> 3 !== 1) reader.skip(tag & 7);
+    else if (kind === "Quantity") value = readQuantity(reader.text(tag & 7));
+    else value = kind === "Duration" ? reader.integer(tag & 7, 64) : reader.bytes(tag & 7);
   }
-  switch (kind) {
-    case "Quantity":
-      return readQuantity(text);
-    case "IntOrString":
-      return first === 0 ? second : text;
-    case "Time":
-    case "MicroTime":
-      if (!hasInteger) return undefined;
-      if (Math.abs(first) > 253_402_300_799) throw new Malformed("time is out of range");
-      if (second < 0 || second > 999_999_999) throw new Malformed("bad nanoseconds");
-      return formatInstant({ seconds: first, nanos: second }, kind === "Time" ? 0 : 6);
-    case "Duration":
-      return formatDuration(first);
-    case "FieldsV1":
-      return (hasMagic(bytes) ? undefined : knownDocument(decodeText(bytes))) ??
-        readEmbedded(bytes);
-    default:
-      return readEmbedded(bytes);
+  if (kind === "Quantity") return value;
+  if (kind === "Duration") return formatDuration(Number(value));
+  const isDocument = kind === "FieldsV1" && !hasMagic(value);
+  return (isDocument ? knownDocument(decodeGoText(value)) : undefined) ?? readEmbedded(value);
+}
+
+function readIntOrString(reader: ProtobufReader): Json {
+  let type: Json = 0;
+  let integer: Json = 0;
+  let text = "";
+  while (!reader.done) {
+    const tag = reader.tag();
+    if (tag >>> 3 === 1) type = reader.integer(tag & 7, 64);
+    else if (tag >>> 3 === 2) integer = reader.integer(tag & 7, 32);
+    else if (tag >>> 3 === 3) text = reader.text(tag & 7);
+    else reader.skip(tag & 7);
   }
+  if (type !== 0 && type !== 1) throw new Malformed("impossible IntOrString.Type");
+  return type === 0 ? integer : text;
+}
+
+/** Seconds since 1970 at the start of the years 0, 1 and 10000. The year 1 is Go's zero time. */
+const [FIRST_TIME, ZERO_TIME, END_TIME] = [-62_167_219_200, -62_135_596_800, 253_402_300_800];
+
+/** @returns undefined for the zero time */
+function readTime(kind: "Time" | "MicroTime", reader: ProtobufReader): string | undefined {
+  if (reader.done) return undefined;
+  let seconds = 0;
+  let nanos = 0;
+  while (!reader.done) {
+    const tag = reader.tag();
+    if (tag >>> 3 === 1) seconds = Number(reader.integer(tag & 7, 64));
+    else if (tag >>> 3 === 2) nanos = Number(reader.integer(tag & 7, 32));
+    else reader.skip(tag & 7);
+  }
+  nanos = kind === "Time" ? 0 : nanos - nanos % 1000;
+  const carry = Math.floor(nanos / 1e9);
+  seconds += carry;
+  nanos -= carry * 1e9;
+  if (seconds === ZERO_TIME && nanos === 0) return undefined;
+  // RFC 3339 has no other years.
+  if (seconds < FIRST_TIME || seconds >= END_TIME) throw new Malformed("time is out of range");
+  return formatInstant({ seconds, nanos }, kind === "Time" ? 0 : 6);
 }
 
 const quantities = new TextCache<string>({ entries: 4096, chars: 64 * 1024 });
 
 /** @returns the canonical form */
 function readQuantity(source: string): string {
-  if (source === "") return "0";
   let canonical = quantities.get(source);
   if (canonical === undefined) {
     const parsed = parseQuantity(source);
@@ -303,7 +351,7 @@ function decodeEmbedded(bytes: Uint8Array): Json {
     return inner.value;
   }
   try {
-    return parseExactJson(decodeText(bytes));
+    return parseExactJson(decodeGoText(bytes));
   } catch (error) {
     if (error instanceof SyntaxError) throw new Malformed("embedded object is not valid JSON");
     throw error;

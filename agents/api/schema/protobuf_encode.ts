@@ -1,12 +1,13 @@
 /**
- * Writes Kubernetes protobuf by the field tables. Never checks; a value of a wrong type is our own
- * bug and throws.
+ * Writes Kubernetes protobuf by the field tables, with the same bytes as Go. Never checks; a value of
+ * a wrong type is our own bug and throws.
  * Source: apimachinery runtime/serializer/protobuf.
  */
 import { documentText } from "../field_documents.ts";
 import { sortedKeys } from "../json_values.ts";
 import { joinBytes } from "../text/join_bytes.ts";
 import { parseDuration, parseTime } from "../time.ts";
+import { compareAsUtf8 } from "./go_utf8.ts";
 import { MAGIC } from "./protobuf.ts";
 import { type Plan, planOf, type Slot } from "./protobuf_plan.ts";
 import { ProtobufWriter } from "./protobuf_wire.ts";
@@ -83,7 +84,7 @@ export function viewOfMessage(typeName: string, object: Json): Uint8Array {
 /** @param base the first free place of `values` */
 function writeFields({ byName, isWrapped, slots }: Plan, object: Json, base: number): void {
   if (isWrapped) {
-    for (const item of object) writer.stringField(1, item);
+    for (const item of object ?? []) writer.stringField(1, item);
     return;
   }
   const top = base + slots.length;
@@ -96,29 +97,54 @@ function writeFields({ byName, isWrapped, slots }: Plan, object: Json, base: num
   for (let i = 0; i < slots.length; i++) {
     const slot = slots[i];
     const value = values[base + i];
-    if (slot.isInline) writeInline(slot, object, top);
-    if (value === undefined) continue;
     values[base + i] = undefined;
-    if (value === null) continue;
-    if (slot.container === "one") writeValue(slot, slot.number, value, top);
-    else if (slot.container === "map") writeEntries(slot, value, top);
+    if (slot.isInline) writeInline(slot, object, top);
+    else if (value === undefined || value === null) {
+      if (slot.isAlwaysWritten) writeUnset(slot, top);
+    } else if (slot.container === "one") writeValue(slot, slot.number, value, top);
+    else if (slot.container === "map") writeEntries(slot, value, sortedKeys(value), top);
     else for (let at = 0; at < value.length; at++) writeValue(slot, slot.number, value[at], top);
   }
 }
 
-function writeInline({ isPointer, number, plan }: Slot, object: Json, base: number): void {
-  const before = writer.size;
-  const start = writer.open(number);
-  writeFields(plan, object, base);
-  if (isPointer && writer.size === start) writer.truncate(before);
-  else writer.close(start);
+const NO_FIELDS = Object.freeze({});
+
+function writeUnset(slot: Slot, base: number): void {
+  const { kind, number } = slot;
+  if (kind === "message") {
+    if (!slot.plan.isWrapped) writeValue(slot, number, NO_FIELDS, base);
+  } else if (
+    kind === "Quantity" || kind === "IntOrString" || kind === "Duration" || kind === "double"
+  ) {
+    writeValue(slot, number, kind === "Duration" ? "0" : 0, base);
+  } else writer.emptyField(number, slot.wire);
 }
 
-function writeEntries(slot: Slot, map: Json, base: number): void {
-  for (const key of sortedKeys(map)) {
+function writeInline({ isPointer, number, plan }: Slot, object: Json, base: number): void {
+  if (isPointer && !plan.slots.some(({ name }) => object[name] !== undefined)) return;
+  const start = writer.open(number);
+  writeFields(plan, object, base);
+  writer.close(start);
+}
+
+function writeEntries(slot: Slot, map: Json, keys: string[], base: number): void {
+  const before = writer.size;
+  let isChecked = false;
+  for (let at = 0; at < keys.length; at++) {
+    const key = keys[at];
     const start = writer.open(slot.number);
     writer.stringField(1, key);
-    writeValue(slot, 2, map[key], base);
+    // Only a key that is long or not ASCII takes more bytes.
+    if (writer.size - start > key.length + 2 && !isChecked) {
+      isChecked = true;
+      const inOrder = keys.toSorted(compareAsUtf8);
+      if (inOrder.some((one, i) => one !== keys[i])) {
+        writer.truncate(before);
+        return writeEntries(slot, map, inOrder, base);
+      }
+    }
+    const value = map[key];
+    if (value !== null || slot.kind !== "bytes") writeValue(slot, 2, value, base);
     writer.close(start);
   }
 }

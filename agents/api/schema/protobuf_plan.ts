@@ -1,7 +1,15 @@
 /** The field tables in the form that the protobuf codec reads fastest; built on first use. */
 import { objectMaker } from "../plain_objects.ts";
 import { type Field, mustTypeInfo, type TypeInfo } from "./fields.ts";
+import { DELIMITED, FIXED_64, VARINT } from "./protobuf_wire.ts";
 import { type SchemaChoice, schemaChoiceOf } from "./schema_choices.ts";
+
+const WIRE_TYPES: Partial<Record<Field["kind"], number>> = {
+  bool: VARINT,
+  int32: VARINT,
+  int64: VARINT,
+  double: FIXED_64,
+};
 
 export class Slot {
   readonly name: string;
@@ -12,6 +20,10 @@ export class Slot {
   readonly isPointer: boolean;
   /** Go writes every plain scalar; in JSON, empty ones are omitted. */
   readonly dropsEmpty: boolean;
+  /** Go writes the field even if it is unset. */
+  readonly isAlwaysWritten: boolean;
+  /** The wire type of one value. */
+  readonly wire: number;
   readonly choice: SchemaChoice | undefined;
   readonly #ref: string;
   #plan: Plan | null = null;
@@ -24,7 +36,9 @@ export class Slot {
     this.container = field.container;
     this.isInline = field.inline;
     this.isPointer = field.pointer;
-    this.dropsEmpty = field.omitEmpty && !field.pointer;
+    this.dropsEmpty = field.omitEmpty && !field.pointer && field.kind !== "IntOrString";
+    this.isAlwaysWritten = field.container === "one" && !field.pointer && field.kind !== "bytes";
+    this.wire = WIRE_TYPES[field.kind] ?? DELIMITED;
     this.choice = schemaChoiceOf(field);
     this.#ref = field.ref;
   }
@@ -40,7 +54,7 @@ export interface Plan {
   readonly create: ReturnType<typeof objectMaker>;
   /** In JSON a bare list of strings. */
   readonly isWrapped: boolean;
-  /** In the order in which they are written. */
+  /** In the order of their numbers, in which they are written. */
   readonly slots: readonly Slot[];
   readonly byNumber: readonly (Slot | undefined)[];
   /** Without inline fields. */
@@ -57,7 +71,10 @@ export function planOf(typeName: string): Plan {
 }
 
 function buildPlan({ fields, wrapped }: TypeInfo): Plan {
-  const slots = fields.filter(({ number }) => number > 0).map((field, i) => new Slot(field, i));
+  const slots = fields.filter(({ number }) => number > 0).sort((a, b) => a.number - b.number).map((
+    field,
+    i,
+  ) => new Slot(field, i));
   const byNumber = new Array<Slot | undefined>(Math.max(0, ...slots.map((one) => one.number)) + 1)
     .fill(undefined);
   for (const slot of slots) byNumber[slot.number] = slot;

@@ -4,15 +4,18 @@
  * turn into an outcome.
  */
 import { exactInteger, int64Of, type Integer } from "../large_integers.ts";
+import { decodeGoText } from "./go_utf8.ts";
 import { GrowingBytes } from "./growing_bytes.ts";
 
 /** Invalid protobuf; never thrown outside this directory. */
 export class Malformed extends Error {}
 
 export const [VARINT, FIXED_64, DELIMITED, FIXED_32] = [0, 1, 2, 5];
+const [START_GROUP, END_GROUP] = [3, 4];
+/** Higher field numbers are read as this one, which no message has. */
+const HIGHEST_NUMBER = 2 ** 28;
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Up to this length, JavaScript converts ASCII faster than a call of the platform does. */
 const SHORT_TEXT = 64;
@@ -39,9 +42,30 @@ export class ProtobufReader {
 
   /** @returns the field's number times 8, plus its wire type */
   tag(): number {
-    const tag = this.#varint();
-    if (tag < 8 || tag > 0xffffffff) throw new Malformed("bad field number");
+    const tag = this.anyTag();
+    if (tag < 8) throw new Malformed("bad field number");
     return tag;
+  }
+
+  /** As `tag`, with 0 for an invalid number. Go reads the number as an int32. */
+  anyTag(): number {
+    const start = this.#at;
+    const tag = this.#varint();
+    if (tag <= 0x7fffffff) return tag;
+    const number = Number(BigInt.asIntN(32, this.#exact(start) >> 3n));
+    return Math.max(0, Math.min(number, HIGHEST_NUMBER)) * 8 + (this.#bytes[start] & 7);
+  }
+
+  /** Begins a map entry or a packed list. @returns the argument for `isBefore` */
+  endOf(wire: number): number {
+    const length = this.#length(wire);
+    return this.#at + length;
+  }
+
+  /** Go lets the last part extend further; overlapping entries could then multiply a body's size. */
+  isBefore(end: number): boolean {
+    if (this.#at > end) throw new Malformed("a value extends beyond its map entry or packed list");
+    return this.#at < end;
   }
 
   /**
@@ -88,7 +112,7 @@ export class ProtobufReader {
   text(wire: number): string {
     const length = this.#length(wire);
     const start = this.#advance(length);
-    if (length > SHORT_TEXT) return decodeText(this.#bytes.subarray(start, this.#at));
+    if (length > SHORT_TEXT) return decodeGoText(this.#bytes.subarray(start, this.#at));
     return length === 0 ? "" : shortText(this.#bytes, start, this.#at);
   }
 
@@ -96,7 +120,17 @@ export class ProtobufReader {
     if (wire === VARINT) this.#varint();
     else if (wire === DELIMITED) this.#advance(this.#length(wire));
     else if (wire === FIXED_64 || wire === FIXED_32) this.#advance(wire === FIXED_64 ? 8 : 4);
+    else if (wire === START_GROUP) this.#skipGroup();
     else throw new Malformed(`unknown wire type ${wire}`);
+  }
+
+  #skipGroup(): void {
+    for (let depth = 1; depth > 0;) {
+      const wire = this.anyTag() & 7;
+      if (wire === START_GROUP) depth++;
+      else if (wire === END_GROUP) depth--;
+      else this.skip(wire);
+    }
   }
 
   /** Unsigned; exact up to 2^53. */
@@ -142,14 +176,6 @@ function expectWire(wire: number, wanted: number): void {
   if (wire !== wanted) throw new Malformed(`wrong wire type ${wire}, want ${wanted}`);
 }
 
-export function decodeText(bytes: Uint8Array): string {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    throw new Malformed("string is not valid UTF-8");
-  }
-}
-
 function shortText(bytes: Uint8Array, start: number, end: number): string {
   let hash = 0;
   let bits = 0;
@@ -157,7 +183,7 @@ function shortText(bytes: Uint8Array, start: number, end: number): string {
     hash = Math.imul(hash, 31) + bytes[at] | 0;
     bits |= bytes[at];
   }
-  if (bits >= 0x80) return decodeText(bytes.subarray(start, end));
+  if (bits >= 0x80) return decodeGoText(bytes.subarray(start, end));
   const place = (hash ^ hash >>> 13) & (recent.length - 1);
   const known = recent[place];
   if (known.length === end - start) {
@@ -214,6 +240,12 @@ export class ProtobufWriter extends GrowingBytes {
     let rest = BigInt.asUintN(64, int64Of(value) ?? BigInt(value));
     for (; rest >= 0x80n; rest >>= 7n) this.bytes[this.length++] = Number(rest & 0x7fn) | 0x80;
     this.bytes[this.length++] = Number(rest);
+  }
+
+  /** Writes a zero, or a string or message without content. */
+  emptyField(number: number, wire: number): void {
+    this.#tag(number, wire, 1);
+    this.bytes[this.length++] = 0;
   }
 
   doubleField(number: number, value: number): void {

@@ -4,6 +4,7 @@ import fc from "fast-check";
 import protobuf from "protobufjs";
 import { decodeMessage, decodeObject } from "./protobuf.ts";
 import { encodeMessage, encodeObject } from "./protobuf_encode.ts";
+import { exactInteger } from "../large_integers.ts";
 import { DELIMITED, Malformed, ProtobufReader, ProtobufWriter, VARINT } from "./protobuf_wire.ts";
 
 const SEED = 4106;
@@ -50,12 +51,11 @@ Deno.test("protobuf: integers of 32 and 64 bits are read and written as protobuf
   fc.assert(
     fc.property(integer, (value) => {
       const bytes = new Uint8Array(protobuf.Writer.create().int64(String(value)).finish());
-      assert.equal(new ProtobufReader(bytes).integer(VARINT, 64), Number(value));
+      assert.equal(String(new ProtobufReader(bytes).integer(VARINT, 64)), String(value));
       assert.equal(new ProtobufReader(bytes).integer(VARINT, 32), Number(BigInt.asIntN(32, value)));
       assert.equal(new ProtobufReader(bytes).bool(VARINT), value !== 0n);
-      if (BigInt(Number(value)) !== value) return;
       const writer = new ProtobufWriter();
-      writer.integerField(1, Number(value));
+      writer.integerField(1, exactInteger(value));
       assert.equal(writer.finish().subarray(1).toHex(), bytes.toHex());
     }),
     { seed: SEED, numRuns: 500 },
@@ -79,6 +79,7 @@ const POD = {
     containers: [{ name: "c", args: ["", "a"], resources: { limits: { cpu: "500m" } } }],
     securityContext: { supplementalGroups: [-1, 0, 7] },
   },
+  status: {},
 };
 
 Deno.test("protobuf: a changed or shortened body is an object or malformed, never an exception", () => {
@@ -97,7 +98,7 @@ Deno.test("protobuf: a changed or shortened body is an object or malformed, neve
 Deno.test("protobuf: a value that can't be encoded leaves nothing in the next message", () => {
   const metadata = { name: "a", creationTimestamp: "never", labels: { a: "b" } };
   assert.throws(() => encodeMessage(`${CORE}Pod`, { metadata, spec: POD.spec }), /unchecked time/);
-  const next = { metadata: { name: "b" } };
+  const next = { metadata: { name: "b" }, spec: {}, status: {} };
   const decoded = decodeMessage(`${CORE}Pod`, encodeMessage(`${CORE}Pod`, next));
   assert.deepEqual(decoded, { kind: "ok", value: next });
 });

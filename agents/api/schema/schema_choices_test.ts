@@ -20,13 +20,16 @@ Deno.test("JSON schema in protobuf: schema-or-array and schema-or-bool fields su
 });
 
 Deno.test("JSON schema in protobuf: encoded bytes match those of Go", () => {
-  const type = [0x2a, 6, ...new TextEncoder().encode("string")];
+  // Go writes the fields that are not pointers even if they are empty; 5 is the type.
+  const schema = (type: string, field24 = "", field30 = "") =>
+    `0a00120022002a${type}32003a00500060007a00900100${field24}${field30}a80200b80200c00200`;
+  const inner = schema("06" + new TextEncoder().encode("string").toHex());
+  const length = (more: number) => Uint8Array.of(inner.length / 2 + more).toHex();
   // Field 24 (items) contains field 1 (schema); field 30 (additionalProperties) also has 1 (true)
   // in its field 1.
-  const bytes = [
-    ...[0xc2, 1, type.length + 2, 0x0a, type.length, ...type],
-    ...[0xf2, 1, type.length + 4, 8, 1, 0x12, type.length, ...type],
-  ];
+  const items = `c201${length(2)}0a${length(0)}${inner}`;
+  const additional = `f201${length(4)}080112${length(0)}${inner}`;
+  const bytes = [...Uint8Array.fromHex(schema("00", items, additional))];
   const value = { items: { type: "string" }, additionalProperties: { type: "string" } };
   assert.deepEqual([...encodeMessage(SCHEMA_TYPE, value)], bytes);
   assert.deepEqual(decodeMessage(SCHEMA_TYPE, new Uint8Array(bytes)), { kind: "ok", value });

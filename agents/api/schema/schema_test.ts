@@ -46,8 +46,7 @@ const SAMPLE = {
 
 Deno.test("protobuf: an object survives a round trip, with inline and special types", () => {
   const decoded = decodeObject(encodeObject(POD, SAMPLE));
-  assert.equal(decoded.kind, "ok");
-  if (decoded.kind === "ok") assert.deepEqual(decoded.value, SAMPLE);
+  assert.deepEqual(decoded, { kind: "ok", value: { ...SAMPLE, status: {} } });
 });
 
 Deno.test("protobuf: text of any length and script survives a round trip", () => {
