@@ -1,6 +1,7 @@
 /** The store's ports on Deno: clock, randomness, log and disk of this machine. */
 import { setImmediate } from "node:timers";
 import { createDenoDisk } from "./disk/deno_disk.ts";
+import { hexJson } from "./hex_json.ts";
 import type { Disk, Log, LogLevel, PeerNetwork, Timer } from "./interfaces.ts";
 import { lineWriter } from "./process_output.ts";
 import type { Random } from "./raft/types.ts";
@@ -76,8 +77,5 @@ function createDenoLog(least: LogLevel): Log {
 }
 
 function formatJsonLine(level: LogLevel, message: string, fields: object): string {
-  return JSON.stringify(
-    { time: new Date().toISOString(), level, message, ...fields },
-    (_, value) => typeof value === "bigint" ? value.toString(16) : value,
-  );
+  return hexJson({ time: new Date().toISOString(), level, message, ...fields });
 }

@@ -8,10 +8,12 @@ import type { Json } from "./patch/outcome.ts";
 
 export type Integer = number | bigint;
 
-export const MIN_INT64 = -(2n ** 63n);
-
-// `JSON.stringify` calls this hook for a bigint, and throws without it.
-if (!("toJSON" in BigInt.prototype)) {
+/**
+ * Lets `JSON.stringify` write bigints; it throws otherwise. The hook is global and runs before
+ * replacers, so a program gets it only with its first large integer.
+ */
+function addJsonHook(): void {
+  if ("toJSON" in BigInt.prototype) return;
   Object.defineProperty(BigInt.prototype, "toJSON", {
     value(this: bigint): unknown {
       return (JSON as unknown as { rawJSON(text: string): unknown }).rawJSON(String(this));
@@ -24,8 +26,9 @@ if (!("toJSON" in BigInt.prototype)) {
 /** The form of an integer in an object. One that exceeds int64 becomes the nearest number. */
 export function exactInteger(value: bigint): Integer {
   const nearest = Number(value);
-  const isNumber = BigInt.asIntN(64, value) !== value || String(nearest) === String(value);
-  return isNumber ? nearest : value;
+  if (BigInt.asIntN(64, value) !== value || String(nearest) === String(value)) return nearest;
+  addJsonHook();
+  return value;
 }
 
 /** @returns the integer that JSON writes for a value; null if that is not an int64 */

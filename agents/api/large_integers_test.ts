@@ -1,6 +1,7 @@
 /** Tests of exact 64-bit integers in JSON, YAML and CBOR. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { decodeMember, encodeMember } from "../../store/member/membership.ts";
 import { durationMillis, exactInteger, int64Of, parseExactJson } from "./large_integers.ts";
 import { decodeCbor, encodeCbor } from "./schema/cbor.ts";
 import { formatYaml, parseYaml } from "./text/yaml.ts";
@@ -11,6 +12,19 @@ const int64 = fc.oneof(
   fc.bigInt(2n ** 53n - 2n, 2n ** 53n + 9n),
   fc.constantFrom(2n ** 62n, 10n ** 18n, 9_223_372_036_854_775_000n, -(2n ** 63n)),
 );
+
+Deno.test("large integers: an import does not change JSON.stringify", async () => {
+  const code = `import "${import.meta.resolve("./large_integers.ts")}";
+    console.log(JSON.stringify(1n, (_, value) => typeof value))`;
+  const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["eval", code] }).output();
+  assert.equal(new TextDecoder().decode(stdout), '"bigint"\n');
+});
+
+Deno.test("large integers: the store in the same process still reads its members' IDs", () => {
+  assert.equal(JSON.stringify(exactInteger(2n ** 53n + 1n)), "9007199254740993");
+  const member = { id: 2n ** 64n - 1n, name: "a", peerUrls: [], clientUrls: [], isLearner: false };
+  assert.equal(decodeMember(encodeMember(member))?.id, member.id);
+});
 
 Deno.test("large integers: each int64 keeps its digits in JSON, YAML and CBOR", () => {
   fc.assert(

@@ -1,4 +1,5 @@
 /** The members of the cluster: names, URLs and the configuration with which Raft counts votes. */
+import { hexJson } from "../hex_json.ts";
 import { parseConfChange } from "../raft/conf_change.ts";
 import type { ConfChange, ConfState, Entry } from "../raft/types.ts";
 
@@ -119,11 +120,7 @@ export function decodeMember(bytes: Uint8Array): MemberRecord | null {
 }
 
 function encodeJson(value: unknown): Uint8Array {
-  const text = JSON.stringify(
-    value,
-    (_, field) => typeof field === "bigint" ? field.toString(16) : field,
-  );
-  return new TextEncoder().encode(text);
+  return new TextEncoder().encode(hexJson(value));
 }
 
 function decodeJson(bytes: Uint8Array): unknown {

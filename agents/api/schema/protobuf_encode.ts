@@ -69,8 +69,17 @@ const values: Json[] = [];
 
 /** One message in memory that the next call overwrites. */
 export function viewOfMessage(typeName: string, object: Json): Uint8Array {
+  return viewOf(() => writeFields(planOf(typeName), object, 0));
+}
+
+/** One field of a message, as `viewOfMessage` writes it, in memory that the next call overwrites. */
+export function viewOfField(slot: Slot, object: Json): Uint8Array {
+  return viewOf(() => writeSlot(slot, object, slot.isInline ? undefined : object[slot.name], 0));
+}
+
+function viewOf(write: () => void): Uint8Array {
   try {
-    writeFields(planOf(typeName), object, 0);
+    write();
   } catch (error) {
     writer.take();
     values.length = 0;
@@ -95,16 +104,19 @@ function writeFields({ byName, isWrapped, slots }: Plan, object: Json, base: num
     if (slot !== undefined) values[base + slot.position] = object[name];
   }
   for (let i = 0; i < slots.length; i++) {
-    const slot = slots[i];
     const value = values[base + i];
     values[base + i] = undefined;
-    if (slot.isInline) writeInline(slot, object, top);
-    else if (value === undefined || value === null) {
-      if (slot.isAlwaysWritten) writeUnset(slot, top);
-    } else if (slot.container === "one") writeValue(slot, slot.number, value, top);
-    else if (slot.container === "map") writeEntries(slot, value, sortedKeys(value), top);
-    else for (let at = 0; at < value.length; at++) writeValue(slot, slot.number, value[at], top);
+    writeSlot(slots[i], object, value, top);
   }
+}
+
+function writeSlot(slot: Slot, object: Json, value: Json, base: number): void {
+  if (slot.isInline) writeInline(slot, object, base);
+  else if (value === undefined || value === null) {
+    if (slot.isAlwaysWritten) writeUnset(slot, base);
+  } else if (slot.container === "one") writeValue(slot, slot.number, value, base);
+  else if (slot.container === "map") writeEntries(slot, value, sortedKeys(value), base);
+  else for (let at = 0; at < value.length; at++) writeValue(slot, slot.number, value[at], base);
 }
 
 const NO_FIELDS = Object.freeze({});

@@ -3,7 +3,7 @@
  * is changed in place.
  * Source: sigs.k8s.io/json; encoding/json's messages.
  */
-import { MIN_INT64 } from "../large_integers.ts";
+import { exactInteger } from "../large_integers.ts";
 import { canonicalQuantity, parseQuantity } from "../quantity.ts";
 import { formatInstant, parseDuration, parseTime } from "../time.ts";
 import { type FieldPlace, keepsEmpty } from "./empty_fields.ts";
@@ -236,7 +236,8 @@ function checkValue(owner: TypeInfo, field: Field, value: Json, walk: Walk): Jso
         mismatch({ found: `number ${value}`, owner, goType: goType(), walk });
       }
       // Earlier releases stored the least int64 with rounded digits, which Go rejects.
-      return value === -INT_LIMITS.int64 ? MIN_INT64 : value;
+      const isWide = typeof value === "bigint" || value === -INT_LIMITS.int64;
+      return isWide ? exactInteger(BigInt(value)) : value;
     }
     case "double":
       if (found !== "number") mismatch({ found, owner, goType: goType(), walk });

@@ -38,7 +38,7 @@ export const KUBELET_BUGS: readonly PlantedBug[] = [
     effect:
       "A container that a liveness probe stops gets the pod's grace period, not that of the probe.",
     file: "agents/kubelet/plan_pod.ts",
-    old: "graceSeconds: own ?? graceOf(pod)",
+    old: "graceSeconds: Number(own ?? graceOf(pod))",
     new: "graceSeconds: graceOf(pod)",
     testFile: "agents/kubelet/plan_pod_test.ts",
     test: "plan: a probe's own grace period has priority",
@@ -186,7 +186,7 @@ export const KUBELET_BUGS: readonly PlantedBug[] = [
   {
     effect: "When a node shuts down, a pod's grace period can exceed the time that is left.",
     file: "agents/kubelet/shutdown/plan_shutdown.ts",
-    old: "Math.min(spec.terminationGracePeriodSeconds ?? Infinity, groupSeconds)",
+    old: "Math.min(Number(spec.terminationGracePeriodSeconds ?? Infinity), groupSeconds)",
     new: "spec.terminationGracePeriodSeconds ?? groupSeconds",
     testFile: "agents/kubelet/shutdown/shutdown_test.ts",
     test: "a pod's grace period is its own or its group's, whichever is shorter",
