@@ -100,15 +100,15 @@ Deno.test("each kind of faulty policy has its reason; output of a policy is harm
 
 Deno.test("the example of a search writes the policy that it evaluated", () =>
   withExperiment(async (directory) => {
-    // The released path, which forwards to `agents/lab/examples/`.
-    const examples = join(projectRoot(), "agents/simulation/examples");
+    const examples = join(projectRoot(), "agents/lab/examples");
     const best = join(directory, "best.ts");
     const { stdout, stderr } = await run(Deno.execPath(), [
       ...[
         "run",
         "-A",
         "--no-config",
-        join(examples, "search_weights.ts"),
+        // The released path, which forwards to `examples`.
+        join(projectRoot(), "agents/simulation/examples/search_weights.ts"),
         "0",
         best,
         ...SOURCES.command,
