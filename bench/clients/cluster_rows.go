@@ -30,7 +30,7 @@ func (p pods) scheduleReplicas(bool) result {
 
 // watchScheduling returns a function that waits until pods are bound, each with its Event.
 func (p pods) watchScheduling() func(count int) {
-	p.server.awaitUntaintedNodes()
+	p.server.awaitSettledNodes()
 	bound, events := p.server.newWatchers(), p.server.newWatchers()
 	bound.add(p.path(), "spec.nodeName!=")
 	events.add("/api/v1/namespaces/"+p.namespace+"/events", "reason=Scheduled")

@@ -40,14 +40,19 @@ func (s *server) registerNodes(nodeOf func(int) *core.Node) {
 	}()
 }
 
-// awaitUntaintedNodes waits until the node lifecycle controller has seen that all Nodes are ready.
-func (s *server) awaitUntaintedNodes() {
+// awaitSettledNodes waits until the controllers have removed the taints of all new Nodes, and have
+// given them the same TTL. These writes would otherwise count as the cost of pods.
+func (s *server) awaitSettledNodes() {
+	const ttl = core.ObjectTTLAnnotationKey
 	until(500*time.Millisecond, func() error {
 		var list core.NodeList
 		decode(s.send(0, get("/api/v1/nodes")), &list)
 		for _, node := range list.Items {
 			if len(node.Spec.Taints) > 0 {
 				return fmt.Errorf("Node %s has the taint %s", node.Name, node.Spec.Taints[0].Key)
+			}
+			if value := node.Annotations[ttl]; value == "" || value != list.Items[0].Annotations[ttl] {
+				return fmt.Errorf("Node %s does not have its final annotation %s", node.Name, ttl)
 			}
 		}
 		return nil
