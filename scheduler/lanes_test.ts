@@ -69,14 +69,17 @@ function run(seed: number, decisions: number): number {
     }
     const pod = podOf(templates, dice, `u${i}`);
     const decisionSeed = dice.roll(2 ** 32);
+    // A full decision takes only its scores from the lanes, and has the total of every row.
+    const inFull = i % 16 === 0;
     const [lanes, plain] = tables.map((table, at) =>
       decide(
-        { table, profile: PROFILE, pod, nominations: NOMINATIONS, seed: decisionSeed },
+        { table, profile: PROFILE, pod, nominations: NOMINATIONS, seed: decisionSeed, inFull },
         scratches[at],
       ).decision
     );
     assert.deepEqual(lanes, plain, `decision ${i}`);
     if (lanes.kind !== "placed") continue;
+    if (inFull) assert.deepEqual(scratches[0].totals, scratches[1].totals, `totals ${i}`);
     found++;
     for (const table of tables) table.addPod(pod, lanes.nodeName);
     placed.push(pod.uid);
