@@ -11,10 +11,15 @@ import type { Client } from "./client.ts";
 import { reportPods } from "./report_pods.ts";
 import { openTransport } from "./transport/https.ts";
 import type { Transport, TransportOptions } from "./transport/transport.ts";
+import { type Trimmer, trimObject } from "./transport/trimming.ts";
+
+export type { Trimmer };
 
 export type HttpsClientOptions = TransportOptions & {
   /** Number of concurrent bindings. Default 256. */
   readonly bindConcurrency?: number;
+  /** Objects of these resources are incomplete in lists and watches: don't use them for updates. */
+  readonly trimmers?: ReadonlyMap<Resource, Trimmer>;
 };
 
 type Selection = NonNullable<Parameters<Client["watch"]>[1]>;
@@ -37,22 +42,28 @@ export function createHttpsClient(options: HttpsClientOptions): Client & { close
 class HttpsClient implements Client {
   readonly #transport: Transport;
   readonly #bindConcurrency: number;
+  readonly #trimmers: HttpsClientOptions["trimmers"];
 
   constructor(options: HttpsClientOptions) {
     this.#transport = openTransport(options);
     this.#bindConcurrency = options.bindConcurrency ?? 256;
+    this.#trimmers = options.trimmers;
   }
 
   get<T extends KubeObject>(resource: Resource, target: Place): Promise<T> {
     return this.#transport.send({ method: "GET", path: pathOf(resource, target) });
   }
 
-  list<T extends KubeObject>(resource: Resource, options: Selection = {}): Promise<KubeList<T>> {
+  async list<T extends KubeObject>(
+    resource: Resource,
+    options: Selection = {},
+  ): Promise<KubeList<T>> {
     const { namespace, ...query } = options;
-    return this.#transport.send({
-      method: "GET",
-      path: pathOf(resource, { namespace }, { ...query }),
-    });
+    const path = pathOf(resource, { namespace }, { ...query });
+    const list = await this.#transport.send<KubeList<T>>({ method: "GET", path });
+    const trimmer = this.#trimmers?.get(resource);
+    if (trimmer !== undefined) { for (const item of list.items) trimObject(item, trimmer); }
+    return list;
   }
 
   watch<T extends KubeObject>(
@@ -60,7 +71,8 @@ class HttpsClient implements Client {
     options: Selection = {},
   ): Promise<WatchStream<T>> {
     const { namespace, ...query } = options;
-    return this.#transport.watch(pathOf(resource, { namespace }, { watch: true, ...query }));
+    const path = pathOf(resource, { namespace }, { watch: true, ...query });
+    return this.#transport.watch(path, this.#trimmers?.get(resource));
   }
 
   create<T extends KubeObject>(

@@ -12,6 +12,7 @@ import { equalJson } from "../api/json_values.ts";
 import type { Container, Pod, PodSpec } from "../api/types.ts";
 import { useTheSame } from "./requests.ts";
 import { defaultSelector, type Selectors } from "./spread_selector.ts";
+import { UNREAD_IN_CONTAINER } from "./unread_fields.ts";
 
 type Labels = Readonly<Record<string, string>>;
 const NO_LABELS: Labels = {};
@@ -103,11 +104,6 @@ function demandTheSame(a: Pod, b: Pod): boolean {
   return a.spec === b.spec || sameDemands(a.spec, b.spec);
 }
 
-/** Fields that `encodeSpec` does not read: those that differ among replicas, and large ones. */
-const UNREAD_IN_CONTAINER: ReadonlySet<string> = new Set([
-  ...["args", "command", "env", "envFrom", "volumeMounts", "securityContext"],
-  ...["livenessProbe", "readinessProbe", "startupProbe"],
-]);
 /** Fields that are not requirements, or are compared separately. */
 const OTHERS: ReadonlySet<string> = new Set([
   ...["nodeName", "hostname", "volumes", "containers", "initContainers"],

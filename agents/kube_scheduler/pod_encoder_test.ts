@@ -8,6 +8,7 @@ import type { VolumeNeeds } from "../../scheduler/mod.ts";
 import { encodeSpec } from "./encode.ts";
 import type { Pod } from "../api/types.ts";
 import { PodEncoder } from "./pod_encoder.ts";
+import { trimPod } from "./unread_fields.ts";
 
 function make(services: readonly Record<string, string>[] = []) {
   const templates = new TemplateTable();
@@ -98,6 +99,18 @@ Deno.test("each of 200 interleaved workloads is encoded once, whatever else its 
     assert.deepEqual(encoder.waiting(one, NO_VOLUMES).template.spec.labels, { app });
   }
   assert.equal(encodings, 200);
+});
+
+Deno.test("a trimmed pod has the same encoding, without the fields that are not read", () => {
+  const env = [{ name: "A", value: "1" }];
+  const ports = [{ hostPort: 80, containerPort: 80 }];
+  const container = { name: "c", image: "web", env, ports, resources: { requests: { cpu: "1" } } };
+  const sidecar = { ...container, restartPolicy: "Always" };
+  const whole = pod({ app: "web" }, { containers: [container], initContainers: [sidecar] });
+  const trimmed = structuredClone(whole);
+  trimPod(trimmed);
+  assert.deepEqual(encodeSpec(trimmed), encodeSpec(whole));
+  assert.doesNotMatch(JSON.stringify(trimmed), /"env"/);
 });
 
 Deno.test("a started pod is encoded with its status, before and after one that has not started", () => {

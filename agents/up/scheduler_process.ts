@@ -1,8 +1,10 @@
 /** The scheduler as a process of its own. */
+import { nodes, pods } from "../api/resources.ts";
 import { formatDuration } from "../api/time.ts";
 import type { ServingFlags } from "../flags/component_flags.ts";
 import { TIME_FIELDS } from "../kube_scheduler/config/process_part.ts";
 import { runKubeScheduler } from "../kube_scheduler/run.ts";
+import { trimPod } from "../kube_scheduler/unread_fields.ts";
 import {
   completeElection,
   formatProblem,
@@ -16,6 +18,9 @@ import { readKubeconfig } from "./component.ts";
 import { bringUpElected } from "./elected_component.ts";
 import type { RunningCluster } from "./progress.ts";
 import { checkPolicyFile, readSchedulerConfig } from "./scheduler_file.ts";
+
+/** The scheduler never updates a whole pod or node. Nodes lose only their `managedFields`. */
+const TRIMMERS = new Map([[pods, trimPod], [nodes, () => {}]]);
 
 export interface SchedulerProcessConfig {
   /** Null = as in the configuration file, or the default of `readKubeconfig`. */
@@ -42,7 +47,7 @@ export async function bringUpScheduler(
   return await bringUpElected({
     name,
     port: 10_259,
-    options: await readKubeconfig(kubeconfig),
+    options: { ...await readKubeconfig(kubeconfig), trimmers: TRIMMERS },
     election,
     serving: config.serving,
     documents: (work) => ({

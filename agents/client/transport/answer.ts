@@ -8,6 +8,7 @@ import { ApiError, serviceUnavailable, type Status, type StatusReason } from "..
 import { joinBytes } from "../../api/text/join_bytes.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import type { TransportRequest } from "./transport.ts";
+import { cutManagedFields, type Trimmer, trimObject } from "./trimming.ts";
 
 const decoder = new TextDecoder();
 const NEWLINE = 10;
@@ -35,32 +36,44 @@ export class BodyText {
  * Splits the body of a watch into lines, and returns all complete lines of a piece as one batch.
  */
 export class EventLines<T extends KubeObject> {
-  readonly #decoder = new TextDecoder();
-  #rest = "";
+  readonly #trimmer: Trimmer | undefined;
+  /** The incomplete line. It is not decoded yet, because a streaming decoder is much slower. */
+  #pieces: Uint8Array[] = [];
+
+  constructor(trimmer?: Trimmer) {
+    this.#trimmer = trimmer;
+  }
 
   /**
    * @param bytes can be reused after the call
    * Errors: throws ApiError if a line is not JSON.
    */
   push(bytes: Uint8Array): WatchEvent<T>[] {
-    const text = this.#rest + this.#decoder.decode(bytes, { stream: true });
-    if (bytes.indexOf(NEWLINE) < 0) {
-      this.#rest = text;
-      return [];
-    }
+    const complete = bytes.lastIndexOf(NEWLINE) + 1;
     const events: WatchEvent<T>[] = [];
-    let start = 0;
-    for (let end; (end = text.indexOf("\n", start)) >= 0; start = end + 1) {
-      if (end > start) events.push(readEvent(text.slice(start, end)));
+    if (complete > 0) {
+      const text = decoder.decode(joinBytes([...this.#pieces, bytes.subarray(0, complete)]));
+      this.#pieces = [];
+      for (let start = 0, end; (end = text.indexOf("\n", start)) >= 0; start = end + 1) {
+        if (end > start) events.push(this.#read(text.slice(start, end)));
+      }
     }
-    this.#rest = text.slice(start);
+    // The method `slice` of a Buffer does not copy.
+    if (complete < bytes.length) this.#pieces.push(new Uint8Array(bytes.subarray(complete)));
     return events;
+  }
+
+  #read(line: string): WatchEvent<T> {
+    if (this.#trimmer === undefined) return readEvent(line);
+    const event = readEvent<T>(cutManagedFields(line));
+    if (event.type !== "ERROR") trimObject(event.object, this.#trimmer);
+    return event;
   }
 }
 
 function readEvent<T extends KubeObject>(line: string): WatchEvent<T> {
   try {
-    return parseExactJson(line);
+    return JSON.parse(line);
   } catch {
     throw unreadable(200, "an event of the watch is not JSON");
   }

@@ -30,6 +30,7 @@ import {
   type TransportOptions,
   type TransportRequest,
 } from "./transport.ts";
+import type { Trimmer } from "./trimming.ts";
 
 export class Http1Transport implements Transport {
   readonly #options: TransportOptions;
@@ -73,13 +74,13 @@ export class Http1Transport implements Transport {
     return await answer.promise;
   }
 
-  async watch<T extends KubeObject>(path: string): Promise<WatchStream<T>> {
+  async watch<T extends KubeObject>(path: string, trimmer?: Trimmer): Promise<WatchStream<T>> {
     const request = { method: "GET", path };
     const shown = await this.#credentials.current();
     return await new Promise((resolve, reject) => {
       const outgoing = this.#open(request, shown, this.#watches, (response) => {
         if (response.statusCode === 200) {
-          resolve(readEvents<T>(response, () => outgoing.destroy()));
+          resolve(readEvents(response, new EventLines<T>(trimmer), () => outgoing.destroy()));
           return;
         }
         readText(response).then((text) => {
@@ -177,6 +178,7 @@ function readText(response: http.IncomingMessage): Promise<string> {
 
 function readEvents<T extends KubeObject>(
   response: http.IncomingMessage,
+  lines: EventLines<T>,
   destroy: () => void,
 ): WatchStream<T> {
   const pipe = new WatchPipe<T>({
@@ -184,7 +186,6 @@ function readEvents<T extends KubeObject>(
     onFull: () => response.pause(),
     onDrained: () => response.resume(),
   });
-  const lines = new EventLines<T>();
   response.on("data", (chunk: Uint8Array) => {
     try {
       pipe.push(lines.push(chunk));

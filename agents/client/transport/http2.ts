@@ -38,6 +38,7 @@ import {
   type TransportRequest,
   type TransportTime,
 } from "./transport.ts";
+import type { Trimmer } from "./trimming.ts";
 
 /** Maximum number of connections; servers usually allow a thousand streams on each. */
 const MAX_CONNECTIONS = 16;
@@ -110,11 +111,11 @@ export class Http2Transport implements Transport {
     }
   }
 
-  async watch<T extends KubeObject>(path: string): Promise<WatchStream<T>> {
+  async watch<T extends KubeObject>(path: string, trimmer?: Trimmer): Promise<WatchStream<T>> {
     for (let offer = 1;; offer++) {
       const shown = await this.#credentials.current();
       const client = this.#free(shown) ?? await this.#waitFree(shown);
-      const stream = await this.#openWatch<T>(client, path, shown);
+      const stream = await this.#openWatch(client, path, shown, new EventLines<T>(trimmer));
       if (stream !== null) return stream;
       if (offer === OFFERS) throw unreachable("the server accepts no requests");
     }
@@ -261,6 +262,7 @@ export class Http2Transport implements Transport {
     client: Http2Client,
     path: string,
     shown: Credentials,
+    lines: EventLines<T>,
   ): Promise<WatchStream<T> | null> {
     return new Promise((resolve, reject) => {
       const stream = this.#open(client, { method: "GET", path }, shown);
@@ -290,7 +292,7 @@ export class Http2Transport implements Transport {
       stream.onHeaders = ({ status }) => {
         if (status !== 200) return;
         stopTimer();
-        resolve(readEvents<T>(stream, () => client.ended()));
+        resolve(readEvents(stream, lines, () => client.ended()));
       };
     });
   }
@@ -316,9 +318,9 @@ function lost(code: ErrorCode): ApiError {
  */
 function readEvents<T extends KubeObject>(
   stream: Http2Stream,
+  lines: EventLines<T>,
   onEnd: () => void,
 ): WatchStream<T> {
-  const lines = new EventLines<T>();
   let isFull = false;
   let owed = 0;
   const pipe = new WatchPipe<T>({

@@ -10,6 +10,7 @@ import { unreachable } from "./answer.ts";
 import { Http1Transport } from "./http1.ts";
 import { Http2Transport } from "./http2.ts";
 import type { Transport, TransportOptions, TransportRequest } from "./transport.ts";
+import type { Trimmer } from "./trimming.ts";
 
 /**
  * Selects the transport for an address.
@@ -41,10 +42,10 @@ class HttpsTransport implements Transport {
     return answer.catch(this.#explain);
   }
 
-  watch<T extends KubeObject>(path: string): Promise<WatchStream<T>> {
+  watch<T extends KubeObject>(path: string, trimmer?: Trimmer): Promise<WatchStream<T>> {
     const answer: Promise<WatchStream<T>> = this.#chosen !== null
-      ? this.#chosen.watch(path)
-      : this.#choose().then((transport) => transport.watch(path));
+      ? this.#chosen.watch(path, trimmer)
+      : this.#choose().then((transport) => transport.watch(path, trimmer));
     return answer.catch(this.#explain);
   }
 

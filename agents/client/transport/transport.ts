@@ -6,6 +6,7 @@ import type { WatchStream } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { ApiError, serviceUnavailable } from "../../api/status.ts";
 import { bearer, type Credentials, type CredentialSource } from "./credentials.ts";
+import type { Trimmer } from "./trimming.ts";
 
 export interface TransportOptions {
   /** Such as `https://10.0.0.1:6443`. */
@@ -67,7 +68,7 @@ export interface Transport {
    * @returns when the server has accepted the watch; later failures end the iteration with an
    *   ApiError
    */
-  watch<T extends KubeObject>(path: string): Promise<WatchStream<T>>;
+  watch<T extends KubeObject>(path: string, trimmer?: Trimmer): Promise<WatchStream<T>>;
   /** Closes the connections; pending requests fail. */
   close(): void;
 }
