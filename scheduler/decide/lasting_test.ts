@@ -84,7 +84,7 @@ Deno.test("columns are not rebuilt for each pod while nodes keep changing", () =
   assert.deepEqual(round(), Array(8).fill(true));
   for (let i = 0; i < 5; i++) {
     stream.setNode("n3", 32_000 + i);
-    assert.deepEqual(round(), Array(8).fill(false));
+    assert.deepEqual(round(), Array(8).fill(i === 0));
   }
 });
 

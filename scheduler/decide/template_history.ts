@@ -34,6 +34,8 @@ export class TemplateHistory {
   readonly #lastDecision = new Float64Array(SLOTS);
   readonly #lastGeneration = new Float64Array(SLOTS);
   readonly #lastStructure = new Float64Array(SLOTS);
+  /** Number of its pods since a node changed, up to 255. */
+  readonly #age = new Uint8ClampedArray(SLOTS);
   /** Mean number of changes between two of its pods; NaN after the first pod. */
   readonly #interval = new Float64Array(SLOTS);
   /** Cost of a full decision; Infinity if it is unknown, and can be high. */
@@ -75,8 +77,11 @@ export class TemplateHistory {
     const isOutdated = structureGeneration !== this.#lastStructure[slot];
     this.#lastGeneration[slot] = generation;
     this.#lastStructure[slot] = structureGeneration;
-    // A series goes on long enough to pay for a new column.
-    return isOutdated && changes > ADJACENT ? CREATION * this.#cost[slot] : changes;
+    const age = this.#age[slot];
+    this.#age[slot] = isOutdated ? 0 : age + 1;
+    // A new column pays in a series, and if the nodes change rarely.
+    const isWasted = isOutdated && changes > ADJACENT && age < CREATION;
+    return isWasted ? CREATION * this.#cost[slot] : changes;
   }
 
   /** Records the cost of a full decision. */

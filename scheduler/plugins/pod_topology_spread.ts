@@ -13,7 +13,7 @@ import type { PodRow, PodSpecRow, SpreadConstraint } from "../rows/pod_row.ts";
 import { FEASIBLE, MAX_NODE_SCORE, UNRESOLVABLE } from "./plugin.ts";
 import type { Classing, Feasible, FeasibleClasses } from "./plugin.ts";
 import type { FilterRun, Plugin, ScoreRun } from "./plugin.ts";
-import { labelOf, matchesLabels } from "../rows/selector.ts";
+import { labelOf, matchesLabels, type RowRange } from "../rows/selector.ts";
 import { havingKeys, Inclusion, SpreadDomains } from "./spread_domains.ts";
 
 const HOSTNAME = "kubernetes.io/hostname";
