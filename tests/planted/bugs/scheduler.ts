@@ -143,8 +143,8 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
   {
     effect: "A preferred node affinity counts the same with each weight.",
     file: "scheduler/plugins/node_affinity.ts",
-    old: "out[row] += weight * matches[row]",
-    new: "out[row] += matches[row]",
+    old: "weights[row] += weight * matches[row]",
+    new: "weights[row] += matches[row]",
     testFile: "scheduler/model_test.ts",
     test: "a hundred thousand decisions are those of the naive model",
   },
