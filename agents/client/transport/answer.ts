@@ -11,7 +11,8 @@ import type { TransportRequest } from "./transport.ts";
 import { cutManagedFields, type Trimmer, trimObject } from "./trimming.ts";
 
 const decoder = new TextDecoder();
-const NEWLINE = 10;
+/** A piece can start with U+FEFF in the middle of a string. */
+const pieceDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function encodeBody({ body }: TransportRequest): Uint8Array<ArrayBuffer> | undefined {
   return body === undefined ? undefined : encodeUtf8(JSON.stringify(body));
@@ -37,8 +38,10 @@ export class BodyText {
  */
 export class EventLines<T extends KubeObject> {
   readonly #trimmer: Trimmer | undefined;
-  /** The incomplete line. It is not decoded yet, because a streaming decoder is much slower. */
-  #pieces: Uint8Array[] = [];
+  /** The incomplete line. */
+  #rest = "";
+  /** The bytes after the last ASCII character. A streaming decoder would be much slower. */
+  readonly #undecoded: Uint8Array[] = [];
 
   constructor(trimmer?: Trimmer) {
     this.#trimmer = trimmer;
@@ -49,18 +52,25 @@ export class EventLines<T extends KubeObject> {
    * Errors: throws ApiError if a line is not JSON.
    */
   push(bytes: Uint8Array): WatchEvent<T>[] {
-    const complete = bytes.lastIndexOf(NEWLINE) + 1;
+    const text = this.#decode(bytes);
     const events: WatchEvent<T>[] = [];
-    if (complete > 0) {
-      const text = decoder.decode(joinBytes([...this.#pieces, bytes.subarray(0, complete)]));
-      this.#pieces = [];
-      for (let start = 0, end; (end = text.indexOf("\n", start)) >= 0; start = end + 1) {
-        if (end > start) events.push(this.#read(text.slice(start, end)));
-      }
+    let start = 0;
+    for (let end; (end = text.indexOf("\n", start)) >= 0; start = end + 1) {
+      const line = this.#rest + text.slice(start, end);
+      this.#rest = "";
+      if (line !== "") events.push(this.#read(line));
     }
-    // The method `slice` of a Buffer does not copy.
-    if (complete < bytes.length) this.#pieces.push(new Uint8Array(bytes.subarray(complete)));
+    this.#rest += text.slice(start);
     return events;
+  }
+
+  #decode(bytes: Uint8Array): string {
+    let end = bytes.length;
+    while (end > 0 && bytes[end - 1] >= 0x80) end--;
+    const whole = end === 0 ? [] : [...this.#undecoded.splice(0), bytes.subarray(0, end)];
+    // The method `slice` of a Buffer does not copy.
+    if (end < bytes.length) this.#undecoded.push(new Uint8Array(bytes.subarray(end)));
+    return pieceDecoder.decode(joinBytes(whole));
   }
 
   #read(line: string): WatchEvent<T> {

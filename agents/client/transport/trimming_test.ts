@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { EventLines } from "./answer.ts";
 import { cutManagedFields } from "./trimming.ts";
 
-const PARTS = ['"', "\\", "]", "[", "}]", "é", "😀", "\n", "\u2028", ',"managedFields":[', "a"];
+const PARTS = ['"', "\\", "]", "[", "}]", "é", "😀", "\n", "\ufeff", ',"managedFields":[', "a"];
 const text = fc.array(fc.constantFrom(...PARTS), { maxLength: 4 }).map((parts) => parts.join(""));
 const fields = fc.dictionary(text, fc.dictionary(text, fc.constant({})));
 const objects = fc.record({
@@ -32,7 +32,7 @@ Deno.test("managedFields of another form are left to the parser", () => {
 });
 
 Deno.test("events are the same however their bytes are split, with and without a trimmer", () => {
-  const cases = [fc.array(objects, { maxLength: 4 }), fc.integer({ min: 1, max: 300 })] as const;
+  const cases = [fc.array(objects, { maxLength: 4 }), fc.integer({ min: 1, max: 40 })] as const;
   fc.assert(
     fc.property(...cases, fc.boolean(), (all, size, trims) => {
       const events = all.map((object) => ({ type: "ADDED", object }));
