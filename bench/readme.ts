@@ -9,7 +9,7 @@ const ROOT = join(import.meta.dirname!, "..");
 export const PAGES = ["README.md", "bench/README.md"] as const;
 
 /** What README.md shows of each result, by the names of its rows. */
-const HEADLINES: readonly (readonly [result: string, row: string, what: string])[] = [
+const HEADLINES: readonly (readonly [result: string, row: string, what: string, cpu?: "CPU"])[] = [
   ["up", "time to ready, 3 hollow nodes", "`up`, until the cluster is ready"],
   ["up", "resident memory, 3 hollow nodes", "memory of that whole cluster"],
   [
@@ -30,6 +30,12 @@ const HEADLINES: readonly (readonly [result: string, row: string, what: string])
     "charts",
     "pods of 200 charts on 2,000 mixed nodes, scheduler process",
     "scheduler: pods of 200 charts on 2,000 mixed nodes",
+  ],
+  [
+    "charts",
+    "pods of 200 charts on 2,000 mixed nodes, scheduler process",
+    "scheduler: its CPU time per such pod",
+    "CPU",
   ],
   [
     "scheduler",
@@ -67,13 +73,15 @@ function readResult(name: string, directory = RESULTS): BenchResult {
 export function formatHeadlines(directory = RESULTS): string {
   const isHeadline = ({ labels: { Metric = "", Client } }: DataItem) =>
     ["", "SchedulingThroughput", "decision"].includes(Metric) && Client !== "https";
-  const rows = HEADLINES.flatMap(([result, row, what]) => {
+  const rows = HEADLINES.flatMap(([result, row, what, cpu]) => {
     const { dataItems } = readResult(result, directory);
     if (dataItems.every(({ labels }) => labels.Name?.startsWith(QUICK_RUN))) return [];
     const found = dataItems.find((item) => item.labels.Name === row && isHeadline(item));
     if (found === undefined) throw new Error(`${result}.json has no row ${row}`);
-    const { data, labels } = found;
-    const unit = result === "scheduler" ? "pods/s" : found.unit;
+    const { labels } = found;
+    const { CpuMicros, PeerCpuMicros } = found.data;
+    const data: DataItem["data"] = cpu ? { Perc50: CpuMicros, Peer: PeerCpuMicros } : found.data;
+    const unit = cpu ? "µs" : result === "scheduler" ? "pods/s" : found.unit;
     const ours = result === "scheduler" ? data.Average : data.Perc50 ?? data.Average;
     const peer = data.Peer === undefined
       ? ""
