@@ -219,7 +219,7 @@ async function applyByMany(
 }
 
 /** The object, and the owners of its fields in any order. */
-function withOwners(object: Json): Json {
+export function withOwners(object: Json): Json {
   const owners = (object.metadata?.managedFields ?? []).map((entry: Json) => {
     const { manager, operation, fieldsV1, subresource = "" } = entry;
     return [`${manager} ${operation} ${subresource}`, fieldsV1];

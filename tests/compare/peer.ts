@@ -1,5 +1,6 @@
 /** One of the two API servers, and its answers to requests. */
 import { parse } from "yaml";
+import { parseExactJson } from "../../agents/api/large_integers.ts";
 import { type Rewriting, rewritingFor } from "./earlier_versions.ts";
 
 // deno-lint-ignore no-explicit-any
@@ -92,7 +93,7 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
         const response = await request("GET", path, undefined, headers, abort.signal);
         if (response.status !== 200) return [await response.json()];
         for await (const line of linesOf(response.body!)) {
-          lines.push(JSON.parse(rewritingOf(path).answer(line)));
+          lines.push(parseExactJson(rewritingOf(path).answer(line)));
         }
         lines.push("END");
       } catch (error) {
@@ -121,7 +122,7 @@ async function answerOf(response: Response, rewriting: Rewriting): Promise<Answe
 
 function parseJson(text: string): Json {
   try {
-    return JSON.parse(text);
+    return parseExactJson(text);
   } catch {
     return undefined;
   }

@@ -3,6 +3,7 @@
  * The directory has one file per case; delete it when the case or the real programs change.
  */
 import { join } from "node:path";
+import { parseExactJson } from "../../agents/api/large_integers.ts";
 import type { Step } from "./session.ts";
 
 /** Every run has other namespaces. */
@@ -23,7 +24,7 @@ function fileOf({ directory, key }: Recording): string {
 export async function readSteps(recording: Recording): Promise<Step[] | undefined> {
   try {
     const text = await Deno.readTextFile(fileOf(recording));
-    return JSON.parse(text.replaceAll(NAMESPACE, recording.namespace));
+    return parseExactJson(text.replaceAll(NAMESPACE, recording.namespace));
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return undefined;
     throw error;

@@ -4,6 +4,7 @@
  *
  *     quietly POST pods: {…}       sends the request without comparing the answer
  *     briefly POST pods: {…}       compares only the code, or the reason and causes of a refusal
+ *     owners POST pods: {…}        also compares the managed fields
  *     PATCH:merge pods/a: {…}      also json, strategic and apply
  *     REPLACE pods/a: {…}          reads the object, merges the patch into it and sends a PUT
  *     headers: {…}                 for all requests from here on; `Authorization: none` = anonymous
@@ -17,8 +18,10 @@
  *     objects: LABEL               compares all objects and events of the namespace, once at rest
  */
 import { parse } from "yaml";
+import { exactInteger, parseExactJson } from "../../agents/api/large_integers.ts";
 import { applyMergePatch } from "../../agents/api/patch/merge_patch.ts";
 import { pause } from "../system/store/member_process.ts";
+import { withOwners } from "./apply_cases.ts";
 import { endPod } from "./end_pod.ts";
 import { compareKubectl } from "./kubectl.ts";
 import { compareObjects } from "./objects.ts";
@@ -48,6 +51,8 @@ export async function writtenCases(isWanted: (file: string) => boolean): Promise
   for (const file of files.filter(isWanted)) {
     const content: Record<string, Json[]> = parse(
       await Deno.readTextFile(new URL(file, DIRECTORY)),
+      (_name, part) => typeof part === "bigint" ? exactInteger(part) : part,
+      { intAsBigInt: true },
     );
     for (const [name, steps] of Object.entries(content)) {
       const parsed = steps.map((step): Step => {
@@ -125,12 +130,13 @@ async function playStep(
 }
 
 async function request(session: Session, text: string, value: Json, label: string): Promise<void> {
-  const [, manner, verb, path] = /^(?:(quietly|briefly) )?(\S+) (.*)$/s.exec(text)!;
+  const [, manner, verb, path] = /^(?:(quietly|briefly|owners) )?(\S+) (.*)$/s.exec(text)!;
   const [method, patch] = verb.split(":") as [string, PatchType | undefined];
   const options = {
     label,
     isQuiet: manner === "quietly",
     ...(manner === "briefly" ? { only: ({ kind }: Json) => kind } : {}),
+    ...(manner === "owners" ? { only: withOwners } : {}),
   };
   if (method !== "REPLACE") {
     await session.send(method, path, { ...options, patch, body: value ?? undefined });
@@ -152,8 +158,7 @@ function fill(text: string, values: Values): string {
 }
 
 function fillIn(value: Json, values: Values): Json {
-  return value === undefined ? undefined : JSON.parse(
-    JSON.stringify(value),
-    (_name, part) => typeof part === "string" ? fill(part, values) : part,
+  return value === undefined ? undefined : parseExactJson(
+    JSON.stringify(value, (_name, part) => typeof part === "string" ? fill(part, values) : part),
   );
 }

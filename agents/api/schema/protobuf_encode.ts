@@ -201,7 +201,7 @@ function writeChoice(choice: SchemaChoice, value: Json, base: number): void {
       if (other === "strings") writer.stringField(otherNumber, one);
       else writeSchema(otherNumber, one);
     }
-  } else if (typeof value === "object") writeSchema(schemaNumber, value);
+  } else if (typeof value === "object" && value !== null) writeSchema(schemaNumber, value);
 }
 
 function writeSpecial({ kind, name }: Slot, value: Json): void {
