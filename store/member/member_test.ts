@@ -4,10 +4,12 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { FakeDisk } from "../../tests/fakes/disk.ts";
 import { FakeTimer, seededRandom, settle } from "../../tests/fakes/timer.ts";
+import { Drive } from "../../tests/support/mvcc/drive.ts";
 import { snapshotName, SnapshotWriter } from "../disk/snapshot_file.ts";
 import { openWal } from "../disk/wal_open.ts";
 import type { Store, StoreOptions } from "../mod.ts";
 import { openStore } from "../mod.ts";
+import { confOf } from "./membership.ts";
 import { Snapshotter } from "./snapshotter.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -257,6 +259,28 @@ Deno.test("a snapshot that finds the disk full rests a second, though a follower
   ok(snapshotter.isDue(true));
   disk.capacityBytes = Number.POSITIVE_INFINITY;
   deepEqual(await attempt(), { index: 7, term: 1 });
+});
+
+Deno.test("a snapshot finishes before the log has grown by its size", () => {
+  const disk = new FakeDisk();
+  disk.makeDirectory("/snapshots");
+  const snapshotter = new Snapshotter({
+    deps: portsOf(disk),
+    directory: "/snapshots",
+    policy: { snapshotCount: 1, snapshotLogBytes: 1 },
+    kept: [],
+  });
+  const drive = new Drive();
+  for (let i = 0; i < 300; i++) drive.put(`k${i}`, "x".repeat(10_000));
+  const conf = confOf([1n]);
+  const head = { index: 2, term: 1, conf, membership: bytes("m") };
+  snapshotter.start(head, drive.machine.openSnapshot());
+  let logged = 0;
+  for (; snapshotter.isRunning; logged += 300_000) {
+    snapshotter.count(1, 300_000);
+    snapshotter.step(true);
+  }
+  ok(logged < 3_000_000, `${logged}`);
 });
 
 Deno.test("a failed sync stops the member; nothing it acknowledged is lost", async () => {

@@ -19,6 +19,11 @@ import type { SnapshotMeta } from "../raft/types.ts";
 /** One slice: about 1 ms of encoding and writing; while writes are under way a quarter. */
 const SLICE_BYTES = 256 * 1024;
 const BUSY_SLICE_BYTES = 64 * 1024;
+/**
+ * A snapshot is written twice as fast as the log, in slices up to this size. Otherwise heavy writes
+ * would delay it without limit, and with it compaction and the removal of the log.
+ */
+const CATCH_UP = { factor: 2, sliceBytes: 2 * 1024 * 1024 } as const;
 /** Bytes written to the disk together; the log's next sync may have to wait for them. */
 const FLUSH_BYTES = 4 * 1024 * 1024;
 /** Time between attempts on a full disk; each attempt costs a copy of small tables. */
@@ -128,7 +133,10 @@ export class Snapshotter {
     const running = this.#running;
     if (running === null || this.#syncing) return null;
     try {
-      const chunk = running.reader.view(isBusy ? BUSY_SLICE_BYTES : SLICE_BYTES);
+      const chunk = running.reader.view(Math.max(
+        isBusy ? BUSY_SLICE_BYTES : SLICE_BYTES,
+        Math.min(CATCH_UP.sliceBytes, CATCH_UP.factor * this.#bytes - running.writer.bytes),
+      ));
       if (chunk === undefined) return this.#finish(running);
       running.writer.write(chunk);
       return running.writer.unflushed < FLUSH_BYTES ? null : this.#flush(running);
