@@ -519,7 +519,10 @@ export class Member {
   /** One slice each of snapshot, lagging watchers and reclaiming. @returns whether more waits */
   #background(): boolean {
     const { machine } = this;
-    if (this.#snapshotter.isDue(this.#raft.wantsSnapshot) && !this.#applier.isInstalling) {
+    // A snapshot would slow the replay of the log at a start, and hold back its compactions.
+    const isReplayed = this.#applier.index >= this.#parts.started.initial.hardState.commit;
+    const canStart = isReplayed && !this.#applier.isInstalling;
+    if (canStart && this.#snapshotter.isDue(this.#raft.wantsSnapshot)) {
       const { index, term } = this.#applier;
       const { conf } = this.#raft;
       const head = { index, term, conf, membership: this.membership.encode(conf) };

@@ -7,6 +7,7 @@ import { FakeTimer, seededRandom, settle } from "../../tests/fakes/timer.ts";
 import { Drive } from "../../tests/support/mvcc/drive.ts";
 import { snapshotName, SnapshotWriter } from "../disk/snapshot_file.ts";
 import { openWal } from "../disk/wal_open.ts";
+import type { Log } from "../interfaces.ts";
 import type { Store, StoreOptions } from "../mod.ts";
 import { openStore } from "../mod.ts";
 import { confOf } from "./membership.ts";
@@ -281,6 +282,23 @@ Deno.test("a snapshot finishes before the log has grown by its size", () => {
     snapshotter.step(true);
   }
   ok(logged < 3_000_000, `${logged}`);
+});
+
+Deno.test("a start replays its log before it begins a snapshot", async () => {
+  const disk = new FakeDisk();
+  const { store } = await open(disk);
+  for (let i = 10; i < 30; i++) await put(store, `k${i}`);
+  const indexes: unknown[] = [];
+  const log: Log = (_, message, fields) =>
+    message === "snapshot written" && indexes.push(fields?.index);
+  const ports = { ...portsOf(disk.crash()), log };
+  // Each entry takes a whole turn.
+  let now = 0;
+  ports.timer.now = () => now += 10;
+  const again = await openStore({ dataDirectory: "/data", snapshotCount: 3 }, ports);
+  while (indexes.length === 0) await settle();
+  ok(Number(indexes[0]) > 20, `${indexes}`);
+  await again.close();
 });
 
 Deno.test("a failed sync stops the member; nothing it acknowledged is lost", async () => {
