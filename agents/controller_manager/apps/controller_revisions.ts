@@ -3,6 +3,7 @@
  * DaemonSets, which determine the revisions that still have pods.
  * Source: pkg/controller/history, pkg/controller/daemon/update.go (v1.36).
  */
+import { exactInteger, int64Of } from "../../api/large_integers.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { controllerRevisions } from "../../api/resources.ts";
@@ -55,8 +56,14 @@ function byRevision(left: ControllerRevision, right: ControllerRevision): number
   const [older, newer] = [left, right].map(({ metadata }) =>
     parseMillis(metadata.creationTimestamp) || 0
   );
-  return Number(left.revision) - Number(right.revision) || older - newer ||
+  return Number(int64Of(left.revision ?? 0)! - int64Of(right.revision ?? 0)!) || older - newer ||
     (left.metadata.name! < right.metadata.name! ? -1 : 1);
+}
+
+/** A user can create a revision with the largest int64, which has no successor. */
+function revisionAfter(revision: number): number {
+  const next = int64Of(revision)! + 1n;
+  return next === 2n ** 63n ? revision : exactInteger(next) as number;
 }
 
 export interface History {
@@ -89,7 +96,7 @@ export function historyOf(
     equalTemplates(templateOf(revision), owner.spec.template);
   const equal = revisions.filter(isEqual);
   const older = revisions.filter((revision) => !equal.includes(revision));
-  const next = Number(older.at(-1)?.revision ?? 0) + 1;
+  const next = revisionAfter(older.at(-1)?.revision ?? 0);
   const found = equal.pop();
   if (found === undefined) {
     return { ...draftRevision(options, next), duplicates: [], older };
