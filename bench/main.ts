@@ -30,14 +30,14 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     name: "CPU time per request, pod and event with 1, 10 and 100 times the pods, nodes, watches",
   },
   {
-    id: "store_kubernetes",
-    file: "store_kubernetes.ts",
-    name: "the store beside etcd, with kube-apiserver's requests, values of 2 to 10 kB and TLS",
-  },
-  {
     id: "store",
     file: "store.ts",
     name: "the store with tiny values, without TLS: puts, reads, watches, leases, memory, start-up",
+  },
+  {
+    id: "store_kubernetes",
+    file: "store_kubernetes.ts",
+    name: "the store beside etcd, with kube-apiserver's requests, values of 2 to 10 kB and TLS",
   },
   {
     id: "clients",

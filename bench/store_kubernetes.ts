@@ -19,7 +19,7 @@ import { balsaSide, etcdSide, etcdVersion, Servers, type Side } from "./store_se
 /** Requests of a row: before the measurement, at the maximum load, at half of it, one at a time. */
 export type Phases = readonly [warmUp: number, most: number, half: number, oneClient: number];
 
-const FULL: Phases = [4_000, 24_000, 8_000, 1_000];
+const FULL: Phases = [3_000, 16_000, 5_000, 1_000];
 /** Small enough for a test. */
 export const QUICK: Phases = [100, 400, 100, 20];
 
@@ -42,7 +42,7 @@ const ROWS: readonly Row[] = [
     id: "list",
     name: `list a page of ${PAGE_KEYS} pods`,
     requestsOf: (pods) => pods.list(),
-    repeats: 0.006,
+    repeats: 0.008,
     inProgress: 1,
   },
   { id: "update", name: "update a pod", requestsOf: (pods) => pods.update() },
