@@ -103,11 +103,20 @@ async function assertRecovery(
   client.close();
 }
 
+/** Starts another process in the server's cgroup, which holds this much memory. */
+function occupy({ cgroup }: LimitedCluster, bytes: number): Deno.ChildProcess {
+  const code = `const held = new Uint8Array(${bytes}).fill(1); setInterval(() => held[0]++, 1000);`;
+  const [program, ...args] = [...cgroup.inside, Deno.execPath(), "eval", "--no-config", code];
+  return new Deno.Command(program, { args, stdin: "null" }).spawn();
+}
+
 systemTest(
   "pods that fill the cgroup are rejected until some are deleted",
   NEEDS,
   () =>
     withLimitedCluster({ flags: FLAGS }, async (first) => {
+      // Alone, the server would reach its quota first, which is a third of the limit.
+      await using _other = occupy(first, 350_000_000);
       const cause = /out of memory: it uses \d+ MiB of the 954 MiB of its cgroup's limit/;
       const client = await fillWithPods(first, 30_000, cause);
       const { items } = await client.list(pods, DEFAULT);
