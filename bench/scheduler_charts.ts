@@ -13,7 +13,7 @@ import { printTable, writeResult } from "./result.ts";
 
 export type ChartSizes = Pick<ClientScale, "nodes" | "warmUp" | "requests">;
 
-const FULL: ChartSizes = { nodes: 2_000, warmUp: 1_000, requests: 2_500 };
+const FULL: ChartSizes = { nodes: 1_000, warmUp: 1_000, requests: 2_500 };
 /** Small enough for a test; every pool has nodes in every zone. */
 export const QUICK_CHARTS: ChartSizes = { nodes: 45, warmUp: 4, requests: 36 };
 
