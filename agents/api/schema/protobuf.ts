@@ -253,7 +253,8 @@ function readChoice(choice: SchemaChoice, reader: ProtobufReader, depth: number)
     else if (choice.other === "boolean") isAllowed = reader.bool(wire);
     else list.push(choice.other === "strings" ? reader.text(wire) : readSchema(wire));
   }
-  return schema ?? (choice.other === "boolean" ? isAllowed : list);
+  if (schema !== undefined || choice.other === "boolean") return schema ?? isAllowed;
+  return list.length > 0 ? list : null;
 }
 
 /** Types with a special JSON form. */

@@ -19,6 +19,13 @@ Deno.test("JSON schema in protobuf: schema-or-array and schema-or-bool fields su
   });
 });
 
+Deno.test("JSON schema in protobuf: a choice without content is null, as in Go", () => {
+  const value = { dependencies: { a: null } };
+  const emptyItems = [0xc2, 1, 0];
+  const bytes = Uint8Array.of(...encodeMessage(SCHEMA_TYPE, value), ...emptyItems);
+  assert.deepEqual(decodeMessage(SCHEMA_TYPE, bytes), { kind: "ok", value });
+});
+
 Deno.test("JSON schema in protobuf: encoded bytes match those of Go", () => {
   // Go writes the fields that are not pointers even if they are empty; 5 is the type.
   const schema = (type: string, field24 = "", field30 = "") =>
