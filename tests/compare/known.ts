@@ -43,6 +43,13 @@ const sameWithout = (pattern: RegExp, ignored = /$^/) => (theirs: Json, ours: Js
 /** With 1.34 only: Balsa does as 1.36. */
 const OF_1_36: readonly Known[] = [
   {
+    reason: "1.36 responds with BadRequest to an impersonation without a user",
+    step: /^requests access: (briefly GET pods|POST \S+selfsubjectreviews)/,
+    holds: (theirs, ours) =>
+      /without impersonating a user/.test(String(theirs)) ||
+      theirs === undefined && ours === "BadRequest",
+  },
+  {
     reason: "1.36 no longer shows how many secrets a service account has",
     step: /^lives serviceaccounts: table/,
   },
