@@ -27,7 +27,6 @@ export function copyJson<T>(value: T): T {
   }
   const out = newObject();
   for (const name in value) {
-    // One read for all branches: with one in a rare branch, V8 optimises and deoptimises for ever.
     const member = value[name];
     const isShared = typeof member !== "object" ||
       (name === "fieldsV1" && formsOf(member) !== undefined);
@@ -38,6 +37,10 @@ export function copyJson<T>(value: T): T {
   }
   return out as T;
 }
+
+// V8 records no feedback for `value[name]` while all objects have an enumeration cache, and its
+// optimised code can then be discarded in a loop. An object with an index has no such cache.
+for (let i = 0; i < 100; i++) copyJson({ 0: i, name: i });
 
 function defineMember(out: object, name: string, value: unknown): void {
   Object.defineProperty(out, name, { value, enumerable: true, writable: true, configurable: true });

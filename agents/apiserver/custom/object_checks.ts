@@ -54,8 +54,11 @@ export class ObjectChecks {
       errors.push(...problems.errors);
     }
     // A list that already contained duplicates may retain them.
-    if (before === undefined || validateLists(schema, before).length === 0) {
-      errors.push(...validateLists(schema, value));
+    const duplicates = validateLists(schema, value);
+    if (
+      duplicates.length > 0 && (before === undefined || validateLists(schema, before).length === 0)
+    ) {
+      errors.push(...duplicates);
     }
     if (!this.#rules.areThere) return errors;
     const isBlocked = errors.some(({ type }) => BLOCKING.includes(type));

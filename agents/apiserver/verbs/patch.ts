@@ -86,7 +86,7 @@ export function patchObject(
     // An unchanged resourceVersion means "the current one": only one in the patch is a
     // precondition.
     if (patched.metadata.resourceVersion === current.metadata.resourceVersion) {
-      delete patched.metadata.resourceVersion;
+      patched.metadata.resourceVersion = undefined;
     }
     return patched;
   });

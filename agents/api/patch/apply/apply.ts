@@ -125,7 +125,8 @@ function apply(parts: ApplyParts): ApplyOutcome {
   // Usually a manager applies the same fields again.
   const isPruned = last !== undefined && !isEmptySet(difference(last.fields, fields));
   const next = isPruned ? prune({ shape, merged, last: last.fields, managers }) : merged;
-  const compared = compareValues(shape, base, next);
+  // A new object has no other managers.
+  const compared = compareValues(shape, live === null ? next : base, next);
   const conflicts = conflictsOf(managers, id, compared);
   if (conflicts.length > 0) {
     const isForced = parts.force || isAllowed(parts, conflicts);

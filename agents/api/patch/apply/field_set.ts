@@ -31,6 +31,15 @@ export function isEmptySet(set: FieldSet): boolean {
   return !set.owned && set.children.size === 0;
 }
 
+const fieldElements = new TextCache<string>({ entries: 4096, chars: 128 * 1024 });
+
+/** `f:name`. The same string each time, so that maps don't hash it again. */
+export function fieldElement(name: string): string {
+  let element = fieldElements.get(name);
+  if (element === undefined) fieldElements.set(name, element = `f:${name}`);
+  return element;
+}
+
 /** Creates a node, or returns the shared one for a node without children. */
 export function fieldNode(owned: boolean, children: ReadonlyMap<string, FieldSet>): FieldSet {
   if (children.size === 0) return owned ? LEAF_SET : EMPTY_SET;
@@ -45,12 +54,13 @@ class Branch implements FieldSet {
 
   get text(): string {
     if (this.#text !== undefined) return this.#text;
-    let text = this.owned ? '{".":{}' : "";
+    // Joining makes a flat string; the text of a parent would otherwise visit every piece again.
+    const pieces = [this.owned ? '{".":{},' : "{"];
     for (const element of sortTexts([...this.children.keys()])) {
-      const inner = textOf(this.children.get(element)!);
-      text += `${text === "" ? "{" : ","}${JSON.stringify(element)}:${inner}`;
+      pieces.push(JSON.stringify(element), ":", textOf(this.children.get(element)!), ",");
     }
-    return this.#text = text + "}";
+    pieces[pieces.length - 1] = "}";
+    return this.#text = pieces.join("");
   }
 }
 

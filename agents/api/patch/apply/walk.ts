@@ -6,7 +6,15 @@ import { equalJson } from "../../json_values.ts";
 import { isObject } from "../merge_patch.ts";
 import type { Json } from "../outcome.ts";
 import { withGoEscapes } from "./element_text.ts";
-import { fieldNode, type FieldSet, formatElement, isEmptySet, LEAF_SET } from "./field_set.ts";
+import {
+  EMPTY_SET,
+  fieldElement,
+  fieldNode,
+  type FieldSet,
+  formatElement,
+  isEmptySet,
+  LEAF_SET,
+} from "./field_set.ts";
 import type { Shape } from "./shape.ts";
 
 /** A value that its type does not allow, with its `path`. */
@@ -126,11 +134,12 @@ export function fieldsOf(shape: Shape, value: Json): FieldSet {
       const child = value[name];
       const inner = memberShape(shape, name);
       if (inner === undefined) throw new BadValue(`.${name}`, "field not declared in schema");
-      const fields = located(`f:${name}`, () => fieldsOf(inner, child));
+      const element = fieldElement(name);
+      const fields = located(element, () => fieldsOf(inner, child));
       const isEmpty = child === null || (isObject(child) && Object.keys(child).length === 0);
       const owned = isEmpty || fields.owned || shape.kind !== "map" || !shape.isField(name);
-      const node = fieldNode(owned, fields.children);
-      if (!isEmptySet(node)) children.set(`f:${name}`, node);
+      const node = owned === fields.owned ? fields : fieldNode(owned, fields.children);
+      if (!isEmptySet(node)) children.set(element, node);
     }
     return fieldNode(false, children);
   }
@@ -151,125 +160,100 @@ export interface Comparison {
   readonly removed: FieldSet;
 }
 
-/** Nodes under construction. */
-class Tree {
-  owned = false;
-  readonly children = new Map<string, Tree>();
+const SAME: Comparison = { added: EMPTY_SET, modified: EMPTY_SET, removed: EMPTY_SET };
+const ADDED: Comparison = { ...SAME, added: LEAF_SET };
+const MODIFIED: Comparison = { ...SAME, modified: LEAF_SET };
+const REMOVED: Comparison = { ...SAME, removed: LEAF_SET };
 
-  child(element: string): Tree {
-    let tree = this.children.get(element);
-    if (tree === undefined) this.children.set(element, tree = new Tree());
-    return tree;
+/** Collects the differences of a value's members or items. */
+class Differences {
+  #added: Map<string, FieldSet> | null = null;
+  #modified: Map<string, FieldSet> | null = null;
+  #removed: Map<string, FieldSet> | null = null;
+
+  add(element: string, { added, modified, removed }: Comparison): void {
+    if (added !== EMPTY_SET) (this.#added ??= new Map()).set(element, added);
+    if (modified !== EMPTY_SET) (this.#modified ??= new Map()).set(element, modified);
+    if (removed !== EMPTY_SET) (this.#removed ??= new Map()).set(element, removed);
   }
 
-  freeze(): FieldSet {
-    const children = new Map<string, FieldSet>();
-    for (const [element, tree] of this.children) {
-      const node = tree.freeze();
-      if (!isEmptySet(node)) children.set(element, node);
-    }
-    return fieldNode(this.owned, children);
+  /** @param own the difference of the value itself */
+  finish(own: Comparison): Comparison {
+    const nodeOf = (leaf: FieldSet, children: Map<string, FieldSet> | null) =>
+      children === null ? leaf : fieldNode(leaf.owned, children);
+    return {
+      added: nodeOf(own.added, this.#added),
+      modified: nodeOf(own.modified, this.#modified),
+      removed: nodeOf(own.removed, this.#removed),
+    };
   }
-}
-
-interface Trees {
-  readonly added: Tree;
-  readonly modified: Tree;
-  readonly removed: Tree;
 }
 
 /** Errors: throws BadValue. */
 export function compareValues(shape: Shape, before: Json, after: Json): Comparison {
-  const trees = { added: new Tree(), modified: new Tree(), removed: new Tree() };
-  compareChildren(shape, { before, after }, trees);
-  return {
-    added: trees.added.freeze(),
-    modified: trees.modified.freeze(),
-    removed: trees.removed.freeze(),
-  };
+  return compareChildren(shape, before, after).finish(SAME);
 }
 
-interface Pair {
-  readonly before: Json;
-  readonly after: Json;
-}
-
-function compareNode(shape: Shape, pair: Pair, trees: () => Trees): void {
-  const { before, after } = pair;
-  if (before === after || (before === undefined && after === undefined)) return;
-  const isLeaf = !isBranch(shape, before) && !isBranch(shape, after);
-  if (isLeaf) {
-    if (before === undefined) trees().added.owned = true;
-    else if (after === undefined) trees().removed.owned = true;
-    else if (!equalJson(before, after)) trees().modified.owned = true;
-    return;
-  }
-  if (before !== undefined && after !== undefined && equalJson(before, after)) return;
-  const here = trees();
-  compareChildren(shape, pair, here);
-  if (before === undefined) here.added.owned = true;
-  else if (after === undefined) here.removed.owned = true;
+function compareNode(shape: Shape, before: Json, after: Json): Comparison {
+  if (before === after) return SAME;
+  const own = before === undefined ? ADDED : after === undefined ? REMOVED : SAME;
+  if (own === SAME && equalJson(before, after)) return SAME;
+  if (!isBranch(shape, before) && !isBranch(shape, after)) return own === SAME ? MODIFIED : own;
+  return compareChildren(shape, before, after).finish(own);
 }
 
 /** Something to descend into: an object or an associative list that is not empty. */
 function isBranch(shape: Shape, value: Json): boolean {
   const kind = resolveShape(shape, value);
-  if (kind === "leaf") return false;
-  return kind === "list" ? value.length > 0 : Object.keys(value).length > 0;
+  if (kind !== "map") return kind === "list" && value.length > 0;
+  for (const _ in value) return true;
+  return false;
 }
 
-function compareChildren(shape: Shape, { before, after }: Pair, trees: Trees): void {
-  const isList = Array.isArray(before) || Array.isArray(after);
-  if (isList) compareItems(shape as Associative, { before, after }, trees);
-  else compareMembers(shape, { before, after }, trees);
+function compareChildren(shape: Shape, before: Json, after: Json): Differences {
+  return Array.isArray(before) || Array.isArray(after)
+    ? compareItems(shape as Associative, before, after)
+    : compareMembers(shape, before, after);
 }
 
-const below = (trees: Trees, element: string) => () => ({
-  added: trees.added.child(element),
-  modified: trees.modified.child(element),
-  removed: trees.removed.child(element),
-});
-
-function compareMembers(shape: Shape, { before, after }: Pair, trees: Trees): void {
+function compareMembers(shape: Shape, before: Json, after: Json): Differences {
+  const found = new Differences();
   const old = isObject(before) ? before : undefined;
   const next = isObject(after) ? after : undefined;
-  const visit = (name: string) => {
+  const visit = (name: string, was: Json, is: Json) => {
+    // Nearly all members of an update.
+    if (was === is) return;
     const inner = memberShape(shape, name);
     // Fields that the type does not define can't be owned.
     if (inner === undefined) return;
-    let was = old !== undefined && Object.hasOwn(old, name) ? old[name] : undefined;
-    let is = next !== undefined && Object.hasOwn(next, name) ? next[name] : undefined;
-    if (shape.kind === "map" && shape.isPlain(name)) {
+    if ((was === undefined || is === undefined) && shape.kind === "map" && shape.isPlain(name)) {
       if (was === undefined && old !== undefined) was = {};
       if (is === undefined && next !== undefined) is = {};
     }
-    // Nearly all members of an update.
-    if (was === is) return;
-    const element = `f:${name}`;
-    located(element, () => compareNode(inner, { before: was, after: is }, below(trees, element)));
+    const element = fieldElement(name);
+    found.add(element, located(element, () => compareNode(inner, was, is)));
   };
-  if (next !== undefined) { for (const name of Object.keys(next)) visit(name); }
-  if (old === undefined) return;
-  for (const name of Object.keys(old)) {
-    if (next === undefined || !Object.hasOwn(next, name)) visit(name);
+  for (const name in next) {
+    visit(name, old !== undefined && Object.hasOwn(old, name) ? old[name] : undefined, next[name]);
   }
+  for (const name in old) {
+    if (next === undefined || !Object.hasOwn(next, name)) visit(name, old[name], undefined);
+  }
+  return found;
 }
 
-function compareItems(shape: Associative, { before, after }: Pair, trees: Trees): void {
+function compareItems(shape: Associative, before: Json, after: Json): Differences {
+  const found = new Differences();
   const old = itemsByElement(shape, Array.isArray(before) ? before : []);
   const next = itemsByElement(shape, Array.isArray(after) ? after : []);
-  for (const element of new Set([...old.keys(), ...next.keys()])) {
-    const was = old.get(element) ?? [];
-    const is = next.get(element) ?? [];
-    const at = below(trees, element);
+  const visit = (element: string, was: readonly Json[] = [], is: readonly Json[] = []) => {
     if (was.length <= 1 && is.length <= 1) {
-      located(
-        element,
-        () => compareNode(shape.item, { before: was[0], after: is[0] }, at),
-      );
+      found.add(element, located(element, () => compareNode(shape.item, was[0], is[0])));
     } else if (was.length >= 2 && is.length >= 2) {
-      if (!equalJson(was, is)) at().modified.owned = true;
-    } else if (was.length >= 2) at().removed.owned = true;
-    else at().added.owned = true;
-  }
+      if (!equalJson(was, is)) found.add(element, MODIFIED);
+    } else found.add(element, was.length >= 2 ? REMOVED : ADDED);
+  };
+  for (const [element, was] of old) visit(element, was, next.get(element));
+  for (const [element, is] of next) if (!old.has(element)) visit(element, undefined, is);
+  return found;
 }

@@ -41,6 +41,7 @@ class Validation {
 
   #choices(schema: Schema, pair: Pair, at: string): FieldError[] {
     const errors: FieldError[] = [];
+    if (!(schema.anyOf || schema.oneOf || schema.allOf || schema.not)) return errors;
     const name = JSON.stringify(at);
     const results = (parts: readonly Schema[]) =>
       parts.map((part) => this.check(part, { value: pair.value }, at));
