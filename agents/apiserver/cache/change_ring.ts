@@ -85,6 +85,8 @@ export class ChangeRing {
 
   #deleteOldest(): void {
     const oldest = this.#at(0);
+    // Its watch events were sent long ago. An object that is read again gets a new encoding.
+    oldest.event.stored.releaseJson();
     this.#floor = oldest.revision;
     this.#bytes -= sizeOf(oldest);
     this.#slots[this.#start++] = undefined;

@@ -120,7 +120,10 @@ export class ResourceCache {
     const previous = this.#objects.get(key) ?? null;
     this.#objects.set(key, stored);
     if (previous === null) this.#keys.add(key);
-    else for (const reader of this.#readers) reader.keep(previous);
+    else {
+      for (const reader of this.#readers) reader.keep(previous);
+      stored.replace(previous);
+    }
     this.#reindex(previous, stored);
     const event = new ObjectEvent(previous === null ? "ADDED" : "MODIFIED", stored);
     this.#publish({ revision, event, previous });

@@ -27,6 +27,8 @@ export class StoredObject implements Replaced {
   /** The length of its protobuf message, once it is known; otherwise -1. */
   protobufBytes = -1;
   #protobuf: unknown = null;
+  /** The protobuf of an earlier version, until this version has its own. */
+  #earlierProtobuf: unknown = undefined;
   readonly #value: Uint8Array | PackedValue;
   #object: KubeObject | null = null;
   #json: Uint8Array | null = null;
@@ -114,10 +116,23 @@ export class StoredObject implements Replaced {
   }
 
   /** The object in protobuf; `encode` is called only if no result of it is retained. */
-  protobuf<Encoded>(encode: (object: KubeObject) => Encoded): Encoded {
+  protobuf<Encoded>(encode: (object: KubeObject, earlier?: Encoded) => Encoded): Encoded {
     if (this.#protobuf !== null) return this.#protobuf as Encoded;
     this.#countEncoding();
-    return this.#protobuf = encode(this.object);
+    const encoded = this.#protobuf = encode(this.object, this.#earlierProtobuf as Encoded);
+    this.#earlierProtobuf = undefined;
+    return encoded;
+  }
+
+  /**
+   * Frees the encodings of the previous version, which only a slow watch reads again. A draft shares
+   * most parts with that version, and takes over its protobuf to copy them from.
+   */
+  replace(previous: StoredObject): void {
+    if (this.#isDraft && Math.max(this.size, previous.size) < LARGE_BYTES) {
+      this.#earlierProtobuf = previous.#protobuf ?? previous.#earlierProtobuf;
+    }
+    previous.releaseJson();
   }
 
   /** Retains only the stored bytes; they are decoded again when the object is read. */
@@ -132,6 +147,7 @@ export class StoredObject implements Replaced {
   /** Frees the JSON and the protobuf for clients; they are encoded again when they are read. */
   releaseJson(): void {
     this.#protobuf = null;
+    this.#earlierProtobuf = undefined;
     this.#json = null;
     if (this.size >= LARGE_BYTES && largeEncoded.objects.delete(this)) {
       largeEncoded.bytes -= this.size;
@@ -168,6 +184,7 @@ export class StoredObject implements Replaced {
     const { object } = this;
     const resourceVersion = formatResourceVersion(revision);
     gone.#isFilled = this.#isFilled;
+    if (this.size < LARGE_BYTES) gone.#earlierProtobuf = this.#protobuf ?? this.#earlierProtobuf;
     gone.#retain(Object.freeze({
       ...object,
       // By descriptors: managed fields are not read for it.

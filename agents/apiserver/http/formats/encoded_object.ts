@@ -3,6 +3,7 @@
  * watch event, a response and the item of a list are views of the same bytes.
  * Source: apimachinery runtime/serializer/protobuf; WatchEvent of meta/v1 generated.proto.
  */
+import { viewOfChanged } from "../../../api/schema/protobuf_changes.ts";
 import {
   envelopeAround,
   type Identity,
@@ -23,8 +24,16 @@ export class EncodedObject {
   #type = "";
   #frameAt = 0;
 
-  constructor(typeName: string, identity: Identity, object: object) {
-    const message = viewOfMessage(typeName, object);
+  /** @param before an earlier version, whose unchanged fields are copied */
+  constructor(
+    typeName: string,
+    identity: Identity,
+    readonly object: object,
+    before?: EncodedObject,
+  ) {
+    const message = before === undefined
+      ? viewOfMessage(typeName, object)
+      : viewOfChanged(typeName, object, before);
     const { head, tail } = envelopeAround(identity, message.length);
     this.#messageAt = FRAME_HEAD_BYTES + head.length;
     this.#messageEnd = this.#messageAt + message.length;

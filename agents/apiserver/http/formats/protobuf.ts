@@ -145,8 +145,8 @@ export function objectFrame(type: string, object: Partial<Identity>): Uint8Array
 }
 
 function encodedOf(resource: Resource, stored: StoredObject): EncodedObject {
-  const encode = (object: KubeObject) =>
-    new EncodedObject(resource.typeName, identityOf(resource), object);
+  const encode = (object: KubeObject, before?: EncodedObject) =>
+    new EncodedObject(resource.typeName, identityOf(resource), object, before);
   if (resource.storedAs !== undefined) return encode(serve(resource, stored));
   return stored.protobuf(encode);
 }

@@ -1,0 +1,67 @@
+/** Compares messages that copy the fields of an earlier version with a full encoding. */
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { viewOfChanged } from "./protobuf_changes.ts";
+import { encodeMessage } from "./protobuf_encode.ts";
+import { type Plan, planOf, type Slot } from "./protobuf_plan.ts";
+import { resources } from "../resources.ts";
+
+const SCALARS: Partial<Record<Slot["kind"], readonly unknown[]>> = {
+  string: ["", "a", "ä", "long".repeat(40), "longer".repeat(3000)],
+  bool: [true, false],
+  int32: [0, 1, -1, 300],
+  int64: [0, -1, 2 ** 40, 2n ** 62n],
+  bytes: ["", "AQI="],
+  Quantity: ["1", "100m"],
+  IntOrString: [1, "http"],
+  Time: ["2026-01-01T00:00:00Z", null],
+  FieldsV1: [{ "f:a": {} }],
+};
+
+/** Replaces, removes or changes some fields, and shares the others. */
+function changed(plan: Plan, before: Record<string, any>, next: () => number, depth: number): any {
+  if (plan.isWrapped) return ["item"];
+  const object = { ...before };
+  for (const slot of plan.slots) {
+    if (next() % (2 + depth) > 0) continue;
+    const valueOf = (old: any) => {
+      const choices = SCALARS[slot.kind];
+      if (choices !== undefined) return choices[next() % choices.length];
+      const isMessage = slot.kind === "message" && depth < 5;
+      return isMessage ? changed(slot.plan, old ?? {}, next, depth + 1) : undefined;
+    };
+    if (slot.isInline) Object.assign(object, changed(slot.plan, object, next, depth + 1));
+    else if (next() % 4 === 0) delete object[slot.name];
+    else if (slot.container === "one") object[slot.name] = valueOf(object[slot.name]);
+    else {
+      const item = valueOf(undefined) ?? undefined;
+      if (item === undefined) continue;
+      object[slot.name] = slot.container === "map" ? { b: item, a: item } : [item, item];
+    }
+  }
+  return object;
+}
+
+Deno.test("protobuf changes: each version of every kind equals its full encoding", () => {
+  for (const { typeName } of resources) {
+    const numbers =
+      fc.sample(fc.infiniteStream(fc.noBias(fc.nat(1e6))), { seed: 1, numRuns: 1 })[0];
+    let before = { object: {}, message: encodeMessage(typeName, {}) };
+    for (let version = 0; version < 30; version++) {
+      const object = changed(planOf(typeName), before.object, () => numbers.next().value, 0);
+      const message = viewOfChanged(typeName, object, before).slice();
+      assert.deepEqual(message, encodeMessage(typeName, object), typeName);
+      before = { object, message };
+    }
+  }
+});
+
+Deno.test("protobuf changes: shared fields are copied, also within a changed message", () => {
+  const type = "io.k8s.api.core.v1.Pod";
+  const object = { spec: { containers: [{ name: "a" }] } };
+  // A message that differs from the object shows whether it was copied.
+  const other = { containers: [{ name: "b" }] };
+  const before = { object, message: encodeMessage(type, { spec: other }) };
+  const bound = viewOfChanged(type, { spec: { ...object.spec, nodeName: "n" } }, before).slice();
+  assert.deepEqual(bound, encodeMessage(type, { spec: { ...other, nodeName: "n" } }));
+});
