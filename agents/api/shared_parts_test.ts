@@ -17,7 +17,7 @@ Deno.test("shared parts: only the parents of a difference stay private, and the 
   assert.equal(draft.status, model.status);
   assert.equal(draft.metadata.labels, model.metadata.labels);
   assert.equal(draft.spec.containers[1], model.spec.containers[1]);
-  assert.equal(draft.spec.containers[0].env[0], model.spec.containers[0].env[0]);
+  assert.equal(draft.spec.containers[0].env![0], model.spec.containers[0].env![0]);
   assert(!Object.isFrozen(draft.metadata));
 });
 

@@ -1,6 +1,7 @@
 /** Compares messages that copy the fields of an earlier version with a full encoding. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import type { Json } from "../patch/outcome.ts";
 import { viewOfChanged } from "./protobuf_changes.ts";
 import { encodeMessage } from "./protobuf_encode.ts";
 import { type Plan, planOf, type Slot } from "./protobuf_plan.ts";
@@ -19,12 +20,12 @@ const SCALARS: Partial<Record<Slot["kind"], readonly unknown[]>> = {
 };
 
 /** Replaces, removes or changes some fields, and shares the others. */
-function changed(plan: Plan, before: Record<string, any>, next: () => number, depth: number): any {
+function changed(plan: Plan, before: Json, next: () => number, depth: number): Json {
   if (plan.isWrapped) return ["item"];
   const object = { ...before };
   for (const slot of plan.slots) {
     if (next() % (2 + depth) > 0) continue;
-    const valueOf = (old: any) => {
+    const valueOf = (old: Json) => {
       const choices = SCALARS[slot.kind];
       if (choices !== undefined) return choices[next() % choices.length];
       const isMessage = slot.kind === "message" && depth < 5;
