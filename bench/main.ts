@@ -130,8 +130,6 @@ const CLAIMS: readonly {
   },
   { id: "clients", flags: ["--only", "create,status"], minutes: 2 },
   { id: "charts", flags: ["--only", "charts"], minutes: 2 },
-  { id: "scheduler", flags: ["--workload", "SchedulingBasic/5000Nodes_10000Pods"], minutes: 1 },
-  { id: "decisions", flags: [], minutes: 2 },
 ];
 
 const USAGE =

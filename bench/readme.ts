@@ -25,6 +25,7 @@ const HEADLINES: readonly (readonly [result: string, row: string, what: string, 
   ],
   ["store_kubernetes", "get a pod", "store: those pods read"],
   ["clients", "create a pod", "API server: pods created with client-go"],
+  ["clients", "create a pod", "API server and store: CPU time per such pod", "CPU"],
   ["clients", "patch a pod's status: running", "API server: status patches of kubelets"],
   [
     "charts",
@@ -37,12 +38,6 @@ const HEADLINES: readonly (readonly [result: string, row: string, what: string, 
     "scheduler: its CPU time per such pod",
     "CPU",
   ],
-  [
-    "scheduler",
-    "SchedulingBasic/5000Nodes_10000Pods/namespace-2",
-    "equal small pods scheduled over 5,000 nodes, in process",
-  ],
-  ["decisions", "1,000,000 nodes", "one decision over 1,000,000 nodes"],
 ];
 
 /** Prefix of the rows of a run that is too small to measure anything. */
@@ -71,18 +66,16 @@ function readResult(name: string, directory = RESULTS): BenchResult {
  * Errors: throws when a result lacks a row.
  */
 export function formatHeadlines(directory = RESULTS): string {
-  const isHeadline = ({ labels: { Metric = "", Client } }: DataItem) =>
-    ["", "SchedulingThroughput", "decision"].includes(Metric) && Client !== "https";
   const rows = HEADLINES.flatMap(([result, row, what, cpu]) => {
     const { dataItems } = readResult(result, directory);
     if (dataItems.every(({ labels }) => labels.Name?.startsWith(QUICK_RUN))) return [];
-    const found = dataItems.find((item) => item.labels.Name === row && isHeadline(item));
+    const found = dataItems.find((item) => item.labels.Name === row);
     if (found === undefined) throw new Error(`${result}.json has no row ${row}`);
     const { labels } = found;
     const { CpuMicros, PeerCpuMicros } = found.data;
     const data: DataItem["data"] = cpu ? { Perc50: CpuMicros, Peer: PeerCpuMicros } : found.data;
-    const unit = cpu ? "µs" : result === "scheduler" ? "pods/s" : found.unit;
-    const ours = result === "scheduler" ? data.Average : data.Perc50 ?? data.Average;
+    const unit = cpu ? "µs" : found.unit;
+    const ours = data.Perc50 ?? data.Average;
     const peer = data.Peer === undefined
       ? ""
       : `${formatNumber(data.Peer)} ${unit} (${labels.Peer})`;
