@@ -86,7 +86,7 @@ function prepareForStatusUpdate(draft: KubeObject, old: KubeObject): void {
   else if (pod.metadata.ownerReferences !== undefined) delete pod.metadata.ownerReferences;
   for (const field of KEPT_STATUS) {
     const value = before.status?.[field];
-    if (value !== undefined && pod.status !== undefined && pod.status[field] === undefined) {
+    if (value !== undefined && pod.status?.[field] === undefined) {
       pod.status = { ...pod.status, [field]: value };
     }
   }

@@ -223,7 +223,8 @@ function prune({ shape, merged, last, managers }: PruneParts): Json {
   const named = (fields: FieldSet) => withStructs(shape, fields);
   const lastNamed = named(last);
   const pruned = removeFields(shape, merged, lastNamed);
-  let owned = EMPTY_SET;
+  // Every configuration has a name, so the metadata always stays.
+  let owned = UNOWNED;
   for (const managed of managers.values()) owned = union(owned, managed.fields);
   const mergedSet = named(fieldsOf(shape, merged));
   const kept = union(named(fieldsOf(shape, pruned)), named(owned));

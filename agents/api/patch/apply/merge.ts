@@ -37,6 +37,9 @@ function mergeMembers(shape: Shape, live: Json, config: Json): Json {
     if (config[name] === null) {
       // Null deletes a scalar or an atomic value, but does not change other lists and objects.
       if (inner.kind === "scalar" || inner.kind === "atomic") delete out[name];
+      // Without a schema, null is a value like any other.
+      const isBranch = isObject(old) && Object.keys(old).length > 0;
+      if (inner.kind === "untyped" && !isBranch) setOwn(out, name, null);
       continue;
     }
     setOwn(out, name, located(`f:${name}`, () => mergeValues(inner, old, config[name])));

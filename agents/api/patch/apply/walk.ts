@@ -199,7 +199,10 @@ function compareNode(shape: Shape, before: Json, after: Json): Comparison {
   const own = before === undefined ? ADDED : after === undefined ? REMOVED : SAME;
   if (own === SAME && equalJson(before, after)) return SAME;
   if (!isBranch(shape, before) && !isBranch(shape, after)) return own === SAME ? MODIFIED : own;
-  return compareChildren(shape, before, after).finish(own);
+  // A scalar or an atomic list that becomes an object, or the reverse.
+  const isLeaf = (value: Json) => value !== null && resolveShape(shape, value) === "leaf";
+  const isRetyped = own === SAME && (isLeaf(before) || isLeaf(after));
+  return compareChildren(shape, before, after).finish(isRetyped ? MODIFIED : own);
 }
 
 /** Something to descend into: an object or an associative list that is not empty. */
@@ -211,8 +214,8 @@ function isBranch(shape: Shape, value: Json): boolean {
 }
 
 function compareChildren(shape: Shape, before: Json, after: Json): Differences {
-  return Array.isArray(before) || Array.isArray(after)
-    ? compareItems(shape as Associative, before, after)
+  return shape.kind === "keyed" || shape.kind === "set"
+    ? compareItems(shape, before, after)
     : compareMembers(shape, before, after);
 }
 
