@@ -83,7 +83,7 @@ export function formatHeadlines(directory = RESULTS): string {
   });
   const { machine } = readResult("up", directory);
   return `| what | Balsa | beside it |\n|---|---|---|\n${rows.join("\n")}\n\n` +
-    `Medians on ${machine.cores} cores (${machine.cpu}), ${machine.memoryGib} GiB.\n`;
+    `Measured on ${machine.cores} cores (${machine.cpu}), ${machine.memoryGib} GiB.\n`;
 }
 
 function formatTable(result: BenchResult): string {
