@@ -13,7 +13,7 @@ import { requireTool, systemTest, type Tool } from "./tools.ts";
 const TIMEOUT_SECONDS = 600;
 const END_OF_BLOCK = "--- end of block ---";
 
-/** Each guide with the programs that it tells its readers to install, by their names. */
+/** Each guide with the names of the programs that it requires. */
 const GUIDES: Record<string, Record<string, Tool>> = {
   run_a_cluster: { kubectl: "kubectl-1.36" },
   benchmark_a_scheduler: { kubectl: "kubectl-1.36", "kube-scheduler": "kube-scheduler" },
