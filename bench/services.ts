@@ -90,17 +90,17 @@ async function measureFirstPacket(changes: number): Promise<DataItem> {
     await api.create(services, serviceCase("web", { clusterIP: "10.96.0.1" }));
     const proxy = await startProxy(api, network.onNode.at(-1)!);
     const request = { kind: "tcp", host: "10.96.0.1", port: 80 } as const;
-    const isAnswered = async () => /^a /.test((await network.ask("client", request))[0]);
+    const hasResponse = async () => /^a /.test((await network.ask("client", request))[0]);
     for (let i = 0; i < changes; i++) {
       each.push(
         await millisOf(async () => {
           await api.create(endpointSlices, sliceCase("web", { a: "ready" }));
-          while (!await isAnswered());
+          while (!await hasResponse());
         }),
       );
       const { name = "", namespace } = sliceCase("web", {}).metadata;
       await api.delete(endpointSlices, { name, namespace });
-      while (await isAnswered());
+      while (await hasResponse());
     }
     await proxy.stop();
   });

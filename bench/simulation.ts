@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { runCluster } from "../agents/lab/simulation/controllers/run.ts";
 import { toTimeline } from "../agents/lab/simulation/controllers/timeline.ts";
-import { runExperiment } from "../agents/lab/simulation/experiment.ts";
+import { runWorkloadExperiment } from "../agents/lab/simulation/experiment.ts";
 import { loadWorkload } from "../agents/lab/simulation/load_workload.ts";
 import { POLICIES } from "../agents/lab/simulation/policies/policies.ts";
 import { run, type RunResult } from "../agents/lab/simulation/run.ts";
@@ -67,7 +67,7 @@ async function reproduce(directory: string, mixes: readonly string[]): Promise<D
     });
     for (const [policy, published] of PUBLISHED_POLICIES) {
       const started = performance.now();
-      const runs = await runExperiment(
+      const runs = await runWorkloadExperiment(
         {
           trace: workload,
           policies: [{ kind: "builtIn", name: policy, policy }],

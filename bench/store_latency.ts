@@ -135,9 +135,9 @@ async function backup(port: number): Promise<void> {
 }
 
 async function compact(channel: GrpcChannel): Promise<void> {
-  const answer = await insist(() => call(channel, PATHS.put, putMessage(0)));
+  const response = await insist(() => call(channel, PATHS.put, putMessage(0)));
   const writer = new ProtoWriter(16);
-  writer.int64Field(1, revisionOf(answer));
+  writer.int64Field(1, revisionOf(response));
   await insist(() => call(channel, PATHS.compact, writer.finish()));
 }
 
@@ -154,8 +154,8 @@ async function insist(ask: () => Promise<Uint8Array>): Promise<Uint8Array> {
 }
 
 /** @returns the revision in an answer's header */
-function revisionOf(answer: Uint8Array): number {
-  const reader = new ProtoReader(answer);
+function revisionOf(response: Uint8Array): number {
+  const reader = new ProtoReader(response);
   while (reader.next()) {
     if (reader.field !== 1) {
       reader.skip();

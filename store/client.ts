@@ -40,7 +40,7 @@ import { failureOf } from "./wire/etcd/errors.ts";
 
 export type { ClientDeps, RemoteStoreConfig } from "./client/endpoints.ts";
 export type { ClientPorts } from "./former_names.ts";
-export { askMembers, type ClusterMember, type MembersAnswer } from "./client/members.ts";
+export { askMembers, type ClusterMember, type MembersResponse } from "./client/members.ts";
 export { readSnapshot, type RemoteSnapshot } from "./client/save_snapshot.ts";
 export { limitLog } from "./log_limit.ts";
 
@@ -138,7 +138,7 @@ class RemoteStore implements Store {
         const revision = Math.max(notice.revision, notice.compactRevision, this.revision);
         onNotice({ ...notice, revision });
       },
-      onAnswer: (message) => this.#saw(message),
+      onResponse: (message) => this.#saw(message),
       onBehind: () => void this.#checkRevision(),
     });
     this.#watches.add(watch);
@@ -207,10 +207,10 @@ class RemoteStore implements Store {
   /** @returns the failure, or null once the status is fresh */
   async refreshStatus(): Promise<StoreFailure | null> {
     const path = "/etcdserverpb.Maintenance/Status";
-    const answer = await this.#endpoints.call(path, new Uint8Array(0), { idempotent: true });
-    if (answer.kind !== "message") return answer;
-    this.#saw(answer.message);
-    const status = decodeStatus(answer.message);
+    const response = await this.#endpoints.call(path, new Uint8Array(0), { idempotent: true });
+    if (response.kind !== "message") return response;
+    this.#saw(response.message);
+    const status = decodeStatus(response.message);
     if (status === null) return MALFORMED;
     this.#status = status;
     return null;
@@ -236,10 +236,10 @@ class RemoteStore implements Store {
     },
   ): Promise<T | StoreFailure> {
     const floor = options.isStale ? 0 : this.revision;
-    const answer = await this.#endpoints.call(path, message, options);
-    if (answer.kind !== "message") return this.#withRevisions(answer, options.key);
-    this.#saw(answer.message, floor);
-    return options.decode(answer.message) ?? MALFORMED;
+    const response = await this.#endpoints.call(path, message, options);
+    if (response.kind !== "message") return this.#withRevisions(response, options.key);
+    this.#saw(response.message, floor);
+    return options.decode(response.message) ?? MALFORMED;
   }
 
   /** Adds the revisions that a member in this process reports, and that no gRPC status contains. */

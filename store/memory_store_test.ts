@@ -9,9 +9,9 @@ Deno.test("a compaction forgets what was replaced or deleted, and no more", asyn
     store.put({ kind: "put", key: bytes(key), value: bytes(value) });
   const valuesAt = async (revision: number) => {
     const asked = { kind: "range", key: bytes("a"), rangeEnd: bytes("z"), revision } as const;
-    const answer = await store.range(asked);
-    if (answer.kind !== "range") return answer.kind;
-    return answer.kvs.map(({ value }) => new TextDecoder().decode(value));
+    const response = await store.range(asked);
+    if (response.kind !== "range") return response.kind;
+    return response.kvs.map(({ value }) => new TextDecoder().decode(value));
   };
   await put("a", "1");
   await put("b", "1");

@@ -41,8 +41,8 @@ Deno.test("keys, history, leases and users of the first release are complete", (
     const served = await openServedStore({ dataDirectory }, ["http://127.0.0.1:0"], ports);
     const ask = async (path: string, body: Record<string, unknown> = {}) => {
       const url = `http://127.0.0.1:${served.ports[0]}/v3/${path}`;
-      const answer = await fetch(url, { method: "POST", body: JSON.stringify(body) });
-      return await answer.json();
+      const response = await fetch(url, { method: "POST", body: JSON.stringify(body) });
+      return await response.json();
     };
     try {
       // The result of `etcdctl endpoint hashkv` for the release: one hash over all keys and

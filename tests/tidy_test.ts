@@ -58,6 +58,13 @@ Deno.test("sources speak of the project only", () => {
   assert.deepEqual(problems, []);
 });
 
+Deno.test("the names of upper limits begin with MAX_", () => {
+  const problems = readSourceTree().flatMap(({ path, code }) =>
+    [...code.matchAll(/\bMOST(_\w+)?\b/g)].map(([name]) => `${path}: ${name}`)
+  );
+  assert.deepEqual(problems, []);
+});
+
 Deno.test("every dependency is pinned to an exact version", () => {
   const config = JSON.parse(Deno.readTextFileSync(join(projectRoot(), "deno.json")));
   const loose = Object.values(config.scopes["./"] as Record<string, string>)

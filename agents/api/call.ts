@@ -91,7 +91,7 @@ export type ApiCall =
   );
 
 /** The result of a call; failures are thrown as ApiError. Objects are frozen and shared. */
-export type ApiAnswer =
+export type ApiResult =
   | { readonly kind: "object"; readonly object: KubeObject; readonly created: boolean }
   | { readonly kind: "list"; readonly items: readonly KubeObject[]; readonly metadata: ListMeta }
   | { readonly kind: "deleted"; readonly object: KubeObject };
@@ -128,7 +128,7 @@ export interface WatchStream<T extends KubeObject = KubeObject>
 /** The API server below HTTP; the in-process client is built on it. */
 export interface ApiPort {
   /** Errors: rejects with ApiError. */
-  call(call: ApiCall): Promise<ApiAnswer>;
+  call(call: ApiCall): Promise<ApiResult>;
   /** Errors: rejects with ApiError before the stream starts; later ones arrive as ERROR events. */
   watch(target: CallTarget, options: WatchOptions): Promise<WatchStream>;
   /** Binds many pods in one store proposal; the results are in the order of the bindings. */

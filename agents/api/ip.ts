@@ -16,7 +16,7 @@ export interface Block extends Address {
 const WIDTH = { 4: 32, 6: 128 } as const;
 const MAPPED_PREFIX = 0xffffn;
 /** Maximum length of one part of an address with leading zeros. */
-const MOST_DIGITS = 9;
+const MAX_DIGITS = 9;
 /** The full stop, counted from the digit 0. */
 const DOT = -2;
 
@@ -29,7 +29,7 @@ function parseFour(text: string, allowZeros: boolean): bigint | null {
     if (digit >= 0 && digit <= 9) {
       part = part * 10 + digit;
       const hasZero = digits++ > 0 && part < 10;
-      if (part > 255 || (hasZero && !allowZeros) || digits > MOST_DIGITS) return null;
+      if (part > 255 || (hasZero && !allowZeros) || digits > MAX_DIGITS) return null;
       continue;
     }
     if (digits === 0 || (at < text.length && digit !== DOT)) return null;

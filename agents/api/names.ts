@@ -62,11 +62,11 @@ function isAscii(value: string): boolean {
 }
 
 /** A UTF-16 unit takes at most this many bytes in UTF-8. */
-const MOST_BYTES_A_UNIT = 3;
+const MAX_BYTES_A_UNIT = 3;
 
 function exceeds(value: string, limitBytes: number): boolean {
   if (value.length > limitBytes) return true;
-  if (value.length * MOST_BYTES_A_UNIT <= limitBytes) return false;
+  if (value.length * MAX_BYTES_A_UNIT <= limitBytes) return false;
   return !isAscii(value) && new TextEncoder().encode(value).length > limitBytes;
 }
 
@@ -119,16 +119,16 @@ export function checkPathSegment(value: string): string[] {
 }
 
 /** Recently validated names; objects of one kind often have the same ones. */
-const soundNames = new Set<string>();
-const MOST_SOUND_NAMES = 1_000;
+const validNames = new Set<string>();
+const MAX_VALID_NAMES = 1_000;
 
 /** A label key, an annotation key (in lower case) or another prefixed name. */
 export function checkQualifiedName(value: string): string[] {
-  if (soundNames.has(value)) return [];
+  if (validNames.has(value)) return [];
   const problems = qualifiedNameProblems(value);
   if (problems.length === 0) {
-    if (soundNames.size >= MOST_SOUND_NAMES) soundNames.clear();
-    soundNames.add(value);
+    if (validNames.size >= MAX_VALID_NAMES) validNames.clear();
+    validNames.add(value);
   }
   return problems;
 }

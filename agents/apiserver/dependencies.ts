@@ -33,7 +33,7 @@ export interface AdmissionManifests {
 /** The API server below HTTP. */
 export interface Dependencies extends RuleContext, CallDependencies {
   /** Of the kinds that are validated by their specs only. */
-  readonly soundSpecs: ReadonlyMap<Resource, SharedSpecs>;
+  readonly validatedSpecs: ReadonlyMap<Resource, SharedSpecs>;
   readonly log: Log;
   /** Receives the limits that the server reaches. */
   readonly limits: Limits;

@@ -3,9 +3,9 @@
  * skips the audit log, authorization, admission or rules.
  */
 import type {
-  ApiAnswer,
   ApiCall,
   ApiPort,
+  ApiResult,
   Binding,
   CallTarget,
   WatchOptions,
@@ -19,7 +19,7 @@ import type { ServedResources } from "./custom/served_resources.ts";
 import { convertStored } from "./custom/webhook.ts";
 import { copyJson } from "../api/json_values.ts";
 import { perform, refuseVerb } from "./verbs/call.ts";
-import { toApiAnswer, type VerbAnswer } from "./storage/answers.ts";
+import { toApiResult, type VerbResponse } from "./storage/responses.ts";
 import type { Dependencies } from "./dependencies.ts";
 import { bindingCall, bindMany } from "./verbs/special/bind.ts";
 import { reportMany } from "./verbs/special/report.ts";
@@ -44,21 +44,21 @@ export function createPort(
   deps: Dependencies,
   aggregation: Pick<Aggregation, "find" | "forward">,
 ): ApiPort {
-  const performHere = (call: ApiCall): Promise<VerbAnswer> => {
+  const performHere = (call: ApiCall): Promise<VerbResponse> => {
     refuseUnrouted(call);
     if (call.verb !== "create" && call.verb !== "update") return perform(deps, call);
     return perform(deps, { ...call, object: ownCopy(call, call.object) });
   };
   return {
-    async call(request: ApiCall): Promise<ApiAnswer> {
+    async call(request: ApiCall): Promise<ApiResult> {
       const { group, version } = request.resource;
       const elsewhere = group === "" ? undefined : aggregation.find(`/apis/${group}/${version}`);
       if (elsewhere !== undefined) {
         const read = (call: ApiCall) => readElsewhere(aggregation, elsewhere, call);
-        return toApiAnswer(request.resource, await deps.calls.run(request, read));
+        return toApiResult(request.resource, await deps.calls.run(request, read));
       }
       const call = onServed(deps.served, request);
-      return toApiAnswer(call.resource, await deps.calls.run(call, performHere));
+      return toApiResult(call.resource, await deps.calls.run(call, performHere));
     },
 
     watch(request: CallTarget, options: WatchOptions): Promise<WatchStream> {

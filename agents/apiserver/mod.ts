@@ -31,7 +31,7 @@ import { Registration } from "./aggregation/register.ts";
 import { Aggregation } from "./aggregation/services.ts";
 import { type EncryptedStore, encryptStore } from "./encryption/encrypted_store.ts";
 import { WatchCache } from "./cache/watch_cache.ts";
-import { createSoundSpecs } from "./cache/shared_specs.ts";
+import { createValidatedSpecs } from "./cache/shared_specs.ts";
 import { APISERVER } from "./auth/authorize.ts";
 import { createOwn } from "./verbs/own_writes.ts";
 import { applyDefinitions, followDefinitions } from "./bootstrap/definitions.ts";
@@ -41,7 +41,7 @@ import { type ApiServerConfig, validateConfig } from "./config.ts";
 import { bootstrapFlow } from "./bootstrap/flow.ts";
 import { openGuards } from "./guards.ts";
 import { createConnect } from "./http/connect/connect.ts";
-import { answerPage, isPage } from "./http/pages.ts";
+import { isPage, servePage } from "./http/pages.ts";
 import { storedSignOuts } from "./http/sign_outs.ts";
 import { createPaths } from "./http/paths.ts";
 import { joinKubelets, RemoteKubelets } from "./kubelets/remote_kubelets.ts";
@@ -162,7 +162,7 @@ export async function createApiServer(
   const steps = createPipeline({
     ...{ threads, deps, aggregation },
     ...guards,
-    pages: { has: isPage, answer: (request) => answerPage(request, signIn, issuers) },
+    pages: { has: isPage, answer: (request) => servePage(request, signIn, issuers) },
     paths: createPaths({
       deps,
       aggregation,
@@ -396,7 +396,7 @@ async function openDependencies(
     served: new ServedResources(definitions, new WebhookConversion(), config.runtimeConfig),
     store,
     watchCache,
-    soundSpecs: createSoundSpecs(),
+    validatedSpecs: createValidatedSpecs(),
     clock,
     random,
     log,

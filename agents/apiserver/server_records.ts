@@ -70,9 +70,9 @@ export class ServerRecords {
       throw new Error(`failed to create a lease in the datastore: ${lease.kind}`);
     }
     const put = { kind: "put", key: this.#key(), value: this.#key(), lease: lease.id } as const;
-    const answer = await store.put(put);
-    if (answer.kind !== "put") {
-      throw new Error(`failed to store the endpoint: ${answer.kind}`);
+    const response = await store.put(put);
+    if (response.kind !== "put") {
+      throw new Error(`failed to store the endpoint: ${response.kind}`);
     }
     await this.#publish(await this.#addresses());
   }
@@ -84,11 +84,11 @@ export class ServerRecords {
   /** Every server that has a record, in order. */
   async #addresses(): Promise<readonly string[]> {
     const range = { key: encodeKey(ROOT), rangeEnd: encodePrefixEnd(ROOT), keysOnly: true };
-    const answer = await this.#deps.store.range({ kind: "range", ...range });
-    if (answer.kind !== "range") {
-      throw new Error(`the datastore doesn't list the endpoints: ${answer.kind}`);
+    const response = await this.#deps.store.range({ kind: "range", ...range });
+    if (response.kind !== "range") {
+      throw new Error(`the datastore doesn't list the endpoints: ${response.kind}`);
     }
-    return answer.kvs.map(({ key }) => decodeKey(key).slice(ROOT.length));
+    return response.kvs.map(({ key }) => decodeKey(key).slice(ROOT.length));
   }
 
   async #publish(addresses: readonly string[]): Promise<void> {

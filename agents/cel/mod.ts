@@ -24,8 +24,10 @@ import { CelError, fromJson, type Value } from "./values.ts";
 
 export { type Declaration, global, member } from "./functions.ts";
 export {
-  type AccessAnswer,
   type AccessQuestion,
+  type AccessResponse,
+  /** @deprecated Use `AccessResponse`. */
+  type AccessResponse as AccessAnswer,
   type AskAccess,
   AUTHORIZER,
   authorizerValue,

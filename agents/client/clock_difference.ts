@@ -36,9 +36,9 @@ export function describeClocks(
  */
 export function compareClocks(server: string): Promise<number | null> {
   return new Promise((resolve) => {
-    const call = request(new URL("/livez", server), { rejectUnauthorized: false }, (answer) => {
-      answer.resume();
-      resolve(aheadOf(answer.headers.date));
+    const call = request(new URL("/livez", server), { rejectUnauthorized: false }, (response) => {
+      response.resume();
+      resolve(aheadOf(response.headers.date));
     });
     call.setTimeout(TIMEOUT_MILLIS, () => call.destroy(new Error("no response")));
     call.on("error", () => resolve(null));

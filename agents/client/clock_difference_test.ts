@@ -26,10 +26,10 @@ Deno.test("the error for a rejected token contains the clock difference, but not
   const { ca, server: { cert, key } } = await makeIdentities();
   let aheadMillis = 0;
   const seen: (string | undefined)[] = [];
-  const server = createServer({ cert, key }, ({ headers, url }, answer) => {
+  const server = createServer({ cert, key }, ({ headers, url }, response) => {
     if (url === "/livez") seen.push(headers.authorization);
-    answer.setHeader("date", new Date(Date.now() + aheadMillis).toUTCString());
-    answer.writeHead(401, { "content-type": "application/json" }).end(
+    response.setHeader("date", new Date(Date.now() + aheadMillis).toUTCString());
+    response.writeHead(401, { "content-type": "application/json" }).end(
       JSON.stringify({
         kind: "Status",
         code: 401,

@@ -3,8 +3,8 @@
  * sockets. Authorization still happens behind the port.
  */
 import type {
-  ApiAnswer,
   ApiPort,
+  ApiResult,
   Binding,
   CallTarget,
   DeleteOptions,
@@ -55,13 +55,13 @@ class InProcessClient implements Client {
     options: Selection = {},
   ): Promise<KubeList<T>> {
     const { namespace, ...rest } = options;
-    const answer = await this.#port.call({
+    const response = await this.#port.call({
       ...this.#at(resource, { namespace }),
       verb: "list",
       options: rest,
     });
-    if (answer.kind !== "list") throw wrongAnswer("list", answer);
-    return { metadata: answer.metadata, items: answer.items as readonly T[] };
+    if (response.kind !== "list") throw unexpectedResult("list", response);
+    return { metadata: response.metadata, items: response.items as readonly T[] };
   }
 
   async watch<T extends KubeObject>(
@@ -179,11 +179,11 @@ function forWrite(options: CreateOptions): WriteOptions {
   return NO_OPTIONS;
 }
 
-function objectOf<T extends KubeObject>(answer: ApiAnswer): T {
-  if (answer.kind === "list") throw wrongAnswer("object", answer);
-  return answer.object as T;
+function objectOf<T extends KubeObject>(response: ApiResult): T {
+  if (response.kind === "list") throw unexpectedResult("object", response);
+  return response.object as T;
 }
 
-function wrongAnswer(wanted: string, answer: ApiAnswer): Error {
-  return new Error(`the API port returned "${answer.kind}" instead of a ${wanted}`);
+function unexpectedResult(wanted: string, response: ApiResult): Error {
+  return new Error(`the API port returned "${response.kind}" instead of a ${wanted}`);
 }

@@ -15,7 +15,7 @@ import {
 } from "../../store/flags/flag_types.ts";
 import { RESERVABLE } from "../kubelet/reserved.ts";
 import { patternProblem } from "../kubelet/sysctls.ts";
-import { ID_UNIT, MOST_IDS } from "../kubelet/user_namespaces/id_ranges.ts";
+import { ID_UNIT, MAX_IDS } from "../kubelet/user_namespaces/id_ranges.ts";
 import { NODE_CLOUD_FLAGS } from "./cloud_flags.ts";
 import { OOM_FLAGS } from "./oom_flags.ts";
 import { SHUTDOWN_FLAGS } from "./shutdown_flags.ts";
@@ -37,7 +37,7 @@ const sysctl = single<string>("NAME", (value) => {
 });
 
 const idsPerPod = single<number>("N", (given) => {
-  const parsed = integer(ID_UNIT, MOST_IDS).parse([given]);
+  const parsed = integer(ID_UNIT, MAX_IDS).parse([given]);
   if ("problem" in parsed || parsed.value % ID_UNIT === 0) return parsed;
   return { problem: `must be a multiple of ${ID_UNIT}` };
 });

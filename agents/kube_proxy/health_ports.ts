@@ -22,10 +22,10 @@ export interface HttpPort {
  */
 export function servePort(
   { hostname, port }: { readonly hostname: string | null; readonly port: number },
-  answer: (request: Request) => Response,
+  response: (request: Request) => Response,
 ): HttpPort {
   const open = (hostname: string) =>
-    Deno.serve({ hostname, port, onListen: () => {}, onError: () => new Response(null) }, answer);
+    Deno.serve({ hostname, port, onListen: () => {}, onError: () => new Response(null) }, response);
   const server = hostname === null ? openEverywhere(open) : open(hostname);
   return { port: server.addr.port, close: () => server.shutdown() };
 }
@@ -111,7 +111,7 @@ export interface ProxyHealth {
  * `/healthz` returns 503 while the node is being removed, `/livez` does not, as the proxy itself is
  * healthy.
  */
-export function answerHealth(path: "healthz" | "livez", health: ProxyHealth): Response {
+export function handleHealth(path: "healthz" | "livez", health: ProxyHealth): Response {
   const { isHealthy, isEligible, lastUpdatedMillis, nowMillis } = health;
   const isWell = isHealthy && (path === "livez" || isEligible);
   const document = {

@@ -15,7 +15,7 @@ import { type Change, Informer } from "../client/informer.ts";
 import { objectKey, parseObjectKey } from "../client/lister.ts";
 import { type Log, logOnce, messageOf } from "../machine/log.ts";
 import { SyncLoop } from "../runtime/sync_loop.ts";
-import { Turns } from "../runtime/turns.ts";
+import { PeriodicTasks } from "../runtime/periodic_tasks.ts";
 import type { FlowTable } from "./conntrack.ts";
 import type { DataPlane } from "./data_plane.ts";
 import { type ProxyHealth, ServiceHealthPorts } from "./health_ports.ts";
@@ -96,13 +96,16 @@ class KubeProxy implements RunningKubeProxy {
   #lastUpdatedMillis = 0;
   readonly #loop: SyncLoop;
   readonly #reportFlows: (reason: string | null) => void;
-  readonly #turns: Turns;
+  readonly #tasks: PeriodicTasks;
   #isStopped = false;
 
   constructor(config: KubeProxyConfig) {
     this.#config = config;
     const { client, clock, nodeName, log } = config;
-    this.#turns = new Turns({ clock, warn: (message, error) => log("warn", message, { error }) });
+    this.#tasks = new PeriodicTasks({
+      clock,
+      warn: (message, error) => log("warn", message, { error }),
+    });
     this.#loop = new SyncLoop({
       clock,
       sync: () => this.#syncOnce(),
@@ -156,8 +159,8 @@ class KubeProxy implements RunningKubeProxy {
         error: error.message,
       });
     });
-    this.#turns.repeat("new connections may fail", TABLE_POLL_MILLIS, () => this.#checkTable());
-    this.#turns.repeat(
+    this.#tasks.repeat("new connections may fail", TABLE_POLL_MILLIS, () => this.#checkTable());
+    this.#tasks.repeat(
       "services may have been unreachable for some seconds",
       RULES_CHECK_MILLIS,
       () => this.#restoreRules(),
@@ -227,7 +230,7 @@ class KubeProxy implements RunningKubeProxy {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#turns.stop();
+    this.#tasks.stop();
     for (const informer of [this.#services, this.#slices, this.#node, this.#ranges]) {
       informer.stop();
     }

@@ -6,7 +6,7 @@ import type { Client } from "../client/client.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
 import { MemoryApi } from "../../tests/fakes/memory_api.ts";
 import type { DataPlane, NodeNetwork, ServiceChanges } from "./data_plane.ts";
-import { answerHealth } from "./health_ports.ts";
+import { handleHealth } from "./health_ports.ts";
 import { runKubeProxy, type RunningKubeProxy } from "./run.ts";
 
 /** `replace a/b=2`: the services of a change, each with its number of targets. */
@@ -208,7 +208,7 @@ Deno.test("after a failure a full sync is retried with a growing back-off", asyn
 Deno.test("/healthz fails while rules are outdated or the node is being deleted, /livez only while they are outdated", async () => {
   await withProxy(async ({ api, clock, plane, proxy, seen }) => {
     const codes = () =>
-      (["healthz", "livez"] as const).map((path) => answerHealth(path, proxy.health()).status);
+      (["healthz", "livez"] as const).map((path) => handleHealth(path, proxy.health()).status);
     assert.deepEqual(codes(), [200, 200]);
     const taint = { key: "ToBeDeletedByClusterAutoscaler", effect: "NoSchedule" };
     await api.update(nodes, node("192.0.2.1", [taint]));

@@ -19,7 +19,7 @@ const NO_LABELS: Labels = {};
 /** Pods with equal labels can differ, for example by whether they run. */
 const PER_WORKLOAD = 8;
 /** The cache retains its pods, so it is emptied after this many were added. */
-const MOST_CACHED = 2048;
+const MAX_CACHED = 2048;
 
 /** A pod with the encoding of its own spec. */
 interface Encoded {
@@ -81,7 +81,7 @@ export class PodEncoder {
     const recent = this.#byWorkload.get(workload) ?? [];
     for (const one of recent) if (demandTheSame(one.pod, pod)) return one.template;
     const encoded = { pod, template: this.#templates.intern(encodeSpec(pod)) };
-    if (++this.#cached % MOST_CACHED === 0) this.#byWorkload.clear();
+    if (++this.#cached % MAX_CACHED === 0) this.#byWorkload.clear();
     this.#byWorkload.set(workload, [encoded, ...recent.slice(0, PER_WORKLOAD - 1)]);
     this.#encoded.set(pod.spec, encoded);
     return encoded.template;

@@ -15,7 +15,7 @@ import type { Container, ContainerStatus, Pod, Quantities } from "../api/types.t
 type Amounts = Map<string, number>;
 
 /** Larger than the capacity of any node: 4 PiB, or as many cores. */
-const MOST_AMOUNT = 2 ** 52;
+const MAX_AMOUNT = 2 ** 52;
 const MEMO_LIMIT = 4096;
 const memo = new Map<string, number>();
 
@@ -33,7 +33,7 @@ function amountOf(name: string, quantity: string | number): number {
 
 /** Limited so that sums of valid quantities stay exact integers in doubles. */
 function bounded(amount: number): number {
-  return Number.isNaN(amount) ? 0 : Math.min(Math.max(Math.ceil(amount), 0), MOST_AMOUNT);
+  return Number.isNaN(amount) ? 0 : Math.min(Math.max(Math.ceil(amount), 0), MAX_AMOUNT);
 }
 
 function toAmounts(quantities: Quantities | undefined): Amounts {

@@ -6,13 +6,13 @@
 export const CPU_PERIOD_MICROS = 100_000;
 const SHARES_PER_CPU = 1024;
 const LEAST_SHARES = 2;
-const MOST_SHARES = 262_144;
+const MAX_SHARES = 262_144;
 const LEAST_QUOTA_MICROS = 1_000;
 
 /** The weight of a request. */
 export function cpuShares(cpuMilli: number): number {
   const shares = Math.floor(cpuMilli * SHARES_PER_CPU / 1000);
-  return Math.min(MOST_SHARES, Math.max(LEAST_SHARES, shares));
+  return Math.min(MAX_SHARES, Math.max(LEAST_SHARES, shares));
 }
 
 /** Microseconds of each period that a limit allows; 0 = no limit. */

@@ -16,9 +16,9 @@ export interface DnsDefaults {
   readonly clusterDomain: string;
 }
 
-const MOST_SERVERS = 3;
-const MOST_SEARCHES = 32;
-const MOST_SEARCH_CHARS = 2048;
+const MAX_SERVERS = 3;
+const MAX_SEARCHES = 32;
+const MAX_SEARCH_CHARS = 2048;
 
 /** @param host configuration of the machine's own resolver */
 export function dnsOf(pod: KubeObject, defaults: DnsDefaults, host: DnsConfig): DnsConfig {
@@ -34,7 +34,7 @@ export function dnsOf(pod: KubeObject, defaults: DnsDefaults, host: DnsConfig): 
   for (const option of base.options) add(...option.split(/:(.*)/s) as [string, string]);
   for (const { name, value } of dnsConfig.options ?? []) add(name, value);
   return {
-    servers: distinct([...base.servers, ...(dnsConfig.nameservers ?? [])]).slice(0, MOST_SERVERS),
+    servers: distinct([...base.servers, ...(dnsConfig.nameservers ?? [])]).slice(0, MAX_SERVERS),
     searches: withinLimits(distinct([...base.searches, ...(dnsConfig.searches ?? [])])),
     options: Array.from(options, ([name, value]) => value === "" ? name : `${name}:${value}`),
   };
@@ -65,8 +65,8 @@ function distinct(list: readonly string[]): string[] {
 
 /** Resolvers give up on a longer line. */
 function withinLimits(searches: readonly string[]): string[] {
-  const kept = searches.filter((one) => one.length <= 253).slice(0, MOST_SEARCHES);
-  while (kept.join(" ").length > MOST_SEARCH_CHARS) kept.pop();
+  const kept = searches.filter((one) => one.length <= 253).slice(0, MAX_SEARCHES);
+  while (kept.join(" ").length > MAX_SEARCH_CHARS) kept.pop();
   return kept;
 }
 

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { namesOfPart, openPart } from "./volumes/sub_path.ts";
 
 /** Files are written by containers, and read into the kubelet's memory. */
-const MOST_BYTES = 2 ** 20;
+const MAX_BYTES = 2 ** 20;
 /** A comment, a variable whose value is empty or in quotes, or nothing. */
 const ENTRY = /[ \t]*(?:#[^\n]*|([^\n=]*)=(?:[ \t][^\n]*|'([^']*)'[ \t]*(?:#[^\n]*)?))?(?:\n|$)/y;
 
@@ -44,7 +44,7 @@ export async function readVolumeFile(volumePath: string, path: string): Promise<
   try {
     const found = fstatSync(part);
     if (!found.isFile()) throw new Error(`${path} is not a file`);
-    if (found.size > MOST_BYTES) throw new Error(`${path} has more than 1 MiB`);
+    if (found.size > MAX_BYTES) throw new Error(`${path} has more than 1 MiB`);
     return await readFile(`/proc/self/fd/${part}`, "utf8");
   } finally {
     closeSync(part);

@@ -26,8 +26,8 @@ import { readSmallFile } from "./small_file.ts";
 const LEASE_NAMESPACE = "kube-node-lease";
 const LEASE_SECONDS = 40;
 /** Default of `maxPods`. */
-export const MOST_PODS = 110;
-const MOST_IMAGES = 50;
+export const MAX_PODS = 110;
+const MAX_IMAGES = 50;
 
 /** Facts about the machine. */
 export interface MachineFacts {
@@ -158,7 +158,7 @@ export function nodeStatus(
   const resources = {
     cpu: String(facts.cpus),
     memory: inKibibytes(facts.memoryBytes),
-    pods: String(identity.mostPods ?? MOST_PODS),
+    pods: String(identity.mostPods ?? MAX_PODS),
     ...(facts.diskBytes > 0 ? { "ephemeral-storage": inDecimal(facts.diskBytes) } : {}),
     ...extended,
   };
@@ -196,7 +196,7 @@ export function nodeStatus(
         : condition("Ready", "False", "KubeletNotReady", unready),
     ],
     declaredFeatures: DECLARED_FEATURES,
-    images: images.slice(0, MOST_IMAGES),
+    images: images.slice(0, MAX_IMAGES),
     daemonEndpoints: identity.port === undefined
       ? node.status?.daemonEndpoints
       : { kubeletEndpoint: { Port: identity.port } },

@@ -89,9 +89,9 @@ export class PodApi {
 }
 
 /** A conflict means that there is another pod with the same name. */
-async function unlessGone<T>(answer: Promise<T>): Promise<T | null> {
+async function unlessGone<T>(response: Promise<T>): Promise<T | null> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     const isGone = error instanceof ApiError &&
       (error.reason === "NotFound" || error.reason === "Conflict");

@@ -11,8 +11,8 @@ export interface PodNames {
 }
 
 /** The kernel takes 64 bytes with the closing zero. */
-const MOST_CHARS = 63;
-const MOST_FULL_CHARS = 64;
+const MAX_CHARS = 63;
+const MAX_FULL_CHARS = 64;
 
 export function namesOf({ metadata, spec }: KubeObject, clusterDomain: string): PodNames {
   if (spec.hostnameOverride) return { hostname: shorten(spec.hostnameOverride) };
@@ -24,7 +24,7 @@ export function namesOf({ metadata, spec }: KubeObject, clusterDomain: string): 
 
 /** No name ends in a dash or a dot. */
 function shorten(name: string): string {
-  return name.slice(0, MOST_CHARS).replace(/[-.]+$/, "");
+  return name.slice(0, MAX_CHARS).replace(/[-.]+$/, "");
 }
 
 /**
@@ -34,9 +34,9 @@ function shorten(name: string): string {
 export function kernelName(pod: KubeObject, names: PodNames): string {
   if (pod.spec.hostNetwork) return "";
   if (pod.spec.setHostnameAsFQDN !== true || names.fullName === undefined) return names.hostname;
-  if (names.fullName.length <= MOST_FULL_CHARS) return names.fullName;
+  if (names.fullName.length <= MAX_FULL_CHARS) return names.fullName;
   throw new Error(
-    `setHostnameAsFQDN: ${names.fullName} is longer than the ${MOST_FULL_CHARS} characters ` +
+    `setHostnameAsFQDN: ${names.fullName} is longer than the ${MAX_FULL_CHARS} characters ` +
       "that a hostname may have",
   );
 }

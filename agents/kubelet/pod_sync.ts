@@ -10,7 +10,7 @@ import { type Clock, within } from "../machine/clock.ts";
 import { Informer } from "../client/informer.ts";
 import { objectKey } from "../client/lister.ts";
 import type { EventRecorder } from "../runtime/events.ts";
-import type { Turns } from "../runtime/turns.ts";
+import type { PeriodicTasks } from "../runtime/periodic_tasks.ts";
 import { runWorkers, WorkQueue } from "../runtime/work_queue.ts";
 import { refusalByRoom } from "./admit_room.ts";
 import { refusalOf, withoutEffect } from "./admit_pod.ts";
@@ -69,7 +69,7 @@ const START_MILLIS = 1_000;
 export interface PodSyncParts {
   readonly events: EventRecorder;
   readonly metrics: WorkMetrics;
-  readonly turns: Turns;
+  readonly tasks: PeriodicTasks;
   readonly claims: ClaimedVolumes;
   readonly csi: CsiVolumes;
   readonly devices: DevicePlugins;
@@ -267,7 +267,7 @@ export class PodSync {
 
   #relistSoon(): void {
     const look = () => this.#relist();
-    this.#parts.turns.soon("failed to look at containers that ended", ENDED_MILLIS, look);
+    this.#parts.tasks.soon("failed to look at containers that ended", ENDED_MILLIS, look);
   }
 
   #forgetEnded(): void {
@@ -514,9 +514,9 @@ export class PodSync {
     if (status.phase === "Running" && pod.status?.phase !== "Running") {
       this.#parts.metrics.podStarted(known.seenAtMillis);
     }
-    const answer = await this.#api.report(pod, status);
+    const response = await this.#api.report(pod, status);
     // Changes that arrived in the meantime are newer.
-    if (answer !== null && known.pod === pod) known.pod = answer;
+    if (response !== null && known.pod === pod) known.pod = response;
   }
 
   /**

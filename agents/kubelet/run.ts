@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { KubeObject } from "../api/meta.ts";
 import { events as eventResource } from "../api/resources.ts";
 import { EventRecorder } from "../runtime/events.ts";
-import { Turns } from "../runtime/turns.ts";
+import { PeriodicTasks } from "../runtime/periodic_tasks.ts";
 import { NO_CGROUPS } from "./cgroups/pod_cgroups.ts";
 import { CsiVolumes } from "./csi/csi_volumes.ts";
 import { CsiDrivers } from "./csi/drivers.ts";
@@ -93,7 +93,10 @@ class Kubelet implements RunningKubelet {
         component: "kubelet",
         host: identity.name,
       }),
-      turns: new Turns({ clock, warn: (message, error) => log("warn", message, { error }) }),
+      tasks: new PeriodicTasks({
+        clock,
+        warn: (message, error) => log("warn", message, { error }),
+      }),
       claims: new ClaimedVolumes(client, config.volumesDirectory),
       csi: new CsiVolumes({
         client,
@@ -187,7 +190,7 @@ class Kubelet implements RunningKubelet {
   async start(): Promise<void> {
     // A malformed file, or a path that is too long for a socket, must not keep pods from running.
     const warn = (message: string) => (error: Error) => this.#warn(message, error);
-    const { csi, deviceClaims, devices, turns, userNamespaces } = this.#parts;
+    const { csi, deviceClaims, devices, tasks, userNamespaces } = this.#parts;
     await csi.restore().catch(warn("failed to find a volume that a CSI driver has mounted"));
     await userNamespaces.restore();
     await deviceClaims.start().catch(warn("failed to restore the prepared ResourceClaims"));
@@ -201,7 +204,7 @@ class Kubelet implements RunningKubelet {
     )
       .catch(warn("failed to serve the pods API"));
     const repeat = (failure: string, millis: number, work: () => Promise<void>) =>
-      turns.repeat(`failed to ${failure}`, millis, work);
+      tasks.repeat(`failed to ${failure}`, millis, work);
     repeat("list the containers of this node", RELIST_MILLIS, () => this.#sync.relistIfDue());
     repeat("remove the files of deleted pods", CLEAN_MILLIS, () => this.#sync.removeLeftovers());
     repeat("look after memory and disk", PRESSURE_MILLIS, () => this.#pressure.look());
@@ -219,7 +222,7 @@ class Kubelet implements RunningKubelet {
     if (staticPods === undefined) return;
     const ports = { client, log, node: () => this.#node.object, present: this.pods };
     const directory = new StaticPods(staticPods, ports);
-    this.#parts.turns.repeat("failed to look after static pods", STATIC_PODS_MILLIS, async () => {
+    this.#parts.tasks.repeat("failed to look after static pods", STATIC_PODS_MILLIS, async () => {
       if (this.#sync.hasSynced && !this.#shutdown.isUnderWay) await directory.look();
     });
   }
@@ -227,7 +230,7 @@ class Kubelet implements RunningKubelet {
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#shutdown.stop();
-    this.#parts.turns.stop();
+    this.#parts.tasks.stop();
     if (this.#stopPodsApi) await this.#stopPodsApi();
     await this.#sync.stop();
     this.#csiDrivers.close();

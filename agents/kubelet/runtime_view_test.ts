@@ -34,17 +34,17 @@ Deno.test("refreshing one pod does not change the state of others", async () => 
 Deno.test("a late response does not replace newer state", async () => {
   const { run, runtime, view } = start();
   const { listSandboxes } = runtime;
-  const answers = Promise.withResolvers<void>();
+  const responses = Promise.withResolvers<void>();
   runtime.listSandboxes = async () => {
     const listed = await listSandboxes();
-    await answers.promise;
+    await responses.promise;
     return listed;
   };
   const early = view.relist();
   runtime.listSandboxes = listSandboxes;
   const id = await run("a");
   await view.look("a");
-  answers.resolve();
+  responses.resolve();
   await early;
   assert.equal(view.of("a").sandboxes.length, 1);
 

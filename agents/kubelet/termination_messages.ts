@@ -14,9 +14,9 @@ import { podDirectory } from "./volumes/pod_volumes.ts";
 
 type Spec = KubeObject["spec"];
 
-const MOST_BYTES = 4096;
-const MOST_LOG_BYTES = 2048;
-const MOST_LOG_LINES = 80;
+const MAX_BYTES = 4096;
+const MAX_LOG_BYTES = 2048;
+const MAX_LOG_LINES = 80;
 
 /** The file of one run on this machine. */
 export function messagePath(root: string, pod: KubeObject, name: string, attempt: number): string {
@@ -69,11 +69,11 @@ export class TerminationMessages {
     const spec = [...containersOf(pod), ...ephemeralContainersOf(pod)]
       .find((one) => one.name === name)?.spec;
     if (spec === undefined) return "";
-    const written = await readEnd(messagePath(this.#root, pod, name, attempt), MOST_BYTES);
+    const written = await readEnd(messagePath(this.#root, pod, name, attempt), MAX_BYTES);
     const usesLog = spec.terminationMessagePolicy === "FallbackToLogsOnError" && exitCode !== 0;
     if (written !== "" || !usesLog) return written;
     const path = join(this.#logRoot, podLogDirectory(pod), containerLogPath(name, attempt));
-    return await readLogTail(path, { lines: MOST_LOG_LINES, bytes: MOST_LOG_BYTES });
+    return await readLogTail(path, { lines: MAX_LOG_LINES, bytes: MAX_LOG_BYTES });
   }
 
   /** Removes entries of deleted containers. */

@@ -128,7 +128,7 @@ export interface Call<Request = unknown, Answer = unknown> {
   readonly kind: "call";
   /** For the controller's `call`. */
   readonly request: Request;
-  next(answer: Answer): readonly Action[];
+  next(response: Answer): readonly Action[];
 }
 
 /** Performed in order; the first failure ends the performance. */

@@ -9,7 +9,7 @@ import { perform } from "./perform.ts";
 
 const requeue = (afterMillis: number): Action => ({ kind: "requeue", afterMillis });
 
-async function run(call: Controller["call"], next: (answer: string) => readonly Action[]) {
+async function run(call: Controller["call"], next: (response: string) => readonly Action[]) {
   const api = new MemoryApi(new ManualClock());
   const asking: Call<string, string> = { kind: "call", request: "name", next };
   const outcome = await performOn(api, [requeue(9), asking, requeue(5)], call);

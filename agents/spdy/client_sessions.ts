@@ -94,17 +94,17 @@ async function pumpResize(
 /** Reads the v4 error channel: a Status whose NonZeroExitCode cause carries the exit code. */
 export function parseOutcome(text: string): ExecOutcome {
   type Cause = { reason?: string; message?: string };
-  type Answer = { status?: string; message?: string; details?: { causes?: Cause[] } };
-  let answer: Answer;
+  type ExecStatus = { status?: string; message?: string; details?: { causes?: Cause[] } };
+  let response: ExecStatus;
   try {
-    answer = JSON.parse(text);
+    response = JSON.parse(text);
   } catch {
     return text === "" ? { kind: "exited", exitCode: 0 } : { kind: "failed", message: text };
   }
-  if (answer.status === "Success") return { kind: "exited", exitCode: 0 };
-  const exit = answer.details?.causes?.find((cause) => cause.reason === "ExitCode");
+  if (response.status === "Success") return { kind: "exited", exitCode: 0 };
+  const exit = response.details?.causes?.find((cause) => cause.reason === "ExitCode");
   if (exit) return { kind: "exited", exitCode: Number(exit.message) };
-  return { kind: "failed", message: answer.message ?? "the session failed without a reason" };
+  return { kind: "failed", message: response.message ?? "the session failed without a reason" };
 }
 
 /**

@@ -36,9 +36,9 @@ Deno.test("each pair of streams is connected to its port", async () => {
     return Promise.resolve(upperCase());
   });
   const pairs = [openPair(client, "80", "0"), openPair(client, "8080", "1")];
-  const answers = pairs.map(({ data }) => readAll(data.readable));
+  const responses = pairs.map(({ data }) => readAll(data.readable));
   await Promise.all(pairs.map(({ data }, i) => write(data, `hello ${i}`)));
-  assert.deepEqual(await Promise.all(answers), ["HELLO 0", "HELLO 1"]);
+  assert.deepEqual(await Promise.all(responses), ["HELLO 0", "HELLO 1"]);
   assert.equal(await readAll(pairs[0].error.readable), "");
   assert.deepEqual(ports, [80, 8080]);
   client.close();
@@ -54,9 +54,9 @@ Deno.test("a refused port is reported on the error stream, and the next one work
     "error forwarding port 1 to pod p, uid u: connection refused",
   );
   const good = openPair(client, "2", "1");
-  const answer = readAll(good.data.readable);
+  const response = readAll(good.data.readable);
   await write(good.data, "x");
-  assert.equal(await answer, "X");
+  assert.equal(await response, "X");
   const wrong = openPair(client, "0", "2");
   await assert.rejects(readAll(wrong.data.readable));
   client.close();

@@ -87,9 +87,9 @@ Deno.test("streams forward data in both directions, and end independently", asyn
   const client = new SpdySession({ link: right, side: "client", onStream: () => false });
   const streams = [1, 2, 3].map(() => client.open(new Map([["streamtype", "echo"]])));
   const long = "x".repeat(100_000);
-  const answers = streams.map((stream) => readAll(stream.readable));
+  const responses = streams.map((stream) => readAll(stream.readable));
   await Promise.all(streams.map((stream, i) => write(stream, `${i}${long}`)));
-  assert.deepEqual(await Promise.all(answers), [`0${long}`, `1${long}`, `2${long}`]);
+  assert.deepEqual(await Promise.all(responses), [`0${long}`, `1${long}`, `2${long}`]);
   const refused = client.open(new Map([["streamtype", "other"]]));
   await assert.rejects(readAll(refused.readable), /reset/);
   client.close();

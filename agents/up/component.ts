@@ -67,10 +67,10 @@ export async function bringUpComponent(
  */
 export function serveHealth(
   { address, port }: { readonly address: string; readonly port: number },
-  answer: (request: Request) => Response,
+  response: (request: Request) => Response,
   parts: Part[],
 ): string {
-  const server = Deno.serve({ hostname: address, port, onListen: () => {} }, answer);
+  const server = Deno.serve({ hostname: address, port, onListen: () => {} }, response);
   parts.push({ name: "health", stop: () => server.shutdown() });
   return `metrics at http://${formatHostPort(address, server.addr.port)}/metrics`;
 }

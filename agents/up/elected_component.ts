@@ -8,7 +8,10 @@ import type { HttpsClientOptions } from "../client/https.ts";
 import type { ServingFlags } from "../flags/component_flags.ts";
 import type { LeaderElectionConfig } from "../runtime/election/election_config.ts";
 import { acquireLeadership, type Leadership } from "../runtime/election/leader_election.ts";
-import { type ComponentEndpoints, metricsAnswer } from "../runtime/serving/component_server.ts";
+import {
+  type ComponentEndpoints,
+  plainMetricsResponse,
+} from "../runtime/serving/component_server.ts";
 import { processMetrics } from "../runtime/serving/process_metrics.ts";
 import { bringUpComponent, type ComponentContext } from "./component.ts";
 import { serveComponent } from "./component_serving.ts";
@@ -126,7 +129,7 @@ function endpointsOf(
     },
     documents: {
       "/metrics": () =>
-        metricsAnswer([
+        plainMetricsResponse([
           ...processMetrics({ name, leads: leads() }),
           ...state.work?.metrics?.() ?? [],
         ]),

@@ -1,6 +1,6 @@
 /** The ports on which a service proxy serves health checks and metrics. */
 import type { Binding } from "../flags/kube_proxy_flags.ts";
-import { answerHealth, type HttpPort, servePort } from "../kube_proxy/health_ports.ts";
+import { handleHealth, type HttpPort, servePort } from "../kube_proxy/health_ports.ts";
 import type { RunningKubeProxy } from "../kube_proxy/run.ts";
 import { metricsResponse } from "./metrics_response.ts";
 import { processMetrics } from "../runtime/serving/process_metrics.ts";
@@ -31,7 +31,7 @@ export function openProxyPorts(
     const { pathname } = new URL(request.url);
     if (pathname !== "/healthz" && pathname !== "/livez") return notFound();
     const path = pathname === "/healthz" ? "healthz" : "livez";
-    const response = answerHealth(path, proxy.health());
+    const response = handleHealth(path, proxy.health());
     proxy.metrics.answered(path, response.status);
     return response;
   };

@@ -12,7 +12,7 @@ import {
   mergeElections,
   problemOfTimes,
 } from "../runtime/election/election_config.ts";
-import { jsonAnswer, metricsAnswer } from "../runtime/serving/component_server.ts";
+import { jsonResponse, plainMetricsResponse } from "../runtime/serving/component_server.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { readKubeconfig } from "./component.ts";
 import { bringUpElected } from "./elected_component.ts";
@@ -52,14 +52,14 @@ export async function bringUpScheduler(
     serving: config.serving,
     documents: (work) => ({
       "/configz": () =>
-        jsonAnswer({
+        jsonResponse({
           componentconfig: {
             ...loaded.document,
             leaderElection: describeElection(election, name),
             clientConnection: { kubeconfig: kubeconfig ?? "", contentType: "application/json" },
           },
         }),
-      "/metrics/resources": () => metricsAnswer(work()?.podResources?.() ?? []),
+      "/metrics/resources": () => plainMetricsResponse(work()?.podResources?.() ?? []),
     }),
     start: ({ client, clock, log }) =>
       runKubeScheduler({

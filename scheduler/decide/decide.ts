@@ -513,7 +513,7 @@ interface PlainAsk {
 }
 
 /** Above this, totals might leave 32 bits. */
-const MOST_WEIGHT = 2 ** 20;
+const MAX_WEIGHT = 2 ** 20;
 
 const NOWHERE: Feasible = { rows: new Int32Array(0), count: 0 };
 
@@ -545,7 +545,7 @@ function askOf(
     if (run.least !== undefined) [least, leastWeight] = [run.least, weight];
     else if (run.balance !== undefined) [balance, balanceWeight] = [run.balance, weight];
   }
-  if (table.hugeNodes > 0 || leastWeight + balanceWeight > MOST_WEIGHT) return null;
+  if (table.hugeNodes > 0 || leastWeight + balanceWeight > MAX_WEIGHT) return null;
   return {
     cpuFit: fits.cpuMilli > 0 ? fits.cpuMilli : -Infinity,
     memoryFit: fits.memoryBytes > 0 ? fits.memoryBytes : -Infinity,

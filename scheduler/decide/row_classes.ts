@@ -16,7 +16,7 @@ export interface RowClass {
 /** Sharing does not pay off: nearly every row would be a class of its own. */
 export class TooManyClasses extends Error {}
 
-const MOST_CLASSES = 1024;
+const MAX_CLASSES = 1024;
 /** Values are packed in pairs with a class id into one exact number. */
 const VALUE_SPAN = 2 ** 26;
 const VALUE_LIFT = 2 ** 25;
@@ -113,7 +113,7 @@ export class RowClasses {
       if (known !== undefined) prefix = known;
       else {
         prefix = this.#prefixes[i].size;
-        if (prefix >= MOST_CLASSES) throw new TooManyClasses();
+        if (prefix >= MAX_CLASSES) throw new TooManyClasses();
         this.#prefixes[i].set(key, prefix);
       }
     }

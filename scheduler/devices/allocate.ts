@@ -20,7 +20,7 @@ import {
   type DeviceMatcher,
   type DeviceRow,
   type DeviceToleration,
-  MOST_RESULTS,
+  MAX_RESULTS,
   type NodeReach,
   type SliceRow,
 } from "./device_row.ts";
@@ -44,7 +44,7 @@ export type AllocateOutcome =
   | { readonly kind: "problem"; readonly reason: string };
 
 /** A search that long would hold up every other pod. */
-const MOST_STEPS = 50_000;
+const MAX_STEPS = 50_000;
 const INVALID_POOLS = "invalid resource pools were encountered";
 
 class Problem extends Error {}
@@ -120,10 +120,10 @@ class Search {
         );
         least += Math.min(...counts);
       }
-      if (least <= MOST_RESULTS) continue;
+      if (least <= MAX_RESULTS) continue;
       throw new Problem(
         `claim ${claim.key}: number of requested devices ${least} exceeds the claim limit of ` +
-          `${MOST_RESULTS}`,
+          `${MAX_RESULTS}`,
       );
     }
   }
@@ -156,7 +156,7 @@ class Search {
       const wanted = this.#all.get(alternative);
       if (wanted !== undefined && wanted.length === 0) return false;
       const count = wanted?.length ?? alternative.count;
-      if (this.#results[claim] + count > MOST_RESULTS) return false;
+      if (this.#results[claim] + count > MAX_RESULTS) return false;
       const at = { claim, request, alternative };
       return wanted === undefined ? this.#pick(at, 0, count) : this.#takeAll(at, wanted);
     });
@@ -166,7 +166,7 @@ class Search {
   #pick(at: Place, from: number, left: number): boolean {
     if (left === 0) return this.#place(at.claim, at.request + 1);
     for (let i = from; i < this.#candidates.length; i++) {
-      if (++this.#steps > MOST_STEPS) {
+      if (++this.#steps > MAX_STEPS) {
         throw new Problem(`node ${this.#input.node.name}: timed out trying to allocate devices`);
       }
       const candidate = this.#candidates[i];

@@ -190,11 +190,11 @@ export const READY: ClaimReadiness = { isReady: true, failure: "", allocatedMs: 
 export type DeviceMatcher = (device: DeviceRow, selector: string) => boolean | string;
 
 /** As many may use one claim at a time. */
-export const MOST_CONSUMERS = 256;
+export const MAX_CONSUMERS = 256;
 /** As many devices one claim may hold. */
-export const MOST_RESULTS = 32;
+export const MAX_RESULTS = 32;
 /** As many alternatives a list may have. */
-export const MOST_ALTERNATIVES = 8;
+export const MAX_ALTERNATIVES = 8;
 
 export function reaches({ nodeName, terms, all }: NodeReach, node: NodeRow): boolean {
   if (nodeName !== "") return nodeName === node.name;

@@ -29,7 +29,7 @@ export interface Stopwatch {
 }
 
 /** Most rows that are measured; in a larger table they represent the rest. */
-const MOST_ROWS = 8192;
+const MAX_ROWS = 8192;
 
 /**
  * Puts the pod that is next in turn through its plugins. One with claims to devices is left alone:
@@ -44,7 +44,7 @@ export function measureNext({ queue, table }: Scheduler, stopwatch: Stopwatch): 
   const { spec } = pod.template;
   if (spec.devices.claims.length > 0) return false;
   table.trimLabels();
-  const rows = Math.min(table.rows, MOST_ROWS);
+  const rows = Math.min(table.rows, MAX_ROWS);
   const scratch = new Scratch();
   scratch.fit(rows);
   const { verdicts } = scratch;

@@ -34,7 +34,7 @@ export interface EvaluatedNode {
 }
 
 /** Combinations shown where no demand alone is to blame. */
-const MOST_COMBINATIONS = 5;
+const MAX_COMBINATIONS = 5;
 
 /** @returns rows of a range that would take the pod with another spec. */
 export function rowsThatTake(
@@ -123,5 +123,5 @@ export function relax(input: DecideInput, nodes: readonly EvaluatedNode[]): Rela
   if (alone.length > 0 || single.length > 0) {
     return [...alone, ...byObjections(single)].sort(byNodes);
   }
-  return byObjections(left).sort(byNodes).slice(0, MOST_COMBINATIONS);
+  return byObjections(left).sort(byNodes).slice(0, MAX_COMBINATIONS);
 }

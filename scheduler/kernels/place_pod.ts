@@ -33,12 +33,12 @@ const WORTH_BYTES = (4 + 8) * BLOCK_ROWS;
 /** Shares are counted in 256ths of a percent. */
 const WHOLE = 25_600;
 /** The share that represents 1 in the column of smallest node divided by this one. */
-const MOST_RATIO = 2 ** 15 - 1;
+const MAX_RATIO = 2 ** 15 - 1;
 /** Most cpu, in thousandths, and memory for which the error of a share stays below its margin. */
-const MOST_CPU_MILLI = 2 ** 24 - 1;
-const MOST_MEMORY_BYTES = 2 ** 43;
+const MAX_CPU_MILLI = 2 ** 24 - 1;
+const MAX_MEMORY_BYTES = 2 ** 43;
 /** Worths of two bytes hold two scores with weights that add up to this. */
-const MOST_QUICK_WEIGHT = 300;
+const MAX_QUICK_WEIGHT = 300;
 /** A worth counts BalancedAllocation less this. */
 const BALANCE_OFFSET = 49;
 /** Free share of a row that takes no more pods: less than any pod can do with. */
@@ -215,7 +215,7 @@ export class HotColumns {
   #isCountable(row: number): boolean {
     const cpu = this.cpuAllocatable[row];
     const memory = this.memoryAllocatable[row];
-    return cpu > 0 && memory > 0 && cpu <= MOST_CPU_MILLI && memory <= MOST_MEMORY_BYTES;
+    return cpu > 0 && memory > 0 && cpu <= MAX_CPU_MILLI && memory <= MAX_MEMORY_BYTES;
   }
 
   /** Brings what is made from the other columns up to date with a row. */
@@ -384,7 +384,7 @@ function setAsk(kernels: Kernels, ask: PodAsk): void {
 /** @returns whether the quick pass can hold the numbers of a pod. */
 function isQuick(ask: PodAsk): boolean {
   const { cpuFit, memoryFit, cpuExact, memoryExact, leastWeight, balanceWeight } = ask;
-  if (leastWeight + balanceWeight > MOST_QUICK_WEIGHT) return false;
+  if (leastWeight + balanceWeight > MAX_QUICK_WEIGHT) return false;
   // It takes one amount for what must be free and for what balance adds.
   return balanceWeight === 0 ||
     (cpuExact === Math.max(0, cpuFit) && memoryExact === Math.max(0, memoryFit));
@@ -397,7 +397,7 @@ function shareOf(free: number, whole: number): number {
 
 /** @returns the smallest node's amount over this one's, in 32,768ths, rounded up. */
 function ratioOf(smallest: number, whole: number): number {
-  return Math.min(MOST_RATIO, Math.ceil((2 ** 15 * smallest) / whole));
+  return Math.min(MAX_RATIO, Math.ceil((2 ** 15 * smallest) / whole));
 }
 
 /** @returns 50..100: 100 less half the difference of the shares in use; 100 for one resource. */

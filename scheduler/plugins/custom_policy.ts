@@ -140,13 +140,13 @@ export function createCustomPolicy(
 }
 
 /** Reasons have numbers, so that nodes can be counted by them; past a few they are one. */
-const MOST_REASONS = 50;
+const MAX_REASONS = 50;
 
 export function reasonId(reasons: string[], answer: boolean | string): number {
   if (typeof answer !== "string" || answer === "") return 1;
   const known = reasons.indexOf(answer);
   if (known >= 0) return known + 1;
-  return reasons.length < MOST_REASONS ? reasons.push(answer) : 1;
+  return reasons.length < MAX_REASONS ? reasons.push(answer) : 1;
 }
 
 export function checked(score: number): number {

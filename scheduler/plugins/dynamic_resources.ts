@@ -9,8 +9,8 @@ import {
   type Allocation,
   type ClaimRow,
   isUsableOn,
-  MOST_ALTERNATIVES,
-  MOST_CONSUMERS,
+  MAX_ALTERNATIVES,
+  MAX_CONSUMERS,
 } from "../devices/device_row.ts";
 import type { ExtendedNeeds } from "../devices/extended_resources.ts";
 import type { DeviceLedger } from "../devices/ledger.ts";
@@ -38,7 +38,7 @@ interface Wanted {
 }
 
 /** What one node says: "" and the allocations of the open claims, or why not. */
-interface NodeAnswer {
+interface NodeResult {
   readonly reason: string;
   readonly allocations: readonly Allocation[];
 }
@@ -55,7 +55,7 @@ function inspect(ledger: DeviceLedger, pod: PodRow, timeoutMs: number): Wanted |
         return { reject: `resource claim ${key} is in the process of being allocated` };
       case "allocated": {
         const { reservedFor } = state.claim;
-        if (!reservedFor.includes(pod.uid) && reservedFor.length >= MOST_CONSUMERS) {
+        if (!reservedFor.includes(pod.uid) && reservedFor.length >= MAX_CONSUMERS) {
           return { reject: "resourceclaim in use" };
         }
         allocated.push(state);
@@ -90,11 +90,11 @@ function faultOf(ledger: DeviceLedger, { key, requests, unsupported }: ClaimRow)
 }
 
 /** Searches each node once, for filter and score. */
-class Answers {
+class NodeResults {
   readonly #ledger: DeviceLedger;
   readonly #table: NodeTable;
   readonly #wanted: Wanted;
-  readonly #byRow = new Map<number, NodeAnswer>();
+  readonly #byRow = new Map<number, NodeResult>();
 
   constructor(ledger: DeviceLedger, table: NodeTable, wanted: Wanted) {
     this.#ledger = ledger;
@@ -102,13 +102,13 @@ class Answers {
     this.#wanted = wanted;
   }
 
-  of(row: number): NodeAnswer {
+  of(row: number): NodeResult {
     let answer = this.#byRow.get(row);
     if (answer === undefined) this.#byRow.set(row, answer = this.#ask(row));
     return answer;
   }
 
-  #ask(row: number): NodeAnswer {
+  #ask(row: number): NodeResult {
     const node = this.#table.nodes[row];
     const { open, allocated, extended, refusal } = this.#wanted;
     let allocations: readonly Allocation[] = [];
@@ -137,12 +137,12 @@ function preference(claim: ClaimRow, { devices }: Allocation): number {
   for (const { isList, alternatives } of claim.requests) {
     if (!isList) continue;
     const chosen = alternatives.findIndex(({ name }) => devices.some((it) => it.request === name));
-    if (chosen >= 0) sum += MOST_ALTERNATIVES - chosen;
+    if (chosen >= 0) sum += MAX_ALTERNATIVES - chosen;
   }
   return sum;
 }
 
-function filterOf(answers: Answers): FilterRun {
+function filterOf(answers: NodeResults): FilterRun {
   const texts: string[] = [];
   const detailOf = (reason: string) => {
     const known = texts.indexOf(reason);
@@ -167,14 +167,15 @@ function filterOf(answers: Answers): FilterRun {
  */
 export function createDynamicResources(ledger: DeviceLedger, timeoutMs: number): Plugin {
   /** The last cycle, so that the score does not repeat the searches of the filter. */
-  let last: { readonly cycle: Cycle; readonly wanted: Wanted; readonly answers: Answers } | null =
-    null;
+  let last:
+    | { readonly cycle: Cycle; readonly wanted: Wanted; readonly answers: NodeResults }
+    | null = null;
 
-  function prepare(cycle: Cycle): { wanted: Wanted; answers: Answers } | Rejection {
+  function prepare(cycle: Cycle): { wanted: Wanted; answers: NodeResults } | Rejection {
     if (last?.cycle === cycle) return last;
     const wanted = inspect(ledger, cycle.pod, timeoutMs);
     if ("reject" in wanted) return wanted;
-    last = { cycle, wanted, answers: new Answers(ledger, cycle.table, wanted) };
+    last = { cycle, wanted, answers: new NodeResults(ledger, cycle.table, wanted) };
     return last;
   }
 

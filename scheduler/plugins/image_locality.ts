@@ -11,11 +11,11 @@ import type { Plugin } from "./plugin.ts";
 
 const MEGABYTE = 1024 * 1024;
 const LEAST_BYTES = 23 * MEGABYTE;
-const MOST_BYTES_PER_CONTAINER = 1000 * MEGABYTE;
+const MAX_BYTES_PER_CONTAINER = 1000 * MEGABYTE;
 
 /** @returns 0..100 for the damped bytes of images present. */
 export function imageScore(bytes: number, containerCount: number): number {
-  const most = MOST_BYTES_PER_CONTAINER * containerCount;
+  const most = MAX_BYTES_PER_CONTAINER * containerCount;
   const clamped = Math.min(Math.max(bytes, LEAST_BYTES), most);
   return Math.floor((MAX_NODE_SCORE * (clamped - LEAST_BYTES)) / (most - LEAST_BYTES));
 }

@@ -25,7 +25,7 @@ export interface PolicyElsewhere {
 }
 
 /** Nodes per call. */
-const MOST_NODES = 1000;
+const MAX_NODES = 1000;
 
 export function createPolicyElsewhere({ filter, score, onError }: PolicyElsewhere): Plugin {
   const reasons: string[] = [REFUSED];
@@ -83,7 +83,7 @@ function* batches(verdicts: Uint32Array, from: number, to: number): Generator<nu
   let rows: number[] = [];
   for (let row = from; row < to; row++) {
     if (verdicts[row] !== 0) continue;
-    if (rows.push(row) < MOST_NODES) continue;
+    if (rows.push(row) < MAX_NODES) continue;
     yield rows;
     rows = [];
   }

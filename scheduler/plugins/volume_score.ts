@@ -12,7 +12,7 @@ import type { ShapePoint } from "./allocation.ts";
 import type { ScoreRun } from "./plugin.ts";
 
 /** Prefers the nodes with the most free storage. */
-export const MOST_FREE_STORAGE: readonly ShapePoint[] = [
+export const MAX_FREE_STORAGE: readonly ShapePoint[] = [
   { utilization: 0, score: 10 },
   { utilization: 100, score: 0 },
 ];

@@ -13,7 +13,7 @@ import type { NodeRow } from "../rows/node_row.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { NamedDisk, NodeTerm, PodRow } from "../rows/pod_row.ts";
 import { brokenLine, type ShapePoint } from "./allocation.ts";
-import { MOST_FREE_STORAGE, volumeScoreRun } from "./volume_score.ts";
+import { MAX_FREE_STORAGE, volumeScoreRun } from "./volume_score.ts";
 import { FEASIBLE, UNRESOLVABLE } from "./plugin.ts";
 import type { FilterRun, Plugin } from "./plugin.ts";
 import type { RowRange } from "../rows/selector.ts";
@@ -205,7 +205,7 @@ export function createNodeVolumeLimits(): Plugin {
 }
 
 /** Bound volumes must be reachable from the node, waiting claims must find a volume there. */
-export function createVolumeBinding(shape: readonly ShapePoint[] = MOST_FREE_STORAGE): Plugin {
+export function createVolumeBinding(shape: readonly ShapePoint[] = MAX_FREE_STORAGE): Plugin {
   const curve = brokenLine(shape);
   return {
     name: "VolumeBinding",

@@ -23,7 +23,7 @@ export type TrialMemory = WeakMap<TrialInput["filtering"], TriedRows>;
 export const NO_CANDIDATE = 0;
 const UNTRIED = -1;
 /** Numbered costs kept beyond one a row. */
-const MOST_COSTS = 1024;
+const MAX_COSTS = 1024;
 
 /** Pods that stay on a row in every trial; null; pods that are nominated for it. */
 type Standing = readonly (PodRow | null)[];
@@ -123,7 +123,7 @@ export class TriedRows {
     const { table, budgets } = input;
     if (budgets !== this.#budgets || table.rows > this.#costs.length) return false;
     // Costs come and go; what they were numbered with must not pile up.
-    if (this.#costNumbers.size > this.#costs.length + MOST_COSTS) return false;
+    if (this.#costNumbers.size > this.#costs.length + MAX_COSTS) return false;
     const known = table.eachChange(this.#seen, (row) => this.#reopen(input, row));
     this.#seen = table.generation;
     return known;

@@ -155,6 +155,7 @@ export class SchedulingQueue {
       rejectedBy: NOTHING,
       gate: "",
       gatedBy: "",
+      isFlushed: false,
       outOfPatience: false,
     };
     this.#activate(entry, nowMs, ARRIVALS.added);
@@ -242,6 +243,7 @@ export class SchedulingQueue {
       rejectedBy,
       unschedulableCount: entry.unschedulableCount + (isError ? 0 : 1),
       errorCount: isError ? entry.errorCount + 1 : 0,
+      isFlushed: false,
       outOfPatience: false,
     };
     if (isError) this.#requeue(failed, nowMs, ARRIVALS.failed);
@@ -297,7 +299,8 @@ export class SchedulingQueue {
     for (;;) {
       const oldest = this.#parked.oldest();
       if (oldest === undefined || nowMs - oldest.sinceMs <= this.#patienceMs) break;
-      this.#requeue({ ...oldest, outOfPatience: true }, nowMs, ARRIVALS.patienceOver);
+      const flushed = { ...oldest, isFlushed: true, outOfPatience: true };
+      this.#requeue(flushed, nowMs, ARRIVALS.patienceOver);
     }
   }
 

@@ -138,7 +138,7 @@ Deno.test("arrivals are counted by queue and event, waiting pods by plugin", () 
   assert.deepEqual(new Set(counted), new Set(expected));
   queue.tick(300_001);
   const entry = queue.find("a")!.entry;
-  assert.equal(entry.outOfPatience, true);
+  assert.equal(entry.isFlushed, true);
   const { active, backoff, unschedulable } = queue.arrivals;
   assert.deepEqual([...active], [
     ["UnschedulablePodAdd", 2],

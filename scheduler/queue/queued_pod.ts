@@ -21,6 +21,8 @@ export interface QueuedPod {
   readonly gate: string;
   /** The plugin that holds it back, "" when none does. */
   readonly gatedBy: string;
-  /** True if it was tried last, or is to be, for having waited too long without an event. */
+  /** True if the unschedulable timeout, not an event, caused its last or next attempt. */
+  readonly isFlushed: boolean;
+  /** @deprecated The same as `isFlushed`. */
   readonly outOfPatience: boolean;
 }

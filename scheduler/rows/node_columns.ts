@@ -4,8 +4,8 @@
  */
 
 /** The cache is emptied when it has more bytes or columns. */
-const MOST_BYTES = 16 * 1024 * 1024;
-const MOST_COLUMNS = 1024;
+const MAX_BYTES = 16 * 1024 * 1024;
+const MAX_COLUMNS = 1024;
 
 type Column = Uint8Array | Int32Array;
 
@@ -27,7 +27,7 @@ export class NodeColumns {
     if (this.#generation !== this.#table.structureGeneration) this.#clear();
     const known = this.#columns.get(key);
     if (known !== undefined) return known as T;
-    if (this.#bytes >= MOST_BYTES || this.#columns.size >= MOST_COLUMNS) this.#clear();
+    if (this.#bytes >= MAX_BYTES || this.#columns.size >= MAX_COLUMNS) this.#clear();
     const column = compute();
     this.#columns.set(key, column);
     this.#bytes += column.byteLength;

@@ -40,7 +40,9 @@ export interface ClientDeps {
   readonly log: Log;
 }
 
-export type Answer = { readonly kind: "message"; readonly message: Uint8Array } | StoreFailure;
+export type CallResponse =
+  | { readonly kind: "message"; readonly message: Uint8Array }
+  | StoreFailure;
 
 const RETRY_MILLIS = 50;
 /** A member that does not respond to a request is left after three to four seconds. */
@@ -123,7 +125,7 @@ export class Endpoints {
     path: string,
     message: Uint8Array,
     options: { readonly idempotent: boolean },
-  ): Promise<Answer> {
+  ): Promise<CallResponse> {
     const deadline = this.#deps.timer.now() + this.timeoutMillis;
     let delay = RETRY_MILLIS;
     let renewed = false;

@@ -22,7 +22,7 @@ export type MemberRequest =
   | { readonly kind: "add"; readonly peerUrls: readonly string[] }
   | { readonly kind: "remove"; readonly id: bigint };
 
-export type MembersAnswer =
+export type MembersResponse =
   | { readonly kind: "members"; readonly members: readonly ClusterMember[] }
   | StoreFailure;
 
@@ -31,14 +31,14 @@ export async function askMembers(
   config: RemoteStoreConfig,
   request: MemberRequest,
   deps: ClientDeps,
-): Promise<MembersAnswer> {
+): Promise<MembersResponse> {
   const endpoints = new Endpoints(config, deps);
   try {
     const { method, message, field } = encodeRequest(request);
     const path = `/etcdserverpb.Cluster/${method}`;
-    const answer = await endpoints.call(path, message, { idempotent: request.kind === "list" });
-    if (answer.kind !== "message") return answer;
-    return { kind: "members", members: decodeMembers(answer.message, field) };
+    const response = await endpoints.call(path, message, { idempotent: request.kind === "list" });
+    if (response.kind !== "message") return response;
+    return { kind: "members", members: decodeMembers(response.message, field) };
   } finally {
     endpoints.close();
   }

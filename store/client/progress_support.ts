@@ -56,13 +56,13 @@ export class ProgressSupport {
     metadata?: readonly string[],
   ): Promise<void> {
     const timeoutMillis = TIMEOUT_MILLIS;
-    const answer = await channel.unary(STATUS, new Uint8Array(0), { timeoutMillis, metadata });
-    if (answer.kind === "status" && TRANSIENT.has(answer.status.code)) {
+    const response = await channel.unary(STATUS, new Uint8Array(0), { timeoutMillis, metadata });
+    if (response.kind === "status" && TRANSIENT.has(response.status.code)) {
       this.#checks.delete(channel);
       return;
     }
     if (this.#state === "unreliable") return;
-    const version = answer.kind === "message" ? versionOf(answer.message) : "";
+    const version = response.kind === "message" ? versionOf(response.message) : "";
     this.#state = hasReliableProgress(version) ? "reliable" : "unreliable";
     if (this.#state === "reliable") return;
     this.#log(

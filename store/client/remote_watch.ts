@@ -6,7 +6,7 @@ import { ProtoWriter } from "../mvcc/proto.ts";
 import type { WatchHandle } from "../mod.ts";
 import type { StoreEvent, WatchNotice, WatchRequest } from "../mvcc/types.ts";
 import type { Timer } from "../interfaces.ts";
-import { decodeWatchResponse, type WatchAnswer } from "../wire/etcd/decode.ts";
+import { decodeWatchResponse, type WatchResponse } from "../wire/etcd/decode.ts";
 import type { ClientCall } from "../wire/grpc/client.ts";
 import type { Endpoints } from "./endpoints.ts";
 
@@ -18,7 +18,7 @@ export class RemoteWatch implements WatchHandle {
   readonly #timer: Timer;
   readonly #request: WatchRequest;
   readonly #onNotice: (notice: WatchNotice) => void;
-  readonly #onAnswer: (message: Uint8Array) => void;
+  readonly #onResponse: (message: Uint8Array) => void;
   readonly #onBehind: () => void;
   #call: ClientCall | null = null;
   /** First revision not received yet; 0 until the server reported where the watch begins. */
@@ -35,7 +35,7 @@ export class RemoteWatch implements WatchHandle {
       readonly request: WatchRequest;
       readonly onNotice: (notice: WatchNotice) => void;
       /** Given each answer, for its header. */
-      readonly onAnswer: (message: Uint8Array) => void;
+      readonly onResponse: (message: Uint8Array) => void;
       /** The member that resumes the watch is behind the revision already received. */
       readonly onBehind: () => void;
     },
@@ -44,7 +44,7 @@ export class RemoteWatch implements WatchHandle {
     this.#timer = options.timer;
     this.#request = options.request;
     this.#onNotice = options.onNotice;
-    this.#onAnswer = options.onAnswer;
+    this.#onResponse = options.onResponse;
     this.#onBehind = options.onBehind;
     this.#nextRevision = options.request.startRevision ?? 0;
     void this.#open();
@@ -121,21 +121,23 @@ export class RemoteWatch implements WatchHandle {
   }
 
   #take(bytes: Uint8Array): void {
-    const answer = decodeWatchResponse(bytes);
-    if (answer === null || this.#over) return;
-    this.#onAnswer(bytes);
+    const response = decodeWatchResponse(bytes);
+    if (response === null || this.#over) return;
+    this.#onResponse(bytes);
     if (this.#isOver()) return;
-    if (answer.canceled) return this.#onCanceled(answer);
-    if (answer.created) {
+    if (response.canceled) return this.#onCanceled(response);
+    if (response.created) {
       this.#created = true;
-      if (this.#nextRevision === 0) this.#nextRevision = answer.revision + 1;
-      if (answer.revision < this.#nextRevision - 1) this.#onBehind();
+      if (this.#nextRevision === 0) this.#nextRevision = response.revision + 1;
+      if (response.revision < this.#nextRevision - 1) this.#onBehind();
       if (this.#progressWanted) void this.#sendProgressRequest();
       return;
     }
-    if (answer.events.length === 0 && !answer.fragment) return this.#onProgress(answer.revision);
-    this.#parts.push(...answer.events);
-    if (answer.fragment) return;
+    if (response.events.length === 0 && !response.fragment) {
+      return this.#onProgress(response.revision);
+    }
+    this.#parts.push(...response.events);
+    if (response.fragment) return;
     const events = this.#parts;
     this.#parts = [];
     if (events.length === 0) return;
@@ -156,12 +158,12 @@ export class RemoteWatch implements WatchHandle {
     this.#onNotice({ kind: "progress", revision });
   }
 
-  #onCanceled(answer: WatchAnswer): void {
-    const { compactRevision, revision } = answer;
+  #onCanceled(response: WatchResponse): void {
+    const { compactRevision, revision } = response;
     if (compactRevision > 0) return this.#finish({ kind: "compacted", compactRevision, revision });
     // The watch opens again when its stream has ended.
-    if (this.#endpoints.renewsToken(answer.reason)) return this.#call?.cancel();
-    const reason = answer.reason === "" ? "cancelled by the server" : answer.reason;
+    if (this.#endpoints.renewsToken(response.reason)) return this.#call?.cancel();
+    const reason = response.reason === "" ? "cancelled by the server" : response.reason;
     this.#finish({ kind: "cancelled", reason });
   }
 }

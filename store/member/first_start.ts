@@ -13,7 +13,7 @@ import { MemberError } from "./member_error.ts";
 
 const POLL_MILLIS = 100;
 /** The start waits this long for the first answers, so that a refusal ends it. */
-const FIRST_ANSWERS_MILLIS = 1_000;
+const FIRST_RESPONSES_MILLIS = 1_000;
 const REPORT_MILLIS = 10_000;
 
 export interface OtherMember {
@@ -36,47 +36,47 @@ export type FirstStartPlan =
 
 /**
  * Decides whether a member without data may take part.
- * @param answers the last one of each other member; none of those that can't be reached
+ * @param responses the last one of each other member; none of those that can't be reached
  */
 export function planFirstStart(
   start: FirstStart,
-  answers: ReadonlyMap<bigint, Description>,
+  responses: ReadonlyMap<bigint, Description>,
 ): FirstStartPlan {
   const { clusterId, isJoining, others } = start;
-  let answerCount = 0;
+  let responseCount = 0;
   let emptyCount = 0;
   let isConfirmed = false;
   for (const other of others) {
-    const answer = answers.get(other.id);
-    if (answer === undefined) continue;
-    if (!answer.isEmpty) {
-      const problem = findProblem(start, other, answer);
+    const response = responses.get(other.id);
+    if (response === undefined) continue;
+    if (!response.isEmpty) {
+      const problem = findProblem(start, other, response);
       if (problem !== null) return { kind: "refuse", problem };
       // Members of earlier releases can't say whether a member that joins took part before.
-      isConfirmed ||= answer.isLeading || answer.version === 0;
-    } else if (answer.clusterId !== clusterId || answer.id !== other.id) {
+      isConfirmed ||= response.isLeading || response.version === 0;
+    } else if (response.clusterId !== clusterId || response.id !== other.id) {
       // Another new member uses this address.
       continue;
     } else emptyCount++;
-    answerCount++;
+    responseCount++;
   }
   // Nothing was committed while a majority holds no entry.
   const isNewCluster = !isJoining && emptyCount + 1 > (others.length + 1) / 2;
-  const begins = isConfirmed || isNewCluster || answerCount === others.length;
+  const begins = isConfirmed || isNewCluster || responseCount === others.length;
   return { kind: begins ? "begin" : "wait" };
 }
 
 function findProblem(
   { clusterId, id, isJoining }: FirstStart,
   { peerUrls }: OtherMember,
-  answer: Description,
+  response: Description,
 ): string | null {
   const own = formatId(id);
-  if (answer.clusterId !== clusterId) {
-    return `the member at ${peerUrls.join()} belongs to cluster ${formatId(answer.clusterId)}, ` +
+  if (response.clusterId !== clusterId) {
+    return `the member at ${peerUrls.join()} belongs to cluster ${formatId(response.clusterId)}, ` +
       `this one to ${formatId(clusterId)}`;
   }
-  const known = answer.members.find((member) => member.id === id);
+  const known = response.members.find((member) => member.id === id);
   // A member that is behind may not know of one that was just added.
   if (known === undefined) return isJoining ? null : `the cluster has no member ${own} any more`;
   return known.isStarted ?? !isJoining ? `member ${own} has already been bootstrapped` : null;
@@ -104,11 +104,11 @@ export function runFirstStart(
   { log, network, timer }: FirstStartDeps,
 ): Promise<void> {
   const { promise: answered, resolve } = Promise.withResolvers<void>();
-  const answers = new Map<bigint, Description>();
+  const responses = new Map<bigint, Description>();
   const pending = new Set(start.others.map(({ id }) => id));
   let isDecided = false;
   const decide = () => {
-    const plan = planOf(member, start, answers);
+    const plan = planOf(member, start, responses);
     // The one that has not answered yet may know this member.
     if (isDecided || plan.kind === "wait" || (plan.kind === "begin" && pending.size > 0)) return;
     isDecided = true;
@@ -121,9 +121,9 @@ export function runFirstStart(
       // Certificate files can't be read while they are being replaced.
       const bytes = await network.describe(peerUrls, member.config.peerTls, timer)
         .catch(() => null);
-      const answer = bytes === null ? null : parseDescription(bytes);
-      if (answer === null) answers.delete(id);
-      else answers.set(id, answer);
+      const response = bytes === null ? null : parseDescription(bytes);
+      if (response === null) responses.delete(id);
+      else responses.set(id, response);
       pending.delete(id);
       decide();
       if (pending.size === 0) resolve();
@@ -133,9 +133,9 @@ export function runFirstStart(
     resolve();
   };
   for (const other of start.others) void ask(other);
-  timer.after(FIRST_ANSWERS_MILLIS, resolve);
+  timer.after(FIRST_RESPONSES_MILLIS, resolve);
   const stopReport = timer.after(REPORT_MILLIS, () => {
-    const missing = start.others.filter(({ id }) => !answers.has(id));
+    const missing = start.others.filter(({ id }) => !responses.has(id));
     log("warn", "this member has no data and waits for others that know whether it is new", {
       unreachable: missing.flatMap(({ peerUrls }) => peerUrls),
     });
@@ -147,9 +147,9 @@ export function runFirstStart(
 function planOf(
   { unknownSender }: Member,
   start: FirstStart,
-  answers: ReadonlyMap<bigint, Description>,
+  responses: ReadonlyMap<bigint, Description>,
 ): FirstStartPlan {
-  if (unknownSender === null || start.isJoining) return planFirstStart(start, answers);
+  if (unknownSender === null || start.isJoining) return planFirstStart(start, responses);
   const problem = `the cluster has begun: it has member ${formatId(unknownSender)}, which ` +
     "--initial-cluster does not name";
   return { kind: "refuse", problem };

@@ -55,12 +55,12 @@ export class Leases {
   /** Renews a lease; a follower calls the leader. */
   async keepAlive(id: bigint): Promise<KeepAliveOutcome> {
     if (this.#member.isServingLeader) return await this.#renew(id);
-    const answer = await this.#member.callLeader({ ask: "keepAlive", id: id.toString() });
-    if (answer === null) return { kind: "noLeader" };
-    if (typeof answer.ttlSeconds === "number") {
-      return { kind: "lease", id, ttlSeconds: answer.ttlSeconds };
+    const response = await this.#member.callLeader({ ask: "keepAlive", id: id.toString() });
+    if (response === null) return { kind: "noLeader" };
+    if (typeof response.ttlSeconds === "number") {
+      return { kind: "lease", id, ttlSeconds: response.ttlSeconds };
     }
-    return { kind: answer.failure === "leaseNotFound" ? "leaseNotFound" : "notLeader" };
+    return { kind: response.failure === "leaseNotFound" ? "leaseNotFound" : "notLeader" };
   }
 
   /** As `keepAlive`, without a `Promise`; null if it has to wait for another member or the log. */
@@ -75,9 +75,9 @@ export class Leases {
   /** Remaining time of a lease; a follower calls the leader. */
   async timeToLive(id: bigint): Promise<LeaseTime | StoreFailure> {
     if (this.#member.isServingLeader) return this.#remaining(id);
-    const answer = await this.#member.callLeader({ ask: "leaseTime", id: id.toString() });
-    if (typeof answer?.remainingSeconds !== "number") return { kind: "noLeader" };
-    const { remainingSeconds, grantedSeconds } = answer;
+    const response = await this.#member.callLeader({ ask: "leaseTime", id: id.toString() });
+    if (typeof response?.remainingSeconds !== "number") return { kind: "noLeader" };
+    const { remainingSeconds, grantedSeconds } = response;
     return { kind: "time", remainingSeconds, grantedSeconds: Number(grantedSeconds) };
   }
 

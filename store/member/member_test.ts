@@ -32,9 +32,9 @@ function put(store: Store, key: string, value = `value of ${key}`) {
 
 async function keysOf(store: Store, serializable = false): Promise<string[]> {
   const request = { kind: "range", key: bytes("k"), rangeEnd: bytes("l"), serializable } as const;
-  const answer = await store.range(request);
-  if (answer.kind !== "range") throw new Error(answer.kind);
-  return answer.kvs.map((kv) => text(kv.key));
+  const response = await store.range(request);
+  if (response.kind !== "range") throw new Error(response.kind);
+  return response.kvs.map((kv) => text(kv.key));
 }
 
 Deno.test("what was acknowledged is there after power was lost", async () => {

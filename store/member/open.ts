@@ -173,8 +173,8 @@ interface DescribedCluster extends WalIdentity {
 async function findCluster(config: StoreConfig, deps: StoreDeps): Promise<DescribedCluster> {
   const urls = config.initialCluster.filter(({ name }) => name !== config.name)
     .flatMap(({ peerUrls }) => peerUrls);
-  const answer = await (deps.network ?? tcpNetwork).describe(urls, config.peerTls, deps.timer);
-  const described = answer === null ? null : parseDescription(answer);
+  const response = await (deps.network ?? tcpNetwork).describe(urls, config.peerTls, deps.timer);
+  const described = response === null ? null : parseDescription(response);
   if (described === null) {
     throw new MemberError(
       "unreachable",

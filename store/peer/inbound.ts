@@ -127,10 +127,10 @@ export class Inbound {
 
   async #answer(body: Uint8Array): Promise<void> {
     const id = encodeNumber(decodeNumber(body));
-    const answer = await this.#parts.host.respond(body.subarray(8)).catch(() => null);
+    const response = await this.#parts.host.respond(body.subarray(8)).catch(() => null);
     if (this.#socket.destroyed) return;
-    const understood = Uint8Array.of(answer === null ? 0 : 1);
-    this.#socket.write(encodeFrame(FRAME.answer, id, understood, answer ?? new Uint8Array(0)));
+    const understood = Uint8Array.of(response === null ? 0 : 1);
+    this.#socket.write(encodeFrame(FRAME.answer, id, understood, response ?? new Uint8Array(0)));
   }
 
   #beginSnapshot(body: Uint8Array): void {

@@ -54,7 +54,7 @@ export class Outbound {
   #stopRetry: () => void = () => {};
   #backoff = FIRST_BACKOFF_MILLIS;
   #nextCall = 1;
-  readonly #calls = new Map<number, (answer: Uint8Array | null) => void>();
+  readonly #calls = new Map<number, (response: Uint8Array | null) => void>();
   #transfer: Transfer | null = null;
 
   constructor(parts: OutboundParts, urls: readonly string[]) {
@@ -86,10 +86,10 @@ export class Outbound {
     if (this.#socket === null || !this.#connected) return Promise.resolve(null);
     const id = this.#nextCall++;
     const { promise, resolve } = Promise.withResolvers<Uint8Array | null>();
-    const settle = (answer: Uint8Array | null) => {
+    const settle = (response: Uint8Array | null) => {
       this.#calls.delete(id);
       stopTimer();
-      resolve(answer);
+      resolve(response);
     };
     const stopTimer = this.#parts.timer.after(CALL_TIMEOUT_MILLIS, () => settle(null));
     this.#calls.set(id, settle);

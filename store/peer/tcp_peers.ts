@@ -130,8 +130,8 @@ async function describeCluster(
   timer: Timer,
 ): Promise<Uint8Array | null> {
   for (const url of urls) {
-    const answer = await describeOnce(url, tls, timer);
-    if (answer !== null) return answer;
+    const response = await describeOnce(url, tls, timer);
+    if (response !== null) return response;
   }
   return null;
 }
@@ -143,9 +143,9 @@ function describeOnce(
 ): Promise<Uint8Array | null> {
   const { promise, resolve } = Promise.withResolvers<Uint8Array | null>();
   const socket = dial(url, tls, () => socket.write(encodeFrame(FRAME.describe)));
-  const settle = (answer: Uint8Array | null) => {
+  const settle = (response: Uint8Array | null) => {
     stopTimer();
-    resolve(answer);
+    resolve(response);
     socket.destroy();
   };
   const stopTimer = timer.after(DESCRIBE_TIMEOUT_MILLIS, () => settle(null));

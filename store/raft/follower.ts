@@ -73,23 +73,23 @@ function forward(r: RaftState, message: Message): void {
 function stepAppend(r: RaftState, message: Message): void {
   if (!isWellFormed(message)) return;
   checkCommitted(r, message);
-  const answer = r.draft("appendResponse", message.from);
+  const response = r.draft("appendResponse", message.from);
   if (message.index < r.log.commit) {
-    answer.index = r.log.commit;
+    response.index = r.log.commit;
   } else {
     const last = r.log.tryAppend(message.index, message.logTerm, message.entries);
     if (last >= 0) {
       r.log.commitTo(Math.min(message.commit, last));
-      answer.index = last;
+      response.index = last;
     } else {
       const hint = r.log.lastNotAbove(message.index, message.logTerm);
-      answer.index = message.index;
-      answer.reject = true;
-      answer.rejectHint = hint;
-      answer.logTerm = Math.max(0, r.log.termAt(hint));
+      response.index = message.index;
+      response.reject = true;
+      response.rejectHint = hint;
+      response.logTerm = Math.max(0, r.log.termAt(hint));
     }
   }
-  r.messagesAfterPersist.push(answer);
+  r.messagesAfterPersist.push(response);
 }
 
 /**
@@ -141,15 +141,15 @@ function stepHeartbeat(r: RaftState, message: Message): void {
     );
   }
   r.log.commitTo(message.commit);
-  const answer = r.draft("heartbeatResponse", message.from);
-  answer.context = message.context;
-  r.messages.push(answer);
+  const response = r.draft("heartbeatResponse", message.from);
+  response.context = message.context;
+  r.messages.push(response);
 }
 
 function stepSnapshot(r: RaftState, message: Message): void {
   const meta = message.snapshot;
   if (meta === null) return;
-  const answer = r.draft("appendResponse", message.from);
+  const response = r.draft("appendResponse", message.from);
   if (meta.index > r.log.commit) {
     if (r.log.termAt(meta.index) === meta.term) {
       // The log holds all of it already: only the commit index was behind.
@@ -160,31 +160,31 @@ function stepSnapshot(r: RaftState, message: Message): void {
       r.installConf(meta.conf);
     }
   }
-  answer.index = r.log.commit;
-  r.messagesAfterPersist.push(answer);
+  response.index = r.log.commit;
+  r.messagesAfterPersist.push(response);
 }
 
 /**
  * Answers a request for a vote or a pre-vote of this term or, for a pre-vote, a later one.
  * Learners answer too: one may have been promoted without knowing it yet.
  */
-export function answerVoteRequest(r: RaftState, message: Message): void {
+export function handleVoteRequest(r: RaftState, message: Message): void {
   const asksOnly = message.type === "preVote";
   const free = r.vote === message.from || (r.vote === 0n && r.leader === 0n) ||
     (asksOnly && message.term > r.term);
   const upToDate = r.log.isUpToDate(message.index, message.logTerm);
   const grants = free && upToDate;
   if (!upToDate && !r.isVoter) r.blocksElection = true;
-  const answer = r.draft(asksOnly ? "preVoteResponse" : "voteResponse", message.from);
+  const response = r.draft(asksOnly ? "preVoteResponse" : "voteResponse", message.from);
   if (grants) {
     // The requested term, for a pre-candidate drops responses below it.
-    answer.term = message.term;
+    response.term = message.term;
     if (!asksOnly) {
       r.electionElapsed = 0;
       r.vote = message.from;
     }
   } else {
-    answer.reject = true;
+    response.reject = true;
   }
-  r.messagesAfterPersist.push(answer);
+  r.messagesAfterPersist.push(response);
 }

@@ -167,7 +167,7 @@ function stepHeartbeatResponse(r: RaftState, peer: Progress, message: Message): 
   const round = Number(message.context);
   if (round <= peer.ackedRound || round > r.reads.round) return;
   peer.ackedRound = round;
-  for (const read of r.reads.takeConfirmed(confirmedRound(r))) answerRead(r, read);
+  for (const read of r.reads.takeConfirmed(confirmedRound(r))) respondToRead(r, read);
 }
 
 /** Commits what a quorum holds durably, if it ends in an entry of this leader's own term. */
@@ -328,7 +328,7 @@ export function takeRead(r: RaftState, from: bigint, requestId: bigint): void {
     return;
   }
   const read = { from, requestId, index: r.log.commit, round: 0 };
-  if (r.isAlone || holdsLease(r)) answerRead(r, read);
+  if (r.isAlone || holdsLease(r)) respondToRead(r, read);
   else r.reads.confirm(read);
 }
 
@@ -342,7 +342,10 @@ function confirmedRound(r: RaftState): number {
   return r.quorumOf((member) => member === r.self ? newest : member.ackedRound);
 }
 
-function answerRead(r: RaftState, read: { from: bigint; requestId: bigint; index: number }): void {
+function respondToRead(
+  r: RaftState,
+  read: { from: bigint; requestId: bigint; index: number },
+): void {
   if (read.from === r.id) {
     r.readStates.push({ index: read.index, requestId: read.requestId });
     return;

@@ -8,7 +8,7 @@
 import { assert } from "./assert.ts";
 import { ownVotePersisted, stand, stepCandidate, transferContext } from "./candidate.ts";
 import { applyToConf } from "./conf_change.ts";
-import { answerVoteRequest, leaderUnreachable, stepFollower } from "./follower.ts";
+import { handleVoteRequest, leaderUnreachable, stepFollower } from "./follower.ts";
 import * as leader from "./leader.ts";
 import { type LogTail, noEntries } from "./log.ts";
 import { RaftState } from "./state.ts";
@@ -140,7 +140,7 @@ class Raft implements RaftCore {
         return;
       case "vote":
       case "preVote":
-        answerVoteRequest(r, message);
+        handleVoteRequest(r, message);
         return;
       case "timeoutNow":
         // No pre-vote: the leader itself requested the election, so it disturbs no other member.
@@ -178,7 +178,7 @@ class Raft implements RaftCore {
     const r = this.#r;
     if (message.term === r.term) return true;
     if (message.term < r.term) {
-      this.#answerStale(message);
+      this.#respondToStale(message);
       return false;
     }
     const requestsVote = message.type === "vote" || message.type === "preVote";
@@ -202,12 +202,12 @@ class Raft implements RaftCore {
     return r.config.checkQuorum || !r.members.has(candidate);
   }
 
-  #answerStale(message: Message): void {
+  #respondToStale(message: Message): void {
     const r = this.#r;
     if (message.type === "preVote") {
-      const answer = r.draft("preVoteResponse", message.from);
-      answer.reject = true;
-      r.messagesAfterPersist.push(answer);
+      const response = r.draft("preVoteResponse", message.from);
+      response.reject = true;
+      r.messagesAfterPersist.push(response);
     } else if (isFromLeader(message)) {
       // Leases and removals can hide vote requests from the old leader; this response informs it.
       r.messagesAfterPersist.push(r.draft("appendResponse", message.from));

@@ -264,9 +264,9 @@ function tally(
   let granted = 0;
   let rejected = 0;
   for (const member of group) {
-    const answer = agrees(member);
-    if (answer === true) granted++;
-    else if (answer === false) rejected++;
+    const response = agrees(member);
+    if (response === true) granted++;
+    else if (response === false) rejected++;
   }
   return majorityVote({ granted, rejected }, group.length);
 }

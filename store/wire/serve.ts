@@ -152,7 +152,7 @@ function clientServer(
   return new Http2Server({
     now: () => timer.now(),
     budgetOf: (peer) => isAnonymous(peer) ? budget : undefined,
-    briefOf: (headers, peer) => grpc.briefOf(headers, peer),
+    unaryOf: (headers, peer) => grpc.unaryOf(headers, peer),
     onStream: (stream, peer) => {
       if (isAnonymous(peer) && hasValidToken(member, stream)) stream.trustConnection();
       const isGrpc = (stream.headers.get("content-type") ?? "").startsWith("application/grpc");

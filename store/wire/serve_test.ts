@@ -106,8 +106,8 @@ Deno.test("browsers are answered by origin, and unknown names by no data", async
     const conn = await Deno.connect({ hostname, port });
     const head = `GET /version HTTP/1.1\r\nHost: ${host}\r\nOrigin: ${origin}\r\n`;
     await conn.write(bytes(`${head}Connection: close\r\n\r\n`));
-    const answer = await new Response(conn.readable).text();
-    return [answer.split(" ")[1], /allow-origin: (.*)\r/.exec(answer)?.[1]];
+    const response = await new Response(conn.readable).text();
+    return [response.split(" ")[1], /allow-origin: (.*)\r/.exec(response)?.[1]];
   };
   assert.deepEqual(await ask(`127.0.0.1:${port}`, "http://good.example"), [
     "200",

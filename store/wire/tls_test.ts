@@ -204,18 +204,18 @@ Deno.test("each connection of a remote store uses the certificate as it is by th
   const store = await openRemoteStore({ endpoints: [`https://127.0.0.1:${port}`], readTls }, ports);
   assert.ok(!("kind" in store));
   const key = new TextEncoder().encode("k");
-  const assertAnswers = async () =>
+  const assertResponds = async () =>
     assert.equal((await store.range({ kind: "range", key })).kind, "range");
   try {
     await serving.close(0);
     serving = await serve(next, port);
     files = await pairOf(next);
-    await assertAnswers();
+    await assertResponds();
     // Files that can't be read at the moment are no reason to forget what they held.
     files = null;
     await serving.close(0);
     serving = await serve(next, port);
-    await assertAnswers();
+    await assertResponds();
   } finally {
     await store.close();
     await serving.close(0);
@@ -247,8 +247,8 @@ Deno.test("one port takes plain connections and TLS where both URLs name it, as 
       const store = await openRemoteStore({ endpoints, ...(tls && { tls }) }, ports);
       assert.ok(!("kind" in store), scheme);
       assert.equal((await store.put({ kind: "put", key, value })).kind, "put");
-      const answer = await store.range({ kind: "range", key });
-      assert.deepEqual(answer.kind === "range" && answer.kvs[0].value, value, scheme);
+      const response = await store.range({ kind: "range", key });
+      assert.deepEqual(response.kind === "range" && response.kvs[0].value, value, scheme);
       await store.close();
     }
     assert.deepEqual(logged, [], "clients that leave are no trouble");

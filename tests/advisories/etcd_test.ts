@@ -91,9 +91,9 @@ async function withMember(run: (member: Member) => Promise<void>): Promise<void>
     for (const [method, fields] of SET_UP) assert.equal(await ask("anonymous", method, fields), "");
     for (const name of ["root", "guest"] as const) {
       const login = encodeFields([[1, name], [2, PASSWORD]]);
-      const answer = await channel.unary("/etcdserverpb.Auth/Authenticate", login);
-      assert(answer.kind === "message");
-      tokens.set(name, ["token", decodeToken(answer.message)!]);
+      const response = await channel.unary("/etcdserverpb.Auth/Authenticate", login);
+      assert(response.kind === "message");
+      tokens.set(name, ["token", decodeToken(response.message)!]);
     }
     await run({ ask, connect, address, directory, logged });
   } finally {
@@ -132,9 +132,9 @@ memberTest(
     const found = [];
     for (const [method, fields] of rows) {
       const callers = ["anonymous", "guest", "root"] as const;
-      const answers = [];
-      for (const caller of callers) answers.push(await ask(caller, method, fields));
-      found.push([method, ...answers]);
+      const responses = [];
+      for (const caller of callers) responses.push(await ask(caller, method, fields));
+      found.push([method, ...responses]);
     }
     assert.deepEqual(found, rows.map(([method, , forGuest]) => [method, EMPTY, forGuest, ""]));
     assert.equal(await ask("guest", "Lease/LeaseLeases"), "", "all remaining keys are readable");
@@ -256,8 +256,8 @@ memberTest("etcd: no password is in the log or in the data directory", async (me
 memberTest(
   "etcd: a password for a user who has none is rejected with that reason",
   async ({ ask }) => {
-    const answer = await ask("anonymous", "Auth/Authenticate", [[1, "certified"], [2, "x"]]);
-    assert.match(answer, /password was given for no password user/);
+    const response = await ask("anonymous", "Auth/Authenticate", [[1, "certified"], [2, "x"]]);
+    assert.match(response, /password was given for no password user/);
   },
 );
 

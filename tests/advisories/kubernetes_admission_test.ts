@@ -1,7 +1,13 @@
 /** Advisories about admission, validation and the permissions of nodes and default roles. */
 import assert from "node:assert/strict";
 import { DEFAULT_ADMISSION } from "../../agents/apiserver/admission/settings.ts";
-import { type Answer, apiTest, type FakeApi, podNamed, withApi } from "../fakes/api_server.ts";
+import {
+  apiTest,
+  type FakeApi,
+  podNamed,
+  type TestResponse,
+  withApi,
+} from "../fakes/api_server.ts";
 import { startWebhookServer } from "../fakes/webhook_server.ts";
 import type { Json } from "../fakes/widgets.ts";
 
@@ -22,17 +28,17 @@ const env = (name: string) => ({
 const envFrom = (name: string) => ({ envFrom: [{ secretRef: { name } }] });
 
 async function created(api: FakeApi, url: string, object: object): Promise<Json> {
-  const answer = await api.ask("POST", url, object);
-  assert.equal(answer.status, 201, answer.text);
-  return answer.json;
+  const response = await api.ask("POST", url, object);
+  assert.equal(response.status, 201, response.text);
+  return response.json;
 }
 
-function assertForbidden({ status, text, json }: Answer, reason: string): void {
+function assertForbidden({ status, text, json }: TestResponse, reason: string): void {
   assert.equal(status, 403, text);
   assert.ok(json.message.includes(reason), json.message);
 }
 
-function addEphemeral(api: FakeApi, more: object, spec: object = {}): Promise<Answer> {
+function addEphemeral(api: FakeApi, more: object, spec: object = {}): Promise<TestResponse> {
   const patch = { spec: { ...spec, ephemeralContainers: [container(more, "debug")] } };
   return api.ask("PATCH", `${PODS}/p/ephemeralcontainers`, patch, { headers: MERGE });
 }
@@ -180,8 +186,8 @@ apiTest("a node can't create a mirror pod that uses a ResourceClaim", async (api
     return api.ask("POST", PODS, mirror, { user: NODE });
   };
   for (const source of ["resourceClaimName", "resourceClaimTemplateName"]) {
-    const answer = await create({ resourceClaims: [{ name: "gpu", [source]: "other" }] });
-    assertForbidden(answer, "can not create pods that reference resourceclaims");
+    const response = await create({ resourceClaims: [{ name: "gpu", [source]: "other" }] });
+    assertForbidden(response, "can not create pods that reference resourceclaims");
   }
   assert.equal((await create({})).status, 201);
 });
@@ -223,10 +229,10 @@ apiTest("keys in a pod's maps do not affect which Secrets its node can read", as
 apiTest("a node can't list other pods with an escaped field selector", async (api) => {
   await created(api, PODS, pod("elsewhere", { nodeName: "n2" }));
   const selector = encodeURIComponent("metadata.name!=a\\,spec.nodeName=n1");
-  const answer = await api.ask("GET", `/api/v1/pods?fieldSelector=${selector}`, undefined, {
+  const response = await api.ask("GET", `/api/v1/pods?fieldSelector=${selector}`, undefined, {
     user: NODE,
   });
-  assert.ok([400, 403].includes(answer.status), answer.text);
+  assert.ok([400, 403].includes(response.status), response.text);
 });
 
 apiTest("endpoints can't have loopback, link-local or unspecified addresses", async (api) => {

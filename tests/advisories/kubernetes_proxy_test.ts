@@ -13,11 +13,11 @@ import { isReachable } from "../../agents/apiserver/kubelets/node_connection.ts"
 import { RemoteKubelets } from "../../agents/apiserver/kubelets/remote_kubelets.ts";
 import type { KubeletPort } from "../../agents/apiserver/mod.ts";
 import {
-  type Answer,
   type FakeApi,
   podNamed,
   startFakeApi,
   storeLocalEndpoint,
+  type TestResponse,
 } from "../fakes/api_server.ts";
 import { until } from "../until.ts";
 
@@ -95,8 +95,8 @@ async function startBackend(api: FakeApi) {
 }
 
 async function created(api: FakeApi, url: string, object: object): Promise<void> {
-  const answer = await api.ask("POST", url, object);
-  assert.equal(answer.status, 201, answer.text);
+  const response = await api.ask("POST", url, object);
+  assert.equal(response.status, 201, response.text);
 }
 
 async function placePod(api: FakeApi, Port: number): Promise<void> {
@@ -110,8 +110,8 @@ async function placePod(api: FakeApi, Port: number): Promise<void> {
 async function setAddress(api: FakeApi, address: string): Promise<void> {
   const patch = { status: { addresses: [{ type: "InternalIP", address }] } };
   const headers = { "content-type": "application/merge-patch+json" };
-  const answer = await api.ask("PATCH", "/api/v1/nodes/n1/status", patch, { headers });
-  assert.equal(answer.status, 200, answer.text);
+  const response = await api.ask("PATCH", "/api/v1/nodes/n1/status", patch, { headers });
+  assert.equal(response.status, 200, response.text);
 }
 
 async function aggregate({ api, backendPort }: Scene): Promise<void> {
@@ -156,7 +156,7 @@ async function upgrade({ api, apiPort }: Scene, path: string): Promise<string> {
   return text;
 }
 
-const locationOf = ({ response }: Answer) => response.headers.includes("location");
+const locationOf = ({ response }: TestResponse) => response.headers.includes("location");
 
 sceneTest("an upgrade that the backend rejects leaves no tunnel to it", async (scene) => {
   await aggregate(scene);
@@ -216,14 +216,14 @@ sceneTest("redirects of an admission webhook are not followed", async (scene) =>
     }],
   });
   const secret = { metadata: { name: "s" } };
-  const answer = await api.ask("POST", "/api/v1/namespaces/default/secrets", secret);
-  assert.match(answer.json.message, /failed calling webhook "moved.example.com"/);
+  const response = await api.ask("POST", "/api/v1/namespaces/default/secrets", secret);
+  assert.match(response.json.message, /failed calling webhook "moved.example.com"/);
   assert.deepEqual(paths.map((path) => path.split("?")[0]), ["/hook"]);
 });
 
 sceneTest("the container name of a log request can't select another pod", async (scene) => {
-  const answer = await scene.api.ask("GET", `${PODS}/p/log?container=../../kube-system/other/c`);
-  assert.match(answer.json.message, /is not valid for pod p/);
+  const response = await scene.api.ask("GET", `${PODS}/p/log?container=../../kube-system/other/c`);
+  assert.match(response.json.message, /is not valid for pod p/);
   assert.deepEqual(scene.paths, []);
 });
 
@@ -241,8 +241,8 @@ sceneTest("the node proxy does not connect to the API server's own machine", asy
   for (const address of ["127.0.0.1", "::ffff:127.0.0.1", "localhost"]) {
     await setAddress(api, address);
     for (const node of ["n1", `n1:${backendPort}`, `https:n1:${backendPort}`]) {
-      const answer = await api.ask("GET", `/api/v1/nodes/${node}/proxy/healthz`);
-      assert.match(answer.json.message, /address not allowed/, `${address} ${node}`);
+      const response = await api.ask("GET", `/api/v1/nodes/${node}/proxy/healthz`);
+      assert.match(response.json.message, /address not allowed/, `${address} ${node}`);
     }
   }
   assert.deepEqual(paths, []);
@@ -262,7 +262,7 @@ sceneTest("the service proxy does not reach pods of another namespace", async ({
     }],
     ports: [{ name: "", port: 80 }],
   });
-  const answer = await api.ask("GET", `${services}/web/proxy/`);
-  assert.equal(answer.json.message, 'no endpoints available for service "web"');
+  const response = await api.ask("GET", `${services}/web/proxy/`);
+  assert.equal(response.json.message, 'no endpoints available for service "web"');
   assert.deepEqual(paths, []);
 });

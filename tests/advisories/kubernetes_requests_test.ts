@@ -78,19 +78,19 @@ apiTest("a JSON patch is limited in operations and in the size of its copies", a
     from: "/data",
     path: `/data/${i}`,
   }));
-  const answer = await patch(doubling);
-  assert.equal(answer.status, 422, answer.text);
+  const response = await patch(doubling);
+  assert.equal(response.status, 422, response.text);
 });
 
 /** Sends YAML in a create, an apply and a delete. */
 async function statusesOfYaml(api: FakeApi, text: string): Promise<number[]> {
   const body = `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: m}\n${text}`;
-  const answers = [
+  const responses = [
     await api.ask("POST", MAPS, body, typed("yaml")),
     await api.ask("PATCH", `${MAPS}/m?fieldManager=m`, body, typed("apply-patch+yaml")),
     await api.ask("DELETE", `${MAPS}/m`, body, typed("yaml")),
   ];
-  return answers.map(({ status }) => status);
+  return responses.map(({ status }) => status);
 }
 
 apiTest("YAML whose aliases multiply is rejected", async (api) => {

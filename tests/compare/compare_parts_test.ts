@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { differences, essenceOf } from "./essence.ts";
 import { fieldsOf, withValue } from "./fields.ts";
 import { reasonFor } from "./known.ts";
-import type { Answer, Json } from "./peer.ts";
+import type { Json, PeerResponse } from "./peer.ts";
 
-const answer = (code: number, json: Json, warnings: readonly string[] = []): Answer => ({
+const answer = (code: number, json: Json, warnings: readonly string[] = []): PeerResponse => ({
   ...{ code, json, warnings, type: "application/json", text: "", headers: new Headers() },
 });
 
@@ -15,7 +15,7 @@ Deno.test("answers are equal but for what each server decides for itself", () =>
     metadata: { name: "a", uid, creationTimestamp: "2026-01-01T00:00:00Z" },
     ...more,
   });
-  const compare = (left: Answer, right: Answer) =>
+  const compare = (left: PeerResponse, right: PeerResponse) =>
     differences(essenceOf(left), essenceOf(right)).map(({ path }) => path);
   assert.deepEqual(compare(answer(201, object("1")), answer(201, object("2"))), []);
   const data = object("1", { data: { a: "b" } });

@@ -3,7 +3,7 @@
  * decides for itself: uids, versions, times, addresses, ports, random names, and the wording of
  * messages.
  */
-import type { Answer, Json } from "./peer.ts";
+import type { Json, PeerResponse } from "./peer.ts";
 
 /** What is compared of an answer. A refusal has `reason` and `causes`, another answer `body`. */
 export interface Essence {
@@ -62,9 +62,9 @@ const REPLACEMENTS: readonly (readonly [RegExp, string])[] = [
   [/(?<=-)[bcdfghjklmnpqrstvwxz2456789]{8,10}\b/g, "HASH"],
 ];
 
-export function essenceOf(answer: Answer): Essence {
-  const { code, json, text } = answer;
-  const warnings = answer.warnings.map((warning) => cleanText(warning)).sort();
+export function essenceOf(response: PeerResponse): Essence {
+  const { code, json, text } = response;
+  const warnings = response.warnings.map((warning) => cleanText(warning)).sort();
   const common = { code, ...(warnings.length > 0 ? { warnings } : {}) };
   if (json === undefined) return { ...common, body: cleanText(text.slice(0, 400)) };
   if (json?.kind !== "Status" || json.status !== "Failure") return { ...common, body: clean(json) };

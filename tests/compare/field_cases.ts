@@ -14,7 +14,7 @@ import type { Session } from "./session.ts";
 
 const LEAST = new URL("least_objects.yaml", import.meta.url);
 const RICH = new URL("../support/objects.yaml", import.meta.url);
-const MOST_CHANGES = 6;
+const MAX_CHANGES = 6;
 const REQUESTS_AT_ONCE = 32;
 /** Names of objects that have none in their file: suites can run at the same time. */
 const NAMES = { least: "least", rich: "rich", dryRun: "new" } as const;
@@ -112,7 +112,7 @@ function changesOf(
   }
   const random = SimRandom.stream(seed, least.place);
   return Array.from({ length: mixed }, () => {
-    const chosen = Array.from({ length: 2 + random.nextInt(MOST_CHANGES - 1) }, () => {
+    const chosen = Array.from({ length: 2 + random.nextInt(MAX_CHANGES - 1) }, () => {
       const { path, values } = random.pick(fields);
       return { path, value: random.pick(values) };
     });

@@ -15,7 +15,7 @@ export interface FieldValues {
 type Schemas = Readonly<Record<string, Json>>;
 
 const STRINGS = ["a", "A_b!", ""];
-const MOST_ENUM_VALUES = 6;
+const MAX_ENUM_VALUES = 6;
 /** Written by the server, or not part of what differs from kind to kind. */
 const SKIPPED = new Set(["managedFields", "apiVersion", "kind"]);
 /** Below a pod template, which pods cover, only fields that are this near to it are tried. */
@@ -89,7 +89,7 @@ function valuesOf(schema: Json, name: string): readonly Json[] | null {
   if (oneOf !== undefined || format === "int-or-string") return [1, "50%", "x", -1];
   if (format === "date-time") return ["2026-01-01T00:00:00Z", "x"];
   if (format === "byte") return ["YQ==", "!"];
-  if (type === "string") return [...STRINGS, ...(schema.enum ?? []).slice(0, MOST_ENUM_VALUES)];
+  if (type === "string") return [...STRINGS, ...(schema.enum ?? []).slice(0, MAX_ENUM_VALUES)];
   if (type === "integer" || type === "number") return [1, 0, -1, 70_000];
   return type === "boolean" ? [true, false] : null;
 }

@@ -35,8 +35,8 @@ export function formatCases(): Case[] {
       await session.send("POST", "configmaps", { body, isQuiet: true });
       for (const path of PATHS) {
         if (!session.wants(path)) continue;
-        const answer = await session.send("GET", path, { headers: { accept }, isQuiet: true });
-        const { code, type, text, warnings } = answer;
+        const response = await session.send("GET", path, { headers: { accept }, isQuiet: true });
+        const { code, type, text, warnings } = response;
         // Each format writes fields in its own order; protobuf begins with a mark.
         const mark = /protobuf/.test(type) ? text.slice(0, MAGIC_LENGTH) : "";
         session.note(path, { code, type: type.replace(/; *charset=.*/, ""), warnings, mark });

@@ -9,9 +9,9 @@ export type Json = any;
 export type PeerName = "kubernetes" | "balsa";
 export type Peers = Readonly<Record<PeerName, Peer>>;
 
-const NO_ANSWER = "the connection was closed without an answer";
+const NO_RESPONSE = "the connection was closed without an answer";
 
-export interface Answer {
+export interface PeerResponse {
   readonly code: number;
   readonly type: string;
   readonly warnings: readonly string[];
@@ -31,7 +31,7 @@ export interface Peer {
     path: string,
     body?: unknown,
     headers?: Readonly<Record<string, string>>,
-  ) => Promise<Answer>;
+  ) => Promise<PeerResponse>;
   /** Events of a watch during some milliseconds; ends early when the server closes it. */
   readonly watch: (
     path: string,
@@ -81,9 +81,9 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
       const response = await request(method, path, body, headers).catch((error) => {
         // The server closes the connection when a request makes it panic.
         if (!(error instanceof TypeError)) throw error;
-        return new Response(NO_ANSWER, { status: 599 });
+        return new Response(NO_RESPONSE, { status: 599 });
       });
-      return await answerOf(response, rewritingOf(path));
+      return await responseOf(response, rewritingOf(path));
     },
     watch: async (path, millis, headers = {}) => {
       const abort = new AbortController();
@@ -106,7 +106,7 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
   };
 }
 
-async function answerOf(response: Response, rewriting: Rewriting): Promise<Answer> {
+async function responseOf(response: Response, rewriting: Rewriting): Promise<PeerResponse> {
   const text = rewriting.answer(await response.text());
   // Several headers arrive as one, separated by commas; each begins with its code and agent.
   const warnings = response.headers.get("warning")?.split(/, (?=299 - )/) ?? [];

@@ -269,8 +269,8 @@ async function lastLines(log: string): Promise<string> {
 async function untilReady(peer: Peer, log: string): Promise<void> {
   const end = performance.now() + START_MILLIS;
   while (performance.now() < end) {
-    const answer = await peer.send("GET", "/readyz").catch(() => null);
-    if (answer?.code === 200) return;
+    const response = await peer.send("GET", "/readyz").catch(() => null);
+    if (response?.code === 200) return;
     await new Promise((resolve) => setTimeout(resolve, 300));
   }
   const lines = await lastLines(log);

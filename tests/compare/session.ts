@@ -2,7 +2,7 @@
 import { findResource, resources } from "../../agents/api/resources.ts";
 import { pause } from "../system/store/member_process.ts";
 import { clean, type Essence, essenceOf } from "./essence.ts";
-import type { Answer, Json, Peer } from "./peer.ts";
+import type { Json, Peer, PeerResponse } from "./peer.ts";
 
 const POLL_MILLIS = 150;
 const CONFLICT = 409;
@@ -71,7 +71,7 @@ export class Session {
     return this.#wants(label);
   }
 
-  async send(method: string, path: string, options: RequestOptions = {}): Promise<Answer> {
+  async send(method: string, path: string, options: RequestOptions = {}): Promise<PeerResponse> {
     const { patch, isQuiet = false, only } = options;
     const body = typeof options.body === "object"
       ? JSON.stringify(options.body).replaceAll("{ns}", this.namespace)
@@ -82,23 +82,23 @@ export class Session {
       ...this.headers,
       ...options.headers,
     };
-    const answer = await this.peer.send(method, this.path(path), body, headers);
-    if (answer.code === CONFLICT && options.remake !== undefined) {
+    const response = await this.peer.send(method, this.path(path), body, headers);
+    if (response.code === CONFLICT && options.remake !== undefined) {
       const { remake, ...rest } = options;
       return await this.send(method, path, { ...rest, body: await remake() });
     }
-    if (isQuiet) return answer;
+    if (isQuiet) return response;
     const sent = body === undefined
       ? ""
       : ` ${typeof body === "string" ? body : JSON.stringify(body)}`;
     const verb = patch === undefined ? method : `${method}:${patch}`;
     const label = options.label ?? `${verb} ${path}${sent}`;
-    const isChosen = only !== undefined && answer.json !== undefined && answer.code < 400;
+    const isChosen = only !== undefined && response.json !== undefined && response.code < 400;
     const value = isChosen
-      ? { code: answer.code, body: clean(only(answer.json)) }
-      : essenceOf(answer);
+      ? { code: response.code, body: clean(only(response.json)) }
+      : essenceOf(response);
     this.steps.push({ label, value });
-    return answer;
+    return response;
   }
 
   note(label: string, value: Json): void {

@@ -1,5 +1,5 @@
 /** Reviews that admission webhooks receive, and the effect of their answers. */
-import { type HookAnswer, startWebhookServer } from "../fakes/webhook_server.ts";
+import { type HookResponse, startWebhookServer } from "../fakes/webhook_server.ts";
 import { clean } from "./essence.ts";
 import type { Json } from "./peer.ts";
 import type { Case } from "./play.ts";
@@ -26,7 +26,7 @@ const RULES = [{
 }];
 
 /** Answers of a webhook, which an object asks for by its annotation `answer`. */
-const ANSWERS: readonly Json[] = [
+const RESPONSES: readonly Json[] = [
   { allowed: false },
   { allowed: false, status: { message: "no" } },
   { allowed: false, status: { code: 409, message: "no", reason: "Conflict" } },
@@ -48,7 +48,7 @@ const PATCHES: readonly Json[] = [
   [{ op: "add", path: "/unknown", value: 5 }],
 ];
 
-function answer({ uid, object, oldObject }: Json): HookAnswer {
+function answer({ uid, object, oldObject }: Json): HookResponse {
   const { annotations = {} } = (object ?? oldObject)?.metadata ?? {};
   const patch = annotations.patch === undefined
     ? {}
@@ -82,7 +82,7 @@ async function review(session: Session, kind: typeof KINDS[number]): Promise<voi
   };
   await changeObjects(send);
   await useSubresources(session, send);
-  await followAnswers(session, kind);
+  await followResponses(session, kind);
 }
 
 type Send = (label: string, method: string, path: string, more?: RequestOptions) => Promise<void>;
@@ -140,13 +140,13 @@ async function useSubresources(session: Session, send: Send): Promise<void> {
   await send("scale", "PATCH", "apps/v1/deployments/d/scale", scale);
 }
 
-async function followAnswers(session: Session, kind: string): Promise<void> {
+async function followResponses(session: Session, kind: string): Promise<void> {
   const create = async (label: string, annotations: Json) => {
     const name = label.replace(" ", "-");
     const body = { metadata: { name, annotations }, data: { x: "y" } };
     await session.send("POST", "configmaps", { body, label });
   };
-  for (const [index, one] of ANSWERS.entries()) {
+  for (const [index, one] of RESPONSES.entries()) {
     await create(`answer ${index}`, { answer: JSON.stringify(one) });
   }
   if (kind === "validating") return;

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { encodeObject } from "../../agents/api/schema/protobuf_encode.ts";
 import { decodeObject } from "../../agents/api/schema/protobuf.ts";
-import { type Answer, apiTest, type FakeApi } from "../fakes/api_server.ts";
+import { apiTest, type FakeApi, type TestResponse } from "../fakes/api_server.ts";
 
 const SECRETS = "/api/v1/namespaces/default/secrets";
 const DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments";
@@ -62,7 +62,13 @@ const service = {
 };
 
 interface Ask {
-  (method: string, url: string, body?: unknown, type?: string, accept?: string): Promise<Answer>;
+  (
+    method: string,
+    url: string,
+    body?: unknown,
+    type?: string,
+    accept?: string,
+  ): Promise<TestResponse>;
 }
 
 function helmTest(name: string, replay: (ask: Ask, api: FakeApi) => Promise<void>): void {
@@ -104,14 +110,14 @@ async function history(ask: Ask, labels = "name=shop,owner=helm"): Promise<strin
 /** PUT of a release under a new status, as every action ends. */
 async function setStatus(ask: Ask, version: number, status: string): Promise<void> {
   const secret = releaseSecret(version, status);
-  const answer = await ask("PUT", `${SECRETS}/${releaseName(version)}`, secret);
-  assert.equal(answer.status, 200, answer.text);
+  const response = await ask("PUT", `${SECRETS}/${releaseName(version)}`, secret);
+  assert.equal(response.status, 200, response.text);
 }
 
-async function expectStatus(status: number, asked: Promise<Answer>): Promise<Answer> {
-  const answer = await asked;
-  assert.equal(answer.status, status, answer.text);
-  return answer;
+async function expectStatus(status: number, asked: Promise<TestResponse>): Promise<TestResponse> {
+  const response = await asked;
+  assert.equal(response.status, status, response.text);
+  return response;
 }
 
 helmTest("Helm 3: install, upgrade, rollback, list, uninstall", async (ask) => {

@@ -26,7 +26,7 @@ import { type Cluster, withCluster } from "./cluster.ts";
 
 const MINUTE_MILLIS = 60_000;
 /** Of controllers and scheduler in ten minutes, renewed watches among them. */
-const MOST_CALLS = 200;
+const MAX_CALLS = 200;
 
 interface Case {
   readonly name: string;
@@ -247,6 +247,6 @@ for (const { name, objects, then, told = [], check } of CASES) {
       const before = calls();
       await clock.advance(10 * MINUTE_MILLIS);
       const made = calls() - before;
-      assert.ok(made <= MOST_CALLS, `${made} calls in ten minutes`);
+      assert.ok(made <= MAX_CALLS, `${made} calls in ten minutes`);
     }));
 }

@@ -73,7 +73,7 @@ export interface FakeApi {
   readonly store: MemoryStore;
   readonly clock: HandClock;
   /** One request; a body that is no string is sent as JSON. */
-  ask(method: string, url: string, body?: unknown, options?: AskOptions): Promise<Answer>;
+  ask(method: string, url: string, body?: unknown, options?: AskOptions): Promise<TestResponse>;
   close(): Promise<void>;
 }
 
@@ -84,7 +84,7 @@ export interface AskOptions {
   readonly fields?: readonly string[];
 }
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
   // deno-lint-ignore no-explicit-any
   readonly json: any;
@@ -206,7 +206,7 @@ export function apiTest(
 async function ask(
   server: ApiServer,
   parts: { method: string; url: string; body?: unknown; options?: AskOptions },
-): Promise<Answer> {
+): Promise<TestResponse> {
   const { method, url, body, options = {} } = parts;
   const headers: Record<string, string> = { "content-type": "application/json" };
   Object.assign(headers, options.headers);
@@ -241,12 +241,12 @@ function readBody(response: ApiResponse): { text: string; json: unknown } {
 
 /** Reads events of a watch's response until there are `count`. */
 export async function readEvents(
-  answer: Answer,
+  response: TestResponse,
   count: number,
   // deno-lint-ignore no-explicit-any
 ): Promise<any[]> {
-  const { body } = answer.response;
-  if (body.kind !== "stream") throw new Error(`not a watch: ${answer.text}`);
+  const { body } = response.response;
+  if (body.kind !== "stream") throw new Error(`not a watch: ${response.text}`);
   const events: unknown[] = [];
   for await (const bytes of body.stream) {
     for (const line of new TextDecoder().decode(bytes).split("\n")) {
@@ -259,12 +259,12 @@ export async function readEvents(
 }
 
 /** The code of the error that a watch begins with, or 200. */
-export async function watchCode(answer: Answer): Promise<number> {
-  const { body } = answer.response;
+export async function watchCode(response: TestResponse): Promise<number> {
+  const { body } = response.response;
   const nothingYet = new Promise<[]>((resolve) => setTimeout(resolve, 0, []));
-  const [first] = await Promise.race([readEvents(answer, 1), nothingYet]);
+  const [first] = await Promise.race([readEvents(response, 1), nothingYet]);
   if (body.kind === "stream") body.stream.close();
-  return first?.type === "ERROR" ? first.object.code : answer.status;
+  return first?.type === "ERROR" ? first.object.code : response.status;
 }
 
 /** The smallest pod that the API takes. */

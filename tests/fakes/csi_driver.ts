@@ -16,7 +16,7 @@ type Request = Readonly<Record<string, string>> & {
   readonly volumeContext: Readonly<Record<string, string>>;
   readonly volumeCapability: { readonly block?: object | null };
 };
-type Answers = Readonly<Record<string, (request: Request) => object | Promise<object>>>;
+type Handlers = Readonly<Record<string, (request: Request) => object | Promise<object>>>;
 
 export class FakeCsiDriver {
   /** The called methods with their requests, in order. */
@@ -44,7 +44,7 @@ export class FakeCsiDriver {
     await Promise.all(this.#stops.splice(0).map((stop) => stop()));
   }
 
-  #node(): Answers {
+  #node(): Handlers {
     return {
       NodeGetInfo: () => ({
         nodeId: "machine-1",
@@ -74,8 +74,8 @@ export class FakeCsiDriver {
     };
   }
 
-  async #serve(socketPath: string, service: Service, answers: Answers): Promise<void> {
-    const noted = Object.entries(answers).map(([method, answer]) => [
+  async #serve(socketPath: string, service: Service, responses: Handlers): Promise<void> {
+    const noted = Object.entries(responses).map(([method, answer]) => [
       method,
       (request: Request) => {
         this.calls.push({ method, request });

@@ -161,7 +161,7 @@ function replyOfHttp2(stream: Http2Stream): Reply {
 
 async function answer(port: ApiPort, request: Request, reply: Reply): Promise<void> {
   try {
-    await tryAnswer(port, request, reply);
+    await tryRespond(port, request, reply);
   } catch (error) {
     const failure = error instanceof ApiError ? error : internalError(String(error));
     reply.head(failure.code, "application/json");
@@ -170,7 +170,7 @@ async function answer(port: ApiPort, request: Request, reply: Reply): Promise<vo
   }
 }
 
-async function tryAnswer(port: ApiPort, request: Request, reply: Reply): Promise<void> {
+async function tryRespond(port: ApiPort, request: Request, reply: Reply): Promise<void> {
   const url = new URL(request.url, "https://localhost");
   const target = targetOf(url.pathname);
   if (target === undefined) {

@@ -98,7 +98,7 @@ export class FakeKmsPlugin {
   #answer(method: keyof FakeKmsPlugin["calls"], run: (request: DecryptRequest) => object) {
     return (
       { request }: { readonly request: DecryptRequest },
-      done: (error: Error | null, answer?: object) => void,
+      done: (error: Error | null, response?: object) => void,
     ) => {
       this.calls[method]++;
       try {

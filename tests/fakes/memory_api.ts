@@ -3,9 +3,9 @@
  * validate, default or authorize.
  */
 import type {
-  ApiAnswer,
   ApiCall,
   ApiPort,
+  ApiResult,
   Binding,
   CallTarget,
   DeleteOptions,
@@ -94,7 +94,7 @@ export class MemoryApi implements ApiPort {
     return [...this.#objects.get(plural)?.values() ?? []];
   }
 
-  async call(call: ApiCall): Promise<ApiAnswer> {
+  async call(call: ApiCall): Promise<ApiResult> {
     await Promise.resolve();
     await this.beforeCall(call);
     if (call.verb !== "get" && call.verb !== "list") this.log.push(describe(call));

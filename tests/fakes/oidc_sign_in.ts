@@ -66,8 +66,8 @@ function authorize(
   }
   const code = randomUUID();
   codes.set(code, asked);
-  const answer = new URLSearchParams({ ...refusal ?? { code }, state: asked.get("state") ?? "" });
-  return { status: 302, location: `${redirectUrl}?${answer}` };
+  const response = new URLSearchParams({ ...refusal ?? { code }, state: asked.get("state") ?? "" });
+  return { status: 302, location: `${redirectUrl}?${response}` };
 }
 
 async function exchange(

@@ -17,7 +17,7 @@ import type { EventNote } from "../../agents/runtime/events.ts";
 import { fakeRuntime, type Faults } from "./container_runtime.ts";
 import { NO_CSI, NOW } from "./pod_fixtures.ts";
 
-const MOST_TURNS = 20;
+const MAX_TURNS = 20;
 
 export class PodMachine implements AsyncDisposable {
   readonly calls: string[] = [];
@@ -57,7 +57,7 @@ export class PodMachine implements AsyncDisposable {
 
   /** Plans and performs until there is nothing left to do for now. */
   async settle(pod: KubeObject): Promise<void> {
-    for (let turn = 0; turn < MOST_TURNS; turn++) {
+    for (let turn = 0; turn < MAX_TURNS; turn++) {
       const observed = await this.observe(pod);
       const { actions } = planPod(pod, observed, this.memory, this.nowMillis);
       if (actions.length === 0 || this.calls.at(-1) === "deletePod") return;

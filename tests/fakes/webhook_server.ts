@@ -8,7 +8,7 @@ import { issueCertificate, makeAuthority } from "../../agents/apiserver/auth/cer
 type Json = any;
 
 /** The response: a review's response, a whole document, or none. */
-export type HookAnswer =
+export type HookResponse =
   | { readonly response: Json }
   | { readonly status?: number; readonly text: string }
   | "silence";
@@ -36,7 +36,7 @@ export interface WebhookServer {
  * @param clientCa PEM of a CA whose clients are recorded by name
  */
 export async function startWebhookServer(
-  answer: (request: Json, path: string) => HookAnswer,
+  answer: (request: Json, path: string) => HookResponse,
   names: readonly string[] = [],
   clientCa?: string,
 ): Promise<WebhookServer> {

@@ -13,7 +13,7 @@ import type {
 import type { LeaseRecord } from "./checks/check_lease.ts";
 import type { OpRecord, Outcome } from "./checks/history.ts";
 import type { Machine } from "./world/machine.ts";
-import { type KvOp, toAnswer, toCompare, toRequest } from "./checks/model.ts";
+import { type KvOp, toCompare, toRequest, toResponse } from "./checks/model.ts";
 import { OpMaker } from "./op_maker.ts";
 import type { SimRandom } from "./world/random.ts";
 import type { RunningWatch, World } from "./world/world.ts";
@@ -375,7 +375,7 @@ function outcomeOf(reply: Reply<KvReply>): Outcome {
     case "range":
     case "deleteRange":
     case "txn":
-      return { kind: "ok", answer: toAnswer(value) };
+      return { kind: "ok", answer: toResponse(value) };
     default:
       return REFUSALS.has(value.kind)
         ? { kind: "refused", reason: reasonOf(value) }

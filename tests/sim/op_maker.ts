@@ -3,7 +3,7 @@
  * clients conflict. Every written value is unique in a run.
  */
 import type { History } from "./checks/history.ts";
-import type { Answer, Condition, DeleteOp, GetOp, Item, KvOp, PutOp } from "./checks/model.ts";
+import type { Condition, DeleteOp, GetOp, Item, KvOp, KvResponse, PutOp } from "./checks/model.ts";
 import type { SimRandom } from "./world/random.ts";
 
 const KEYS = 16;
@@ -23,11 +23,11 @@ export class OpMaker {
   }
 
   /** Remembers what was read. */
-  learn(answer: Answer): void {
-    if (answer.kind === "get") {
-      for (const item of answer.items) this.#believed.set(item.key, item);
-    } else if (answer.kind === "txn") {
-      for (const inner of answer.answers) this.learn(inner);
+  learn(response: KvResponse): void {
+    if (response.kind === "get") {
+      for (const item of response.items) this.#believed.set(item.key, item);
+    } else if (response.kind === "txn") {
+      for (const inner of response.answers) this.learn(inner);
     }
   }
 

@@ -17,7 +17,7 @@ import { configMaps } from "../../agents/api/resources.ts";
 import { ApiError } from "../../agents/api/status.ts";
 import { requireTool, systemTest } from "./tools.ts";
 
-interface Answer {
+interface TestResponse {
   readonly code: number;
   // deno-lint-ignore no-explicit-any
   readonly body: any;
@@ -27,7 +27,7 @@ type Ask = (
   method: string,
   path: string,
   options?: { readonly type?: string; readonly body?: string | Uint8Array },
-) => Promise<Answer>;
+) => Promise<TestResponse>;
 
 /** Requests with the admin's certificate, or with none. */
 async function asking(cluster: TestCluster, anonymous = false): Promise<Ask> {
@@ -126,11 +126,11 @@ systemTest(
       const ask = await asking(cluster);
       for (const [name, path, body, type, code, reason, words] of REFUSED) {
         await test.step(name, async () => {
-          const answer = await ask("POST", path, { body, type });
-          assert.equal(answer.code, code, JSON.stringify(answer.body).slice(0, 500));
-          assert.equal(answer.body.kind, "Status");
-          assert.equal(answer.body.reason, reason);
-          assert.match(answer.body.message, words);
+          const response = await ask("POST", path, { body, type });
+          assert.equal(response.code, code, JSON.stringify(response.body).slice(0, 500));
+          assert.equal(response.body.kind, "Status");
+          assert.equal(response.body.reason, reason);
+          assert.match(response.body.message, words);
         });
       }
       await test.step("a conflict", () => conflict(cluster));
@@ -142,8 +142,8 @@ systemTest(
         assert.equal((await anonymous("GET", COLLECTION)).code, 403);
       });
       await test.step("an unknown path results in 404", async () => {
-        const answer = await ask("GET", "/apis/nothing.example/v1/things");
-        assert.equal(answer.code, 404);
+        const response = await ask("GET", "/apis/nothing.example/v1/things");
+        assert.equal(response.code, 404);
       });
       await test.step("the server is still ready", async () => {
         assert.equal((await ask("GET", "/readyz")).body, "ok");
@@ -183,11 +183,11 @@ systemTest(
       assert.equal(await first.stop(), 0);
       const second = await startCluster(options);
       const ask = await asking(second);
-      const answer = await ask("GET", `${COLLECTION}?watch=true&resourceVersion=2`);
-      assert.equal(answer.body.type, "ERROR");
-      assert.equal(answer.body.object.code, 410);
-      assert.equal(answer.body.object.reason, "Expired");
-      assert.match(answer.body.object.message, /too old resource version: 2 \(\d+\)/);
+      const response = await ask("GET", `${COLLECTION}?watch=true&resourceVersion=2`);
+      assert.equal(response.body.type, "ERROR");
+      assert.equal(response.body.object.code, 410);
+      assert.equal(response.body.object.reason, "Expired");
+      assert.match(response.body.object.message, /too old resource version: 2 \(\d+\)/);
       assert.equal(await second.stop(), 0);
     } finally {
       await Deno.remove(dataDir, { recursive: true });

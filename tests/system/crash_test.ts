@@ -14,7 +14,7 @@ import { systemTest } from "./tools.ts";
 const ROUNDS = 4;
 const WRITERS = 8;
 
-interface Answered {
+interface Acknowledged {
   readonly name: string;
   readonly resourceVersion: number;
 }
@@ -22,7 +22,7 @@ interface Answered {
 systemTest("kill -9 during creates loses no acknowledged object", [], async () => {
   const dataDir = await makeDataDir();
   const options = { dataDir, port: freePort(), flags: ["--cri", "none", "--hollow-nodes", "0"] };
-  const answered: Answered[] = [];
+  const answered: Acknowledged[] = [];
   let watchFrom = "";
   try {
     for (let round = 0; round < ROUNDS; round++) {
@@ -51,7 +51,7 @@ systemTest("kill -9 during creates loses no acknowledged object", [], async () =
 async function createUntilKilled(
   cluster: TestCluster,
   client: Client,
-  { round, answered }: { readonly round: number; readonly answered: Answered[] },
+  { round, answered }: { readonly round: number; readonly answered: Acknowledged[] },
 ): Promise<void> {
   let isKilled = false;
   const write = async (writer: number) => {
@@ -74,7 +74,7 @@ async function createUntilKilled(
   await Promise.all(writers);
 }
 
-async function checkAllThere(client: Client, answered: readonly Answered[]): Promise<void> {
+async function checkAllThere(client: Client, answered: readonly Acknowledged[]): Promise<void> {
   const list = await client.list(configMaps, { namespace: "default" });
   const found = new Map(
     list.items.map((item) => [item.metadata.name, Number(item.metadata.resourceVersion)]),
@@ -90,7 +90,7 @@ async function checkAllThere(client: Client, answered: readonly Answered[]): Pro
 async function checkWatchResumes(
   client: Client,
   from: string,
-  answered: readonly Answered[],
+  answered: readonly Acknowledged[],
 ): Promise<void> {
   const expected = new Set(
     answered.filter((one) => one.resourceVersion > Number(from)).map((one) => one.name),

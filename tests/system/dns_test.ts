@@ -17,8 +17,8 @@ systemTest(
       ]);
       try {
         const get = async (path: string) => {
-          const answer = await fetch(`http://127.0.0.1:${httpPort}${path}`);
-          return `${answer.status} ${await answer.text()}`;
+          const response = await fetch(`http://127.0.0.1:${httpPort}${path}`);
+          return `${response.status} ${await response.text()}`;
         };
         while (await get("/ready") !== "200 OK") {
           await new Promise((resolve) => setTimeout(resolve, 20));

@@ -7,9 +7,9 @@ const LONGEST_MILLIS = 15_000;
 export async function eventually<T>(ask: () => Promise<T>, expected: T): Promise<void> {
   const deadline = Date.now() + LONGEST_MILLIS;
   for (;;) {
-    const answer = await ask();
-    if (JSON.stringify(answer) === JSON.stringify(expected)) return;
-    if (Date.now() > deadline) return assert.deepEqual(answer, expected);
+    const response = await ask();
+    if (JSON.stringify(response) === JSON.stringify(expected)) return;
+    if (Date.now() > deadline) return assert.deepEqual(response, expected);
     await new Promise((resolve) => setTimeout(resolve, 200));
   }
 }

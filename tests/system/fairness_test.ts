@@ -17,7 +17,7 @@ const OBJECTS = 200;
 const IN_FLIGHT = 1200;
 const CONNECTIONS = 8;
 /** Lists after which some must have been turned away. */
-const MOST_LISTS = 20_000;
+const MAX_LISTS = 20_000;
 const QUESTIONS = 8;
 /**
  * Lists that can end while a read waits and is processed. A read is dispatched after a few of them;
@@ -43,13 +43,13 @@ rules:
 `;
 const PAUSE_MILLIS = 20;
 
-interface Answer {
+interface TestResponse {
   readonly status: number;
   readonly retryAfter: string | null;
   readonly text: string;
 }
 
-type Ask = (method: string, path: string, body?: unknown) => Promise<Answer>;
+type Ask = (method: string, path: string, body?: unknown) => Promise<TestResponse>;
 
 interface Server {
   readonly url: string;
@@ -83,8 +83,8 @@ function connect({ url, ca }: Server, token: string): { ask: Ask; close(): void 
 /** Lists without a pause over several connections. */
 class Flood {
   served = 0;
-  readonly refused: Answer[] = [];
-  readonly strange: Answer[] = [];
+  readonly refused: TestResponse[] = [];
+  readonly strange: TestResponse[] = [];
   #isOver = false;
   readonly #running: Promise<void>[];
 
@@ -102,12 +102,12 @@ class Flood {
 
   async #run(ask: Ask): Promise<void> {
     while (!this.#isOver) {
-      const answer = await ask("GET", MAPS);
-      if (answer.status === 200) this.served++;
-      else if (answer.status === 429) {
-        this.refused.push(answer);
+      const response = await ask("GET", MAPS);
+      if (response.status === 200) this.served++;
+      else if (response.status === 429) {
+        this.refused.push(response);
         await pause(PAUSE_MILLIS);
-      } else this.strange.push(answer);
+      } else this.strange.push(response);
     }
   }
 }
@@ -137,7 +137,7 @@ async function furnish(admin: Ask): Promise<void> {
 }
 
 /** Sends requests one after the other, which must all succeed. */
-async function insist(ask: (beat: number) => Promise<Answer>): Promise<void> {
+async function insist(ask: (beat: number) => Promise<TestResponse>): Promise<void> {
   for (let beat = 1; beat <= QUESTIONS; beat++) {
     const { status, text } = await ask(beat);
     assert.equal(status, 200, text);
@@ -193,9 +193,9 @@ async function goOn({ mouse, node }: People): Promise<void> {
     insist(async (beat) => {
       const renewTime = `2026-01-01T00:00:${String(beat).padStart(2, "0")}.000000Z`;
       const spec = { ...lease.spec, renewTime };
-      const answer = await node("PUT", `${LEASES}/n1`, { ...lease, spec });
-      if (answer.status === 200) lease = JSON.parse(answer.text);
-      return answer;
+      const response = await node("PUT", `${LEASES}/n1`, { ...lease, spec });
+      if (response.status === 200) lease = JSON.parse(response.text);
+      return response;
     }),
   ]);
 }
@@ -259,7 +259,7 @@ systemTest(
       const flood = new Flood(hogs.map(({ ask }) => ask));
       try {
         while (flood.refused.length === 0) {
-          assert(flood.served < MOST_LISTS, "nobody is turned away");
+          assert(flood.served < MAX_LISTS, "nobody is turned away");
           await pause(PAUSE_MILLIS);
         }
         await goOn(people);

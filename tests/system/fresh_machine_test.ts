@@ -68,8 +68,8 @@ async function stopWeb(kubectl: Kubectl): Promise<void> {
 
 async function askWeb(url: string): Promise<void> {
   const timeouts = ["--retry", "5", "--retry-connrefused", "--max-time", "5"];
-  const answer = await runOn("client", [requireTool("curl"), "-s", ...timeouts, url]);
-  assert.equal(answer, "hello from a pod\n");
+  const response = await runOn("client", [requireTool("curl"), "-s", ...timeouts, url]);
+  assert.equal(response, "hello from a pod\n");
 }
 
 /**
@@ -136,10 +136,10 @@ systemTest(
       const reach = `nc -w 3 ${host} ${port} < /dev/null && echo ${host}:${port}`;
       assert.equal(await runInPod("client", kubeconfig, reach), "10.96.0.1:443\n");
       await kubectl("apply -f -", NOBODY_MAY_ASK);
-      let answer = "";
+      let response = "";
       // The node is notified of the policy a moment later.
-      for (let tries = 0; tries < 5; tries++) answer = await askByName("client", kubeconfig);
-      assert.equal(answer, "");
+      for (let tries = 0; tries < 5; tries++) response = await askByName("client", kubeconfig);
+      assert.equal(response, "");
       await stopWeb(kubectl);
     });
   },

@@ -37,7 +37,7 @@ const PLACES: readonly Place[] = ["client", "node", "a", "b"];
 /** This kernel is slow, as it runs on a machine made by a program. */
 const TIMEOUT_MILLIS = 3_000;
 /** Enough that both of two endpoints are met, but for one run in 2^19. */
-const MOST_TRIES = 20;
+const MAX_TRIES = 20;
 const ON_NODE = ["ip", "netns", "exec", "node"];
 const NEW_NAMESPACE = 0x40000000;
 const { open, setns } = Deno.dlopen("libc.so.6", NAMESPACE_FUNCTIONS).symbols;
@@ -117,12 +117,12 @@ async function ask(place: Place, hostname: string, port: number, most = 2) {
       return "refused";
     }
   };
-  const answers = new Set<string>();
-  const tries = most === 1 ? 1 : MOST_TRIES;
-  for (let turn = 0; turn < tries && answers.size < most; turn++) {
-    answers.add(await inPlace(place, () => inTime(once())));
+  const responses = new Set<string>();
+  const tries = most === 1 ? 1 : MAX_TRIES;
+  for (let turn = 0; turn < tries && responses.size < most; turn++) {
+    responses.add(await inPlace(place, () => inTime(once())));
   }
-  return [...answers].sort();
+  return [...responses].sort();
 }
 
 /** A client that sends datagrams from one port. */
@@ -208,15 +208,15 @@ const OF_A = ["10.96.0.7", 80] as const;
 /** Who reaches pod `a` through its service, by whom its policy lets in. */
 async function tryPolicies(): Promise<Readonly<Record<string, readonly string[]>>> {
   const rules = { nobody: [], clients: [{ from: [{ ipBlock: { cidr: "192.0.2.0/24" } }] }] };
-  const answers: Record<string, readonly string[]> = {};
+  const responses: Record<string, readonly string[]> = {};
   for (const [name, ingress] of Object.entries(rules)) {
     await setPolicy(ingress);
     const all = [];
     for (const place of ["client", "b", "node"] as const) all.push(...await ask(place, ...OF_A, 1));
-    answers[name] = all;
+    responses[name] = all;
   }
   await nftRunner(ON_NODE)(`delete table ${TABLE}`);
-  return answers;
+  return responses;
 }
 
 /** @returns what a connection to an endpoint that went still says, and where new ones lead */
@@ -234,13 +234,13 @@ async function tryDraining(dataPlane: DataPlane): Promise<readonly string[]> {
 async function tryDatagrams(dataPlane: DataPlane): Promise<readonly string[]> {
   using first = await datagramClient();
   using second = await datagramClient();
-  const answers = [await first.ask(), await second.ask()];
-  const left = answers[1].startsWith("a") ? "a" : "b";
+  const responses = [await first.ask(), await second.ask()];
+  const left = responses[1].startsWith("a") ? "a" : "b";
   await dataPlane.change(plansOf([["dns", DNS, sliceOf("dns", { [left]: "ready" })]]));
   // By this one the kernel may learn that its way has ended.
   await first.ask();
-  const moved = await first.ask() === answers[1] ? "moved" : "stuck";
-  return [...answers.sort(), moved];
+  const moved = await first.ask() === responses[1] ? "moved" : "stuck";
+  return [...responses.sort(), moved];
 }
 
 async function main(): Promise<void> {

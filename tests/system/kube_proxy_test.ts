@@ -199,8 +199,8 @@ systemTest("clients have no errors when an endpoint is removed", NEEDS, async (t
         const load = { kind: "tcp", host: "10.96.0.1", port: 80, millis: LOAD_MILLIS } as const;
         const loaded = network.ask("client", load);
         await restart();
-        const answers = await loaded;
-        assert.deepEqual(answers.filter((one) => one !== ofA && one !== ofB), []);
+        const responses = await loaded;
+        assert.deepEqual(responses.filter((one) => one !== ofA && one !== ofB), []);
         assert.match(await mustRun([...nft, "list", "tables"]), /table ip others/);
       },
     );
@@ -216,9 +216,9 @@ systemTest("clients have no errors when an endpoint is removed", NEEDS, async (t
       await new Promise((resolve) => setTimeout(resolve, ACCEPT_MILLIS));
       // Accepted connections get a response; new ones would be refused.
       await network.ask("a", { kind: "close" });
-      const answers = await loaded;
-      assert.deepEqual(answers.filter((one) => one !== ofA && one !== ofB), []);
-      assert.equal(answers.at(-1), ofB);
+      const responses = await loaded;
+      assert.deepEqual(responses.filter((one) => one !== ofA && one !== ofB), []);
+      assert.equal(responses.at(-1), ofB);
     });
 
     await t.step(

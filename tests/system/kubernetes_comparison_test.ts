@@ -7,7 +7,7 @@ import { systemTest } from "./tools.ts";
 /** Cases that have not begun by then are left out. */
 const LONGEST_MINUTES = 2;
 /** Controllers of both clusters write at other moments, so that a few answers differ by chance. */
-const MOST_FAULTS = 0.02;
+const MAX_FAULTS = 0.02;
 
 systemTest(
   "responses, objects and warnings match those of Kubernetes",
@@ -18,7 +18,7 @@ systemTest(
       const tally = await playSuites(clusters.peers, { minutes: LONGEST_MINUTES });
       let faults = 0;
       for (const { count } of tally.faults.values()) faults += count;
-      assert.ok(faults <= tally.compared * MOST_FAULTS, report(tally));
+      assert.ok(faults <= tally.compared * MAX_FAULTS, report(tally));
       assert.ok(tally.compared > 300, `only ${tally.compared} answers were compared`);
     } finally {
       await clusters.stop();

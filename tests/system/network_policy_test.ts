@@ -119,12 +119,12 @@ systemTest(
             await new Promise((resolve) => setTimeout(resolve, 0));
             await enforcer.whenSynced();
             const udp = (await ask("b", { kind: "udp", host: PODS.a.address, port: UDP_PORT }))[0];
-            const answers = {
+            const responses = {
               tcp: await tcp("b", PODS.a.address),
               tcp6: await tcp("b", PODS.a.address6),
               udp,
             };
-            assert.deepEqual(answers, {
+            assert.deepEqual(responses, {
               tcp: passes.includes("tcp") ? `a ${PODS.b.address}` : "refused",
               tcp6: passes.includes("tcp6") ? `a ${PODS.b.address6}` : "refused",
               udp: passes.includes("udp") ? `a ${PODS.b.address}` : "silent",

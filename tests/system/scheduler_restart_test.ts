@@ -113,12 +113,12 @@ Deno.test("the checker detects a second binding and an overcommitted node", asyn
   const encoder = new TextEncoder();
   const put = async (path: string, object: KubeObject) => {
     const key = encoder.encode(`/registry/${path}`);
-    const answer = await store.put({
+    const response = await store.put({
       kind: "put",
       key,
       value: encoder.encode(JSON.stringify(object)),
     });
-    assert.equal(answer.kind, "put");
+    assert.equal(response.kind, "put");
   };
   const bound = (index: number, nodeName: string): KubeObject => {
     const pod = podOf(index);

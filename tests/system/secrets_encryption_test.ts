@@ -18,10 +18,10 @@ async function prefixes({ dataDir }: TestCluster): Promise<string[]> {
   const store = await openRemoteStore({ endpoints }, denoPorts({ logLevel: "error" }));
   assert("range" in store);
   const [key, rangeEnd] = [encode("/registry/secrets/"), encode("/registry/secrets0")];
-  const answer = await store.range({ kind: "range", key, rangeEnd });
+  const response = await store.range({ kind: "range", key, rangeEnd });
   await store.close();
-  assert(answer.kind === "range");
-  const found = answer.kvs.map(({ value }) =>
+  assert(response.kind === "range");
+  const found = response.kvs.map(({ value }) =>
     /^k8s:enc:secretbox:v1:key-\d+:/.exec(new TextDecoder("latin1").decode(value))?.[0] ?? "plain"
   );
   return [...new Set(found)];

@@ -3,7 +3,7 @@ import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import type { ReadableStream as NodeStream } from "node:stream/web";
 import { run } from "./cluster.ts";
-import type { AgentAnswer, AgentRequest } from "./service_network_agent.ts";
+import type { AgentRequest, AgentResponse } from "./service_network_agent.ts";
 import { endCommands, NODE_SETTINGS, nodeCommands, type Place } from "./service_places.ts";
 import { requireTool } from "./tools.ts";
 
@@ -13,12 +13,12 @@ export interface ServiceNetwork {
   /** Words before a command that is to run on the node. */
   readonly onNode: readonly string[];
   /** Has the program at a place connect somewhere. */
-  ask(place: Place, request: AgentRequest): Promise<AgentAnswer>;
+  ask(place: Place, request: AgentRequest): Promise<AgentResponse>;
 }
 
 /** A program in a namespace. */
 export interface Agent {
-  ask(request: AgentRequest): Promise<AgentAnswer>;
+  ask(request: AgentRequest): Promise<AgentResponse>;
   stop(): Promise<void>;
 }
 
@@ -78,7 +78,7 @@ export async function startAgent(
   const lines = createInterface({ input: Readable.fromWeb(child.stdout as NodeStream) })
     [Symbol.asyncIterator]();
   const writer = child.stdin.getWriter();
-  const next = async (): Promise<AgentAnswer> => {
+  const next = async (): Promise<AgentResponse> => {
     const { value, done } = await lines.next();
     if (done) throw new Error(`the program of ${name} has ended`);
     return JSON.parse(value);

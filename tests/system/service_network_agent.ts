@@ -25,7 +25,7 @@ export type AgentRequest =
   | { readonly kind: "close" };
 
 /** `NAME ADDRESS`, or "refused", "silent". */
-export type AgentAnswer = readonly string[];
+export type AgentResponse = readonly string[];
 
 const TIMEOUT_MILLIS = 400;
 
@@ -69,7 +69,7 @@ async function main(name: string): Promise<void> {
   await new Promise<void>((resolve) => server.bind(UDP_PORT, resolve));
   const client = createSocket("udp4");
   await new Promise<void>((resolve) => client.bind(0, resolve));
-  const answer = async (request: AgentRequest): Promise<AgentAnswer> => {
+  const answer = async (request: AgentRequest): Promise<AgentResponse> => {
     switch (request.kind) {
       case "close":
         listener.close();
@@ -85,12 +85,12 @@ async function main(name: string): Promise<void> {
       case "tcp": {
         const { host, port, millis = Infinity, count = millis === Infinity ? 1 : Infinity } =
           request;
-        const answers: string[] = [];
+        const responses: string[] = [];
         const end = Date.now() + millis;
-        while (answers.length < count && Date.now() < end) {
-          answers.push(await connectOnce(host, port));
+        while (responses.length < count && Date.now() < end) {
+          responses.push(await connectOnce(host, port));
         }
-        return answers;
+        return responses;
       }
     }
   };

@@ -83,11 +83,11 @@ systemTest("packets between pods of different nodes are encrypted", NEEDS, async
   const ask = (place: string, host: string) =>
     agents.get(place)!.ask({ kind: "tcp", host, port: TCP_PORT });
   /** Until it is so, or for 15 s: changes of one node reach the others a moment later. */
-  const becomes = async (place: string, host: string, answer: string) => {
+  const becomes = async (place: string, host: string, response: string) => {
     const deadline = Date.now() + 15_000;
     let [heard] = await ask(place, host);
-    while (heard !== answer && Date.now() < deadline) [heard] = await ask(place, host);
-    assert.equal(heard, answer);
+    while (heard !== response && Date.now() < deadline) [heard] = await ask(place, host);
+    assert.equal(heard, response);
   };
   const keyOf = async (name: string) =>
     (await client.get(nodes, { name })).metadata.annotations?.[KEY_ANNOTATION];

@@ -5,7 +5,7 @@
 import { createSocket } from "node:dgram";
 
 /** Sends a response to the client; does nothing if the client has closed its socket. */
-export type Answer = (bytes: Uint8Array) => void;
+export type Respond = (bytes: Uint8Array) => void;
 
 export interface Datagrams {
   readonly port: number;
@@ -17,7 +17,7 @@ export interface DatagramOptions {
   /** 0 = any free one. */
   readonly port: number;
   /** The message's bytes are only lent: the next one overwrites them. */
-  readonly received: (message: Uint8Array, from: string, answer: Answer) => void;
+  readonly received: (message: Uint8Array, from: string, answer: Respond) => void;
 }
 
 const LARGEST_BYTES = 65_535;

@@ -13,7 +13,7 @@ export interface Listening {
   close(): void;
 }
 
-interface Answering {
+interface Responder {
   readonly resolver: Resolver;
   readonly metrics: DnsMetrics;
 }
@@ -24,7 +24,7 @@ interface From {
 }
 
 const IDLE_MILLIS = 10_000;
-const MOST_STREAMS = 1_000;
+const MAX_STREAMS = 1_000;
 
 /**
  * @param port 0 = any free one
@@ -32,7 +32,7 @@ const MOST_STREAMS = 1_000;
  */
 export async function listenDns(
   { address, port }: { readonly address: string; readonly port: number },
-  answering: Answering,
+  answering: Responder,
 ): Promise<Listening> {
   const datagrams = await openDatagrams({
     address,
@@ -66,7 +66,7 @@ export async function listenDns(
 function answer(
   message: Uint8Array,
   { address, transport }: From,
-  { metrics, resolver }: Answering,
+  { metrics, resolver }: Responder,
   send: (bytes: Uint8Array) => void,
 ): void {
   const startMillis = performance.now();
@@ -90,13 +90,13 @@ function answer(
 
 function listenStreams(
   at: { readonly hostname: string; readonly port: number },
-  answering: Answering,
+  answering: Responder,
 ): { close(): void } {
   const listener = Deno.listen(at);
   const open = new Set<Deno.TcpConn>();
   const serve = async () => {
     for await (const connection of listener) {
-      if (open.size >= MOST_STREAMS) {
+      if (open.size >= MAX_STREAMS) {
         connection.close();
         continue;
       }
@@ -116,7 +116,7 @@ function listenStreams(
 /**
  * Sends responses in the order in which they are ready; ends with the client, or when it is idle.
  */
-async function serveStream(connection: Deno.TcpConn, answering: Answering): Promise<void> {
+async function serveStream(connection: Deno.TcpConn, answering: Responder): Promise<void> {
   const { hostname } = connection.remoteAddr;
   const waitForMore = () => setTimeout(() => closeQuietly(connection), IDLE_MILLIS);
   let idle = waitForMore();

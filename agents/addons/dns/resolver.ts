@@ -44,7 +44,7 @@ export interface Resolved {
 }
 
 /** An alias can refer to another one of the cluster, also in a circle. */
-const MOST_ALIASES = 8;
+const MAX_ALIASES = 8;
 const STALE_TTL_SECONDS = 5;
 
 export class Resolver {
@@ -101,7 +101,7 @@ export class Resolver {
     const records = [...alias.records];
     let { target } = alias;
     let rcode: number = RCODE.NOERROR;
-    for (let step = 0; step < MOST_ALIASES; step++) {
+    for (let step = 0; step < MAX_ALIASES; step++) {
       const question = { ...query, name: target };
       const finding = serverOf(target, this.#options.custom()) === null
         ? planAnswer(question, zone, names)

@@ -13,7 +13,7 @@ import {
   type World,
 } from "../../../tests/fakes/ingress_world.ts";
 
-interface Answer {
+interface TestResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly body: string;
@@ -28,7 +28,7 @@ function ask(
     readonly headers?: Record<string, string>;
     readonly body?: string;
   } = {},
-): Promise<Answer> {
+): Promise<TestResponse> {
   const { hostname, port } = new URL(http);
   return new Promise((resolve, reject) => {
     const options = { hostname, port, path, method, headers: { host, ...headers }, agent: false };

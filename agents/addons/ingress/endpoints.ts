@@ -7,7 +7,7 @@ import type { PortEndpoints } from "./plan/plan_endpoints.ts";
 /** As long as nginx keeps away (fail_timeout). */
 const AVOID_MILLIS = 10_000;
 
-export class EndpointTurns {
+export class RoundRobin {
   readonly protocol: PortEndpoints["protocol"];
   readonly addresses: readonly string[];
   readonly isExternal: boolean;

@@ -8,7 +8,7 @@ import type { EndpointSlice, Service } from "../../api/types.ts";
 import type { Change } from "../../client/informer.ts";
 import type { InformerSet } from "../../client/informer_set.ts";
 import { parseObjectKey } from "../../client/lister.ts";
-import { EndpointTurns } from "./endpoints.ts";
+import { RoundRobin } from "./endpoints.ts";
 import { planEndpoints } from "./plan/plan_endpoints.ts";
 import type { ServicePortRef } from "./routes.ts";
 
@@ -18,7 +18,7 @@ const MAX_START = 1_000_000;
 
 export interface FollowedEndpoints {
   /** @returns null where there is no such service or port */
-  of(port: ServicePortRef): EndpointTurns | null;
+  of(port: ServicePortRef): RoundRobin | null;
 }
 
 /**
@@ -32,14 +32,14 @@ export function followEndpoints(
     readonly random: () => number;
   },
 ): FollowedEndpoints {
-  const known = new Map<string, Map<string | number, EndpointTurns | null>>();
+  const known = new Map<string, Map<string | number, RoundRobin | null>>();
   const serviceInformer = informers.of<Service>(services);
   const sliceInformer = informers.of<EndpointSlice>(endpointSlices);
   sliceInformer.addIndex(BY_SERVICE, (slice) => [keyOf(slice)]);
-  const workOut = (key: string, port: string | number): EndpointTurns | null => {
+  const workOut = (key: string, port: string | number): RoundRobin | null => {
     const service = serviceInformer.lister.get(parseObjectKey(key));
     const planned = planEndpoints(service, sliceInformer.lister.byIndex(BY_SERVICE, key), port);
-    return planned === null ? null : new EndpointTurns(planned, random() * MAX_START);
+    return planned === null ? null : new RoundRobin(planned, random() * MAX_START);
   };
   const workOutAgain = (key: string) => {
     const ports = known.get(key);
@@ -64,11 +64,11 @@ export function followEndpoints(
       let ports = known.get(key);
       const found = ports?.get(port);
       if (found !== undefined) return found;
-      const turns = workOut(key, port);
-      if (turns === null) return null;
+      const balancer = workOut(key, port);
+      if (balancer === null) return null;
       if (ports === undefined) known.set(key, ports = new Map());
-      ports.set(port, turns);
-      return turns;
+      ports.set(port, balancer);
+      return balancer;
     },
   };
 }

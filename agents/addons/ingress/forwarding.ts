@@ -15,17 +15,17 @@ import type {
   ResponseSink,
 } from "./http/exchange.ts";
 import { answeredFields, fieldOf } from "./http/fields.ts";
-import type { EndpointTurns } from "./endpoints.ts";
+import type { RoundRobin } from "./endpoints.ts";
 import type { BackendTls } from "./http/dial.ts";
 import type { Retry } from "./routes.ts";
 
 const REPEATABLE: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS", "TRACE"]);
-const MOST_TRIES = 4;
+const MAX_TRIES = 4;
 
 export interface ForwardingPlan {
   readonly request: ClientRequest;
   readonly head: OutgoingHead;
-  readonly turns: EndpointTurns;
+  readonly balancer: RoundRobin;
   /** The endpoint that the client is to have again, if it is still there. */
   readonly preferred: string | undefined;
   readonly protocol: BackendProtocol;
@@ -73,9 +73,9 @@ export class Forwarding implements ResponseSink {
 
   /** @param isFresh on a new connection, after one that was kept has failed */
   start(isFresh = false): void {
-    const { head, timeouts, preferred, protocol, retry, tls, turns } = this.#plan;
+    const { head, timeouts, preferred, protocol, retry, tls, balancer } = this.#plan;
     const isPreferred = preferred !== undefined && !this.#tried.includes(preferred);
-    const address = isPreferred ? preferred : turns.take(this.#tried);
+    const address = isPreferred ? preferred : balancer.take(this.#tried);
     if (address === undefined) {
       if (this.#tries > 0 && this.#retry()) return;
       return this.#giveUp(this.#tries === 0 ? 503 : 502, this.#problem);
@@ -83,17 +83,17 @@ export class Forwarding implements ResponseSink {
     this.#address = address;
     this.#tries++;
     const sending = { head, sink: retry === undefined ? this : this.#attempt(retry), timeouts };
-    const target = { address, protocol, tls, isExternal: turns.isExternal };
+    const target = { address, protocol, tls, isExternal: balancer.isExternal };
     const backend = isFresh ? null : this.#backends.reuse(target, sending);
     if (backend !== null) return this.#sent(backend);
     this.#backends.send(target, sending).then(
       (opened) => this.#sent(opened),
       (error: Error) => {
-        turns.avoid(address);
+        balancer.avoid(address);
         this.#tried.push(address);
         this.#problem = error.message;
         if (this.#isOver) return;
-        if (this.#tries < MOST_TRIES) this.start();
+        if (this.#tries < MAX_TRIES) this.start();
         else if (!this.#retry()) this.#giveUp(502, error.message);
       },
     );
@@ -134,14 +134,14 @@ export class Forwarding implements ResponseSink {
   failed({ kind, reason }: BackendFailure): void {
     if (this.#isOver) return;
     const { head, request } = this.#plan;
-    if (request.isAnswered) {
+    if (request.hasResponse) {
       this.#finish();
       return request.abort();
     }
     const mayRepeat = kind === "unsent" || (kind === "lost" && REPEATABLE.has(head.method));
     // With `retry`, only its attempts repeat a request that a backend has received.
     const isFree = mayRepeat && (kind === "unsent" || this.#plan.retry === undefined);
-    if (isFree && !this.#hasUpload && this.#tries < MOST_TRIES) return this.start(true);
+    if (isFree && !this.#hasUpload && this.#tries < MAX_TRIES) return this.start(true);
     if (!this.#retry()) this.#giveUp(kind === "late" ? 504 : 502, reason);
   }
 
@@ -177,7 +177,7 @@ export class Forwarding implements ResponseSink {
 
   /** The time for all attempts is over. */
   #expire(): void {
-    if (this.#plan.request.isAnswered) return;
+    if (this.#plan.request.hasResponse) return;
     this.#giveUp(504, "the route's request timeout has passed");
     this.#backend?.abort();
   }
@@ -198,7 +198,7 @@ export class Forwarding implements ResponseSink {
         if (this.#isOver) return;
         this.#finish();
         backend.abort();
-        if (request.isAnswered) request.abort();
+        if (request.hasResponse) request.abort();
         else this.#plan.tooLarge();
       }),
     );

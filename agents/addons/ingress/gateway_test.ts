@@ -134,8 +134,8 @@ Deno.test("routes that exist before the start are served from the first request"
   };
   await withIngress(
     async ({ client, http }) => {
-      const answer = await fetch(http);
-      assert.equal((await answer.json()).name, "web");
+      const response = await fetch(http);
+      assert.equal((await response.json()).name, "web");
       const place = { namespace: NAMESPACE, name: "web" };
       await until(async () => {
         const { status } = await client.get<RouteObject>(GATEWAY_RESOURCES.httproutes, place);
@@ -194,9 +194,9 @@ Deno.test("an HTTPRoute of a Gateway splits requests by weight, and has a status
     assert.equal(status?.listeners?.[0].attachedRoutes, 1);
     await client.delete(httproutes, { namespace: NAMESPACE, name: "web" });
     await until(async () => {
-      const answer = await fetch(http);
-      await answer.body?.cancel();
-      return answer.status === 404;
+      const response = await fetch(http);
+      await response.body?.cancel();
+      return response.status === 404;
     });
   });
   await Promise.all(backends.map((one) => one.close()));
@@ -286,15 +286,15 @@ Deno.test("a UDPRoute keeps a client with its endpoint until that is removed", a
     await makeGateway(client, [{ name: "dns", port, protocol: "UDP" }]);
     await makeRoute(client, "udproutes", "dns");
     const socket = createSocket("udp4");
-    const answers: string[] = [];
-    socket.on("message", (text) => answers.push(String(text)));
+    const responses: string[] = [];
+    socket.on("message", (text) => responses.push(String(text)));
     const askUntil = (holds: () => boolean) =>
       until(() => holds() || Boolean(socket.send("ping", port, HOST)));
-    await askUntil(() => answers.length >= 5);
-    const [first] = answers;
-    assert.deepEqual([...new Set(answers)], [first]);
+    await askUntil(() => responses.length >= 5);
+    const [first] = responses;
+    assert.deepEqual([...new Set(responses)], [first]);
     await withdraw(client, "dns", Number(/^ping (\d+)$/.exec(first)![1]));
-    await askUntil(() => answers.at(-1) !== first);
+    await askUntil(() => responses.at(-1) !== first);
     socket.close();
   });
   for (const one of backends) one.close();
@@ -438,10 +438,10 @@ Deno.test("a BackendTLSPolicy verifies the backend, which gets the Gateway's cer
       const targetRefs = [{ group: "", kind: "Service", name: "db" }];
       await make(client, "backendtlspolicies", `p${i}`, { targetRefs, validation, options });
       await statusOf(client, "backendtlspolicies", `p${i}`, status);
-      const answer = await fetch(http);
-      await answer.body?.cancel();
+      const response = await fetch(http);
+      await response.body?.cancel();
       assert.equal(
-        answer.headers.get("x-names") ?? answer.status,
+        response.headers.get("x-names") ?? response.status,
         expected,
         JSON.stringify(fields),
       );

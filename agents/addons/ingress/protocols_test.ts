@@ -198,8 +198,8 @@ Deno.test("after an HTTP/2 backend closes its connection, requests use a new one
     await serve(client, "web", [backend.port], { appProtocol: "kubernetes.io/h2c" });
     await route(client, "web", { spec: { rules: [{ http: { paths: [pathTo("web")] } }] } });
     for (let round = 0; round < 3; round++) {
-      const answers = Array.from({ length: 5 }, async () => await (await fetch(http)).text());
-      assert.deepEqual(await Promise.all(answers), ["ok", "ok", "ok", "ok", "ok"]);
+      const responses = Array.from({ length: 5 }, async () => await (await fetch(http)).text());
+      assert.deepEqual(await Promise.all(responses), ["ok", "ok", "ok", "ok", "ok"]);
       await backend.server.shutdown(1_000);
       backend = start(backend.port);
     }

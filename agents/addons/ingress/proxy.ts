@@ -4,7 +4,7 @@
  */
 import { type Block, contains, parseAddress } from "../../api/ip.ts";
 import { corsFields, isPreflight } from "./cors.ts";
-import type { EndpointTurns } from "./endpoints.ts";
+import type { RoundRobin } from "./endpoints.ts";
 import { changeFields, cookieOf, tokenOf } from "./field_changes.ts";
 import { Forwarding } from "./forwarding.ts";
 import type { OutgoingHead } from "./http/backend_http1.ts";
@@ -29,7 +29,7 @@ import {
 export interface ProxyParts {
   readonly backends: Backends;
   /** @returns null where there is no such service or port */
-  readonly endpointsOf: (port: ServicePortRef) => EndpointTurns | null;
+  readonly endpointsOf: (port: ServicePortRef) => RoundRobin | null;
   readonly metrics: IngressMetrics;
   /** Port for HTTPS in redirects. */
   readonly httpsPort: () => number;
@@ -177,24 +177,26 @@ export class Proxy {
     if (chosen === undefined || chosen.backend === null) {
       return this.#refuse(found, 500, "no valid backend for this route");
     }
-    const turns = this.#parts.endpointsOf(chosen.backend);
+    const balancer = this.#parts.endpointsOf(chosen.backend);
     const { namespace, port, service } = chosen.backend;
     const name = `${namespace}/${service}:${port}`;
-    if (turns === null || turns.addresses.length === 0) {
-      const reason = turns === null ? "there is no such service or port" : "no pod of it is ready";
+    if (balancer === null || balancer.addresses.length === 0) {
+      const reason = balancer === null
+        ? "there is no such service or port"
+        : "no pod of it is ready";
       this.#parts.log("no endpoint", { route: route.owner, service: name, reason });
       return this.#refuse(found, 503, "the service has no endpoint that is ready");
     }
     const { tls } = chosen;
-    const named = policy.protocol ?? turns.protocol;
+    const named = policy.protocol ?? balancer.protocol;
     const protocol = tls === undefined ? named : named === "h2c" || named === "h2" ? "h2" : "https";
     const preferred = policy.affinity === undefined
       ? undefined
-      : this.#endpointOf(request, policy.affinity.cookie, turns);
+      : this.#endpointOf(request, policy.affinity.cookie, balancer);
     const forwarding = new Forwarding({
       request,
       head: this.#outgoing(found, chosen, protocol === "http" || protocol === "https"),
-      turns,
+      balancer,
       preferred,
       protocol,
       tls,
@@ -203,7 +205,7 @@ export class Proxy {
         ? DEFAULT_TIMEOUTS
         : { ...DEFAULT_TIMEOUTS, ...policy.timeouts },
       maxBodyBytes: policy.maxBodyBytes ?? Infinity,
-      answer: (head, address) => answerOf(head, { request, route, chosen, address, preferred }),
+      answer: (head, address) => responseOf(head, { request, route, chosen, address, preferred }),
       failed: (status, reason) => {
         this.#parts.log("no answer", { route: route.owner, service: name, reason });
         this.#answer(request, status, "the backend gave no answer");
@@ -217,7 +219,7 @@ export class Proxy {
   #endpointOf(
     { head }: ClientRequest,
     cookie: string,
-    { addresses }: EndpointTurns,
+    { addresses }: RoundRobin,
   ): string | undefined {
     const token = cookieOf(head.fields, cookie);
     return token === undefined ? undefined : addresses.find((one) => tokenOf(one) === token);
@@ -272,7 +274,7 @@ export function hostOf(authority: string): string {
   return host.endsWith(".") ? host.slice(0, -1) : host;
 }
 
-function answerOf(
+function responseOf(
   head: ResponseHead,
   { address, chosen, preferred, request, route: { policy } }: {
     readonly request: ClientRequest;

@@ -25,7 +25,7 @@ import {
   withIngress,
 } from "../../../tests/fakes/ingress_world.ts";
 
-interface Answer {
+interface TestResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly body: string;
@@ -41,7 +41,7 @@ function ask(
     readonly headers?: Record<string, string>;
     readonly body?: string;
   } = {},
-): Promise<Answer> {
+): Promise<TestResponse> {
   const { hostname, port } = new URL(base);
   const { body, headers, method = "GET" } = options;
   return new Promise((resolve, reject) => {
@@ -189,9 +189,9 @@ Deno.test("certificates are read from Secrets, and replaced without closing conn
     assert.equal(await shownName(port, "*.shop.example"), "first.example");
     assert.equal(await shownName(port, "*.other.example"), "ingress.invalid");
     const socket = connectTls({ host: HOST, port, servername: "shop.example", ca: first.ca });
-    let answers = "";
-    socket.on("data", (chunk: Buffer) => void (answers += chunk.toString()));
-    const answered = (times: number) => answers.split('x-forwarded-proto":"https').length > times;
+    let responses = "";
+    socket.on("data", (chunk: Buffer) => void (responses += chunk.toString()));
+    const answered = (times: number) => responses.split('x-forwarded-proto":"https').length > times;
     socket.write("GET / HTTP/1.1\r\nhost: shop.example\r\n\r\n");
 
     await until(() => answered(1));
@@ -257,11 +257,11 @@ Deno.test("data that a backend sends after its response is not used for the next
   const listener = Deno.listen({ hostname: HOST, port: 0 });
   const serveAll = async () => {
     for await (const connection of listener) {
-      const answer = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n";
+      const response = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n";
       const buffer = new Uint8Array(4096);
       const serveOne = async () => {
         while (await connection.read(buffer) !== null) {
-          await connection.write(new TextEncoder().encode(`${answer}ok${answer}NO`));
+          await connection.write(new TextEncoder().encode(`${response}ok${response}NO`));
         }
       };
       void serveOne().catch(() => {}).finally(() => connection.close());
@@ -307,9 +307,9 @@ Deno.test("a backend can end its lines with LF", async () => {
   await withIngress(async ({ client, http }) => {
     await serve(client, "nc", [listener.addr.port]);
     await route(client, "nc", { spec: { rules: [{ http: { paths: [pathTo("nc")] } }] } });
-    const answer = await fetch(http);
-    assert.deepEqual([answer.status, answer.headers.get("x-by")], [200, "nc"]);
-    assert.equal(await answer.text(), "a\r\n\r\nb");
+    const response = await fetch(http);
+    assert.deepEqual([response.status, response.headers.get("x-by")], [200, "nc"]);
+    assert.equal(await response.text(), "a\r\n\r\nb");
   });
   listener.close();
   await serving;

@@ -13,7 +13,7 @@ export const ENDPOINT_ANNOTATION = "balsa.dev/wireguard-endpoint";
 export const TUNNEL_ANNOTATION = "balsa.dev/pod-tunnel";
 export const TUNNEL_KIND = "vxlan";
 
-const MOST_NAMES = 3;
+const MAX_NAMES = 3;
 
 /** Ranges of its pods in their canonical form, as the kernel shows them. */
 export function rangesOf({ spec }: Node): readonly string[] {
@@ -36,8 +36,8 @@ export function usesTunnel({ metadata: { annotations } }: Node): boolean {
 /** For a message, which must not grow with the cluster. */
 export function listNames(nodes: readonly Node[]): string {
   const names = nodes.map(({ metadata }) => metadata.name);
-  const rest = names.length - MOST_NAMES;
-  return rest > 0 ? `${names.slice(0, MOST_NAMES).join(", ")} and ${rest} more` : names.join(", ");
+  const rest = names.length - MAX_NAMES;
+  return rest > 0 ? `${names.slice(0, MAX_NAMES).join(", ")} and ${rest} more` : names.join(", ");
 }
 
 /** True if a change of a node does not affect the network, such as a heartbeat. */

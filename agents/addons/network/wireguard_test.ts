@@ -165,15 +165,15 @@ Endpoint = 192.0.2.3:51820
 });
 
 /** A machine whose programs return the output in a table, or an error for a missing program. */
-function machine(answers: Readonly<Record<string, string | Error>>) {
+function machine(responses: Readonly<Record<string, string | Error>>) {
   const ran: { readonly words: string; readonly stdin: string }[] = [];
   const run: Run = (words, stdin = "") => {
     ran.push({ words: words.join(" "), stdin });
-    const found = Object.entries(answers).find(([start]) => words.join(" ").startsWith(start));
-    const answer = found?.[1] ?? "";
-    if (answer instanceof Error) return Promise.reject(answer);
-    const success = !answer.startsWith("!");
-    const [stdout, stderr] = success ? [answer, ""] : ["", answer.slice(1)];
+    const found = Object.entries(responses).find(([start]) => words.join(" ").startsWith(start));
+    const response = found?.[1] ?? "";
+    if (response instanceof Error) return Promise.reject(response);
+    const success = !response.startsWith("!");
+    const [stdout, stderr] = success ? [response, ""] : ["", response.slice(1)];
     return Promise.resolve({ success, code: success ? 0 : 1, stdout, stderr });
   };
   return { ran, run };

@@ -14,7 +14,7 @@ import { InformerSet, resourceName } from "../../client/informer_set.ts";
 import type { Log } from "../../machine/log.ts";
 import { type RunNft, TableWatch } from "../../machine/nft.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
-import { Turns } from "../../runtime/turns.ts";
+import { PeriodicTasks } from "../../runtime/periodic_tasks.ts";
 import { planPolicies } from "./plan_policies.ts";
 import { KeyNames, renderPolicies, TABLE } from "./render_policies.ts";
 import { formatChanges, formatTable, type NftTable } from "./table.ts";
@@ -71,14 +71,17 @@ class Enforcer implements RunningNetworkPolicy {
   #table: NftTable | null = null;
   readonly #watch: TableWatch;
   readonly #loop: SyncLoop;
-  readonly #turns: Turns;
+  readonly #tasks: PeriodicTasks;
   #isStopped = false;
 
   constructor(options: NetworkPolicyOptions) {
     this.#options = options;
     const { client, clock, log, nft } = options;
     this.#watch = new TableWatch(nft);
-    this.#turns = new Turns({ clock, warn: (message, reason) => log("warn", message, { reason }) });
+    this.#tasks = new PeriodicTasks({
+      clock,
+      warn: (message, reason) => log("warn", message, { reason }),
+    });
     this.#loop = new SyncLoop({
       clock,
       sync: () => this.#sync(),
@@ -116,7 +119,7 @@ class Enforcer implements RunningNetworkPolicy {
     this.#policies.addHandler(changed);
     changed();
     await this.whenSynced();
-    this.#turns.repeat(
+    this.#tasks.repeat(
       "network policies may not have been in force for some seconds",
       CHECK_MILLIS,
       () => this.#restoreRules(),
@@ -162,7 +165,7 @@ class Enforcer implements RunningNetworkPolicy {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#turns.stop();
+    this.#tasks.stop();
     this.#informers.stop();
     await this.#loop.stop();
   }

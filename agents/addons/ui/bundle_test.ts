@@ -5,7 +5,7 @@ import { brotliDecompressSync } from "node:zlib";
 import { ASSETS, BUNDLES, bundleUi } from "./build.ts";
 import { uiFile } from "../../apiserver/http/ui_files.ts";
 
-const MOST_BYTES = 300_000;
+const MAX_BYTES = 300_000;
 
 Deno.test("a browser receives less than 300 kB, and each file that the page names", async () => {
   const page = await uiFile("")!;
@@ -16,7 +16,7 @@ Deno.test("a browser receives less than 300 kB, and each file that the page name
     [...names, "scheduler.js", "terminal.js", "terminal.css"].map((name) => uiFile(name)!),
   );
   const size = [page, ...files].reduce((sum, { bytes }) => sum + bytes.length, 0);
-  assert.ok(size < MOST_BYTES, `${size} bytes`);
+  assert.ok(size < MAX_BYTES, `${size} bytes`);
   assert.equal(uiFile("../files.ts"), null);
 });
 

@@ -85,7 +85,7 @@ interface Place {
  * Number of the most expensive rules that are reported, if each takes at least a hundredth of the
  * limit.
  */
-const MOST_NAMED = 4;
+const MAX_NAMED = 4;
 
 interface Part {
   readonly schema: Schema;
@@ -113,7 +113,7 @@ class SchemaCheck {
     if (this.#ofDefaults.length > 0) return this.#ofDefaults;
     if (this.#total <= SCHEMA_LIMIT) return this.#errors;
     const dearest = this.#costs.filter(({ cost }) => cost >= SCHEMA_LIMIT / 100)
-      .sort((a, b) => b.cost - a.cost).slice(0, MOST_NAMED);
+      .sort((a, b) => b.cost - a.cost).slice(0, MAX_NAMED);
     const detail = "contributed to estimated rule cost total exceeding cost limit for entire " +
       "OpenAPIv3 schema";
     const what = "x-kubernetes-validations estimated rule cost total for entire OpenAPIv3 schema";
@@ -155,8 +155,8 @@ class SchemaCheck {
       const whole = isRoot ? { ...schema, "x-kubernetes-embedded-resource": true } : schema;
       const path = `${at}.default`;
       const errors = defaultErrors(whole, path);
-      const isSound = errors.length === 0 && !isFaulty;
-      this.#ofDefaults.push(...isSound ? this.#defaultRules.check(schema, isRoot, path) : errors);
+      const isValid = errors.length === 0 && !isFaulty;
+      this.#ofDefaults.push(...isValid ? this.#defaultRules.check(schema, isRoot, path) : errors);
     }
     const limit = declaredCount(schema);
     const inner = {

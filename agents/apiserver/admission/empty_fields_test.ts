@@ -1,6 +1,6 @@
 /** Tests of the places where `[]` and `{}` differ from an unset field, through all verbs. */
 import assert from "node:assert/strict";
-import { type Answer, apiTest, type FakeApi } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type FakeApi, type TestResponse } from "../../../tests/fakes/api_server.ts";
 
 const CORE = "/api/v1/namespaces/default";
 const DEVICES = "/apis/resource.k8s.io/v1";
@@ -8,10 +8,10 @@ const metadata = { name: "a" };
 const container = { name: "c", image: "x" };
 const podWith = (spec: object) => ({ metadata, spec: { containers: [container], ...spec } });
 
-const fieldsOf = ({ json }: Answer): string[] =>
+const fieldsOf = ({ json }: TestResponse): string[] =>
   (json.details?.causes ?? []).map(({ field }: { field: string }) => field);
 
-function patch(api: FakeApi, url: string, type: string, body: unknown): Promise<Answer> {
+function patch(api: FakeApi, url: string, type: string, body: unknown): Promise<TestResponse> {
   const suffix = type === "apply" ? "yaml" : "json";
   const headers = { "content-type": `application/${type}-patch+${suffix}` };
   return api.ask("PATCH", `${url}?fieldManager=m`, body, { headers });
@@ -98,7 +98,7 @@ apiTest("empty fields: one makes a new generation of a NetworkPolicy", async (ap
   const spec = { podSelector: {}, policyTypes: ["Ingress"], ingress: [{}] };
   const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata, spec };
   const withEmpty = { ...policy, spec: { ...spec, ingress: [{ ports: [] }] } };
-  const answers = [
+  const responses = [
     await patch(api, url, "apply", withEmpty),
     await patch(api, url, "apply", withEmpty),
     await api.ask("PUT", url, withEmpty),
@@ -110,8 +110,8 @@ apiTest("empty fields: one makes a new generation of a NetworkPolicy", async (ap
     await patch(api, url, "merge", { metadata: { labels: {} } }),
     await api.ask("PUT", url, policy),
   ];
-  assert.deepEqual(answers.map(({ json }) => json.metadata.generation), [1, 2, 3, 4, 4, 4]);
-  for (const { json } of answers) assert.deepEqual(json.spec, spec);
+  assert.deepEqual(responses.map(({ json }) => json.metadata.generation), [1, 2, 3, 4, 4, 4]);
+  for (const { json } of responses) assert.deepEqual(json.spec, spec);
 });
 
 apiTest("empty fields: one makes a new generation of a webhook configuration", async (api) => {

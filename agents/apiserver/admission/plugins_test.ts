@@ -1,11 +1,11 @@
 /** Tests of the small admission plugins by their documented behaviour, through client requests. */
 import assert from "node:assert/strict";
 import {
-  type Answer,
   apiTest,
   type FakeApi,
   podNamed,
   storeObject,
+  type TestResponse,
 } from "../../../tests/fakes/api_server.ts";
 
 const CLAIMS = "/api/v1/namespaces/default/persistentvolumeclaims";
@@ -14,13 +14,13 @@ const PODS = "/api/v1/namespaces/default/pods";
 const NODES = "/api/v1/nodes";
 const REQUESTS = "/apis/certificates.k8s.io/v1/certificatesigningrequests";
 
-async function made(api: FakeApi, url: string, body: unknown): Promise<Answer["json"]> {
+async function made(api: FakeApi, url: string, body: unknown): Promise<TestResponse["json"]> {
   const { status, json, text } = await api.ask("POST", url, body);
   assert.equal(status, 201, text);
   return json;
 }
 
-function refused({ status, json, text }: Answer, expected: string): void {
+function refused({ status, json, text }: TestResponse, expected: string): void {
   assert.equal(status, 403, text);
   assert.ok(json.message.endsWith(`is forbidden: ${expected}`), json.message);
 }

@@ -17,8 +17,8 @@ Deno.test("ServiceCIDR: an added range is used from its Ready condition until it
     /** Retries, because the server watches the ranges asynchronously. */
     const until = async (status: number) => {
       for (let tries = 0; tries < 200; tries++) {
-        const answer = await make(`10.20.0.${tries + 1}`);
-        if (answer.status === status) return answer.text;
+        const response = await make(`10.20.0.${tries + 1}`);
+        if (response.status === status) return response.text;
         await new Promise((resolve) => setTimeout(resolve, 5));
       }
       assert.fail(`never ${status}`);

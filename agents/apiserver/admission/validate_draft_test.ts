@@ -1,11 +1,11 @@
 /** Tests that errors of expressions are reported together with the other causes. */
 import assert from "node:assert/strict";
-import { type Answer, apiTest } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type TestResponse } from "../../../tests/fakes/api_server.ts";
 
 const ADMISSION = "/apis/admissionregistration.k8s.io/v1";
 const metadata = { name: "a" };
 
-const causesOf = ({ json }: Answer): string[] =>
+const causesOf = ({ json }: TestResponse): string[] =>
   json.details.causes.map(({ field, reason }: Record<string, string>) =>
     `${field} ${reason.replace("FieldValue", "")}`
   );
@@ -50,14 +50,17 @@ apiTest("causes: selectors and admin access of an invalid claim", async (api) =>
   const selectors = ["a", "", "a".repeat(11_000)].map((expression) => ({ cel: { expression } }));
   const requests = [{ name: "r", exactly: { adminAccess: true, selectors } }];
   const url = "/apis/resource.k8s.io/v1/namespaces/default/resourceclaims";
-  const answer = await api.ask("POST", url, { metadata, spec: { devices: { requests } } });
-  assert.deepEqual(causesOf(answer).map((text) => text.replace("spec.devices.requests[0].", "")), [
-    "adminAccess Forbidden",
-    "exactly.deviceClassName Required",
-    "exactly.selectors[1].cel.expression Invalid",
-    "exactly.selectors[2].cel.expression TooLong",
-    "exactly.selectors[0].cel.expression Invalid",
-  ]);
+  const response = await api.ask("POST", url, { metadata, spec: { devices: { requests } } });
+  assert.deepEqual(
+    causesOf(response).map((text) => text.replace("spec.devices.requests[0].", "")),
+    [
+      "adminAccess Forbidden",
+      "exactly.deviceClassName Required",
+      "exactly.selectors[1].cel.expression Invalid",
+      "exactly.selectors[2].cel.expression TooLong",
+      "exactly.selectors[0].cel.expression Invalid",
+    ],
+  );
 });
 
 apiTest("causes: rules of a definition are compiled if its schema is structural", async (api) => {
@@ -65,14 +68,14 @@ apiTest("causes: rules of a definition are compiled if its schema is structural"
     const a = { type: "string", "x-kubernetes-validations": [{ rule: "a" }] };
     const schema = { openAPIV3Schema: { type: "object", properties: { a, other } } };
     const url = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
-    const answer = await api.ask("POST", url, {
+    const response = await api.ask("POST", url, {
       metadata: { name: "things.example.com" },
       spec: {
         ...{ group: "example.com", names: { plural: "things", kind: "Thing" } },
         versions: [{ name: "v1", served: true, storage: true, schema }],
       },
     });
-    const [first, ...rest] = causesOf(answer);
+    const [first, ...rest] = causesOf(response);
     assert.equal(first, "spec.scope Required");
     return rest.map((text) => text.replace("spec.validation.openAPIV3Schema.properties", ""));
   };

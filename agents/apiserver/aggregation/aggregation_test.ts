@@ -7,10 +7,10 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import {
   ADMIN,
-  type Answer,
   type FakeApi,
   startFakeApi,
   storeLocalEndpoint,
+  type TestResponse,
 } from "../../../tests/fakes/api_server.ts";
 import { settled } from "../../../tests/fakes/widgets.ts";
 import { nodeMetrics } from "../../api/resources.ts";
@@ -121,7 +121,7 @@ const available = async (api: FakeApi) => {
   return condition === undefined ? undefined : `${condition.status} ${condition.reason}`;
 };
 
-async function bodyOf({ response: { body } }: Answer): Promise<Json> {
+async function bodyOf({ response: { body } }: TestResponse): Promise<Json> {
   assert(body.kind === "stream");
   let text = "";
   for await (const chunk of body.stream) text += new TextDecoder().decode(chunk);
@@ -137,9 +137,9 @@ Deno.test("aggregation: proxies and discovers a group, and returns 503 if its se
     await register(api, metrics.port, { caBundle: metrics.caBundle });
     await until(async () => await available(api) === "True Passed");
     const headers = { authorization: "Bearer secret", "x-remote-user": "somebody-else" };
-    const answer = await api.ask("GET", `${METRICS}/nodes?limit=5`, undefined, { headers });
-    assert.equal(answer.status, 200);
-    assert.deepEqual(await bodyOf(answer), NODES);
+    const response = await api.ask("GET", `${METRICS}/nodes?limit=5`, undefined, { headers });
+    assert.equal(response.status, 200);
+    assert.deepEqual(await bodyOf(response), NODES);
     const last = metrics.seen.find(({ path }) => path.startsWith(`${METRICS}/nodes`));
     assert.deepEqual(last, {
       path: `${METRICS}/nodes?limit=5`,

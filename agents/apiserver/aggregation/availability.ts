@@ -28,8 +28,8 @@ const FIRST_RETRY_MILLIS = 100;
 const TIMEOUT_MILLIS = 5_000;
 /** One endpoint that responds is sufficient, and each attempt can reach another one. */
 const ATTEMPTS = 5;
-const ANSWER_LIMIT_BYTES = 4 * 1024 * 1024;
-const UNANSWERED = "FailedDiscoveryCheck";
+const RESPONSE_LIMIT_BYTES = 4 * 1024 * 1024;
+const NO_RESPONSE = "FailedDiscoveryCheck";
 const CHECKER = { name: "system:kube-aggregator", groups: ["system:masters"] };
 
 /**
@@ -96,7 +96,7 @@ function rounds(
  */
 async function checkAll(deps: WriteDependencies, aggregation: Aggregation): Promise<boolean> {
   aggregation.documents.prune();
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     aggregation.all().map(async (service) => {
       const verdict = await check(deps.clock, aggregation, service);
       const before = findCondition(service.status?.conditions, "Available");
@@ -107,13 +107,13 @@ async function checkAll(deps: WriteDependencies, aggregation: Aggregation): Prom
       const { documents } = aggregation;
       if (verdict.status === "False") {
         documents.lost(service);
-        return verdict.reason !== UNANSWERED;
+        return verdict.reason !== NO_RESPONSE;
       }
       await documents.refresh(service, fetcher(deps.clock, aggregation, service), deps.nowMillis);
       return true;
     }),
   );
-  return answers.every((isAnswered) => isAnswered);
+  return responses.every((hasResponse) => hasResponse);
 }
 
 async function check(
@@ -130,7 +130,7 @@ async function check(
   const others = Array.from({ length: ATTEMPTS - 1 }, () => probe(clock, aggregation, service));
   const failures = await Promise.all(others);
   if (failures.includes(null)) return PASSED;
-  return failedCheck(UNANSWERED, failures[failures.length - 1]!);
+  return failedCheck(NO_RESPONSE, failures[failures.length - 1]!);
 }
 
 /** @returns why the server is not available; null = it is */
@@ -152,7 +152,7 @@ async function probe(
       accept: "application/json",
       etag: "",
       timeoutMillis: TIMEOUT_MILLIS,
-      limitBytes: ANSWER_LIMIT_BYTES,
+      limitBytes: RESPONSE_LIMIT_BYTES,
     });
     if (status >= 200 && status < 300) return null;
     return `${failing}: bad status from ${url}: ${status}`;

@@ -171,8 +171,8 @@ export class RemoteDocuments {
         limitBytes: OPENAPI_LIMIT_BYTES,
       });
     try {
-      const answer = await ask("/openapi/v2", known.v2Etag);
-      if (answer.status === 200) this.#takeV2(service, known, answer);
+      const response = await ask("/openapi/v2", known.v2Etag);
+      if (response.status === 200) this.#takeV2(service, known, response);
       const root = await ask("/openapi/v3", "");
       if (root.status === 200) this.#takeV3(service, known, pathsOf(JSON.parse(root.text)));
       else if (root.status === 404) this.#convert(service, known);

@@ -12,7 +12,7 @@ import {
   startAggregatedServer,
   WARDLE,
 } from "../../../tests/fakes/aggregated_server.ts";
-import { type Answer, type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { type FakeApi, startFakeApi, type TestResponse } from "../../../tests/fakes/api_server.ts";
 import { CRDS, type Json } from "../../../tests/fakes/widgets.ts";
 import { until } from "../../../tests/until.ts";
 
@@ -24,7 +24,7 @@ const PLACES: Record<string, string> = {
 const AGGREGATED = { accept: "application/json;g=apidiscovery.k8s.io;v=v2" };
 const TYPE = "com.example.wardle.v1alpha1.Flunder";
 
-async function bodyOf({ response: { body } }: Answer): Promise<Json> {
+async function bodyOf({ response: { body } }: TestResponse): Promise<Json> {
   assert(body.kind === "stream");
   let text = "";
   for await (const chunk of body.stream) text += new TextDecoder().decode(chunk);

@@ -14,7 +14,7 @@ import {
 } from "../../api/status.ts";
 import { requestLineOf } from "../requests/call_request.ts";
 import type { ApiResponse } from "../requests/message.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import type { Aggregation } from "./services.ts";
 
 const TIMEOUT_MILLIS = 30_000;
@@ -27,7 +27,7 @@ export async function readElsewhere(
   aggregation: Pick<Aggregation, "forward">,
   service: APIService,
   call: ApiCall,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   if (call.verb !== "get" && call.verb !== "list") throw methodNotServed();
   const line = requestLineOf(call);
   const response = await aggregation.forward(service, {
@@ -62,8 +62,8 @@ function parse(text: string): any {
   }
 }
 
-function failureOf(code: number, answer: Status | undefined, text: string): ApiError {
-  if (answer?.kind === "Status") return new ApiError({ ...answer, code });
+function failureOf(code: number, response: Status | undefined, text: string): ApiError {
+  if (response?.kind === "Status") return new ApiError({ ...response, code });
   const message = text.trim() || `the server returned status ${code}`;
   return code === 503
     ? serviceUnavailable(message)

@@ -22,11 +22,11 @@ Deno.test("proxied requests: consecutive streamed bodies arrive completely", asy
   const client = await issueCertificate(authority, { ...names, usage: "client" });
   const server = createServer(
     { cert: pair.certificate, key: pair.key },
-    async (request, answer) => {
+    async (request, response) => {
       let text = "";
       for await (const chunk of request) text += chunk;
       // The connection is reused only if the length is known.
-      answer.end(text);
+      response.end(text);
     },
   );
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

@@ -195,8 +195,8 @@ Deno.test("audit log: a pod's token is valid for a year, and its use after an ho
   assert.equal(status.expirationTimestamp, "2026-01-02T04:04:12Z");
   const review = async () => {
     const url = "/apis/authentication.k8s.io/v1/tokenreviews";
-    const answer = await api.ask("POST", url, { spec: { token: status.token } });
-    return answer.json.status.authenticated;
+    const response = await api.ask("POST", url, { spec: { token: status.token } });
+    return response.json.status.authenticated;
   };
   assert.equal(await review(), true);
   api.clock.jump(3_617_000);

@@ -284,9 +284,9 @@ export function joinSinks(sinks: readonly AuditSink[]): AuditSink {
   return {
     plugin: "union",
     write(event) {
-      const answers = sinks.map((sink) => sink.write(event)).filter((one) => one !== undefined);
-      if (answers.length === 0) return undefined;
-      return Promise.all(answers).then((all) => all.every(Boolean));
+      const responses = sinks.map((sink) => sink.write(event)).filter((one) => one !== undefined);
+      if (responses.length === 0) return undefined;
+      return Promise.all(responses).then((all) => all.every(Boolean));
     },
     close: async () => void await Promise.all(sinks.map((sink) => sink.close())),
     get written() {

@@ -77,7 +77,7 @@ for (const [mode, isTaken, mayGoOn] of MODES) {
     await turns();
     assert.equal(batches.length, 1);
     let said: boolean | null = null;
-    void waiting?.then((answer) => said = answer);
+    void waiting?.then((response) => said = response);
     await turns();
     assert.equal(said, null, "the request waits for the backend");
     answers[0](isTaken);
@@ -217,15 +217,15 @@ function stalled(options: Partial<DeliveryOptions>) {
   const log: Log = (_level, message, fields) =>
     void lines.push(`${message}: ${fields?.reason}; repeated ${fields?.repeated ?? 0}`);
   const sink = new Delivery(backend, { ...OPTIONS, ...options }, { clock, log });
-  const answerAll = async () => {
+  const respondToAll = async () => {
     for (const answer of answers) answer(true);
     await turns(20);
   };
-  return { sink, batches, clock, lines, answerAll };
+  return { sink, batches, clock, lines, respondToAll };
 }
 
 Deno.test("audit delivery: beyond 64 MiB events lose their objects, beyond 80 MiB they are dropped, and both are logged", async () => {
-  const { sink, batches, lines, answerAll } = stalled({ mode: "blocking-strict" });
+  const { sink, batches, lines, respondToAll } = stalled({ mode: "blocking-strict" });
   // 3 MiB in UTF-8, and a third as many characters.
   const large = () => event(`,"requestObject":"${"€".repeat(1 << 20)}"`);
   for (let i = 0; i < 30; i++) void sink.write(large());
@@ -242,10 +242,10 @@ Deno.test("audit delivery: beyond 64 MiB events lose their objects, beyond 80 Mi
     "dropped an audit event: 80 MiB of events wait for the backend; repeated 0",
   ]);
 
-  await answerAll();
+  await respondToAll();
   void sink.write(large());
   assert(batches.at(-1)![0].includes("requestObject"), "delivered events free their bytes");
-  await answerAll();
+  await respondToAll();
   await sink.close();
 });
 
@@ -262,7 +262,7 @@ Deno.test("audit delivery: a full buffer is logged once a minute, with the numbe
 });
 
 Deno.test("audit trail: a list of more than 64 MiB is not encoded to its end, and its event is marked and logged", async () => {
-  const { sink, batches, lines, answerAll } = stalled({ mode: "blocking" });
+  const { sink, batches, lines, respondToAll } = stalled({ mode: "blocking" });
   const start = { auditId: "1", receivedMillis: 0, requestUri: "/", verb: "list", user: null };
   const trail = new AuditTrail(
     { ...start, sourceIps: [], userAgent: "", objectRef: null, annotations: {} },
@@ -277,5 +277,5 @@ Deno.test("audit trail: a list of more than 64 MiB is not encoded to its end, an
   assert.equal(sent.responseObject, undefined);
   assert.equal(sent.annotations["audit.k8s.io/truncated"], "true");
   assert.match(lines.join(), /^removed the objects of an audit event/);
-  await answerAll();
+  await respondToAll();
 });

@@ -60,10 +60,10 @@ class WebhookBackend implements AuditBackend {
     let delayMillis = this.#firstDelayMillis;
     for (let attempt = 1;; attempt++) {
       const timeoutMillis = this.#pauses.isOver ? LAST_TIMEOUT_MILLIS : TIMEOUT_MILLIS;
-      const answer = await this.#webhook.ask(body, timeoutMillis, ONCE);
-      if (answer.kind === "answered") return true;
+      const response = await this.#webhook.ask(body, timeoutMillis, ONCE);
+      if (response.kind === "answered") return true;
       if (attempt === ATTEMPTS || this.#pauses.isOver) {
-        const { message: error } = answer;
+        const { message: error } = response;
         this.#log("error", "audit webhook failed", { events: events.length, error });
         return false;
       }

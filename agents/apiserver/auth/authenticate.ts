@@ -48,7 +48,7 @@ export type Authentication =
   | { readonly kind: "user"; readonly user: UserInfo }
   | { readonly kind: "refused" };
 
-const ANONYMOUS_ANSWER: Authentication = { kind: "user", user: ANONYMOUS };
+const ANONYMOUS_RESPONSE: Authentication = { kind: "user", user: ANONYMOUS };
 const REFUSED: Authentication = { kind: "refused" };
 const INVALID: TokenVerdict = { kind: "refused", reason: "invalid bearer token" };
 const CREDENTIAL_ID = "authentication.kubernetes.io/credential-id";
@@ -99,7 +99,7 @@ export class Authenticator {
     const match = authorization ? /^ *bearer +(\S+)/i.exec(authorization) : null;
     if (match === null) return isUnverified ? REFUSED : this.#nameless(path);
     const verdict = this.verify(match[1], []);
-    return verdict instanceof Promise ? verdict.then(answerOf) : answerOf(verdict);
+    return verdict instanceof Promise ? verdict.then(authenticationOf) : authenticationOf(verdict);
   }
 
   /**
@@ -139,11 +139,11 @@ export class Authenticator {
     const isLetIn = typeof anonymous === "string"
       ? anonymous === "all" || (anonymous === "health" && HEALTH_PATH.test(path))
       : anonymous.includes(path);
-    return isLetIn ? ANONYMOUS_ANSWER : REFUSED;
+    return isLetIn ? ANONYMOUS_RESPONSE : REFUSED;
   }
 }
 
-function answerOf(verdict: TokenVerdict): Authentication {
+function authenticationOf(verdict: TokenVerdict): Authentication {
   return verdict.kind === "accepted" ? { kind: "user", user: verdict.user } : REFUSED;
 }
 

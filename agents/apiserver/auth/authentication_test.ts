@@ -16,15 +16,15 @@ const ISSUER = "https://kubernetes.default.svc.cluster.local";
 /** The status of a TokenReview. */
 async function review(api: FakeApi, token: string, audiences?: string[]) {
   const spec = { token, ...(audiences ? { audiences } : {}) };
-  const answer = await api.ask("POST", "/apis/authentication.k8s.io/v1/tokenreviews", { spec });
-  assert.equal(answer.status, 201, answer.text);
-  return answer.json.status;
+  const response = await api.ask("POST", "/apis/authentication.k8s.io/v1/tokenreviews", { spec });
+  assert.equal(response.status, 201, response.text);
+  return response.json.status;
 }
 
 async function issue(api: FakeApi, spec: Record<string, unknown> = {}): Promise<string> {
-  const answer = await api.ask("POST", TOKEN_PATH, { spec });
-  assert.equal(answer.status, 201, answer.text);
-  return answer.json.status.token;
+  const response = await api.ask("POST", TOKEN_PATH, { spec });
+  assert.equal(response.status, 201, response.text);
+  return response.json.status.token;
 }
 
 function bootstrapSecret(id: string, data: Record<string, string> = {}) {
@@ -176,9 +176,9 @@ const OTHER_ACCOUNTS: readonly [metadata: Record<string, string>, code: number, 
 for (const [metadata, code, says] of OTHER_ACCOUNTS) {
   Deno.test(`token request: metadata ${JSON.stringify(metadata)} for the service account "default"`, () =>
     withApi(async (api) => {
-      const answer = await api.ask("POST", TOKEN_PATH, { metadata, spec: {} });
-      assert.equal(answer.status, code, answer.text);
-      assert.match(answer.json.message ?? answer.text, says);
+      const response = await api.ask("POST", TOKEN_PATH, { metadata, spec: {} });
+      assert.equal(response.status, code, response.text);
+      assert.match(response.json.message ?? response.text, says);
     }));
 }
 
@@ -290,12 +290,12 @@ Deno.test("impersonation: needs permission for the user, each group and each ext
         Object.entries(fields).map(([name, value]) => [`impersonate-${name}`, value]),
       );
       const self = "/apis/authentication.k8s.io/v1/selfsubjectreviews";
-      const answer = await api.ask("POST", self, {}, {
+      const response = await api.ask("POST", self, {}, {
         user: eve,
         headers,
         fields: Object.entries(headers).flat(),
       });
-      return answer.status === 201 ? answer.json.status.userInfo : answer.status;
+      return response.status === 201 ? response.json.status.userInfo : response.status;
     };
     assert.equal(await act({ user: "bob" }), 403);
     await role("as-bob", "", "users", ["bob"]);

@@ -41,9 +41,9 @@ function revocationTest(name: string, run: (scene: Scene) => Promise<void>): voi
     const tokenWebhook = { endpoint, version: "v1", cacheTtlMillis: 20_000 } as const;
     await withApi(async (api) => {
       const create: Scene["create"] = async (url, object) => {
-        const answer = await api.ask("POST", url, object);
-        assert.equal(answer.status, 201, answer.text);
-        return answer.json;
+        const response = await api.ask("POST", url, object);
+        assert.equal(response.status, 201, response.text);
+        return response.json;
       };
       await create(`${DEFAULT}/secrets`, { metadata: { name: "s" } });
       const { status, close } = openConnections(api, await api.server.listen());

@@ -13,7 +13,7 @@ import type { CodeProof, SignInOffer } from "./jwt/code_flow.ts";
 const CODE_MILLIS = 15 * 60_000;
 const SESSION_MILLIS = 12 * 3_600_000;
 /** Older sessions end when there are more. */
-const MOST_SESSIONS = 1_000;
+const MAX_SESSIONS = 1_000;
 const PREFIX = "balsa-session-";
 const SECRET_BYTES = 32;
 const ID_LENGTH = 32;
@@ -185,7 +185,7 @@ export class SignIn implements TokenSource {
 
   #add<T>(entries: Map<string, Entry<T>>, name: string, value: T, lifeMillis: number): void {
     const [oldest] = entries.keys();
-    if (entries.size >= MOST_SESSIONS) entries.delete(oldest);
+    if (entries.size >= MAX_SESSIONS) entries.delete(oldest);
     entries.set(name, { value, endMillis: this.#nowMillis() + lifeMillis });
   }
 

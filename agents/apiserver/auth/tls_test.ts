@@ -12,7 +12,7 @@ import { issueCertificate, makeAuthority, type PemPair } from "./certificates.ts
 const HOUR = 3_600_000;
 const ADMIN = { commonName: "kubernetes-admin", organizations: ["system:masters"] };
 
-interface Answered {
+interface TlsResponse {
   readonly status: number;
   readonly body: string;
 }
@@ -27,7 +27,7 @@ function get(
     agent?: Agent;
     post?: object;
   },
-): Promise<Answered> {
+): Promise<TlsResponse> {
   return new Promise((resolve, reject) => {
     const headers: Record<string, string> = {};
     if (options.post) headers["content-type"] = "application/json";
@@ -114,8 +114,8 @@ tlsTest("HTTP/1.1: connections are reused", async (api, port) => {
   };
   for (let i = 0; i < 3; i++) {
     const { ca } = api.server.pki;
-    const answer = await get(port, { ca: ca.certificate, token: "let-me-in", agent });
-    assert.equal(answer.status, 200);
+    const response = await get(port, { ca: ca.certificate, token: "let-me-in", agent });
+    assert.equal(response.status, 200);
   }
   agent.destroy();
   assert.equal(connections, 1);
@@ -123,16 +123,16 @@ tlsTest("HTTP/1.1: connections are reused", async (api, port) => {
 
 tlsTest("client certificate: one of the cluster's CA authenticates a user", async (api, port) => {
   const { ca, admin } = api.server.pki;
-  const answer = await get(port, { ca: ca.certificate, client: admin });
-  assert.equal(answer.status, 200);
-  assert.equal(JSON.parse(answer.body).kind, "NamespaceList");
+  const response = await get(port, { ca: ca.certificate, client: admin });
+  assert.equal(response.status, 200);
+  assert.equal(JSON.parse(response.body).kind, "NamespaceList");
 });
 
 tlsTest("client certificate: a request without one is anonymous", async (api, port) => {
   const { ca } = api.server.pki;
-  const answer = await get(port, { ca: ca.certificate });
-  assert.equal(answer.status, 403);
-  assert.match(answer.body, /User \\"system:anonymous\\" cannot list resource/);
+  const response = await get(port, { ca: ca.certificate });
+  assert.equal(response.status, 403);
+  assert.match(response.body, /User \\"system:anonymous\\" cannot list resource/);
   assert.equal((await get(port, { ca: ca.certificate, path: "/healthz" })).status, 200);
 });
 
@@ -170,9 +170,9 @@ tlsTest("client certificate: an invalid one returns 401 with a log message", asy
   for (const [name, client, reason] of await unverified(api.server.pki.ca)) {
     logged.length = 0;
     for (const path of ["/api/v1/namespaces", "/healthz"]) {
-      const answer = await get(port, { ca, client, path });
-      assert.equal(answer.status, 401, `${name} ${path}`);
-      assert.equal(JSON.parse(answer.body).reason, "Unauthorized");
+      const response = await get(port, { ca, client, path });
+      assert.equal(response.status, 401, `${name} ${path}`);
+      assert.equal(JSON.parse(response.body).reason, "Unauthorized");
     }
     assert.equal(await statusOverHttp2(port, { ca, client }), 401, name);
     assert.equal((await get(port, { ca, client, token: "let-me-in" })).status, 200, name);
@@ -190,9 +190,9 @@ tlsTest(
   "client certificate: the error for X.509 version 1 explains how to replace it",
   async (api, port) => {
     const { ca } = api.server.pki;
-    const answer = await get(port, { ca: ca.certificate, client: await version1(ca) });
-    assert.equal(answer.status, 401);
-    assert.match(JSON.parse(answer.body).message, /version 1; issue it again .*-extfile/);
+    const response = await get(port, { ca: ca.certificate, client: await version1(ca) });
+    assert.equal(response.status, 401);
+    assert.match(JSON.parse(response.body).message, /version 1; issue it again .*-extfile/);
   },
 );
 

@@ -51,8 +51,8 @@ Deno.test("caches: are loaded from a stream, decrypted, or in pages if the strea
   for (const isStreamed of [true, false]) {
     Object.assign(options.store, {
       async rangeStream(request: RangeRequest) {
-        const answer = await options.store.range(request);
-        return isStreamed && answer.kind === "range" ? answer : null;
+        const response = await options.store.range(request);
+        return isStreamed && response.kind === "range" ? response : null;
       },
     });
     await withApi(async (api) => {

@@ -12,9 +12,9 @@ class CompactedStore extends MemoryStore {
   reportsRevisions = true;
 
   override async range(request: Parameters<MemoryStore["range"]>[0]) {
-    const answer = await super.range(request);
+    const response = await super.range(request);
     if (request.limit) this.onPage();
-    if (answer.kind !== "compacted" || this.reportsRevisions) return answer;
+    if (response.kind !== "compacted" || this.reportsRevisions) return response;
     return { kind: "compacted", compactRevision: 0, revision: 0 } as const;
   }
 }

@@ -3,7 +3,12 @@
  * writers.
  */
 import assert from "node:assert/strict";
-import { type Answer, apiTest, HandClock, watchCode } from "../../../tests/fakes/api_server.ts";
+import {
+  apiTest,
+  HandClock,
+  type TestResponse,
+  watchCode,
+} from "../../../tests/fakes/api_server.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
 import type { WatchHandle, WatchNotice, WatchRequest } from "../../../store/mod.ts";
 import { encodeKey } from "../registry.ts";
@@ -41,7 +46,7 @@ apiTest("watch cache: drops old versions of large objects after two minutes", as
   assert.equal(await watchFrom(last), 200, "many small changes are kept");
 });
 
-function bytesOf({ response: { body } }: Answer): Uint8Array {
+function bytesOf({ response: { body } }: TestResponse): Uint8Array {
   assert(body.kind === "bytes");
   return body.bytes;
 }

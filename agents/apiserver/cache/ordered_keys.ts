@@ -5,7 +5,7 @@
  */
 
 /** Maximum number of additions and removals that are sorted together. */
-const MOST_CHANGES = 4096;
+const MAX_CHANGES = 4096;
 
 export class OrderedKeys {
   #sorted: string[] = [];
@@ -17,13 +17,13 @@ export class OrderedKeys {
     // At a start, the keys arrive in order.
     if (key > (this.#sorted.at(-1) ?? "")) this.#sorted.push(key);
     else this.#added.add(key);
-    if (this.#added.size >= MOST_CHANGES) this.#settle();
+    if (this.#added.size >= MAX_CHANGES) this.#settle();
   }
 
   /** The key must be in the set. */
   remove(key: string): void {
     if (!this.#added.delete(key)) this.#removed.add(key);
-    if (this.#removed.size >= MOST_CHANGES) this.#settle();
+    if (this.#removed.size >= MAX_CHANGES) this.#settle();
   }
 
   clear(): void {

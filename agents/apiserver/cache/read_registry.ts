@@ -35,20 +35,20 @@ export async function readRegistry(
       const whole = await store.rangeStream?.({ kind: "range", key, rangeEnd, revision });
       if (whole) return { revision: revision || whole.revision, kvs: whole.kvs, isStreamed: true };
     }
-    const answer = await store.range({ kind: "range", key, rangeEnd, limit, revision });
-    if (answer.kind === "compacted" && revision > 0) {
-      const isLeft = kvs.length === 0 && answer.compactRevision > revision;
-      revision = isLeft ? answer.compactRevision : 0;
+    const response = await store.range({ kind: "range", key, rangeEnd, limit, revision });
+    if (response.kind === "compacted" && revision > 0) {
+      const isLeft = kvs.length === 0 && response.compactRevision > revision;
+      revision = isLeft ? response.compactRevision : 0;
       kvs = [];
       key = encodeKey(REGISTRY_ROOT);
       continue;
     }
-    if (answer.kind !== "range") throw new Error(`failed to list the store: ${answer.kind}`);
-    revision ||= answer.revision;
-    for (const kv of answer.kvs) kvs.push(kv);
-    if (!answer.more) return { revision, kvs, isStreamed: false };
-    limit = Math.min(MAX_PAGE, Math.max(limit, Math.ceil(answer.count / PAGES)));
-    const last = answer.kvs[answer.kvs.length - 1].key;
+    if (response.kind !== "range") throw new Error(`failed to list the store: ${response.kind}`);
+    revision ||= response.revision;
+    for (const kv of response.kvs) kvs.push(kv);
+    if (!response.more) return { revision, kvs, isStreamed: false };
+    limit = Math.min(MAX_PAGE, Math.max(limit, Math.ceil(response.count / PAGES)));
+    const last = response.kvs[response.kvs.length - 1].key;
     key = new Uint8Array(last.length + 1);
     key.set(last);
   }

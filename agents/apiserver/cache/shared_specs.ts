@@ -17,7 +17,7 @@ export function sharedJson(spec: unknown): string | undefined {
 }
 
 /** Creates the shared specs of each kind that is validated by its spec only. */
-export function createSoundSpecs(): ReadonlyMap<Resource, SharedSpecs> {
+export function createValidatedSpecs(): ReadonlyMap<Resource, SharedSpecs> {
   const kinds = resources.filter(({ rules }) => rules.isEvaluatedBySpec);
   return new Map(kinds.map((resource) => [resource, new SharedSpecs()]));
 }

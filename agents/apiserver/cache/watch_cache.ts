@@ -226,8 +226,8 @@ export class WatchCache {
     const { store } = this.#options;
     const key = encodeKey(MARKER_KEY);
     // A store without free space only accepts deletions.
-    const answer = await store.deleteRange({ kind: "deleteRange", key });
-    if (answer.kind !== "deleteRange" || answer.deleted > 0) return;
+    const response = await store.deleteRange({ kind: "deleteRange", key });
+    if (response.kind !== "deleteRange" || response.deleted > 0) return;
     await store.put({ kind: "put", key, value: new Uint8Array(0) });
   }
 
@@ -264,8 +264,8 @@ export class WatchCache {
   /** The revision of a linearizable read, or null without a quorum. */
   async #storeRevision(): Promise<number | null> {
     const key = encodeKey(REGISTRY_ROOT);
-    const answer = await this.#options.store.range({ kind: "range", key, countOnly: true });
-    return answer.kind === "range" ? answer.revision : null;
+    const response = await this.#options.store.range({ kind: "range", key, countOnly: true });
+    return response.kind === "range" ? response.revision : null;
   }
 
   /** @param at revision to read; 0 = now */

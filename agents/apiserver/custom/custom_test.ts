@@ -86,7 +86,7 @@ apiTest("custom resources: status gets its defaults, invalid nulls are dropped",
 });
 
 async function storedText(api: FakeApi, key: string): Promise<string> {
-  const answer = await api.store.range(
+  const response = await api.store.range(
     {
       kind: "range",
       key: new TextEncoder().encode(key),
@@ -95,8 +95,8 @@ async function storedText(api: FakeApi, key: string): Promise<string> {
       limit: 0,
     } as Parameters<FakeApi["store"]["range"]>[0],
   );
-  assert(answer.kind === "range" && answer.kvs.length === 1, key);
-  return new TextDecoder().decode(answer.kvs[0].value);
+  assert(response.kind === "range" && response.kvs.length === 1, key);
+  return new TextDecoder().decode(response.kvs[0].value);
 }
 
 apiTest("custom resources: schema violations have upstream's messages", async (api) => {
@@ -166,11 +166,11 @@ apiTest("custom resources: schema violations have upstream's messages", async (a
     ],
   ];
   for (const [spec, wanted] of table) {
-    const answer = await api.ask("POST", WIDGETS, widget(spec));
-    assert.equal(answer.status, 422, answer.text);
+    const response = await api.ask("POST", WIDGETS, widget(spec));
+    assert.equal(response.status, 422, response.text);
     const head = 'Widget.example.com "w" is invalid: ';
-    assert(answer.json.message.startsWith(head), answer.json.message);
-    assert(answer.json.message.includes(wanted), `${answer.json.message}\nwanted ${wanted}`);
+    assert(response.json.message.startsWith(head), response.json.message);
+    assert(response.json.message.includes(wanted), `${response.json.message}\nwanted ${wanted}`);
   }
   const fine = {
     size: "large",

@@ -115,8 +115,8 @@ apiTest("custom resources: a body without apiVersion or kind is rejected", async
     [{ apiVersion, kind, ...rest }, 201],
   ] as const;
   for (const [body, status] of cases) {
-    const answer = await api.ask("POST", WIDGETS, body);
-    assert.equal(answer.status, status, answer.text);
+    const response = await api.ask("POST", WIDGETS, body);
+    assert.equal(response.status, status, response.text);
   }
 });
 

@@ -141,35 +141,35 @@ function wrap(store: Store, transformers: ValueTransformers): Omit<Store, "revis
   const encrypted = (ops: readonly RequestOp[]) => ops.map((op) => transformers.request(op));
   return {
     async range(request: RangeRequest) {
-      const answer = await store.range(request);
-      if (transformers.isIdle || answer.kind !== "range") return answer;
-      return await transformers.response(answer) as typeof answer;
+      const response = await store.range(request);
+      if (transformers.isIdle || response.kind !== "range") return response;
+      return await transformers.response(response) as typeof response;
     },
     async rangeStream(request) {
-      const answer = await store.rangeStream?.(request) ?? null;
-      if (transformers.isIdle || answer === null) return answer;
-      return await transformers.response(answer) as typeof answer;
+      const response = await store.rangeStream?.(request) ?? null;
+      if (transformers.isIdle || response === null) return response;
+      return await transformers.response(response) as typeof response;
     },
     async put(request) {
-      const answer = await store.put(transformers.request(request) as typeof request);
-      if (answer.kind !== "put") return answer;
-      return await transformers.response(answer) as typeof answer;
+      const response = await store.put(transformers.request(request) as typeof request);
+      if (response.kind !== "put") return response;
+      return await transformers.response(response) as typeof response;
     },
     async deleteRange(request) {
-      const answer = await store.deleteRange(request);
-      if (answer.kind !== "deleteRange") return answer;
-      return await transformers.response(answer) as typeof answer;
+      const response = await store.deleteRange(request);
+      if (response.kind !== "deleteRange") return response;
+      return await transformers.response(response) as typeof response;
     },
     async txn(request: TxnRequest) {
       if (transformers.isIdle) return store.txn(request);
       const { success, failure } = request;
-      const answer = await store.txn({
+      const response = await store.txn({
         ...request,
         success: encrypted(success),
         failure: encrypted(failure),
       });
-      if (answer.kind !== "txn") return answer;
-      return await transformers.response(answer) as typeof answer;
+      if (response.kind !== "txn") return response;
+      return await transformers.response(response) as typeof response;
     },
     watch: (request, onNotice) => store.watch(request, decryptNotices(transformers, onNotice)),
     compact: (revision) => store.compact(revision),
@@ -214,8 +214,8 @@ async function rewriteUnreadable(
   const keys = [...transformers.unreadable];
   let count = 0;
   for (const key of keys) {
-    const answer = await store.range({ kind: "range", key: encodeKey(key) });
-    const found = answer.kind === "range" ? answer.kvs[0] : undefined;
+    const response = await store.range({ kind: "range", key: encodeKey(key) });
+    const found = response.kind === "range" ? response.kvs[0] : undefined;
     if (found === undefined) continue;
     const decrypted: KeyValue = await transformers.decrypt(found);
     if (transformers.unreadable.has(key)) continue;

@@ -41,9 +41,9 @@ const secretNamed = (name: string) => ({ metadata: { name }, stringData: { passw
 
 /** The stored value of a key, as text. */
 async function rawOf(store: MemoryStore, key: string): Promise<Uint8Array> {
-  const answer = await store.range({ kind: "range", key: new TextEncoder().encode(key) });
-  assert(answer.kind === "range" && answer.kvs.length === 1, key);
-  return answer.kvs[0].value;
+  const response = await store.range({ kind: "range", key: new TextEncoder().encode(key) });
+  assert(response.kind === "range" && response.kvs.length === 1, key);
+  return response.kvs[0].value;
 }
 
 const textOf = (bytes: Uint8Array) => new TextDecoder("latin1").decode(bytes);

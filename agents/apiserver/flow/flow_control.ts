@@ -44,7 +44,7 @@ const LEND_MILLIS = 10_000;
 const WAIT_MILLIS = 15_000;
 /** Maximum share of a level's seats for one request. */
 const WIDEST = 0.15;
-const MOST_FLOWS = 4096;
+const MAX_FLOWS = 4096;
 /** A key contains a path or a namespace, which a client can make long. */
 const LONGEST_KEY = 512;
 const NO_HAND = new Int32Array(0);
@@ -177,7 +177,7 @@ export class FlowControl {
       : `${request.verb} ${request.path}`;
     let flow = byRequest.get(key);
     if (flow === undefined) {
-      if (byRequest.size >= MOST_FLOWS) byRequest.clear();
+      if (byRequest.size >= MAX_FLOWS) byRequest.clear();
       // The FlowSchema catch-all matches every authenticated and anonymous user; any other one is
       // treated in the same way.
       const match = classify(this.#schemas, user, request) ??

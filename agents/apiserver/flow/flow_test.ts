@@ -170,8 +170,8 @@ Deno.test("flow control: a busy client delays neither node leases nor other clie
   const finished: string[] = [];
   const send = (name: string, caller: UserInfo, i: number) =>
     api.ask("POST", maps, { metadata: { name: `${name}-${i}` } }, { user: caller }).then(
-      (answer) => {
-        statuses.push(answer.status);
+      (response) => {
+        statuses.push(response.status);
         finished.push(name);
       },
     );

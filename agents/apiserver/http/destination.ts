@@ -106,7 +106,7 @@ function accessOf(user: UserInfo, info: RequestInfo, verb = info.verb): AccessAt
 }
 
 const OBJECTS_PER_SEAT = 100;
-const MOST_SEATS_OF_LIST = 10;
+const MAX_SEATS_OF_LIST = 10;
 
 /**
  * The seats that a request takes while it runs; a long list takes several.
@@ -122,5 +122,5 @@ export function seatsOf(watchCache: WatchCache, destination: Destination): numbe
   if (size <= OBJECTS_PER_SEAT) return 1;
   const limit = Number(query.get("limit")) || size;
   const seats = Math.ceil(Math.min(size, limit) / OBJECTS_PER_SEAT);
-  return Math.max(1, Math.min(MOST_SEATS_OF_LIST, seats));
+  return Math.max(1, Math.min(MAX_SEATS_OF_LIST, seats));
 }

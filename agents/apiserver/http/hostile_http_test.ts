@@ -152,9 +152,9 @@ listenerTest("HTTP/2: unfinished requests time out", async (api, port) => {
   slow.onReset = () => isReset = true;
   slow.write(new TextEncoder().encode(BODY.slice(0, 5)));
   const quick = client.request(head("GET", "/version"), true);
-  let isAnswered = false;
-  quick.onEnd = () => isAnswered = true;
-  await until(() => isAnswered);
+  let hasResponse = false;
+  quick.onEnd = () => hasResponse = true;
+  await until(() => hasResponse);
   api.clock.advance(BODY_MILLIS + 5_000);
   await until(() => isReset);
   assert.equal(client.usable, true);

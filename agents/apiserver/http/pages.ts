@@ -6,7 +6,7 @@ import { unknownPath } from "../../api/status.ts";
 import { chooseEncoding } from "./formats/accept_encoding.ts";
 import { uiFile } from "./ui_files.ts";
 import type { SignIn, SignInIssuers } from "../auth/sign_in.ts";
-import { answerSignIn, SIGN_IN } from "./sign_in.ts";
+import { handleSignIn, SIGN_IN } from "./sign_in.ts";
 import {
   type ApiRequest,
   type ApiResponse,
@@ -29,13 +29,13 @@ export function isPage({ header, method, path }: PageRequest): boolean {
   return path.startsWith(ROOT) || path === "/ui";
 }
 
-export async function answerPage(
+export async function servePage(
   request: PageRequest & Pick<ApiRequest, "body">,
   signIn: SignIn,
   issuers: SignInIssuers | null = null,
 ): Promise<ApiResponse> {
   const { header, method, path } = request;
-  if (path === SIGN_IN) return answerSignIn(request, signIn, issuers);
+  if (path === SIGN_IN) return handleSignIn(request, signIn, issuers);
   if (!path.startsWith(ROOT)) return REDIRECT;
   const encoding = chooseEncoding(header("accept-encoding"), ["br"]);
   const isRead = method === "GET" || method === "HEAD";

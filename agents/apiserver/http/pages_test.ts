@@ -4,13 +4,13 @@ import { brotliDecompressSync } from "node:zlib";
 import { seededFill } from "../../lab/simulation/random.ts";
 import { SignIn } from "../auth/sign_in.ts";
 import { chooseEncoding } from "./formats/accept_encoding.ts";
-import { answerPage } from "./pages.ts";
+import { servePage } from "./pages.ts";
 
 const PAGE = await Deno.readTextFile(new URL("../../addons/ui/assets/index.html", import.meta.url));
 
 async function get(sent: Readonly<Record<string, string | undefined>>) {
   const request = { method: "GET", path: "/ui/", query: "", body: new Uint8Array(0) };
-  const { body, headers, status } = await answerPage(
+  const { body, headers, status } = await servePage(
     { ...request, header: (name) => sent[name] },
     new SignIn(Date.now),
   );

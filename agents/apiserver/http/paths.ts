@@ -62,12 +62,12 @@ export interface PathParts {
 }
 
 /** A Promise only if another server has to respond. */
-export type PathAnswer = ApiResponse | Promise<ApiResponse> | null;
+export type PathResponse = ApiResponse | Promise<ApiResponse> | null;
 
-type PathHandler = (request: ApiRequest, parameters: Record<string, string>) => PathAnswer;
+type PathHandler = (request: ApiRequest, parameters: Record<string, string>) => PathResponse;
 
 /** The handler of all paths that are not resources. */
-export function createPaths(parts: PathParts): (request: ApiRequest) => PathAnswer {
+export function createPaths(parts: PathParts): (request: ApiRequest) => PathResponse {
   const router = new LinearRouter<PathHandler>();
   const get = (path: string, handler: PathHandler) => router.add("GET", path, handler);
   addHealth(get, parts);

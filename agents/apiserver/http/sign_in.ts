@@ -24,7 +24,7 @@ const USED =
   "this sign-in link was used already or has expired; restart balsa up for a new one, or " +
   "sign in with a token";
 
-export async function answerSignIn(
+export async function handleSignIn(
   { body, header, method }: Pick<ApiRequest, "method" | "header" | "body">,
   signIn: SignIn,
   issuers: SignInIssuers | null,

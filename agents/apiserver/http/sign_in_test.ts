@@ -40,8 +40,8 @@ async function visitIssuer(api: FakeApi, provider: OidcProvider): Promise<URLSea
   const code_challenge = createHash("sha256").update(VERIFIER).digest("base64url");
   const own = { redirect_uri: REDIRECT_URL, state: "s", nonce: "n", code_challenge };
   for (const [name, value] of Object.entries(own)) url.searchParams.set(name, value);
-  const answer = await fetchTrusting(url, { ca: provider.ca.certificate, redirect: "manual" });
-  return new URL(answer.headers.get("location")!).searchParams;
+  const response = await fetchTrusting(url, { ca: provider.ca.certificate, redirect: "manual" });
+  return new URL(response.headers.get("location")!).searchParams;
 }
 
 const redeem = async (api: FakeApi, provider: OidcProvider, change: object = {}) => {

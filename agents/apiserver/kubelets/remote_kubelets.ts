@@ -114,11 +114,11 @@ export class RemoteKubelets implements KubeletPort {
 
   async resourceMetrics(nodeName: string, node: KubeObject | null): Promise<string> {
     const url = new URL(`${kubeletBase(nodeName, node, this.#addressTypes)}/metrics/resource`);
-    const answer = await get(url, this.#dial, AbortSignal.timeout(METRICS_TIMEOUT_MILLIS));
-    const isGood = answer.statusCode === 200;
-    const text = await textOf(answer, isGood ? METRICS_LIMIT : REFUSAL_LIMIT);
+    const response = await get(url, this.#dial, AbortSignal.timeout(METRICS_TIMEOUT_MILLIS));
+    const isGood = response.statusCode === 200;
+    const text = await textOf(response, isGood ? METRICS_LIMIT : REFUSAL_LIMIT);
     if (isGood) return text;
-    throw refusal(answer.statusCode ?? 0, text);
+    throw refusal(response.statusCode ?? 0, text);
   }
 
   async #session(
@@ -218,10 +218,10 @@ export async function getStream(
   dial: DialOptions,
   signal: AbortSignal,
 ): Promise<ReadableStream<Uint8Array>> {
-  const answer = await get(url, dial, signal);
-  if (answer.statusCode === 200) return Readable.toWeb(answer) as ReadableStream<Uint8Array>;
-  const status = answer.statusCode ?? 0;
-  const text = await textOf(answer, REFUSAL_LIMIT);
+  const response = await get(url, dial, signal);
+  if (response.statusCode === 200) return Readable.toWeb(response) as ReadableStream<Uint8Array>;
+  const status = response.statusCode ?? 0;
+  const text = await textOf(response, REFUSAL_LIMIT);
   // Another API server returns a Status, a kubelet plain text.
   throw refusal(status, text.startsWith("{") ? refusalOf(status, text) : text, dial.peer);
 }
@@ -250,9 +250,9 @@ function get(url: URL, options: DialOptions, signal: AbortSignal): Promise<Incom
 }
 
 /** @param limit characters; what is beyond is left */
-async function textOf(answer: IncomingMessage, limit: number): Promise<string> {
+async function textOf(response: IncomingMessage, limit: number): Promise<string> {
   let text = "";
-  for await (const chunk of answer) {
+  for await (const chunk of response) {
     text += new TextDecoder().decode(chunk as Uint8Array);
     if (text.length > limit) break;
   }

@@ -37,12 +37,12 @@ export class ExpiringCache<T> {
     if (known !== undefined) return known;
     const waiting = this.#pending.get(key);
     if (waiting !== undefined) return waiting;
-    const answer = find().then((value) => {
+    const response = find().then((value) => {
       this.#keep(key, value, ttlMillis(value));
       return value;
     }).finally(() => this.#pending.delete(key));
-    this.#pending.set(key, answer);
-    return answer;
+    this.#pending.set(key, response);
+    return response;
   }
 
   #keep(key: string, value: T, ttlMillis: number): void {

@@ -37,7 +37,7 @@ export interface Post extends Credentials {
   readonly signal: AbortSignal;
 }
 
-export interface Answer {
+export interface PostResponse {
   readonly status: number;
   /** Null if the response exceeds the limit. */
   readonly text: string | null;
@@ -71,10 +71,10 @@ export class Poster {
   }
 
   /** Errors: rejects with the platform's error. */
-  send(post: Post, mayRetry = true): Promise<Answer> {
-    const { promise, resolve, reject } = Promise.withResolvers<Answer>();
+  send(post: Post, mayRetry = true): Promise<PostResponse> {
+    const { promise, resolve, reject } = Promise.withResolvers<PostResponse>();
     const outgoing = this.#request(post, (incoming) => {
-      readAnswer(incoming, this.#limitBytes).then(
+      readResponse(incoming, this.#limitBytes).then(
         (text) => resolve({ status: incoming.statusCode ?? 0, text }),
         reject,
       );
@@ -91,7 +91,7 @@ export class Poster {
     return promise;
   }
 
-  #request(post: Post, onAnswer: (incoming: IncomingMessage) => void) {
+  #request(post: Post, onResponse: (incoming: IncomingMessage) => void) {
     const { url, address, ca, certificate, key, token, body, userAgent } = post;
     const isPlain = url.protocol === "http:";
     const serverName = post.serverName ?? hostOf(url);
@@ -110,12 +110,12 @@ export class Poster {
       },
     };
     const proxied = this.#proxyAgent(post, serverName);
-    if (isPlain) return plainRequest({ ...common, agent: proxied ?? this.#plain }, onAnswer);
+    if (isPlain) return plainRequest({ ...common, agent: proxied ?? this.#plain }, onResponse);
     const tls = { ca, cert: certificate, key };
     const options = proxied === null
       ? httpsOptions({ ...tls, serverName }, this.#agent)
       : { ...tls, agent: proxied };
-    return tlsRequest({ ...common, ...options }, onAnswer);
+    return tlsRequest({ ...common, ...options }, onResponse);
   }
 
   /** @returns null for a direct connection */
@@ -141,7 +141,7 @@ export function cleanPath(path: string): string {
 }
 
 /** @returns null for a response that exceeds the limit */
-async function readAnswer(incoming: IncomingMessage, limit: number): Promise<string | null> {
+async function readResponse(incoming: IncomingMessage, limit: number): Promise<string | null> {
   const decoder = new TextDecoder();
   let text = "";
   let size = 0;

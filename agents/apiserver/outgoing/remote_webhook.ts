@@ -17,7 +17,7 @@ export interface WebhookEndpoint extends Credentials {
   readonly proxy?: string;
 }
 
-export type RemoteAnswer =
+export type RemoteResponse =
   | { readonly kind: "answered"; readonly value: unknown }
   | { readonly kind: "failed"; readonly message: string };
 
@@ -31,16 +31,16 @@ export interface Retries {
 /** For requests that wait for the response. */
 export const QUICK_RETRIES: Retries = { attempts: 5, firstDelayMillis: 500, factor: 1.5 };
 
-const ANSWER_LIMIT_BYTES = 3 * 1024 * 1024;
+const RESPONSE_LIMIT_BYTES = 3 * 1024 * 1024;
 const SERVER_ERROR = 500;
 const TOO_MANY_REQUESTS = 429;
 
-type Attempt = RemoteAnswer & { readonly mayHelp?: boolean };
+type Attempt = RemoteResponse & { readonly mayHelp?: boolean };
 
 export class RemoteWebhook {
   readonly #endpoint: WebhookEndpoint;
   readonly #clock: Clock;
-  readonly #poster = new Poster(ANSWER_LIMIT_BYTES);
+  readonly #poster = new Poster(RESPONSE_LIMIT_BYTES);
 
   constructor(endpoint: WebhookEndpoint, clock: Clock) {
     this.#endpoint = endpoint;
@@ -48,7 +48,7 @@ export class RemoteWebhook {
   }
 
   /** @param timeoutMillis timeout of each attempt */
-  async ask(body: string, timeoutMillis: number, retries: Retries): Promise<RemoteAnswer> {
+  async ask(body: string, timeoutMillis: number, retries: Retries): Promise<RemoteResponse> {
     let delayMillis = retries.firstDelayMillis;
     for (let attempt = 1;; attempt++) {
       const outcome = await this.#once(body, timeoutMillis);
@@ -77,7 +77,7 @@ export class RemoteWebhook {
         signal: abort.signal,
       });
       if (text === null) return { kind: "failed", message: "the response is too long" };
-      if (status >= 200 && status < 300) return readAnswer(text);
+      if (status >= 200 && status < 300) return readResponse(text);
       const mayHelp = status >= SERVER_ERROR || status === TOO_MANY_REQUESTS;
       return { kind: "failed", message: refusalOf(status, text), mayHelp };
     } catch (error) {
@@ -89,7 +89,7 @@ export class RemoteWebhook {
   }
 }
 
-function readAnswer(text: string): Attempt {
+function readResponse(text: string): Attempt {
   if (text === "") return { kind: "answered", value: null };
   try {
     return { kind: "answered", value: JSON.parse(text) };

@@ -28,7 +28,7 @@ export interface Target {
 }
 
 /** Twice the limit of a body, because patches are encoded in base64. */
-const ANSWER_LIMIT_BYTES = 2 * BODY_LIMIT_BYTES;
+const RESPONSE_LIMIT_BYTES = 2 * BODY_LIMIT_BYTES;
 /** The plugin whose file in the admission configuration contains a webhook's credentials. */
 export type WebhookPlugin = "MutatingAdmissionWebhook" | "ValidatingAdmissionWebhook";
 
@@ -40,7 +40,7 @@ const NO_CREDENTIALS: Credentials = {};
 const USER_AGENT = "kube-apiserver-admission";
 
 export class WebhookCaller {
-  readonly #poster = new Poster(ANSWER_LIMIT_BYTES);
+  readonly #poster = new Poster(RESPONSE_LIMIT_BYTES);
   readonly #credentialsFor: CredentialsFor;
   #nextEndpoint = 0;
 
@@ -80,7 +80,7 @@ export class WebhookCaller {
         body: parts.body,
         signal: abort.signal,
       });
-      if (text === null) return fail(`the response is longer than ${ANSWER_LIMIT_BYTES} bytes`);
+      if (text === null) return fail(`the response is longer than ${RESPONSE_LIMIT_BYTES} bytes`);
       if (status >= 200 && status < 300) return { kind: "answered", text };
       return { kind: "failed", message: refusalOf(status, text) };
     } catch (error) {

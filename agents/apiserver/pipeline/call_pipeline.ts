@@ -24,9 +24,9 @@ import type { Clock, Log, Random } from "../interfaces.ts";
 import { fieldSelectorOf, requestLineOf, type WatchCall } from "../requests/call_request.ts";
 import { selectedName } from "../requests/request_info.ts";
 import type { AuditTrail } from "../requests/trail.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import type { Calls } from "../storage/calls.ts";
-import { answeredObject, recordRequest } from "./audit_answer.ts";
+import { answeredObject, recordRequest } from "./audit_response.ts";
 
 /** The audit log and the metrics, which requests and calls share. */
 export interface Records {
@@ -63,8 +63,8 @@ export class CallPipeline implements Calls {
 
   async run<T extends ApiCall>(
     call: T,
-    perform: (call: T) => Promise<VerbAnswer>,
-  ): Promise<VerbAnswer> {
+    perform: (call: T) => Promise<VerbResponse>,
+  ): Promise<VerbResponse> {
     const startMillis = this.#clock.nowMillis();
     const trail = this.#audit?.begin(headOf(call));
     let code = 500;
@@ -72,12 +72,12 @@ export class CallPipeline implements Calls {
       const authorized = this.#authorize(call, trail);
       if (authorized !== undefined) await authorized;
       if (trail !== undefined) recordRequest(trail, typed(call));
-      const answer = await perform(
+      const response = await perform(
         trail === undefined ? call : { ...call, auditAnnotations: trail.annotations },
       );
-      code = "created" in answer && answer.created ? 201 : 200;
-      trail?.responded(() => answeredObject(call.resource, answer));
-      return answer;
+      code = "created" in response && response.created ? 201 : 200;
+      trail?.responded(() => answeredObject(call.resource, response));
+      return response;
     } catch (error) {
       code = recordFailure(trail, error);
       throw error;

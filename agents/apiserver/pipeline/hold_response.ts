@@ -2,7 +2,7 @@
 import { SMALL_BYTES } from "../requests/budget.ts";
 import type { ApiRequest, ApiResponse } from "../requests/message.ts";
 import { SLAB_BYTES } from "../requests/slabs.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 
 /**
  * The result of a write is never replaced, because the client would repeat the write. Like small
@@ -32,8 +32,8 @@ export function holdResponse({ holding, method }: ApiRequest, { body }: ApiRespo
  * before the first one is rejected.
  * Errors: throws ApiError 429.
  */
-export function holdAnswer({ holding, method }: ApiRequest, answer: VerbAnswer): void {
-  if (method !== "GET" || answer.kind !== "stored" || answer.stored.size <= SMALL_BYTES) return;
-  const error = holding?.hold(answer.stored.size, "unread-responses") ?? null;
+export function holdVerbResponse({ holding, method }: ApiRequest, response: VerbResponse): void {
+  if (method !== "GET" || response.kind !== "stored" || response.stored.size <= SMALL_BYTES) return;
+  const error = holding?.hold(response.stored.size, "unread-responses") ?? null;
   if (error !== null) throw error;
 }

@@ -14,8 +14,8 @@ import { ApiError, internalError, methodNotServed } from "../../api/status.ts";
 import { readMemoryLimit } from "../../machine/memory_limit.ts";
 import type { Aggregation } from "../aggregation/services.ts";
 import type { Audit, RequestHead } from "../audit/audit.ts";
-import { answeredObject, followAnswer, recordRequest } from "./audit_answer.ts";
-import { holdAnswer, holdResponse } from "./hold_response.ts";
+import { answeredObject, followResponse, recordRequest } from "./audit_response.ts";
+import { holdResponse, holdVerbResponse } from "./hold_response.ts";
 import type { Authentication } from "../auth/authenticate.ts";
 import { ANONYMOUS } from "../auth/authorize.ts";
 import { authorize } from "../auth/authorize_request.ts";
@@ -36,7 +36,7 @@ import {
 import { decodeCall, decodeTarget } from "../http/formats/decode_call.ts";
 import { readLongYaml } from "../http/formats/yaml_thread.ts";
 import {
-  encodeAnswer,
+  encodeResponse,
   encodeValue,
   includeOf,
   warningHeaders,
@@ -55,14 +55,14 @@ import { failedWatch, watchStream } from "../http/formats/watch_stream.ts";
 import { Budget, budgetBytesOf } from "../requests/budget.ts";
 import { type ApiRequest, type ApiResponse, errorResponse } from "../requests/message.ts";
 import type { PageRequest } from "../http/pages.ts";
-import type { PathAnswer } from "../http/paths.ts";
+import type { PathResponse } from "../http/paths.ts";
 import { watchOptions } from "../requests/query.ts";
 import type { RequestMetrics } from "../http/request_metrics.ts";
 import type { ResourceRoute } from "../http/route.ts";
 import { notFoundAt } from "../http/unserved.ts";
 import type { Log } from "../interfaces.ts";
 import { perform } from "../verbs/call.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import type { Dependencies } from "../dependencies.ts";
 import { watchObjects } from "../verbs/watch.ts";
 import type { WriteThreads } from "../write_threads/write_threads.ts";
@@ -85,7 +85,7 @@ export interface PipelineParts {
     readonly answer: (request: ApiRequest) => Promise<ApiResponse>;
   };
   /** Health, discovery and similar paths. */
-  readonly paths: (request: ApiRequest) => PathAnswer;
+  readonly paths: (request: ApiRequest) => PathResponse;
   /** The versions that extension API servers serve. */
   readonly aggregation: Pick<Aggregation, "find" | "proxy">;
   /** Subresources that a kubelet serves: admits the connection and opens it. */
@@ -162,7 +162,7 @@ function authenticate(
 function audited(parts: PipelineParts, request: ApiRequest): Promise<ApiResponse> {
   const trail = parts.audit?.begin(request);
   if (trail === undefined) return serve(parts, request);
-  return serve(parts, { ...request, trail }).then((response) => followAnswer(trail, response));
+  return serve(parts, { ...request, trail }).then((response) => followResponse(trail, response));
 }
 
 /** A request whose body takes longer is authorized again, as a permission might have been revoked. */
@@ -247,7 +247,7 @@ function answer(
 ): ApiResponse | Promise<ApiResponse> {
   switch (destination.kind) {
     case "resource":
-      return answerResource(parts, request, destination);
+      return handleResource(parts, request, destination);
     case "connect":
       return parts.connect(request, destination.route);
     case "aggregated":
@@ -263,16 +263,16 @@ function answer(
   }
 }
 
-function answerResource(
+function handleResource(
   { deps, threads }: PipelineParts,
   request: ApiRequest,
   destination: ResourceDestination,
 ): Promise<ApiResponse> {
-  if (destination.verb === "watch") return answerWatch(deps, request, destination);
-  if (!threads?.accepts(request, destination)) return answerCall(deps, request, destination);
+  if (destination.verb === "watch") return handleWatch(deps, request, destination);
+  if (!threads?.accepts(request, destination)) return handleCall(deps, request, destination);
   const encode = encoderOf(deps, request, destination);
   return threads.perform(request, destination, (written) => {
-    if (written === null) return answerCall(deps, request, destination);
+    if (written === null) return handleCall(deps, request, destination);
     return encode(written.answer, withDeprecation(destination, written.warnings));
   });
 }
@@ -285,10 +285,10 @@ function encoderOf(
   { clock }: Pick<Dependencies, "clock">,
   request: ApiRequest,
   { route: { resource }, query }: ResourceDestination,
-): (answered: VerbAnswer, warnings: readonly string[]) => ApiResponse | Promise<ApiResponse> {
+): (answered: VerbResponse, warnings: readonly string[]) => ApiResponse | Promise<ApiResponse> {
   const representation = negotiate(request.header("accept"), offerOf(resource));
   return (answered, warnings) =>
-    encodeAnswer(answered, {
+    encodeResponse(answered, {
       resource,
       representation,
       query,
@@ -301,7 +301,7 @@ function encoderOf(
 /**
  * Admission is part of each verb that writes, because it validates the object that will be stored.
  */
-async function answerCall(
+async function handleCall(
   deps: Dependencies,
   request: ApiRequest,
   destination: ResourceDestination,
@@ -317,10 +317,10 @@ async function answerCall(
   if (request.trail !== undefined) recordRequest(request.trail, call);
   // Verbs add theirs while they run.
   const warnings = () => withDeprecation(destination, call.warnings);
-  let answered: VerbAnswer;
+  let answered: VerbResponse;
   try {
     answered = await perform(deps, call);
-    holdAnswer(request, answered);
+    holdVerbResponse(request, answered);
   } catch (error) {
     return withWarnings(failed(deps.log, request, error), warnings());
   }
@@ -337,7 +337,7 @@ function offerOf(resource: Resource) {
   return hasProtobuf(resource) ? OFFERS.typed : OFFERS.untyped;
 }
 
-async function answerWatch(
+async function handleWatch(
   deps: ConversionDependencies,
   request: ApiRequest,
   destination: ResourceDestination,

@@ -264,15 +264,15 @@ const CASES: readonly Case[] = [
 for (const row of CASES) {
   Deno.test(`rejected request: ${row.name}`, async () => {
     const api = await startFakeApi();
-    const answer = await api.ask(row.method, row.url, row.body, row.options);
+    const response = await api.ask(row.method, row.url, row.body, row.options);
     await api.close();
-    assert.equal(answer.status, row.code, answer.text);
-    assert.equal(answer.json.kind, "Status");
-    assert.equal(answer.json.status, "Failure");
-    assert.equal(answer.json.code, row.code);
-    assert.equal(answer.json.reason, row.reason);
-    if (typeof row.message === "string") assert.equal(answer.json.message, row.message);
-    else assert.match(answer.json.message, row.message);
+    assert.equal(response.status, row.code, response.text);
+    assert.equal(response.json.kind, "Status");
+    assert.equal(response.json.status, "Failure");
+    assert.equal(response.json.code, row.code);
+    assert.equal(response.json.reason, row.reason);
+    if (typeof row.message === "string") assert.equal(response.json.message, row.message);
+    else assert.match(response.json.message, row.message);
   });
 }
 
@@ -286,15 +286,15 @@ Deno.test("unknown paths: text outside of API groups, a Status within them", asy
   ];
   for (const path of text) {
     for (const method of ["GET", "POST"]) {
-      const answer = await api.ask(method, path);
-      assert.deepEqual([answer.status, answer.text], [404, "404 page not found\n"], path);
-      assert.equal(answer.response.contentType, "text/plain; charset=utf-8");
+      const response = await api.ask(method, path);
+      assert.deepEqual([response.status, response.text], [404, "404 page not found\n"], path);
+      assert.equal(response.response.contentType, "text/plain; charset=utf-8");
     }
   }
   const underGroups = ["/api/v2", "/api/v2/pods", "/apis/apps/v9", "/apis/apps/v1/widgets"];
   for (const path of [...underGroups, "/version/x"]) {
-    const answer = await api.ask("GET", path);
-    assert.deepEqual([answer.status, answer.json?.reason], [404, "NotFound"], path);
+    const response = await api.ask("GET", path);
+    assert.deepEqual([response.status, response.json?.reason], [404, "NotFound"], path);
   }
   // Without permission, the response doesn't reveal whether the path exists.
   const user = { name: "system:anonymous", groups: ["system:unauthenticated"] };
@@ -320,8 +320,8 @@ Deno.test("authorization: a role in a namespace can allow reading the namespace 
     ["default/namespaces/kube-system", 404],
   ];
   for (const [name, status] of statuses) {
-    const answer = await api.ask("GET", `/api/v1/namespaces/${name}`, undefined, { user });
-    assert.equal(answer.status, status, answer.text);
+    const response = await api.ask("GET", `/api/v1/namespaces/${name}`, undefined, { user });
+    assert.equal(response.status, status, response.text);
   }
   assert.equal((await api.ask("GET", "/api/v1/namespaces", undefined, { user })).status, 403);
   const client = createInProcessClient({ port: api.server.port, user });
@@ -342,8 +342,8 @@ Deno.test("discovery: the format depends on the Accept header", async () => {
     ["application/json", "APIGroupList"],
   ];
   for (const [accept, kind] of cases) {
-    const answer = await api.ask("GET", "/apis", undefined, { headers: { accept } });
-    assert.equal(answer.json.kind, kind, accept);
+    const response = await api.ask("GET", "/apis", undefined, { headers: { accept } });
+    assert.equal(response.json.kind, kind, accept);
   }
   const { paths } = (await api.ask("GET", "/")).json;
   for (const path of ["/api/v1", "/apis/apps", "/apis/apps/v1", "/openapi/v3", "/readyz"]) {
@@ -366,11 +366,11 @@ Deno.test("methods: PUT and PATCH need an object's name, POST a collection", asy
 
 Deno.test("fieldValidation Warn: an unknown field is dropped with a warning", async () => {
   const api = await startFakeApi();
-  const answer = await api.ask("POST", MAPS, map({ dta: {} }));
+  const response = await api.ask("POST", MAPS, map({ dta: {} }));
   await api.close();
-  assert.equal(answer.status, 201);
-  assert.equal(answer.json.dta, undefined);
-  assert.deepEqual(answer.response.headers, ["warning", '299 - "unknown field \\"dta\\""']);
+  assert.equal(response.status, 201);
+  assert.equal(response.json.dta, undefined);
+  assert.deepEqual(response.response.headers, ["warning", '299 - "unknown field \\"dta\\""']);
 });
 
 Deno.test("authorization: anonymous users can read health and version", async () => {
@@ -464,9 +464,9 @@ Deno.test("metrics: requests are counted with the names that Kubernetes dashboar
 Deno.test("warnings: a deprecated resource is reported although the body can't be decoded", async () => {
   const api = await startFakeApi();
   const path = "/api/v1/namespaces/default/endpoints";
-  const answer = await api.ask("POST", path, { metadata: { name: 5 } });
-  assert.equal(answer.status, 400, answer.text);
-  assert.match(answer.response.headers.join("\n"), /v1 Endpoints is deprecated/);
+  const response = await api.ask("POST", path, { metadata: { name: 5 } });
+  assert.equal(response.status, 400, response.text);
+  assert.match(response.response.headers.join("\n"), /v1 Endpoints is deprecated/);
   const unserved = await api.ask("GET", `${path}/x/status`);
   assert.equal(unserved.status, 404);
   assert.deepEqual(unserved.response.headers, [], "the path does not exist");

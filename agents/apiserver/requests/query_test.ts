@@ -10,10 +10,10 @@ apiTest("query: watch=False lists and watch=True watches, also with a name", asy
   await api.ask("POST", PODS, podNamed("p"));
   const kinds: string[] = [];
   for (const value of ["False", "0", "True", "1", ""]) {
-    const answer = await api.ask("GET", `${PODS}?watch=${value}`);
-    const { body } = answer.response;
+    const response = await api.ask("GET", `${PODS}?watch=${value}`);
+    const { body } = response.response;
     if (body.kind === "stream") body.stream.close();
-    kinds.push(body.kind === "stream" ? "stream" : answer.json.kind);
+    kinds.push(body.kind === "stream" ? "stream" : response.json.kind);
   }
   assert.deepEqual(kinds, ["PodList", "PodList", "stream", "stream", "stream"]);
 });

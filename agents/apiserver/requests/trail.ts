@@ -38,7 +38,7 @@ export interface TrailDeps {
 }
 
 /** An object of a response, as it was sent. */
-export type AnsweredObject =
+export type ResponseObject =
   | { readonly kind: "object"; readonly object: unknown }
   | {
     readonly kind: "list";
@@ -111,7 +111,7 @@ export class AuditTrail {
   }
 
   /** @param answered called only if the policy requires the response */
-  responded(answered: () => AnsweredObject): void {
+  responded(answered: () => ResponseObject): void {
     if (!isAtLeast(this.#plan.level, "RequestResponse")) return;
     const made = answered();
     if (made.kind === "object") {

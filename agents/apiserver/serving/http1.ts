@@ -183,9 +183,9 @@ const NO_CONTENT = 204;
  */
 const TEXT_BYTES = 16 * 1024;
 
-function headersWithLength(answer: ApiResponse, { length }: Uint8Array): string[] {
-  const headers = headersOf(answer);
-  return answer.status === NO_CONTENT
+function headersWithLength(response: ApiResponse, { length }: Uint8Array): string[] {
+  const headers = headersOf(response);
+  return response.status === NO_CONTENT
     ? [...headers]
     : [...headers, "content-length", String(length)];
 }

@@ -59,13 +59,13 @@ listeningTest(
         },
       });
       outgoing.end(body);
-      const [answer] = await once(outgoing, "response") as [IncomingMessage];
+      const [response] = await once(outgoing, "response") as [IncomingMessage];
       let text = "";
-      for await (const bytes of answer) text += String(bytes);
-      assert.equal(answer.statusCode, expected.status, `${expected.path}: ${text}`);
+      for await (const bytes of response) text += String(bytes);
+      assert.equal(response.statusCode, expected.status, `${expected.path}: ${text}`);
       assert.match(text, expected.text, expected.path);
-      assert.equal(answer.headers.connection, "close");
-      assert.equal(answer.headers["cache-control"], "no-cache, private");
+      assert.equal(response.headers.connection, "close");
+      assert.equal(response.headers["cache-control"], "no-cache, private");
     }
   },
 );

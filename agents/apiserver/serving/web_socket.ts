@@ -30,8 +30,8 @@ const server = new WebSocketServer({
 });
 
 /** @returns null for a response that is not sent in messages */
-export function messagesOf({ message }: Upgrade, answer: ApiResponse): Messages | null {
-  const { body, contentType, status } = answer;
+export function messagesOf({ message }: Upgrade, response: ApiResponse): Messages | null {
+  const { body, contentType, status } = response;
   const isWebSocket = message.headers.upgrade?.toLowerCase() === "websocket";
   if (!isWebSocket || status !== 200 || body.kind !== "stream") return null;
   const { stream } = body;

@@ -8,7 +8,7 @@ import { groupResourceOf } from "../../api/resource_names.ts";
 import { ApiError, conflict } from "../../api/status.ts";
 import type { StoredObject } from "../cache/stored_object.ts";
 import type { WatchCall } from "../requests/call_request.ts";
-import type { VerbAnswer } from "./answers.ts";
+import type { VerbResponse } from "./responses.ts";
 import { type CommitDependencies, commitPut, type PutParts } from "./commit.ts";
 
 /** Audits, authorizes and counts a call like its request over HTTP. */
@@ -17,7 +17,10 @@ export interface Calls {
    * @param perform receives the call with the annotations of its audit event
    * Errors: rejects with ApiError 403, 500 if the audit event can't be stored, or as `perform`.
    */
-  run<T extends ApiCall>(call: T, perform: (call: T) => Promise<VerbAnswer>): Promise<VerbAnswer>;
+  run<T extends ApiCall>(
+    call: T,
+    perform: (call: T) => Promise<VerbResponse>,
+  ): Promise<VerbResponse>;
   /** Like `run`; the audit trail ends with the watch. */
   watch(call: WatchCall, start: () => Promise<WatchStream>): Promise<WatchStream>;
   /** True if calls of a user need neither a decision nor an audit event, and `count` suffices. */
@@ -46,7 +49,7 @@ export async function commitStatus(
   const { namespace = "", name = "" } = object.metadata;
   const target = { resource, subresource: "status", namespace, name, user };
   try {
-    const answer = await deps.calls.run(
+    const response = await deps.calls.run(
       { ...target, verb: "update", object, options: {} },
       async () => {
         const stored = await commitPut(deps, parts);
@@ -54,7 +57,7 @@ export async function commitStatus(
         return { kind: "stored", stored, created: false };
       },
     );
-    return answer.kind === "stored" ? answer.stored : null;
+    return response.kind === "stored" ? response.stored : null;
   } catch (error) {
     if (error instanceof ApiError && error.reason === "Conflict") return null;
     throw error;

@@ -15,7 +15,7 @@ import { StoredObject } from "../cache/stored_object.ts";
 import { copyJson, deepFreeze } from "../../api/json_values.ts";
 import { encodeKey } from "../registry.ts";
 import { type Reservations, reservationsOf } from "./reservations.ts";
-import type { VerbAnswer } from "./answers.ts";
+import type { VerbResponse } from "./responses.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import type { Capacity } from "./capacity.ts";
 import type { LeasePool } from "./lease_pool.ts";
@@ -84,10 +84,10 @@ interface DryRun {
  * The result of a dry run: the object as it would be served afterwards.
  * Errors: rejects with ApiError 500 if the object can't be converted to its storage version.
  */
-export async function dryRunAnswer(
+export async function dryRunResponse(
   deps: CommitDependencies,
   { resource, draft, created }: DryRun,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const { custom, storedAs } = resource;
   if (created) refuseDeep(resource, draft);
   let object = draft;
@@ -144,17 +144,19 @@ function putBytes(
   const write: OwnWrite = { key, keyBytes, cache, put, isNotified: false };
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "put", key: keyBytes, value, lease };
-  return deps.store.txn(onlyAt(keyBytes, expectedRevision, operation, reserved)).then((answer) => {
-    deps.watchCache.writes.remove(write);
-    if (answer.kind !== "txn") throw storeError(answer, groupResourceOf(resource), "write");
-    if (!answer.succeeded) return deps.watchCache.waitFor(answer.revision).then(nothing);
-    if (put.stored?.revision === answer.revision) return put.stored;
-    return new StoredObject(key, value, answer.revision, put);
-  });
+  return deps.store.txn(onlyAt(keyBytes, expectedRevision, operation, reserved)).then(
+    (response) => {
+      deps.watchCache.writes.remove(write);
+      if (response.kind !== "txn") throw storeError(response, groupResourceOf(resource), "write");
+      if (!response.succeeded) return deps.watchCache.waitFor(response.revision).then(nothing);
+      if (put.stored?.revision === response.revision) return put.stored;
+      return new StoredObject(key, value, response.revision, put);
+    },
+  );
 }
 
 /** The result of a verb after `commitPut`. */
-export function storedAnswer(stored: StoredObject | null): VerbAnswer | null {
+export function storedResponse(stored: StoredObject | null): VerbResponse | null {
   return stored === null ? null : { kind: "stored", stored, created: false };
 }
 
@@ -172,11 +174,11 @@ export function commitDelete(
   const write: OwnWrite = { key, keyBytes, cache, put: null, isNotified: false };
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "deleteRange", key: keyBytes };
-  return deps.store.txn(onlyAt(keyBytes, revision, operation, reserved)).then((answer) => {
+  return deps.store.txn(onlyAt(keyBytes, revision, operation, reserved)).then((response) => {
     deps.watchCache.writes.remove(write);
-    if (answer.kind !== "txn") throw storeError(answer, groupResourceOf(resource), "delete");
-    if (answer.succeeded) return answer.revision;
-    return deps.watchCache.waitFor(answer.revision).then(nothing);
+    if (response.kind !== "txn") throw storeError(response, groupResourceOf(resource), "delete");
+    if (response.succeeded) return response.revision;
+    return deps.watchCache.waitFor(response.revision).then(nothing);
   });
 }
 

@@ -35,8 +35,8 @@ export class LeasePool {
 
   async #grant(): Promise<bigint> {
     const ttlSeconds = this.#options.ttlSeconds + REUSE_MILLIS / 1000;
-    const answer = await this.#options.store.leaseGrant({ id: 0n, ttlSeconds });
-    if (answer.kind === "lease") return answer.id;
+    const response = await this.#options.store.leaseGrant({ id: 0n, ttlSeconds });
+    if (response.kind === "lease") return response.id;
     // The next object requests another lease.
     this.#current = null;
     return 0n;

@@ -6,7 +6,7 @@ import type { ApiCall } from "../../api/call.ts";
 import type { Verb } from "../../api/resource.ts";
 import { methodNotAllowed, unknownPath } from "../../api/status.ts";
 import { performConverted } from "./converted.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import type { Dependencies, WriteDependencies } from "../dependencies.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { createObject } from "./create.ts";
@@ -19,7 +19,7 @@ import { endpointOf } from "./special/endpoints.ts";
 import { getScale, patchScale, updateScale } from "./special/scale.ts";
 import { updateObject } from "./update.ts";
 
-export function perform(deps: Dependencies, call: ApiCall): Promise<VerbAnswer> {
+export function perform(deps: Dependencies, call: ApiCall): Promise<VerbResponse> {
   refuseVerb(call);
   if (call.resource.custom?.callsWebhook) {
     return performConverted(deps, call, () => performVerb(deps, call));
@@ -27,7 +27,7 @@ export function perform(deps: Dependencies, call: ApiCall): Promise<VerbAnswer> 
   return performVerb(deps, call);
 }
 
-function performVerb(deps: Dependencies, call: ApiCall): Promise<VerbAnswer> {
+function performVerb(deps: Dependencies, call: ApiCall): Promise<VerbResponse> {
   const endpoint = endpointOf(call);
   if (endpoint !== undefined) return endpoint(deps, call);
   if (call.subresource !== "") return performOnSubresource(deps, call);
@@ -66,7 +66,7 @@ export function refuseVerb(call: Pick<ApiCall, "resource" | "subresource"> & { v
   }
 }
 
-function performOnSubresource(deps: WriteDependencies, call: ApiCall): Promise<VerbAnswer> {
+function performOnSubresource(deps: WriteDependencies, call: ApiCall): Promise<VerbResponse> {
   const { subresource } = call;
   if (subresource === "scale") {
     if (call.verb === "get") return getScale(deps, call);

@@ -8,13 +8,13 @@ import { ApiError } from "../../api/status.ts";
 import type { Authorizer } from "../auth/authorize.ts";
 import { authorize } from "../auth/authorize_request.ts";
 import type { ChangeOptions } from "./apply/managed.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { createObject } from "./create.ts";
 
 export interface ChangeOrCreate {
   readonly options: ChangeOptions;
-  readonly change: () => Promise<VerbAnswer>;
+  readonly change: () => Promise<VerbResponse>;
   /** Creates the draft of a new object if the change found none. */
   readonly makeDraft: () => KubeObject;
 }
@@ -26,7 +26,7 @@ export async function changeOrCreate(
   deps: WriteDependencies,
   target: CallTarget,
   { options, change, makeDraft }: ChangeOrCreate,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   for (let attempt = 1;; attempt++) {
     try {
       return await change();

@@ -5,23 +5,23 @@
 import type { ApiCall } from "../../api/call.ts";
 import type { Resource } from "../../api/resource.ts";
 import { type ConversionDependencies, convertStored } from "../custom/webhook.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import { cacheOf, prefixOf } from "../cache/lookup.ts";
 
 /** Converts the objects that a verb reads, and those that it returns. */
 export async function performConverted(
   deps: ConversionDependencies,
   call: ApiCall,
-  run: () => Promise<VerbAnswer>,
-): Promise<VerbAnswer> {
+  run: () => Promise<VerbResponse>,
+): Promise<VerbResponse> {
   const { resource, verb } = call;
   if (verb === "list" || verb === "deletecollection") await convertState(deps, resource);
-  const answer = await run();
-  if (answer.kind === "stored") await convertStored(deps, resource, [answer.stored.object]);
-  else if (answer.kind === "list") {
-    await convertStored(deps, resource, answer.items.map(({ object }) => object));
+  const response = await run();
+  if (response.kind === "stored") await convertStored(deps, resource, [response.stored.object]);
+  else if (response.kind === "list") {
+    await convertStored(deps, resource, response.items.map(({ object }) => object));
   }
-  return answer;
+  return response;
 }
 
 /** Converts all that is stored of a resource. */

@@ -11,8 +11,8 @@ import { validateDraft } from "../admission/validate_draft.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 import type { Random } from "../interfaces.ts";
 import { copyJson } from "../../api/json_values.ts";
-import { commitPut, dryRunAnswer } from "../storage/commit.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import { commitPut, dryRunResponse } from "../storage/commit.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import { type Dependencies, ruleContextOf, type WriteDependencies } from "../dependencies.ts";
 import { apiVersionOf, groupResourceOf } from "../../api/resource_names.ts";
 import { cacheOf, keyOf } from "../cache/lookup.ts";
@@ -34,7 +34,7 @@ export async function createObject(
   target: CallTarget,
   draft: KubeObject,
   options: ChangeOptions,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const { resource } = target;
   adoptIdentity(target, draft);
   // Upstream ignores what is not a number, and 0.
@@ -47,8 +47,8 @@ export async function createObject(
     const { takesNumbers = false } = resource.rules;
     const copyOf = takesNumbers ? copyJson : (object: KubeObject) => object;
     for (let attempt = 1;; attempt++) {
-      const answer = await createNamed(deps, target, copyOf(draft), options);
-      if (answer !== null) return answer;
+      const response = await createNamed(deps, target, copyOf(draft), options);
+      if (response !== null) return response;
       const { namespace } = target;
       const taken = cacheOf(deps.watchCache, resource)
         .get(keyOf({ resource, namespace, name: draft.metadata.name! }));
@@ -60,8 +60,8 @@ export async function createObject(
   }
   for (let attempt = 1;; attempt++) {
     const copy = copyJson(draft);
-    const answer = await createNamed(deps, target, copy, options);
-    if (answer !== null) return answer;
+    const response = await createNamed(deps, target, copy, options);
+    if (response !== null) return response;
     if (attempt === GENERATE_ATTEMPTS) {
       throw generateNameConflict(groupResourceOf(resource), copy.metadata.name!);
     }
@@ -74,14 +74,14 @@ async function createNamed(
   target: CallTarget,
   draft: KubeObject,
   options: ChangeOptions,
-): Promise<VerbAnswer | null> {
+): Promise<VerbResponse | null> {
   const { resource, namespace } = target;
   const pending = prepareDraft(deps, target, draft, options);
   if (pending !== undefined) await pending;
   const key = keyOf({ resource, namespace, name: draft.metadata.name! });
   if (options.dryRun) {
     if (cacheOf(deps.watchCache, resource).get(key) !== undefined) return null;
-    return await dryRunAnswer(deps, { resource, draft, created: true });
+    return await dryRunResponse(deps, { resource, draft, created: true });
   }
   const stored = await commitPut(deps, { resource, key, draft, expectedRevision: 0 });
   if (stored === null) return null;
@@ -206,7 +206,7 @@ function evaluateDraft(
   if (rules.generationFields?.length !== 0) metadata.generation = 1;
   // No later step changes the draft.
   shareWithTemplate(cacheOf(deps.watchCache, resource), draft);
-  const errors = [...validateContent(deps.soundSpecs, resource, draft)];
+  const errors = [...validateContent(deps.validatedSpecs, resource, draft)];
   if (errors.length === 0 || !rules.validatesMetaLast) {
     errors.unshift(...validateMeta(resource, draft, null));
   }
@@ -218,12 +218,12 @@ function evaluateDraft(
  * Runs the kind's validation; an object whose spec has passed it before shares that spec instead.
  */
 function validateContent(
-  soundSpecs: Dependencies["soundSpecs"],
+  validatedSpecs: Dependencies["validatedSpecs"],
   resource: Resource,
   draft: KubeObject,
 ): readonly FieldError[] {
   const validate = resource.rules.validateCreate ?? resource.rules.validate;
-  const known = soundSpecs.get(resource);
+  const known = validatedSpecs.get(resource);
   if (known === undefined) return validate?.(draft) ?? [];
   const text = sharedJson(draft.spec) ?? JSON.stringify(draft.spec);
   const shared = known.find(text);

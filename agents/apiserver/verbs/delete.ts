@@ -15,9 +15,9 @@ import {
   commitDelete,
   type CommitDependencies,
   commitPut,
-  storedAnswer,
+  storedResponse,
 } from "../storage/commit.ts";
-import { serve, type VerbAnswer } from "../storage/answers.ts";
+import { serve, type VerbResponse } from "../storage/responses.ts";
 import { mayRetry } from "../storage/retry.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
@@ -41,7 +41,7 @@ export async function deleteObject(
   target: CallTarget,
   options: DeleteOptions,
   { known, isAdmitted = false }: Deletion = {},
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   refuseBadOptions(options);
   if (isUnsafe(options)) return deleteUnreadable(deps, target, options);
   const { orphanWarning } = target.resource.rules;
@@ -64,8 +64,8 @@ export async function deleteObject(
     });
     if (pending !== undefined) await pending;
     const deleted = deleteVersion(deps, target, { stored, old, options });
-    const answer = deleted instanceof Promise ? await deleted : deleted;
-    if (answer !== null) return answer;
+    const response = deleted instanceof Promise ? await deleted : deleted;
+    if (response !== null) return response;
     if (!mayRetry(deps.clock, attempt, startMillis) || options.preconditions?.resourceVersion) {
       throw conflict(groupResourceOf(target.resource), target.name);
     }
@@ -124,12 +124,12 @@ function deleteVersion(
   deps: CommitDependencies,
   { resource }: CallTarget,
   { stored, old, options }: Version,
-): VerbAnswer | Promise<VerbAnswer | null> {
+): VerbResponse | Promise<VerbResponse | null> {
   const grace = resource.rules.graceSeconds?.(old, options.gracePeriodSeconds) ?? 0;
   const finalizers = finalizersAfter(resource, old, options);
   const isHeld = finalizers.length > 0 || grace > 0 || resource.rules.isHeld?.(old);
   if (!isHeld) {
-    const answer = () => deletedAnswer(deps.clock, resource, old);
+    const answer = () => deletedResponse(deps.clock, resource, old);
     if (isDryRun(options)) return answer();
     return commitDelete(deps, { resource, current: stored }).then((revision) =>
       revision === null ? null : answer()
@@ -140,10 +140,10 @@ function deleteVersion(
   if (isDryRun(options)) return { kind: "plain", object: draft, created: false };
   const { key, revision } = stored;
   const parts = { resource, key, draft, expectedRevision: revision, before: stored };
-  return commitPut(deps, parts).then(storedAnswer);
+  return commitPut(deps, parts).then(storedResponse);
 }
 
-function deletedAnswer(clock: Clock, resource: Resource, old: KubeObject): VerbAnswer {
+function deletedResponse(clock: Clock, resource: Resource, old: KubeObject): VerbResponse {
   const { returnDeletedObject, graceSeconds } = resource.rules;
   if (returnDeletedObject) {
     // Kinds with graceful deletion report a grace period of 0.

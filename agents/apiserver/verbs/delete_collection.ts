@@ -4,7 +4,7 @@
  */
 import type { CallTarget, DeleteOptions, ListOptions } from "../../api/call.ts";
 import { ApiError } from "../../api/status.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { deleteObject } from "./delete.ts";
 import { listObjects } from "./list.ts";
@@ -19,7 +19,7 @@ export async function deleteCollection(
   target: CallTarget,
   options: DeleteOptions,
   list: ListOptions,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   if (isUnsafe(options)) {
     throw unsafeRefused(
       "is not allowed with DELETECOLLECTION, try again after removing the option",

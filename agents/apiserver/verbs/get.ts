@@ -5,7 +5,7 @@ import type { StoredObject } from "../cache/stored_object.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import { type ConversionDependencies, convertStored } from "../custom/webhook.ts";
 import { parseResourceVersion } from "../registry.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { waitFresh } from "../storage/store_errors.ts";
 import { cacheOf, keyOf } from "../cache/lookup.ts";
@@ -49,7 +49,7 @@ export async function getObject(
   watchCache: WatchCache,
   target: CallTarget,
   resourceVersion = "",
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const isCurrent = resourceVersion === "" && watchCache.isFresh;
   if (!isCurrent) await waitForVersion(watchCache, resourceVersion);
   return { kind: "stored", stored: readCached(watchCache, target), created: false };

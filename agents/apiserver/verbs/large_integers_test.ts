@@ -1,10 +1,10 @@
 /** Tests that integers beyond 2^53 keep their digits through all verbs, formats and restarts. */
 import assert from "node:assert/strict";
 import {
-  type Answer,
   apiTest,
   type FakeApi,
   startFakeApi,
+  type TestResponse,
 } from "../../../tests/fakes/api_server.ts";
 import { define, definition, type Json, widget, WIDGETS } from "../../../tests/fakes/widgets.ts";
 import { exactInteger } from "../../api/large_integers.ts";
@@ -25,7 +25,7 @@ const podSpec = (seconds: bigint) => ({
   terminationGracePeriodSeconds: seconds,
 });
 
-function assertHas({ status, text }: Answer, integer: bigint): void {
+function assertHas({ status, text }: TestResponse, integer: bigint): void {
   assert.ok(status < 300, text);
   assert.match(text, new RegExp(`[:[] ?${integer}\\b(?!")`));
 }
@@ -56,7 +56,7 @@ const WIDGET: Subject = {
   patchTypes: ["merge-patch+json", "apply-patch+yaml"],
 };
 
-function defineWidgets(api: FakeApi, count: Json = {}): Promise<Answer> {
+function defineWidgets(api: FakeApi, count: Json = {}): Promise<TestResponse> {
   const spec = { type: "object", properties: { count: { type: "integer", ...count } } };
   return define(
     api,

@@ -24,7 +24,7 @@ import type { Dependencies } from "../dependencies.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { storeError } from "../storage/store_errors.ts";
 import { cacheOf, prefixOf } from "../cache/lookup.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import { waitForVersion } from "./get.ts";
 import { malformedVersion } from "./malformed_version.ts";
 import { selectionOf } from "./selection.ts";
@@ -32,7 +32,7 @@ import { selectionOf } from "./selection.ts";
 /** Number of objects between two checks of the time. */
 const OBJECTS_PER_CHECK = 100;
 
-type ListAnswer = Extract<VerbAnswer, { kind: "list" }>;
+type ListResponse = Extract<VerbResponse, { kind: "list" }>;
 
 interface Page {
   readonly items: StoredObject[];
@@ -65,7 +65,7 @@ export async function listObjects(
   deps: ListDependencies,
   target: CallTarget,
   options: ListOptions,
-): Promise<ListAnswer> {
+): Promise<ListResponse> {
   refuseBadOptions(options);
   const selection = counted(selectionOf(target, options));
   const limit = options.limit && options.limit > 0 ? options.limit : 0;
@@ -80,7 +80,7 @@ export async function listObjects(
   const page = limit === 0 && cache.isLong(selection)
     ? { items: await selectInTurns(cache, selection), nextKey: null }
     : pageFromCache(deps.watchCache, { target, selection, limit, from: "" });
-  return answerPage(deps.watchCache, { target, options, revision, selection, page });
+  return servePage(deps.watchCache, { target, options, revision, selection, page });
 }
 
 /** All selected objects of the current state, selected in time slices. */
@@ -152,13 +152,13 @@ interface ListParts {
 async function continueList(
   deps: ListDependencies,
   parts: ListParts,
-): Promise<ListAnswer> {
+): Promise<ListResponse> {
   const point = decodeContinue(parts.options.continue!);
   if (typeof point === "string") throw badRequest(point);
   const from = prefixOf(parts.target.resource) + point.start;
   if (point.revision < 0) {
     await waitForVersion(deps.watchCache, "");
-    return answerPage(deps.watchCache, {
+    return servePage(deps.watchCache, {
       ...parts,
       revision: deps.watchCache.revision,
       page: pageFromCache(deps.watchCache, { ...parts, from }),
@@ -172,7 +172,7 @@ async function continueList(
     const kept = await deps.store.range({ kind: "range", key: encodeKey(from), revision });
     if (kept.kind !== "compacted" && isUnchanged()) {
       const page = pageFromCache(deps.watchCache, { ...parts, from });
-      return answerPage(deps.watchCache, { ...parts, revision, page });
+      return servePage(deps.watchCache, { ...parts, revision, page });
     }
   }
   return pageAt(deps, { ...parts, revision: point.revision, from });
@@ -196,7 +196,7 @@ function pageFromCache(
 async function pageAt(
   deps: ListDependencies,
   parts: ListParts & { readonly revision: number; readonly from: string },
-): Promise<ListAnswer> {
+): Promise<ListResponse> {
   const { selection, limit, revision, target } = parts;
   const rangeEnd = encodePrefixEnd(selection.keyPrefix);
   const items: StoredObject[] = [];
@@ -204,21 +204,23 @@ async function pageAt(
   const finish = (nextKey: string | null) => {
     const millis = deps.clock.nowMillis() - startMillis;
     deps.watchCache.metrics.readStore(prefixOf(target.resource), false, millis);
-    return answerPage(deps.watchCache, { ...parts, page: { items, nextKey, isFromStore: true } });
+    return servePage(deps.watchCache, { ...parts, page: { items, nextKey, isFromStore: true } });
   };
   let from = parts.from > selection.keyPrefix ? parts.from : selection.keyPrefix;
   for (;;) {
-    const answer = await deps.store.range({
+    const response = await deps.store.range({
       kind: "range",
       key: encodeKey(from),
       rangeEnd,
       revision,
       limit: limit === 0 ? 1000 : limit + 1,
     });
-    if (answer.kind === "compacted") throw expiredAt(parts);
-    if (answer.kind === "futureRevision") throw expiredAt(parts);
-    if (answer.kind !== "range") throw storeError(answer, groupResourceOf(target.resource), "list");
-    for (const kv of answer.kvs) {
+    if (response.kind === "compacted") throw expiredAt(parts);
+    if (response.kind === "futureRevision") throw expiredAt(parts);
+    if (response.kind !== "range") {
+      throw storeError(response, groupResourceOf(target.resource), "list");
+    }
+    for (const kv of response.kvs) {
       const key = decodeKey(kv.key);
       const stored = new StoredObject(key, kv.value, kv.modRevision);
       if (stored.isUnreadable) throw unreadable(stored);
@@ -226,8 +228,8 @@ async function pageAt(
       if (limit > 0 && items.length === limit) return finish(key);
       items.push(stored);
     }
-    if (!answer.more) return finish(null);
-    from = decodeKey(answer.kvs[answer.kvs.length - 1].key) + "\0";
+    if (!response.more) return finish(null);
+    from = decodeKey(response.kvs[response.kvs.length - 1].key) + "\0";
   }
 }
 
@@ -242,7 +244,7 @@ function expiredAt(parts: ListParts & { revision: number; from: string }): Error
   return continueExpired(encodeContinue({ revision: -1, start }));
 }
 
-function answerPage(
+function servePage(
   watchCache: WatchCache,
   parts: {
     readonly target: CallTarget;
@@ -251,7 +253,7 @@ function answerPage(
     readonly revision: number;
     readonly page: Page;
   },
-): ListAnswer {
+): ListResponse {
   const { page, revision, target, selection } = parts;
   watchCache.metrics.listed(prefixOf(target.resource), {
     storage: page.isFromStore ? "etcd" : "watchcache",

@@ -88,14 +88,14 @@ apiTest(
         const { path } = kind;
         // Managed fields repeat the levels of maps, below four of their own.
         const body = objectOf(kind, { name: "deep" }, MAX_NESTING - 5, shape);
-        const answers = [
+        const responses = [
           await api.ask("POST", path, body),
           await api.ask("PATCH", `${path}/deep?fieldManager=m`, body, APPLY),
           await api.ask("PATCH", `${path}/deep`, body, MERGE),
           await api.ask("PATCH", `${path}/deep`, [], JSON_PATCH),
           await api.ask("PUT", `${path}/deep`, (await api.ask("GET", `${path}/deep`)).text),
         ];
-        assert.deepEqual(answers.map(({ status }) => status), [201, 200, 200, 200, 200]);
+        assert.deepEqual(responses.map(({ status }) => status), [201, 200, 200, 200, 200]);
         await assertReadable(api, path, "deep");
         assert.equal((await api.ask("DELETE", `${path}/deep`)).status, 200);
       }
@@ -134,8 +134,8 @@ apiTest("nesting: levels that a patch or managed fields add are rejected", async
   const copies = [398, 796, 1592, 3184, 6368, 12736]
     .map((depth) => ({ op: "copy", from: "/data/a", path: `/data/a${"/a".repeat(depth)}` }));
   for (const count of [1, copies.length]) {
-    const answer = await api.ask("PATCH", `${THINGS}/t`, copies.slice(0, count), JSON_PATCH);
-    assertTooDeep(answer, `${count} copies`);
+    const response = await api.ask("PATCH", `${THINGS}/t`, copies.slice(0, count), JSON_PATCH);
+    assertTooDeep(response, `${count} copies`);
   }
   const atLimit = objectOf(KINDS[1], { name: "u" }, MAX_NESTING);
   assertTooDeep(await api.ask("POST", THINGS, atLimit), "managed fields");
@@ -159,14 +159,14 @@ apiTest(
           const isFolded = json.metadata.annotations?.["balsa.dev/folded"] !== undefined;
           assert.equal(isFolded, depth > MAX_STORED_NESTING);
           const removal = [{ op: "remove", path: "/metadata/finalizers" }];
-          const answers = [
+          const responses = [
             await api.ask("DELETE", url),
             await api.ask("PATCH", url, { metadata: { labels: { a: "b" } } }, MERGE),
             await api.ask("PATCH", url, removal, JSON_PATCH),
             await api.ask("GET", url),
           ];
           const what = `${kind.kind} ${shape} ${depth}`;
-          assert.deepEqual(answers.map(({ status }) => status), [200, 200, 200, 404], what);
+          assert.deepEqual(responses.map(({ status }) => status), [200, 200, 200, 404], what);
         }
       }
     }

@@ -13,9 +13,9 @@ Deno.test("update: a patch without changes stores an object in the storage versi
     assert.equal(made.status, 201, made.text);
     const key = encodeKey("/registry/workloads/default/w");
     const stored = async () => {
-      const answer = await api.store.range({ kind: "range", key });
-      assert.ok("kvs" in answer);
-      return JSON.parse(new TextDecoder().decode(answer.kvs[0].value));
+      const response = await api.store.range({ kind: "range", key });
+      assert.ok("kvs" in response);
+      return JSON.parse(new TextDecoder().decode(response.kvs[0].value));
     };
     const earlier = { ...made.json, metadata: (await stored()).metadata };
     await api.store.put({

@@ -5,7 +5,7 @@
 import type { CallTarget, DeleteOptions } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { WriteDependencies } from "../dependencies.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import { type ApplyCall, applyObject } from "./apply/apply.ts";
 import { createObject } from "./create.ts";
 import { deleteObject } from "./delete.ts";
@@ -15,7 +15,7 @@ export function createOwn(
   deps: WriteDependencies,
   target: CallTarget,
   object: KubeObject,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   return deps.calls.run(
     { ...target, verb: "create", object, options: {} },
     (call) => createObject(deps, call, object, {}),
@@ -26,7 +26,7 @@ export function updateOwn(
   deps: WriteDependencies,
   target: CallTarget,
   object: KubeObject,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   return deps.calls.run(
     { ...target, verb: "update", object, options: {} },
     (call) => updateObject(deps, call, object, {}),
@@ -37,7 +37,7 @@ export function applyOwn(
   deps: WriteDependencies,
   target: CallTarget,
   apply: ApplyCall,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const { config: patch, force, options } = apply;
   return deps.calls.run(
     { ...target, verb: "patch", patchType: "application/apply-patch+yaml", patch, force, options },
@@ -49,7 +49,7 @@ export function deleteOwn(
   deps: WriteDependencies,
   target: CallTarget,
   options: DeleteOptions = {},
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   return deps.calls.run(
     { ...target, verb: "delete", options },
     (call) => deleteObject(deps, call, options),

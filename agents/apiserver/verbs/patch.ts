@@ -22,7 +22,7 @@ import { goText } from "../../api/schema/go_text.ts";
 import { checkAs, strictMessage } from "../../api/schema/strict.ts";
 import { copyJson } from "../../api/json_values.ts";
 import { applyObject } from "./apply/apply.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { warn } from "../admission/admission.ts";
 import { adoptIdentity } from "./create.ts";
@@ -59,7 +59,7 @@ export function patchObject(
   deps: WriteDependencies,
   target: CallTarget,
   parts: PatchParts,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const { patchType, patch, problems, force = false, options } = parts;
   if (patchType === "application/apply-patch+yaml") {
     return applyObject(deps, target, { config: patch, problems, force, options });

@@ -4,11 +4,11 @@
  */
 import assert from "node:assert/strict";
 import {
-  type Answer,
   apiTest,
   type FakeApi,
   podNamed,
   startFakeApi,
+  type TestResponse,
 } from "../../../tests/fakes/api_server.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
@@ -18,14 +18,14 @@ const REQUESTS = "/apis/certificates.k8s.io/v1/certificatesigningrequests";
 const NOW = "2026-01-02T03:04:05Z";
 const LATER = "2026-01-02T03:05:05Z";
 
-function refused(answer: Answer, expected: string | RegExp): void {
-  assert.equal(answer.status, 422, answer.text);
-  assert.equal(answer.json.reason, "Invalid");
-  if (typeof expected === "string") assert.equal(answer.json.message, expected);
-  else assert.match(answer.json.message, expected);
+function refused(response: TestResponse, expected: string | RegExp): void {
+  assert.equal(response.status, 422, response.text);
+  assert.equal(response.json.reason, "Invalid");
+  if (typeof expected === "string") assert.equal(response.json.message, expected);
+  else assert.match(response.json.message, expected);
 }
 
-function merge(api: FakeApi, url: string, patch: unknown): Promise<Answer> {
+function merge(api: FakeApi, url: string, patch: unknown): Promise<TestResponse> {
   return api.ask("PATCH", url, patch, {
     headers: { "content-type": "application/merge-patch+json" },
   });
@@ -73,10 +73,11 @@ apiTest("CertificateSigningRequest: records the user, not the one in the body", 
 });
 
 apiTest("CertificateSigningRequest: approval changes only conditions", async (api) => {
-  const decisions: Readonly<Record<string, (url: string, sent: unknown) => Promise<Answer>>> = {
-    Approved: (url, sent) => api.ask("PUT", url, sent),
-    Denied: (url, sent) => merge(api, url, sent),
-  };
+  const decisions: Readonly<Record<string, (url: string, sent: unknown) => Promise<TestResponse>>> =
+    {
+      Approved: (url, sent) => api.ask("PUT", url, sent),
+      Denied: (url, sent) => merge(api, url, sent),
+    };
   for (const [type, write] of Object.entries(decisions)) {
     const name = type.toLowerCase();
     const { json } = await api.ask("POST", REQUESTS, signingRequest(name));
@@ -85,8 +86,8 @@ apiTest("CertificateSigningRequest: approval changes only conditions", async (ap
       spec: { ...json.spec, username: "mallory" },
       status: { conditions: [condition(type)], certificate: btoa("unasked") },
     };
-    const answer = await write(`${REQUESTS}/${name}/approval`, sent);
-    assert.equal(answer.status, 200, answer.text);
+    const response = await write(`${REQUESTS}/${name}/approval`, sent);
+    assert.equal(response.status, 200, response.text);
     const kept = (await api.ask("GET", `${REQUESTS}/${name}`)).json;
     assert.deepEqual(kept.spec, json.spec);
     const stamped = { ...condition(type), lastUpdateTime: NOW, lastTransitionTime: NOW };
@@ -198,13 +199,13 @@ apiTest("finalize: changes only the finalizers of a namespace's spec", async (ap
   const { json } = await api.ask("POST", "/api/v1/namespaces", { metadata: { name: "n" } });
   const spec = { finalizers: ["kubernetes", "example.com/hold"] };
   const sent = { ...json, spec, status: { phase: "Odd" } };
-  const answer = await api.ask("PUT", `${url}/finalize`, sent);
-  assert.equal(answer.status, 200, answer.text);
-  assert.deepEqual(answer.json.spec, spec);
-  assert.deepEqual(answer.json.status, json.status);
-  const wrong = { ...answer.json, spec: { finalizers: ["no name"] } };
+  const response = await api.ask("PUT", `${url}/finalize`, sent);
+  assert.equal(response.status, 200, response.text);
+  assert.deepEqual(response.json.spec, spec);
+  assert.deepEqual(response.json.status, json.status);
+  const wrong = { ...response.json, spec: { finalizers: ["no name"] } };
   refused(await api.ask("PUT", `${url}/finalize`, wrong), /spec.finalizers: Invalid value/);
-  const last = await api.ask("PUT", `${url}/finalize`, { ...answer.json, spec: {} });
+  const last = await api.ask("PUT", `${url}/finalize`, { ...response.json, spec: {} });
   assert.deepEqual(last.json.spec, {});
 });
 
@@ -297,19 +298,21 @@ Deno.test("patch: the result is decoded as strictly as a body", async (test) => 
       await test.step(name, async () => {
         const headers = { "content-type": type };
         const strict = `${url}/web?fieldValidation=Strict`;
-        const answer = await api.ask("PATCH", strict, patch, { headers });
-        assert.equal(answer.status, 422, answer.text);
-        assert.equal(answer.json.reason, "Invalid");
-        if (typeof message === "string") assert.equal(answer.json.message, message);
-        else assert.match(answer.json.message, message);
+        const response = await api.ask("PATCH", strict, patch, { headers });
+        assert.equal(response.status, 422, response.text);
+        assert.equal(response.json.reason, "Invalid");
+        if (typeof message === "string") assert.equal(response.json.message, message);
+        else assert.match(response.json.message, message);
       });
     }
     await test.step("under Warn the field is dropped with a warning", async () => {
       const headers = { "content-type": "application/merge-patch+json" };
-      const answer = await api.ask("PATCH", `${url}/web`, { spec: { color: "red" } }, { headers });
-      assert.equal(answer.status, 200, answer.text);
-      assert.equal(answer.json.spec.color, undefined);
-      assert.deepEqual(answer.response.headers.slice(0, 2), [
+      const response = await api.ask("PATCH", `${url}/web`, { spec: { color: "red" } }, {
+        headers,
+      });
+      assert.equal(response.status, 200, response.text);
+      assert.equal(response.json.spec.color, undefined);
+      assert.deepEqual(response.response.headers.slice(0, 2), [
         "warning",
         '299 - "unknown field \\"spec.color\\""',
       ]);
@@ -317,9 +320,9 @@ Deno.test("patch: the result is decoded as strictly as a body", async (test) => 
     await test.step("an invalid status is rejected", async () => {
       const headers = { "content-type": "application/merge-patch+json" };
       const body = { status: { replicas: -1 } };
-      const answer = await api.ask("PATCH", `${url}/web/status`, body, { headers });
-      assert.equal(answer.status, 422);
-      assert.match(answer.json.message, /status\.replicas: Invalid value: -1: must be greater/);
+      const response = await api.ask("PATCH", `${url}/web/status`, body, { headers });
+      assert.equal(response.status, 422);
+      assert.match(response.json.message, /status\.replicas: Invalid value: -1: must be greater/);
     });
   } finally {
     await api.close();

@@ -250,8 +250,8 @@ apiTest("status update: empty labels default to those of the template", async (a
   for (const [path, spec] of objects) {
     const made = await api.ask("POST", path, { metadata: { name: "a" }, spec });
     assert.equal(made.status, 201, made.text);
-    const answer = await api.ask("PUT", `${path}/a/status`, { metadata: { name: "a" } });
-    assert.equal(answer.status, 200, answer.text);
-    assert.equal(answer.json.metadata.labels?.app, "a", path);
+    const response = await api.ask("PUT", `${path}/a/status`, { metadata: { name: "a" } });
+    assert.equal(response.status, 200, response.text);
+    assert.equal(response.json.metadata.labels?.app, "a", path);
   }
 });

@@ -10,7 +10,7 @@ import { groupResourceOf } from "../../api/resource_names.ts";
 import { type ApiError, conflict, invalid, success } from "../../api/status.ts";
 import { authorize } from "../auth/authorize_request.ts";
 import type { WriteDependencies } from "../dependencies.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import { commitDelete } from "../storage/commit.ts";
 import { waitFresh } from "../storage/store_errors.ts";
 import { readCached } from "./get.ts";
@@ -43,7 +43,7 @@ export async function deleteUnreadable(
   deps: WriteDependencies,
   target: CallTarget,
   options: DeleteOptions,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const others = EXCLUDED.filter((field) => options[field] !== undefined);
   if (others.length > 0) {
     throw unsafeRefused(...others.map((field) => `cannot be set together with .${field}`));

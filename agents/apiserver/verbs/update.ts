@@ -19,10 +19,10 @@ import {
   commitDelete,
   type CommitDependencies,
   commitPut,
-  dryRunAnswer,
-  storedAnswer,
+  dryRunResponse,
+  storedResponse,
 } from "../storage/commit.ts";
-import { serve, type VerbAnswer } from "../storage/answers.ts";
+import { serve, type VerbResponse } from "../storage/responses.ts";
 import { mayRetry } from "../storage/retry.ts";
 import { type Dependencies, ruleContextOf, type WriteDependencies } from "../dependencies.ts";
 import { apiVersionOf, groupResourceOf } from "../../api/resource_names.ts";
@@ -39,7 +39,7 @@ export function updateObject(
   target: CallTarget,
   draft: KubeObject,
   options: WriteOptions,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   adoptIdentity(target, draft);
   refuseOtherName(target, draft);
   const { rules } = target.resource;
@@ -67,7 +67,7 @@ function replaceOrCreate(
   target: CallTarget,
   draft: KubeObject,
   options: WriteOptions,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const sent = copyJson(draft);
   return changeOrCreate(deps, target, {
     options,
@@ -88,7 +88,7 @@ function replaceObject(
   target: CallTarget,
   draft: KubeObject,
   options: WriteOptions,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const sent = draft.metadata;
   let isFirst = true;
   return changeObject(deps, target, options, ({ metadata: { uid } }) => {
@@ -114,7 +114,7 @@ export async function changeObject(
   target: CallTarget,
   options: ChangeOptions,
   makeDraft: (current: KubeObject) => KubeObject | Promise<KubeObject>,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const { resource } = target;
   const startMillis = deps.clock.nowMillis();
   for (let attempt = 1;; attempt++) {
@@ -126,10 +126,10 @@ export async function changeObject(
     const isPinned = refuseStale(target, draft, stored);
     const pending = prepareUpdate(deps, { target, options, draft, old });
     if (pending !== undefined) await pending;
-    if (options.dryRun) return await dryRunAnswer(deps, { resource, draft, created: false });
+    if (options.dryRun) return await dryRunResponse(deps, { resource, draft, created: false });
     const written = writeUpdate(deps, { target, draft, old, stored });
-    const answer = written instanceof Promise ? await written : written;
-    if (answer !== null) return answer;
+    const response = written instanceof Promise ? await written : written;
+    if (response !== null) return response;
     if (isPinned || !mayRetry(deps.clock, attempt, startMillis)) {
       throw conflict(groupResourceOf(resource), target.name);
     }
@@ -295,7 +295,7 @@ interface UpdatedParts {
 function writeUpdate(
   deps: CommitDependencies,
   { target: { resource }, draft, old, stored }: UpdatedParts,
-): VerbAnswer | Promise<VerbAnswer | null> {
+): VerbResponse | Promise<VerbResponse | null> {
   if (isFinished(resource.rules, draft)) {
     return commitDelete(deps, { resource, current: stored }).then((revision) =>
       revision === null ? null : { kind: "plain", object: deepFreeze(draft), created: false }
@@ -306,7 +306,7 @@ function writeUpdate(
   }
   const { key, revision } = stored;
   const parts = { resource, key, draft, expectedRevision: revision, before: stored };
-  return commitPut(deps, parts).then(storedAnswer);
+  return commitPut(deps, parts).then(storedResponse);
 }
 
 /** True if an object is stored in another version than the storage version, or lacks defaults. */

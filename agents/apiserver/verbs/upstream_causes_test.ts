@@ -167,8 +167,8 @@ Deno.test("create: status codes and causes match upstream's", async () => {
   await withApi(async (api) => {
     for (const [path, body, code, causes = []] of CREATED) {
       const { status, json } = await api.ask("POST", `${path}?dryRun=All`, body);
-      const answer = { code: status, causes: causesOf(json) };
-      assert.deepEqual(answer, { code, causes }, `${path} ${JSON.stringify(body)}`);
+      const response = { code: status, causes: causesOf(json) };
+      assert.deepEqual(response, { code, causes }, `${path} ${JSON.stringify(body)}`);
     }
   });
 });
@@ -273,9 +273,9 @@ Deno.test("pod: an update can omit the priority set by admission", async () => {
     const { json } = await api.ask("POST", place, { metadata: { name: "p" }, spec });
     const { priority, preemptionPolicy, ...sent } = json.spec;
     assert.deepEqual([priority, preemptionPolicy], [0, "PreemptLowerPriority"]);
-    const answer = await api.ask("PUT", `${place}/p`, { ...json, spec: sent });
-    assert.equal(answer.status, 200, answer.text);
-    assert.equal(answer.json.spec.priority, 0);
+    const response = await api.ask("PUT", `${place}/p`, { ...json, spec: sent });
+    assert.equal(response.status, 200, response.text);
+    assert.equal(response.json.spec.priority, 0);
   });
 });
 
@@ -357,11 +357,15 @@ Deno.test("event: one that was created as core/v1 can be updated as events.k8s.i
     assert.equal(made.status, 201, made.text);
     const url = `${group("events.k8s.io", "events")}/x`;
     const { json } = await api.ask("GET", url);
-    const answer = await api.ask("PUT", url, {
+    const response = await api.ask("PUT", url, {
       ...json,
       metadata: { ...json.metadata, labels: { a: "b" } },
     });
-    assert.deepEqual([answer.status, answer.json.metadata.labels], [200, { a: "b" }], answer.text);
+    assert.deepEqual(
+      [response.status, response.json.metadata.labels],
+      [200, { a: "b" }],
+      response.text,
+    );
   });
 });
 

@@ -105,9 +105,9 @@ for (const { place, body, patch, causes } of UPDATES) {
     const made = await api.ask("POST", place, { metadata: { name: "a" }, ...body });
     assert.equal(made.status, 201, made.text);
     const { name } = made.json.metadata;
-    const answer = await api.ask("PATCH", `${place}/${name}?dryRun=All`, patch, MERGE);
-    assert.equal(answer.status, causes.length === 0 ? 200 : 422, answer.text);
-    assert.deepEqual([...new Set(causesOf(answer.json))], [...new Set(causes)]);
+    const response = await api.ask("PATCH", `${place}/${name}?dryRun=All`, patch, MERGE);
+    assert.equal(response.status, causes.length === 0 ? 200 : 422, response.text);
+    assert.deepEqual([...new Set(causesOf(response.json))], [...new Set(causes)]);
   });
 }
 
@@ -142,9 +142,9 @@ apiTest("update: a missing spec has the defaults of an empty one", async (api) =
     ],
   ] as const;
   for (const [place, path, count] of rows) {
-    const answer = await api.ask("POST", place, { metadata: { name: "a" } });
-    assert.equal(answer.status, 422, answer.text);
-    const found = causesOf(answer.json).filter((cause) => cause.startsWith(`${path} `));
+    const response = await api.ask("POST", place, { metadata: { name: "a" } });
+    assert.equal(response.status, 422, response.text);
+    const found = causesOf(response.json).filter((cause) => cause.startsWith(`${path} `));
     assert.equal(found.length, count, found.join());
   }
 });
@@ -153,15 +153,15 @@ apiTest("a resourceVersion that is not a number: 400 for a list, otherwise 500",
   const url = `${core("configmaps")}/a`;
   await api.ask("POST", core("configmaps"), { metadata: { name: "a" } });
   const body = { metadata: { name: "a", resourceVersion: "x" }, data: { a: "b" } };
-  const answers = [
+  const responses = [
     await api.ask("GET", `${core("configmaps")}?resourceVersion=x`),
     await api.ask("GET", `${core("configmaps")}?resourceVersion=x&watch=1`),
     await api.ask("GET", `${url}?resourceVersion=x`),
     await api.ask("PUT", url, body),
     await api.ask("PATCH", url, body, MERGE),
   ];
-  assert.deepEqual(answers.map(({ status }) => status), [400, 500, 500, 500, 500]);
-  for (const { json } of answers) assert.match(json.message, /parsing "x": invalid syntax$/);
+  assert.deepEqual(responses.map(({ status }) => status), [400, 500, 500, 500, 500]);
+  for (const { json } of responses) assert.match(json.message, /parsing "x": invalid syntax$/);
   assert.equal((await api.ask("GET", url)).json.data, undefined);
 });
 

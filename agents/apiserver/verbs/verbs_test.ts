@@ -1,18 +1,23 @@
 /** Tests of each verb with a memory store: the response and the stored object. */
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
-import { type Answer, apiTest, podNamed } from "../../../tests/fakes/api_server.ts";
+import { apiTest, podNamed, type TestResponse } from "../../../tests/fakes/api_server.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
 const MAPS = "/api/v1/namespaces/default/configmaps";
 
-function refused(answer: Answer, code: number, message: string | RegExp, reason?: string): void {
-  assert.equal(answer.status, code, answer.text);
-  assert.equal(answer.json.kind, "Status");
-  assert.equal(answer.json.code, code);
-  if (typeof message === "string") assert.equal(answer.json.message, message);
-  else assert.match(answer.json.message, message);
-  if (reason !== undefined) assert.equal(answer.json.reason, reason);
+function refused(
+  response: TestResponse,
+  code: number,
+  message: string | RegExp,
+  reason?: string,
+): void {
+  assert.equal(response.status, code, response.text);
+  assert.equal(response.json.kind, "Status");
+  assert.equal(response.json.code, code);
+  if (typeof message === "string") assert.equal(response.json.message, message);
+  else assert.match(response.json.message, message);
+  if (reason !== undefined) assert.equal(response.json.reason, reason);
 }
 
 const configMap = (name: string, data: Record<string, string> = {}) => ({
@@ -199,8 +204,8 @@ apiTest("delete collection: deletes the selected objects", async (api) => {
     body.metadata.labels = { keep: String(name === "c") };
     await api.ask("POST", MAPS, body);
   }
-  const answer = await api.ask("DELETE", `${MAPS}?labelSelector=keep%3Dfalse`);
-  assert.equal(answer.json.items.length, 2);
+  const response = await api.ask("DELETE", `${MAPS}?labelSelector=keep%3Dfalse`);
+  assert.equal(response.json.items.length, 2);
   const left = await api.ask("GET", MAPS);
   assert.deepEqual(left.json.items.map((item: Named) => item.metadata.name), ["c"]);
   const both = await Promise.all([1, 2].map(() => api.ask("DELETE", MAPS)));
@@ -216,10 +221,10 @@ apiTest("simultaneous patches, a binding and a deletion of one pod all succeed",
     api.ask("PATCH", `${PODS}/a`, { metadata: { labels: { [`l${at}`]: "" } } }, {
       headers: { "content-type": "application/merge-patch+json" },
     });
-  const afterPatches = async (from: number, ask: () => Promise<Answer>) => {
+  const afterPatches = async (from: number, ask: () => Promise<TestResponse>) => {
     const patches = Array.from({ length: 30 }, (_, at) => label(from + at));
-    const answers = await Promise.all([...patches, ask()]);
-    assert.deepEqual(answers.filter(({ status }) => status >= 300).map(({ text }) => text), []);
+    const responses = await Promise.all([...patches, ask()]);
+    assert.deepEqual(responses.filter(({ status }) => status >= 300).map(({ text }) => text), []);
   };
   const binding = { metadata: { name: "a" }, target: { kind: "Node", name: "n" } };
   await afterPatches(0, () => api.ask("POST", `${PODS}/a/binding`, binding));
@@ -361,10 +366,10 @@ apiTest("in-process client: does not modify the caller's objects", async (api) =
   const user = { name: "system:kube-x", groups: ["system:masters"] };
   const target = { resource: configMaps, subresource: "", namespace: "default", name: "", user };
   const object = Object.freeze({ metadata: Object.freeze({ name: "a" }), data: { k: "v" } });
-  const answer = await api.server.port.call({ ...target, verb: "create", object, options: {} });
-  assert(answer.kind === "object" && answer.created);
-  assert(Object.isFrozen(answer.object.metadata));
-  assert.equal(answer.object.metadata.resourceVersion, String(api.store.revision));
+  const response = await api.server.port.call({ ...target, verb: "create", object, options: {} });
+  assert(response.kind === "object" && response.created);
+  assert(Object.isFrozen(response.object.metadata));
+  assert.equal(response.object.metadata.resourceVersion, String(api.store.revision));
 });
 
 apiTest("event: updates keep the lease that expires it", async (api) => {

@@ -103,7 +103,7 @@ apiTest("scale: a PUT must name the object, and its UID if it has one", async (a
   for (
     const [metadata, code] of [[{}, 400], [{ name: "r", uid: "x" }, 409], [{ name: "r" }, 200]]
   ) {
-    const answer = await api.ask("PUT", `${url}/r/scale`, { metadata, spec: { replicas: 2 } });
-    assert.equal(answer.status, code, answer.text);
+    const response = await api.ask("PUT", `${url}/r/scale`, { metadata, spec: { replicas: 2 } });
+    assert.equal(response.status, code, response.text);
   }
 });

@@ -8,7 +8,7 @@ import { parseExactJson } from "../../api/large_integers.ts";
 import { customResourceDefinitions, findResource } from "../../api/resources.ts";
 import { admissionChain } from "../admission/plugins.ts";
 import { keyOf, prefixOf } from "../cache/lookup.ts";
-import { createSoundSpecs } from "../cache/shared_specs.ts";
+import { createValidatedSpecs } from "../cache/shared_specs.ts";
 import { StoredObject } from "../cache/stored_object.ts";
 import { ServedResources } from "../custom/served_resources.ts";
 import type { Dependencies } from "../dependencies.ts";
@@ -47,7 +47,7 @@ export class Preparer {
         return nowMillis();
       },
       watchCache: caches,
-      soundSpecs: createSoundSpecs(),
+      validatedSpecs: createValidatedSpecs(),
       admission: admissionChain(admission, []),
       manifests: { objectsOf: () => NO_OBJECTS },
       clock: { nowMillis, after: absent, every: absent },
@@ -99,8 +99,8 @@ export class Preparer {
       // The verb stops here.
       return new Promise(() => {});
     };
-    const answer = await perform(Object.assign(Object.create(this.#deps), { divert }), call);
-    if (answer.kind !== "stored" || answer.stored !== old) decline();
+    const response = await perform(Object.assign(Object.create(this.#deps), { divert }), call);
+    if (response.kind !== "stored" || response.stored !== old) decline();
     settle({ kind: "unchanged", outcome: outcome() });
   }
 }

@@ -12,7 +12,7 @@ import type { Dependencies } from "../dependencies.ts";
 import type { ResourceDestination } from "../http/destination.ts";
 import { isLongYaml } from "../http/formats/yaml_thread.ts";
 import type { ApiRequest } from "../requests/message.ts";
-import type { VerbAnswer } from "../storage/answers.ts";
+import type { VerbResponse } from "../storage/responses.ts";
 import { commitBytes } from "../storage/commit.ts";
 import { waitFresh } from "../storage/store_errors.ts";
 import { endpointOf } from "../verbs/special/endpoints.ts";
@@ -37,7 +37,7 @@ const MAIN_THREAD_RESOURCES = new Set([namespaces, resourceQuotas, services]);
 const MAIN_THREAD_PLUGINS = ["EventRateLimit", "ImagePolicyWebhook"];
 
 export interface Written {
-  readonly answer: VerbAnswer;
+  readonly answer: VerbResponse;
   readonly warnings: readonly string[];
 }
 
@@ -158,7 +158,7 @@ export class WriteThreads {
       const { warnings } = result.outcome;
       return { answer: { kind: "stored", stored: old!, created: false }, warnings };
     }
-    const specs = deps.soundSpecs.get(resource);
+    const specs = deps.validatedSpecs.get(resource);
     const prepared = parsePrepared(result.text, old?.object ?? null, specs);
     if (!thread.isCurrent(prepared, revision)) return null;
     const { key, draft, layout, warnings } = prepared;

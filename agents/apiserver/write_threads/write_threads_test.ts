@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import {
   ADMIN,
-  type Answer,
   type AskOptions,
   type FakeApi,
   podNamed,
   storeObject,
+  type TestResponse,
   withApi,
 } from "../../../tests/fakes/api_server.ts";
 import { define, definition, type Json, widget, WIDGETS } from "../../../tests/fakes/widgets.ts";
@@ -57,7 +57,7 @@ function threadTest(name: string, run: (api: FakeApi) => Promise<void>): void {
 }
 
 /** Without the values that depend on random numbers and on earlier writes. */
-function comparable({ status, text, response }: Answer) {
+function comparable({ status, text, response }: TestResponse) {
   const plain = text.replace(/"(uid|resourceVersion)": ?"[^"]*"/g, '"$1":""');
   return { status, headers: response.headers, body: JSON.parse(plain) };
 }
@@ -271,13 +271,13 @@ Deno.test("a draft arrives at the main thread unchanged, whichever parts are sha
     requiredKeys: [],
   });
   const drafts = fc.record({ metadata, spec: object, status: object, data: object });
-  const check = (sent: object, keeps: string[], isSound: boolean) => {
+  const check = (sent: object, keeps: string[], isValid: boolean) => {
     const draft: KubeObject = JSON.parse(JSON.stringify(sent));
     const old = deepFreeze({
       metadata: {},
       ...Object.fromEntries(keeps.map((k) => [k, draft[k]])),
     });
-    if (isSound) new SharedSpecs().add(JSON.stringify(draft.spec), draft.spec);
+    if (isValid) new SharedSpecs().add(JSON.stringify(draft.spec), draft.spec);
     const text = formatPrepared({ key: "k", layout: null, draft, warnings: [], read: [] }, old);
     const parsed = parsePrepared(text, old, new SharedSpecs()).draft;
     assert.equal(JSON.stringify(parsed), JSON.stringify(draft));

@@ -7,7 +7,7 @@ import type { CelType } from "../types.ts";
 import {
   addSizes,
   exactly,
-  MOST,
+  MAX_UINT64,
   multiplySizes,
   PATTERN,
   plus,
@@ -156,7 +156,7 @@ const slices: Estimator = ({ target, args: [start, end] }) =>
   makesList(1, exactly(BigInt.asUintN(64, intIn(end, target.size.most) - intIn(start, 0n))));
 
 const flattens: Estimator = ({ target, args: [depth] }) =>
-  target && makesList(depth === undefined ? 1 : Number(intIn(depth, MOST)), target.size);
+  target && makesList(depth === undefined ? 1 : Number(intIn(depth, MAX_UINT64)), target.size);
 
 /** Compares every element with every other; keys that are text are read as well. */
 function comparesAll(keys: Argument, element: CelType | undefined): Estimate {
@@ -265,7 +265,7 @@ const ESTIMATORS: ReadonlyMap<string, Estimator> = new Map(Object.entries<Estima
   validate: ({ args: [text] }) => ({ cost: scaled(reading(text.size), 128 * PATTERN) }),
   slice: slices,
   flatten: flattens,
-  "lists.range": ({ args: [count] }) => makesList(1, exactly(intIn(count, MOST))),
+  "lists.range": ({ args: [count] }) => makesList(1, exactly(intIn(count, MAX_UINT64))),
   reverse: ({ target }) => target && makesList(1, target.size),
   distinct: ({ target }) => target && makesList(2, multiplySizes(target.size, target.size)),
   sort: ({ target, params }) => target && comparesAll(target, elementOf(params[0])),

@@ -10,8 +10,8 @@ export interface Size {
   readonly most: bigint;
 }
 
-export const MOST = (1n << 64n) - 1n;
-export const UNKNOWN: Size = { least: 0n, most: MOST };
+export const MAX_UINT64 = (1n << 64n) - 1n;
+export const UNKNOWN: Size = { least: 0n, most: MAX_UINT64 };
 
 /** The share of a step that reading one character takes, and one character of a pattern. */
 export const READING = 0.1;
@@ -22,7 +22,7 @@ export function exactly(size: number | bigint): Size {
 }
 
 function atMost(amount: bigint): bigint {
-  return amount > MOST ? MOST : amount;
+  return amount > MAX_UINT64 ? MAX_UINT64 : amount;
 }
 
 export function plus(...amounts: readonly bigint[]): bigint {
@@ -36,7 +36,7 @@ export function times(a: bigint, b: bigint): bigint {
 /** @returns the amount times a factor, rounded up. */
 export function scaled(amount: bigint, factor: number): bigint {
   const product = Math.ceil(Number(amount) * factor);
-  return product >= 2 ** 64 ? MOST : BigInt(product);
+  return product >= 2 ** 64 ? MAX_UINT64 : BigInt(product);
 }
 
 export function addSizes(a: Size, b: Size): Size {

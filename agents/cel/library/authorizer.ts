@@ -28,14 +28,14 @@ export interface AccessQuestion {
   readonly labelSelector?: string;
 }
 
-export interface AccessAnswer {
+export interface AccessResponse {
   readonly allowed: boolean;
   readonly reason: string;
   /** Why the question could not be answered. */
   readonly error?: string;
 }
 
-export type AskAccess = (question: AccessQuestion) => AccessAnswer;
+export type AskAccess = (question: AccessQuestion) => AccessResponse;
 
 type Draft = Omit<AccessQuestion, "verb">;
 
@@ -56,7 +56,7 @@ class Asking extends Opaque {
 
 class Decision extends Opaque {
   readonly typeName = DECISION.name;
-  constructor(readonly answer: AccessAnswer) {
+  constructor(readonly answer: AccessResponse) {
     super();
   }
   override equals(other: Opaque): boolean {

@@ -108,14 +108,14 @@ Deno.test("an exec plugin runs once, and again when its credentials expire or ar
 
 Deno.test("the output of an exec plugin is validated", async () => {
   const { cert, key } = first.client;
-  const answers: readonly (readonly [status: unknown, outcome: Credentials | RegExp])[] = [
+  const responses: readonly (readonly [status: unknown, outcome: Credentials | RegExp])[] = [
     [{ clientCertificateData: cert, clientKeyData: key }, { certificate: cert, privateKey: key }],
     [{ clientCertificateData: cert, clientKeyData: second.client.key }, /don't match/],
     [{ clientCertificateData: cert }, /only one of certificate and key/],
     [{}, /neither a token nor a certificate/],
     [undefined, /no ExecCredential with a status/],
   ];
-  for (const [status, outcome] of answers) {
+  for (const [status, outcome] of responses) {
     const plugin = new ExecPlugin(EXEC, { server: "https://a" }, hostOf(() => status).host);
     const got = Promise.resolve(plugin.current());
     if (outcome instanceof RegExp) await assert.rejects(got, outcome);
@@ -130,8 +130,8 @@ Deno.test("the output of an exec plugin is validated", async () => {
 Deno.test("an exec plugin is a program of this machine", async () => {
   const directory = await Deno.makeTempDir();
   const command = join(directory, "login");
-  const answer = `{"apiVersion": "${EXEC.apiVersion}", "kind": "ExecCredential", "status": `;
-  await Deno.writeTextFile(command, `#!/bin/sh\necho '${answer}{"token": "'$PROFILE-$2'"}}'\n`);
+  const response = `{"apiVersion": "${EXEC.apiVersion}", "kind": "ExecCredential", "status": `;
+  await Deno.writeTextFile(command, `#!/bin/sh\necho '${response}{"token": "'$PROFILE-$2'"}}'\n`);
   await Deno.chmod(command, 0o755);
   const never = { ...EXEC, command, interactiveMode: "Never" };
   const plugin = new ExecPlugin(never, { server: "https://a" });

@@ -20,7 +20,7 @@ export interface FetchOptions {
   readonly redirect?: "follow" | "manual";
 }
 
-const MOST_REDIRECTS = 10;
+const MAX_REDIRECTS = 10;
 const NO_BODY = [204, 205, 304];
 
 /**
@@ -33,7 +33,7 @@ export async function fetchTrusting(
   options: FetchOptions,
 ): Promise<Response> {
   let at = new URL(url);
-  for (let count = 0; count <= MOST_REDIRECTS; count++) {
+  for (let count = 0; count <= MAX_REDIRECTS; count++) {
     const incoming = await send(at, options);
     const status = incoming.statusCode ?? 0;
     const { location } = incoming.headers;
@@ -43,7 +43,7 @@ export async function fetchTrusting(
     at = new URL(location, at);
     if (at.protocol !== "https:") throw new Error(`redirected to ${at.origin}, which is not https`);
   }
-  throw new Error(`more than ${MOST_REDIRECTS} redirects`);
+  throw new Error(`more than ${MAX_REDIRECTS} redirects`);
 }
 
 function send(url: URL, options: FetchOptions): Promise<IncomingMessage> {

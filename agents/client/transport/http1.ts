@@ -15,10 +15,10 @@ import {
   BodyText,
   encodeBody,
   EventLines,
-  parseAnswer,
   parseFailure,
+  parseResponse,
   unreachable,
-} from "./answer.ts";
+} from "./response.ts";
 import type { Credentials } from "./credentials.ts";
 import { dialPlain, dialTls } from "./dial.ts";
 import { hostOf, portOf } from "./proxy.ts";
@@ -58,7 +58,7 @@ export class Http1Transport implements Transport {
     const body = encodeBody(request);
     const outgoing = this.#open({ ...request, body }, shown, this.#requests, (response) => {
       readText(response).then((text) => {
-        const value = parseAnswer(response.statusCode ?? 0, text);
+        const value = parseResponse(response.statusCode ?? 0, text);
         this.#credentials.failed(value, shown);
         if (value instanceof ApiError) answer.reject(value);
         else answer.resolve(value as T);

@@ -21,10 +21,10 @@ import {
   BodyText,
   encodeBody,
   EventLines,
-  parseAnswer,
   parseFailure,
+  parseResponse,
   unreachable,
-} from "./answer.ts";
+} from "./response.ts";
 import type { Credentials } from "./credentials.ts";
 import { Deadlines } from "./deadlines.ts";
 import { dialTls } from "./dial.ts";
@@ -244,7 +244,7 @@ export class Http2Transport implements Transport {
       };
       stream.onData = (bytes) => text.push(bytes);
       stream.onEnd = () => {
-        const value = parseAnswer(stream.headers.status, text.finish());
+        const value = parseResponse(stream.headers.status, text.finish());
         this.#credentials.failed(value, shown);
         finish(value instanceof ApiError ? value : { kind: "answer", value });
         this.#leaveFailing(client, value);

@@ -75,10 +75,10 @@ function isUnavailable(error: unknown): boolean {
 
 Deno.test("http2 transport: requests share a connection and get their responses in any order", () =>
   withServer(async ({ transport, server, streams }) => {
-    const answers = Array.from({ length: 50 }, (_, i) => transport.send(get(`/${i}`)));
+    const responses = Array.from({ length: 50 }, (_, i) => transport.send(get(`/${i}`)));
     await until(() => streams.length === 50);
     for (const stream of [...streams].reverse()) reply(stream, stream.path);
-    assert.deepEqual(await Promise.all(answers), Array.from({ length: 50 }, (_, i) => `/${i}`));
+    assert.deepEqual(await Promise.all(responses), Array.from({ length: 50 }, (_, i) => `/${i}`));
     assert.equal(server.connectionCount, 1);
   }));
 
@@ -89,11 +89,11 @@ Deno.test("http2 transport: a second connection is opened when the first one is 
     await until(() => streams.length === 1);
     reply(streams[0], {});
     await first;
-    const answers = Array.from({ length: 5 }, (_, i) => transport.send(get(`/${i}`)));
+    const responses = Array.from({ length: 5 }, (_, i) => transport.send(get(`/${i}`)));
     await until(() => streams.length === 6);
     assert.equal(server.connectionCount, 3);
     for (const stream of streams) reply(stream, {});
-    await Promise.all(answers);
+    await Promise.all(responses);
   }, { maxConcurrentStreams: 2 }));
 
 Deno.test("http2 transport: only requests that the server rejected unprocessed are sent again", () =>

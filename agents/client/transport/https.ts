@@ -6,7 +6,7 @@ import { NotHttp2Error } from "../../../store/wire/http2_client.ts";
 import type { WatchStream } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { explainByClocks } from "../clock_difference.ts";
-import { unreachable } from "./answer.ts";
+import { unreachable } from "./response.ts";
 import { Http1Transport } from "./http1.ts";
 import { Http2Transport } from "./http2.ts";
 import type { Transport, TransportOptions, TransportRequest } from "./transport.ts";
@@ -36,17 +36,17 @@ class HttpsTransport implements Transport {
   }
 
   send<T>(request: TransportRequest): Promise<T> {
-    const answer: Promise<T> = this.#chosen !== null
+    const response: Promise<T> = this.#chosen !== null
       ? this.#chosen.send(request)
       : this.#choose().then((transport) => transport.send(request));
-    return answer.catch(this.#explain);
+    return response.catch(this.#explain);
   }
 
   watch<T extends KubeObject>(path: string, trimmer?: Trimmer): Promise<WatchStream<T>> {
-    const answer: Promise<WatchStream<T>> = this.#chosen !== null
+    const response: Promise<WatchStream<T>> = this.#chosen !== null
       ? this.#chosen.watch(path, trimmer)
       : this.#choose().then((transport) => transport.watch(path, trimmer));
-    return answer.catch(this.#explain);
+    return response.catch(this.#explain);
   }
 
   /** Errors: always rejects, with ApiError. */

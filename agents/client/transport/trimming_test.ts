@@ -1,7 +1,7 @@
 /** Tests of watch events that are split into pieces, and of cutting `managedFields` out of them. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { EventLines } from "./answer.ts";
+import { EventLines } from "./response.ts";
 import { cutManagedFields } from "./trimming.ts";
 
 const PARTS = ['"', "\\", "]", "[", "}]", "é", "😀", "\n", "\ufeff", ',"managedFields":[', "a"];

@@ -1,6 +1,6 @@
 /** `balsa experiment env`. */
 import { defineCommand } from "../command.ts";
-import { checkStudyFlags, STUDY_FLAGS, studyOf } from "./study_flags.ts";
+import { checkExperimentFlags, EXPERIMENT_FLAGS, experimentOf } from "./experiment_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -8,10 +8,10 @@ export const command = defineCommand({
     "the standard input and prints observations, one line of JSON each. The protocol is in\n" +
     "agents/docs/experiments.md, an agent in agents/lab/examples/agent.py.\n" +
     "Example: python3 agent.py balsa experiment env --nodes nodes.csv --pods pods.csv --demand 130",
-  sections: { "Workloads": STUDY_FLAGS },
-  check: checkStudyFlags,
+  sections: { "Workloads": EXPERIMENT_FLAGS },
+  check: checkExperimentFlags,
   async run(flags) {
     const { serveEnvironment } = await import("../../lab/experiment/environment/serve.ts");
-    return await serveEnvironment(await studyOf(flags));
+    return await serveEnvironment(await experimentOf(flags));
   },
 });

@@ -4,7 +4,7 @@ import { integer, name, optional, required, single } from "../../../store/flags/
 import { jobOf } from "../../lab/experiment/job.ts";
 import { defineCommand } from "../command.ts";
 
-const MOST_PARTS = 10_000;
+const MAX_PARTS = 10_000;
 
 const jobName = single<string>(
   "NAME",
@@ -27,9 +27,9 @@ export const command = defineCommand({
     "Job": {
       "image": [required(name), "", "image with the pack"],
       "name": [jobName, "experiment", "name of the Job"],
-      "parts": [integer(1, MOST_PARTS), "16", "number of pods that share the runs"],
+      "parts": [integer(1, MAX_PARTS), "16", "number of pods that share the runs"],
       "parallelism": [
-        optional(integer(1, MOST_PARTS)),
+        optional(integer(1, MAX_PARTS)),
         "",
         "number of pods that run at the same time (default: all)",
       ],

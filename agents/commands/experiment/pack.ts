@@ -21,9 +21,9 @@ export const command = defineCommand({
   check: ({ results, inputsOnly }) =>
     results !== null && inputsOnly ? ["--results can't be combined with --inputs-only"] : [],
   async run({ data, cores, ...flags }, [name]) {
-    const { readStudy } = await import("../../lab/experiment/study.ts");
+    const { readExperiment } = await import("../../lab/experiment/experiment_file.ts");
     const { packCommand } = await import("../../lab/experiment/pack.ts");
     const options = { ...flags, cores: cores ?? navigator.hardwareConcurrency };
-    return await packCommand(await readStudy(name, data), options);
+    return await packCommand(await readExperiment(name, data), options);
   },
 });

@@ -24,9 +24,9 @@ export const command = defineCommand({
     },
   },
   async run({ data, cores, ...flags }, [name]) {
-    const { readStudy } = await import("../../lab/experiment/study.ts");
+    const { readExperiment } = await import("../../lab/experiment/experiment_file.ts");
     const { runCommand } = await import("../../lab/experiment/commands.ts");
     const options = { ...flags, cores: cores ?? navigator.hardwareConcurrency };
-    return await runCommand(await readStudy(name, data), options);
+    return await runCommand(await readExperiment(name, data), options);
   },
 });

@@ -4,7 +4,7 @@ import { policy, seeds } from "../../flags/experiment_flags.ts";
 import { seconds } from "../../flags/types.ts";
 import { FIGURES } from "../../lab/simulation/figures.ts";
 import { defineCommand } from "../command.ts";
-import { checkStudyFlags, STUDY_FLAGS, studyOf } from "./study_flags.ts";
+import { checkExperimentFlags, EXPERIMENT_FLAGS, experimentOf } from "./experiment_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -15,7 +15,7 @@ export const command = defineCommand({
   operands: ["POLICY"],
   sections: {
     "Workloads": {
-      ...STUDY_FLAGS,
+      ...EXPERIMENT_FLAGS,
       "held-out": [boolean, "false", "use the held-out workloads instead of the others"],
       "seeds": [seeds, "", "seeds of random choices (default: the experiment's, or 42..51)"],
     },
@@ -37,13 +37,13 @@ export const command = defineCommand({
       ],
     },
   },
-  check: checkStudyFlags,
+  check: checkExperimentFlags,
   async run(flags, [policy]) {
     const { evaluate } = await import("../../lab/experiment/evaluate/evaluate.ts");
-    const given = await studyOf(flags);
+    const given = await experimentOf(flags);
     const seeds = flags.seeds.length > 0 ? [...new Set(flags.seeds.flat())] : given.seeds;
-    const study = { ...given, seeds, metric: flags.metric ?? given.metric };
-    const evaluation = await evaluate(policy, { ...flags, study });
+    const experiment = { ...given, seeds, metric: flags.metric ?? given.metric };
+    const evaluation = await evaluate(policy, { ...flags, experiment });
     console.log(JSON.stringify(evaluation));
     return evaluation.failure === null ? 0 : 1;
   },

@@ -285,10 +285,10 @@ Deno.test("autoscaler: metrics of pods, of an object, and external ones", () => 
       6,
     ],
   ];
-  for (const [spec, answer, expected] of cases) {
+  for (const [spec, response, expected] of cases) {
     const { replicas, status } = plan({ metrics: [spec, cpu(50)] }, {
       pods: all,
-      answers: [answer],
+      answers: [response],
     });
     assert.equal(replicas, expected, JSON.stringify(spec));
     assert.equal(status?.currentMetrics?.length, 2, "the highest counts, all are told");

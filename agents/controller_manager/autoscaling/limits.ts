@@ -130,7 +130,7 @@ const FEWEST: LimitCondition = {
   reason: "TooFewReplicas",
   message: "the desired replica count is less than the minimum replica count",
 };
-const MOST: LimitCondition = {
+const TOO_MANY: LimitCondition = {
   reason: "TooManyReplicas",
   message: "the desired replica count is more than the maximum replica count",
 };
@@ -153,7 +153,7 @@ function plainBounds(
     least: { replicas: minReplicas, condition: FEWEST },
     most: {
       replicas: isFast ? fastest : maxReplicas,
-      condition: isFast ? TOO_FAST_UP : MOST,
+      condition: isFast ? TOO_FAST_UP : TOO_MANY,
     },
   };
 }
@@ -168,12 +168,12 @@ function behaviorBounds(
   const before = (periodSeconds: number) =>
     changes.filter(({ atMillis }) => atMillis > nowMillis - periodSeconds * 1000)
       .reduce((replicas, change) => replicas - change.replicas, current);
-  const free = { replicas: Infinity, condition: MOST };
+  const free = { replicas: Infinity, condition: TOO_MANY };
   const none = { replicas: -Infinity, condition: FEWEST };
   if (wanted > current) {
     const fastest = Math.max(current, fastestUp(behavior?.scaleUp, current, before));
     if (maxReplicas <= fastest) {
-      return { least: none, most: { replicas: maxReplicas, condition: MOST } };
+      return { least: none, most: { replicas: maxReplicas, condition: TOO_MANY } };
     }
     return { least: none, most: { replicas: fastest, condition: TOO_FAST_UP } };
   }

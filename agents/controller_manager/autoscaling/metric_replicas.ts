@@ -30,7 +30,7 @@ import {
 import type { Found, MetricQuery } from "./read_metrics.ts";
 import type { AutoscalerSettings, Tolerance } from "./settings.ts";
 
-const MOST_REPLICAS = 2 ** 31 - 1;
+const MAX_REPLICAS = 2 ** 31 - 1;
 
 export interface Target {
   readonly pods: readonly Pod[];
@@ -61,7 +61,7 @@ export type Proposal =
     readonly summary: string;
   };
 
-type Answer = Found<readonly KubeObject[]>;
+type MetricsResponse = Found<readonly KubeObject[]>;
 
 /** @param resourceOf plural name and group of an object's kind */
 export function queryOf(
@@ -91,11 +91,11 @@ function selectorText(selector: LabelSelector | undefined): string {
   return formatLabelSelector(fromLabelSelector(selector) ?? []);
 }
 
-/** @param answer to the metric's query */
-export function proposalOf(spec: MetricSpec, answer: Answer, target: Target): Proposal {
+/** @param response to the metric's query */
+export function proposalOf(spec: MetricSpec, response: MetricsResponse, target: Target): Proposal {
   const { reason, summary } = describeFailure(spec);
   try {
-    return { kind: "replicas", ...replicasFor(spec, answer, target) };
+    return { kind: "replicas", ...replicasFor(spec, response, target) };
   } catch (error) {
     if (!(error instanceof MetricError)) throw error;
     const { message } = error;
@@ -117,21 +117,21 @@ function describeFailure({ type, resource, containerResource, external }: Metric
 
 type Result = Omit<Extract<Proposal, { kind: "replicas" }>, "kind">;
 
-function replicasFor(spec: MetricSpec, answer: Answer, target: Target): Result {
+function replicasFor(spec: MetricSpec, response: MetricsResponse, target: Target): Result {
   const { type, resource, containerResource, pods, object, external } = spec;
   if (resource !== undefined) {
-    const { replicas, cause, current } = forResource(resource, answer, target);
+    const { replicas, cause, current } = forResource(resource, response, target);
     return { replicas, cause, status: { type, resource: { name: resource.name, current } } };
   }
   if (containerResource !== undefined) {
     const { name, container } = containerResource;
-    const { replicas, cause, current } = forResource(containerResource, answer, target);
+    const { replicas, cause, current } = forResource(containerResource, response, target);
     return { replicas, cause, status: { type, containerResource: { name, container, current } } };
   }
-  if (pods !== undefined) return forPodsMetric(spec, answer, target);
+  if (pods !== undefined) return forPodsMetric(spec, response, target);
   const { name = "" } = (object ?? external)!.metric;
   const api = object === undefined ? "external" : "custom";
-  const items = itemsOf(answer, api, `unable to get ${object ? "" : "external "}metric ${name}`);
+  const items = itemsOf(response, api, `unable to get ${object ? "" : "external "}metric ${name}`);
   const usedMilli = items.reduce((sum, { value }) => sum + milliOf(value), 0);
   const { replicas, current } = forTotal(usedMilli, (object ?? external)!.target, target);
   if (object === undefined) {
@@ -150,12 +150,16 @@ interface ResourceMetric {
   readonly target: MetricTarget;
 }
 
-function forResource({ name, container, target }: ResourceMetric, answer: Answer, at: Target) {
+function forResource(
+  { name, container, target }: ResourceMetric,
+  response: MetricsResponse,
+  at: Target,
+) {
   const { averageValue, averageUtilization } = target;
   const source = { resource: name, ...(container !== undefined && { container }) };
   const wanted = averageValue === undefined ? "utilization" : "usage";
   try {
-    const items = itemsOf(answer, "resource", `unable to get metrics for resource ${name}`);
+    const items = itemsOf(response, "resource", `unable to get metrics for resource ${name}`);
     const goal = averageValue === undefined
       ? utilizationGoal(averageUtilization!, requestsOf(at.pods, source))
       : averageGoal(milliOf(averageValue));
@@ -177,9 +181,9 @@ function forResource({ name, container, target }: ResourceMetric, answer: Answer
   }
 }
 
-function forPodsMetric({ type, pods }: MetricSpec, answer: Answer, at: Target): Result {
+function forPodsMetric({ type, pods }: MetricSpec, response: MetricsResponse, at: Target): Result {
   const { metric, target } = pods!;
-  const items = itemsOf(answer, "custom", `unable to get metric ${metric.name}`);
+  const items = itemsOf(response, "custom", `unable to get metric ${metric.name}`);
   const { replicas, measured } = replicasForPods({
     ...at,
     figures: customFigures(items),
@@ -201,27 +205,27 @@ function forTotal(usedMilli: number, target: MetricTarget, at: Target) {
       ? at.statusReplicas
       : Math.ceil(usedMilli / wantedMilli);
     const average = quantityOf(Math.ceil(usedMilli / Math.max(1, at.statusReplicas)));
-    return { replicas: Math.min(replicas, MOST_REPLICAS), current: { averageValue: average } };
+    return { replicas: Math.min(replicas, MAX_REPLICAS), current: { averageValue: average } };
   }
   const ratio = usedMilli / milliOf(value);
   const current: MetricValueStatus = { value: quantityOf(usedMilli) };
-  if (at.replicas === 0) return { replicas: Math.min(Math.ceil(ratio), MOST_REPLICAS), current };
+  if (at.replicas === 0) return { replicas: Math.min(Math.ceil(ratio), MAX_REPLICAS), current };
   if (isWithin(at.tolerance, ratio)) return { replicas: at.replicas, current };
   if (at.pods.length === 0) {
     const reason = "no pods returned by selector while calculating replica count";
     throw new MetricError(`unable to calculate ready pods: ${reason}`);
   }
   const ready = at.pods.filter((pod) => pod.status?.phase === "Running" && isReady(pod)).length;
-  return { replicas: Math.min(Math.ceil(ratio * ready), MOST_REPLICAS), current };
+  return { replicas: Math.min(Math.ceil(ratio * ready), MAX_REPLICAS), current };
 }
 
 /** Errors: throws MetricError if there is no value. */
-function itemsOf(answer: Answer, api: string, context: string): readonly KubeObject[] {
-  if (answer.kind === "problem") {
-    const reason = `unable to fetch metrics from ${api} metrics API: ${answer.message}`;
+function itemsOf(response: MetricsResponse, api: string, context: string): readonly KubeObject[] {
+  if (response.kind === "problem") {
+    const reason = `unable to fetch metrics from ${api} metrics API: ${response.message}`;
     throw new MetricError(`${context}: ${reason}`);
   }
-  if (answer.value.length > 0) return answer.value;
+  if (response.value.length > 0) return response.value;
   throw new MetricError(`${context}: no metrics returned from ${api} metrics API`);
 }
 

@@ -27,7 +27,7 @@ import { statusWrite } from "../../runtime/status_write.ts";
 import { customResourcesOf } from "../added_resources.ts";
 import { type History, limit, observeScale } from "./limits.ts";
 import { type Proposal, proposalOf, queryOf, type Target } from "./metric_replicas.ts";
-import { answerAutoscaler, type AutoscalerRequest, type Found } from "./read_metrics.ts";
+import { type AutoscalerRequest, type Found, readForAutoscaler } from "./read_metrics.ts";
 import { AUTOSCALER_DEFAULTS, type AutoscalerSettings, toleranceOf } from "./settings.ts";
 
 type Status = NonNullable<HorizontalPodAutoscaler["status"]>;
@@ -59,7 +59,7 @@ export function autoscalerController(settings: Partial<AutoscalerSettings> = {})
       { resource: customResourceDefinitions },
     ],
     plan: (key, input) => waitForSync(key, input, setting) ?? planAutoscaler(key, input, setting),
-    call: (request, client) => answerAutoscaler(request as AutoscalerRequest, client),
+    call: (request, client) => readForAutoscaler(request as AutoscalerRequest, client),
   };
 }
 
@@ -249,10 +249,10 @@ function readMetrics(
       namespace,
       queries: metrics.map((metric) => queryOf(metric, podSelector, nameOf)),
     },
-    next: (answers) =>
+    next: (responses) =>
       planMetrics(context, scale, {
         conditions,
-        proposals: metrics.map((metric, index) => proposalOf(metric, answers[index], target)),
+        proposals: metrics.map((metric, index) => proposalOf(metric, responses[index], target)),
       }),
   };
   return [call];

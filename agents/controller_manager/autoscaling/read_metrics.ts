@@ -53,7 +53,7 @@ export type Found<T> =
   | { readonly kind: "problem"; readonly message: string };
 
 /** @returns a `Found<Scale>`, or a `Found<KubeObject[]>` a query */
-export function answerAutoscaler(request: AutoscalerRequest, client: Client): Promise<unknown> {
+export function readForAutoscaler(request: AutoscalerRequest, client: Client): Promise<unknown> {
   const { namespace } = request;
   if (request.kind === "scale") {
     const { resource, name } = request;

@@ -16,7 +16,7 @@ import {
 const FIRST_MILLIS = 10_000;
 const LONGEST_MILLIS = 600_000;
 /** More failures than these make no longer wait. */
-const MOST_REMEMBERED = 7;
+const MAX_REMEMBERED = 7;
 
 interface Failures {
   readonly jobUid: string | undefined;
@@ -45,7 +45,7 @@ export function untilReplacement(
     else if (hasFailed(pod, job)) failures.set(pod.metadata.uid ?? "", endedMillis(pod));
   }
   const recent = [...failures].filter(([, millis]) => millis > lastSuccess)
-    .sort((left, right) => left[1] - right[1]).slice(-MOST_REMEMBERED);
+    .sort((left, right) => left[1] - right[1]).slice(-MAX_REMEMBERED);
   if (recent.length === 0) {
     at.memory.delete(key);
     return 0;

@@ -12,7 +12,7 @@ import { hasSucceeded, type JobState, uidOf } from "./job_state.ts";
 import { evaluateFailure } from "./pod_failure_policy.ts";
 
 /** Keeps a status below some 20 kB. */
-const MOST_UNCOUNTED = 500;
+const MAX_UNCOUNTED = 500;
 
 export interface Counting {
   /** Uids to name in the status before the finalizers go. */
@@ -27,7 +27,7 @@ export function countPods(state: JobState, ending: Ending | undefined): Counting
   const failed = new Set(uncounted.failed);
   const released: Pod[] = [];
   for (const pod of state.pods) {
-    if (released.length >= MOST_UNCOUNTED) break;
+    if (released.length >= MAX_UNCOUNTED) break;
     if (!isTracked(pod) || !isReleasable(pod, state, ending)) continue;
     released.push(pod);
     const uid = uidOf(pod);

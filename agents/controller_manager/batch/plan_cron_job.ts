@@ -20,7 +20,7 @@ export const SCHEDULED_ANNOTATION = "batch.kubernetes.io/cronjob-scheduled-times
 const PADDING_MILLIS = 100;
 /** The longest delay until the next plan, as clocks are adjusted, and machines are suspended. */
 const LONGEST_WAIT_MILLIS = 60_000;
-const MOST_REPORTED = 100;
+const MAX_REPORTED = 100;
 
 interface Remembered {
   readonly uid: string | undefined;
@@ -102,7 +102,7 @@ function remember(
 /** True if an Event is recorded for the first time. */
 function isNews({ reported }: Remembered, subject: string): boolean {
   if (reported.has(subject)) return false;
-  if (reported.size >= MOST_REPORTED) reported.clear();
+  if (reported.size >= MAX_REPORTED) reported.clear();
   reported.add(subject);
   return true;
 }

@@ -5,7 +5,7 @@
 import type { Schedule } from "../../api/cron/schedule.ts";
 
 /** More times than these in one go hint at a wrong clock. */
-const MOST_MISSED = 100;
+const MAX_MISSED = 100;
 
 export type Due =
   | {
@@ -43,5 +43,5 @@ export function dueTime(
     latestMillis = next;
     next = schedule.next(next);
   }
-  return { kind: "due", latestMillis, isManyMissed: missed > MOST_MISSED };
+  return { kind: "due", latestMillis, isManyMissed: missed > MAX_MISSED };
 }

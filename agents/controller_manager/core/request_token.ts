@@ -19,7 +19,7 @@ export async function requestToken(
   client: Client,
 ): Promise<string> {
   const { namespace, name } = account;
-  const answer = await client.create<KubeObject>(serviceAccounts, {
+  const response = await client.create<KubeObject>(serviceAccounts, {
     apiVersion: "authentication.k8s.io/v1",
     kind: "TokenRequest",
     metadata: { namespace, name },
@@ -28,5 +28,5 @@ export async function requestToken(
       boundObjectRef: { apiVersion: "v1", kind: "Secret", ...secret },
     },
   }, { subresource: "token", name });
-  return answer.status.token;
+  return response.status.token;
 }

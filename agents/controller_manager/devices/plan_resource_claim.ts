@@ -18,8 +18,8 @@ import { patchStatus, statusWrite } from "../../runtime/status_write.ts";
 const FINALIZER = "resource.kubernetes.io/delete-protection";
 const FOR_ENTRY = "resource.kubernetes.io/pod-claim-name";
 /** A generated name ends in a hyphen and five characters, and has 63 at most. */
-const MOST_BASE = 57;
-const MOST_CONSUMERS = 256;
+const MAX_BASE = 57;
+const MAX_CONSUMERS = 256;
 /** Index of claims by the uid of the pod that they were made for. */
 const BY_OWNER = "owner";
 /** Index of pods by the templates that they use. */
@@ -183,8 +183,8 @@ function makeClaim(pod: Pod, entry: PodResourceClaim, view: View): Action {
 /** Both names are cut in proportion where they are too long together. */
 function baseName(podName: string, entryName: string): string {
   const whole = `${podName}-${entryName}-`;
-  if (whole.length <= MOST_BASE) return whole;
-  const cut = (name: string) => name.slice(0, Math.floor(name.length * MOST_BASE / whole.length));
+  if (whole.length <= MAX_BASE) return whole;
+  const cut = (name: string) => name.slice(0, Math.floor(name.length * MAX_BASE / whole.length));
   return `${cut(podName)}-${cut(entryName)}`;
 }
 
@@ -197,7 +197,7 @@ function reservations(pod: Pod, view: View): Action[] {
     const { allocation, reservedFor = [] } = claim?.status ?? {};
     const isReserved = reservedFor.some((consumer) => consumer.uid === uid);
     if (claim === undefined || allocation === undefined || isReserved) return [];
-    if (reservedFor.length >= MOST_CONSUMERS) return [];
+    if (reservedFor.length >= MAX_CONSUMERS) return [];
     const status = {
       ...claim.status,
       reservedFor: [...reservedFor, { resource: "pods", name, uid }],

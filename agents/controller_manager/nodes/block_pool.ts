@@ -7,7 +7,7 @@ import { type Block, firstOf, formatAddress } from "../../api/ip.ts";
 
 const WIDTH = { 4: 32, 6: 128 } as const;
 /** A range of IPv6 may be cut into 65,536 blocks at most. */
-const MOST_BITS = { 4: 32, 6: 16 } as const;
+const MAX_BITS = { 4: 32, 6: 16 } as const;
 
 export class BlockPool {
   readonly #range: Block;
@@ -69,7 +69,7 @@ export function sizeProblem(range: Block, prefixLength: number): string | null {
     return `a block of /${prefixLength} does not fit into ${text}`;
   }
   const bits = prefixLength - range.prefixLength;
-  return bits > MOST_BITS[family]
-    ? `${text} has more than ${2 ** MOST_BITS[family]} blocks of /${prefixLength}`
+  return bits > MAX_BITS[family]
+    ? `${text} has more than ${2 ** MAX_BITS[family]} blocks of /${prefixLength}`
     : null;
 }

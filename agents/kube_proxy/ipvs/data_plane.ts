@@ -7,7 +7,7 @@ import type { Clock } from "../../machine/clock.ts";
 import type { Log } from "../../machine/log.ts";
 import { namespaceFile, namespacePrefix } from "../../machine/netlink/namespace.ts";
 import { runProgram } from "../../machine/program.ts";
-import { Turns } from "../../runtime/turns.ts";
+import { PeriodicTasks } from "../../runtime/periodic_tasks.ts";
 import type { DataPlane, Frontend, NodeNetwork, ServiceChanges } from "../data_plane.ts";
 import {
   changesOf,
@@ -94,7 +94,7 @@ export class IpvsDataPlane implements DataPlane {
   readonly #rulesets = new Map(
     FAMILIES.map((family) => [family, new Ruleset(family, renderVirtual)]),
   );
-  readonly #turns: Turns;
+  readonly #tasks: PeriodicTasks;
   /** Null until the first `replace`: what an earlier run left serves until then. */
   #nodePortBlocks: readonly string[] | null = null;
   /** True if the kernel's state can differ from `#servers`. */
@@ -106,8 +106,11 @@ export class IpvsDataPlane implements DataPlane {
     this.#log = log;
     this.#kernel = kernel;
     this.#servers = new VirtualServers(scheduler);
-    this.#turns = new Turns({ clock, warn: (message, error) => log("warn", message, { error }) });
-    this.#turns.repeat(
+    this.#tasks = new PeriodicTasks({
+      clock,
+      warn: (message, error) => log("warn", message, { error }),
+    });
+    this.#tasks.repeat(
       "failed to look after IPVS; trying again",
       DRAIN_MILLIS,
       () => this.#inTurn(() => this.#maintain()),
@@ -149,7 +152,7 @@ export class IpvsDataPlane implements DataPlane {
   }
 
   async close(): Promise<void> {
-    this.#turns.stop();
+    this.#tasks.stop();
     await this.#last;
     await this.#kernel.ipvs.close();
     await this.#kernel.rules.close();

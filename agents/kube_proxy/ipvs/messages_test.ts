@@ -57,11 +57,11 @@ Deno.test("the netlink family of IPVS is queried by name", () => {
     "20000000" + "1000" + "0500" + "01000000" + "00000000" + "03010000" + "0900" + "0200" +
       "4950565300000000",
   );
-  const answer = Uint8Array.fromHex(
+  const response = Uint8Array.fromHex(
     "1c000000" + "1000" + "0000" + "01000000" + "00000000" + "01020000" + "0600" + "0100" +
       "21000000",
   );
-  assert.equal(decodeFamily(decodeMessages(answer)[0]), 0x21);
+  assert.equal(decodeFamily(decodeMessages(response)[0]), 0x21);
 });
 
 const someAddress = fc.oneof(

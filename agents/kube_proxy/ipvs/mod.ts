@@ -69,8 +69,8 @@ export interface Ipvs {
 export async function openIpvs(namespace: string | null = null): Promise<Ipvs> {
   const socket = openNetlink(GENERIC, namespace);
   try {
-    const [answer] = await socket.request(encodeFamilyQuery());
-    return new KernelIpvs(socket, decodeFamily(answer));
+    const [response] = await socket.request(encodeFamilyQuery());
+    return new KernelIpvs(socket, decodeFamily(response));
   } catch (error) {
     await socket.close();
     if (!(error instanceof NetlinkError && error.number === NO_SUCH_FAMILY)) throw error;
@@ -90,13 +90,13 @@ class KernelIpvs implements Ipvs {
   }
 
   async services(): Promise<readonly ServiceState[]> {
-    const answers = await this.#ask({ command: "getService" });
-    return answers.map(decodeService).filter((one) => one !== null);
+    const responses = await this.#ask({ command: "getService" });
+    return responses.map(decodeService).filter((one) => one !== null);
   }
 
   async destinations(service: ServiceKey): Promise<readonly DestinationState[]> {
-    const answers = await this.#ask({ command: "getDestination", service: keyOf(service) });
-    return answers.map(decodeDestination).filter((one) => one !== null);
+    const responses = await this.#ask({ command: "getDestination", service: keyOf(service) });
+    return responses.map(decodeDestination).filter((one) => one !== null);
   }
 
   async addService(service: Service): Promise<void> {

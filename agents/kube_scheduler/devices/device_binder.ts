@@ -26,7 +26,7 @@ import { encodeClaim, FOR_EXTENDED, formatAllocation, readinessOf } from "./enco
 
 const FINALIZER = "resource.kubernetes.io/delete-protection";
 const STRATEGIC = "application/strategic-merge-patch+json";
-const MOST_ATTEMPTS = 5;
+const MAX_ATTEMPTS = 5;
 
 export class DeviceBinder {
   readonly #client: Client;
@@ -129,7 +129,7 @@ export class DeviceBinder {
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         if (error.reason === "NotFound") return;
-        if (error.reason !== "Conflict" || attempt === MOST_ATTEMPTS) throw error;
+        if (error.reason !== "Conflict" || attempt === MAX_ATTEMPTS) throw error;
       }
     }
   }
@@ -145,7 +145,7 @@ export class DeviceBinder {
         return await this.#write(claim, pod, binding);
       } catch (error) {
         const isStale = error instanceof ApiError && error.reason === "Conflict";
-        if (!isStale || attempt === MOST_ATTEMPTS) throw error;
+        if (!isStale || attempt === MAX_ATTEMPTS) throw error;
       }
     }
   }

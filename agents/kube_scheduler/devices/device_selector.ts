@@ -19,7 +19,7 @@ import { int64Of } from "../../api/large_integers.ts";
 /** Cost limit of evaluating one expression for one device. */
 const COST_LIMIT = 1_000_000;
 /** Number of cached programs; classes and templates share few expressions. */
-const MOST_PROGRAMS = 1024;
+const MAX_PROGRAMS = 1024;
 
 const NOTHING = new LazyMap([], () => null);
 
@@ -99,11 +99,11 @@ export class DeviceSelector {
   }
 
   readonly matches: DeviceMatcher = (row, selector) => {
-    let answers = this.#answers.get(row);
-    if (answers === undefined) this.#answers.set(row, answers = new Map());
-    let answer = answers.get(selector);
-    if (answer === undefined) answers.set(selector, answer = this.#ask(row, selector));
-    return answer;
+    let responses = this.#answers.get(row);
+    if (responses === undefined) this.#answers.set(row, responses = new Map());
+    let response = responses.get(selector);
+    if (response === undefined) responses.set(selector, response = this.#ask(row, selector));
+    return response;
   };
 
   #ask(row: DeviceRow, selector: string): boolean | string {
@@ -122,7 +122,7 @@ export class DeviceSelector {
     let compiled = this.#programs.get(selector);
     if (compiled === undefined) {
       compiled = compileDeviceSelector(selector);
-      if (this.#programs.size >= MOST_PROGRAMS) this.#programs.clear();
+      if (this.#programs.size >= MAX_PROGRAMS) this.#programs.clear();
       this.#programs.set(selector, compiled);
     }
     return compiled;

@@ -68,9 +68,9 @@ Deno.test("selectors see driver, attributes by domain, capacity, versions", () =
     [`(`, /^CEL compile error: compilation failed/],
   ];
   for (const [expression, expected] of cases) {
-    const answer = selector.matches(row, expression);
-    if (typeof expected === "boolean") assert.equal(answer, expected, expression);
-    else assert.match(`${answer}`, expected);
+    const response = selector.matches(row, expression);
+    if (typeof expected === "boolean") assert.equal(response, expected, expression);
+    else assert.match(`${response}`, expected);
   }
 });
 

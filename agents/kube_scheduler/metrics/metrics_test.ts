@@ -58,7 +58,7 @@ Deno.test("metrics of bound, unschedulable and gated pods, and of the duration o
         millis: 2,
         errors: [null, new Error()],
       });
-      metrics.bound({ ...action.entry, outOfPatience: true }, 30);
+      metrics.bound({ ...action.entry, isFlushed: true }, 30);
     }
   }
   metrics.handled(["NodeAdd", "NodeAdd"], started);

@@ -24,7 +24,7 @@ const SLI_BOUNDS = exponential(0.01, 2, 20);
 const POINT_BOUNDS = exponential(0.0001, 2, 12);
 const PLUGIN_BOUNDS = exponential(0.00001, 1.5, 20);
 /** Maximum number of attempts with its own label value, because this histogram has most labels. */
-const MOST_ATTEMPTS = 15;
+const MAX_ATTEMPTS = 15;
 /** Interval at which the plugins are timed for one pod. */
 const SAMPLE_MILLIS = 1000;
 
@@ -119,13 +119,13 @@ export class SchedulerMetrics {
     this.#attemptSeconds.observe(labels, millis / 1000);
   }
 
-  bound({ attempts, triableMs, outOfPatience }: Entry, nowMillis: number): void {
-    const shown = attempts >= MOST_ATTEMPTS ? `${MOST_ATTEMPTS}+` : `${attempts}`;
+  bound({ attempts, triableMs, isFlushed }: Entry, nowMillis: number): void {
+    const shown = attempts >= MAX_ATTEMPTS ? `${MAX_ATTEMPTS}+` : `${attempts}`;
     if (triableMs !== null) {
       this.#untilBound.observe(`attempts="${shown}"`, (nowMillis - triableMs) / 1000);
     }
     this.#attemptsUntilBound.observe("", attempts);
-    if (outOfPatience) this.#boundAfterFlush.add("");
+    if (isFlushed) this.#boundAfterFlush.add("");
   }
 
   refused({ victims }: RejectAction): void {

@@ -68,10 +68,10 @@ export class FollowedPolicy {
   #ask(question: Omit<PolicyQuestion, "number" | "timeoutMillis">): readonly unknown[] | null {
     if (this.#thread === null) return null;
     const { path, log, deadlineMillis = 500 } = this.#options;
-    const answer = this.#thread.ask(question, deadlineMillis);
-    if (answer !== null) {
-      if (answer.problem !== "") this.#notify(answer.problem);
-      return answer.values;
+    const response = this.#thread.ask(question, deadlineMillis);
+    if (response !== null) {
+      if (response.problem !== "") this.#notify(response.problem);
+      return response.values;
     }
     this.#thread.stop();
     this.#thread = null;

@@ -22,7 +22,7 @@ export interface PolicyQuestion {
   readonly nodes: readonly PolicyNode[];
 }
 
-export interface PolicyAnswer {
+export interface PolicyResponse {
   /** By node; null = no result, for a node or for all. */
   readonly values: readonly unknown[] | null;
   /** The error that it threw, "" = none. */
@@ -30,13 +30,13 @@ export interface PolicyAnswer {
 }
 
 /** Sufficient for the result for the maximum number of nodes in a query. */
-const ANSWER_BYTES = 2 ** 20;
+const RESPONSE_BYTES = 2 ** 20;
 const LOAD_MILLIS = 10_000;
 
 export class PolicyThread {
   readonly #worker: Worker;
   readonly #signal = new Int32Array(new SharedArrayBuffer(8));
-  readonly #bytes = new Uint8Array(new SharedArrayBuffer(ANSWER_BYTES));
+  readonly #bytes = new Uint8Array(new SharedArrayBuffer(RESPONSE_BYTES));
   #number = 0;
 
   private constructor() {
@@ -82,7 +82,7 @@ export class PolicyThread {
   ask(
     question: Omit<PolicyQuestion, "number" | "timeoutMillis">,
     deadlineMillis: number,
-  ): PolicyAnswer | null {
+  ): PolicyResponse | null {
     const before = this.#number++;
     const timeoutMillis = Math.max(1, Math.ceil(deadlineMillis));
     this.#worker.postMessage({ ...question, number: this.#number, timeoutMillis });

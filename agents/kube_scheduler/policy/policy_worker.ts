@@ -1,11 +1,11 @@
 /** The thread of a scheduling policy: loads its module, then answers one question after the other. */
 import { createContext, Script } from "node:vm";
 import type { PolicyColumns, PolicyNode, SchedulingPolicy } from "../../../scheduler/mod.ts";
-import type { PolicyAnswer, PolicyQuestion, PolicyStart } from "./policy_thread.ts";
+import type { PolicyQuestion, PolicyResponse, PolicyStart } from "./policy_thread.ts";
 
 const scope = self as unknown as Worker;
 /** Maximum length of a reason. */
-const MOST_CHARACTERS = 200;
+const MAX_CHARACTERS = 200;
 
 /** `Worker.terminate` does not end an endless loop, but the timeout of a script does. */
 const CALL = new Script("call()");
@@ -37,7 +37,7 @@ async function load(url: string): Promise<string> {
 
 function answer(question: PolicyQuestion): void {
   const { signal, bytes } = answers!;
-  caller.call = () => JSON.stringify(answerOf(question));
+  caller.call = () => JSON.stringify(responseOf(question));
   let text: string;
   try {
     text = CALL.runInContext(caller, { timeout: question.timeoutMillis });
@@ -51,7 +51,7 @@ function answer(question: PolicyQuestion): void {
   Atomics.notify(signal, 0);
 }
 
-function answerOf({ kind, pod, nodes }: PolicyQuestion): PolicyAnswer {
+function responseOf({ kind, pod, nodes }: PolicyQuestion): PolicyResponse {
   let problem = "";
   const attempt = <T>(run: () => T): T | null => {
     try {
@@ -66,7 +66,7 @@ function answerOf({ kind, pod, nodes }: PolicyQuestion): PolicyAnswer {
     if (filter === undefined) return { values: null, problem };
     const values = nodes.map((node) => {
       const value = attempt(() => filter(pod, node));
-      return typeof value === "string" ? value.slice(0, MOST_CHARACTERS) : value;
+      return typeof value === "string" ? value.slice(0, MAX_CHARACTERS) : value;
     });
     return { values, problem };
   }

@@ -44,7 +44,7 @@ interface Projection {
   /** Why the signer denied or failed a request; no further one is made. */
   refusal?: string;
   /** Ends the wait for the first certificate. */
-  onAnswer?: () => void;
+  onResponse?: () => void;
 }
 
 /** A container's start waits this long for a signer or a watch; `onChange` resumes it later. */
@@ -77,7 +77,7 @@ export class PodCredentials {
       },
       (changes) => {
         for (const { type, object } of changes) {
-          if (type === "delete" || answerOf(object) !== undefined) this.#onAnswer(object);
+          if (type === "delete" || responseOf(object) !== undefined) this.#onResponse(object);
         }
       },
     );
@@ -100,7 +100,7 @@ export class PodCredentials {
     const { clock } = this.#options;
     const projection = this.#projectionOf(String(pod.metadata.uid), place);
     if (projection.issued === undefined) {
-      const answered = new Promise<void>((resolve) => projection.onAnswer = resolve);
+      const answered = new Promise<void>((resolve) => projection.onResponse = resolve);
       const isNew = projection.pending === undefined;
       await this.#advance(pod, source, projection);
       if (isNew && projection.pending !== undefined) {
@@ -149,10 +149,10 @@ export class PodCredentials {
     return projection;
   }
 
-  #onAnswer({ metadata, spec }: KubeObject): void {
-    for (const { pending, onAnswer } of this.#projections.get(spec.podUID)?.values() ?? []) {
+  #onResponse({ metadata, spec }: KubeObject): void {
+    for (const { pending, onResponse } of this.#projections.get(spec.podUID)?.values() ?? []) {
       // The answer can arrive before the response to the creation, which has the name.
-      if (pending === undefined || pending.name === metadata.name) onAnswer?.();
+      if (pending === undefined || pending.name === metadata.name) onResponse?.();
     }
     this.#options.onChange(spec.podUID);
   }
@@ -172,14 +172,14 @@ export class PodCredentials {
       projection.pending = await this.#create(pod, source);
       return;
     }
-    const answer = answerOf(request);
-    if (answer === undefined) return;
+    const response = responseOf(request);
+    if (response === undefined) return;
     projection.pending = undefined;
-    if (answer.type !== "Issued") {
-      const outcome = answer.type === "Denied" ? "was denied" : "failed";
+    if (response.type !== "Issued") {
+      const outcome = response.type === "Denied" ? "was denied" : "failed";
       projection.refusal = `PodCertificateRequest ${namespace}/${pending.name} ${outcome}, ` +
-        `reason="${answer.reason ?? ""}", message="${answer.message ?? ""}"`;
-      return this.#warn(pod, answer.type, projection.refusal);
+        `reason="${response.reason ?? ""}", message="${response.message ?? ""}"`;
+      return this.#warn(pod, response.type, projection.refusal);
     }
     const { beginRefreshAt, certificateChain, notAfter } = request.status;
     projection.issued = {
@@ -226,7 +226,7 @@ export class PodCredentials {
   }
 }
 
-function answerOf({ status }: KubeObject): Condition | undefined {
+function responseOf({ status }: KubeObject): Condition | undefined {
   return status?.conditions?.find(({ type }: Condition) =>
     type === "Issued" || type === "Denied" || type === "Failed"
   );

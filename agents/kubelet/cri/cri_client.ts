@@ -130,33 +130,33 @@ class CriClient implements ContainerRuntime {
   }
 
   async version() {
-    const answer = await this.#call<{ runtimeName: string; runtimeVersion: string }>(
+    const response = await this.#call<{ runtimeName: string; runtimeVersion: string }>(
       "Version",
       ["VersionRequest", "VersionResponse"],
       { version: "v1" },
       { timeoutMillis: 2_000 },
     );
-    return { name: answer.runtimeName, version: answer.runtimeVersion };
+    return { name: response.runtimeName, version: response.runtimeVersion };
   }
 
   async problems() {
     type Conditions = { type: string; status: boolean; message: string }[];
-    const answer = await this.#call<{ status: { conditions: Conditions } | null }>(
+    const response = await this.#call<{ status: { conditions: Conditions } | null }>(
       "Status",
       ["StatusRequest", "StatusResponse"],
       {},
     );
-    return (answer.status?.conditions ?? []).filter((condition) => !condition.status);
+    return (response.status?.conditions ?? []).filter((condition) => !condition.status);
   }
 
   async features(): Promise<RuntimeFeatures> {
     type Handler = { name: string; features: RuntimeHandler["features"] | null };
-    const answer = await this.#call<
+    const response = await this.#call<
       { runtimeHandlers: Handler[]; features: { supplementalGroupsPolicy: boolean } | null }
     >("Status", ["StatusRequest", "StatusResponse"], {});
     return {
-      supplementalGroupsPolicy: answer.features?.supplementalGroupsPolicy === true,
-      handlers: answer.runtimeHandlers.map(({ features, name }) => ({
+      supplementalGroupsPolicy: response.features?.supplementalGroupsPolicy === true,
+      handlers: response.runtimeHandlers.map(({ features, name }) => ({
         name,
         features: {
           recursiveReadOnlyMounts: features?.recursiveReadOnlyMounts === true,
@@ -167,10 +167,10 @@ class CriClient implements ContainerRuntime {
   }
 
   async cgroupDriver(): Promise<CgroupDriver | null> {
-    type Answer = { linux: { cgroupDriver: number } | null };
+    type RuntimeConfigResponse = { linux: { cgroupDriver: number } | null };
     try {
       const messages = ["Empty", "RuntimeConfigResponse"] as const;
-      const { linux } = await this.#call<Answer>("RuntimeConfig", messages, {});
+      const { linux } = await this.#call<RuntimeConfigResponse>("RuntimeConfig", messages, {});
       if (linux !== null) return linux.cgroupDriver === 0 ? "systemd" : "cgroupfs";
     } catch {
       // containerd before 2.0 does not support this call, but returns its configuration.
@@ -207,7 +207,7 @@ class CriClient implements ContainerRuntime {
     const known = this.#ips.get(id);
     if (known) return known;
     type Network = { ip: string; additionalIps: { ip: string }[] } | null;
-    const answer = await this.#call<{ status: { network: Network } }>(
+    const response = await this.#call<{ status: { network: Network } }>(
       "PodSandboxStatus",
       ["PodSandboxIdRequest", "PodSandboxStatusResponse"],
       { podSandboxId: id },
@@ -216,8 +216,8 @@ class CriClient implements ContainerRuntime {
       if (isNotFound(error)) return null;
       throw error;
     });
-    if (answer === null) return [];
-    const { network } = answer.status;
+    if (response === null) return [];
+    const { network } = response.status;
     const ips = [network?.ip ?? "", ...(network?.additionalIps ?? []).map((more) => more.ip)]
       .filter((ip) => ip !== "");
     this.#ips.set(id, ips);
@@ -327,13 +327,13 @@ class CriClient implements ContainerRuntime {
 
   async runSandbox(config: SandboxConfig, runtimeHandler: string): Promise<string> {
     const labels = { ...config.labels, [OWNER_LABEL]: this.#owner };
-    const answer = await this.#call<{ podSandboxId: string }>(
+    const response = await this.#call<{ podSandboxId: string }>(
       "RunPodSandbox",
       ["RunPodSandboxRequest", "RunPodSandboxResponse"],
       { config: { ...config, labels }, runtimeHandler },
       { timeoutMillis: SLOW_TIMEOUT_MILLIS },
     );
-    return answer.podSandboxId;
+    return response.podSandboxId;
   }
 
   stopSandbox(id: string): Promise<void> {
@@ -354,13 +354,13 @@ class CriClient implements ContainerRuntime {
   async createContainer(
     { sandboxId, config, sandboxConfig }: Parameters<ContainerRuntime["createContainer"]>[0],
   ): Promise<string> {
-    const answer = await this.#call<{ containerId: string }>(
+    const response = await this.#call<{ containerId: string }>(
       "CreateContainer",
       ["CreateContainerRequest", "ContainerIdMessage"],
       { podSandboxId: sandboxId, config, sandboxConfig },
       { timeoutMillis: SLOW_TIMEOUT_MILLIS },
     );
-    return answer.containerId;
+    return response.containerId;
   }
 
   async startContainer(id: string): Promise<void> {
@@ -393,14 +393,14 @@ class CriClient implements ContainerRuntime {
 
   async findImage(image: string): Promise<ImageFacts | null> {
     type Facts = { id: string; uid: { value: number } | null; username: string };
-    const answer = await this.#call<{ image: Facts | null }>(
+    const response = await this.#call<{ image: Facts | null }>(
       "ImageStatus",
       ["ImageStatusRequest", "ImageStatusResponse"],
       { image: { image } },
       { service: "ImageService" },
     );
-    if (answer.image === null || answer.image.id === "") return null;
-    const { id, uid, username } = answer.image;
+    if (response.image === null || response.image.id === "") return null;
+    const { id, uid, username } = response.image;
     return { id, uid: uid?.value ?? 0, username: uid === null ? username : "" };
   }
 
@@ -474,15 +474,15 @@ class CriClient implements ContainerRuntime {
   }
 
   async execSync(containerId: string, command: readonly string[], timeoutSeconds: number) {
-    const answer = await this.#call<{ stdout: Uint8Array; stderr: Uint8Array; exitCode: number }>(
+    const response = await this.#call<{ stdout: Uint8Array; stderr: Uint8Array; exitCode: number }>(
       "ExecSync",
       ["ExecSyncRequest", "ExecSyncResponse"],
       { containerId, cmd: command, timeout: timeoutSeconds },
       { timeoutMillis: timeoutSeconds === 0 ? Infinity : timeoutSeconds * 1000 + TIMEOUT_MILLIS },
     );
     const decoder = new TextDecoder();
-    const output = decoder.decode(answer.stdout) + decoder.decode(answer.stderr);
-    return { exitCode: answer.exitCode, output };
+    const output = decoder.decode(response.stdout) + decoder.decode(response.stderr);
+    return { exitCode: response.exitCode, output };
   }
 
   execUrl(options: Parameters<ContainerRuntime["execUrl"]>[0]): Promise<string> {

@@ -61,8 +61,8 @@ export class CsiDrivers implements PluginHandler {
     let capabilities: ReadonlySet<number>;
     try {
       const info = await call<NodeInfo>("NodeGetInfo", {});
-      const answer = await call<Capabilities>("NodeGetCapabilities", {});
-      capabilities = new Set(answer.capabilities.map(({ rpc }) => rpc?.type ?? 0));
+      const response = await call<Capabilities>("NodeGetCapabilities", {});
+      capabilities = new Set(response.capabilities.map(({ rpc }) => rpc?.type ?? 0));
       await this.#inTurn(() => this.#publish(name, info));
     } catch (error) {
       plugin.close();

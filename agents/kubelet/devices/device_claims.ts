@@ -20,7 +20,7 @@ import {
 } from "./plan_claims.ts";
 import type { DeviceAccess } from "./protocol.ts";
 
-interface Answer {
+interface ClaimResponse {
   readonly claims: Readonly<
     Record<string, { readonly error: string; readonly devices?: readonly PreparedDevice[] }>
   >;
@@ -143,15 +143,15 @@ export class DeviceClaims implements PluginHandler {
     const devices: PreparedDevice[] = [];
     for (const driver of claim.drivers) {
       const request = { claims: [{ name, namespace, uid }] };
-      const { claims } = await this.#driver(driver).call<Answer>(method, request, {
+      const { claims } = await this.#driver(driver).call<ClaimResponse>(method, request, {
         timeoutMillis: CALL_TIMEOUT_MILLIS,
       });
-      const answer = claims[uid];
-      if (answer === undefined) throw new Error(`${method} of ${driver} skipped ${name}`);
-      if (answer.error) {
-        throw new Error(`${method} failed for ResourceClaim ${name}: ${answer.error}`);
+      const response = claims[uid];
+      if (response === undefined) throw new Error(`${method} of ${driver} skipped ${name}`);
+      if (response.error) {
+        throw new Error(`${method} failed for ResourceClaim ${name}: ${response.error}`);
       }
-      devices.push(...answer.devices ?? []);
+      devices.push(...response.devices ?? []);
     }
     return devices;
   }

@@ -86,11 +86,11 @@ const LEASE_SECONDS = 40;
 /** A lease lasts so many renewals, as a kubelet's. */
 const RENEWALS_IN_LEASE = 4;
 /** Of the whole fleet, so that the heartbeats of many nodes leave the API server time for others. */
-const MOST_RENEWALS_PER_SECOND = 500;
-const MOST_REPORTS_PER_SECOND = 100;
+const MAX_RENEWALS_PER_SECOND = 500;
+const MAX_REPORTS_PER_SECOND = 100;
 const VERSION = `${KUBERNETES_VERSION}+balsa`;
 /** As many as have addresses. */
-const MOST_NODES = 100_000;
+const MAX_NODES = 100_000;
 
 /** Every problem of a configuration, each naming its field. */
 export function validateHollowConfig(config: HollowConfig): string[] {
@@ -102,10 +102,10 @@ export function validateHollowConfig(config: HollowConfig): string[] {
   };
   const whole = (field: keyof HollowConfig, least: number, most: number) =>
     check(field, config[field] as number, least, most);
-  check("nodes", countNodes(config), 1, MOST_NODES);
+  check("nodes", countNodes(config), 1, MAX_NODES);
   const prefixes = new Set<string>();
   for (const { namePrefix, nodes, pods, zones } of [config, ...config.groups]) {
-    check("nodes", nodes, 0, MOST_NODES);
+    check("nodes", nodes, 0, MAX_NODES);
     check("pods", pods, 1, 254);
     check("zones", zones, 1, 26);
     if (!/^[a-z0-9]([-a-z0-9.]*)$/.test(namePrefix)) {
@@ -118,7 +118,7 @@ export function validateHollowConfig(config: HollowConfig): string[] {
   whole("startMillis", 0, 86_400_000);
   whole("leaseIntervalMillis", 100, LEASE_SECONDS * 1000 - 1);
   whole("statusIntervalMillis", 1_000, 86_400_000);
-  whole("eventNodes", 0, MOST_NODES);
+  whole("eventNodes", 0, MAX_NODES);
   return problems;
 }
 
@@ -179,8 +179,8 @@ export function intervalsOf(
   nodes: number,
 ): { readonly renewalMillis: number; readonly reportMillis: number } {
   return {
-    renewalMillis: Math.max(leaseIntervalMillis, 1000 * nodes / MOST_RENEWALS_PER_SECOND),
-    reportMillis: Math.max(statusIntervalMillis, 1000 * nodes / MOST_REPORTS_PER_SECOND),
+    renewalMillis: Math.max(leaseIntervalMillis, 1000 * nodes / MAX_RENEWALS_PER_SECOND),
+    reportMillis: Math.max(statusIntervalMillis, 1000 * nodes / MAX_REPORTS_PER_SECOND),
   };
 }
 

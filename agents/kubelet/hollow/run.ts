@@ -83,7 +83,7 @@ const LONGEST_TICK_MILLIS = 1_000;
 const RETRY_MILLIS = 1_000;
 const BY_NODE = "node";
 const REGISTRATIONS_IN_FLIGHT = 32;
-const MOST_HEARTBEATS_IN_FLIGHT = 64;
+const MAX_HEARTBEATS_IN_FLIGHT = 64;
 
 /** Starts the nodes. Errors: throws TypeError naming every problem of the configuration. */
 export function runHollowNodes(options: HollowOptions): HollowNodes {
@@ -256,7 +256,7 @@ class Fleet {
     if (this.#stopped) return;
     const nowMillis = this.#clock.nowMillis();
     const { length } = this.#nodes;
-    for (let left = length; left > 0 && this.#beating < MOST_HEARTBEATS_IN_FLIGHT; left--) {
+    for (let left = length; left > 0 && this.#beating < MAX_HEARTBEATS_IN_FLIGHT; left--) {
       const node = this.#nodes[this.#nextIndex];
       this.#nextIndex = (this.#nextIndex + 1) % length;
       if (node.busy || node.node === undefined) continue;

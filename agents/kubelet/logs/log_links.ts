@@ -5,7 +5,7 @@
  */
 import { basename, dirname, join, relative } from "node:path";
 
-const MOST_BYTES = 255;
+const MAX_BYTES = 255;
 /** `-ID.log`, with an ID of SHA-256's length. */
 const END_BYTES = 69;
 
@@ -18,7 +18,7 @@ export interface LoggedContainer {
 /** PURE. The ID is at the end, because collectors read it there. */
 export function linkName({ id, name, pod }: LoggedContainer): string {
   const end = `-${id}.log`;
-  return `${pod.name}_${pod.namespace}_${name}`.slice(0, MOST_BYTES - end.length) + end;
+  return `${pod.name}_${pod.namespace}_${name}`.slice(0, MAX_BYTES - end.length) + end;
 }
 
 /**
@@ -41,7 +41,7 @@ export async function unlinkLogs(logRoot: string, path: string): Promise<void> {
   const directory = linksDirectory(logRoot);
   if (directory === null) return;
   const [namespace, pod] = relative(logRoot, path).split(/[_/]/);
-  const start = `${pod}_${namespace}_`.slice(0, MOST_BYTES - END_BYTES);
+  const start = `${pod}_${namespace}_`.slice(0, MAX_BYTES - END_BYTES);
   const entries = await Array.fromAsync(Deno.readDir(directory)).catch(() => []);
   for (const { isSymlink, name } of entries) {
     if (!isSymlink || !name.startsWith(start)) continue;

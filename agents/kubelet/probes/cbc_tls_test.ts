@@ -43,9 +43,12 @@ Deno.test("probes reach HTTPS servers that have only CBC cipher suites", async (
   ];
   for (const [cipher, key] of rows) {
     const { port, stop } = await serveTls(directory, key, cipher);
-    const answer = await httpGet({ port, path: "/", scheme: "HTTPS" }, { ...PODS, userAgent: "x" });
-    assert.equal(answer.status, 200, cipher);
-    assert.match(answer.body, new RegExp(cipher));
+    const response = await httpGet({ port, path: "/", scheme: "HTTPS" }, {
+      ...PODS,
+      userAgent: "x",
+    });
+    assert.equal(response.status, 200, cipher);
+    assert.match(response.body, new RegExp(cipher));
     await stop();
   }
   await Deno.remove(directory, { recursive: true });

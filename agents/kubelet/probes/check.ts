@@ -26,7 +26,7 @@ export type CheckResult =
 
 const USER_AGENT = userAgent("kube-probe");
 /** Of a command's output, in an event. */
-const MOST_OUTPUT = 10 * 1024;
+const MAX_OUTPUT = 10 * 1024;
 
 const PASSED: CheckResult = { kind: "passed", warning: "" };
 
@@ -70,7 +70,7 @@ async function checkCommand(
 ): Promise<CheckResult> {
   try {
     const { exitCode, output } = await runtime.execSync(containerId, command, timeoutSeconds);
-    return exitCode === 0 ? PASSED : failed(output.slice(0, MOST_OUTPUT));
+    return exitCode === 0 ? PASSED : failed(output.slice(0, MAX_OUTPUT));
   } catch (error) {
     const isTimeout = error instanceof GrpcError && error.code === GrpcCode.deadlineExceeded;
     if (isTimeout) {
@@ -87,10 +87,10 @@ async function checkHttp(
 ): Promise<CheckResult> {
   // One that does not exist is a mistake in the pod, not a failure of the container.
   portOf(container, action.port);
-  const answer = await httpGet(action, { container, podIP, timeoutMillis, userAgent: USER_AGENT })
+  const response = await httpGet(action, { container, podIP, timeoutMillis, userAgent: USER_AGENT })
     .catch(failed);
-  if ("kind" in answer) return answer;
-  const { body, bodyError, status } = answer;
+  if ("kind" in response) return response;
+  const { body, bodyError, status } = response;
   if (bodyError !== null) throw bodyError;
   if (status < 200 || status >= 400) return failed(`HTTP probe failed with statuscode: ${status}`);
   if (status < 300) return PASSED;

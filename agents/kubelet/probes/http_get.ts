@@ -20,7 +20,7 @@ export interface HttpTarget {
   readonly userAgent: string;
 }
 
-export interface HttpAnswer {
+export interface HttpGetResult {
   readonly status: number;
   /** Its first 10 KiB. */
   readonly body: string;
@@ -44,7 +44,7 @@ export function portOf(container: Spec, port: number | string): number {
 }
 
 /** Errors: rejects if there is no response in time. */
-export async function httpGet(action: Spec, target: HttpTarget): Promise<HttpAnswer> {
+export async function httpGet(action: Spec, target: HttpTarget): Promise<HttpGetResult> {
   const { container, podIP, timeoutMillis } = target;
   const host: string = action.host || podIP;
   const scheme = (action.scheme ?? "HTTP").toLowerCase();
@@ -61,14 +61,14 @@ export async function httpGet(action: Spec, target: HttpTarget): Promise<HttpAns
         : error.message;
       throw new Error(`Get "${url}": ${reason}`);
     });
-    const answer = { status: head.status, body: new TextDecoder().decode(body), bodyError };
+    const response = { status: head.status, body: new TextDecoder().decode(body), bodyError };
     const [location] = head.fields.get("location") ?? [];
-    if (!REDIRECTS.includes(head.status) || location === undefined) return answer;
+    if (!REDIRECTS.includes(head.status) || location === undefined) return response;
     if (!URL.canParse(location, url)) {
       throw new Error(`Get "${url}": failed to parse Location header ${JSON.stringify(location)}`);
     }
     const next = new URL(location, url);
-    if (next.hostname !== url.hostname) return answer;
+    if (next.hostname !== url.hostname) return response;
     if (requests === MAX_REQUESTS) throw new Error(`Get "${next}": stopped after 10 redirects`);
     // A name given for the first request holds for relative redirects.
     if (URL.canParse(location)) fields.delete("Host");

@@ -46,7 +46,7 @@ function kubeletOf(about: Partial<NodeDescription> = {}): KubeletBehind {
   return { ...hollow, server: { ...hollow.server, describe } };
 }
 
-interface Answer {
+interface TestResponse {
   readonly status: number;
   readonly type: string;
   readonly text: string;
@@ -56,7 +56,7 @@ interface Answer {
 function asker(kubelet: KubeletBehind) {
   const connect = serveInProcess(kubelet, () => () => {});
   return (path: string, method = "GET", headers = {}) =>
-    new Promise<Answer>((resolve, reject) => {
+    new Promise<TestResponse>((resolve, reject) => {
       const asked = request({ createConnection: connect, path, method, headers }, (response) => {
         let text = "";
         response.setEncoding("utf8").on("data", (chunk: string) => text += chunk);
@@ -131,10 +131,10 @@ Deno.test("pods, configuration and health are served, and errors have upstream's
     ["/containerLogs/default/web/x", "GET", 404, /container "x" not found/],
   ] as const;
   for (const [path, method, status, text] of rows) {
-    const answer = await ask(path, method);
-    assert.equal(answer.status, status, path);
-    if (typeof text === "string") assert.equal(answer.text, text, path);
-    else assert.match(answer.text, text);
+    const response = await ask(path, method);
+    assert.equal(response.status, status, path);
+    if (typeof text === "string") assert.equal(response.text, text, path);
+    else assert.match(response.text, text);
   }
 });
 
@@ -181,13 +181,13 @@ Deno.test("/metrics has native histograms for a scraper that prefers protobuf", 
   const family = negotiateMetrics(accept, () => histogram.lines().join("\n"));
   const { server, ...kubelet } = kubeletOf();
   const workMetrics = () => Promise.resolve(() => histogram.lines());
-  const answer = await asker({ ...kubelet, server: { ...server, workMetrics } })(
+  const response = await asker({ ...kubelet, server: { ...server, workMetrics } })(
     "/metrics",
     "GET",
     { accept },
   );
-  assert.equal(answer.type, family.contentType);
-  assert.ok(answer.text.endsWith(new TextDecoder().decode(family.bytes.subarray(2))));
+  assert.equal(response.type, family.contentType);
+  assert.ok(response.text.endsWith(new TextDecoder().decode(family.bytes.subarray(2))));
 });
 
 Deno.test("there are no profiling and checkpoint endpoints, also not below /healthz", async () => {

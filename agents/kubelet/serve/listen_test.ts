@@ -202,9 +202,9 @@ Deno.test("a node's proxy reaches the kubelet's API, but not the API server's ow
       const connection = await lenient.connect("n1", node);
       const asked = plainRequest({ createConnection: () => connection, path });
       asked.end();
-      const [answer] = await once(asked, "response");
-      answer.resume();
-      return answer.statusCode;
+      const [response] = await once(asked, "response");
+      response.resume();
+      return response.statusCode;
     };
     assert.equal(await statusOf("/pods"), 200);
     assert.equal(await statusOf("/metrics/resource"), 200);
@@ -237,9 +237,9 @@ Deno.test("a client without a valid certificate or token can access only the hea
       new Promise<number>((resolve, reject) => {
         const url = `https://127.0.0.1:${listener.port}${path}`;
         const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
-        const sent = request(url, { headers, rejectUnauthorized: false }, (answer) => {
-          answer.resume();
-          resolve(answer.statusCode!);
+        const sent = request(url, { headers, rejectUnauthorized: false }, (response) => {
+          response.resume();
+          resolve(response.statusCode!);
         });
         sent.on("error", reject).end();
       });

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 
-export type LogAnswer = "served" | "not found" | "forbidden";
+export type LogOutcome = "served" | "not found" | "forbidden";
 
 /**
  * @param names of the path below `/logs/`, decoded; the last is empty for a directory
@@ -18,7 +18,7 @@ export async function serveLogFile(
   directory: string,
   names: readonly string[],
   response: ServerResponse,
-): Promise<LogAnswer> {
+): Promise<LogOutcome> {
   try {
     const root = await Deno.realPath(directory);
     const path = await Deno.realPath(join(root, ...names));

@@ -51,8 +51,8 @@ export class Logind implements ShutdownManager {
   }
 
   async longestDelayMillis(): Promise<number> {
-    const answer = await mustRun(["busctl", "--system", "get-property", ...MANAGER, DELAY]);
-    return Number(answer.split(" ")[1]) / 1_000;
+    const response = await mustRun(["busctl", "--system", "get-property", ...MANAGER, DELAY]);
+    return Number(response.split(" ")[1]) / 1_000;
   }
 
   async extendDelay(millis: number): Promise<void> {

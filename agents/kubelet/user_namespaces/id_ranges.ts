@@ -13,11 +13,11 @@ export interface IdRange {
 /** The fewest ids of a pod; all amounts are multiples of it. */
 export const ID_UNIT = 65_536;
 /** The largest ID has a special meaning. */
-export const MOST_IDS = 2 ** 32 - 1;
+export const MAX_IDS = 2 ** 32 - 1;
 
 /** All ids of the machine but the first ones, which its own users have. */
 export function usualIds(idsPerPod: number): IdRange {
-  return { first: idsPerPod, length: (Math.floor(MOST_IDS / idsPerPod) - 1) * idsPerPod };
+  return { first: idsPerPod, length: (Math.floor(MAX_IDS / idsPerPod) - 1) * idsPerPod };
 }
 
 /** @returns why pods can't share these ids out among them; null = they can */
@@ -46,7 +46,7 @@ export function freeRange(
   },
 ): IdRange | null {
   // Linux rejects a mapping that contains the largest ID.
-  const count = Math.floor(Math.min(length, MOST_IDS - first) / idsPerPod);
+  const count = Math.floor(Math.min(length, MAX_IDS - first) / idsPerPod);
   // The administrator may have changed what there is.
   const next = last === null ? 0 : Math.max(0, Math.floor((last.first - first) / idsPerPod) + 1);
   for (let tried = 0; tried < count; tried++) {

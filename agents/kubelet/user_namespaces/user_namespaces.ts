@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
 import { writeDurably } from "../durable_file.ts";
-import { MOST_PODS } from "../node.ts";
+import { MAX_PODS } from "../node.ts";
 import { type ContainerRuntime, offers } from "../runtime_port.ts";
 import { tryEach } from "../try_each.ts";
 import { makePodDirectory } from "../volumes/pod_volumes.ts";
@@ -42,7 +42,7 @@ export class UserNamespaces {
   #machineIds: Promise<IdRange> | null = null;
 
   /** @param mostPods that the node takes */
-  constructor(options: UserNamespacesOptions, mostPods: number = MOST_PODS) {
+  constructor(options: UserNamespacesOptions, mostPods: number = MAX_PODS) {
     this.#options = options;
     this.#mostPods = mostPods;
   }

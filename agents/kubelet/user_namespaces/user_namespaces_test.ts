@@ -151,8 +151,8 @@ Deno.test("a runtime handler without user namespaces is reported, and so is an u
 
 Deno.test("the machine's ID range is read once, and again if it was unusable", async () => {
   const root = await Deno.makeTempDir({ prefix: "balsa-users-" });
-  const answers = [units(1, 1), units(1, 3)];
-  const machineIds = () => Promise.resolve(answers.shift()!);
+  const responses = [units(1, 1), units(1, 3)];
+  const machineIds = () => Promise.resolve(responses.shift()!);
   const features = () => Promise.resolve({ supplementalGroupsPolicy: false, handlers: [HANDLER] });
   const users = new UserNamespaces({ root, runtime: { features }, machineIds }, 2);
   try {

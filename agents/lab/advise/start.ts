@@ -27,7 +27,7 @@ type Estimate = Omit<StartAdvice, "report"> & { summary: string[]; sections?: Se
 
 const FUTURES = 200;
 /** In a busy cluster there are fewer futures: as many as this number of decisions allows. */
-const MOST_WORK = 100_000;
+const MAX_WORK = 100_000;
 const LEAST_FUTURES = 40;
 const NO_ESTIMATE = { low: null, median: null, high: null };
 
@@ -134,7 +134,7 @@ function estimate(
     return { verdict: "blocked", seconds: NO_ESTIMATE, reason: lasting, summary };
   }
   const draws: number[] = [];
-  while (draws.length < (futures.work < MOST_WORK ? FUTURES : LEAST_FUTURES)) {
+  while (draws.length < (futures.work < MAX_WORK ? FUTURES : LEAST_FUTURES)) {
     draws.push(futures.draw(random));
   }
   const others = counted(pending.length - wanted.length, "other pod");

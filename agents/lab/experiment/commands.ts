@@ -5,17 +5,17 @@ import { problemOf } from "../simulation/figures.ts";
 import { writeFile } from "../simulation/report/write_results.ts";
 import {
   describeRun,
+  type ExperimentResults,
   formatLines,
   indexesOf,
   mergeParts,
   type Part,
   readStored,
   type StoredRun,
-  type StudyResults,
 } from "./parts.ts";
-import { type LoadedStudy, loadStudy, runStudy } from "./run_study.ts";
-import type { Study } from "./study.ts";
-import { reportOf } from "./study_report.ts";
+import { type LoadedExperiment, loadExperiment, runExperiment } from "./run_experiment.ts";
+import type { Experiment } from "./experiment_file.ts";
+import { reportOf } from "./experiment_report.ts";
 
 export interface RunOptions {
   /** A directory; `-` = write the lines of a part to the standard output. */
@@ -26,9 +26,12 @@ export interface RunOptions {
 }
 
 /** @returns the exit code: 1 if a policy failed in a whole experiment */
-export async function runCommand(study: Study, { out, part, cores }: RunOptions): Promise<0 | 1> {
+export async function runCommand(
+  experiment: Experiment,
+  { out, part, cores }: RunOptions,
+): Promise<0 | 1> {
   // Messages of policies would fill the log that has the results.
-  const loaded = await loadStudy(study, out === "-");
+  const loaded = await loadExperiment(experiment, out === "-");
   const { manifest } = loaded;
   const indexes = indexesOf(manifest, part ?? undefined);
   if (out === "-") {
@@ -38,7 +41,7 @@ export async function runCommand(study: Study, { out, part, cores }: RunOptions)
     };
     print(formatLines([manifest]));
     return warnOfProblems(
-      await runStudy(loaded, indexes, cores, (run) => print(formatLines([run]))),
+      await runExperiment(loaded, indexes, cores, (run) => print(formatLines([run]))),
     );
   }
   const file = join(out, `part-${part?.number ?? 1}-of-${part?.count ?? 1}.jsonl`);
@@ -62,7 +65,7 @@ function warnOfProblems(runs: readonly StoredRun[]): 0 {
 /** Appends each run to a file, and reuses those that an interrupted command left in it. */
 async function runInto(
   file: string,
-  loaded: LoadedStudy,
+  loaded: LoadedExperiment,
   indexes: readonly number[],
   cores: number,
 ): Promise<StoredRun[]> {
@@ -73,7 +76,7 @@ async function runInto(
   }
   if (runs.size > 0) console.error(`resuming: ${file} has ${runs.size} runs`);
   await writeFile("--out", file, formatLines([manifest, ...runs.values()]));
-  await runStudy(loaded, indexes.filter((index) => !runs.has(index)), cores, (run) => {
+  await runExperiment(loaded, indexes.filter((index) => !runs.has(index)), cores, (run) => {
     Deno.writeTextFileSync(file, formatLines([run]), { append: true });
     runs.set(run.index, run);
   });
@@ -86,7 +89,7 @@ export async function mergeCommand(paths: readonly string[], out: string): Promi
 }
 
 /** @returns the exit code: 1 if a policy failed */
-export async function writeReport(results: StudyResults, out: string): Promise<0 | 1> {
+export async function writeReport(results: ExperimentResults, out: string): Promise<0 | 1> {
   const { files, summary, problems } = reportOf(results);
   for (const [path, text] of files) await writeFile("--out", join(out, path), text);
   for (const problem of problems) console.error(problem);

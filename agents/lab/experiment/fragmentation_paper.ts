@@ -48,7 +48,7 @@ export const FAMILIES = [
 const TRAINING = ["default", "gpushare80", "multigpu30"];
 
 /** @returns the content of its experiment file, with paths in the authors' repository */
-export function fragmentationStudy(): unknown {
+export function fragmentationExperiment(): unknown {
   const mixes = ["default", ...FAMILIES.flatMap(({ mixes }) => Object.keys(mixes))];
   return {
     title: "Beware of Fragmentation (USENIX ATC 2023), reproduced",

@@ -17,11 +17,11 @@ import { writeReport } from "./commands.ts";
 import { containerfileOf, readmeOf, startScriptOf } from "./pack_texts.ts";
 import { indexesOf, mergeParts } from "./parts.ts";
 import { PUBLISHED_METRICS } from "./published.ts";
-import { loadStudy, runStudy } from "./run_study.ts";
-import { mapPaths, readStudy, sourceOf, type Study } from "./study.ts";
+import { loadExperiment, runExperiment } from "./run_experiment.ts";
+import { type Experiment, mapPaths, readExperiment, sourceOf } from "./experiment_file.ts";
 
 export const PACK = {
-  study: "experiment.yaml",
+  experiment: "experiment.yaml",
   results: "results",
   digests: "SHA256SUMS",
   source: "source",
@@ -40,12 +40,12 @@ export interface PackOptions {
  * @returns the exit code: 1 if a policy failed
  * Errors: rejects with StartupError, TextFileError.
  */
-export async function packCommand(study: Study, options: PackOptions): Promise<0 | 1> {
+export async function packCommand(experiment: Experiment, options: PackOptions): Promise<0 | 1> {
   const { out, inputsOnly, cores } = options;
   if (existsSync(out) && (await filesBelow(out)).length > 0) {
     throw new StartupError(`--out ${out} is not empty; name a new directory`);
   }
-  const { manifest } = await loadStudy(study);
+  const { manifest } = await loadExperiment(experiment);
   const given = options.results === null ? null : await mergeParts(options.results);
   if (given !== null && given.manifest.experiment !== manifest.experiment) {
     throw new StartupError(
@@ -53,7 +53,7 @@ export async function packCommand(study: Study, options: PackOptions): Promise<0
         "Balsa; omit the flag to run the experiment again",
     );
   }
-  const { copies, packed } = await planCopies(study);
+  const { copies, packed } = await planCopies(experiment);
   for (const [to, from] of copies) {
     await Deno.mkdir(dirname(join(out, to)), { recursive: true });
     await Deno.copyFile(from, join(out, to));
@@ -61,16 +61,16 @@ export async function packCommand(study: Study, options: PackOptions): Promise<0
   const write = (name: string, text: string) => writeFile("--out", join(out, name), text);
   const { commit, deno } = manifest.program;
   if (commit !== null) await write(join(PACK.source, COMMIT_FILE), `${commit}\n`);
-  await write(PACK.study, stringify(packed, { aliasDuplicateObjects: false }));
+  await write(PACK.experiment, stringify(packed, { aliasDuplicateObjects: false }));
   await write("README.md", readmeOf(manifest, !inputsOnly));
   await write("Containerfile", containerfileOf(deno));
   await write("balsa", startScriptOf(deno));
   await Deno.chmod(join(out, "balsa"), 0o755);
   // Loading the copies shows that they are complete.
-  const loaded = await loadStudy(await readStudy(join(out, PACK.study), null));
+  const loaded = await loadExperiment(await readExperiment(join(out, PACK.experiment), null));
   let code: 0 | 1 = 0;
   if (!inputsOnly) {
-    const runs = given?.runs ?? await runStudy(loaded, indexesOf(loaded.manifest), cores);
+    const runs = given?.runs ?? await runExperiment(loaded, indexesOf(loaded.manifest), cores);
     code = await writeReport({ manifest: loaded.manifest, runs }, join(out, PACK.results));
   }
   const digests: string[] = [];
@@ -82,8 +82,10 @@ export async function packCommand(study: Study, options: PackOptions): Promise<0
   return code;
 }
 
-/** @returns sources by their path in the pack, and the study with those paths */
-async function planCopies(study: Study): Promise<{ copies: Map<string, string>; packed: Study }> {
+/** @returns sources by their path in the pack, and the experiment with those paths */
+async function planCopies(
+  experiment: Experiment,
+): Promise<{ copies: Map<string, string>; packed: Experiment }> {
   const copies = new Map<string, string>();
   for (
     const path of [...await sourceFiles(["agents", "scheduler", "store"]), "deno.json", "LICENSE"]
@@ -91,7 +93,7 @@ async function planCopies(study: Study): Promise<{ copies: Map<string, string>; 
     copies.set(join(PACK.source, path), join(SOURCE_ROOT, path));
   }
   const policies = new Map<string, string>();
-  for (const path of new Set(study.policies.filter((it) => extname(it) !== ""))) {
+  for (const path of new Set(experiment.policies.filter((it) => extname(it) !== ""))) {
     const files = await policyFiles(path);
     let root = dirname(path);
     while (!files.every((file) => isBelow(root, file))) root = dirname(root);
@@ -100,9 +102,9 @@ async function planCopies(study: Study): Promise<{ copies: Map<string, string>; 
     for (const file of files) copies.set(place(file), file);
     policies.set(path, place(path));
   }
-  const { published } = study;
+  const { published } = experiment;
   const used = published ? PUBLISHED_METRICS.map(({ file }) => join(published, file)) : [];
-  for (const entry of study.workloads) {
+  for (const entry of experiment.workloads) {
     used.push(...(await inputsOf(sourceOf(entry))).files, ...entry.quotas ? [entry.quotas] : []);
   }
   // Formats are recognised by the names of files, so only their directories are replaced.
@@ -118,7 +120,7 @@ async function planCopies(study: Study): Promise<{ copies: Map<string, string>; 
     }
     return join(directory, kept);
   };
-  return { copies, packed: mapPaths(study, placeData, (path) => policies.get(path)!) };
+  return { copies, packed: mapPaths(experiment, placeData, (path) => policies.get(path)!) };
 }
 
 /** True also for the path itself. */

@@ -1,5 +1,5 @@
 /**
- * The stored form of a study's results, as JSON lines: a manifest, then one line per run. Each line
+ * The stored form of an experiment's results, as JSON lines: a manifest, then one line per run. Each line
  * names its experiment, so that the files or logs of parts can be joined in any order.
  */
 import { z } from "zod";
@@ -32,7 +32,7 @@ export interface StoredRun {
   readonly result: RunResult;
 }
 
-export interface StudyResults {
+export interface ExperimentResults {
   readonly manifest: Manifest;
   /** All of them, by index. */
   readonly runs: readonly StoredRun[];
@@ -102,7 +102,7 @@ function parseOrNull(text: string): unknown {
  * @param paths files, or directories with `.jsonl` and `.log` files
  * Errors: rejects with StartupError, TextFileError.
  */
-export async function mergeParts(...paths: readonly string[]): Promise<StudyResults> {
+export async function mergeParts(...paths: readonly string[]): Promise<ExperimentResults> {
   const path = paths.join(", ");
   const files = (await Promise.all(paths.map((it) => filesBelow(it)))).flat().filter((it) =>
     paths.includes(it) || /\.(jsonl|log)$/i.test(it)

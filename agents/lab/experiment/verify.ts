@@ -7,11 +7,11 @@ import { describeFile } from "../simulation/report/provenance.ts";
 import { filesBelow } from "../simulation/traces/read_trace.ts";
 import { isBelow, PACK } from "./pack.ts";
 import { describeRun, indexesOf, mergeParts, type Part, RUNS_FILE } from "./parts.ts";
-import { loadStudy, runStudy } from "./run_study.ts";
-import { readStudy } from "./study.ts";
-import { reportOf } from "./study_report.ts";
+import { loadExperiment, runExperiment } from "./run_experiment.ts";
+import { readExperiment } from "./experiment_file.ts";
+import { reportOf } from "./experiment_report.ts";
 
-const MOST_LISTED = 10;
+const MAX_LISTED = 10;
 
 /**
  * @param part null = repeat all runs
@@ -34,7 +34,7 @@ export async function verifyCommand(
     throw new StartupError(`${pack} has no results to compare; pack it without --inputs-only`);
   }
   const stored = await mergeParts(join(results, RUNS_FILE));
-  const loaded = await loadStudy(await readStudy(join(pack, PACK.study), null));
+  const loaded = await loadExperiment(await readExperiment(join(pack, PACK.experiment), null));
   const { manifest } = stored;
   const { program, experiment } = manifest;
   if (loaded.manifest.program.sha256 !== program.sha256) {
@@ -44,7 +44,7 @@ export async function verifyCommand(
   if (JSON.stringify(current) !== JSON.stringify(manifest)) {
     throw new StartupError(`${results} is not from the inputs, policies and seeds of ${pack}`);
   }
-  const runs = await runStudy(
+  const runs = await runExperiment(
     { ...loaded, manifest },
     indexesOf(manifest, part ?? undefined),
     cores,
@@ -70,7 +70,7 @@ export async function verifyCommand(
 async function checkDigests(pack: string): Promise<boolean> {
   const lines = (await readTextFile(join(pack, PACK.digests))).split("\n").filter(Boolean);
   const problems: string[] = [];
-  const parts = [PACK.study, PACK.results, PACK.source, "inputs", "policies"];
+  const parts = [PACK.experiment, PACK.results, PACK.source, "inputs", "policies"];
   const existing = parts.map((it) => join(pack, it)).filter((it) => existsSync(it));
   const unlisted = new Set((await Promise.all(existing.map(filesBelow))).flat());
   for (const [at, line] of lines.entries()) {
@@ -89,7 +89,7 @@ async function checkDigests(pack: string): Promise<boolean> {
 /** @returns true if there are no problems */
 function report(success: string, problems: readonly string[]): boolean {
   if (problems.length === 0) console.log(`ok: ${success}`);
-  for (const problem of problems.slice(0, MOST_LISTED)) console.error(problem);
-  if (problems.length > MOST_LISTED) console.error(`and ${problems.length - MOST_LISTED} more`);
+  for (const problem of problems.slice(0, MAX_LISTED)) console.error(problem);
+  if (problems.length > MAX_LISTED) console.error(`and ${problems.length - MAX_LISTED} more`);
   return problems.length === 0;
 }

@@ -7,7 +7,7 @@ import type { Omission, Report, Section } from "./reports.ts";
 export type ReportFormat = "text" | "yaml" | "json" | "html";
 
 /** Maximum number of listed names; the rest are counted. */
-const MOST_NAMES = 5;
+const MAX_NAMES = 5;
 const LEFT_OUT = "Left out of the simulation";
 const STYLE = `:root{color-scheme:light dark}
 body{font:15px/1.5 system-ui,sans-serif;max-width:75rem;margin:2rem auto;padding:0 1rem}
@@ -15,8 +15,8 @@ table{border-collapse:collapse}tr+tr{border-top:1px solid #8884}
 th,td{padding:.25rem 1rem .25rem 0;text-align:left;vertical-align:top}`;
 
 export function listed(names: readonly string[]): string {
-  const more = names.length - MOST_NAMES;
-  return more > 0 ? `${names.slice(0, MOST_NAMES).join(", ")} and ${more} more` : names.join(", ");
+  const more = names.length - MAX_NAMES;
+  return more > 0 ? `${names.slice(0, MAX_NAMES).join(", ")} and ${more} more` : names.join(", ");
 }
 
 /** `1 pod`, `2 pods` */

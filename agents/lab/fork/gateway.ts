@@ -3,7 +3,7 @@ import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.t
 import { Fork } from "./fork.ts";
 import { forksDirectory } from "./fork_files.ts";
 import { failed, ForkHost } from "./host.ts";
-import { answerRoute } from "./routes.ts";
+import { handleRoute } from "./routes.ts";
 import { readOrigin, type Source } from "./sources.ts";
 
 export interface ForkGateway {
@@ -21,7 +21,7 @@ export function openForkGateway(source: Source): ForkGateway {
       const origin = await readOrigin(source);
       return new Fork(origin, origin.image, host.pkiDirectory);
     };
-    return await answerRoute(request, host, { name: null, read });
+    return await handleRoute(request, host, { name: null, read });
   };
   return {
     handle: (request) => answer(request).catch(failed),

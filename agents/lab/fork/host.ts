@@ -7,7 +7,7 @@ import { Authenticator, type TokenSource } from "../../apiserver/auth/authentica
 import { ANONYMOUS } from "../../apiserver/auth/authorize.ts";
 import { SignIn } from "../../apiserver/auth/sign_in.ts";
 import { webSocketAuthorization } from "../../apiserver/auth/web_socket_token.ts";
-import { answerPage, isPage } from "../../apiserver/http/pages.ts";
+import { isPage, servePage } from "../../apiserver/http/pages.ts";
 import { openPki } from "../../apiserver/auth/ca.ts";
 import type { PemPair } from "../../apiserver/auth/certificates.ts";
 import { withBodies } from "../../apiserver/pipeline/bodies.ts";
@@ -34,7 +34,7 @@ interface Hosted {
 
 const ADDRESS = "127.0.0.1";
 const FORKS = { group: "", resource: "forks" };
-const MOST_FORKS = 200;
+const MAX_FORKS = 200;
 
 export class ForkHost implements Forks {
   /** Keys of the listeners and of the API servers; deleted with the host. */
@@ -75,8 +75,8 @@ export class ForkHost implements Forks {
     if (wanted !== null && !files.FORK_NAME.test(wanted)) {
       throw badRequest(`the name of a fork ${files.NAME_RULE}`);
     }
-    if (this.#hosted.size >= MOST_FORKS) {
-      throw badRequest(`this cluster has ${MOST_FORKS} forks already; discard some`);
+    if (this.#hosted.size >= MAX_FORKS) {
+      throw badRequest(`this cluster has ${MAX_FORKS} forks already; discard some`);
     }
     const name = await files.reserveName(this.#directory, wanted);
     if (name === null) {
@@ -164,11 +164,11 @@ export class ForkHost implements Forks {
         return found.kind === "user" ? found.user : null;
       },
       handle: async (request) => {
-        if (isPage(request)) return await answerPage(request, this.#signIn);
+        if (isPage(request)) return await servePage(request, this.#signIn);
         if (!request.path.startsWith(files.ROUTES)) return await fork.handle(request).catch(failed);
         // Loaded on demand: kubectl needs neither the advice nor the scheduler.
-        const { answerRoute } = await import("./routes.ts" as string) as RoutesModule;
-        return await answerRoute(request, this, subject).catch(failed);
+        const { handleRoute } = await import("./routes.ts" as string) as RoutesModule;
+        return await handleRoute(request, this, subject).catch(failed);
       },
       isForwarded: () => false,
     });

@@ -59,7 +59,7 @@ async function withClient<T>(
 async function versionOf(options: TransportOptions): Promise<string> {
   const transport = openTransport(options);
   const request = transport.send<{ gitVersion?: string }>({ method: "GET", path: "/version" });
-  const answer = await request.catch(() => null);
+  const response = await request.catch(() => null);
   transport.close();
-  return answer?.gitVersion ?? "";
+  return response?.gitVersion ?? "";
 }

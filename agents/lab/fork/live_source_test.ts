@@ -70,11 +70,11 @@ Deno.test("nodes are served immediately; pods, writes and copies wait for all po
       fork.fork().then(({ start }) => objectsOf(start, pods).length),
       send(fork, "PATCH", "/api/v1/nodes/a", { metadata: { labels: { a: "b" } } }),
     ];
-    let isAnswered = false;
-    void Promise.race(waiting).then(() => isAnswered = true);
+    let hasResponse = false;
+    void Promise.race(waiting).then(() => hasResponse = true);
     assert.equal(await countOf(fork, "/api/v1/nodes"), 1);
     await settle();
-    assert.equal(isAnswered, false);
+    assert.equal(hasResponse, false);
     pages.resolve();
     assert.deepEqual((await Promise.all(waiting)).slice(0, 3), [PODS, PODS, PODS]);
     assert.equal(objectsOf(fork.origin.image, pods).length, PODS);

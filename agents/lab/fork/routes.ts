@@ -49,7 +49,7 @@ const QUESTIONS = {
 export type Topic = keyof typeof QUESTIONS;
 
 /** Errors: rejects with ApiError, StartupError. */
-export async function answerRoute(
+export async function handleRoute(
   request: ApiRequest,
   forks: Forks,
   subject: Subject,

@@ -14,7 +14,7 @@ interface Course {
 }
 
 /** Sets of GPU models are enumerated. */
-const MOST_MODELS = 14;
+const MAX_MODELS = 14;
 
 /** @returns bounds by the name of the metric; none where only its range, such as 0, is known */
 export function boundsOf(workload: Workload, course: Course): Record<string, number> {
@@ -67,7 +67,7 @@ function meanDemand(
  */
 function usableGpuMilli({ nodes, pods }: Workload): number {
   const models = [...Map.groupBy(nodes.filter(gpuMilliIn), ({ gpus }) => gpus!.model)];
-  if (models.length > MOST_MODELS) return sum(nodes, gpuMilliIn);
+  if (models.length > MAX_MODELS) return sum(nodes, gpuMilliIn);
   const capacities = models.map(([, nodes], at) => [1 << at, sum(nodes, gpuMilliIn)] as const);
   const demands = new Map<number, number>();
   for (const [gpu, same] of Map.groupBy(pods, ({ spec }) => spec.gpu)) {

@@ -2,7 +2,7 @@
 import { StartupError } from "../../machine/startup_error.ts";
 import { compare } from "./compare.ts";
 import { describeSkipped } from "./describe_skipped.ts";
-import { type Experiment, runExperiment, tasksOf } from "./experiment.ts";
+import { runWorkloadExperiment, tasksOf, type WorkloadExperiment } from "./experiment.ts";
 import { problemOf } from "./figures.ts";
 import { formatTable } from "./format_table.ts";
 import { KeptResults } from "./kept_results.ts";
@@ -65,7 +65,7 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
       "--demand is a percentage of the GPUs, but no node of the workload has any",
     );
   }
-  const experiment: Experiment = {
+  const experiment: WorkloadExperiment = {
     trace: workload,
     policies: await findPolicySources(options.policies),
     seeds: options.seeds,
@@ -75,7 +75,7 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
   };
   const kept = options.resume === null ? null : await resume(options.resume, experiment);
   const progress = new Progress(tasksOf(experiment).length);
-  const runs = await runExperiment(
+  const runs = await runWorkloadExperiment(
     experiment,
     navigator.hardwareConcurrency,
     (done) => progress.show(done),
@@ -96,7 +96,7 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
   return runs.some((run) => problemOf(run) !== "") ? 1 : 0;
 }
 
-async function resume(path: string, experiment: Experiment): Promise<KeptResults> {
+async function resume(path: string, experiment: WorkloadExperiment): Promise<KeptResults> {
   const kept = await KeptResults.open(path, experiment);
   if (kept.outdated > 0) {
     console.error(
@@ -109,7 +109,7 @@ async function resume(path: string, experiment: Experiment): Promise<KeptResults
 
 async function provenanceOf(
   { source, quotas, policies, controllers }: SimulateOptions,
-  experiment: Experiment,
+  experiment: WorkloadExperiment,
   skippedRows: number,
 ): Promise<Provenance> {
   const settings = controllers ? { controllers } : undefined;
@@ -124,7 +124,7 @@ async function provenanceOf(
 }
 
 interface Loaded extends LoadedWorkload {
-  readonly cluster?: Experiment["cluster"];
+  readonly cluster?: WorkloadExperiment["cluster"];
 }
 
 /** Errors: rejects with StartupError, TextFileError, ApiError. */

@@ -2,10 +2,10 @@
 import type { SkippedRow } from "./workload.ts";
 
 /** Maximum number of listed rows; the rest are counted. */
-const MOST_NAMED = 5;
+const MAX_NAMED = 5;
 
 export function describeSkipped(skipped: readonly SkippedRow[]): string[] {
-  const lines = skipped.slice(0, MOST_NAMED).map(({ file, line, reason }) =>
+  const lines = skipped.slice(0, MAX_NAMED).map(({ file, line, reason }) =>
     `${file}: line ${line} was skipped: ${reason}`
   );
   const more = skipped.length - lines.length;

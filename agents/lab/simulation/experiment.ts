@@ -12,7 +12,7 @@ type ClusterModule = typeof import("./controllers/run.ts");
 
 const STEP_LIMIT_MILLIS = 60_000;
 
-export interface Experiment extends Sampling {
+export interface WorkloadExperiment extends Sampling {
   readonly policies: readonly PolicySource[];
   readonly seeds: readonly number[];
   /** True if a score outside of 0..100 fails the policy; otherwise it is clamped, with a warning. */
@@ -42,13 +42,13 @@ export interface ResultStore {
   readonly add: (result: RunResult) => Promise<void>;
 }
 
-export function tasksOf({ policies, seeds }: Experiment): Task[] {
+export function tasksOf({ policies, seeds }: WorkloadExperiment): Task[] {
   return policies.flatMap((policy) => seeds.map((seed) => ({ policy, seed })));
 }
 
 /** @param watch receives decisions; see `RunInput` */
 export async function runTask(
-  experiment: Experiment,
+  experiment: WorkloadExperiment,
   { policy: source, seed }: Task,
   watch?: DecisionWatch,
 ): Promise<RunResult> {
@@ -70,7 +70,7 @@ export async function runTask(
 }
 
 async function runPolicy(
-  experiment: Experiment,
+  experiment: WorkloadExperiment,
   input: Omit<RunInput, "workload" | "typicalPods">,
 ): Promise<RunResult> {
   const { policy, seed } = input;
@@ -90,8 +90,8 @@ async function runPolicy(
  * @param kept results of an earlier run, which are reused; new ones are added
  * @returns results in the order of `tasksOf`
  */
-export async function runExperiment(
-  experiment: Experiment,
+export async function runWorkloadExperiment(
+  experiment: WorkloadExperiment,
   cores: number,
   onProgress: (done: number) => void,
   kept: ResultStore | null = null,
@@ -120,7 +120,7 @@ export class WorkerPool implements Disposable {
 
   /** @param onResult called in the order of completion, with the index of the task */
   async run(
-    experiment: Experiment,
+    experiment: WorkloadExperiment,
     tasks: readonly Task[],
     onResult: (result: RunResult, at: number) => void | Promise<void>,
   ): Promise<void> {

@@ -4,7 +4,7 @@
  */
 import { fileProblem } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import type { Experiment, Task } from "./experiment.ts";
+import type { Task, WorkloadExperiment } from "./experiment.ts";
 import type { RunResult } from "./run.ts";
 import { describeTrace } from "./trace_command/describe.ts";
 
@@ -21,7 +21,7 @@ export class KeptResults {
   }
 
   /** Errors: rejects with StartupError if the file belongs to another experiment. */
-  static async open(path: string, experiment: Experiment): Promise<KeptResults> {
+  static async open(path: string, experiment: WorkloadExperiment): Promise<KeptResults> {
     const head = JSON.stringify({ experiment: await fingerprintOf(experiment) });
     try {
       const text = await Deno.readTextFile(path).catch((error) => {
@@ -64,7 +64,7 @@ function keyOf({ policy, seed }: Pick<RunResult, "policy" | "seed">): string {
  * Hash of the parameters that affect the results, except seeds and policies, which can be added
  * later.
  */
-async function fingerprintOf(experiment: Experiment): Promise<string> {
+async function fingerprintOf(experiment: WorkloadExperiment): Promise<string> {
   const { trace, policies, demandPercent, scale, cluster } = experiment;
   const own = await Promise.all(
     policies.filter(({ kind }) => kind !== "builtIn").map(async (source) =>

@@ -1,10 +1,10 @@
 /** Tests of an interrupted experiment, which continues with the same results. */
 import assert from "node:assert/strict";
 import { EMPTY_NODE, EMPTY_SPEC } from "../../../scheduler/mod.ts";
-import { type Experiment, runExperiment } from "./experiment.ts";
+import { runWorkloadExperiment, type WorkloadExperiment } from "./experiment.ts";
 import { KeptResults } from "./kept_results.ts";
 
-const EXPERIMENT: Experiment = {
+const EXPERIMENT: WorkloadExperiment = {
   trace: {
     nodes: [{ ...EMPTY_NODE, name: "a", allowedPods: 1 }],
     pods: [{ name: "p", spec: EMPTY_SPEC, arrivalMillis: 0, durationMillis: 500 }],
@@ -18,7 +18,7 @@ const EXPERIMENT: Experiment = {
 Deno.test("results are saved, and the task of an incomplete line runs again", async () => {
   const path = await Deno.makeTempFile();
   const runAll = async () =>
-    await runExperiment(EXPERIMENT, 1, () => {}, await KeptResults.open(path, EXPERIMENT));
+    await runWorkloadExperiment(EXPERIMENT, 1, () => {}, await KeptResults.open(path, EXPERIMENT));
   try {
     const results = await runAll();
     const text = await Deno.readTextFile(path);

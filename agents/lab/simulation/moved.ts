@@ -3,7 +3,7 @@
  * all their scores when such a pod arrives.
  */
 import type { Account, NodeAccount } from "../../../scheduler/mod.ts";
-import { type Experiment, runTask, workloadOf } from "./experiment.ts";
+import { runTask, type WorkloadExperiment, workloadOf } from "./experiment.ts";
 import type { RunResult } from "./run.ts";
 
 /** The decision of one policy about a pod. */
@@ -50,7 +50,7 @@ export interface Moves {
  * @param most maximum number of pods to explain
  */
 export async function findMoves(
-  experiment: Experiment,
+  experiment: WorkloadExperiment,
   runs: readonly RunResult[],
   most: number,
 ): Promise<Moves> {

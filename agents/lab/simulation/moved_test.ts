@@ -1,7 +1,7 @@
 /** Tests of the explanation why another policy moves a pod. */
 import assert from "node:assert/strict";
 import { EMPTY_NODE, EMPTY_SPEC } from "../../../scheduler/mod.ts";
-import { type Experiment, runTask } from "./experiment.ts";
+import { runTask, type WorkloadExperiment } from "./experiment.ts";
 import { findMoves, formatMoves } from "./moved.ts";
 
 const node = (name: string, cpuMilli: number) => ({
@@ -16,7 +16,7 @@ const spec = {
   nonzeroCpuMilli: 1000,
 };
 
-const experimentOf = (...policies: string[]): Experiment => ({
+const experimentOf = (...policies: string[]): WorkloadExperiment => ({
   trace: {
     nodes: [node("large", 8000), node("small", 2000)],
     pods: [0, 1, 2].map((at) => ({
@@ -32,7 +32,7 @@ const experimentOf = (...policies: string[]): Experiment => ({
   scale: 1,
 });
 
-async function movesOf(experiment: Experiment, most: number) {
+async function movesOf(experiment: WorkloadExperiment, most: number) {
   const runs = await Promise.all(
     experiment.policies.map((policy) => runTask(experiment, { policy, seed: 1 })),
   );

@@ -1,10 +1,10 @@
 /** A worker thread of experiments: receives an experiment, then its tasks, then the next one. */
-import { type Experiment, runTask, type Task } from "./experiment.ts";
+import { runTask, type Task, type WorkloadExperiment } from "./experiment.ts";
 
 const scope = self as unknown as Worker;
-let experiment: Experiment;
+let experiment: WorkloadExperiment;
 
-scope.onmessage = async ({ data }: MessageEvent<Experiment | Task>) => {
+scope.onmessage = async ({ data }: MessageEvent<WorkloadExperiment | Task>) => {
   if ("trace" in data) experiment = data;
   else scope.postMessage(await runTask(experiment, data));
 };

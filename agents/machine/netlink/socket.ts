@@ -107,9 +107,9 @@ class Socket implements NetlinkSocket {
   }
 
   request(messages: Uint8Array<ArrayBuffer>): Promise<readonly Message[]> {
-    const answers = this.#last.then(() => this.#request(messages));
-    this.#last = answers.catch(() => {});
-    return answers;
+    const responses = this.#last.then(() => this.#request(messages));
+    this.#last = responses.catch(() => {});
+    return responses;
   }
 
   async close(): Promise<void> {
@@ -124,7 +124,7 @@ class Socket implements NetlinkSocket {
     if (Number(sent) !== messages.length) {
       throw new Error(`the kernel did not accept a netlink request of ${messages.length} bytes`);
     }
-    const answers: Message[] = [];
+    const responses: Message[] = [];
     const isDump = (messages[FLAGS_AT + 1] << 8 & DUMP) === DUMP;
     // The kernel responds before `send` returns; it sends the rest of a dump while it is read.
     for (;;) {
@@ -133,15 +133,15 @@ class Socket implements NetlinkSocket {
         symbols.recv(this.#socket, buffer, BigInt(buffer.length), MSG_DONTWAIT),
       );
       if (length <= 0) break;
-      answers.push(...decodeMessages(buffer.subarray(0, length)));
-      if (isDump && answers.at(-1)?.type === DONE) break;
+      responses.push(...decodeMessages(buffer.subarray(0, length)));
+      if (isDump && responses.at(-1)?.type === DONE) break;
     }
     // If a dump was aborted, its last message has the error.
-    const refusal = answers.find((one) =>
+    const refusal = responses.find((one) =>
       (one.type === ERROR || (one.type === DONE && one.payload.length >= 4)) &&
       errorNumberOf(one) !== 0
     );
     if (refusal !== undefined) throw new NetlinkError(errorNumberOf(refusal));
-    return answers.filter(({ type }) => type !== ERROR && type !== DONE);
+    return responses.filter(({ type }) => type !== ERROR && type !== DONE);
   }
 }

@@ -9,13 +9,13 @@ import { type Service, serviceCodec } from "./service.ts";
 const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
 
 /** Errors: a thrown error ends the call with the status UNKNOWN and the error's message. */
-export type Answer<Request> = (request: Request) => object | Promise<object>;
+export type UnaryHandler<Request> = (request: Request) => object | Promise<object>;
 /** @param send sends another message */
-export type StreamAnswer<Request> = (request: Request, send: (message: object) => void) => void;
+export type StreamHandler<Request> = (request: Request, send: (message: object) => void) => void;
 
 export interface ServedMethods<Request> {
-  readonly answers: Readonly<Record<string, Answer<Request>>>;
-  readonly streams?: Readonly<Record<string, StreamAnswer<Request>>>;
+  readonly answers: Readonly<Record<string, UnaryHandler<Request>>>;
+  readonly streams?: Readonly<Record<string, StreamHandler<Request>>>;
 }
 
 /**
@@ -32,8 +32,8 @@ export async function serveOnSocket<Request>(
     if (!(error instanceof Deno.errors.NotFound)) throw error;
   });
   const methods = new Map<string, Method>([
-    ...Object.entries(answers).map(([name, answer]) => unary(service, name, answer)),
-    ...Object.entries(streams).map(([name, answer]) => streaming(service, name, answer)),
+    ...Object.entries(answers).map(([name, response]) => unary(service, name, response)),
+    ...Object.entries(streams).map(([name, response]) => streaming(service, name, response)),
   ]);
   const { after } = systemClock;
   const grpc = new GrpcServer(methods, { maxMessageBytes: MAX_MESSAGE_BYTES, after });
@@ -53,7 +53,7 @@ export async function serveOnSocket<Request>(
 function unary<Request>(
   service: Service,
   name: string,
-  answer: Answer<Request>,
+  answer: UnaryHandler<Request>,
 ): [string, Method] {
   const codec = serviceCodec(service);
   const [input, output] = service.methods[name];
@@ -70,7 +70,7 @@ function unary<Request>(
 function streaming<Request>(
   service: Service,
   name: string,
-  answer: StreamAnswer<Request>,
+  answer: StreamHandler<Request>,
 ): [string, Method] {
   const codec = serviceCodec(service);
   const [input, output] = service.methods[name];

@@ -34,7 +34,7 @@ export interface ComponentEndpoints {
   /** By the first segment of the path. */
   readonly health: Readonly<Record<"healthz" | "livez" | "readyz", HealthChecks>>;
   /** Other texts by their path, such as `/metrics`. */
-  readonly documents: Readonly<Record<string, () => ComponentAnswer>>;
+  readonly documents: Readonly<Record<string, () => ComponentResponse>>;
 }
 
 export interface ComponentRequest {
@@ -51,7 +51,7 @@ export interface ComponentRequest {
   readonly isUnverified?: boolean;
 }
 
-export interface ComponentAnswer {
+export interface ComponentResponse {
   readonly code: number;
   readonly contentType: string;
   readonly text: string;
@@ -64,28 +64,28 @@ const MASTERS_GROUP = "system:masters";
 const PLAIN = "text/plain; charset=utf-8";
 
 /** @returns a response with lines of metrics */
-export function metricsAnswer(lines: readonly string[]): ComponentAnswer {
+export function plainMetricsResponse(lines: readonly string[]): ComponentResponse {
   return { code: 200, contentType: TEXT_TYPE, text: lines.map((line) => line + "\n").join("") };
 }
 
 /** @returns a response with a document as JSON */
-export function jsonAnswer(document: unknown, code = 200): ComponentAnswer {
+export function jsonResponse(document: unknown, code = 200): ComponentResponse {
   return { code, contentType: "application/json", text: JSON.stringify(document) };
 }
 
 /** Errors: none; a rejected or failed request gets a Status. */
-export async function answerComponent(
+export async function handleComponentRequest(
   endpoints: ComponentEndpoints,
   access: Access,
   request: ComponentRequest,
-): Promise<ComponentAnswer> {
+): Promise<ComponentResponse> {
   try {
     return await admitted(endpoints, access, request);
   } catch (error) {
     const { code, status } = error instanceof ApiError
       ? error
       : internalError(`${request.url.split("?")[0]}: ${(error as Error).message}`);
-    return jsonAnswer(status, code);
+    return jsonResponse(status, code);
   }
 }
 
@@ -94,7 +94,7 @@ async function admitted(
   endpoints: ComponentEndpoints,
   access: Access,
   request: ComponentRequest,
-): Promise<ComponentAnswer> {
+): Promise<ComponentResponse> {
   const [path, query = ""] = request.url.split("?", 2);
   const [, kind, check] = /^\/(healthz|livez|readyz)(?:\/([^/]+))?$/.exec(path) ?? [];
   const checks = kind === undefined
@@ -108,8 +108,8 @@ async function admitted(
     const health = check === undefined
       ? formatHealth(checks, { kind, query })
       : formatCheck(checks, check);
-    if (health !== null) return healthAnswer(health);
-  } else if (path === "/metrics/slis") return healthMetricsAnswer(endpoints.health);
+    if (health !== null) return healthResponse(health);
+  } else if (path === "/metrics/slis") return healthMetricsResponse(endpoints.health);
   else if (Object.hasOwn(endpoints.documents, path)) {
     const document = endpoints.documents[path];
     if (path !== "/metrics" || request.accept === undefined) return document();
@@ -121,13 +121,13 @@ async function admitted(
 /** Results of the checks of each component. */
 const healthMetrics = new WeakMap<ComponentEndpoints["health"], HealthMetrics>();
 
-function healthMetricsAnswer(health: ComponentEndpoints["health"]): ComponentAnswer {
+function healthMetricsResponse(health: ComponentEndpoints["health"]): ComponentResponse {
   const metrics = healthMetrics.get(health) ?? new HealthMetrics(health);
   healthMetrics.set(health, metrics);
-  return { ...metricsAnswer([]), text: metrics.run() };
+  return { ...plainMetricsResponse([]), text: metrics.run() };
 }
 
-function healthAnswer({ isGood, text }: Health): ComponentAnswer {
+function healthResponse({ isGood, text }: Health): ComponentResponse {
   return { code: isGood ? 200 : 500, contentType: PLAIN, text };
 }
 
@@ -156,7 +156,7 @@ export function listenComponent(
   return listenSecurely(options, (request: IncomingMessage, response: ServerResponse) => {
     // No endpoint reads a request body.
     request.resume();
-    answerComponent(endpoints, access, {
+    handleComponentRequest(endpoints, access, {
       method: request.method ?? "",
       url: request.url ?? "",
       authorization: request.headers.authorization,

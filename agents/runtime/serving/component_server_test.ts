@@ -7,12 +7,12 @@ import { request } from "node:https";
 import { issueCertificate, makeAuthority } from "../../apiserver/auth/certificates.ts";
 import { serviceUnavailable } from "../../api/status.ts";
 import {
-  answerComponent,
   type ComponentEndpoints,
   type ComponentRequest,
-  jsonAnswer,
+  handleComponentRequest,
+  jsonResponse,
   listenComponent,
-  metricsAnswer,
+  plainMetricsResponse,
 } from "./component_server.ts";
 import type { Access, AccessAttributes } from "./delegated_access.ts";
 import { processMetrics } from "./process_metrics.ts";
@@ -23,8 +23,8 @@ function endpointsOf(problem: string | null): ComponentEndpoints {
   return {
     health: { healthz: {}, livez: {}, readyz: { "informer-sync": () => problem } },
     documents: {
-      "/metrics": () => metricsAnswer(["up 1"]),
-      "/configz": () => jsonAnswer({ componentconfig: {} }),
+      "/metrics": () => plainMetricsResponse(["up 1"]),
+      "/configz": () => jsonResponse({ componentconfig: {} }),
     },
   };
 }
@@ -90,9 +90,9 @@ Deno.test("health is public, everything else needs authorization", async () => {
   for (const [asked, code, text] of CASES) {
     const about = JSON.stringify(asked);
     const request = { method: "GET", url: "/", peer: null, ...asked };
-    const answer = await answerComponent(endpoints, new Rules(), request);
-    assert.equal(answer.code, code, `${about}: ${answer.text}`);
-    assert.match(answer.text, text, about);
+    const response = await handleComponentRequest(endpoints, new Rules(), request);
+    assert.equal(response.code, code, `${about}: ${response.text}`);
+    assert.match(response.text, text, about);
   }
 });
 
@@ -104,7 +104,7 @@ Deno.test("metrics that can't be rendered return an error, and don't end the pro
     },
   };
   const request = { method: "GET", url: "/metrics?x=y", peer: MASTER };
-  const { code, text } = await answerComponent({ health, documents }, new Rules(), request);
+  const { code, text } = await handleComponentRequest({ health, documents }, new Rules(), request);
   assert.equal(code, 500);
   assert.match(text, /Internal error occurred: \/metrics: a counter has no name/);
 });
@@ -114,7 +114,7 @@ Deno.test("without an API server health is served, and everything else only to s
   rules.isAway = true;
   const codeFor = async (asked: Partial<ComponentRequest>) => {
     const request = { method: "GET", url: "/metrics", peer: null, ...asked };
-    return (await answerComponent(endpointsOf(null), rules, request)).code;
+    return (await handleComponentRequest(endpointsOf(null), rules, request)).code;
   };
   assert.equal(await codeFor({ url: "/readyz" }), 200);
   assert.equal(rules.asked.length, 0);

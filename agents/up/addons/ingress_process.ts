@@ -56,7 +56,7 @@ export async function bringUpIngress(
         return Promise.resolve({ stop: () => Promise.resolve(void (isLeading = false)) });
       });
       parts.push({ name: "lease", stop: stopLeading });
-      const served = serveHealth(health, (request) => answerHttp(request, ingress), parts);
+      const served = serveHealth(health, (request) => handleHttp(request, ingress), parts);
       return `${describeIngress(ingress)}, ${served}`;
     },
     stop: "Ctrl-C; running requests can complete",
@@ -64,7 +64,7 @@ export async function bringUpIngress(
 }
 
 /** The same paths as in ingress-nginx. */
-function answerHttp(request: Request, ingress: RunningIngress): Response {
+function handleHttp(request: Request, ingress: RunningIngress): Response {
   switch (new URL(request.url).pathname) {
     case "/healthz":
       return ingress.isReady()

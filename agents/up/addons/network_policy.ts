@@ -7,7 +7,7 @@ import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import { type NetworkHost, networkHost } from "../../addons/network/host.ts";
 import { runNetworkPolicy, type RunningNetworkPolicy } from "../../addons/network_policy/run.ts";
 import { findNft, nftRunner } from "../../machine/nft.ts";
-import { Turns } from "../../runtime/turns.ts";
+import { PeriodicTasks } from "../../runtime/periodic_tasks.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { type NodeContext, readKubeconfig } from "../component.ts";
 import { CNI_DIRECTORY } from "./pod_network.ts";
@@ -55,11 +55,14 @@ export async function startNetworkPolicy(
 async function filterBridges(
   host: NetworkHost,
   { clock, log }: NodeContext,
-): Promise<Turns> {
-  const turns = new Turns({ clock, warn: (message, reason) => log("warn", message, { reason }) });
+): Promise<PeriodicTasks> {
+  const tasks = new PeriodicTasks({
+    clock,
+    warn: (message, reason) => log("warn", message, { reason }),
+  });
   // A failure here occurs again in the first check, which reports it.
   await host.filterBridges().catch(() => {});
-  turns.repeat(
+  tasks.repeat(
     "NetworkPolicies between pods of this node might not be enforced",
     5_000,
     async () => {
@@ -69,7 +72,7 @@ async function filterBridges(
       }
     },
   );
-  return turns;
+  return tasks;
 }
 
 /**

@@ -61,30 +61,30 @@ export class SharedShortage {
     const [key, before] = [this.#key, this.#published];
     if (own === null) {
       if (before === null) return;
-      const answer = await store.deleteRange({ kind: "deleteRange", key });
-      if (answer.kind === "deleteRange") this.#published = null;
+      const response = await store.deleteRange({ kind: "deleteRange", key });
+      if (response.kind === "deleteRange") this.#published = null;
     } else if (own.level !== before?.level || nowMillis - before.atMillis >= RENEW_MILLIS) {
       const lease = await store.leaseGrant({ id: 0n, ttlSeconds: TTL_SECONDS });
       if (lease.kind !== "lease") return;
       const what = own.what.replace("the server", `server ${server}`);
       const value = encode(JSON.stringify({ ...own, what }));
-      const answer = await store.put({ kind: "put", key, value, lease: lease.id });
-      if (answer.kind === "put") this.#published = { level: own.level, atMillis: nowMillis };
+      const response = await store.put({ kind: "put", key, value, lease: lease.id });
+      if (response.kind === "put") this.#published = { level: own.level, atMillis: nowMillis };
     }
   }
 
   async #read(): Promise<void> {
     const { onChange, server, store } = this.#deps;
     const range = { key: encode(PREFIX), rangeEnd: encode(END) };
-    const answer = await store.range({ kind: "range", ...range });
-    if (answer.kind !== "range" || this.#isClosed) return;
+    const response = await store.range({ kind: "range", ...range });
+    if (response.kind !== "range" || this.#isClosed) return;
     const decoder = new TextDecoder();
-    const all = answer.kvs.filter(({ key }) => decoder.decode(key) !== PREFIX + server)
+    const all = response.kvs.filter(({ key }) => decoder.decode(key) !== PREFIX + server)
       .flatMap(({ value }) => parseShortage(decoder.decode(value)));
     this.#others = all.find(({ level }) => level === "critical") ?? all[0] ?? null;
     this.#isStale = false;
     this.#watch?.cancel();
-    this.#watch = store.watch({ ...range, startRevision: answer.revision + 1 }, ({ kind }) => {
+    this.#watch = store.watch({ ...range, startRevision: response.revision + 1 }, ({ kind }) => {
       if (kind !== "progress") this.#isStale = true;
     });
     onChange();

@@ -13,7 +13,7 @@ const EARLIEST_SHARE = 0.7;
 const SPREAD = 0.2;
 /** Minimum time between two certificate requests. */
 const LEAST_PAUSE_MILLIS = 2_000;
-const MOST_PAUSE_MILLIS = 300_000;
+const MAX_PAUSE_MILLIS = 300_000;
 
 export interface CertificateKeeping {
   /** Null = no certificate yet. */
@@ -89,7 +89,7 @@ export function keepCertificate(keeping: CertificateKeeping): () => void {
       metrics.failed(purpose);
       const reason = (error as Error).message;
       log("warn", `failed to renew the ${purpose} certificate; trying again`, { error: reason });
-      wait(certificate, Math.min(MOST_PAUSE_MILLIS, LEAST_PAUSE_MILLIS * 2 ** failures++));
+      wait(certificate, Math.min(MAX_PAUSE_MILLIS, LEAST_PAUSE_MILLIS * 2 ** failures++));
     }
   };
   metrics.used(purpose, current);

@@ -130,11 +130,11 @@ async function* valuesOf(store: Store): AsyncGenerator<KeyValue> {
   let key = encode(SECRETS);
   const rangeEnd = encode(SECRETS.slice(0, -1) + "0");
   for (;;) {
-    const answer = await store.range({ kind: "range", key, rangeEnd, limit: PAGE });
-    if (answer.kind !== "range") throw unanswered(reasonOf(answer));
-    yield* answer.kvs;
-    if (!answer.more) return;
-    key = new Uint8Array([...answer.kvs.at(-1)!.key, 0]);
+    const response = await store.range({ kind: "range", key, rangeEnd, limit: PAGE });
+    if (response.kind !== "range") throw unanswered(reasonOf(response));
+    yield* response.kvs;
+    if (!response.more) return;
+    key = new Uint8Array([...response.kvs.at(-1)!.key, 0]);
   }
 }
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import {
   askMembers,
   type ClusterMember,
-  type MembersAnswer,
+  type MembersResponse,
   type RemoteStoreConfig,
 } from "../../../store/client.ts";
 import { denoPorts } from "../../../store/mod.ts";
@@ -124,8 +124,8 @@ export async function isOtherMemberAt(
   tls: RemoteStoreConfig["tls"],
 ): Promise<boolean> {
   const config = { endpoints: [url], tls, requestTimeoutMillis: MEMBER_MILLIS };
-  const answer = await askMembers(config, { kind: "list", isLocal: true }, storePorts());
-  return answer.kind === "members" && !answer.members.some((one) => one.id === id);
+  const response = await askMembers(config, { kind: "list", isLocal: true }, storePorts());
+  return response.kind === "members" && !response.members.some((one) => one.id === id);
 }
 
 /**
@@ -158,9 +158,9 @@ function storePorts() {
   return { ...denoPorts(), log: () => {} };
 }
 
-function membersOf(answer: MembersAnswer): readonly ClusterMember[] {
-  if (answer.kind === "members") return answer.members;
-  const reason = answer.kind === "invalidRequest" ? answer.detail : answer.kind;
+function membersOf(response: MembersResponse): readonly ClusterMember[] {
+  if (response.kind === "members") return response.members;
+  const reason = response.kind === "invalidRequest" ? response.detail : response.kind;
   throw new StartupError(
     `this machine's server does not respond as a member of a working cluster: ${reason}`,
     "start it, and most of the others; if those are permanently lost, see balsa member reset --help",

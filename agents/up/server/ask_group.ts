@@ -1,5 +1,5 @@
 /** Requests to a group of servers, which might be electing a leader. */
-import { askMembers, type MembersAnswer } from "../../../store/client.ts";
+import { askMembers, type MembersResponse } from "../../../store/client.ts";
 
 const ELECTION_TRIES = 40;
 const ELECTION_PAUSE_MILLIS = 500;
@@ -9,10 +9,10 @@ const ELECTION_PAUSE_MILLIS = 500;
  */
 export async function askGroup(
   ...question: Parameters<typeof askMembers>
-): Promise<MembersAnswer> {
+): Promise<MembersResponse> {
   for (let triesLeft = ELECTION_TRIES;; triesLeft--) {
-    const answer = await askMembers(...question);
-    if (answer.kind !== "noLeader" || triesLeft === 0) return answer;
+    const response = await askMembers(...question);
+    if (response.kind !== "noLeader" || triesLeft === 0) return response;
     await new Promise((resolve) => setTimeout(resolve, ELECTION_PAUSE_MILLIS));
   }
 }

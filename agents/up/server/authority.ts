@@ -65,7 +65,7 @@ function authorityIn(text: string): string | null {
   }
 }
 
-interface Answer {
+interface AuthorityResponse {
   readonly status: number;
   readonly text: string;
   /** This clock minus the server's; null = unknown. */
@@ -73,7 +73,7 @@ interface Answer {
 }
 
 /** The connection is not verified, because its purpose is to get the CA. */
-function ask(server: string): Promise<Answer> {
+function ask(server: string): Promise<AuthorityResponse> {
   return new Promise((resolve, reject) => {
     const refuse = (reason: string) =>
       reject(
@@ -82,13 +82,13 @@ function ask(server: string): Promise<Answer> {
           "check --server, and that its port is reachable from here",
         ),
       );
-    const call = request(new URL(PATH, server), { rejectUnauthorized: false }, (answer) => {
+    const call = request(new URL(PATH, server), { rejectUnauthorized: false }, (response) => {
       let text = "";
-      const aheadMillis = aheadOf(answer.headers.date);
-      answer.setEncoding("utf8");
-      answer.on("data", (chunk: string) => text += chunk);
-      answer.on("end", () => resolve({ status: answer.statusCode ?? 0, text, aheadMillis }));
-      answer.on("error", (error: Error) => refuse(error.message));
+      const aheadMillis = aheadOf(response.headers.date);
+      response.setEncoding("utf8");
+      response.on("data", (chunk: string) => text += chunk);
+      response.on("end", () => resolve({ status: response.statusCode ?? 0, text, aheadMillis }));
+      response.on("error", (error: Error) => refuse(error.message));
     });
     call.setTimeout(TIMEOUT_MILLIS, () => {
       refuse("no response");

@@ -3,7 +3,7 @@
  * to a server of that cluster. Joining is idempotent.
  */
 import { join } from "node:path";
-import type { ClusterMember, MembersAnswer } from "../../../store/client.ts";
+import type { ClusterMember, MembersResponse } from "../../../store/client.ts";
 import { askGroup } from "./ask_group.ts";
 import { denoPorts } from "../../../store/mod.ts";
 import { secrets } from "../../api/resources.ts";
@@ -112,9 +112,9 @@ async function fetchKeys(
   }
 }
 
-function listOf(answer: MembersAnswer): readonly ClusterMember[] {
-  if (answer.kind === "members") return answer.members;
-  const reason = answer.kind === "invalidRequest" ? answer.detail : answer.kind;
+function listOf(response: MembersResponse): readonly ClusterMember[] {
+  if (response.kind === "members") return response.members;
+  const reason = response.kind === "invalidRequest" ? response.detail : response.kind;
   throw new StartupError(
     `the other servers rejected this one: ${reason}`,
     "see balsa member list on one of them; most must be up, and one can join at a time",

@@ -8,7 +8,7 @@ import { queryFlag } from "../../api/text/query_flag.ts";
 import { openLog, parseLogOptions } from "../../kubelet/logs/read_log.ts";
 import { formatLogLine, type Log } from "../../machine/log.ts";
 
-const MOST_BYTES = 4 * 2 ** 20;
+const MAX_BYTES = 4 * 2 ** 20;
 
 interface OpenFile {
   readonly file: Deno.FsFile;
@@ -23,7 +23,7 @@ export class ComponentLogs {
   #isClosed = false;
 
   /** @param directory directory, created if missing */
-  constructor(directory: string, mostBytes = MOST_BYTES) {
+  constructor(directory: string, mostBytes = MAX_BYTES) {
     this.#directory = directory;
     this.#mostBytes = mostBytes;
   }

@@ -58,9 +58,9 @@ async function countApiServers(client: Client): Promise<number> {
 
 async function countServers(store: Store, key: string, digest: string): Promise<number> {
   const { end, prefix } = serversOf(key);
-  const answer = await store.range({ kind: "range", key: encode(prefix), rangeEnd: encode(end) });
-  if (answer.kind !== "range") throw unanswered(reasonOf(answer));
-  return answer.kvs.filter(({ value }) => new TextDecoder().decode(value) === digest).length;
+  const response = await store.range({ kind: "range", key: encode(prefix), rangeEnd: encode(end) });
+  if (response.kind !== "range") throw unanswered(reasonOf(response));
+  return response.kvs.filter(({ value }) => new TextDecoder().decode(value) === digest).length;
 }
 
 export function unanswered(reason: string): StartupError {

@@ -31,11 +31,13 @@ export interface Stored {
 
 /** Errors: rejects if the store does not respond. */
 export async function readKey(store: Store, key: string): Promise<Stored> {
-  const answer = await store.range({ kind: "range", key: encode(key) });
-  if (answer.kind !== "range") throw new Error(`the store does not respond: ${reasonOf(answer)}`);
-  const [found] = answer.kvs;
+  const response = await store.range({ kind: "range", key: encode(key) });
+  if (response.kind !== "range") {
+    throw new Error(`the store does not respond: ${reasonOf(response)}`);
+  }
+  const [found] = response.kvs;
   const text = found === undefined ? null : new TextDecoder().decode(found.value);
-  return { text, revision: answer.revision };
+  return { text, revision: response.revision };
 }
 
 export function reasonOf(failure: StoreFailure): string {

@@ -22,11 +22,11 @@ export async function identifyCluster(dataDir: string, config: RemoteStoreConfig
   const store = await openRemoteStore(config, denoPorts({ logLevel: "error" }));
   if (!("put" in store)) throw unanswered(store.kind);
   try {
-    const answer = await store.range({ kind: "range", key: NAMESPACE });
-    if (answer.kind !== "range") throw unanswered(answer.kind);
+    const response = await store.range({ kind: "range", key: NAMESPACE });
+    if (response.kind !== "range") throw unanswered(response.kind);
     // Stores of several clusters can have the same ID, because it is computed from names and
     // addresses.
-    const stored = new TextDecoder().decode(answer.kvs[0]?.value);
+    const stored = new TextDecoder().decode(response.kvs[0]?.value);
     const uid = /"uid":"([^"]+)"/.exec(stored)?.[1];
     // Missing at the first start of the cluster, unreadable if an etcd encrypts it.
     if (uid === undefined) {

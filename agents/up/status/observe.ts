@@ -59,7 +59,7 @@ export function observeStatus(
     const clocks = remember(CLOCKS_MILLIS, () =>
       // A server that fails later is shown, and does not end the command.
       observeClocks(client).catch(() => ({
-        isAnswering: false,
+        isResponding: false,
         nodeLeases: [],
         clocksAhead: [],
         urls: [],
@@ -118,7 +118,7 @@ async function observeClocks(client: Client) {
       return aheadMillis === null ? [] : [{ url, aheadMillis }];
     }),
   )).flat();
-  return { isAnswering: true, nodeLeases, clocksAhead, urls: serverUrls(slices) };
+  return { isResponding: true, nodeLeases, clocksAhead, urls: serverUrls(slices) };
 }
 
 /**

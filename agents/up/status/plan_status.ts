@@ -24,7 +24,7 @@ export interface ClusterFacts {
   /**
    * True if this machine's server responds; if not, nodes and pods are in their last known state.
    */
-  readonly isAnswering: boolean;
+  readonly isResponding: boolean;
   /** Empty if the store is external. */
   readonly servers: readonly ObservedServer[];
   readonly nodes: readonly KubeObject[];
@@ -63,7 +63,7 @@ const FIRST_SNAPSHOT_MILLIS = DAY_MILLIS;
 /** Nodes without a heartbeat for 50 s are not ready moments later. */
 const LONGEST_SILENCE_MILLIS = 120_000;
 /** Maximum number of listed problems of one kind. */
-const MOST_PROBLEMS = 5;
+const MAX_PROBLEMS = 5;
 
 const SILENT_SERVER: Problem = {
   what:
@@ -84,7 +84,7 @@ export function quorumProblem(servers: readonly ObservedServer[]): Problem | nul
 }
 
 export function planStatus(facts: ClusterFacts): ClusterStatus {
-  const { checks, isAnswering, lastSnapshotMillis, nodes, pods, servers } = facts;
+  const { checks, isResponding, lastSnapshotMillis, nodes, pods, servers } = facts;
   const quorum = quorumProblem(servers);
   const states = pods.map(stateOf);
   const counts: Record<string, number> = {};
@@ -98,7 +98,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
     problems: [
       ...quorum === null
         ? [
-          ...isAnswering ? [] : [SILENT_SERVER],
+          ...isResponding ? [] : [SILENT_SERVER],
           ...servers.filter((one) => !one.answers).map(serverProblem),
         ]
         : [quorum],
@@ -116,10 +116,10 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
 }
 
 function short(problems: readonly Problem[], summary: string): readonly Problem[] {
-  if (problems.length <= MOST_PROBLEMS) return problems;
-  const rest = problems.length - MOST_PROBLEMS + 1;
+  if (problems.length <= MAX_PROBLEMS) return problems;
+  const rest = problems.length - MAX_PROBLEMS + 1;
   const more = { what: `${rest} more ${summary}`, advice: "kubectl get nodes,pods -A" };
-  return [...problems.slice(0, MOST_PROBLEMS - 1), more];
+  return [...problems.slice(0, MAX_PROBLEMS - 1), more];
 }
 
 function serverProblem({ isForeign = false, name, url }: ObservedServer): Problem {

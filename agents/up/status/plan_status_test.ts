@@ -24,7 +24,7 @@ const waiting = (reason: string) => ({
 const SERVER = { name: "a", url: "https://10.0.0.1:2379", answers: true };
 const SILENT = { name: "b", url: "https://10.0.0.2:2379", answers: false };
 const GOOD: ClusterFacts = {
-  isAnswering: true,
+  isResponding: true,
   servers: [SERVER],
   nodes: [node("one")],
   nodeLeases: [lease("one", NOW - 9_000)],
@@ -64,7 +64,7 @@ Deno.test("each problem has advice", () => {
       /stop it, delete its data directory, and start it with the flags that balsa token create/,
     ],
     [
-      { isAnswering: false, servers: [SERVER, SILENT, { ...SILENT, name: "c" }] },
+      { isResponding: false, servers: [SERVER, SILENT, { ...SILENT, name: "c" }] },
       /^2 of 3 servers do not respond, .* has no quorum: b at https:.*, c at/,
       /^start them; if they are permanently lost, see balsa member reset/,
     ],
@@ -73,7 +73,7 @@ Deno.test("each problem has advice", () => {
       /^this server has no snapshot$/,
       /^balsa snapshot save/,
     ],
-    [{ isAnswering: false, servers: [] }, /^this machine's server does not respond/, /^start it$/],
+    [{ isResponding: false, servers: [] }, /^this machine's server does not respond/, /^start it$/],
     [{ nodes: [node("two", "Unknown")] }, /^node two is not ready: kubelet stopped/, /balsa check/],
     [
       { clocksAhead: [{ url: "https://10.0.0.2:6443", aheadMillis: -3_600_000 }] },

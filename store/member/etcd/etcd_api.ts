@@ -115,10 +115,10 @@ export class EtcdApi implements MemberApi {
     // The bytes are a view of the read buffer, and a read index takes a while.
     const request = decodeRange(isNow ? bytes : bytes.slice());
     if (request.kind !== "range") return done(request);
-    if (isNow || request.serializable) return this.#answerRange(request, caller, done);
+    if (isNow || request.serializable) return this.#serveRange(request, caller, done);
     this.#member.readIndex((failure) => {
       if (failure !== null) done(failure);
-      else this.#answerRange(request, caller, done);
+      else this.#serveRange(request, caller, done);
     });
   };
 
@@ -329,13 +329,13 @@ export class EtcdApi implements MemberApi {
     return this.#header;
   }
 
-  #answerRange(request: RangeRequest, caller: Identity | null, done: RangeDone): void {
+  #serveRange(request: RangeRequest, caller: Identity | null, done: RangeDone): void {
     const { machine } = this.#member;
     const isLong = request.rangeEnd !== undefined && request.rangeEnd.length > 0 &&
       !request.countOnly && !(request.limit && request.limit <= SHORT_LIST_KEYS);
     if (isLong) {
       const cursor = machine.openRange(request, caller ?? undefined);
-      return "kind" in cursor ? done(cursor) : this.#answerLong(cursor, done);
+      return "kind" in cursor ? done(cursor) : this.#serveLongRange(cursor, done);
     }
     const writer = this.#writer;
     writer.reset();
@@ -346,7 +346,7 @@ export class EtcdApi implements MemberApi {
   }
 
   /** Encodes a list part by part; writes go on between them, the list's revision stays. */
-  #answerLong(cursor: RangeCursor, done: RangeDone): void {
+  #serveLongRange(cursor: RangeCursor, done: RangeDone): void {
     const parts: Uint8Array[] = [];
     const step = () => {
       const writer = takePart();

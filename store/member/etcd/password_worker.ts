@@ -12,14 +12,14 @@ export interface PasswordQuestion {
   readonly stored: string | null;
 }
 
-export interface PasswordAnswer {
+export interface PasswordResponse {
   readonly id: number;
   readonly answer: boolean | string;
 }
 
 const scope = self as unknown as {
   onmessage: (event: MessageEvent<PasswordQuestion>) => void;
-  postMessage(answer: PasswordAnswer): void;
+  postMessage(response: PasswordResponse): void;
 };
 
 scope.onmessage = ({ data: { id, password, stored } }) => {

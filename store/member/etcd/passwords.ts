@@ -4,13 +4,13 @@
  * password, lets more callers wait than a bound.
  * Source: bcrypt, `$2a$` with cost 10, as etcd's `--bcrypt-cost` has it by default.
  */
-import type { PasswordAnswer, PasswordQuestion } from "./password_worker.ts";
+import type { PasswordQuestion, PasswordResponse } from "./password_worker.ts";
 
 /** Logins beyond this many are refused while earlier ones are being checked. */
 const MAX_WAITING = 128;
 
 interface Waiting {
-  readonly resolve: (answer: PasswordAnswer["answer"]) => void;
+  readonly resolve: (response: PasswordResponse["answer"]) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -34,7 +34,7 @@ export class Passwords {
     return await this.#ask({ password, stored }) === true;
   }
 
-  #ask(question: Omit<PasswordQuestion, "id">): Promise<PasswordAnswer["answer"]> {
+  #ask(question: Omit<PasswordQuestion, "id">): Promise<PasswordResponse["answer"]> {
     const id = this.#nextId++;
     const worker = this.#worker ??= this.#start();
     return new Promise((resolve, reject) => {
@@ -45,7 +45,7 @@ export class Passwords {
 
   #start(): Worker {
     const worker = new Worker(new URL("./password_worker.ts", import.meta.url), { type: "module" });
-    worker.onmessage = ({ data }: MessageEvent<PasswordAnswer>) => {
+    worker.onmessage = ({ data }: MessageEvent<PasswordResponse>) => {
       this.#waiting.get(data.id)?.resolve(data.answer);
       this.#waiting.delete(data.id);
       // Logins are rare, and a thread that lives on would keep the process alive.

@@ -6,7 +6,7 @@
 import { encodePermission } from "../../mvcc/admin_codec.ts";
 import { ProtoReader, ProtoWriter } from "../../mvcc/proto.ts";
 import type { Identity } from "../../mvcc/outcome.ts";
-import type { UnaryCall } from "../grpc/brief_call.ts";
+import type { UnaryCall } from "../grpc/unary_call.ts";
 import type { Method } from "../grpc/server.ts";
 import { GrpcCode } from "../grpc/status.ts";
 import type { ServiceContext } from "./context.ts";

@@ -3,7 +3,7 @@
  * Source: etcdserverpb.Cluster.
  */
 import { ProtoReader } from "../../mvcc/proto.ts";
-import type { UnaryCall } from "../grpc/brief_call.ts";
+import type { UnaryCall } from "../grpc/unary_call.ts";
 import type { Method } from "../grpc/server.ts";
 import { asUser } from "./access.ts";
 import type { ServiceContext } from "./context.ts";

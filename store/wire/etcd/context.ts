@@ -5,7 +5,7 @@ import type { HeaderFields } from "../../mvcc/api.ts";
 import type { ProtoWriter } from "../../mvcc/proto.ts";
 import { encodeResponse, HeaderEncoder } from "../../mvcc/response_codec.ts";
 import type { ResponseOp, StoreFailure } from "../../mvcc/types.ts";
-import type { UnaryCall } from "../grpc/brief_call.ts";
+import type { UnaryCall } from "../grpc/unary_call.ts";
 import type { Method } from "../grpc/server.ts";
 import { GrpcCode } from "../grpc/status.ts";
 import { writeAdminOutcome } from "./encode.ts";
@@ -167,8 +167,8 @@ export class ServiceContext {
       return call.fail({ code: GrpcCode.internal, message: `etcdserver: ${message}` });
     }
     if (isMemberFailure(result)) return call.fail(statusOf(result));
-    const answer: T = result;
-    this.reply(call, (writer) => body?.(writer, answer), revision);
+    const response: T = result;
+    this.reply(call, (writer) => body?.(writer, response), revision);
   }
 
   /** Ends a call whose message could not be decoded, with grpc-go's message. */

@@ -157,7 +157,7 @@ export const decodeLeaseResponse = checked((reader) => {
   return { kind: "lease" as const, id, ttlSeconds };
 });
 
-export interface WatchAnswer {
+export interface WatchResponse {
   readonly revision: number;
   readonly created: boolean;
   readonly canceled: boolean;
@@ -168,8 +168,8 @@ export interface WatchAnswer {
 }
 
 /** The bytes must not change afterwards: events point into them. */
-export const decodeWatchResponse = checked((reader): WatchAnswer => {
-  const answer = {
+export const decodeWatchResponse = checked((reader): WatchResponse => {
+  const response = {
     revision: 0,
     created: false,
     canceled: false,
@@ -179,16 +179,16 @@ export const decodeWatchResponse = checked((reader): WatchAnswer => {
   };
   const events: StoreEvent[] = [];
   while (reader.next()) {
-    if (reader.field === 1) answer.revision = readRevision(reader.message());
-    else if (reader.field === 3) answer.created = reader.bool();
-    else if (reader.field === 4) answer.canceled = reader.bool();
-    else if (reader.field === 5) answer.compactRevision = reader.int64();
-    else if (reader.field === 6) answer.reason = reader.string();
-    else if (reader.field === 7) answer.fragment = reader.bool();
+    if (reader.field === 1) response.revision = readRevision(reader.message());
+    else if (reader.field === 3) response.created = reader.bool();
+    else if (reader.field === 4) response.canceled = reader.bool();
+    else if (reader.field === 5) response.compactRevision = reader.int64();
+    else if (reader.field === 6) response.reason = reader.string();
+    else if (reader.field === 7) response.fragment = reader.bool();
     else if (reader.field === 11) events.push(readEvent(reader.message()));
     else reader.skip();
   }
-  return { ...answer, events };
+  return { ...response, events };
 });
 
 function readEvent(reader: ProtoReader): StoreEvent {

@@ -9,7 +9,7 @@ import type { KeyValue, RequestOp } from "../../mvcc/types.ts";
 import type { Method, StreamingCall } from "../grpc/server.ts";
 import { GrpcCode } from "../grpc/status.ts";
 import type { ServiceContext } from "./context.ts";
-import { answerOnce, KeyQueue, type Place, placesOf, Refusal } from "./key_queue.ts";
+import { KeyQueue, type Place, placesOf, Refusal, respondOnce } from "./key_queue.ts";
 
 type Body = (
   message: Uint8Array,
@@ -25,7 +25,7 @@ export function electionMethods(context: ServiceContext): [string, Method][] {
   const once = (body: Body): Method => ({
     kind: "stream",
     open: (call) =>
-      answerOnce(
+      respondOnce(
         context,
         call,
         (message, caller) => body(message, new KeyQueue(context.member, caller, call)),
@@ -39,7 +39,11 @@ export function electionMethods(context: ServiceContext): [string, Method][] {
     [`${service}Observe`, {
       kind: "stream",
       open: (call) =>
-        answerOnce(context, call, (message, caller) => observe(context, call, { message, caller })),
+        respondOnce(
+          context,
+          call,
+          (message, caller) => observe(context, call, { message, caller }),
+        ),
     }],
   ];
 }

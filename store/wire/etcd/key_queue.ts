@@ -68,8 +68,8 @@ export class KeyQueue {
     const found = await this.ifCreated({ key, createRevision: 0, lease: id }, [
       { kind: "put", key, value, lease: id },
     ], [{ kind: "range", key }]);
-    const [answer] = found.responses;
-    const held = answer.kind === "range" ? answer.kvs[0] : undefined;
+    const [response] = found.responses;
+    const held = response.kind === "range" ? response.kvs[0] : undefined;
     const createRevision = held?.createRevision ?? found.revision;
     return { place: { key, createRevision, lease: id }, value: held?.value ?? value };
   }
@@ -186,7 +186,7 @@ export class KeyQueue {
  * Runs a method with one request and one answer that may be long in coming.
  * @param body returns the header's revision and what follows it
  */
-export function answerOnce(
+export function respondOnce(
   context: ServiceContext,
   call: StreamingCall,
   body: (message: Uint8Array, caller: Identity | null) => Promise<{

@@ -8,7 +8,7 @@ import { releaseParts } from "../../mvcc/part_pool.ts";
 import { checkTxn, isWrite, someOp } from "../../mvcc/request_check.ts";
 import { decodeTxn } from "../../mvcc/request_codec.ts";
 import type { RequestOp, TxnRequest } from "../../mvcc/types.ts";
-import type { UnaryCall } from "../grpc/brief_call.ts";
+import type { UnaryCall } from "../grpc/unary_call.ts";
 import type { Method } from "../grpc/server.ts";
 import type { ServiceContext } from "./context.ts";
 import { isMemberFailure, statusOf } from "./errors.ts";

@@ -4,7 +4,7 @@
  */
 import { decodeLeaseGrant, encodeLeaseGrant } from "../../mvcc/admin_codec.ts";
 import { ProtoReader } from "../../mvcc/proto.ts";
-import type { UnaryCall } from "../grpc/brief_call.ts";
+import type { UnaryCall } from "../grpc/unary_call.ts";
 import type { Method, StreamingCall } from "../grpc/server.ts";
 import { asUser } from "./access.ts";
 import type { ServiceContext } from "./context.ts";
@@ -100,8 +100,8 @@ function timeToLive(context: ServiceContext, message: Uint8Array, call: UnaryCal
   const request = leaseId(message);
   if (request === null) return context.malformed(call);
   asUser(context, call, (caller) => {
-    const answer = context.member.leaseTimeToLive(request.id, { keys: request.keys, caller });
-    void context.replyWith(call, answer, (writer, lease) => {
+    const response = context.member.leaseTimeToLive(request.id, { keys: request.keys, caller });
+    void context.replyWith(call, response, (writer, lease) => {
       writer.bigField(2, lease.id);
       writer.int64Field(3, lease.ttlSeconds);
       writer.int64Field(4, lease.grantedTtlSeconds);

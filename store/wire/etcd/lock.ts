@@ -7,7 +7,7 @@ import { ProtoReader, ProtoWriter } from "../../mvcc/proto.ts";
 import type { Method } from "../grpc/server.ts";
 import { GrpcCode } from "../grpc/status.ts";
 import type { ServiceContext } from "./context.ts";
-import { answerOnce, KeyQueue, Refusal } from "./key_queue.ts";
+import { KeyQueue, Refusal, respondOnce } from "./key_queue.ts";
 
 /** @returns the service's methods by path */
 export function lockMethods(context: ServiceContext): [string, Method][] {
@@ -16,7 +16,7 @@ export function lockMethods(context: ServiceContext): [string, Method][] {
     [`${service}Lock`, {
       kind: "stream",
       open: (call) =>
-        answerOnce(context, call, async (message, caller) => {
+        respondOnce(context, call, async (message, caller) => {
           const { name, lease } = readRequest(message);
           const queue = new KeyQueue(context.member, caller, call);
           const { place } = await queue.enter(name, lease);

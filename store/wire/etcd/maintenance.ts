@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { decodeAlarm } from "../../mvcc/admin_codec.ts";
 import { ProtoReader } from "../../mvcc/proto.ts";
-import type { UnaryCall } from "../grpc/brief_call.ts";
+import type { UnaryCall } from "../grpc/unary_call.ts";
 import type { Method, StreamingCall } from "../grpc/server.ts";
 import { GrpcCode } from "../grpc/status.ts";
 import { asUser } from "./access.ts";

@@ -11,13 +11,13 @@ export interface PlainHttpOptions {
   readonly processMetrics?: () => string;
 }
 
-interface PlainAnswer {
+interface PlainResponse {
   readonly status: number;
   readonly contentType: string;
   readonly body: string;
 }
 
-const text = (body: string, status = 200): PlainAnswer => ({
+const text = (body: string, status = 200): PlainResponse => ({
   status,
   contentType: "text/plain; charset=utf-8",
   body,
@@ -25,7 +25,7 @@ const text = (body: string, status = 200): PlainAnswer => ({
 
 const NOT_FOUND = text("404 page not found\n", 404);
 
-const json = (value: unknown, status = 200): PlainAnswer => ({
+const json = (value: unknown, status = 200): PlainResponse => ({
   status,
   contentType: "application/json",
   body: JSON.stringify(value),
@@ -50,24 +50,24 @@ export function plainHttpHandler(
 ): HttpHandler {
   return (exchange) => {
     exchange.onEnd = async () => {
-      let answer: PlainAnswer;
+      let response: PlainResponse;
       try {
-        answer = paths?.includes(exchange.path) === false
+        response = paths?.includes(exchange.path) === false
           ? NOT_FOUND
-          : await answerTo(exchange, member, options);
+          : await responseTo(exchange, member, options);
       } catch {
-        answer = text("Internal Server Error\n", 500);
+        response = text("Internal Server Error\n", 500);
       }
-      exchange.answer(answer.status, answer.contentType, answer.body);
+      exchange.answer(response.status, response.contentType, response.body);
     };
   };
 }
 
-function answerTo(
+function responseTo(
   { method, path, query }: HttpExchange,
   member: MemberApi,
   options: PlainHttpOptions,
-): PlainAnswer | Promise<PlainAnswer> {
+): PlainResponse | Promise<PlainResponse> {
   if (method !== "GET" && method !== "HEAD") return text("Method Not Allowed\n", 405);
   switch (path) {
     case "/health":
@@ -92,7 +92,7 @@ function answerTo(
 }
 
 /** A linearizable read must succeed, unless `?serializable=true`; `?exclude=` skips an alarm. */
-async function health(member: MemberApi, query: URLSearchParams): Promise<PlainAnswer> {
+async function health(member: MemberApi, query: URLSearchParams): Promise<PlainResponse> {
   const unhealthy = (reason: string) => json({ health: "false", reason }, 503);
   const excluded = new Set(query.getAll("exclude"));
   for (const { alarm } of member.alarms()) {
@@ -113,7 +113,7 @@ async function check(
   member: MemberApi,
   path: "/readyz" | "/livez",
   query: URLSearchParams,
-): Promise<PlainAnswer> {
+): Promise<PlainResponse> {
   const excluded = new Set(query.getAll("exclude"));
   const corrupt = member.alarms().some(({ alarm }) => alarm === "corrupt");
   const checks: [string, () => boolean | Promise<boolean>][] = path === "/livez"

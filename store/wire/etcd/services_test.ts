@@ -27,7 +27,7 @@ import {
   decodeStatus,
   decodeTxnResponse,
   decodeWatchResponse,
-  type WatchAnswer,
+  type WatchResponse,
 } from "./decode.ts";
 import { FakeMember } from "../../../tests/fakes/etcd_member.ts";
 import { etcdMethods } from "./services.ts";
@@ -90,12 +90,12 @@ class Bench {
 
   async range(key: string, more: Partial<Extract<RequestOp, { kind: "range" }>> = {}) {
     const request = { kind: "range" as const, key: bytes(key), ...more };
-    const answer = await this.call("KV/Range", encoded((w) => encodeRange(w, request)));
-    return decodeRangeResponse(answer)!;
+    const response = await this.call("KV/Range", encoded((w) => encodeRange(w, request)));
+    return decodeRangeResponse(response)!;
   }
 
   watch(onEnd: (end: CallEnd) => void = () => {}) {
-    const heard: WatchAnswer[] = [];
+    const heard: WatchResponse[] = [];
     const call = this.channel.stream("/etcdserverpb.Watch/Watch", {
       onMessage: (message) => void heard.push(decodeWatchResponse(message.slice())!),
       onEnd,
@@ -148,8 +148,12 @@ Deno.test("KV: a txn that writes, one that only reads, and wrong ones", async ()
     );
   const wrote = await txn([set, get]);
   assert.ok(wrote.kind === "message");
-  const answer = decodeTxnResponse(wrote.message);
-  assert.deepEqual([answer?.revision, answer?.succeeded, answer?.responses.length], [2, true, 2]);
+  const response = decodeTxnResponse(wrote.message);
+  assert.deepEqual([response?.revision, response?.succeeded, response?.responses.length], [
+    2,
+    true,
+    2,
+  ]);
   const read = await txn([get]);
   assert.ok(read.kind === "message");
   assert.equal(decodeTxnResponse(read.message)?.revision, 2, "nothing was proposed");
@@ -248,10 +252,10 @@ Deno.test("Watch: created first, then events; ids, filters, previous values, can
   await bench.call("KV/Put", put("a", "2"));
   await turn();
   assert.ok(heard[0].created);
-  const events = heard.flatMap((answer) => answer.events);
+  const events = heard.flatMap((response) => response.events);
   assert.deepEqual(events.map(({ kv }) => text(kv.value)), ["1", "2"]);
   assert.equal(text(events[1].prevKv!.value), "1");
-  assert.equal(heard.filter((answer) => answer.created).length, 2);
+  assert.equal(heard.filter((response) => response.created).length, 2);
 
   call.send(watchCreate("b", { id: 7 }));
   await turn();
@@ -275,7 +279,7 @@ Deno.test("Watch: compacted history cancels with the revision that is left", asy
   const { call, heard } = bench.watch();
   call.send(watchCreate("a", { from: 2 }));
   await turn();
-  assert.deepEqual(heard.map((answer) => [answer.created, answer.canceled]), [
+  assert.deepEqual(heard.map((response) => [response.created, response.canceled]), [
     [true, false],
     [false, true],
   ]);
@@ -292,7 +296,7 @@ Deno.test("Watch: progress on request speaks for the whole stream, once", async 
   heard.length = 0;
   call.send(Uint8Array.of(0x1a, 0));
   await turn();
-  assert.deepEqual(heard.map((answer) => [answer.revision, answer.events.length]), [[2, 0]]);
+  assert.deepEqual(heard.map((response) => [response.revision, response.events.length]), [[2, 0]]);
 });
 
 Deno.test("Watch: large answers are fragmented when asked, and the last part says so", async () => {
@@ -318,11 +322,11 @@ Deno.test("Watch: large answers are fragmented when asked, and the last part say
   const again = { ...txn, success: more };
   await bench.call("KV/Txn", encoded((w) => encodeTxn(w, again)));
   await turn();
-  const answers = heard.filter((answer) => answer.events.length > 0);
-  assert.equal(answers.flatMap((answer) => answer.events).length, 10);
+  const responses = heard.filter((response) => response.events.length > 0);
+  assert.equal(responses.flatMap((response) => response.events).length, 10);
   // The second batch carries previous values and does not fit into one message.
-  assert.deepEqual(answers.map((answer) => answer.fragment), [false, true, false]);
-  assert.equal(answers[1].events.length + answers[2].events.length, 5);
+  assert.deepEqual(responses.map((response) => response.fragment), [false, true, false]);
+  assert.equal(responses[1].events.length + responses[2].events.length, 5);
 });
 
 Deno.test("Watch: a client that does not read holds no queue, and misses nothing", async () => {
@@ -335,7 +339,7 @@ Deno.test("Watch: a client that does not read holds no queue, and misses nothing
   for (let i = 0; i < 400; i++) puts.push(bench.call("KV/Put", put("a", value)));
   await Promise.all(puts);
   for (let i = 0; i < 200; i++) await turn();
-  const revisions = heard.flatMap((answer) => answer.events).map(({ kv }) => kv.modRevision);
+  const revisions = heard.flatMap((response) => response.events).map(({ kv }) => kv.modRevision);
   assert.deepEqual(revisions, Array.from({ length: 400 }, (_, i) => i + 2));
 });
 

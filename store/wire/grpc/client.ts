@@ -94,12 +94,12 @@ export class GrpcChannel {
   ): Promise<UnaryResult> {
     if (!this.#client.canOpen) await this.slot();
     return await new Promise((resolve) => {
-      let answer: Uint8Array | null = null;
+      let response: Uint8Array | null = null;
       const call = this.stream(path, {
-        onMessage: (bytes) => answer = bytes.slice(),
+        onMessage: (bytes) => response = bytes.slice(),
         onEnd: (end) => {
           const ok = end.status.code === GrpcCode.ok;
-          if (ok && answer !== null) return resolve({ kind: "message", message: answer });
+          if (ok && response !== null) return resolve({ kind: "message", message: response });
           const status = ok
             ? { code: GrpcCode.internal, message: "answer without a message" }
             : end.status;

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import type { HeaderBlock } from "../http2/header_block.ts";
 import { parseHeaderBlock } from "../http2/header_block.ts";
 import { ProtoWriter } from "../../mvcc/proto.ts";
-import { briefHandler, type UnaryCall } from "./brief_call.ts";
+import { type UnaryCall, unaryHandler } from "./unary_call.ts";
 import { Deadlines, type Expiring } from "./deadlines.ts";
 import { frameMessage } from "./framing.ts";
 
@@ -94,7 +94,7 @@ function headersWith(timeout: string): HeaderBlock {
 Deno.test("a call without a stream times out, and has no deadline after its end", () => {
   const clock = new Clock();
   const calls: UnaryCall[] = [];
-  const handler = briefHandler({
+  const handler = unaryHandler({
     run: (message, call) => message[0] === 1 ? call.reply(message) : void calls.push(call),
     model: headersWith("1S"),
     peer: { authorized: false, subject: null } as never,

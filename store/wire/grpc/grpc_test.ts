@@ -6,7 +6,7 @@ import { encodeStateless } from "../http2/hpack.ts";
 import { memorySocketPair } from "../../../tests/fakes/memory_socket.ts";
 import { type CallEnd, GrpcChannel } from "./client.ts";
 import { frameMessage, MessageReader } from "./framing.ts";
-import type { UnaryCall } from "./brief_call.ts";
+import type { UnaryCall } from "./unary_call.ts";
 import { GrpcServer, type Method, type StreamingCall } from "./server.ts";
 import { decodeMessage, encodeMessage, formatTimeout, GrpcCode, parseTimeout } from "./status.ts";
 
@@ -33,7 +33,7 @@ class ManualTimers {
   }
 }
 
-function connect(methods: [string, Method][], { brief = false, maxMessageBytes = 1000 } = {}) {
+function connect(methods: [string, Method][], { isDirect = false, maxMessageBytes = 1000 } = {}) {
   const timers = new ManualTimers();
   const server = new GrpcServer(new Map(methods), { maxMessageBytes: 1000, after: timers.after });
   const [near, far] = memorySocketPair();
@@ -41,7 +41,7 @@ function connect(methods: [string, Method][], { brief = false, maxMessageBytes =
     role: "server",
     now: () => 0,
     onStream: (stream) => server.serve(stream, far.peer),
-    ...(brief ? { briefOf: (headers) => server.briefOf(headers, far.peer) } : {}),
+    ...(isDirect ? { unaryOf: (headers) => server.unaryOf(headers, far.peer) } : {}),
   });
   driver.start();
   const channel = GrpcChannel.over(near, {
@@ -79,10 +79,10 @@ Deno.test("unary: an answer, an error, an unknown method and an unknown service"
 
 Deno.test("an answer in parts arrives as one message, with and without a stream", async () => {
   const parts = [bytes("one "), bytes(""), bytes("two ".repeat(200)), bytes("three")];
-  for (const brief of [false, true]) {
+  for (const isDirect of [false, true]) {
     const { channel } = connect([
       ["/a.B/Parts", { kind: "unary", run: (_, call) => call.replyParts(parts) }],
-    ], { brief });
+    ], { isDirect });
     for (let i = 0; i < 3; i++) {
       const found = await channel.unary("/a.B/Parts", bytes(""));
       assert.equal(found.kind === "message" && text(found.message), parts.map(text).join(""));
@@ -92,7 +92,7 @@ Deno.test("an answer in parts arrives as one message, with and without a stream"
 
 Deno.test("the parts of an answer can be overwritten once they are reported as sent", async () => {
   for (
-    const [brief, size] of [[false, 10], [true, 10], [false, 3 << 20], [true, 3 << 20]] as const
+    const [isDirect, size] of [[false, 10], [true, 10], [false, 3 << 20], [true, 3 << 20]] as const
   ) {
     const part = new Uint8Array(size).fill(1);
     const { channel } = connect([
@@ -100,7 +100,7 @@ Deno.test("the parts of an answer can be overwritten once they are reported as s
         kind: "unary",
         run: (_, call) => call.replyParts([part], () => part.fill(2)),
       }],
-    ], { brief, maxMessageBytes: size });
+    ], { isDirect, maxMessageBytes: size });
     const found = await channel.unary("/a.B/Parts", bytes(""));
     assert.ok(found.kind === "message" && found.message.length === size);
     assert.ok(!found.message.includes(2));

@@ -4,13 +4,13 @@
  * Source: PROTOCOL-HTTP2.md.
  */
 import { ProtoWriter } from "../../mvcc/proto.ts";
-import type { BriefHandler } from "../http2/brief.ts";
+import type { UnaryHandler } from "../http2/unary.ts";
 import type { ErrorCode } from "../http2/frames.ts";
 import type { HeaderBlock } from "../http2/header_block.ts";
 import { encodeStateless } from "../http2/hpack.ts";
 import type { PeerIdentity } from "../http2/socket.ts";
 import type { Http2Stream } from "../http2/stream.ts";
-import { briefHandler, OK_FRAME, sendParts, statusFields, type UnaryCall } from "./brief_call.ts";
+import { OK_FRAME, sendParts, statusFields, type UnaryCall, unaryHandler } from "./unary_call.ts";
 import { beginFramed, frameMessage, MessageReader, PREFIX_BYTES, writePrefix } from "./framing.ts";
 import { Deadlines } from "./deadlines.ts";
 import {
@@ -193,13 +193,13 @@ export class GrpcServer {
     this.#deadlines = new Deadlines(options.after);
   }
 
-  /** The `briefOf` of an `Http2Server`: unary calls whose messages are not encoded. */
-  briefOf(headers: HeaderBlock, peer: PeerIdentity): BriefHandler | null {
+  /** The `unaryOf` of an `Http2Server`: unary calls whose messages are not encoded. */
+  unaryOf(headers: HeaderBlock, peer: PeerIdentity): UnaryHandler | null {
     const method = this.#methods.get(headers.path);
     if (method?.kind !== "unary" || headers.method !== "POST") return null;
     if (!(headers.get("content-type") ?? "").startsWith("application/grpc")) return null;
     if (headers.get("grpc-encoding") !== undefined) return null;
-    return briefHandler({
+    return unaryHandler({
       run: method.run,
       model: headers,
       peer,

@@ -148,7 +148,7 @@ export class Http1Connection implements SocketUser {
     const exchange = new Http1Exchange(head, {
       peer: this.#socket.peer,
       out: this.#out,
-      onAnswered: () => this.#answered(),
+      onResponded: () => this.#answered(),
     });
     this.#current = { exchange, head };
     if (head.fields.get("expect")?.toLowerCase() === "100-continue") {
@@ -219,7 +219,7 @@ class Http1Exchange implements HttpExchange {
   readonly peer: PeerIdentity;
   readonly #head: RequestHead;
   readonly #out: Outbox;
-  readonly #onAnswered: () => void;
+  readonly #onResponded: () => void;
   readonly #headers: string[] = [];
 
   constructor(
@@ -227,14 +227,14 @@ class Http1Exchange implements HttpExchange {
     parts: {
       readonly peer: PeerIdentity;
       readonly out: Outbox;
-      readonly onAnswered: () => void;
+      readonly onResponded: () => void;
     },
   ) {
     const [path, query = ""] = head.target.split("?", 2);
     this.peer = parts.peer;
     this.#head = head;
     this.#out = parts.out;
-    this.#onAnswered = parts.onAnswered;
+    this.#onResponded = parts.onResponded;
     this.path = path;
     this.query = new URLSearchParams(query);
     this.keepsOpen = head.minor === 1 && !/\bclose\b/i.test(head.fields.get("connection") ?? "");
@@ -294,7 +294,7 @@ class Http1Exchange implements HttpExchange {
   #finish(bytes: Uint8Array<ArrayBuffer>): void {
     this.isOver = true;
     this.#out.send(bytes);
-    this.#onAnswered();
+    this.#onResponded();
   }
 
   #encodeHead(status: number, fields: readonly string[]): Uint8Array<ArrayBuffer> {

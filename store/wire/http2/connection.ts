@@ -3,7 +3,7 @@
  * touches a socket, a timer or a clock (`now` is given); never throws on what a peer sends.
  * Source: RFC 9113.
  */
-import { BriefHeads, completesBrief } from "./brief.ts";
+import { completesUnary, UnaryHeads } from "./unary.ts";
 import type { CloseReason, ConnectionOptions } from "./connection_options.ts";
 import { FloodMeter } from "./flood_meter.ts";
 import { BlockAssembler, dropPadding, FrameParser, type FrameView } from "./frame_parser.ts";
@@ -51,7 +51,7 @@ export class Http2Connection {
   readonly #receiveWindow: ReceiveWindow;
   readonly #maxStreams: number;
   readonly #blocks = new BlockCache();
-  readonly #brief: BriefHeads;
+  readonly #unary: UnaryHeads;
   /** HEADERS and DATA frames of the peer. */
   receivedFrames = 0;
   #settingsSeen = false;
@@ -90,7 +90,7 @@ export class Http2Connection {
       onOversized: () => this.fail(ErrorCode.frameSizeError, "frame beyond the size limit"),
       stopped: () => this.#closed,
     }, { expectPreface: this.#isServer });
-    this.#brief = new BriefHeads(options.briefOf ?? (() => null));
+    this.#unary = new UnaryHeads(options.unaryOf ?? (() => null));
     this.#flood = new FloodMeter(options.now);
     this.#maxStreams = options.maxConcurrentStreams ?? 1000;
     const connectionWindow = options.connectionWindow ?? 16 * 1024 * 1024;
@@ -252,9 +252,9 @@ export class Http2Connection {
     if (this.#isIdle(streamId)) return this.fail(ErrorCode.protocolError, "DATA on an idle stream");
     const length = frame.end - frame.start;
     if (!this.#credit(length)) return;
-    const brief = this.#streams.briefHead(streamId);
-    if (brief !== null && completesBrief(brief, bytes, frame)) {
-      return this.#streams.runBrief(streamId, brief, bytes, frame);
+    const unary = this.#streams.unaryHead(streamId);
+    if (unary !== null && completesUnary(unary, bytes, frame)) {
+      return this.#streams.runUnary(streamId, unary, bytes, frame);
     }
     if (!dropPadding(bytes, frame)) return this.fail(ErrorCode.protocolError, TOO_PADDED);
     const ends = (frame.flags & Flag.endStream) !== 0;
@@ -341,8 +341,8 @@ export class Http2Connection {
       this.#streams.refuse(block.streamId, ErrorCode.protocolError);
       return this.#spend(1, "malformed requests");
     }
-    const brief = block.ends || decoded.tooLarge ? null : this.#brief.of(headers);
-    if (brief !== null) return this.#streams.openBrief(block.streamId, brief);
+    const unary = block.ends || decoded.tooLarge ? null : this.#unary.of(headers);
+    if (unary !== null) return this.#streams.openUnary(block.streamId, unary);
     const stream = this.#streams.open(block.streamId, headers);
     stream.headReceived = true;
     if (decoded.tooLarge) {
@@ -410,8 +410,8 @@ export class Http2Connection {
       writePing(this.#sender.out, true, bytes, frame.start);
       this.#sender.touched();
       // gRPC clients measure the line with a ping after data that they get, thousands a second.
-      const isMeasuring = this.#sender.hasAnswered;
-      this.#sender.hasAnswered = false;
+      const isMeasuring = this.#sender.hasResponded;
+      this.#sender.hasResponded = false;
       return isMeasuring ? undefined : this.#spend(1, "PING");
     }
     this.#options.onPong?.();

@@ -2,7 +2,7 @@
  * What a connection is made with and how it ends.
  * Source: RFC 9113 section 6.5.2 for the settings behind the limits.
  */
-import type { BriefHandler } from "./brief.ts";
+import type { UnaryHandler } from "./unary.ts";
 import type { ErrorCode } from "./frames.ts";
 import type { HeaderBlock } from "./header_block.ts";
 import type { Http2Stream } from "./stream.ts";
@@ -34,7 +34,7 @@ export interface ConnectionOptions extends ConnectionLimits {
    * Server: the handler that takes requests with this header block without a stream; called once
    * for each distinct block.
    */
-  readonly briefOf?: (headers: HeaderBlock) => BriefHandler | null;
+  readonly unaryOf?: (headers: HeaderBlock) => UnaryHandler | null;
   /** Server: a request was refused for its head, while the connection goes on; for a log. */
   readonly onRefused?: (detail: string) => void;
   /** Output exists where there was none. */

@@ -489,7 +489,7 @@ Deno.test("an answer before the end of the request resets without an error", () 
 
 Deno.test("a client and a server connection talk", () => {
   const server = new Bench();
-  let answer = "";
+  let response = "";
   let ended = false;
   const client = new Http2Connection({
     role: "client",
@@ -504,7 +504,7 @@ Deno.test("a client and a server connection talk", () => {
     }
   };
   const stream = client.request(POST, false);
-  stream.onData = (bytes) => answer += new TextDecoder().decode(bytes);
+  stream.onData = (bytes) => response += new TextDecoder().decode(bytes);
   stream.onEnd = () => ended = true;
   stream.end(new TextEncoder().encode("question"));
   exchange();
@@ -515,7 +515,7 @@ Deno.test("a client and a server connection talk", () => {
     encodeStateless(["grpc-status", "0"]),
   );
   exchange();
-  assert.equal(answer, "answer");
+  assert.equal(response, "answer");
   assert.ok(ended);
   assert.equal(stream.trailers?.get("grpc-status"), "0");
   assert.equal(client.streamCount, 0);

@@ -5,7 +5,7 @@
  * exceeds a window, nor a bound on what it buffers.
  * Source: RFC 9113 sections 5.2, 6.5.2 and 6.9.
  */
-import type { AnswerFrame } from "./brief.ts";
+import type { ResponseFrame } from "./unary.ts";
 import {
   DEFAULT_FRAME_SIZE,
   DEFAULT_WINDOW,
@@ -45,7 +45,7 @@ export class Sender implements StreamHost {
   maxFrameSize = DEFAULT_FRAME_SIZE;
   #spare = new OutputBuffer(FIRST_OUTPUT_BYTES);
   /** HEADERS or DATA were sent since the reader of this flag last set it to false. */
-  hasAnswered = false;
+  hasResponded = false;
   isTrusted = false;
   #announced = false;
   readonly #waiting = new Set<Http2Stream>();
@@ -105,7 +105,7 @@ export class Sender implements StreamHost {
   }
 
   sendHeaders(stream: Http2Stream, block: Uint8Array, endStream: boolean): void {
-    this.hasAnswered = true;
+    this.hasResponded = true;
     writeHeaders(this.out, this.#announcedBlock(block), stream.id, {
       endStream,
       maxFrameSize: this.maxFrameSize,
@@ -145,7 +145,7 @@ export class Sender implements StreamHost {
   sendCopy(stream: Http2Stream, bytes: Uint8Array, length: number): boolean {
     const fits = stream.queuedBytes === 0 && this.#fits(stream, length);
     if (!fits || length > this.maxFrameSize) return false;
-    this.hasAnswered = true;
+    this.hasResponded = true;
     this.window -= length;
     stream.sendWindow -= length;
     this.out.reserve(length + FRAME_HEADER_BYTES);
@@ -179,17 +179,17 @@ export class Sender implements StreamHost {
   }
 
   /**
-   * Sends the whole answer of a brief request. Positional: runs for each request.
+   * Sends the whole answer of a unary request. Positional: runs for each request.
    * @returns false when it does not fit now, and nothing was sent
    */
-  sendAnswer(id: number, frame: AnswerFrame, body: Uint8Array, length: number): boolean {
+  sendResponse(id: number, frame: ResponseFrame, body: Uint8Array, length: number): boolean {
     const { head, trailers } = frame;
     const { out } = this;
     if (
       length > this.window || length > this.initialStreamWindow || length > this.maxFrameSize ||
       out.length >= this.#outputBytes || this.encoder.mustAnnounce
     ) return false;
-    this.hasAnswered = true;
+    this.hasResponded = true;
     this.window -= length;
     out.reserve(head.length + length + trailers.length + 3 * FRAME_HEADER_BYTES);
     writeFrameHeader(out, head.length, FrameType.headers, Flag.endHeaders, id);
@@ -276,7 +276,7 @@ export class Sender implements StreamHost {
   #writeQueued(stream: Http2Stream, count: number, endStream: boolean): void {
     const flags = endStream ? Flag.endStream : 0;
     writeFrameHeader(this.out, count, FrameType.data, flags, stream.id);
-    this.hasAnswered = true;
+    this.hasResponded = true;
     this.window -= count;
     stream.sendWindow -= count;
     stream.queuedBytes -= count;
@@ -305,7 +305,7 @@ export class Sender implements StreamHost {
   #writeData(stream: Http2Stream, bytes: Uint8Array, endStream: boolean): void {
     const out = this.out;
     const max = this.maxFrameSize;
-    this.hasAnswered = true;
+    this.hasResponded = true;
     this.window -= bytes.length;
     stream.sendWindow -= bytes.length;
     let at = 0;

@@ -9,7 +9,7 @@ import type { Server as TlsServer, TLSSocket } from "node:tls";
 import type { ConnectionBudget } from "../../connection_budget.ts";
 import { HANDSHAKE_MILLIS, keepAccepting } from "../../node_server.ts";
 import type { SocketThreads } from "../socket_threads/socket_threads.ts";
-import type { BriefHandler } from "./brief.ts";
+import type { UnaryHandler } from "./unary.ts";
 import type { ConnectionLimits } from "./connection_options.ts";
 import { countUser } from "./counted_user.ts";
 import { ConnectionDriver } from "./driver.ts";
@@ -38,7 +38,7 @@ export interface Http2ServerOptions extends ConnectionLimits {
    * The handler that takes whole requests with this header block without a stream; called once for
    * each distinct block.
    */
-  readonly briefOf?: (headers: HeaderBlock, peer: PeerIdentity) => BriefHandler | null;
+  readonly unaryOf?: (headers: HeaderBlock, peer: PeerIdentity) => UnaryHandler | null;
   /** HTTP/1.1 on the same port; without it such connections are closed. */
   readonly onHttp1?: (socket: ByteSocket) => SocketUser;
   /**
@@ -309,7 +309,7 @@ export class Http2Server {
   }
 
   #serve(socket: ByteSocket): ConnectionDriver {
-    const { briefOf, onStream, onSocketError } = this.#options;
+    const { unaryOf, onStream, onSocketError } = this.#options;
     const { address } = socket.peer;
     const driver: ConnectionDriver = new ConnectionDriver(socket, {
       role: "server",
@@ -324,7 +324,7 @@ export class Http2Server {
         this.#busy.add(driver);
         onStream(stream, socket.peer);
       },
-      ...(briefOf === undefined ? {} : { briefOf: (headers) => briefOf(headers, socket.peer) }),
+      ...(unaryOf === undefined ? {} : { unaryOf: (headers) => unaryOf(headers, socket.peer) }),
       onRefused: (detail) => onSocketError?.(detail, address),
       onClosed: ({ code, detail, byPeer }) => {
         if (!byPeer && code !== ErrorCode.noError) onSocketError?.(detail, address);

@@ -1,10 +1,10 @@
 /**
- * The streams of one connection, from opening to removal. Brief requests (see `brief.ts`) are IDs
+ * The streams of one connection, from opening to removal. Unary requests (see `unary.ts`) are IDs
  * without an object; reading one creates its stream.
  * Source: RFC 9113 section 5.1.
  */
-import type { AnswerFrame, BriefHead, BriefStreams } from "./brief.ts";
-import { BriefTable } from "./brief_table.ts";
+import type { ResponseFrame, UnaryHead, UnaryStreams } from "./unary.ts";
+import { UnaryTable } from "./unary_table.ts";
 import { ErrorCode, writeRstStream } from "./frames.ts";
 import { BLANK_BLOCK, type HeaderBlock } from "./header_block.ts";
 import { ResetMemory } from "./receive_window.ts";
@@ -34,16 +34,16 @@ export interface StreamTableOptions {
   readonly onCompleted: () => void;
   /** The peer broke a rule on one stream. */
   readonly onStreamError: () => void;
-  /** A brief request turned out to be an ordinary stream. */
+  /** A unary request turned out to be an ordinary stream. */
   readonly onStream: (stream: Http2Stream) => void;
   /** The last open stream was closed. */
   readonly onEmpty: () => void;
 }
 
-export class StreamTable implements BriefStreams {
+export class StreamTable implements UnaryStreams {
   readonly #options: StreamTableOptions;
   readonly #streams = new Map<number, Http2Stream>();
-  readonly #brief = new BriefTable();
+  readonly #unary = new UnaryTable();
   readonly #resetHere = new ResetMemory();
 
   constructor(options: StreamTableOptions) {
@@ -51,13 +51,13 @@ export class StreamTable implements BriefStreams {
   }
 
   get size(): number {
-    return this.#streams.size + this.#brief.size;
+    return this.#streams.size + this.#unary.size;
   }
 
   get(id: number): Http2Stream | undefined {
-    const head = this.#brief.get(id);
+    const head = this.#unary.get(id);
     if (head === undefined) return this.#streams.size === 0 ? undefined : this.#streams.get(id);
-    this.#brief.delete(id);
+    this.#unary.delete(id);
     const stream = this.open(id, head === null ? BLANK_BLOCK : head.headers);
     stream.headReceived = true;
     stream.remoteClosed = head === null;
@@ -66,20 +66,20 @@ export class StreamTable implements BriefStreams {
   }
 
   /** The head of a request came whose whole body may follow in one frame. */
-  openBrief(id: number, head: BriefHead): void {
-    const older = this.#brief.reserve(id);
+  openUnary(id: number, head: UnaryHead): void {
+    const older = this.#unary.reserve(id);
     if (older !== 0) this.promote(older);
-    this.#brief.set(id, head);
+    this.#unary.set(id, head);
   }
 
-  /** @returns the head of a brief request that awaits its body, or null */
-  briefHead(id: number): BriefHead | null {
-    return this.#brief.get(id) ?? null;
+  /** @returns the head of a unary request that awaits its body, or null */
+  unaryHead(id: number): UnaryHead | null {
+    return this.#unary.get(id) ?? null;
   }
 
-  /** Runs a brief request; `frame` is its body. */
-  runBrief(id: number, { headers, handler }: BriefHead, bytes: Uint8Array, frame: FrameView): void {
-    this.#brief.set(id, null);
+  /** Runs a unary request; `frame` is its body. */
+  runUnary(id: number, { headers, handler }: UnaryHead, bytes: Uint8Array, frame: FrameView): void {
+    this.#unary.set(id, null);
     handler.run(bytes, frame.start, frame.end, this, id, headers);
   }
 
@@ -87,18 +87,18 @@ export class StreamTable implements BriefStreams {
     return this.get(id);
   }
 
-  answer(id: number, frame: AnswerFrame, body: Uint8Array, length: number): void {
-    const fits = this.#brief.get(id) !== undefined &&
-      this.#options.sender.sendAnswer(id, frame, body, length);
+  answer(id: number, frame: ResponseFrame, body: Uint8Array, length: number): void {
+    const fits = this.#unary.get(id) !== undefined &&
+      this.#options.sender.sendResponse(id, frame, body, length);
     if (!fits) {
       return this.get(id)?.respondWhole(frame.head, body.subarray(0, length), frame.trailers);
     }
-    this.#brief.delete(id);
+    this.#unary.delete(id);
     this.#options.onCompleted();
     if (this.size === 0) this.#options.onEmpty();
   }
 
-  /** Ordinary streams; brief ones have used nothing of their windows. */
+  /** Ordinary streams; unary ones have used nothing of their windows. */
   values(): Iterable<Http2Stream> {
     return this.#streams.values();
   }
@@ -107,8 +107,8 @@ export class StreamTable implements BriefStreams {
   weigh(): number {
     const { streamWindow } = this.#options;
     let bytes = 0;
-    for (const id of this.#brief.ids()) {
-      bytes += weighHead(this.#brief.get(id)?.headers ?? BLANK_BLOCK);
+    for (const id of this.#unary.ids()) {
+      bytes += weighHead(this.#unary.get(id)?.headers ?? BLANK_BLOCK);
     }
     for (const stream of this.#streams.values()) {
       bytes += STREAM_BYTES + weighHead(stream.headers) + stream.queuedBytes;
@@ -149,8 +149,8 @@ export class StreamTable implements BriefStreams {
     stream.uncreditedFrames++;
     const wrong = data.ends ? stream.receivedBytes !== declared : stream.receivedBytes > declared;
     // A client can end its request early once it has the response.
-    const isAnswered = stream.manualReset && !stream.writable;
-    if (declared >= 0 && wrong && stream.method !== "HEAD" && !isAnswered) {
+    const hasResponse = stream.manualReset && !stream.writable;
+    if (declared >= 0 && wrong && stream.method !== "HEAD" && !hasResponse) {
       return this.kill(stream, ErrorCode.protocolError);
     }
     if (!stream.headReceived) return this.kill(stream, ErrorCode.protocolError);
@@ -204,7 +204,7 @@ export class StreamTable implements BriefStreams {
   }
 
   loseAbove(lastStreamId: number, code: ErrorCode): void {
-    for (const id of this.#brief.ids()) if (id > lastStreamId) this.#brief.delete(id);
+    for (const id of this.#unary.ids()) if (id > lastStreamId) this.#unary.delete(id);
     for (const stream of [...this.#streams.values()]) {
       if (stream.id > lastStreamId) this.lose(stream, code);
     }

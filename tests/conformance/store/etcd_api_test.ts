@@ -31,11 +31,11 @@ const shown = (kv: KeyValue) =>
 
 /** Fails unless the answer is of the kind asked for. */
 function expect<T extends { readonly kind: string }, K extends T["kind"]>(
-  answer: T,
+  response: T,
   kind: K,
 ): Extract<T, { readonly kind: K }> {
-  assert.equal(answer.kind, kind, JSON.stringify(answer, (_, v) => `${v}`));
-  return answer as Extract<T, { readonly kind: K }>;
+  assert.equal(response.kind, kind, JSON.stringify(response, (_, v) => `${v}`));
+  return response as Extract<T, { readonly kind: K }>;
 }
 
 const SERVERS: readonly ServerKind[] = ["balsa", "etcd-3.5"];
@@ -230,8 +230,8 @@ async function checkRefusals(store: Store, member: MemberProcess): Promise<void>
     const before = expect(await store.range(range("a")), "range").revision;
     const differences: string[] = [];
     for (const { method, fields, code, message } of REFUSALS) {
-      const answer = await ask(method, encodeFields(fields));
-      const got = answer.kind === "status" ? answer.status : { code: 0, message: "accepted" };
+      const response = await ask(method, encodeFields(fields));
+      const got = response.kind === "status" ? response.status : { code: 0, message: "accepted" };
       if (got.code === code && got.message === message) continue;
       differences.push(`${method}: ${got.code} ${got.message}, not ${code} ${message}`);
     }
@@ -280,8 +280,10 @@ async function checkAuthRefusals(member: MemberProcess): Promise<void> {
     tokens.set("guest", await login("guest", "g"));
     const differences: string[] = [];
     for (const [caller, method, fields, refusal] of AUTH_REFUSALS) {
-      const answer = await ask(caller, method, fields);
-      const { code, message } = answer.kind === "status" ? answer.status : { code: 0, message: "" };
+      const response = await ask(caller, method, fields);
+      const { code, message } = response.kind === "status"
+        ? response.status
+        : { code: 0, message: "" };
       const [wantedCode, words] = refusal ?? [0, ""];
       if (code === wantedCode && message === words) continue;
       const request = `${caller}: ${method} ${JSON.stringify(fields)}`;

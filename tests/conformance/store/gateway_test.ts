@@ -17,7 +17,7 @@ const TIMEOUT_MILLIS = 30_000;
 const SERVERS: readonly ServerKind[] = ["balsa", "etcd-3.5"];
 
 /** Path below /v3/, request, HTTP status, answer without its header. */
-type Case = readonly [path: string, body: string | Json, status: number, answer: Json];
+type Case = readonly [path: string, body: string | Json, status: number, response: Json];
 
 const KEY = { key: btoa("a") };
 const KV = { ...KEY, create_revision: "2", mod_revision: "2", version: "1", value: btoa("1") };
@@ -159,9 +159,9 @@ async function checkLock(member: MemberProcess): Promise<void> {
   assert.equal(atob(first.key), `door/${BigInt(lease).toString(16)}`);
   assert.equal((await ask("lock/lock", { name, lease })).key, first.key, "the lease holds it");
   const order: string[] = [];
-  const second = ask("lock/lock", { name }).then((answer) => {
+  const second = ask("lock/lock", { name }).then((response) => {
     order.push("locked");
-    return answer;
+    return response;
   });
   // A client that cancels leaves no entry in the queue.
   const impatient = await post(member, "lock/lock", { name }, { "grpc-timeout": "300m" });

@@ -47,7 +47,7 @@ function without(isLeftOut: (write: Write) => boolean): (controller: Controller)
         case "requeue":
           return [action];
         case "call":
-          return [{ ...action, next: (answer) => keep(action.next(answer)) }];
+          return [{ ...action, next: (response) => keep(action.next(response)) }];
         case "batch":
           return [{ ...action, writes: action.writes.filter((write) => !isLeftOut(write)) }];
         default:

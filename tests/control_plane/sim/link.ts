@@ -4,9 +4,9 @@
  * are never invented; a write whose response is lost was applied.
  */
 import type {
-  ApiAnswer,
   ApiCall,
   ApiPort,
+  ApiResult,
   Binding,
   CallTarget,
   PodReport,
@@ -29,12 +29,12 @@ export interface Trouble {
   /** Rejected before it was applied. */
   readonly refused: number;
   /** Done, but the answer got lost. */
-  readonly lostAnswers: number;
+  readonly lostResponses: number;
   /** Longest delay of a call, milliseconds. */
   readonly delayMillis: number;
 }
 
-export const PEACE: Trouble = { refused: 0, lostAnswers: 0, delayMillis: 0 };
+export const PEACE: Trouble = { refused: 0, lostResponses: 0, delayMillis: 0 };
 
 const never = () => new Promise<never>(() => {});
 
@@ -73,12 +73,12 @@ export class Link implements ApiPort {
     this.#streams.clear();
   }
 
-  async call(call: ApiCall): Promise<ApiAnswer> {
+  async call(call: ApiCall): Promise<ApiResult> {
     await this.#before();
     if (call.verb === "update") await this.#meddle(call);
-    const answer = await this.#port.call(call);
+    const response = await this.#port.call(call);
     await this.#after(call.verb === "get" || call.verb === "list");
-    return answer;
+    return response;
   }
 
   async watch(target: CallTarget, options: WatchOptions): Promise<WatchStream> {
@@ -158,7 +158,7 @@ export class Link implements ApiPort {
 
   async #after(isRead: boolean): Promise<void> {
     await this.#pass();
-    if (!isRead && this.#clock.random() < this.trouble.lostAnswers) {
+    if (!isRead && this.#clock.random() < this.trouble.lostResponses) {
       throw timeout("request did not complete within the allotted timeout");
     }
   }

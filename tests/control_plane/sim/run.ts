@@ -155,7 +155,7 @@ class World {
         this.#say(`${name} has trouble`);
         component.trouble = {
           refused: random() * 0.5,
-          lostAnswers: random() * 0.2,
+          lostResponses: random() * 0.2,
           delayMillis: random() < 0.3 ? 12_000 * random() : 300 * random(),
         };
         break;

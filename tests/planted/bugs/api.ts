@@ -13,8 +13,8 @@ export const API_BUGS: readonly PlantedBug[] = [
   {
     effect: "A list of more than 1,000 objects at an old revision contains some of them twice.",
     file: "agents/apiserver/verbs/list.ts",
-    old: 'decodeKey(answer.kvs[answer.kvs.length - 1].key) + "\\0"',
-    new: "decodeKey(answer.kvs[answer.kvs.length - 1].key)",
+    old: 'decodeKey(response.kvs[response.kvs.length - 1].key) + "\\0"',
+    new: "decodeKey(response.kvs[response.kvs.length - 1].key)",
     testFile: "agents/apiserver/verbs/read_test.ts",
     test: "list: an earlier state of 1,001 objects has each of them once",
   },

@@ -7,11 +7,11 @@
 import { type History, type OpRecord, Violation } from "./history.ts";
 import type { LeaseBook } from "./check_lease.ts";
 import {
-  type Answer,
   type KvOp,
+  type KvResponse,
   Model,
-  sameAnswer,
   sameChanges,
+  sameResponse,
   show,
   type SimChange,
 } from "./model.ts";
@@ -104,7 +104,7 @@ class Replay {
         );
       }
       const { outcome } = author;
-      if (outcome.kind === "ok" && !sameAnswer(outcome.answer, expected.answer)) {
+      if (outcome.kind === "ok" && !sameResponse(outcome.answer, expected.answer)) {
         throw broken(author, `was answered wrongly, should ${show(expected.answer)}`);
       }
       this.#order.push({ record: author, place: 2 * revision });
@@ -141,15 +141,15 @@ class Replay {
 
   #readsAt(revision: number): void {
     for (const record of this.#oldReads.get(revision) ?? []) {
-      const answer = answerOf(record);
+      const response = responseOf(record);
       const expected = this.#model.evaluate({ ...record.op, revision: 0 } as KvOp).answer;
-      if (!sameAnswer({ ...answer, revision }, expected)) {
+      if (!sameResponse({ ...response, revision }, expected)) {
         throw broken(record, `of an old revision should be ${show(expected)}`);
       }
     }
     for (const record of this.#reads.get(revision) ?? []) {
       const expected = this.#model.evaluate(record.op);
-      if (!sameAnswer(answerOf(record), expected.answer)) {
+      if (!sameResponse(responseOf(record), expected.answer)) {
         throw broken(record, `at revision ${revision} should be ${show(expected.answer)}`);
       }
       const stale = record.op.kind === "get" && record.op.serializable;
@@ -190,21 +190,21 @@ function withPrevious(model: Model, changed: readonly SimChange[]): readonly Sim
   return changed;
 }
 
-function answerOf(record: OpRecord): Answer {
+function responseOf(record: OpRecord): KvResponse {
   if (record.outcome.kind !== "ok") throw new Error("no answer");
   return record.outcome.answer;
 }
 
-function changes(op: KvOp, answer: Answer): boolean {
-  switch (answer.kind) {
+function changes(op: KvOp, response: KvResponse): boolean {
+  switch (response.kind) {
     case "put":
       return true;
     case "get":
       return false;
     case "delete":
-      return answer.deleted > 0;
+      return response.deleted > 0;
     case "txn":
-      return answer.answers.some((inner) => changes(op, inner));
+      return response.answers.some((inner) => changes(op, inner));
   }
 }
 

@@ -7,7 +7,7 @@
  */
 import type { OpRecord } from "./history.ts";
 import { Violation } from "./history.ts";
-import { type Answer, type Condition, isInRange, type KvOp, show } from "./model.ts";
+import { type Condition, isInRange, type KvOp, type KvResponse, show } from "./model.ts";
 
 /** What one operation does to one key: a condition on what is there, and what is there then. */
 interface Action {
@@ -98,26 +98,30 @@ function actionOf(record: OpRecord, key: string): Action | null {
   }
 }
 
-function previous(op: KvOp, answer: Answer | null): number | undefined {
-  if (answer?.kind === "put" && op.kind === "put" && op.prevKv) return answer.prev?.value ?? 0;
-  if (answer?.kind === "delete" && op.kind === "delete") {
-    if (answer.deleted === 0) return 0;
-    return op.prevKv ? answer.prevs[0]?.value : undefined;
+function previous(op: KvOp, response: KvResponse | null): number | undefined {
+  if (response?.kind === "put" && op.kind === "put" && op.prevKv) return response.prev?.value ?? 0;
+  if (response?.kind === "delete" && op.kind === "delete") {
+    if (response.deleted === 0) return 0;
+    return op.prevKv ? response.prevs[0]?.value : undefined;
   }
   return undefined;
 }
 
-function seen(base: Action, answer: Extract<Answer, { kind: "get" }>, key: string): Action | null {
-  const item = answer.items.find((one) => one.key === key);
+function seen(
+  base: Action,
+  response: Extract<KvResponse, { kind: "get" }>,
+  key: string,
+): Action | null {
+  const item = response.items.find((one) => one.key === key);
   // Beyond a limit, absence says nothing.
-  if (item === undefined && answer.more) return null;
+  if (item === undefined && response.more) return null;
   return { ...base, sees: item?.value ?? 0 };
 }
 
 /** Only the outcome shows which branch ran; a condition on a value also shows the value. */
 function compareAndSwap(
   base: Action,
-  parts: { condition: Condition; op: Extract<KvOp, { kind: "txn" }>; answer: Answer | null },
+  parts: { condition: Condition; op: Extract<KvOp, { kind: "txn" }>; answer: KvResponse | null },
 ): Action | null {
   const { condition, op, answer } = parts;
   const put = op.success[0];

@@ -2,7 +2,7 @@
  * All operations of the clients of one run with their results, and the order of changes on which
  * the watchers agree. Watchers that disagree about a revision fail the run immediately.
  */
-import type { Answer, KvOp, SimChange } from "./model.ts";
+import type { KvOp, KvResponse, SimChange } from "./model.ts";
 import { sameChanges, show } from "./model.ts";
 
 /** Thrown by every check of the simulation, with the violated guarantee and the observation. */
@@ -10,7 +10,7 @@ export class Violation extends Error {}
 
 export type Outcome =
   | { readonly kind: "pending" }
-  | { readonly kind: "ok"; readonly answer: Answer }
+  | { readonly kind: "ok"; readonly answer: KvResponse }
   /** Refused for certain: it never took effect. */
   | { readonly kind: "refused"; readonly reason: string }
   /** Took effect, or not, or will. */

@@ -82,7 +82,7 @@ export interface SimChange {
 }
 
 /** Response to a client; `revision` is the header's. */
-export type Answer =
+export type KvResponse =
   | { readonly kind: "put"; readonly revision: number; readonly prev: Item | null }
   | {
     readonly kind: "get";
@@ -101,7 +101,7 @@ export type Answer =
     readonly kind: "txn";
     readonly revision: number;
     readonly succeeded: boolean;
-    readonly answers: readonly Answer[];
+    readonly answers: readonly KvResponse[];
   };
 
 // ---- bytes --------------------------------------------------------------------------------------
@@ -194,9 +194,9 @@ export function toCompare(condition: Condition): Compare {
     : { key, result, target, value: condition.value };
 }
 
-export function toAnswer(
+export function toResponse(
   response: PutResponse | RangeResponse | DeleteRangeResponse | TxnResponse | ResponseOp,
-): Answer {
+): KvResponse {
   const { revision } = response;
   switch (response.kind) {
     case "put":
@@ -225,7 +225,7 @@ export function toAnswer(
         kind: "txn",
         revision,
         succeeded: response.succeeded,
-        answers: response.responses.map(toAnswer),
+        answers: response.responses.map(toResponse),
       };
   }
 }
@@ -262,10 +262,10 @@ export class Model {
   }
 
   /** @returns what `op` answers and changes if it is the next to be applied; changes nothing */
-  evaluate(op: KvOp): { readonly answer: Answer; readonly changes: readonly SimChange[] } {
+  evaluate(op: KvOp): { readonly answer: KvResponse; readonly changes: readonly SimChange[] } {
     const run = new Run(this);
-    const answer = run.perform(op);
-    return { answer: stamp(answer, run.revision), changes: run.changes };
+    const response = run.perform(op);
+    return { answer: stamp(response, run.revision), changes: run.changes };
   }
 }
 
@@ -283,7 +283,7 @@ class Run {
     return this.#model.revision + (this.changes.length > 0 ? 1 : 0);
   }
 
-  perform(op: KvOp): Answer {
+  perform(op: KvOp): KvResponse {
     switch (op.kind) {
       case "put":
         return this.#put(op);
@@ -304,7 +304,7 @@ class Run {
     return written === undefined ? this.#model.items.get(key) : written ?? undefined;
   }
 
-  #put(op: PutOp): Answer {
+  #put(op: PutOp): KvResponse {
     const prev = this.#find(op.key) ?? null;
     const mod = this.#model.revision + 1;
     const item: Item = {
@@ -321,7 +321,7 @@ class Run {
     return { kind: "put", revision: 0, prev: op.prevKv ? prev : null };
   }
 
-  #get(op: GetOp): Answer {
+  #get(op: GetOp): KvResponse {
     let items = this.#model.select(op.key, op.end);
     if (this.#written.size > 0) {
       const merged = new Map(items.map((item) => [item.key, item]));
@@ -342,14 +342,14 @@ class Run {
     };
   }
 
-  #delete(op: DeleteOp): Answer {
+  #delete(op: DeleteOp): KvResponse {
     const found = this.#get({
       ...op,
       kind: "get",
       serializable: false,
       revision: 0,
       limit: 0,
-    }) as Extract<Answer, { kind: "get" }>;
+    }) as Extract<KvResponse, { kind: "get" }>;
     for (const prev of found.items) {
       this.#written.set(prev.key, null);
       this.changes.push({
@@ -385,9 +385,9 @@ export function deleted(key: string, mod: number): Item {
   return { key, value: 0, size: 0, create: 0, mod, version: 0, lease: 0n };
 }
 
-function stamp(answer: Answer, revision: number): Answer {
-  if (answer.kind !== "txn") return { ...answer, revision };
-  return { ...answer, revision, answers: answer.answers };
+function stamp(response: KvResponse, revision: number): KvResponse {
+  if (response.kind !== "txn") return { ...response, revision };
+  return { ...response, revision, answers: response.answers };
 }
 
 // ---- comparison ---------------------------------------------------------------------------------
@@ -408,7 +408,7 @@ export function sameChanges(a: readonly SimChange[], b: readonly SimChange[]): b
 }
 
 /** True if two answers agree; inner revisions of a transaction are not compared. */
-export function sameAnswer(a: Answer, b: Answer, inner = false): boolean {
+export function sameResponse(a: KvResponse, b: KvResponse, inner = false): boolean {
   if (!inner && a.revision !== b.revision) return false;
   switch (a.kind) {
     case "put":
@@ -421,7 +421,7 @@ export function sameAnswer(a: Answer, b: Answer, inner = false): boolean {
     case "txn":
       return b.kind === "txn" && a.succeeded === b.succeeded &&
         a.answers.length === b.answers.length &&
-        a.answers.every((answer, i) => sameAnswer(answer, b.answers[i], true));
+        a.answers.every((response, i) => sameResponse(response, b.answers[i], true));
   }
 }
 

@@ -19,7 +19,7 @@ import type { SimRandom } from "./random.ts";
 import type { World } from "./world.ts";
 
 const POLL_MILLIS = 250;
-const ANSWER_MILLIS = 6_000;
+const RESPONSE_MILLIS = 6_000;
 const TRIES = 12;
 const GUEST_KEYS = ["k00", "k08"] as const;
 const NOBODY = new Uint8Array(0);
@@ -205,7 +205,7 @@ export class Administrator {
     const { process } = machine;
     if (member === undefined || process === null || process.paused) return Promise.resolve(null);
     return new Promise((resolve) => {
-      this.#world.queue.after(ANSWER_MILLIS, () => resolve(null));
+      this.#world.queue.after(RESPONSE_MILLIS, () => resolve(null));
       const identity = { user: "root", authRevision: member.machine.auth.revision };
       member.submit(kind, body, identity, (outcome) => {
         if (!process.alive) return;

@@ -105,9 +105,9 @@ export class SimNetwork {
       );
     await wait();
     if (this.#random.chance(this.faults.loss)) return null;
-    const answer = find()?.describe() ?? null;
+    const response = find()?.describe() ?? null;
     await wait();
-    return answer;
+    return response;
   }
 
   cut(from: bigint, to: bigint): void {
@@ -203,11 +203,11 @@ export class SimNetwork {
         const target = this.reach(from, to);
         if (target === null) return;
         target.process.run(async () => {
-          const answer = await target.host.respond(request);
+          const response = await target.host.respond(request);
           if (!target.process.alive) return;
           this.#deliver(target, from.host.memberId, () => {
             if (this.reach(target, from.host.memberId) !== from) return;
-            from.process.run(() => resolve(answer), "peer");
+            from.process.run(() => resolve(response), "peer");
           });
         }, "peer");
       });

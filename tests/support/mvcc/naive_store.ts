@@ -92,15 +92,15 @@ export class NaiveStore {
   /** Runs any request as a transaction of one. */
   run(op: RequestOp): ResponseOp | { readonly kind: string } {
     if (op.kind !== "txn") {
-      const answer = this.run({ kind: "txn", compare: [], success: [op], failure: [] });
-      return answer.kind === "txn" ? (answer as TxnResponse).responses[0] : answer;
+      const response = this.run({ kind: "txn", compare: [], success: [op], failure: [] });
+      return response.kind === "txn" ? (response as TxnResponse).responses[0] : response;
     }
     const failed = this.#check(op);
     if (failed !== undefined) return failed;
     const before = this.events.length;
-    const answer = this.#txn(op, this.at(this.revision));
+    const response = this.#txn(op, this.at(this.revision));
     if (this.events.length > before) this.revision++;
-    return { ...answer, revision: this.revision };
+    return { ...response, revision: this.revision };
   }
 
   #branch(request: TxnRequest, state: Map<string, KeyValue>): boolean {
@@ -133,8 +133,8 @@ export class NaiveStore {
           return { kind: "keyNotFound" };
         }
       } else if (op.kind === "range") {
-        const answer = this.range(op);
-        if (answer.kind !== "range") return answer;
+        const response = this.range(op);
+        if (response.kind !== "range") return response;
       }
     }
     return undefined;

@@ -259,11 +259,11 @@ async function forwards(config: k8s.KubeConfig, pod: string): Promise<void> {
   await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
   const socket = connect(port, "127.0.0.1");
   try {
-    let answer = "";
-    socket.on("data", (chunk) => answer += String(chunk));
+    let response = "";
+    socket.on("data", (chunk) => response += String(chunk));
     socket.write("GET /index.html HTTP/1.0\r\n\r\n");
-    await until("the page", () => answer.includes("from the pod"));
-    assert.match(answer, /^HTTP\/1\.[01] 200/);
+    await until("the page", () => response.includes("from the pod"));
+    assert.match(response, /^HTTP\/1\.[01] 200/);
   } finally {
     socket.destroy();
     server.close();

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { evaluate, type Evaluation } from "../../../agents/lab/experiment/evaluate/evaluate.ts";
-import { readStudy } from "../../../agents/lab/experiment/study.ts";
+import { readExperiment } from "../../../agents/lab/experiment/experiment_file.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { balsa, run, SOURCES } from "../cluster.ts";
 import { balsaOk, withExperiment, writeFiles } from "./small_experiment.ts";
@@ -75,8 +75,17 @@ Deno.test("a policy that exceeds a limit gives JSON with the reason, and exit co
 
 Deno.test("each kind of faulty policy has its reason; output of a policy is harmless", () =>
   withExperiment(async (directory) => {
-    const study = { ...await readStudy(join(directory, "experiment.yaml"), null), seeds: [1] };
-    const options = { study, heldOut: true, baseline: null, timeSeconds: 600, memoryMib: 1024 };
+    const experiment = {
+      ...await readExperiment(join(directory, "experiment.yaml"), null),
+      seeds: [1],
+    };
+    const options = {
+      experiment,
+      heldOut: true,
+      baseline: null,
+      timeSeconds: 600,
+      memoryMib: 1024,
+    };
     const written = join(directory, "written");
     const cases = [
       ["export default {", /^load: /],

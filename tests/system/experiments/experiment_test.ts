@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { fragmentationStudy } from "../../../agents/lab/experiment/fragmentation_paper.ts";
-import { checkStudy } from "../../../agents/lab/experiment/study.ts";
+import { fragmentationExperiment } from "../../../agents/lab/experiment/fragmentation_paper.ts";
+import { checkExperiment } from "../../../agents/lab/experiment/experiment_file.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { balsa, run, SOURCES } from "../cluster.ts";
 import { systemTest } from "../tools.ts";
@@ -112,7 +112,7 @@ async function checkForgery(pack: string): Promise<void> {
 
 Deno.test("the paper's experiment has 1,020 runs; a smaller one gives its figures and deviations", () =>
   withExperiment(async (directory) => {
-    const paper = checkStudy("paper", fragmentationStudy());
+    const paper = checkExperiment("paper", fragmentationExperiment());
     assert.equal(paper.workloads.length * paper.policies.length * paper.seeds.length, 1020);
     const mixes = ["default", "gpushare40", "multigpu20", "gpuspec10", "cpu050"];
     const workloads = paper.workloads.filter(({ name }) => mixes.includes(name));
@@ -165,7 +165,7 @@ Deno.test("the paper's experiment has 1,020 runs; a smaller one gives its figure
 Deno.test("mistakes in an experiment file are named with their place", () => {
   const workloads = [{ name: "a", trace: "t" }];
   for (
-    const [study, message] of [
+    const [experiment, message] of [
       [{ workloads, seed: 1 }, /Unrecognized key: "seed"/],
       [{ workloads, seeds: "5..1" }, /seeds: must begin with the lower number/],
       [{ workloads, seeds: ["1..3", 2] }, /a seed is listed twice/],
@@ -173,7 +173,7 @@ Deno.test("mistakes in an experiment file are named with their place", () => {
       [{ workloads: [{ name: "../a", trace: "t" }] }, /workloads\[0\]\.name: must be/],
       [{ workloads: [{ name: "a", pods: "p" }] }, /workloads\[0\]: needs one of/],
     ] as const
-  ) assert.throws(() => checkStudy("file", study), message);
+  ) assert.throws(() => checkExperiment("file", experiment), message);
 });
 
 systemTest(

@@ -108,23 +108,23 @@ function exchange(
   onward: Onward,
   note: Note,
 ): void {
-  onward.on("response", (answer) => {
+  onward.on("response", (response) => {
     let opening = "";
     note({
       ...requestOf(incoming),
       accept: String(incoming.headers.accept ?? ""),
-      status: answer.statusCode ?? 0,
-      contentType: answer.headers["content-type"] ?? "",
+      status: response.statusCode ?? 0,
+      contentType: response.headers["content-type"] ?? "",
       opening: () => opening,
     });
-    outgoing.writeHead(answer.statusCode ?? 502, answer.rawHeaders);
+    outgoing.writeHead(response.statusCode ?? 502, response.rawHeaders);
     outgoing.flushHeaders();
-    answer.on("data", (chunk: Uint8Array) => {
+    response.on("data", (chunk: Uint8Array) => {
       if (opening.length < OPENING_BYTES) opening += new TextDecoder().decode(chunk);
       outgoing.write(chunk);
     });
-    answer.on("end", () => outgoing.end());
-    answer.on("error", () => outgoing.destroy());
+    response.on("end", () => outgoing.end());
+    response.on("error", () => outgoing.destroy());
   });
   onward.on("error", () => outgoing.destroy());
   outgoing.on("close", () => onward.destroy());

@@ -52,18 +52,18 @@ export function runSigner(
     resource: podCertificateRequests,
     fieldSelector: `spec.signerName=${signerName}`,
   });
-  const answers: Promise<unknown>[] = [];
+  const responses: Promise<unknown>[] = [];
   informer.addHandler((changes) => {
     for (const { type, object } of changes) {
       if (type !== "add") continue;
-      answers.push(issue(client, object, authority));
-      answers.at(-1)!.catch(console.error);
+      responses.push(issue(client, object, authority));
+      responses.at(-1)!.catch(console.error);
     }
   });
   informer.start();
   return () => {
     informer.stop();
-    return Promise.all(answers);
+    return Promise.all(responses);
   };
 }
 

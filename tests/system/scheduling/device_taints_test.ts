@@ -38,12 +38,12 @@ schedulingTest(
       const taints = [{ key: "broken", effect: "NoExecute" }];
       const devices = slice.spec.devices.map((device: object) => ({ ...device, taints }));
       const spec = { ...slice.spec, devices };
-      const answer = await world.api.ask("PUT", `${GROUP}/resourceslices/slice-n1`, {
+      const response = await world.api.ask("PUT", `${GROUP}/resourceslices/slice-n1`, {
         ...slice,
         spec,
       });
-      assert.equal(answer.status, 200, answer.text);
-      assert.match(answer.json.spec.devices[0].taints[0].timeAdded, /Z$/);
+      assert.equal(response.status, 200, response.text);
+      assert.match(response.json.spec.devices[0].taints[0].timeAdded, /Z$/);
       await world.pass(1000);
       const [kept, evicted] = await Promise.all(["a", "b"].map((it) => world.get(`${PODS}/${it}`)));
       assert.equal(kept.metadata.deletionTimestamp, undefined);

@@ -54,8 +54,8 @@ async function report(world: SchedulingWorld, device: string, type: string): Pro
   const condition = { type, status: "True", reason: "Fabric", message: "so", lastTransitionTime };
   const devices = [{ driver: DRIVER, pool: "n1", device, conditions: [condition] }];
   const status = { ...claim.status, devices };
-  const answer = await world.api.ask("PUT", `${CLAIMS}/c/status`, { ...claim, status });
-  assert.equal(answer.status, 200, answer.text);
+  const response = await world.api.ask("PUT", `${CLAIMS}/c/status`, { ...claim, status });
+  assert.equal(response.status, 200, response.text);
 }
 
 async function worldWithFabric(world: SchedulingWorld): Promise<void> {

@@ -9,7 +9,7 @@ import { systemTest } from "../tools.ts";
 const WATCHES = 10_000;
 /** Opened at the same time. */
 const OPENING = 200;
-const MOST_BYTES_A_WATCH = 16 * 1024;
+const MAX_BYTES_A_WATCH = 16 * 1024;
 const WRITES = 300;
 
 /** Median milliseconds of writes to a namespace without watches. */
@@ -50,7 +50,7 @@ systemTest(
           following.push(...opened.map((stream) => follow(stream).catch(() => {})));
         }
         const held = (residentBytes(cluster.pid) - before) / WATCHES;
-        assert(held < MOST_BYTES_A_WATCH, `${Math.round(held)} bytes a watch`);
+        assert(held < MAX_BYTES_A_WATCH, `${Math.round(held)} bytes a watch`);
 
         const among = await writeMillis(writer, "among");
         assert.equal(told, 0, "a watch told of another namespace");

@@ -215,9 +215,9 @@ async function refuseStranger(kubeconfig: string, ca: string): Promise<void> {
   const ask = () =>
     new Promise((resolve, reject) => {
       const url = `https://127.0.0.1:${Port}/containerLogs/default/web/web`;
-      request(url, { ca }, (answer) => {
-        answer.resume();
-        resolve(answer.statusCode);
+      request(url, { ca }, (response) => {
+        response.resume();
+        resolve(response.statusCode);
       }).on("error", reject).end();
     });
   const deadline = performance.now() + 30_000;

@@ -160,8 +160,8 @@ function podsOf(cluster: Cluster): Promise<string> {
 async function assertServed(machines: Machines, cluster: Cluster, address: string): Promise<void> {
   const told = `--for=jsonpath={.status.loadBalancer.ingress[*].ip}=${address}`;
   await cluster.kubectl("two", "wait", "ingress/web", told, "--timeout=60s");
-  const answer = await machines.run("desk", requireTool("curl"), ...SHOP, `http://${address}/`);
-  assert.equal(answer, "hello\n");
+  const response = await machines.run("desk", requireTool("curl"), ...SHOP, `http://${address}/`);
+  assert.equal(response, "hello\n");
 }
 
 systemTest(

@@ -24,7 +24,7 @@ const WATCHERS = 6;
 /** Duration of the load before and after each fault. */
 const PHASE_MILLIS = 3_000;
 /** An election, reconnecting, and what a busy machine adds. */
-const MOST_OUTAGE_MILLIS = 15_000;
+const MAX_OUTAGE_MILLIS = 15_000;
 
 interface World {
   readonly group: Group;
@@ -76,7 +76,7 @@ async function recovered(writers: readonly Writer[]): Promise<number> {
   const before = writers.map(({ written }) => written.length);
   while (writers.some(({ written }, i) => written.length < before[i] + 2)) {
     const waited = performance.now() - started;
-    assert(waited < MOST_OUTAGE_MILLIS, `writers wait for ${Math.round(waited)} ms`);
+    assert(waited < MAX_OUTAGE_MILLIS, `writers wait for ${Math.round(waited)} ms`);
     await pause(20);
   }
   return performance.now() - started;
@@ -121,7 +121,7 @@ systemTest(
           await store.close();
           assert(history.length > 200, `only ${history.length} changes`);
           const seen = history.filter(({ revision }) => revision > Math.max(...begun)).length;
-          const deadline = performance.now() + MOST_OUTAGE_MILLIS;
+          const deadline = performance.now() + MAX_OUTAGE_MILLIS;
           while (watchers.some(({ told }) => told.length < seen) && performance.now() < deadline) {
             await pause(20);
           }
@@ -141,9 +141,9 @@ systemTest(
 async function aliveMembers(group: Group): Promise<string[]> {
   const urls: string[] = [];
   for (const url of group.urls) {
-    const answer = await fetch(`${url}/health`).catch(() => null);
-    if (answer === null) continue;
-    await answer.body?.cancel();
+    const response = await fetch(`${url}/health`).catch(() => null);
+    if (response === null) continue;
+    await response.body?.cancel();
     urls.push(url);
   }
   return urls;

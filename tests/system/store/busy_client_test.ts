@@ -18,8 +18,8 @@ systemTest(
         const bytes = (text: string) => new TextEncoder().encode(text);
         const write = async () => {
           for (let i = 0; i < PUTS / AT_ONCE; i++) {
-            const answer = await store.put({ kind: "put", key: bytes("key"), value: bytes("x") });
-            assert.equal(answer.kind, "put");
+            const response = await store.put({ kind: "put", key: bytes("key"), value: bytes("x") });
+            assert.equal(response.kind, "put");
           }
         };
         const heard = countLines(watch.stdout, 3 * PUTS);

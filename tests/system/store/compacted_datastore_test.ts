@@ -25,9 +25,9 @@ for (const kind of ["etcd-3.5", "balsa"] as const) {
           return cluster;
         };
         const compact = async () => {
-          const answer = await store.range({ kind: "range", key: KEY });
-          assert(answer.kind === "range" && answer.count === 1);
-          assert.equal((await store.compact(answer.revision)).kind, "compactedTo");
+          const response = await store.range({ kind: "range", key: KEY });
+          assert(response.kind === "range" && response.count === 1);
+          assert.equal((await store.compact(response.revision)).kind, "compactedTo");
         };
         const assertKept = async (kubeconfig: string) => {
           const kubectl = new Kubectl("kubectl-1.36", { dataDir, kubeconfig });

@@ -30,8 +30,8 @@ systemTest(
       const value = new Uint8Array(VALUE_BYTES);
       let acknowledged = 0;
       while (acknowledged < WRITES) {
-        const answer = await store.put({ kind: "put", key: bytes(`k${acknowledged}`), value });
-        if (answer.kind !== "put") break;
+        const response = await store.put({ kind: "put", key: bytes(`k${acknowledged}`), value });
+        if (response.kind !== "put") break;
         acknowledged++;
       }
       assert(acknowledged > 0 && acknowledged < WRITES, `${acknowledged} writes`);

@@ -141,8 +141,8 @@ export class Load {
     for (let i = 0; !this.#isOver; i++) {
       const key = `load/${name}/${i}`;
       const put = { kind: "put", key: bytes(key), value: bytes(`v${i}`) } as const;
-      const answer = await store.put(put);
-      if (answer.kind === "put") {
+      const response = await store.put(put);
+      if (response.kind === "put") {
         this.#acknowledged.set(key, `v${i}`);
         this.#times.push(performance.now());
       }
@@ -172,11 +172,11 @@ export class Load {
     for (const url of this.#group.urls) {
       const store = await this.#group.connect(url);
       const key = bytes("load/");
-      const answer = await store.range({ kind: "range", key, rangeEnd: bytes("load0") });
-      assert(answer.kind === "range", answer.kind);
+      const response = await store.range({ kind: "range", key, rangeEnd: bytes("load0") });
+      assert(response.kind === "range", response.kind);
       const decoder = new TextDecoder();
       const found = new Map(
-        answer.kvs.map((kv) => [decoder.decode(kv.key), decoder.decode(kv.value)]),
+        response.kvs.map((kv) => [decoder.decode(kv.key), decoder.decode(kv.value)]),
       );
       for (const [key, value] of this.#acknowledged) {
         assert.equal(found.get(key), value, `${key} is missing on ${url}`);

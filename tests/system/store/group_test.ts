@@ -10,11 +10,11 @@ import { ELECTION_MILLIS, Group, Load } from "./group.ts";
 import { type MemberOptions, MemberProcess, withDirectory } from "./member_process.ts";
 
 /** Two election timeouts, and what a busy machine may add. */
-const MOST_OUTAGE_MILLIS = 2 * ELECTION_MILLIS + 1_500;
+const MAX_OUTAGE_MILLIS = 2 * ELECTION_MILLIS + 1_500;
 
 async function checkedFault(load: Load, name: string, fault: () => void | Promise<void>) {
   const outage = await load.during(fault);
-  assert(outage < MOST_OUTAGE_MILLIS, `${name}: ${Math.round(outage)} ms without an answer`);
+  assert(outage < MAX_OUTAGE_MILLIS, `${name}: ${Math.round(outage)} ms without an answer`);
 }
 
 systemTest(

@@ -9,8 +9,8 @@ import { CLIENT_PREFACE, ErrorCode, Flag, FrameType } from "../../../store/wire/
 import { pause } from "./member_process.ts";
 
 /** The maximum duration of a put during an attack, on a busy machine. */
-const MOST_PUT_MILLIS = 3_000;
-const ANSWER_MILLIS = 3_000;
+const MAX_PUT_MILLIS = 3_000;
+const RESPONSE_MILLIS = 3_000;
 
 const REQUEST = [
   ...[":method", "POST", ":scheme", "http", ":path", "/etcdserverpb.KV/Range"],
@@ -76,9 +76,9 @@ export class Bystander {
     const key = new TextEncoder().encode("bystander");
     while (!this.#isOver) {
       const start = performance.now();
-      const answer = await store.put({ kind: "put", key, value: key });
+      const response = await store.put({ kind: "put", key, value: key });
       this.#slowest = Math.max(this.#slowest, performance.now() - start);
-      if (answer.kind !== "put") this.#failure = answer.kind;
+      if (response.kind !== "put") this.#failure = response.kind;
       this.#count++;
       await pause(5);
     }
@@ -87,10 +87,10 @@ export class Bystander {
 
   /** Waits for a put since the last check. Errors: fails the test when it suffered. */
   async check(name: string): Promise<void> {
-    const end = performance.now() + MOST_PUT_MILLIS;
+    const end = performance.now() + MAX_PUT_MILLIS;
     while (this.#count === 0 && this.#failure === null && performance.now() < end) await pause(5);
     assert.equal(this.#failure, null, `${name}: a put beside it failed`);
-    assert(this.#slowest < MOST_PUT_MILLIS, `${name}: a put took ${Math.round(this.#slowest)} ms`);
+    assert(this.#slowest < MAX_PUT_MILLIS, `${name}: a put took ${Math.round(this.#slowest)} ms`);
     assert(this.#count > 0, `${name}: no put beside it`);
     [this.#slowest, this.#count] = [0, 0];
   }
@@ -170,7 +170,7 @@ export async function exchange(
   const timer = setTimeout(() => {
     isOver = false;
     conn.close();
-  }, ANSWER_MILLIS);
+  }, RESPONSE_MILLIS);
   // A reset ends a connection as well as a close does.
   const closed = read().catch(() => {});
   await write().catch(() => {});

@@ -25,7 +25,7 @@ import {
 import { connect, type MemberProcess, pause, startAlone, withDirectory } from "./member_process.ts";
 
 const IDLE_CONNECTIONS = 10_000;
-const MOST_GROWTH_BYTES = 256 * 1024 * 1024;
+const MAX_GROWTH_BYTES = 256 * 1024 * 1024;
 systemTest(
   "hostile clients are rejected while others are served",
   [],
@@ -41,7 +41,7 @@ systemTest(
           await test.step(name, async () => {
             await attack(member);
             const growth = member.residentBytes - before;
-            assert(growth < MOST_GROWTH_BYTES, `${name}: ${growth >> 20} MiB more`);
+            assert(growth < MAX_GROWTH_BYTES, `${name}: ${growth >> 20} MiB more`);
             await bystander.check(name);
           });
         }
@@ -145,8 +145,10 @@ const ATTACKS: Readonly<Record<string, (member: MemberProcess) => Promise<void>>
       connectTimeoutMillis: 5_000,
     });
     const put = async (message: Uint8Array) => {
-      const answer = await channel.unary("/etcdserverpb.KV/Put", message, { timeoutMillis: 9_000 });
-      return answer.kind === "status" ? answer.status : null;
+      const response = await channel.unary("/etcdserverpb.KV/Put", message, {
+        timeoutMillis: 9_000,
+      });
+      return response.kind === "status" ? response.status : null;
     };
     const sized = (bytes: number) => encodeFields([[1, "big"], [2, new Uint8Array(bytes)]]);
     const invalid = { code: 3, message: "etcdserver: request is too large" };

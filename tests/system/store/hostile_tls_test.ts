@@ -26,7 +26,7 @@ import { Etcdctl, MemberProcess, pause, withDirectory } from "./member_process.t
 
 /** Number of repetitions of each attack, unless it takes seconds. */
 const TIMES = 6;
-const MOST_GROWTH_BYTES = 256 * 1024 * 1024;
+const MAX_GROWTH_BYTES = 256 * 1024 * 1024;
 
 interface Scene {
   readonly member: MemberProcess;
@@ -184,7 +184,7 @@ systemTest(
             expected.add(`${port}: ${logged}`);
             await member.until("line", () => refusals(member.log).length >= expected.size);
             const growth = member.residentBytes - before;
-            assert(growth < MOST_GROWTH_BYTES, `${growth >> 20} MiB more`);
+            assert(growth < MAX_GROWTH_BYTES, `${growth >> 20} MiB more`);
             await bystander.check(name);
           });
         }

@@ -86,15 +86,15 @@ systemTest(
             request,
             new grpc.Metadata(),
             { deadline: Date.now() + deadlineMillis },
-            (error, answer) => error ? reject(error) : resolve(answer!),
+            (error, response) => error ? reject(error) : resolve(response!),
           )
         );
       try {
         await call("/etcdserverpb.KV/Put", PUT);
-        const answer = decodeRangeResponse(await call("/etcdserverpb.KV/Range", RANGE));
-        assert(answer !== null);
-        assert.equal(answer.count, 1);
-        assert.equal(answer.kvs[0].value.length, 256);
+        const response = decodeRangeResponse(await call("/etcdserverpb.KV/Range", RANGE));
+        assert(response !== null);
+        assert.equal(response.count, 1);
+        assert.equal(response.kvs[0].value.length, 256);
         await assert.rejects(call("/etcdserverpb.KV/Nothing", PUT), { code: 12 });
         await assert.rejects(call("/etcdserverpb.KV/Put", new Uint8Array(0)), {
           code: 3,

@@ -30,20 +30,20 @@ async function write(
   for (let i = 0; !isOver(); i++) {
     const key = `${prefix}/${i % 40}`;
     const value = `${prefix}-${i}`;
-    const answer = await store.put({ kind: "put", key: bytes(key), value: bytes(value) });
-    if (answer.kind !== "put") return;
-    acknowledged.push({ key, value, revision: answer.revision });
+    const response = await store.put({ kind: "put", key: bytes(key), value: bytes(value) });
+    if (response.kind !== "put") return;
+    acknowledged.push({ key, value, revision: response.revision });
   }
 }
 
 /** Every key holds its last acknowledged value, or one written after it. */
 async function checkAllThere(store: Store, acknowledged: readonly Acknowledged[]): Promise<void> {
   const last = new Map(acknowledged.map((one) => [one.key, one]));
-  const answer = await store.range({ kind: "range", key: bytes("r"), rangeEnd: bytes("s") });
-  assert(answer.kind === "range", answer.kind);
+  const response = await store.range({ kind: "range", key: bytes("r"), rangeEnd: bytes("s") });
+  assert(response.kind === "range", response.kind);
   const decoder = new TextDecoder();
   const found = new Map(
-    answer.kvs.map((kv) => [decoder.decode(kv.key), { ...kv, value: decoder.decode(kv.value) }]),
+    response.kvs.map((kv) => [decoder.decode(kv.key), { ...kv, value: decoder.decode(kv.value) }]),
   );
   for (const { key, value, revision } of last.values()) {
     const kv = found.get(key);
@@ -52,7 +52,7 @@ async function checkAllThere(store: Store, acknowledged: readonly Acknowledged[]
     else assert(kv.modRevision > revision, `${key} went back to ${kv.modRevision}`);
   }
   const highest = acknowledged.at(-1)?.revision ?? 0;
-  assert(answer.revision >= highest, `revision ${answer.revision} after ${highest}`);
+  assert(response.revision >= highest, `revision ${response.revision} after ${highest}`);
 }
 
 systemTest(

@@ -298,8 +298,8 @@ systemTest(
     withDirectory(async (directory) => {
       const file = join(directory, "snapshot.db");
       const seenIn = async (member: MemberProcess) => {
-        const answer = await new Etcdctl("3.5", member.url).ok(["get", "key", "-w", "json"]);
-        return [/"cluster_id":\d+/.exec(answer)![0], /"revision":\d+/.exec(answer)![0]];
+        const response = await new Etcdctl("3.5", member.url).ok(["get", "key", "-w", "json"]);
+        return [/"cluster_id":\d+/.exec(response)![0], /"revision":\d+/.exec(response)![0]];
       };
       const source = await startAlone("balsa", join(directory, "source"));
       await new Etcdctl("3.5", source.url).ok(["put", "key", "value"]);

@@ -56,8 +56,8 @@ const PLAIN_MILLIS = 600_000;
  * Each forwarded query has a socket; beyond this limit, new ones fail immediately.
  * Source: `max_concurrent` in cluster/addons/dns/coredns/coredns.yaml.base (v1.36).
  */
-const MOST_UNDER_WAY = 1_000;
-const MOST_ENTRIES = 10_000;
+const MAX_UNDER_WAY = 1_000;
+const MAX_ENTRIES = 10_000;
 const FAILURES: readonly number[] = [RCODE.FORMERR, RCODE.NOTIMP, RCODE.SERVFAIL];
 const LONGEST_SECONDS = 3_600;
 /** A missing name can be created at any time. */
@@ -100,7 +100,7 @@ export class Forwarder {
     }
     this.statistics.misses++;
     let pending = this.#underWay.get(key);
-    if (pending === undefined && this.#underWay.size >= MOST_UNDER_WAY) {
+    if (pending === undefined && this.#underWay.size >= MAX_UNDER_WAY) {
       pending = Promise.resolve(null);
     } else if (pending === undefined) {
       pending = this.#queryServers(query, options).finally(() => this.#underWay.delete(key));
@@ -128,7 +128,7 @@ export class Forwarder {
     const ttlSeconds = Math.min(reply.ttlSeconds, limit);
     if (ttlSeconds === 0) return;
     // The first of a map is the one that was kept longest ago.
-    if (this.#entries.size >= MOST_ENTRIES) {
+    if (this.#entries.size >= MAX_ENTRIES) {
       this.#entries.delete(this.#entries.keys().next().value!);
     }
     this.#entries.set(key, { reply, atMillis: this.#clock.nowMillis(), ttlSeconds });

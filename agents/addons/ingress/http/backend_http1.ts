@@ -47,7 +47,7 @@ export class Http1Backend {
   #current: Http1Exchange | null = null;
   #isEnded = false;
   /** Takes another request once it is sure that nothing follows the answer. */
-  #isAnswered = false;
+  #hasResponse = false;
   #resumeReading: () => void = ignore;
 
   constructor(address: string, socket: ByteSocket, owner: BackendOwner) {
@@ -109,7 +109,7 @@ export class Http1Backend {
     this.#current = null;
     if (!isReusable || this.#held.length > 0) return this.#end();
     this.activeMillis = performance.now();
-    this.#isAnswered = true;
+    this.#hasResponse = true;
   }
 
   #take(bytes: Uint8Array): void | Promise<void> {
@@ -134,8 +134,8 @@ export class Http1Backend {
     }
     if (this.#isEnded) return;
     if (at < input.length) this.#held = input.slice(at);
-    else if (this.#isAnswered) {
-      this.#isAnswered = false;
+    else if (this.#hasResponse) {
+      this.#hasResponse = false;
       this.#owner.free(this);
     }
   }

@@ -39,7 +39,7 @@ const IDLE_MILLIS = 4_000;
 const CHECK_MILLIS = 1_000;
 const MAX_IDLE = 256;
 /** Of HTTP/2, for one request. */
-const MOST_CONNECTS = 3;
+const MAX_CONNECTS = 3;
 
 export class Backends implements BackendOwner {
   readonly #clock: Clock;
@@ -76,7 +76,7 @@ export class Backends implements BackendOwner {
     const isTls = protocol === "https" || protocol === "h2";
     if (protocol === "h2c" || protocol === "h2") {
       const key = keyOf(target);
-      for (let tries = 0; tries < MOST_CONNECTS; tries++) {
+      for (let tries = 0; tries < MAX_CONNECTS; tries++) {
         const connecting = this.#connectHttp2(target, timeouts);
         const connection = await connecting;
         await connection.slot();

@@ -190,7 +190,7 @@ export class Http1Client implements SocketUser {
 
   #refuse(status: number): void {
     this.#options.onRefused(status);
-    if (!this.#current?.isAnswered) {
+    if (!this.#current?.hasResponse) {
       const fields = ["content-length", "0", "connection", "close"];
       this.#output.text(formatHead(`HTTP/1.1 ${status} ${reasonOf(status)}`, fields));
     }
@@ -227,7 +227,7 @@ class Http1Request implements ClientRequest {
   readonly client: ClientPlace;
   onLost: () => void = ignore;
   onDrain: () => void = ignore;
-  isAnswered = false;
+  hasResponse = false;
   /** The sink takes nothing now. */
   isPaused: boolean;
   keepsOpen: boolean;
@@ -264,7 +264,7 @@ class Http1Request implements ClientRequest {
   readBody(sink: BodySink): void {
     this.#sink = sink;
     if (this.#body.isDone) return sink.end([]);
-    if (this.#parsed.expectsContinue && !this.isAnswered) {
+    if (this.#parsed.expectsContinue && !this.hasResponse) {
       this.#output.text("HTTP/1.1 100 Continue\r\n\r\n");
     }
     this.resume();
@@ -292,8 +292,8 @@ class Http1Request implements ClientRequest {
   }
 
   respond({ status, fields, bodyBytes }: ResponseHead): void {
-    if (this.isAnswered || this.#isOver) return;
-    this.isAnswered = true;
+    if (this.hasResponse || this.#isOver) return;
+    this.hasResponse = true;
     const isBare = this.head.method === "HEAD" || status === 204 || status === 304;
     const more: string[] = [];
     if (status === 101) {

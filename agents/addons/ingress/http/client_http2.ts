@@ -47,7 +47,7 @@ export class Http2Request implements ClientRequest {
   readonly client: ClientPlace;
   onLost: () => void = ignore;
   onDrain: () => void = ignore;
-  isAnswered = false;
+  hasResponse = false;
   readonly #stream: Http2Stream;
   #sink: BodySink | null = null;
   /** Came before anybody wanted it; no more than the stream's window. */
@@ -87,8 +87,8 @@ export class Http2Request implements ClientRequest {
   }
 
   respond({ status, fields, bodyBytes }: ResponseHead): void {
-    if (this.isAnswered) return;
-    this.isAnswered = true;
+    if (this.hasResponse) return;
+    this.hasResponse = true;
     // gRPC clients accept a response without a body only if END_STREAM is set on its header.
     const isWhole = bodyBytes === 0 || status === 204 || status === 304;
     this.#stream.respond(status, fields, isWhole || this.head.method === "HEAD");

@@ -52,7 +52,7 @@ export interface ClientRequest {
   readonly head: RequestHead;
   readonly client: ClientPlace;
   /** True if the response has started. */
-  readonly isAnswered: boolean;
+  readonly hasResponse: boolean;
   /** The client disconnected before the end of the response. */
   onLost: () => void;
   /** After `write` answered false: the client took what was queued. */

@@ -38,8 +38,8 @@ Deno.test("hop-by-hop headers, and those that Connection lists, are not forwarde
   ];
   const names = forwardedFields(headOf(fields), place).filter((_, i) => i % 2 === 0);
   assert.deepEqual(names.slice(0, 2), ["accept", "x-forwarded-for"]);
-  const answer = ["connection", "x-mine", "x-mine", "1", "etag", "a"];
-  assert.deepEqual(answeredFields(answer), ["etag", "a"]);
+  const response = ["connection", "x-mine", "x-mine", "1", "etag", "a"];
+  assert.deepEqual(answeredFields(response), ["etag", "a"]);
   const clean = ["etag", "a"];
   assert.equal(answeredFields(clean), clean);
 });

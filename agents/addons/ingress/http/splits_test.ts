@@ -48,7 +48,7 @@ function framed(body: string, isChunked: boolean): string {
   return `transfer-encoding: chunked\r\n\r\n${chunk}0\r\n\r\n`;
 }
 
-function answerWith(request: ClientRequest, seen: string[]): void {
+function respondWith(request: ClientRequest, seen: string[]): void {
   let body = "";
   request.readBody({
     data: (bytes) => {
@@ -75,7 +75,7 @@ Deno.test("requests are parsed equally, however they are split", async () => {
       const client = { address: "192.0.2.1", isTls: false, port: 80, serverName: "" };
       const connection = new Http1Client(one, {
         client,
-        onRequest: (request) => answerWith(request, seen),
+        onRequest: (request) => respondWith(request, seen),
         onRefused: (status) => void seen.push(`refused ${status}`),
       });
       const message = given.map(([body, isChunked], i) =>

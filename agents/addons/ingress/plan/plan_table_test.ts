@@ -68,7 +68,7 @@ const { table } = planTable({
 });
 
 /** Host and path, and the service that answers. */
-const ANSWERS: readonly (readonly [string, string, string | undefined])[] = [
+const RESPONSES: readonly (readonly [string, string, string | undefined])[] = [
   ["shop.example", "/", "web"],
   ["shop.example", "/api", "api-root"],
   ["shop.example", "/api/", "api"],
@@ -91,14 +91,14 @@ const ANSWERS: readonly (readonly [string, string, string | undefined])[] = [
 ];
 
 Deno.test("routes are ordered by host, then exact and longer paths, then age", () => {
-  const found = ANSWERS.map(([host, path]) => {
+  const found = RESPONSES.map(([host, path]) => {
     const requested = {
       ...{ host, path: normalizePath(path)!, method: "GET" },
       ...{ isTls: false, fields: [], query: "" },
     };
     return [host, path, findRoute(table, requested)?.backends[0].backend?.service];
   });
-  assert.deepEqual(found, ANSWERS);
+  assert.deepEqual(found, RESPONSES);
 });
 
 Deno.test("an Ingress is served if its class, its annotation or the default class is balsa", () => {

@@ -8,7 +8,7 @@ import { connect, type Socket } from "node:net";
 import { createServer, type SecureContext } from "node:tls";
 import { HANDSHAKE_MILLIS } from "../../../../store/node_server.ts";
 import type { Clock } from "../../../machine/clock.ts";
-import type { EndpointTurns } from "../endpoints.ts";
+import type { RoundRobin } from "../endpoints.ts";
 import { connectBackendTls, splitAddress } from "../http/dial.ts";
 import { resolveExternal } from "../http/external_name.ts";
 import { chooseBackend, type ServicePortRef } from "../routes.ts";
@@ -17,13 +17,13 @@ import type { StreamRoute } from "./stream_routes.ts";
 
 export interface StreamParts {
   readonly clock: Clock;
-  readonly endpointsOf: (port: ServicePortRef) => EndpointTurns | null;
+  readonly endpointsOf: (port: ServicePortRef) => RoundRobin | null;
   readonly contextOf: (serverName: string) => SecureContext | undefined;
   readonly log: (message: string, fields: Readonly<Record<string, string>>) => void;
 }
 
 const CONNECT_MILLIS = 5_000;
-const MOST_TRIES = 4;
+const MAX_TRIES = 4;
 /** A peer that has disappeared is detected by probes after this silence. */
 const KEEP_ALIVE_MILLIS = 60_000;
 /** Longer than any DNS name. */
@@ -93,16 +93,16 @@ async function join(client: Socket, route: StreamRoute, parts: StreamParts): Pro
 /** Errors: rejects if no endpoint accepts the connection. */
 async function dial({ backends }: StreamRoute, parts: StreamParts): Promise<Socket> {
   const chosen = chooseBackend(backends, parts.clock.random);
-  const turns = chosen?.backend ? parts.endpointsOf(chosen.backend) : null;
+  const balancer = chosen?.backend ? parts.endpointsOf(chosen.backend) : null;
   let problem = new Error("the route has no valid backend with a ready endpoint");
-  for (const tried: string[] = []; turns !== null && tried.length < MOST_TRIES;) {
-    const address = turns.take(tried);
+  for (const tried: string[] = []; balancer !== null && tried.length < MAX_TRIES;) {
+    const address = balancer.take(tried);
     if (address === undefined) break;
     tried.push(address);
     let socket: Socket | undefined;
     try {
       const { name, port } = splitAddress(address);
-      const host = turns.isExternal ? await resolveExternal(name) : name;
+      const host = balancer.isExternal ? await resolveExternal(name) : name;
       const tls = chosen?.tls;
       socket = tls === undefined
         ? connect({ host, port })
@@ -113,7 +113,7 @@ async function dial({ backends }: StreamRoute, parts: StreamParts): Promise<Sock
       return socket;
     } catch (error) {
       socket?.destroy();
-      turns.avoid(address);
+      balancer.avoid(address);
       problem = error as Error;
     }
   }

@@ -89,11 +89,11 @@ class Flows {
   #open(key: string, client: RemoteInfo, { backends }: StreamRoute): Flow | undefined {
     const { clock, endpointsOf } = this.#parts;
     const backend = chooseBackend(backends, clock.random)?.backend;
-    const turns = backend ? endpointsOf(backend) : null;
-    const address = turns?.take([]);
-    if (!backend || turns === null || address === undefined) return undefined;
+    const balancer = backend ? endpointsOf(backend) : null;
+    const address = balancer?.take([]);
+    if (!backend || balancer === null || address === undefined) return undefined;
     if (this.#flows.size >= MAX_FLOWS) this.#end(this.#flows.keys().next().value!);
-    const socket = connectTo(address, turns.isExternal, (bytes) => {
+    const socket = connectTo(address, balancer.isExternal, (bytes) => {
       if (this.#flows.get(key) !== flow) return;
       flow.usedMillis = clock.nowMillis();
       this.#listener.send(bytes, client.port, client.address);

@@ -11,7 +11,7 @@ import { linkTo, type Page } from "./route.ts";
 import { selectorText } from "./selectors.ts";
 
 const RETRY_MILLIS = 5_000;
-const MOST_NAMED = 10;
+const MAX_NAMED = 10;
 
 export interface Chosen {
   readonly namespace: string;
@@ -146,10 +146,10 @@ const NODES = { group: "", plural: "nodes" };
 const place = ({ name, namespace }: Chosen) => ({ name, namespace });
 
 function nameOf({ kind, plural }: ApiResource, rows: readonly Chosen[]): string {
-  const names = rows.slice(0, MOST_NAMED)
+  const names = rows.slice(0, MAX_NAMED)
     .map(({ name, namespace }) => namespace === "" ? name : `${namespace}/${name}`).join(", ");
   if (rows.length === 1) return `${kind} ${names}`;
-  return `${rows.length} ${plural} (${names}${rows.length > MOST_NAMED ? ", …" : ""})`;
+  return `${rows.length} ${plural} (${names}${rows.length > MAX_NAMED ? ", …" : ""})`;
 }
 
 /** The user's permissions in a namespace; none until they are known. */

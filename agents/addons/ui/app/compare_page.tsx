@@ -6,7 +6,7 @@ import { describeProblem } from "./live_list.ts";
 import { linkTo } from "./route.ts";
 import { askScheduler } from "./scheduler_client.ts";
 
-const MOST_MOVED = 500;
+const MAX_MOVED = 500;
 const NAMES = ["A", "B"] as const;
 /** Fills one node after the other. */
 const EXAMPLE = `apiVersion: kubescheduler.config.k8s.io/v1
@@ -121,7 +121,7 @@ function Result({ moved, sides }: Comparison) {
           <tr>{["Pod", "Current node", ...NAMES].map((name) => <th key={name}>{name}</th>)}</tr>
         </thead>
         <tbody>
-          {moved.slice(0, MOST_MOVED).map(({ current, nodes, pod }) => (
+          {moved.slice(0, MAX_MOVED).map(({ current, nodes, pod }) => (
             <tr key={pod}>
               <td>
                 <a href={linkTo("object", ["pods", ...pod.split("/")])}>{pod}</a>

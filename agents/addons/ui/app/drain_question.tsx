@@ -7,7 +7,7 @@ import { type DrainedPod, type Loss, lossIds, planDrain } from "./plan_drain.ts"
 import type { Session } from "./session.ts";
 
 /** Pods with losses are listed also beyond this number. */
-const MOST_LISTED = 500;
+const MAX_LISTED = 500;
 
 const CONSENTS: Readonly<Record<Loss, (pods: string) => string>> = {
   pod: (pods) => `Delete ${pods} that will not return`,
@@ -90,7 +90,7 @@ export function DrainQuestion({ nodes, object, onAnswer, onCancel }: DrainQuesti
 }
 
 function Pods({ object, pods }: { readonly pods: readonly DrainedPod[]; readonly object: string }) {
-  const listed = pods.filter(({ losses }, i) => i < MOST_LISTED || losses.length > 0);
+  const listed = pods.filter(({ losses }, i) => i < MAX_LISTED || losses.length > 0);
   const classOf = ({ isBlocked, losses }: DrainedPod) =>
     losses.length > 0 ? "bad" : isBlocked ? "waiting" : undefined;
   return (

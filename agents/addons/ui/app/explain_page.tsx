@@ -7,7 +7,7 @@ import { linkTo, type Route } from "./route.ts";
 import { askScheduler } from "./scheduler_client.ts";
 
 /** More nodes with the same result teach nothing. */
-const MOST_NODES = 200;
+const MAX_NODES = 200;
 
 export function ExplainPage({ route }: { readonly route: Route }) {
   const { at, session } = useShell();
@@ -91,7 +91,7 @@ function Scores({ nodes }: NodesProps) {
             </tr>
           </thead>
           <tbody>
-            {nodes.slice(0, MOST_NODES).map(({ name, scores, total }) => (
+            {nodes.slice(0, MAX_NODES).map(({ name, scores, total }) => (
               <tr key={name}>
                 <td>
                   <a href={linkTo("object", ["nodes", "", name])}>{name}</a>
@@ -123,13 +123,13 @@ function Rejections({ nodes }: NodesProps) {
       </h2>
       <table>
         <tbody>
-          {groups.slice(0, MOST_NODES).map(([reasons, members]) => (
+          {groups.slice(0, MAX_NODES).map(([reasons, members]) => (
             <tr key={reasons}>
               <td>
                 {members.length === 1 ? members[0].name : (
                   <details>
                     <summary>{members.length} nodes</summary>
-                    {members.slice(0, MOST_NODES).map(({ name }) => name).join(", ")}
+                    {members.slice(0, MAX_NODES).map(({ name }) => name).join(", ")}
                   </details>
                 )}
               </td>

@@ -3,12 +3,12 @@ import { decodeText } from "../../../api/text/decode_text.ts";
 import { useShell } from "./context.ts";
 
 /** Twice what the API server accepts in one request. */
-const MOST_MEBIBYTES = 6;
+const MAX_MEBIBYTES = 6;
 
 async function textOf(file: File): Promise<string> {
-  if (file.size > MOST_MEBIBYTES * 2 ** 20) {
+  if (file.size > MAX_MEBIBYTES * 2 ** 20) {
     throw new Error(
-      `${file.name} is larger than ${MOST_MEBIBYTES} MiB; use kubectl or balsa for it`,
+      `${file.name} is larger than ${MAX_MEBIBYTES} MiB; use kubectl or balsa for it`,
     );
   }
   const decoded = decodeText(new Uint8Array(await file.arrayBuffer()));

@@ -13,7 +13,7 @@ import { objectPath, PODS } from "./paths.ts";
 import { dataMessage, forwardPath, PORT_PROTOCOL, PortReader } from "./port_channel.ts";
 import { linkTo, type Route } from "./route.ts";
 
-const MOST_CHARACTERS = 200_000;
+const MAX_CHARACTERS = 200_000;
 const FORWARDS = `${LOCAL}forwards`;
 
 export function ForwardPage({ route }: { readonly route: Route }) {
@@ -151,8 +151,8 @@ function Request({ target }: { readonly target: ForwardTarget }) {
     socket.onopen = () => socket.send(dataMessage(new TextEncoder().encode(head)));
     socket.onmessage = ({ data }) => {
       text += decoder.decode(reader.read(new Uint8Array(data)), { stream: true });
-      setResponse(plainText(text.slice(0, MOST_CHARACTERS)));
-      if (text.length > MOST_CHARACTERS) socket.close();
+      setResponse(plainText(text.slice(0, MAX_CHARACTERS)));
+      if (text.length > MAX_CHARACTERS) socket.close();
     };
     socket.onclose = () => {
       if (current.current !== socket || text !== "") return;

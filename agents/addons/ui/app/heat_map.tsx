@@ -21,7 +21,7 @@ const TITLES: Readonly<Record<Kind, string>> = {
   taint: "Taint",
 };
 /** A label with a value of its own for each node says nothing about groups. */
-const MOST_VALUES = 24;
+const MAX_VALUES = 24;
 
 /** @param version changes when the nodes or their pods change */
 function useNodeLoads(version: string) {
@@ -145,7 +145,7 @@ function measuresOf(nodes: readonly NodeLoad[]): Measure[] {
   const names = (kind: Kind, of: (node: NodeLoad) => readonly string[]) =>
     [...new Set(nodes.flatMap(of))].sort().map((name) => ({ kind, name }));
   const labels = names("label", (node) => Object.keys(node.labels))
-    .filter(({ name }) => new Set(nodes.map((node) => node.labels[name])).size <= MOST_VALUES);
+    .filter(({ name }) => new Set(nodes.map((node) => node.labels[name])).size <= MAX_VALUES);
   return [
     ...names("requests", (node) => Object.keys(node.requests)),
     ...names("usage", (node) => Object.keys(node.usage).filter((name) => node.usage[name] > 0)),

@@ -7,7 +7,7 @@ export interface DiffLine {
 }
 
 /** Longer texts are compared without their middle lines' order. */
-const MOST_CELLS = 4_000_000;
+const MAX_CELLS = 4_000_000;
 
 /** @returns the shortest change from the first text to the second */
 export function lineDiff(first: string, second: string): DiffLine[] {
@@ -30,7 +30,7 @@ function middleDiff(a: readonly string[], b: readonly string[]): DiffLine[] {
   const removed = (text: string) => ({ sign: "-" as const, text });
   const added = (text: string) => ({ sign: "+" as const, text });
   const width = b.length + 1;
-  if (a.length * width > MOST_CELLS) return [...a.map(removed), ...b.map(added)];
+  if (a.length * width > MAX_CELLS) return [...a.map(removed), ...b.map(added)];
   const common = new Uint32Array((a.length + 1) * width);
   for (let i = a.length - 1; i >= 0; i--) {
     for (let j = b.length - 1; j >= 0; j--) {

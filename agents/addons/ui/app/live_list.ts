@@ -60,7 +60,7 @@ const [FIRST_PAGE, PAGE] = [100, 2_000];
 const ROWS_PER_MILLI = 200;
 const [FORBIDDEN, NOT_FOUND, GONE] = [403, 404, 410];
 /** Longer lists are read without sizes, which need the whole objects. */
-export const MOST_SIZED = 5_000;
+export const MAX_SIZED = 5_000;
 const FORBIDDEN_PAUSE_MILLIS = 30_000;
 
 /** Columns that the browser computes, after those of the server. */
@@ -77,7 +77,7 @@ export interface ListSource {
   readonly labelSelector?: string;
   /** True = rows have a `change`. */
   readonly withChanges?: boolean;
-  /** True = rows have a `size`, unless there are more than `MOST_SIZED`. */
+  /** True = rows have a `size`, unless there are more than `MAX_SIZED`. */
   readonly isSized?: boolean;
   /** The time of a server with a clock of its own. */
   readonly serverMillis?: number | null;
@@ -253,7 +253,7 @@ export class LiveList {
         this.#use(table.columnDefinitions);
       }
       this.view.add((table.rows ?? []).map((row) => this.#rowOf(row)));
-      if (isFirst) isSized &&= (table.metadata?.remainingItemCount ?? 0) < MOST_SIZED;
+      if (isFirst) isSized &&= (table.metadata?.remainingItemCount ?? 0) < MAX_SIZED;
       this.isSized = isSized;
       version = table.metadata?.resourceVersion ?? "";
       next = table.metadata?.continue ?? "";

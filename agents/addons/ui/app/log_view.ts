@@ -1,5 +1,5 @@
 /** The lines of several logs in one element, in the order of their times. */
-const MOST_LINES = 10_000;
+const MAX_LINES = 10_000;
 /** In pixels: a reader who is this close to the end follows new lines. */
 const NEAR_END = 40;
 
@@ -25,7 +25,7 @@ export class LogView {
     this.box.insertBefore(line, this.#lines[at] ?? null);
     this.#times.splice(at, 0, time);
     this.#lines.splice(at, 0, line);
-    if (this.#times.length <= MOST_LINES) return;
+    if (this.#times.length <= MAX_LINES) return;
     this.#times.shift();
     this.#lines.shift()!.remove();
   }

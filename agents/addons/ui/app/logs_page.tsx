@@ -15,7 +15,7 @@ import type { Session } from "./session.ts";
 import { containersOf } from "./summary.tsx";
 
 /** Each container has a request of its own, and servers limit those of a connection. */
-export const MOST_PODS = 20;
+export const MAX_PODS = 20;
 const [TAIL_OF_ONE, TAIL_OF_EACH] = [1_000, 200];
 
 interface Pod {
@@ -48,7 +48,7 @@ function Logs({ route }: { readonly route: Route }) {
   useBackKey(name === "" ? linkTo("list", ["pods"]) : linkTo("object", ["pods", namespace, name]));
   useEffect(() => logs.open(box.current!), []);
   useEffect(() => logs.view?.filter(filter), [filter]);
-  const shown = pods.slice(0, MOST_PODS);
+  const shown = pods.slice(0, MAX_PODS);
   useEffect(() => logs.follow(shown), [shown.map((one) => `${one.name} ${one.version}`).join()]);
   const [problem] = logs.problems.values();
   return (
@@ -56,7 +56,7 @@ function Logs({ route }: { readonly route: Route }) {
       <header class="bar">
         <h1>
           Logs of {name === ""
-            ? `${shown.length}${pods.length > MOST_PODS ? ` of ${pods.length}` : ""} pods`
+            ? `${shown.length}${pods.length > MAX_PODS ? ` of ${pods.length}` : ""} pods`
             : <a href={linkTo("object", ["pods", namespace, name])}>{name}</a>}{" "}
           <small>{selector}</small>
         </h1>

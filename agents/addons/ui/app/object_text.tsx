@@ -16,7 +16,7 @@ import { YamlEditor } from "./yaml_editor.tsx";
 
 const YAML = "application/yaml";
 const CONFLICT = 409;
-const MOST_ATTEMPTS = 5;
+const MAX_ATTEMPTS = 5;
 
 interface Draft {
   readonly stored: string;
@@ -162,7 +162,7 @@ async function replace(session: Session, url: string, { stored, text }: Draft) {
       const to = await session.text(url, { method: "PUT", body, accept: YAML, contentType: YAML });
       return { from, to: withoutManagedFields(to) };
     } catch (error) {
-      if (!isConflict(error) || attempt === MOST_ATTEMPTS) throw error;
+      if (!isConflict(error) || attempt === MAX_ATTEMPTS) throw error;
       from = await readText(session, url.split("?")[0]);
       const merged = mergeChanges(stored, text, from);
       if (merged === null || withoutStatus(from) !== withoutStatus(stored)) throw error;

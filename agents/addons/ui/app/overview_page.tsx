@@ -12,7 +12,7 @@ import { linkTo } from "./route.ts";
 import type { Row } from "./rows.ts";
 
 /** More objects with the same problem are only counted. */
-const MOST_PROBLEMS = 8;
+const MAX_PROBLEMS = 8;
 
 export function OverviewPage() {
   const { at, namespace, resources, user } = useShell();
@@ -130,7 +130,7 @@ function useProblems(
       toneOf("Status", status) === tone && !/^(Terminating|Ready,)/.test(status)
     )
   ).flatMap(([, rows]) => rows);
-  const shown = suspects.slice(0, MOST_PROBLEMS);
+  const shown = suspects.slice(0, MAX_PROBLEMS);
   const key = shown.map(({ uid, version }) => `${uid} ${version}`).join();
   useEffect(() => {
     let isCurrent = true;

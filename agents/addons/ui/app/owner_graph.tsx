@@ -11,7 +11,7 @@ import { type Relative, Relatives } from "./relatives.ts";
 import { linkTo } from "./route.ts";
 
 /** Of one owner; those with a problem come first. */
-const MOST_SHOWN = 12;
+const MAX_SHOWN = 12;
 
 export interface OwnerGraphProps {
   readonly resource: ApiResource;
@@ -53,7 +53,7 @@ function Branches({ label, relatives }: BranchesProps) {
   if (relatives.length === 0) return null;
   const rank = ({ next, state }: Relative) =>
     ["bad", "waiting"].includes(toneOf("Status", state)) ? 0 : next.length > 0 ? 1 : 2;
-  const shown = relatives.toSorted((a, b) => rank(a) - rank(b)).slice(0, MOST_SHOWN);
+  const shown = relatives.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_SHOWN);
   return (
     <ul aria-label={label}>
       {shown.map(({ kind, name, namespace, next, resource, state }) => (

@@ -7,7 +7,7 @@ import { linkTo } from "./route.ts";
 
 const WORKLOADS = ["deployments", "statefulsets", "daemonsets", "jobs", "cronjobs"];
 const OTHERS = ["services", "ingresses", "configmaps"];
-const MOST_CHANGES = 12;
+const MAX_CHANGES = 12;
 /** Field managers whose writes follow from the changes of users. */
 const AUTOMATIC = /^(kube-controller-manager|kube-apiserver|balsa)$/;
 /** Between the creation time and the time of the first write, which are rounded separately. */
@@ -72,7 +72,7 @@ export function RecentChanges({ deployed }: { readonly deployed: readonly Follow
     list.view.shown.flatMap((row) => row.change ? [{ row, resource, ...row.change }] : [])
   ).filter(({ by }) => !AUTOMATIC.test(by)).sort((a, b) => b.atMillis - a.atMillis).slice(
     0,
-    MOST_CHANGES,
+    MAX_CHANGES,
   );
   if (changes.length === 0) return null;
   return (

@@ -24,8 +24,8 @@ const OF_OPERATORS = [
   ...["services", "configmaps", "secrets", "persistentvolumeclaims"],
 ];
 /** Owner references can form a cycle. */
-const MOST_LEVELS = 5;
-const MOST_READ = 5_000;
+const MAX_LEVELS = 5;
+const MAX_READ = 5_000;
 
 export interface Relative {
   readonly kind: string;
@@ -63,7 +63,7 @@ export class Relatives {
       const [found] = resource === undefined
         ? []
         : await this.#list(resource, namespace, { fieldSelector: `metadata.name=${name}` });
-      const next = found && level < MOST_LEVELS
+      const next = found && level < MAX_LEVELS
         ? await this.ownersOf(found.metadata, level + 1)
         : [];
       const place = resource?.isNamespaced ? namespace : "";
@@ -94,7 +94,7 @@ export class Relatives {
   }
 
   #list(resource: ApiResource, namespace: string, selectors: Record<string, string>) {
-    const query = new URLSearchParams({ ...selectors, limit: `${MOST_READ}`, ...exactly(this.at) });
+    const query = new URLSearchParams({ ...selectors, limit: `${MAX_READ}`, ...exactly(this.at) });
     const path = `${listPath(resource, namespace)}?${query}`;
     const found = this.#read.get(path) ??
       this.session.json(path, { accept: TABLE }).then(listedIn).catch(() => []);

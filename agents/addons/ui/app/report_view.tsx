@@ -4,7 +4,7 @@ import { useShell } from "./context.ts";
 import { FORKS, type Omission, type Report } from "./forks.ts";
 import { describeProblem } from "./live_list.ts";
 
-const MOST_ROWS = 500;
+const MAX_ROWS = 500;
 
 interface Result {
   readonly report: Report | null;
@@ -40,14 +40,14 @@ export function ReportView({ isBusy, problem, report }: Result) {
       {report.sections.map(({ columns, rows, title }) => (
         <div key={title} class="wide">
           <h2>
-            {title} <b>{rows.length > MOST_ROWS && `first ${MOST_ROWS} of `}{rows.length}</b>
+            {title} <b>{rows.length > MAX_ROWS && `first ${MAX_ROWS} of `}{rows.length}</b>
           </h2>
           <table>
             <thead>
               <tr>{columns.map((name) => <th key={name}>{name}</th>)}</tr>
             </thead>
             <tbody>
-              {rows.slice(0, MOST_ROWS).map((cells, at) => (
+              {rows.slice(0, MAX_ROWS).map((cells, at) => (
                 <tr key={at}>{cells.map((cell, at) => <td key={at}>{cell}</td>)}</tr>
               ))}
             </tbody>

@@ -61,7 +61,7 @@ export const BY_NAMESPACE = -1;
 export const BY_AGE = -2;
 
 /** A column with more different values is sorted row by row. */
-const MOST_GROUPS = 8_192;
+const MAX_GROUPS = 8_192;
 
 type Compare = (a: Row, b: Row) => number;
 type Test = (row: Row) => boolean;
@@ -200,12 +200,12 @@ function inOrder(named: readonly Row[], query: RowQuery): Row[] {
   const sign = query.isDescending ? -1 : 1;
   const keys = named.map(keyIn(query));
   const groups = new Map<string | number, Row[]>();
-  for (let at = 0; at < keys.length && groups.size <= MOST_GROUPS; at++) {
+  for (let at = 0; at < keys.length && groups.size <= MAX_GROUPS; at++) {
     const group = groups.get(keys[at]);
     if (group === undefined) groups.set(keys[at], [named[at]]);
     else group.push(named[at]);
   }
-  if (groups.size > MOST_GROUPS) {
+  if (groups.size > MAX_GROUPS) {
     const places = keys.map((_, at) => at).sort((a, b) => sign * compare(keys[a], keys[b]));
     return places.map((at) => named[at]);
   }

@@ -1,14 +1,14 @@
 /** Sends questions to the scheduler's worker, which starts with the first one. */
-import type { Answer, Questions } from "../scheduling/questions.ts";
+import type { Questions, WorkerResponse } from "../scheduling/questions.ts";
 import type { Session } from "./session.ts";
 
 let worker: Worker | null = null;
 let lastId = 0;
-const waiting = new Map<number, (answer: Answer) => void>();
+const waiting = new Map<number, (answer: WorkerResponse) => void>();
 
 function start(): Worker {
   const started = new Worker("scheduler.js");
-  started.onmessage = ({ data }: MessageEvent<Answer>) => {
+  started.onmessage = ({ data }: MessageEvent<WorkerResponse>) => {
     waiting.get(data.id)?.(data);
     waiting.delete(data.id);
   };
@@ -28,7 +28,7 @@ export async function askScheduler<Name extends keyof Questions>(
 ): Promise<Questions[Name]["answer"]> {
   worker ??= start();
   const id = ++lastId;
-  const answer = new Promise<Answer>((resolve) => waiting.set(id, resolve));
+  const answer = new Promise<WorkerResponse>((resolve) => waiting.set(id, resolve));
   worker.postMessage({ id, token: session.token, name, parameters });
   const found = await answer;
   if ("problem" in found) throw new Error(found.problem);

@@ -8,7 +8,7 @@ import { describeProblem, exactly, type LiveList } from "./live_list.ts";
 import { linkTo } from "./route.ts";
 import type { Session } from "./session.ts";
 
-const MOST_WAITING = 200;
+const MAX_WAITING = 200;
 
 interface WaitingPod {
   readonly namespace: string;
@@ -90,7 +90,7 @@ interface Condition {
 }
 
 async function waitingPods(session: Session, at: string): Promise<readonly WaitingPod[]> {
-  const query = { fieldSelector: "spec.nodeName=", limit: `${MOST_WAITING}`, ...exactly(at) };
+  const query = { fieldSelector: "spec.nodeName=", limit: `${MAX_WAITING}`, ...exactly(at) };
   const { items } = await session.json(`/api/v1/pods?${new URLSearchParams(query)}`);
   // deno-lint-ignore no-explicit-any
   return items.map(({ metadata, spec, status }: any) => {

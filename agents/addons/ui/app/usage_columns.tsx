@@ -2,7 +2,7 @@
 import { useEffect } from "preact/hooks";
 import { useShell } from "./context.ts";
 import type { ApiResource } from "./discovery.ts";
-import { type Column, type LiveList, MOST_SIZED } from "./live_list.ts";
+import { type Column, type LiveList, MAX_SIZED } from "./live_list.ts";
 import { listPath } from "./paths.ts";
 import { usageCells, usagesOf } from "./usage_cells.ts";
 import { recordListed } from "./usage/kept_history.ts";
@@ -54,6 +54,6 @@ export function useUsageColumns(
     return () => run.abort();
   }, [list, isShown]);
   if (!isRead || isShown) return null;
-  const most = MOST_SIZED.toLocaleString("en");
+  const most = MAX_SIZED.toLocaleString("en");
   return `CPU and memory are shown for up to ${most} objects: choose a namespace.`;
 }

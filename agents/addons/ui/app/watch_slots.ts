@@ -2,7 +2,7 @@
  * Limits the watches behind a proxy without HTTP/2. There a browser opens six connections at most, and
  * watches on all of them would block every other request.
  */
-const MOST_WATCHES = 4;
+const MAX_WATCHES = 4;
 
 /** In the order in which they were requested. */
 const waiting = new Set<() => void>();
@@ -15,7 +15,7 @@ function isLimited(): boolean {
 
 /** Runs a watch as soon as it can have a connection, unless it is aborted before. */
 export async function inWatchSlot(signal: AbortSignal, watch: () => Promise<void>): Promise<void> {
-  while (open >= MOST_WATCHES && isLimited() && !signal.aborted) {
+  while (open >= MAX_WATCHES && isLimited() && !signal.aborted) {
     await new Promise<void>((resolve) => waiting.add(resolve));
   }
   if (signal.aborted) return;

@@ -5,7 +5,7 @@ import type { ApiResource } from "./discovery.ts";
 import { type Field, fieldsAt, placeAt, schemaOf, type Schemas } from "./schema_fields.ts";
 import type { Session } from "./session.ts";
 
-const MOST_FIELDS = 40;
+const MAX_FIELDS = 40;
 
 export interface YamlEditorProps {
   readonly label: string;
@@ -63,7 +63,7 @@ export function YamlEditor({ label, readOnly = false, resource, setText, text }:
       />
       {fields.length > 0 && (
         <ul aria-label="Fields at the cursor; Ctrl+Space inserts the first">
-          {fields.slice(0, MOST_FIELDS).map((field) => (
+          {fields.slice(0, MAX_FIELDS).map((field) => (
             <li key={field.name}>
               <button type="button" title={field.description} onClick={() => insert(field)}>
                 {field.name} <small>{field.type}{field.isRequired ? ", required" : ""}</small>

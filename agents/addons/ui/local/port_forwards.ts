@@ -15,7 +15,7 @@ import { type Forward, type ForwardTarget, LOCAL } from "../app/local_features.t
 import { dataMessage, forwardPath, PORT_PROTOCOL, PortReader } from "../app/port_channel.ts";
 import { ADDRESS, type Backend } from "./serve.ts";
 
-const MOST_FORWARDS = 100;
+const MAX_FORWARDS = 100;
 const NAME = /^[a-z0-9][a-z0-9.-]{0,252}$/;
 
 interface Opened {
@@ -56,8 +56,8 @@ export class PortForwards implements Backend {
   }
 
   async #open({ localPort, ...target }: Omit<Forward, "problem">): Promise<void> {
-    if (this.#opened.size >= MOST_FORWARDS) {
-      throw badRequest(`${MOST_FORWARDS} ports are forwarded already; stop one of them`);
+    if (this.#opened.size >= MAX_FORWARDS) {
+      throw badRequest(`${MAX_FORWARDS} ports are forwarded already; stop one of them`);
     }
     const server = createServer({ allowHalfOpen: true }, (socket) => this.#serve(opened, socket));
     const opened: Opened = { target, server, sockets: new Set(), problem: "" };

@@ -9,7 +9,7 @@ import {
 } from "../../../apiserver/auth/certificates.ts";
 import { SignIn } from "../../../apiserver/auth/sign_in.ts";
 import { webSocketAuthorization } from "../../../apiserver/auth/web_socket_token.ts";
-import { answerPage, isPage, type PageRequest } from "../../../apiserver/http/pages.ts";
+import { isPage, type PageRequest, servePage } from "../../../apiserver/http/pages.ts";
 import { withBodies } from "../../../apiserver/pipeline/bodies.ts";
 import type { Pipeline } from "../../../apiserver/pipeline/pipeline.ts";
 import { withSessions } from "../../../apiserver/pipeline/sessions.ts";
@@ -103,7 +103,7 @@ function pipelineOf(
     async handle(request) {
       const { path } = request;
       if (isPublic(request)) {
-        const response = await answerPage(request, signIn);
+        const response = await servePage(request, signIn);
         const isSignOut = request.method === "DELETE" && response.status === 200;
         if (isSignOut) backends.forEach((backend) => backend.signedOut?.());
         return response;

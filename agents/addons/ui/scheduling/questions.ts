@@ -92,6 +92,6 @@ export interface Question<Name extends keyof Questions = keyof Questions> {
   readonly parameters: Questions[Name]["parameters"];
 }
 
-export type Answer =
+export type WorkerResponse =
   | { readonly id: number; readonly value: unknown }
   | { readonly id: number; readonly problem: string };

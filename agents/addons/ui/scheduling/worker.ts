@@ -22,7 +22,7 @@ import { ApiReader } from "./api_reader.ts";
 import { arrange } from "./arrange.ts";
 import { comparisonOf } from "./comparison.ts";
 import { nodeLoads, type NodeUsage } from "./node_loads.ts";
-import type { Answer, ExplainedPod, Question, Questions } from "./questions.ts";
+import type { ExplainedPod, Question, Questions, WorkerResponse } from "./questions.ts";
 
 type Handlers = {
   readonly [Name in keyof Questions]: (
@@ -103,7 +103,7 @@ function explainedPod(explanation: Explanation): ExplainedPod {
   };
 }
 
-async function answer({ id, name, parameters, token }: Question): Promise<Answer> {
+async function answer({ id, name, parameters, token }: Question): Promise<WorkerResponse> {
   const handle = HANDLERS[name] as (client: ApiReader, parameters: unknown) => Promise<unknown>;
   try {
     return { id, value: await handle(new ApiReader(token), parameters) };
@@ -114,6 +114,6 @@ async function answer({ id, name, parameters, token }: Question): Promise<Answer
 
 const worker = globalThis as unknown as {
   onmessage: (event: MessageEvent<Question>) => void;
-  postMessage: (answer: Answer) => void;
+  postMessage: (answer: WorkerResponse) => void;
 };
 worker.onmessage = async ({ data }) => worker.postMessage(await answer(data));

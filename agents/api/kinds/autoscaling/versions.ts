@@ -217,9 +217,9 @@ function carried(annotations: Readonly<Record<string, string>>, name: string): u
 
 function carriedList<T>(annotations: Readonly<Record<string, string>>, name: string): T[] | null {
   const list = carried(annotations, name);
-  const isSound = Array.isArray(list) &&
+  const isValid = Array.isArray(list) &&
     list.every((item) => typeof item === "object" && item !== null);
-  return isSound ? list : null;
+  return isValid ? list : null;
 }
 
 function withAnnotations(

@@ -54,8 +54,8 @@ function validateAmounts(
   for (const [name, amount] of Object.entries(amounts)) {
     const path = `${at}[${name}]`;
     validateQuotaResourceName(problems, path, name);
-    const isSound = checkNonNegative(problems, path, amount);
-    if (isSound && isWhole(name)) checkWhole(problems, path, amount);
+    const isValid = checkNonNegative(problems, path, amount);
+    if (isValid && isWhole(name)) checkWhole(problems, path, amount);
   }
 }
 

@@ -49,18 +49,18 @@ function validateEach(
   families: readonly string[],
   headless: boolean,
 ): void {
-  let isSound = true;
+  let isValid = true;
   addresses.forEach((address, index) => {
     if (index === 0 && address === "None") {
       if (addresses.length === 1) return;
-      isSound = false;
+      isValid = false;
       return problems.invalid(path, addresses, "'None' must be the first and only value");
     }
-    if (checkAddress(address).length > 0) isSound = false;
+    if (checkAddress(address).length > 0) isValid = false;
     problems.checkName(`${path}[${index}]`, address, checkAddress);
   });
   if (addresses.length > 2) problems.invalid(path, addresses, "may only hold up to 2 values");
-  if (!isSound) return;
+  if (!isValid) return;
   if (addresses.length === 2 && familyOf(addresses[0]) === familyOf(addresses[1])) {
     problems.invalid(path, addresses, "may specify no more than one IP for each IP family");
   }

@@ -68,9 +68,9 @@ export function validatePodAnnotations(
       const isKnown = placedContainers("", spec ?? { containers: [] })
         .some(([, container]) => container.name === name);
       if (!isKnown) problems.invalid(at, name, "container not found");
-      const isSound = ["", "runtime/default", "unconfined"].includes(value) ||
+      const isValid = ["", "runtime/default", "unconfined"].includes(value) ||
         value.startsWith("localhost/");
-      if (isSound) continue;
+      if (isValid) continue;
       problems.invalid(at, value, `invalid AppArmor profile name: ${JSON.stringify(value)}`);
     }
   }

@@ -119,8 +119,8 @@ function validateSums(problems: Problems, at: string, spec: PodSpec): void {
   const all = [...containers, ...spec.initContainers ?? []].flatMap(({ resources }) =>
     Object.values({ ...resources?.requests })
   );
-  const isSound = all.every((amount) => canonicalQuantity(amount) !== null);
-  const sums = isSound ? containersTotal(spec, "requests") : {};
+  const isValid = all.every((amount) => canonicalQuantity(amount) !== null);
+  const sums = isValid ? containersTotal(spec, "requests") : {};
   for (const [name, amount] of Object.entries(requests)) {
     const sum = sums[name] ?? "0";
     if (compareQuantities(sum, amount) <= 0) continue;

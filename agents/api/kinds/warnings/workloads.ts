@@ -11,8 +11,8 @@ import { podWarnings, templateWarnings } from "./pod.ts";
 import type { Warnings } from "./contract.ts";
 
 /** With more completions, the status of an Indexed Job might not contain all failed indexes. */
-const MOST_COMPLETIONS = 100_000;
-const MOST_PARALLELISM = 10_000;
+const MAX_COMPLETIONS = 100_000;
+const MAX_PARALLELISM = 10_000;
 
 const IN_POD_NAMES = "this is used in Pod names and hostnames";
 
@@ -90,8 +90,8 @@ export const statefulSetWarnings: Warnings = (object, old) => {
 
 function jobSpecWarnings(path: string, spec: JobSpec | undefined): string[] {
   const { completionMode, completions = 0, parallelism = 0, template } = spec ?? {};
-  const isLarge = completionMode === "Indexed" && completions > MOST_COMPLETIONS &&
-    parallelism > MOST_PARALLELISM;
+  const isLarge = completionMode === "Indexed" && completions > MAX_COMPLETIONS &&
+    parallelism > MAX_PARALLELISM;
   return [
     ...isLarge
       ? [

@@ -243,7 +243,7 @@ function operation(parts: OperationParts, details: PlaceDetails, dialect: Dialec
   const consumes = parts.body === "patch" ? patches : mediaTypes;
   const body = bodySchema(parts, target, dialect);
   const isRequired = parts.body !== "options";
-  const answer = answerSchema(parts, details, dialect);
+  const response = responseSchema(parts, details, dialect);
   const common = {
     operationId: `${parts.prefix}${title}${parts.infix ?? ""}${noun}`,
     "x-kubernetes-action": parts.action,
@@ -260,7 +260,7 @@ function operation(parts: OperationParts, details: PlaceDetails, dialect: Dialec
       consumes: parts.body === "" ? ["*/*"] : consumes,
       produces: mediaTypes,
       parameters: [...(parts.body === "" ? [] : [sent]), ...queries],
-      responses: responsesOf(parts, { schema: answer }),
+      responses: responsesOf(parts, { schema: response }),
     };
   }
   const content = (types: readonly string[], schema: unknown) =>
@@ -273,7 +273,7 @@ function operation(parts: OperationParts, details: PlaceDetails, dialect: Dialec
     ...common,
     parameters: queries,
     ...(parts.body === "" ? {} : { requestBody }),
-    responses: responsesOf(parts, { content: content(mediaTypes, answer) }),
+    responses: responsesOf(parts, { content: content(mediaTypes, response) }),
   };
 }
 
@@ -291,11 +291,11 @@ const CODES: Readonly<Record<string, readonly Code[]>> = {
   delete: ["200", "202"],
 };
 
-function responsesOf({ action }: OperationParts, answer: PathItem): PathItem {
+function responsesOf({ action }: OperationParts, response: PathItem): PathItem {
   const codes = CODES[action] ?? ["200"];
   return {
     ...Object.fromEntries(
-      codes.map((code) => [code, { description: DESCRIPTIONS[code], ...answer }]),
+      codes.map((code) => [code, { description: DESCRIPTIONS[code], ...response }]),
     ),
     "401": { description: "Unauthorized" },
   };
@@ -311,7 +311,7 @@ function bodySchema(
   return reference(typeName, dialect, target);
 }
 
-function answerSchema(
+function responseSchema(
   { answer, action }: OperationParts,
   { target, isReturned }: PlaceDetails,
   dialect: Dialect,

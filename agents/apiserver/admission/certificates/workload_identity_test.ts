@@ -132,8 +132,8 @@ apiTest(
         ["n1", "PUT", "/r/status", 403],
       ] as const
     ) {
-      const answer = await api.ask(method, REQUESTS + path, undefined, { user: nodeUser(node) });
-      assert.equal(answer.status, code, `${node} ${method} ${path}`);
+      const response = await api.ask(method, REQUESTS + path, undefined, { user: nodeUser(node) });
+      assert.equal(response.status, code, `${node} ${method} ${path}`);
     }
     await grant(api, ANN, { verbs: ["patch"], resources: ["podcertificaterequests/status"] });
     const issue = () =>

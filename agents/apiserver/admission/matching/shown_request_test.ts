@@ -1,7 +1,7 @@
 /** Tests of admission for custom resources whose versions a webhook converts. */
 import assert from "node:assert/strict";
 import { type FakeApi, startFakeApi } from "../../../../tests/fakes/api_server.ts";
-import { type HookAnswer, startWebhookServer } from "../../../../tests/fakes/webhook_server.ts";
+import { type HookResponse, startWebhookServer } from "../../../../tests/fakes/webhook_server.ts";
 import { define, definition, type Json } from "../../../../tests/fakes/widgets.ts";
 
 const GROUP = "/apis/admissionregistration.k8s.io/v1";
@@ -23,7 +23,7 @@ const rulesFor = (version: string) => [{
   resources: ["widgets", "widgets/status", "widgets/scale"],
 }];
 
-function convert({ objects, desiredAPIVersion: apiVersion }: Json): HookAnswer {
+function convert({ objects, desiredAPIVersion: apiVersion }: Json): HookResponse {
   if (JSON.stringify(objects).includes("unconvertible") && !apiVersion.endsWith("v2")) {
     return { response: { result: { status: "Failure", message: "no way" } } };
   }

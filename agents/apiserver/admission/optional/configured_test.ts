@@ -4,7 +4,7 @@
  * quota limits.
  */
 import assert from "node:assert/strict";
-import { type Answer, podNamed, withApi } from "../../../../tests/fakes/api_server.ts";
+import { podNamed, type TestResponse, withApi } from "../../../../tests/fakes/api_server.ts";
 import { startWebhookServer } from "../../../../tests/fakes/webhook_server.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { DEFAULT_CONFIG, validateConfig } from "../../config.ts";
@@ -24,12 +24,12 @@ const pod = (name: string, more: object = {}, metadata: object = {}): KubeObject
   spec: { ...podNamed(name).spec, ...more },
 });
 
-function refused({ status, json, text }: Answer, expected: string): void {
+function refused({ status, json, text }: TestResponse, expected: string): void {
   assert.equal(status, 403, text);
   assert.ok(json.message.endsWith(`is forbidden: ${expected}`), json.message);
 }
 
-function made({ status, json, text }: Answer): Answer["json"] {
+function made({ status, json, text }: TestResponse): TestResponse["json"] {
   assert.equal(status, 201, text);
   return json;
 }
@@ -54,9 +54,9 @@ Deno.test("NamespaceAutoProvision: creates a missing namespace, except for a dry
 Deno.test("NamespaceExists: rejects a create in a missing namespace", () =>
   withApi(async (api) => {
     const url = "/api/v1/namespaces/none/configmaps";
-    const answer = await api.ask("POST", url, { metadata: { name: "m" } });
-    assert.equal(answer.status, 404);
-    assert.equal(answer.json.message, 'namespaces "none" not found');
+    const response = await api.ask("POST", url, { metadata: { name: "m" } });
+    assert.equal(response.status, 404);
+    assert.equal(response.json.message, 'namespaces "none" not found');
     made(await api.ask("POST", PODS, pod("p")));
   }, { enabledAdmission: ["NamespaceExists"], disabledAdmission: ["NamespaceLifecycle"] }));
 

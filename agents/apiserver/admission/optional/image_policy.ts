@@ -99,9 +99,9 @@ class ImagePolicy {
     });
     const { retryBackoffMillis: firstDelayMillis } = this.#config;
     const retries = { attempts: ATTEMPTS, firstDelayMillis, factor: FACTOR };
-    const answer = await this.#webhook.ask(body, TIMEOUT_MILLIS, retries);
-    if (answer.kind === "failed") throw new Error(answer.message);
-    const review = responses.IMAGE_REVIEW.safeParse(answer.value);
+    const response = await this.#webhook.ask(body, TIMEOUT_MILLIS, retries);
+    if (response.kind === "failed") throw new Error(response.message);
+    const review = responses.IMAGE_REVIEW.safeParse(response.value);
     if (!review.success) throw new Error("the response is not an ImageReview");
     return review.data.status;
   }

@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import {
-  type Answer,
   type FakeApi,
   podNamed,
   startFakeApi,
+  type TestResponse,
 } from "../../../../tests/fakes/api_server.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
@@ -28,7 +28,7 @@ const pod = (name: string, more: object) => ({
   spec: { ...podNamed(name).spec, ...more },
 });
 
-function refusedIf(isOn: boolean, { status, json, text }: Answer, expected: string): void {
+function refusedIf(isOn: boolean, { status, json, text }: TestResponse, expected: string): void {
   assert.equal(status, isOn ? 403 : 201, text);
   if (isOn) assert.ok(json.message.endsWith(`is forbidden: ${expected}`), json.message);
 }

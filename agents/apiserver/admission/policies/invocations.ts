@@ -6,7 +6,7 @@ import type { Resource } from "../../../api/resource.ts";
 import { ApiError } from "../../../api/status.ts";
 import { type ConversionDependencies, convertStored } from "../../custom/webhook.ts";
 import type { Dependencies } from "../../dependencies.ts";
-import { serve } from "../../storage/answers.ts";
+import { serve } from "../../storage/responses.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { bindingsOf, namespaceValue, NOTHING } from "../bindings.ts";
 import type { Bindings } from "../../expressions/expression.ts";

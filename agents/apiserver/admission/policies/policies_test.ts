@@ -1,10 +1,10 @@
 /** Tests of admission policies: variables, denials, warnings, audit annotations and mutations. */
 import assert from "node:assert/strict";
 import {
-  type Answer,
   apiTest,
   type FakeApi,
   startFakeApi,
+  type TestResponse,
 } from "../../../../tests/fakes/api_server.ts";
 
 const GROUP = "/apis/admissionregistration.k8s.io/v1";
@@ -49,7 +49,7 @@ async function enact(api: FakeApi, parts: PolicyParts): Promise<void> {
 
 const create = (api: FakeApi, name: string, data: object = {}, url = MAPS) =>
   api.ask("POST", url, { metadata: { name }, data });
-const warningsOf = ({ response }: Answer) =>
+const warningsOf = ({ response }: TestResponse) =>
   response.headers.filter((_, at) => response.headers[at - 1] === "warning");
 
 apiTest("admission policies: a denial has the policy's message and reason", async (api) => {
@@ -85,10 +85,10 @@ apiTest("admission policies: a denial has the policy's message and reason", asyn
     ],
   ];
   for (const [name, data, code, reason, message] of cases) {
-    const answer = await create(api, name, data);
-    assert.equal(answer.status, code, answer.text);
-    assert.equal(answer.json.reason, reason);
-    assert.equal(answer.json.message, `configmaps "${name}" is forbidden: ${message}`);
+    const response = await create(api, name, data);
+    assert.equal(response.status, code, response.text);
+    assert.equal(response.json.reason, reason);
+    assert.equal(response.json.message, `configmaps "${name}" is forbidden: ${message}`);
   }
   assert.equal((await create(api, "fine", { a: "" })).status, 201);
 });
@@ -209,9 +209,9 @@ apiTest("admission policies: rejects expressions that don't compile", async (api
     ["'text'", /spec.validations\[0\].expression: .*must evaluate to bool/],
   ];
   for (const [expression, expected] of cases) {
-    const answer = await api.ask("POST", url, spec(expression));
-    assert.equal(answer.status, 422, answer.text);
-    assert.match(answer.json.message, expected);
+    const response = await api.ask("POST", url, spec(expression));
+    assert.equal(response.status, 422, response.text);
+    assert.match(response.json.message, expected);
   }
 });
 
@@ -225,8 +225,8 @@ apiTest("admission policies: an expression is cancelled at the cost limit", asyn
       }],
     },
   });
-  const answer = await create(api, "m");
-  assert.match(answer.json.message, /operation cancelled: actual cost limit exceeded$/);
+  const response = await create(api, "m");
+  assert.match(response.json.message, /operation cancelled: actual cost limit exceeded$/);
 });
 
 apiTest("mutating policies: JSON patches, apply configurations, atomic lists", async (api) => {
@@ -564,11 +564,11 @@ apiTest("admission policies: an update that removes a used variable is rejected"
     },
   });
   const patch = [{ op: "remove", path: "/spec/variables" }];
-  const answer = await api.ask("PATCH", `${GROUP}/validatingadmissionpolicies/p`, patch, {
+  const response = await api.ask("PATCH", `${GROUP}/validatingadmissionpolicies/p`, patch, {
     headers: { "content-type": "application/json-patch+json" },
   });
-  assert.equal(answer.status, 422, answer.text);
-  assert.match(answer.text, /spec\.validations\[0\]\.expression/);
+  assert.equal(response.status, 422, response.text);
+  assert.match(response.text, /spec\.validations\[0\]\.expression/);
 });
 
 apiTest("generateName: the name is generated after mutating admission", async (api) => {

@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import {
-  type Answer,
   type FakeApi,
   podNamed,
   startFakeApi,
+  type TestResponse,
 } from "../../../../tests/fakes/api_server.ts";
 
 const QUOTAS = "/api/v1/namespaces/default/resourcequotas";
@@ -26,7 +26,8 @@ async function existing(api: FakeApi, name: string, hard: object, used: object):
 
 const usedOf = async (api: FakeApi, name: string) =>
   (await api.ask("GET", `${QUOTAS}/${name}`)).json.status.used;
-const accepted = (answers: readonly Answer[]) => answers.filter(({ status }) => status === 201);
+const accepted = (responses: readonly TestResponse[]) =>
+  responses.filter(({ status }) => status === 201);
 
 Deno.test("ResourceQuota: requests are charged until the limit, then rejected", async () => {
   const api = await startFakeApi();
@@ -55,14 +56,14 @@ Deno.test("ResourceQuota: concurrent requests to two servers never exceed the li
     "count/configmaps": "0",
     configmaps: "0",
   });
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     Array.from(
       { length: 60 },
       (_, at) => (at % 2 === 0 ? one : two).ask("POST", MAPS, { metadata: { name: `m${at}` } }),
     ),
   );
-  assert.equal(accepted(answers).length, 25);
-  for (const { status, json } of answers) {
+  assert.equal(accepted(responses).length, 25);
+  for (const { status, json } of responses) {
     if (status !== 201) {
       assert.match(json.message, /exceeded quota: q, requested: count\/configmaps=1/);
     }

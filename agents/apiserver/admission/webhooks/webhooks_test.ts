@@ -1,15 +1,15 @@
 /** Tests of admission webhooks: which are called, what they can change and deny, and failures. */
 import assert from "node:assert/strict";
 import {
-  type Answer,
   type FakeApi,
   podNamed,
   startFakeApi,
   storeLocalEndpoint,
   storeObject,
+  type TestResponse,
 } from "../../../../tests/fakes/api_server.ts";
 import {
-  type HookAnswer,
+  type HookResponse,
   startWebhookServer,
   type WebhookServer,
 } from "../../../../tests/fakes/webhook_server.ts";
@@ -30,7 +30,7 @@ type Json = any;
 /** Runs a test with a webhook server that returns the results of `reply`. */
 function hookTest(
   name: string,
-  reply: (request: Json, path: string) => HookAnswer,
+  reply: (request: Json, path: string) => HookResponse,
   run: (api: FakeApi, hook: WebhookServer) => Promise<void>,
 ): void {
   Deno.test(name, async () => {
@@ -67,11 +67,11 @@ async function configure(
 const map = (name: string, more: object = {}) => ({ metadata: { name }, ...more });
 const create = (api: FakeApi, name: string, more: object = {}, query = "") =>
   api.ask("POST", `${MAPS}${query}`, map(name, more));
-const patched = (operations: readonly object[]): HookAnswer => ({
+const patched = (operations: readonly object[]): HookResponse => ({
   response: { allowed: true, patchType: "JSONPatch", patch: btoa(JSON.stringify(operations)) },
 });
-const allow: HookAnswer = { response: { allowed: true } };
-const warningsOf = ({ response }: Answer) =>
+const allow: HookResponse = { response: { allowed: true } };
+const warningsOf = ({ response }: TestResponse) =>
   response.headers.filter((_, index) => response.headers[index - 1] === "warning");
 
 hookTest("mutating webhook: gets the attributes, changes the object", ({ oldObject }) => {
@@ -119,10 +119,10 @@ hookTest("validating webhook: denies with its message", ({ object, oldObject, op
     [{ other: "x" }, 400, `${by} without explanation`],
   ];
   for (const [data, code, message] of cases) {
-    const answer = await create(api, "m", { data });
-    assert.equal(answer.status, code, answer.text);
-    assert.equal(answer.json.message, message);
-    assert.deepEqual(warningsOf(answer), ['299 - "watch out"']);
+    const response = await create(api, "m", { data });
+    assert.equal(response.status, code, response.text);
+    assert.equal(response.json.message, message);
+    assert.deepEqual(warningsOf(response), ['299 - "watch out"']);
   }
   assert.equal((await create(api, "m")).status, 201);
   const kept = await api.ask("DELETE", `${MAPS}/m`);
@@ -164,10 +164,10 @@ hookTest("webhooks: called only if rules and selectors match", () => allow, asyn
       { rules: [{ ...ON_MAPS, operations: ["DELETE"] }] },
     ],
   });
-  const hooksAskedBy = async (run: () => Promise<Answer>) => {
+  const hooksAskedBy = async (run: () => Promise<TestResponse>) => {
     const before = hook.seen.length;
-    const answer = await run();
-    assert.ok(answer.status < 300, answer.text);
+    const response = await run();
+    assert.ok(response.status < 300, response.text);
     return hook.seen.slice(before).map(({ path }) => path.split("?")[0]).sort();
   };
   assert.deepEqual(await hooksAskedBy(() => create(api, "plain")), []);
@@ -270,7 +270,7 @@ const reviewed = (response: object, apiVersion = "admission.k8s.io/v1") =>
   JSON.stringify({ apiVersion, kind: "AdmissionReview", response });
 
 /** name of the object, response, expected message */
-const BAD_ANSWERS: Readonly<Record<string, [HookAnswer, RegExp]>> = {
+const BAD_RESPONSES: Readonly<Record<string, [HookResponse, RegExp]>> = {
   garbage: [{ text: "<html>" }, /failed to call webhook|json parse error/],
   empty: [{ text: "{}" }, /received invalid webhook response: webhook response was absent/],
   huge: [{ text: HUGE }, /the response is longer than 6291456 bytes/],
@@ -291,24 +291,24 @@ const BAD_ANSWERS: Readonly<Record<string, [HookAnswer, RegExp]>> = {
 
 hookTest("webhooks: an invalid response is handled by failurePolicy", ({ name }) => {
   if (name === "wrong-kind") return { text: reviewed({}, "v9") };
-  return BAD_ANSWERS[name]?.[0] ?? allow;
+  return BAD_RESPONSES[name]?.[0] ?? allow;
 }, async (api, hook) => {
   await configure(api, hook, { kind: "validating" });
-  for (const [name, [, expected]] of Object.entries(BAD_ANSWERS)) {
-    const answer = await create(api, name);
-    assert.equal(answer.status, 500, answer.text);
+  for (const [name, [, expected]] of Object.entries(BAD_RESPONSES)) {
+    const response = await create(api, name);
+    assert.equal(response.status, 500, response.text);
     assert.match(
-      answer.json.message,
+      response.json.message,
       /^Internal error occurred: failed calling webhook "h0.example.com": /,
     );
-    assert.match(answer.json.message, expected);
+    assert.match(response.json.message, expected);
   }
   await api.ask("PATCH", `${GROUP}/validatingwebhookconfigurations/c`, {
     webhooks: [{ name: "h0.example.com", failurePolicy: "Ignore" }],
   }, { headers: { "content-type": "application/strategic-merge-patch+json" } });
-  for (const name of Object.keys(BAD_ANSWERS)) {
-    const answer = await create(api, name);
-    assert.equal(answer.status, 201, answer.text);
+  for (const name of Object.keys(BAD_RESPONSES)) {
+    const response = await create(api, name);
+    assert.equal(response.status, 201, response.text);
   }
 });
 
@@ -338,9 +338,9 @@ hookTest("mutating webhook: rejects invalid patches", ({ name, operation }) => {
     ["untyped", /webhook returned response.patch but not response.patchType/],
   ];
   for (const [name, expected] of cases) {
-    const answer = await create(api, name);
-    assert.equal(answer.status, 500, answer.text);
-    assert.match(answer.json.message, expected);
+    const response = await create(api, name);
+    assert.equal(response.status, 500, response.text);
+    assert.match(response.json.message, expected);
   }
   // A webhook can't change the object's identity.
   assert.equal((await create(api, "self")).json.metadata.name, "self");
@@ -439,9 +439,9 @@ hookTest(
       kind: "validating",
       hooks: [{ clientConfig: { url: hook.url, caBundle: other.caBundle } }],
     });
-    const answer = await create(api, "m");
-    assert.equal(answer.status, 500);
-    assert.match(answer.json.message, /x509: certificate signed by unknown authority$/);
+    const response = await create(api, "m");
+    assert.equal(response.status, 500);
+    assert.match(response.json.message, /x509: certificate signed by unknown authority$/);
     await other.close();
   },
 );

@@ -118,13 +118,13 @@ export class CodeFlow {
 
 /** Errors: throws with the issuer's error and its description. */
 function readTokens(status: number, text: string): IssuedTokens {
-  let answer: Readonly<Record<string, unknown>> = {};
+  let response: Readonly<Record<string, unknown>> = {};
   try {
-    answer = JSON.parse(text) ?? {};
+    response = JSON.parse(text) ?? {};
   } catch {
     // Reported below, with the status.
   }
-  const { error, error_description: description, id_token: idToken, refresh_token } = answer;
+  const { error, error_description: description, id_token: idToken, refresh_token } = response;
   if (status !== 200 || error !== undefined) {
     const reason = [error ?? `HTTP ${status}`, description].filter((one) => one !== undefined);
     throw new Error(reason.join(": "));

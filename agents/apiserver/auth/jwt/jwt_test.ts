@@ -264,9 +264,9 @@ Deno.test("authentication configuration: anonymous requests are allowed at the c
     apiAudiences: [OWN],
   });
   const kinds = ["/livez", "/livez/ping", "/api"].map((path) => {
-    const answer = authenticator.authenticate(null, undefined, path);
-    assert(!(answer instanceof Promise));
-    return answer.kind;
+    const response = authenticator.authenticate(null, undefined, path);
+    assert(!(response instanceof Promise));
+    return response.kind;
   });
   assert.deepEqual(kinds, ["user", "refused", "refused"]);
 });

@@ -47,12 +47,12 @@ async function refused(
 ): Promise<void> {
   for (const [method, path, body, type] of attempts) {
     const headers: Record<string, string> = type === undefined ? {} : { "content-type": type };
-    const answer = await api.ask(method, path, body, { user: caller, headers });
-    const what = `${method} ${path} ${JSON.stringify(body)} -> ${answer.text}`;
-    assert.equal(answer.status, 403, what);
-    assert.equal(answer.json.kind, "Status", what);
-    assert.equal(answer.json.reason, "Forbidden", what);
-    assert.equal(answer.json.code, 403, what);
+    const response = await api.ask(method, path, body, { user: caller, headers });
+    const what = `${method} ${path} ${JSON.stringify(body)} -> ${response.text}`;
+    assert.equal(response.status, 403, what);
+    assert.equal(response.json.kind, "Status", what);
+    assert.equal(response.json.reason, "Forbidden", what);
+    assert.equal(response.json.code, 403, what);
   }
 }
 
@@ -498,8 +498,8 @@ Deno.test("access reviews: validated as documented, and don't reveal permissions
       ["selfsubjectrulesreviews", {}, 400],
     ];
     for (const [kind, spec, status] of bad) {
-      const answer = await api.ask("POST", path(kind), { spec });
-      assert.equal(answer.status, status, answer.text);
+      const response = await api.ask("POST", path(kind), { spec });
+      assert.equal(response.status, status, response.text);
     }
     // Listing the pods of one node needs another permission than listing all pods.
     const selector = { requirements: [{ key: "spec.nodeName", operator: "In", values: ["n1"] }] };

@@ -3,7 +3,7 @@
  * reviews and nodes. The permissions of each default role are in `default_roles_test.ts`.
  */
 import assert from "node:assert/strict";
-import { type Answer, apiTest, podNamed } from "../../../../tests/fakes/api_server.ts";
+import { apiTest, podNamed, type TestResponse } from "../../../../tests/fakes/api_server.ts";
 import type { UserInfo } from "../../../api/meta.ts";
 import type { PolicyRule } from "../../../api/schema/generated/rbac_v1.ts";
 import { defaultClusterRoles } from "../../bootstrap/bootstrap_roles.ts";
@@ -29,8 +29,8 @@ const rule = (verbs: string, resources: string, apiGroups = ""): PolicyRule => (
   apiGroups: apiGroups.split(","),
 });
 
-async function created(answer: Promise<Answer>): Promise<void> {
-  const { status, text } = await answer;
+async function created(response: Promise<TestResponse>): Promise<void> {
+  const { status, text } = await response;
   assert.equal(status, 201, text);
 }
 

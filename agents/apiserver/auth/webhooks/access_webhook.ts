@@ -135,9 +135,9 @@ export class AccessWebhook {
       spec: version === "v1" ? spec : { ...others, group: groups },
       status: { allowed: false },
     });
-    const answer = await this.#webhook.ask(body, timeoutMillis, QUICK_RETRIES);
-    if (answer.kind === "failed") return this.#failed(answer.message);
-    const review = responses.ACCESS_REVIEW.safeParse(answer.value);
+    const response = await this.#webhook.ask(body, timeoutMillis, QUICK_RETRIES);
+    if (response.kind === "failed") return this.#failed(response.message);
+    const review = responses.ACCESS_REVIEW.safeParse(response.value);
     if (!review.success) return this.#failed("the response is not a SubjectAccessReview");
     const { allowed = false, denied = false, reason } = review.data.status;
     if (allowed && denied) {

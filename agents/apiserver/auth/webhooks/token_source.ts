@@ -83,9 +83,9 @@ export class WebhookTokenSource implements TokenSource {
       spec: { token, audiences },
       status: { user: {} },
     });
-    const answer = await this.#webhook.ask(body, TIMEOUT_MILLIS, QUICK_RETRIES);
-    if (answer.kind === "failed") throw new Error(answer.message);
-    const review = responses.TOKEN_REVIEW.safeParse(answer.value);
+    const response = await this.#webhook.ask(body, TIMEOUT_MILLIS, QUICK_RETRIES);
+    if (response.kind === "failed") throw new Error(response.message);
+    const review = responses.TOKEN_REVIEW.safeParse(response.value);
     if (!review.success) throw new Error("the response is not a TokenReview");
     const { authenticated, audiences: named, user = {} } = review.data.status;
     if (authenticated !== true) return "unknown";

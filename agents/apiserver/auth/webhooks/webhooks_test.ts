@@ -199,14 +199,14 @@ Deno.test("authorization webhook: called if its match conditions hold; an invali
   }));
 
 Deno.test("authorization webhook: a failure is no opinion or a denial by failurePolicy, and isn't cached", async () => {
-  const answers = [
+  const responses = [
     [{ status: 500, text: "x" }, 5],
     [{ status: 403, text: "x" }, 1],
     [{ text: "no json" }, 1],
     [text({ status: { allowed: true, denied: true } }), 1],
   ] as const;
-  for (const [answer, tries] of answers) {
-    await withHook(() => answer, async (hook) => {
+  for (const [response, tries] of responses) {
+    await withHook(() => response, async (hook) => {
       for (const failurePolicy of ["NoOpinion", "Deny"] as const) {
         const config = accessConfig(hook, { failurePolicy });
         const webhook = new AccessWebhook(config, { clock: new HurriedClock(), log: noLog });

@@ -29,9 +29,9 @@ message EncryptedObject {
 `).root.lookupType("EncryptedObject");
 
 async function rawOf(store: MemoryStore, key = KEY): Promise<Uint8Array> {
-  const answer = await store.range({ kind: "range", key: new TextEncoder().encode(key) });
-  assert(answer.kind === "range" && answer.kvs.length === 1, key);
-  return answer.kvs[0].value;
+  const response = await store.range({ kind: "range", key: new TextEncoder().encode(key) });
+  assert(response.kind === "range" && response.kvs.length === 1, key);
+  return response.kvs[0].value;
 }
 
 // deno-lint-ignore no-explicit-any

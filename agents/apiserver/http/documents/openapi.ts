@@ -32,11 +32,11 @@ const V2_TYPE = "application/com.github.proto-openapi.spec.v2@v1.0+protobuf";
  * Unlike the requested type, this is a valid media type: Go's clients can't parse one with an at
  * sign.
  */
-const V2_ANSWER = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf";
+const V2_RESPONSE = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf";
 
 const NO_BYTES = new Uint8Array(0);
 
-export type OpenApiAnswer = ApiResponse | Promise<ApiResponse> | null;
+export type OpenApiResponse = ApiResponse | Promise<ApiResponse> | null;
 
 interface Parts {
   readonly deps: Pick<Dependencies, "served">;
@@ -60,7 +60,7 @@ class Documents {
     this.index = ofResources(deps.served, () => this.#makeIndex(), () => revisionOf(aggregation));
   }
 
-  answer(path: string, request: ApiRequest): OpenApiAnswer {
+  answer(path: string, request: ApiRequest): OpenApiResponse {
     const text = this.#text(path);
     if (text !== undefined) return textResponse(200, text, JSON_TYPE);
     const { aggregation } = this.parts;
@@ -111,7 +111,7 @@ function revisionOf({ documents }: Parts["aggregation"]): string {
 
 type Add = (
   path: string,
-  handler: (request: ApiRequest, parameters: Record<string, string>) => OpenApiAnswer,
+  handler: (request: ApiRequest, parameters: Record<string, string>) => OpenApiResponse,
 ) => void;
 
 export function addOpenApi(get: Add, parts: Parts): void {
@@ -141,11 +141,11 @@ function addV2(get: Add, { deps, aggregation }: Parts): void {
     }
     const etag = `"${etagOf()}${isProtobuf ? "-protobuf" : ""}"`;
     const headers = ["etag", etag, "vary", "Accept"];
-    const answer = request.header("if-none-match") === etag
+    const response = request.header("if-none-match") === etag
       ? { ...bytesResponse(200, NO_BYTES, JSON_TYPE), status: 304 }
       : isProtobuf
-      ? bytesResponse(200, encodedOf(), V2_ANSWER)
+      ? bytesResponse(200, encodedOf(), V2_RESPONSE)
       : textResponse(200, jsonOf(), JSON_TYPE);
-    return { ...answer, headers };
+    return { ...response, headers };
   });
 }

@@ -7,7 +7,7 @@ import type { Resource } from "../../../api/resource.ts";
 import { badRequest, notAcceptable } from "../../../api/status.ts";
 import { encodeUtf8 } from "../../../api/text/utf8.ts";
 import { LARGE_BYTES, type StoredObject } from "../../cache/stored_object.ts";
-import { serve, type VerbAnswer } from "../../storage/answers.ts";
+import { serve, type VerbResponse } from "../../storage/responses.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import {
   type ApiResponse,
@@ -41,38 +41,38 @@ export interface EncodeParts {
 }
 
 /** Returns a Promise only for a list that is encoded in time slices. */
-export function encodeAnswer(
-  answer: VerbAnswer,
+export function encodeResponse(
+  response: VerbResponse,
   parts: EncodeParts,
 ): ApiResponse | Promise<ApiResponse> {
   const { warnings, representation: { format } } = parts;
-  if (isList(answer)) {
-    if (format === "protobuf") return encodeProtobufList(answer, parts);
-    return withWarnings(encodeList(answer, { ...parts, format }), warnings);
+  if (isList(response)) {
+    if (format === "protobuf") return encodeProtobufList(response, parts);
+    return withWarnings(encodeList(response, { ...parts, format }), warnings);
   }
-  return withWarnings(encodeBody(answer, parts), warnings);
+  return withWarnings(encodeBody(response, parts), warnings);
 }
 
-type ListAnswer = Extract<VerbAnswer, { kind: "list" | "plainList" }>;
+type ListResponse = Extract<VerbResponse, { kind: "list" | "plainList" }>;
 
-function isList(answer: VerbAnswer): answer is ListAnswer {
-  return answer.kind === "list" || answer.kind === "plainList";
+function isList(response: VerbResponse): response is ListResponse {
+  return response.kind === "list" || response.kind === "plainList";
 }
 
 async function encodeProtobufList(
-  answer: ListAnswer,
+  response: ListResponse,
   { resource, representation: { shape }, warnings }: EncodeParts,
 ): Promise<ApiResponse> {
   if (shape === "partial") throw notAcceptable([JSON_TYPE]);
-  const chunks = await listProtobuf(resource, { ...answer, isPartial: shape === "partialList" });
+  const chunks = await listProtobuf(resource, { ...response, isPartial: shape === "partialList" });
   return withWarnings(
-    chunksResponse(answer, { chunks, isDear: true }, MEDIA_TYPES.protobuf),
+    chunksResponse(response, { chunks, isDear: true }, MEDIA_TYPES.protobuf),
     warnings,
   );
 }
 
-function chunksResponse(answer: ListAnswer, body: Chunks, contentType: string): ApiResponse {
-  const heldBytes = heldBytesOf(answer, body.isDear === true);
+function chunksResponse(response: ListResponse, body: Chunks, contentType: string): ApiResponse {
+  const heldBytes = heldBytesOf(response, body.isDear === true);
   return {
     status: 200,
     contentType,
@@ -89,17 +89,17 @@ const PLAIN_ITEM_BYTES = 1024;
 const DECODED_FACTOR = 4;
 
 /** Estimates the memory that a list keeps in use besides the caches. */
-function heldBytesOf(answer: ListAnswer, encodesItems: boolean): number {
-  const { length } = answer.items;
-  if (answer.kind === "plainList") return length * PLAIN_ITEM_BYTES * DECODED_FACTOR;
+function heldBytesOf(response: ListResponse, encodesItems: boolean): number {
+  const { length } = response.items;
+  if (response.kind === "plainList") return length * PLAIN_ITEM_BYTES * DECODED_FACTOR;
   let [total, largest] = [0, 0];
-  for (const { size } of answer.items) {
+  for (const { size } of response.items) {
     total += size;
     if (size > largest) largest = size;
   }
   return length * ITEM_BYTES + 2 * Math.min(total, SLAB_BYTES) +
     (encodesItems || largest >= LARGE_BYTES ? 2 * largest : 0) +
-    (answer.isFromStore ? DECODED_FACTOR * total : 0);
+    (response.isFromStore ? DECODED_FACTOR * total : 0);
 }
 
 /** The response with a Warning header for each text. */
@@ -123,20 +123,23 @@ function headerText(text: string): string {
   return Array.from(bytes, (byte) => String.fromCharCode(byte)).join("");
 }
 
-function encodeBody(answer: Exclude<VerbAnswer, ListAnswer>, parts: EncodeParts): ApiResponse {
+function encodeBody(
+  response: Exclude<VerbResponse, ListResponse>,
+  parts: EncodeParts,
+): ApiResponse {
   const { format, shape } = parts.representation;
-  const status = answer.created ? 201 : 200;
+  const status = response.created ? 201 : 200;
   const { isPretty } = parts;
-  if (shape === "object" && answer.kind === "stored") {
+  if (shape === "object" && response.kind === "stored") {
     if (format === "json" && !isPretty && parts.resource.storedAs === undefined) {
-      return bytesResponse(status, answer.stored.json, JSON_TYPE);
+      return bytesResponse(status, response.stored.json, JSON_TYPE);
     }
     if (format === "protobuf") {
-      const bytes = storedProtobuf(parts.resource, answer.stored);
+      const bytes = storedProtobuf(parts.resource, response.stored);
       return bytesResponse(status, bytes, MEDIA_TYPES.protobuf);
     }
   }
-  return encodeValue(status, shapeAnswer(answer, parts), { format, isPretty });
+  return encodeValue(status, shapeResponse(response, parts), { format, isPretty });
 }
 
 /** Encodes a value that is not cached, in any format. */
@@ -160,10 +163,10 @@ export function encodeValue(
 }
 
 /** Errors: throws ApiError 406 for a representation that the response does not support. */
-function shapeAnswer(answer: Exclude<VerbAnswer, ListAnswer>, parts: EncodeParts): unknown {
+function shapeResponse(response: Exclude<VerbResponse, ListResponse>, parts: EncodeParts): unknown {
   const { resource, representation, query, nowMillis } = parts;
-  const object = answer.kind === "plain" ? answer.object : serve(resource, answer.stored);
-  if (answer.kind === "plain" && object.kind === "Status") return object;
+  const object = response.kind === "plain" ? response.object : serve(resource, response.stored);
+  if (response.kind === "plain" && object.kind === "Status") return object;
   switch (representation.shape) {
     case "object":
       return object;
@@ -193,24 +196,24 @@ export function includeOf(query: URLSearchParams): IncludeObject {
 
 /** A list of any length in any shape; its items are encoded as they are sent. */
 function encodeList(
-  answer: ListAnswer,
+  response: ListResponse,
   parts: EncodeParts & { readonly format: Exclude<Format, "protobuf"> },
 ): ApiResponse {
   const { resource, format, representation: { shape }, isPretty } = parts;
   const members = {
     kind: resource.custom?.listKind ?? `${resource.kind}List`,
     apiVersion: apiVersionOf(resource),
-    metadata: answer.metadata,
+    metadata: response.metadata,
   };
-  if (shape === "object" && format === "json" && !isPretty && answer.kind === "list") {
-    const chunks = jsonListChunks(members, answer.items, (item) => jsonOf(resource, item));
-    return chunksResponse(answer, { chunks }, JSON_TYPE);
+  if (shape === "object" && format === "json" && !isPretty && response.kind === "list") {
+    const chunks = jsonListChunks(members, response.items, (item) => jsonOf(resource, item));
+    return chunksResponse(response, { chunks }, JSON_TYPE);
   }
-  const layout = { format, isPretty, ...shapeList(answer, parts, members) };
-  const chunks = answer.kind === "list"
-    ? listChunks(layout, answer.items, (item) => layout.valueOf(serve(resource, item)))
-    : listChunks(layout, answer.items, layout.valueOf);
-  return chunksResponse(answer, { chunks, isDear: true }, MEDIA_TYPES[format]);
+  const layout = { format, isPretty, ...shapeList(response, parts, members) };
+  const chunks = response.kind === "list"
+    ? listChunks(layout, response.items, (item) => layout.valueOf(serve(resource, item)))
+    : listChunks(layout, response.items, layout.valueOf);
+  return chunksResponse(response, { chunks, isDear: true }, MEDIA_TYPES[format]);
 }
 
 interface ShapedList {
@@ -222,11 +225,11 @@ interface ShapedList {
 
 /** Errors: throws ApiError 400, 406. */
 function shapeList(
-  answer: ListAnswer,
+  response: ListResponse,
   { resource, representation, query, nowMillis }: EncodeParts,
   members: ShapedList["members"],
 ): ShapedList {
-  const { metadata } = answer;
+  const { metadata } = response;
   switch (representation.shape) {
     case "object":
       return { members, field: "items", valueOf: (object) => object };

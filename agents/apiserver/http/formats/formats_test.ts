@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { podNamed, withApi } from "../../../../tests/fakes/api_server.ts";
-import type { Answer } from "../../../../tests/fakes/api_server.ts";
+import type { TestResponse } from "../../../../tests/fakes/api_server.ts";
 import { decodeCbor, encodeCbor } from "../../../api/schema/cbor.ts";
 import { decodeEnvelope, decodeMessage, decodeObject } from "../../../api/schema/protobuf.ts";
 import { encodeObject } from "../../../api/schema/protobuf_encode.ts";
@@ -17,8 +17,8 @@ const META = "io.k8s.apimachinery.pkg.apis.meta.v1.";
 
 const accept = (type: string) => ({ headers: { accept: type } });
 
-function bytesOf(answer: Answer): Uint8Array {
-  const { body } = answer.response;
+function bytesOf(response: TestResponse): Uint8Array {
+  const { body } = response.response;
   assert.ok(body.kind !== "stream", "a body, not a stream");
   if (body.kind === "bytes") return body.bytes;
   return Uint8Array.from([...body.chunks].flatMap((chunk) => [...chunk]));
@@ -45,9 +45,9 @@ Deno.test("formats: an object is the same in JSON, YAML, CBOR and protobuf", () 
     const yaml = await api.ask("GET", `${PODS}/a`, undefined, accept(MEDIA_TYPES.yaml));
     assert.deepEqual(parseYaml(yaml.text).value, json);
     for (const [format, read] of [["cbor", cborOf], ["protobuf", protobufOf]] as const) {
-      const answer = await api.ask("GET", `${PODS}/a`, undefined, accept(MEDIA_TYPES[format]));
-      assert.equal(answer.response.contentType, MEDIA_TYPES[format]);
-      assert.deepEqual(read(bytesOf(answer)), json, format);
+      const response = await api.ask("GET", `${PODS}/a`, undefined, accept(MEDIA_TYPES[format]));
+      assert.equal(response.response.contentType, MEDIA_TYPES[format]);
+      assert.deepEqual(read(bytesOf(response)), json, format);
     }
   }));
 
@@ -57,8 +57,8 @@ Deno.test("formats: a list has all items and its resourceVersion", () =>
     const { json } = await api.ask("GET", PODS);
     const cbor = await api.ask("GET", PODS, undefined, accept(MEDIA_TYPES.cbor));
     assert.deepEqual(cborOf(bytesOf(cbor)), json);
-    const answer = await api.ask("GET", PODS, undefined, accept(MEDIA_TYPES.protobuf));
-    const envelope = decodeEnvelope(bytesOf(answer));
+    const response = await api.ask("GET", PODS, undefined, accept(MEDIA_TYPES.protobuf));
+    const envelope = decodeEnvelope(bytesOf(response));
     assert.ok(envelope.kind === "ok");
     assert.equal(envelope.value.kind, "PodList");
     const list = decodeMessage("io.k8s.api.core.v1.PodList", envelope.value.raw);
@@ -75,8 +75,8 @@ Deno.test("formats: PartialObjectMetadata in protobuf, as Go's metadata client r
   withApi(async (api) => {
     await api.ask("POST", PODS, podNamed("a"));
     const clause = `${MEDIA_TYPES.protobuf};as=PartialObjectMetadataList;g=meta.k8s.io;v=v1`;
-    const answer = await api.ask("GET", PODS, undefined, accept(`${clause},application/json`));
-    const envelope = decodeEnvelope(bytesOf(answer));
+    const response = await api.ask("GET", PODS, undefined, accept(`${clause},application/json`));
+    const envelope = decodeEnvelope(bytesOf(response));
     assert.ok(envelope.kind === "ok");
     assert.equal(envelope.value.kind, "PartialObjectMetadataList");
     const list = decodeMessage(META + "PartialObjectMetadataList", envelope.value.raw);
@@ -101,9 +101,9 @@ Deno.test("formats: bodies in CBOR and protobuf create the same object as JSON",
     ] as const;
     for (const [format, body] of bodies) {
       const headers = { "content-type": MEDIA_TYPES[format] };
-      const answer = await api.ask("POST", SECRETS, body, { headers });
-      assert.equal(answer.status, 201, answer.text);
-      assert.deepEqual(answer.json.data, { token: "AQID" });
+      const response = await api.ask("POST", SECRETS, body, { headers });
+      assert.equal(response.status, 201, response.text);
+      assert.deepEqual(response.json.data, { token: "AQID" });
     }
     const headers = { "content-type": "application/apply-patch+cbor" };
     const applied = await api.ask(
@@ -155,9 +155,9 @@ function readField(bytes: Uint8Array, tag: number): [Uint8Array, Uint8Array] {
   return [bytes.subarray(at, at + length), bytes.subarray(at + length)];
 }
 
-async function firstChunk(answer: Answer): Promise<Uint8Array> {
-  const { body } = answer.response;
-  assert.ok(body.kind === "stream", answer.text);
+async function firstChunk(response: TestResponse): Promise<Uint8Array> {
+  const { body } = response.response;
+  assert.ok(body.kind === "stream", response.text);
   for await (const bytes of body.stream) {
     body.stream.close();
     return bytes;
@@ -222,9 +222,9 @@ Deno.test("formats: the error for invalid CBOR gives the reason", () =>
       [encodeCbor({ kind: "Pod", apiVersion: "v1", spec: 1 }), /cannot unmarshal number/],
     ] as const;
     for (const [body, message] of cases) {
-      const answer = await api.ask("POST", PODS, body, { headers });
-      assert.equal(answer.status, 400, answer.text);
-      assert.match(answer.json.message, message);
+      const response = await api.ask("POST", PODS, body, { headers });
+      assert.equal(response.status, 400, response.text);
+      assert.match(response.json.message, message);
     }
     const strict = await api.ask(
       "POST",

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { type Answer, type FakeApi, withApi } from "../../../../tests/fakes/api_server.ts";
+import { type FakeApi, type TestResponse, withApi } from "../../../../tests/fakes/api_server.ts";
 import { encodeCbor } from "../../../api/schema/cbor.ts";
 import { encodeObject } from "../../../api/schema/protobuf_encode.ts";
 
@@ -41,12 +41,12 @@ function withObjects(run: (tried: Tried) => Promise<void>): Promise<void> {
 }
 
 /** Checks that an error response is a valid Status without internals. */
-function checkAnswer(answer: Answer, what: string): void {
-  assert(answer.status < 500, `${what}: ${answer.status} ${answer.text}`);
-  if (answer.status < 400) return;
-  assert.equal(answer.json?.kind, "Status", `${what}: ${answer.text}`);
-  assert.equal(answer.json.code, answer.status, what);
-  assert(!LEAKS.test(answer.text), `${what}: ${answer.text}`);
+function checkResponse(response: TestResponse, what: string): void {
+  assert(response.status < 500, `${what}: ${response.status} ${response.text}`);
+  if (response.status < 400) return;
+  assert.equal(response.json?.kind, "Status", `${what}: ${response.text}`);
+  assert.equal(response.json.code, response.status, what);
+  assert(!LEAKS.test(response.text), `${what}: ${response.text}`);
 }
 
 const nested = (open: string, close: string, depth: number) =>
@@ -121,11 +121,11 @@ Deno.test("malicious bodies: rejected quickly and with the reason", () =>
       const url = method === "POST" ? MAPS : `${MAPS}/p?fieldManager=m`;
       const started = performance.now();
       const headers = { "content-type": type, accept: "application/json" };
-      const answer = await api.ask(method, url, body, { headers });
+      const response = await api.ask(method, url, body, { headers });
       // A generous limit for a busy machine: an algorithm with quadratic time would take minutes.
       assert(performance.now() - started < 10_000, `${name} took too long`);
-      checkAnswer(answer, name);
-      assert.equal(answer.status, status, `${name}: ${answer.text.slice(0, 300)}`);
+      checkResponse(response, name);
+      assert.equal(response.status, status, `${name}: ${response.text.slice(0, 300)}`);
     }
     assert.equal(({} as Record<string, unknown>).polluted, undefined);
   }));
@@ -224,8 +224,8 @@ Deno.test("fuzz: changed bodies of every format", () =>
         async (which, bends) => {
           const [method, url, type, bytes] = all[which];
           const headers = { "content-type": type, accept: "application/json" };
-          const answer = await api.ask(method, url, bent(bytes, bends), { headers });
-          checkAnswer(answer, `${method} ${url} ${type}`);
+          const response = await api.ask(method, url, bent(bytes, bends), { headers });
+          checkResponse(response, `${method} ${url} ${type}`);
         },
       ),
       { numRuns: 1500, seed: 36 },
@@ -236,9 +236,9 @@ Deno.test("fuzz: an unchanged body of every format is accepted", () =>
   withObjects(async ({ api }) => {
     for (const [method, url, type, bytes] of seeds()) {
       const headers = { "content-type": type, accept: "application/json" };
-      const answer = await api.ask(method, url, bytes, { headers });
-      const isFine = answer.status < 300 || [404, 409].includes(answer.status);
-      assert(isFine, `${method} ${url} ${type}: ${answer.text}`);
+      const response = await api.ask(method, url, bytes, { headers });
+      const isFine = response.status < 300 || [404, 409].includes(response.status);
+      assert(isFine, `${method} ${url} ${type}: ${response.text}`);
     }
   }));
 
@@ -293,14 +293,14 @@ Deno.test("fuzz: queries, paths and headers", () =>
           ).join("&");
           const url = `${where.split("?")[0]}?${text}`;
           const headers = { accept: wanted, "content-type": "application/json" };
-          const answer = await api.ask(method, url, undefined, { headers });
-          const { body } = answer.response;
+          const response = await api.ask(method, url, undefined, { headers });
+          const { body } = response.response;
           if (body.kind === "stream") return body.stream.close();
           // kube-apiserver answers 500 to a resourceVersion that is not a number.
-          const isAsUpstream = answer.status === 504 ||
-            /"message": ?"resourceVersion: Invalid value/.test(answer.text);
-          assert(answer.status < 500 || isAsUpstream, `${method} ${url}: ${answer.text}`);
-          assert(!LEAKS.test(answer.text), `${method} ${url}: ${answer.text}`);
+          const isAsUpstream = response.status === 504 ||
+            /"message": ?"resourceVersion: Invalid value/.test(response.text);
+          assert(response.status < 500 || isAsUpstream, `${method} ${url}: ${response.text}`);
+          assert(!LEAKS.test(response.text), `${method} ${url}: ${response.text}`);
         },
       ),
       { numRuns: 1500, seed: 37 },

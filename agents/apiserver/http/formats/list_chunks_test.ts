@@ -64,9 +64,9 @@ Deno.test("lists in chunks: YAML repeats shared values without aliases", () => {
 });
 
 async function turnsOf(api: FakeApi, accept: string, query = ""): Promise<[number, number]> {
-  const answer = await api.ask("GET", `${PODS}${query}`, undefined, { headers: { accept } });
-  assert.equal(answer.status, 200, answer.text);
-  const { body } = answer.response;
+  const response = await api.ask("GET", `${PODS}${query}`, undefined, { headers: { accept } });
+  assert.equal(response.status, 200, response.text);
+  const { body } = response.response;
   assert.ok(body.kind === "chunks");
   let [turns, bytes] = [0, 0];
   const slice = { isOver: true, next: () => Promise.resolve(void turns++) };

@@ -15,7 +15,7 @@ import { ProtobufWriter, varintBytes, writeVarint } from "../../../api/schema/pr
 import { StoredObject } from "../../cache/stored_object.ts";
 import { joinBytes } from "../../../api/text/join_bytes.ts";
 import { TimeSlice } from "../../time_slice.ts";
-import { serve } from "../../storage/answers.ts";
+import { serve } from "../../storage/responses.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { EncodedObject } from "./encoded_object.ts";
 import { partialOf } from "../../requests/table.ts";

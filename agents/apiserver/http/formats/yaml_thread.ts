@@ -8,7 +8,7 @@ import { decodeText } from "../../../api/text/decode_text.ts";
 import type { ParsedYaml } from "../../../api/text/yaml.ts";
 import { BODY_LIMIT_BYTES } from "../../body_limit.ts";
 import { readAsJson, YAML_LIMIT_BYTES } from "./bounded.ts";
-import type { YamlAnswer, YamlQuestion } from "./yaml_worker.ts";
+import type { YamlQuestion, YamlResponse } from "./yaml_worker.ts";
 
 /** Shorter texts are parsed on the main thread. */
 const LONG_BYTES = 8 * 1024;
@@ -57,7 +57,7 @@ function ask(text: string): Promise<ReadYaml> {
 
 function start(): Worker {
   const started = new Worker(new URL("./yaml_worker.ts", import.meta.url), { type: "module" });
-  started.onmessage = ({ data }: MessageEvent<YamlAnswer>) => {
+  started.onmessage = ({ data }: MessageEvent<YamlResponse>) => {
     waiting.get(data.id)?.resolve(() => contentOf(data));
     waiting.delete(data.id);
     // Most clients send JSON, and an idle thread would keep the process alive.
@@ -77,13 +77,13 @@ function end(): void {
   worker = null;
 }
 
-function contentOf(answer: YamlAnswer): ParsedYaml {
-  switch (answer.kind) {
+function contentOf(response: YamlResponse): ParsedYaml {
+  switch (response.kind) {
     case "value":
-      return { value: parseExactJson(answer.json), duplicates: answer.duplicates };
+      return { value: parseExactJson(response.json), duplicates: response.duplicates };
     case "tooLarge":
       throw requestEntityTooLarge(BODY_LIMIT_BYTES);
     case "malformed":
-      throw new SyntaxError(answer.message);
+      throw new SyntaxError(response.message);
   }
 }

@@ -7,7 +7,7 @@ export interface YamlQuestion {
   readonly text: string;
 }
 
-export type YamlAnswer =
+export type YamlResponse =
   & { readonly id: number }
   & (
     | { readonly kind: "value"; readonly json: string; readonly duplicates: readonly string[] }
@@ -18,12 +18,13 @@ export type YamlAnswer =
 
 const scope = self as unknown as {
   onmessage: (event: MessageEvent<YamlQuestion>) => void;
-  postMessage(answer: YamlAnswer): void;
+  postMessage(response: YamlResponse): void;
 };
 
 scope.onmessage = ({ data: { id, text } }) => scope.postMessage({ id, ...read(text) });
 
-type Result = YamlAnswer extends infer One ? One extends unknown ? Omit<One, "id"> : never : never;
+type Result = YamlResponse extends infer One ? One extends unknown ? Omit<One, "id"> : never
+  : never;
 
 function read(text: string): Result {
   let parsed: ParsedYaml;

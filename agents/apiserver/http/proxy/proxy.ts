@@ -23,7 +23,7 @@ import { type Backend, findBackend } from "./backend.ts";
 import { PageLinks, type ProxiedPlace, throughProxy } from "./links.ts";
 
 const HEAD_LIMIT_BYTES = 64 * 1024;
-const FORBIDDEN_ANSWER = /^access-control-allow-(?:credentials|headers|methods|origin)$/;
+const FORBIDDEN_RESPONSE = /^access-control-allow-(?:credentials|headers|methods|origin)$/;
 
 /** Errors: rejects with ApiError. */
 export async function proxyRequest(
@@ -121,7 +121,7 @@ function responseOf(
   const answered = answeredHeaders(incoming);
   for (let i = 0; i < answered.length; i += 2) {
     const [name, value] = [answered[i], answered[i + 1]];
-    if (FORBIDDEN_ANSWER.test(name)) continue;
+    if (FORBIDDEN_RESPONSE.test(name)) continue;
     if (page !== null && (name === "content-length" || name === "content-encoding")) continue;
     headers.push(name, name === "location" ? throughProxy(value, place) : value);
   }

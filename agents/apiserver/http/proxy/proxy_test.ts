@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { duplexPair } from "node:stream";
-import { type Answer, podNamed, startFakeApi } from "../../../../tests/fakes/api_server.ts";
+import { podNamed, startFakeApi, type TestResponse } from "../../../../tests/fakes/api_server.ts";
 import type { ByteDuplex, KubeletPort } from "../../interfaces.ts";
 
 const none = () => Promise.reject(new Error("not here"));
@@ -18,7 +18,7 @@ const CHUNKED =
 
 /** Responds by the request's path, and records the requests. */
 function webServer(requests: string[]): KubeletPort {
-  const answers: Record<string, string> = {
+  const responses: Record<string, string> = {
     "/": "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nContent-Length: 4\r\n\r\nhome",
     "/chunks?a=b": CHUNKED,
     "/open": "HTTP/1.0 200 OK\r\n\r\nuntil the end",
@@ -34,17 +34,17 @@ function webServer(requests: string[]): KubeletPort {
     portForward(request, port): Promise<ByteDuplex> {
       if (port === 1) return Promise.reject(new Error("connection refused"));
       const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
-      const answer = writable.getWriter();
+      const response = writable.getWriter();
       const sink = new WritableStream<Uint8Array>({
         async write(bytes) {
           const text = new TextDecoder().decode(bytes);
           if (!text.includes(" HTTP/1.1\r\n")) return;
           const [method, path] = text.split(" ");
           requests.push(`${request.pod.metadata.name}:${port} ${method} ${path}`);
-          for (const piece of answers[path].match(/[^]{1,7}/g)!) {
-            await answer.write(encode(piece)).catch(() => {});
+          for (const piece of responses[path].match(/[^]{1,7}/g)!) {
+            await response.write(encode(piece)).catch(() => {});
           }
-          await answer.close().catch(() => {});
+          await response.close().catch(() => {});
         },
       }, { highWaterMark: 10 });
       return Promise.resolve({ readable, writable: sink });
@@ -52,13 +52,13 @@ function webServer(requests: string[]): KubeletPort {
   };
 }
 
-function headerOf({ response: { headers } }: Answer, name: string): string[] {
+function headerOf({ response: { headers } }: TestResponse, name: string): string[] {
   return headers.filter((_, i) => i % 2 === 1 && headers[i - 1] === name);
 }
 
-async function bodyOf(answer: Answer): Promise<string> {
-  const { body } = answer.response;
-  if (body.kind !== "stream") return answer.text;
+async function bodyOf(response: TestResponse): Promise<string> {
+  const { body } = response.response;
+  if (body.kind !== "stream") return response.text;
   let text = "";
   for await (const bytes of body.stream) text += new TextDecoder().decode(bytes);
   return text;
@@ -111,9 +111,9 @@ Deno.test("proxy: HTTP to pods and services is forwarded through their kubelets"
       [`${PODS}/p:wrong/proxy/`, 400, /has no port "wrong"/],
     ] as const;
     for (const [url, code, message] of failures) {
-      const answer = await get(url);
-      assert.equal(answer.status, code, url);
-      assert.match(answer.json.message, message);
+      const response = await get(url);
+      assert.equal(response.status, code, url);
+      assert.match(response.json.message, message);
     }
 
     const services = "/api/v1/namespaces/default/services";

@@ -12,7 +12,7 @@ import type { Clock } from "../../interfaces.ts";
 import { copyJson, equalJson } from "../../../api/json_values.ts";
 import { warn } from "../../admission/admission.ts";
 import { changeOrCreate } from "../change_or_create.ts";
-import type { VerbAnswer } from "../../storage/answers.ts";
+import type { VerbResponse } from "../../storage/responses.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
 import { apiVersionOf, groupResourceOf } from "../../../api/resource_names.ts";
 import { type ChangeOptions, ignoredFields, managerOf } from "./managed.ts";
@@ -37,7 +37,7 @@ export async function applyObject(
   deps: WriteDependencies,
   target: CallTarget,
   call: ApplyCall,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const checked = checkConfig(target, call);
   const options: ChangeOptions = { ...call.options, isApply: true };
   return await changeOrCreate(deps, target, {

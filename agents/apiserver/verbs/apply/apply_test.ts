@@ -120,11 +120,11 @@ apiTest("apply: status is applied through its subresource", async (api) => {
   await apply(api, "kubectl", yaml(2));
   const status = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, " +
     "spec: {replicas: 9}, status: {replicas: 2}}";
-  const answer = await api.ask("PATCH", `${WEB}/status?fieldManager=c`, status, APPLY);
-  assert.equal(answer.status, 200, answer.text);
-  assert.equal(answer.json.status.replicas, 2);
-  assert.equal(answer.json.spec.replicas, 2);
-  assert.deepEqual(entries(answer.json), ["c Apply status", "kubectl Apply"]);
+  const response = await api.ask("PATCH", `${WEB}/status?fieldManager=c`, status, APPLY);
+  assert.equal(response.status, 200, response.text);
+  assert.equal(response.json.status.replicas, 2);
+  assert.equal(response.json.spec.replicas, 2);
+  assert.deepEqual(entries(response.json), ["c Apply status", "kubectl Apply"]);
 });
 
 apiTest("managedFields: the manager of a create defaults to the user agent's name", async (api) => {
@@ -195,19 +195,19 @@ apiTest("apply: rejects an invalid configuration", async (api) => {
     [`${WEB}/status?fieldManager=a`, yaml(1), 404, /"web" not found/],
   ];
   for (const [url, body, code, message] of cases) {
-    const answer = await api.ask("PATCH", url, body, APPLY);
-    assert.equal(answer.status, code, `${body}\n${answer.text}`);
-    assert.match(answer.json.message, message);
+    const response = await api.ask("PATCH", url, body, APPLY);
+    assert.equal(response.status, code, `${body}\n${response.text}`);
+    assert.match(response.json.message, message);
   }
 });
 
 apiTest("managedFields: reset by a client's request", async (api) => {
   await apply(api, "kubectl", yaml(2));
-  const answer = await api.ask("PATCH", WEB, { metadata: { managedFields: [{}] } }, {
+  const response = await api.ask("PATCH", WEB, { metadata: { managedFields: [{}] } }, {
     headers: { "content-type": "application/merge-patch+json" },
   });
-  assert.equal(answer.status, 200, answer.text);
-  assert.equal(answer.json.metadata.managedFields, undefined);
+  assert.equal(response.status, 200, response.text);
+  assert.equal(response.json.metadata.managedFields, undefined);
 });
 
 const CONFIG_MAP = "/api/v1/namespaces/default/configmaps/shared";

@@ -16,7 +16,7 @@ import { admitWhole } from "../../admission/admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { encodeStored } from "../../cache/stored_bytes.ts";
 import { commitBytes } from "../../storage/commit.ts";
-import type { VerbAnswer } from "../../storage/answers.ts";
+import type { VerbResponse } from "../../storage/responses.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
 import { mayRetry } from "../../storage/retry.ts";
 import { waitFresh } from "../../storage/store_errors.ts";
@@ -31,7 +31,7 @@ export async function createBinding(
   target: CallTarget,
   body: KubeObject,
   options: WriteOptions,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const name = target.name || body.metadata?.name || "";
   const { kind = "", name: nodeName = "" } = body.target ?? {};
   if (body.metadata?.name !== name) {

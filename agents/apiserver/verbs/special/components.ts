@@ -6,12 +6,12 @@ import type { ApiCall, CallTarget, ListOptions } from "../../../api/call.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { notFound } from "../../../api/status.ts";
 import type { ComponentHealth } from "../../interfaces.ts";
-import type { VerbAnswer } from "../../storage/answers.ts";
+import type { VerbResponse } from "../../storage/responses.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import { selectionOf } from "../selection.ts";
 
 /** Errors: throws ApiError 404, with upstream's singular. */
-function getComponent(components: Dependencies["components"], target: CallTarget): VerbAnswer {
+function getComponent(components: Dependencies["components"], target: CallTarget): VerbResponse {
   const found = components().find(({ name }) => name === target.name);
   if (found === undefined) throw notFound({ group: "", resource: "componentstatus" }, target.name);
   return { kind: "plain", object: statusOf(found), created: false };
@@ -22,7 +22,7 @@ function listComponents(
   components: Dependencies["components"],
   target: CallTarget,
   options: ListOptions,
-): VerbAnswer {
+): VerbResponse {
   const { matches = () => true } = selectionOf(target, options);
   const items = components().map(statusOf).filter(matches);
   return { kind: "plainList", items, metadata: { resourceVersion: "" } };
@@ -44,7 +44,7 @@ function statusOf({ name, problem }: ComponentHealth): KubeObject {
 export async function readComponentStatuses(
   deps: Pick<Dependencies, "components">,
   call: ApiCall,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   if (call.verb === "list") return await listComponents(deps.components, call, call.options);
   return getComponent(deps.components, call);
 }

@@ -11,7 +11,7 @@ import {
   serviceAccounts,
 } from "../../../api/resources.ts";
 import { methodNotAllowed } from "../../../api/status.ts";
-import type { VerbAnswer } from "../../storage/answers.ts";
+import type { VerbResponse } from "../../storage/responses.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import { groupResourceOf } from "../../../api/resource_names.ts";
 import { createBinding } from "./bind.ts";
@@ -21,14 +21,14 @@ import { createReview } from "./review.ts";
 import { createToken } from "./token.ts";
 import { readUsage } from "./usage.ts";
 
-export type Endpoint = (deps: Dependencies, call: ApiCall) => Promise<VerbAnswer>;
+export type Endpoint = (deps: Dependencies, call: ApiCall) => Promise<VerbResponse>;
 
 type Creation = (
   deps: Dependencies,
   target: CallTarget,
   object: KubeObject,
   options: WriteOptions,
-) => Promise<VerbAnswer>;
+) => Promise<VerbResponse>;
 
 /** The endpoint of objects that are only processed, and not stored. */
 function onCreate(answer: Creation): Endpoint {

@@ -15,7 +15,7 @@ import { admitWhole } from "../../admission/admission.ts";
 import { APISERVER } from "../../auth/authorize.ts";
 import type { StoredObject } from "../../cache/stored_object.ts";
 import { type CallDependencies, commitStatus } from "../../storage/calls.ts";
-import type { VerbAnswer } from "../../storage/answers.ts";
+import type { VerbResponse } from "../../storage/responses.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
 import { cacheOf } from "../../cache/lookup.ts";
 import { deleteObject } from "../delete.ts";
@@ -38,7 +38,7 @@ export async function createEviction(
   target: CallTarget,
   eviction: KubeObject,
   options: { readonly dryRun?: boolean },
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   if (eviction.metadata?.name && eviction.metadata.name !== target.name) {
     throw badRequest("name in URL does not match name in Eviction object");
   }
@@ -157,7 +157,7 @@ async function markAndDelete(
   const onStatus = { ...target, subresource: "status" };
   // The eviction was already admitted; this write is a part of it.
   const isPart = { spokenTo: "status" };
-  const answer = await changeObject(deps, onStatus, isPart, (pod) => ({
+  const response = await changeObject(deps, onStatus, isPart, (pod) => ({
     ...pod,
     metadata: { ...pod.metadata, resourceVersion, ...(uid === undefined ? {} : { uid }) },
     status: {
@@ -165,8 +165,8 @@ async function markAndDelete(
       conditions: setCondition(pod.status?.conditions, EVICTED, deps.clock.nowMillis()),
     },
   }));
-  if (answer.kind !== "stored") return;
-  const { stored } = answer;
+  if (response.kind !== "stored") return;
+  const { stored } = response;
   const preconditions = resourceVersion === undefined
     ? deletion.preconditions
     : { ...deletion.preconditions, resourceVersion: stored.object.metadata.resourceVersion };

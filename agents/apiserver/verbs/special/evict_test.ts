@@ -1,10 +1,10 @@
 /** Tests of evictions and PodDisruptionBudgets, with upstream's messages. */
 import assert from "node:assert/strict";
 import {
-  type Answer,
   apiTest,
   type FakeApi,
   podNamed,
+  type TestResponse,
 } from "../../../../tests/fakes/api_server.ts";
 import type { Pod } from "../../../api/schema/generated/core_v1.ts";
 import type { PodDisruptionBudget } from "../../../api/schema/generated/policy_v1.ts";
@@ -103,13 +103,13 @@ Deno.test("eviction: allowed by the PodDisruptionBudget, or rejected with the re
   assert.equal(last.next.status?.conditions?.[0].reason, "InsufficientPods");
 });
 
-async function must(answer: Promise<Answer>): Promise<Answer> {
-  const found = await answer;
+async function must(response: Promise<TestResponse>): Promise<TestResponse> {
+  const found = await response;
   assert.ok(found.status < 300, found.text);
   return found;
 }
 
-function report(api: FakeApi, path: string, status: object): Promise<Answer> {
+function report(api: FakeApi, path: string, status: object): Promise<TestResponse> {
   const headers = { "content-type": "application/merge-patch+json" };
   return must(api.ask("PATCH", `${path}/status`, { status }, { headers }));
 }
@@ -150,8 +150,8 @@ apiTest("eviction: rejected with 429 until the budget's status is up to date", a
 
 apiTest("eviction: AlwaysAllow permits the eviction of an unready pod", async (api) => {
   await prepare(api, { unhealthyPodEvictionPolicy: "AlwaysAllow" });
-  const answer = await evict(api);
-  assert.equal(answer.status, 201, answer.text);
+  const response = await evict(api);
+  assert.equal(response.status, 201, response.text);
   const { json: pod } = await api.ask("GET", `${PODS}/p`);
   assert.notEqual(pod.metadata.deletionTimestamp, undefined);
   const marks = pod.status.conditions.filter((one: { type: string }) =>

@@ -36,7 +36,7 @@ async function reportOne(
   try {
     let known: StoredObject | undefined;
     if (patch !== null) {
-      const answer = await deps.calls.run(
+      const response = await deps.calls.run(
         {
           subresource: "status",
           verb: "patch",
@@ -62,7 +62,7 @@ async function reportOne(
             },
           ),
       );
-      if (answer.kind === "stored") known = answer.stored;
+      if (response.kind === "stored") known = response.stored;
     }
     if (evicts) {
       const options = { preconditions: { uid } };

@@ -9,7 +9,7 @@ import { badRequest, invalid } from "../../../api/status.ts";
 import { admitWhole } from "../../admission/admission.ts";
 import type { AccessAttributes, Authorizer } from "../../auth/authorize.ts";
 import { STALE_TOKEN, staleTokenNote } from "../../auth/tokens.ts";
-import { madeObject, type VerbAnswer } from "../../storage/answers.ts";
+import { madeObject, type VerbResponse } from "../../storage/responses.ts";
 import type { Dependencies, WriteDependencies } from "../../dependencies.ts";
 import { adoptIdentity } from "../create.ts";
 import { reviewProblems, selectorText } from "./review_rules.ts";
@@ -19,7 +19,7 @@ export async function createReview(
   deps: WriteDependencies & Pick<Dependencies, "authenticator" | "tokens">,
   target: CallTarget,
   review: KubeObject,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   adoptIdentity(target, review);
   await admitWhole(deps, {
     ...target,

@@ -11,7 +11,7 @@ import { badRequest, invalid } from "../../../api/status.ts";
 import { admit, validate } from "../../admission/admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { copyJson } from "../../../api/json_values.ts";
-import { serve, type VerbAnswer } from "../../storage/answers.ts";
+import { serve, type VerbResponse } from "../../storage/responses.ts";
 import { appliedDraft, type ApplyCall, checkConfig } from "../apply/apply.ts";
 import { type ChangeOptions, trackDraft } from "../apply/managed.ts";
 import type { ConversionDependencies } from "../../custom/webhook.ts";
@@ -30,7 +30,7 @@ const ofScale = (target: CallTarget): CallTarget => ({ ...target, resource: SCAL
 export async function getScale(
   deps: ConversionDependencies,
   target: CallTarget,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const { resource } = target;
   const object = scaleOf(serve(resource, await readStored(deps, target)), resource);
   return { kind: "plain", object, created: false };
@@ -42,7 +42,7 @@ export function updateScale(
   target: CallTarget,
   scale: KubeObject,
   options: WriteOptions,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   refuseOtherName(target, scale);
   return changeScale(deps, target, options, () => scale);
 }
@@ -52,7 +52,7 @@ export function patchScale(
   deps: WriteDependencies,
   target: CallTarget,
   parts: PatchParts,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const { patchType, patch, problems, force = false, options } = parts;
   if (patchType === "application/apply-patch+yaml") {
     return applyScale(deps, target, { config: patch, problems, force, options });
@@ -65,7 +65,7 @@ function applyScale(
   deps: WriteDependencies,
   target: CallTarget,
   call: ApplyCall,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const checked = checkConfig(ofScale(target), call);
   return changeScale(deps, target, { ...call.options, isApply: true }, (live) => {
     const draft = appliedDraft(deps.clock, ofScale(target), { ...call, ...checked, live });
@@ -81,11 +81,11 @@ async function changeScale(
   target: CallTarget,
   options: ChangeOptions,
   next: (current: KubeObject) => KubeObject,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const onObject = { ...target, subresource: "" };
   const admitted = { ...options, spokenTo: "scale", isApply: true };
   const path = target.resource.custom?.scale?.specReplicas ?? SPEC_REPLICAS;
-  const answer = await changeObject(deps, onObject, admitted, async (old) => {
+  const response = await changeObject(deps, onObject, admitted, async (old) => {
     const { managedFields } = old.metadata;
     const parent = { managedFields, apiVersion: apiVersionOf(target.resource), path };
     const before = ownedScaleOf(old, target.resource, parent);
@@ -121,8 +121,10 @@ async function changeScale(
     const draft = { ...copyJson(old), metadata: { ...metadata, uid, ...pin, ...owned } };
     return withValue(draft, path, replicas) as KubeObject;
   });
-  if (answer.kind === "list" || answer.kind === "plainList") return answer;
-  const object = answer.kind === "stored" ? serve(target.resource, answer.stored) : answer.object;
+  if (response.kind === "list" || response.kind === "plainList") return response;
+  const object = response.kind === "stored"
+    ? serve(target.resource, response.stored)
+    : response.object;
   return { kind: "plain", object: scaleOf(object, target.resource), created: false };
 }
 

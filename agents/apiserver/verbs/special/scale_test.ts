@@ -122,8 +122,8 @@ apiTest(
       { ...header, metadata: { name: "b" }, spec: { replicas: 2 } },
     ];
     for (const config of wrong) {
-      const answer = await api.ask("PATCH", `${url}/scale?fieldManager=a`, config, APPLY);
-      assert.equal(answer.status, 400, answer.text);
+      const response = await api.ask("PATCH", `${url}/scale?fieldManager=a`, config, APPLY);
+      assert.equal(response.status, 400, response.text);
     }
     const { json } = await api.ask("GET", `${url}/scale`);
     assert.deepEqual(json.spec, { replicas: 1 });

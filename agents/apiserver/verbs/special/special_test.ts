@@ -16,8 +16,8 @@ apiTest("eviction: deletes a pod without a PodDisruptionBudget", async (api) => 
   const dry = await api.ask("POST", `${PODS}/p/eviction?dryRun=All`, eviction);
   assert.equal(dry.status, 201, dry.text);
   assert.equal((await api.ask("GET", `${PODS}/p`)).status, 200);
-  const answer = await api.ask("POST", `${PODS}/p/eviction`, eviction);
-  assert.equal(answer.json.status, "Success");
+  const response = await api.ask("POST", `${PODS}/p/eviction`, eviction);
+  assert.equal(response.json.status, "Success");
   assert.equal((await api.ask("GET", `${PODS}/p`)).status, 404);
 });
 

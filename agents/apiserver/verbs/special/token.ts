@@ -12,7 +12,7 @@ import { fillZeroValues } from "../../../api/schema/zero_values.ts";
 import { admit, validate } from "../../admission/admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
-import { madeObject, serve, type VerbAnswer } from "../../storage/answers.ts";
+import { madeObject, serve, type VerbResponse } from "../../storage/responses.ts";
 import type { Dependencies, WriteDependencies } from "../../dependencies.ts";
 import { cacheOf, keyOf } from "../../cache/lookup.ts";
 import { readStored } from "../get.ts";
@@ -30,7 +30,7 @@ export async function createToken(
   deps: WriteDependencies & Pick<Dependencies, "tokens">,
   target: CallTarget,
   request: KubeObject,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   const { namespace, name } = target;
   const account = serve(target.resource, await readStored(deps, { ...target, subresource: "" }));
   refuseOtherAccount(request, account);

@@ -12,7 +12,7 @@ import { notFound } from "../../../api/status.ts";
 import { formatDuration, formatTime } from "../../../api/time.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import type { Usage } from "../../usage/usage_collector.ts";
-import type { VerbAnswer } from "../../storage/answers.ts";
+import type { VerbResponse } from "../../storage/responses.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { waitFresh } from "../../storage/store_errors.ts";
@@ -23,7 +23,7 @@ import { selectionOf, type SelectorTexts } from "../selection.ts";
 export async function readUsage(
   deps: Pick<Dependencies, "nowMillis" | "usage" | "watchCache">,
   call: ApiCall,
-): Promise<VerbAnswer> {
+): Promise<VerbResponse> {
   await waitFresh(deps.watchCache);
   const texts = call.verb === "list" ? call.options : {};
   const measured = call.resource.namespaced

@@ -2,7 +2,7 @@
 import type { Fit, Obstacle } from "./fit.ts";
 
 /** Maximum number of listed names; the rest are counted. */
-const MOST_NAMES = 3;
+const MAX_NAMES = 3;
 
 export function formatFits(fits: readonly Fit[]): string {
   return fits.map(({ name, wanted, placements, message, obstacles }) => {
@@ -27,6 +27,6 @@ function formatObstacle({ nodes, changes }: Obstacle): string {
 }
 
 function listed(names: readonly string[]): string {
-  const more = names.length - MOST_NAMES;
-  return more > 0 ? `${names.slice(0, MOST_NAMES).join(", ")} and ${more} more` : names.join(", ");
+  const more = names.length - MAX_NAMES;
+  return more > 0 ? `${names.slice(0, MAX_NAMES).join(", ")} and ${more} more` : names.join(", ");
 }

@@ -5,7 +5,7 @@
 import type { Plugin, PodSpecRow } from "../../../../scheduler/mod.ts";
 
 /** Each costs four bytes per node. */
-const MOST_SPECS = 1000;
+const MAX_SPECS = 1000;
 
 export function remembered(plugin: Plugin): Plugin {
   const bySpec = new Map<PodSpecRow, { readonly verdicts: Uint32Array; seen: number }>();
@@ -24,7 +24,7 @@ export function remembered(plugin: Plugin): Plugin {
           run.filter(verdicts, { from, to }, mark);
         };
         if (known?.verdicts.length !== table.rows || !table.eachChange(known.seen, check)) {
-          if (bySpec.size === MOST_SPECS) bySpec.clear();
+          if (bySpec.size === MAX_SPECS) bySpec.clear();
           bySpec.set(spec, known = { verdicts: new Uint32Array(table.rows), seen: 0 });
           check(0, table.rows);
         }

@@ -2,7 +2,7 @@
 import { StartupError } from "../../../machine/startup_error.ts";
 import { describeSkipped } from "../../simulation/describe_skipped.ts";
 import type { Sampling } from "../../simulation/resample.ts";
-import { loadEntry, type Study } from "../study.ts";
+import { type Experiment, loadEntry } from "../experiment_file.ts";
 import { type Ask, runEpisode } from "./episode.ts";
 
 export interface Channel {
@@ -24,9 +24,9 @@ class Interrupted extends Error {
 }
 
 /** Errors: rejects with StartupError, TextFileError. */
-export async function serveEnvironment(study: Study): Promise<0> {
+export async function serveEnvironment(experiment: Experiment): Promise<0> {
   const workloads = new Map<string, Sampling>();
-  for (const entry of study.workloads) {
+  for (const entry of experiment.workloads) {
     const { skipped, ...sampling } = await loadEntry(entry);
     for (const line of describeSkipped(skipped)) console.error(line);
     workloads.set(entry.name, sampling);
@@ -95,7 +95,7 @@ function parseRequest(
   return "seed must be a whole number from 0 to 4294967295";
 }
 
-const MOST_LINE_CHARACTERS = 65_536;
+const MAX_LINE_CHARACTERS = 65_536;
 
 function standardChannel(): Channel {
   const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
@@ -104,8 +104,8 @@ function standardChannel(): Channel {
   return {
     receive() {
       while (!text.includes("\n")) {
-        if (text.length > MOST_LINE_CHARACTERS) {
-          throw new StartupError(`a line has more than ${MOST_LINE_CHARACTERS} characters`);
+        if (text.length > MAX_LINE_CHARACTERS) {
+          throw new StartupError(`a line has more than ${MAX_LINE_CHARACTERS} characters`);
         }
         const count = Deno.stdin.readSync(buffer);
         if (count === null && text === "") return null;

@@ -8,7 +8,7 @@ import { type Sampling, workloadOf } from "../../simulation/resample.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
 import { run } from "../../simulation/run.ts";
 import { type Estimate, estimate, meanOf } from "../../simulation/statistics.ts";
-import { loadEntry, type Study } from "../study.ts";
+import { type Experiment, loadEntry } from "../experiment_file.ts";
 import {
   type Limits,
   type Metrics,
@@ -18,7 +18,7 @@ import {
 } from "./limited_process.ts";
 
 export interface EvaluateOptions extends Limits {
-  readonly study: Study;
+  readonly experiment: Experiment;
   /** Uses the held-out workloads instead of the others. */
   readonly heldOut: boolean;
   /** Policy to compare with; null = none. */
@@ -60,7 +60,7 @@ interface Baseline {
 
 /** Errors: rejects with StartupError, TextFileError if something other than the policy is wrong. */
 export async function evaluate(policy: string, options: EvaluateOptions): Promise<Evaluation> {
-  const { study: { seeds, metric }, heldOut, baseline } = options;
+  const { experiment: { seeds, metric }, heldOut, baseline } = options;
   const workloads = await loadWorkloads(options);
   const head = { schemaVersion: 1, policy, metric, heldOut, seeds } as const;
   const ours = await measure(policy, workloads, options);
@@ -95,10 +95,10 @@ export async function evaluate(policy: string, options: EvaluateOptions): Promis
 
 type NamedSampling = Sampling & { readonly name: string };
 
-async function loadWorkloads({ study, heldOut }: EvaluateOptions): Promise<NamedSampling[]> {
+async function loadWorkloads({ experiment, heldOut }: EvaluateOptions): Promise<NamedSampling[]> {
   const workloads: NamedSampling[] = [];
-  for (const entry of study.workloads.filter((it) => (it.heldOut ?? false) === heldOut)) {
-    if (entry.demand && study.metric.includes("waiting")) {
+  for (const entry of experiment.workloads.filter((it) => (it.heldOut ?? false) === heldOut)) {
+    if (entry.demand && experiment.metric.includes("waiting")) {
       throw new StartupError(
         `workload ${entry.name} has a demand, so its times have no meaning; set --metric to another one`,
       );
@@ -121,7 +121,7 @@ async function measure(
   workloads: readonly NamedSampling[],
   options: EvaluateOptions,
 ): Promise<Metrics[][] | Failure> {
-  const { seeds, metric } = options.study;
+  const { seeds, metric } = options.experiment;
   const { runs, problem } = await locatePolicy(policy).then(
     (policy) => runLimited({ policy, workloads, seeds }, options),
     (error): Outcome => {

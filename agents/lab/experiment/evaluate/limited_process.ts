@@ -38,7 +38,7 @@ export interface Outcome {
 const ROOT = join(import.meta.dirname!, "../../../..");
 const POLL_MILLIS = 50;
 /** Output beyond this is dropped, so that a policy can't fill the memory of this process. */
-const MOST_CHARACTERS = 64 * 1024;
+const MAX_CHARACTERS = 64 * 1024;
 
 export async function runLimited(work: Omit<Assignment, "mark">, limits: Limits): Promise<Outcome> {
   const mark = crypto.randomUUID();
@@ -65,7 +65,7 @@ export async function runLimited(work: Omit<Assignment, "mark">, limits: Limits)
     child.status,
     // A process that exits early closes the pipe; its status has the reason.
     ReadableStream.from([serialize({ ...work, mark })]).pipeTo(child.stdin).catch(() => {}),
-    eachLine(child.stderr, (line) => errors = `${errors}${line}\n`.slice(-MOST_CHARACTERS)),
+    eachLine(child.stderr, (line) => errors = `${errors}${line}\n`.slice(-MAX_CHARACTERS)),
     eachLine(child.stdout, (line) => {
       if (!line.startsWith(mark)) return;
       const report: Report = JSON.parse(line.slice(mark.length));
@@ -121,7 +121,7 @@ async function eachLine(
   let rest = "";
   for await (const text of stream.pipeThrough(new TextDecoderStream())) {
     const lines = (rest + text).split("\n");
-    rest = lines.pop()!.slice(0, MOST_CHARACTERS);
+    rest = lines.pop()!.slice(0, MAX_CHARACTERS);
     lines.forEach((line) => onLine(line));
   }
 }

@@ -6,7 +6,7 @@ import { workloadOf } from "../../simulation/resample.ts";
 import { run, typicalPodsIn } from "../../simulation/run.ts";
 import type { Assignment, Report } from "./limited_process.ts";
 
-const MOST_MESSAGE_CHARACTERS = 2000;
+const MAX_MESSAGE_CHARACTERS = 2000;
 
 const input = await new Response(Deno.stdin.readable).bytes();
 const { policy: source, workloads, seeds, mark }: Assignment = deserialize(input);
@@ -14,7 +14,7 @@ const { log } = console;
 const report = (report: Report) => log(`\n${mark}${JSON.stringify(report)}`);
 
 function fail(reason: "load" | "error", message: string): never {
-  report({ problem: { reason, message: message.slice(0, MOST_MESSAGE_CHARACTERS) } });
+  report({ problem: { reason, message: message.slice(0, MAX_MESSAGE_CHARACTERS) } });
   Deno.exit(1);
 }
 

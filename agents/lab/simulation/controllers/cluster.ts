@@ -30,7 +30,7 @@ const SYNC_MILLIS = 1_000;
 /** Interval of the store's compaction. */
 const COMPACT_MILLIS = 5 * 60_000;
 /** Nothing reads the logs of terminated pods, and each pod costs time while it exists. */
-const MOST_ENDED_PODS = 500;
+const MAX_ENDED_PODS = 500;
 /** Interval at which the disruption of zones is evaluated; nodes rarely fail. */
 const POLL_MILLIS = 60_000;
 /** Controllers that don't affect where pods run. */
@@ -70,7 +70,7 @@ export async function startCluster(
     config: {
       disabled: WITHOUT,
       timeZone: "UTC",
-      endedPodLimit: MOST_ENDED_PODS,
+      endedPodLimit: MAX_ENDED_PODS,
       nodeLifecycle: { pollMillis: POLL_MILLIS },
     },
   });

@@ -10,7 +10,7 @@ import { ApiError } from "../../../api/status.ts";
 const COUNTED = /^(FailedScheduling|Preempted|NodeNotReady|TaintManagerEviction|BackOff)$/;
 /** Event of an autoscaler before its first pods have metrics. */
 const TOO_EARLY = /no metrics returned from resource metrics API/;
-const MOST = 20;
+const MAX_WARNINGS = 20;
 
 export class Warnings {
   /** Keyed by object and reason. */
@@ -23,7 +23,7 @@ export class Warnings {
   /** @param about the object, such as `Job default/report` */
   add(about: string, reason: string, message: string): void {
     const key = `${about} ${reason}`;
-    if (this.#lines.has(key) || this.#lines.size === MOST) return;
+    if (this.#lines.has(key) || this.#lines.size === MAX_WARNINGS) return;
     this.#lines.set(key, `${about}: ${message}`);
   }
 

@@ -88,8 +88,11 @@ Deno.test("later runs use the same code, also if the file was edited", async () 
 });
 
 Deno.test("a custom policy can import modules that use packages", async () => {
-  const study = new URL("../../experiment/study.ts", import.meta.url);
-  const path = await pathOf("packages.ts", `import "${study}"; export default { score: () => 1 }`);
+  const experiment = new URL("../../experiment/experiment_file.ts", import.meta.url);
+  const path = await pathOf(
+    "packages.ts",
+    `import "${experiment}"; export default { score: () => 1 }`,
+  );
   assert.deepEqual(await placementsWith(path), { placements: "a a a", problem: "" });
 });
 

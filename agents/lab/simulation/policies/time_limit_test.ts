@@ -1,7 +1,7 @@
 /** Tests of policies that do not return. */
 import assert from "node:assert/strict";
 import { EMPTY_NODE, EMPTY_SPEC } from "../../../../scheduler/mod.ts";
-import { runExperiment } from "../experiment.ts";
+import { runWorkloadExperiment } from "../experiment.ts";
 import { findPolicySources } from "./load_policy.ts";
 
 Deno.test("a policy with an endless loop fails, and its thread runs the next policy", async () => {
@@ -16,7 +16,7 @@ Deno.test("a policy with an endless loop fails, and its thread runs the next pol
       policies: await findPolicySources([path, "default"]),
       ...{ seeds: [1], demandPercent: null, scale: 1, stepLimitMillis: 200 },
     };
-    const [endless, next] = await runExperiment(experiment, 1, () => {});
+    const [endless, next] = await runWorkloadExperiment(experiment, 1, () => {});
     assert.match(endless.problem, /more than 0.2 s; check the policy for an endless loop/);
     assert.deepEqual([next.problem, next.placements], ["", ["a"]]);
   } finally {

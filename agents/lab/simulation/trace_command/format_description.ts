@@ -3,17 +3,17 @@ import type { Spread } from "../statistics.ts";
 import type { TraceDescription } from "./describe.ts";
 
 const GIBIBYTE = 2 ** 30;
-const MOST_SHAPES = 10;
+const MAX_SHAPES = 10;
 
 export function formatDescription(trace: TraceDescription): string {
   const { nodes, nodeChanges, shapes, pods, podsWithGpus, podsThatStay, kindsOfPods } = trace;
   const lines = [
     `${nodes} nodes${nodeChanges > 0 ? `, which change ${nodeChanges} times` : ""}`,
-    ...shapes.slice(0, MOST_SHAPES).map(({ count, cpuMilli, memoryBytes, gpus, gpuModel }) => {
+    ...shapes.slice(0, MAX_SHAPES).map(({ count, cpuMilli, memoryBytes, gpus, gpuModel }) => {
       const gpu = gpus > 0 ? `, ${gpus} GPUs ${gpuModel}`.trimEnd() : "";
       return `  ${count} × ${cpuMilli / 1000} CPUs, ${amount(memoryBytes / GIBIBYTE)} GiB${gpu}`;
     }),
-    ...shapes.length > MOST_SHAPES ? [`  and ${shapes.length - MOST_SHAPES} more kinds`] : [],
+    ...shapes.length > MAX_SHAPES ? [`  and ${shapes.length - MAX_SHAPES} more kinds`] : [],
     `${pods} pods of ${kindsOfPods} kinds over ${formatTime(trace.spanSeconds)}, ` +
     `${podsWithGpus} with GPUs, ${podsThatStay} that stay`,
     "",

@@ -25,7 +25,7 @@ const CONFIG: TableLayout = {
  */
 const MILLIS_BETWEEN_OPERATIONS = 1000;
 const NANOS_PER_MILLI = 1e6;
-const MOST_NAMED = 8;
+const MAX_NAMED = 8;
 
 /** Used if no template is set. */
 const DEFAULT_NODE = {
@@ -103,8 +103,8 @@ interface Chosen {
 
 function choiceOf(names: readonly string[]): string {
   if (names.length === 0) return "it has no workloads";
-  const more = names.length - MOST_NAMED;
-  return `set --workload to one of its workloads: ${names.slice(0, MOST_NAMED).join(", ")}${
+  const more = names.length - MAX_NAMED;
+  return `set --workload to one of its workloads: ${names.slice(0, MAX_NAMED).join(", ")}${
     more > 0 ? ` and ${more} more` : ""
   }`;
 }

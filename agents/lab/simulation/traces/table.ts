@@ -121,7 +121,7 @@ const SEPARATORS = [",", ";", "\t", "|"] as const;
 /** Labels that spreadsheets put before the sums below a table. */
 const TOTALS = /^\s*(grand )?(total|sum)s?:?\s*$/i;
 /** Maximum number of lines before the header. */
-const MOST_TITLES = 20;
+const MAX_TITLES = 20;
 
 /**
  * Passes the rows to a callback, one by one.
@@ -213,7 +213,7 @@ export function namesTable(lines: readonly string[], layout: TableLayout): boole
 }
 
 function findHeader(lines: readonly string[], { required }: TableLayout): Dialect | null {
-  for (const [at, line] of lines.slice(0, MOST_TITLES).entries()) {
+  for (const [at, line] of lines.slice(0, MAX_TITLES).entries()) {
     for (const separator of SEPARATORS) {
       const names = namesIn(line, separator);
       if (required.every((name) => names.has(name))) {

@@ -9,9 +9,9 @@ import { ByteReader, CutOffError, readFrame } from "./zstd_frames.ts";
 const CHUNK_BYTES = 1 << 20;
 const LF = 0x0a;
 /** The longest line of a published trace has about 100 kB. */
-const MOST_LINE_BYTES = 64 * CHUNK_BYTES;
+const MAX_LINE_BYTES = 64 * CHUNK_BYTES;
 /** Files in UTF-16 are read into memory. */
-const MOST_WIDE_BYTES = 400 * CHUNK_BYTES;
+const MAX_WIDE_BYTES = 400 * CHUNK_BYTES;
 
 /** Magic numbers, in hexadecimal. */
 const GZIP = "1f8b";
@@ -82,10 +82,10 @@ export async function* readLines(path: string): AsyncGenerator<readonly string[]
     }
     if (end < chunk.length) waiting.push(chunk.subarray(end));
     waitingBytes += chunk.length - end;
-    if (waitingBytes > (isWide ? MOST_WIDE_BYTES : MOST_LINE_BYTES)) {
+    if (waitingBytes > (isWide ? MAX_WIDE_BYTES : MAX_LINE_BYTES)) {
       const reason = isWide
-        ? `the file is UTF-16 and larger than ${MOST_WIDE_BYTES >> 20} MiB; convert it to UTF-8`
-        : `line ${linesBefore + 1} is longer than ${MOST_LINE_BYTES >> 20} MiB`;
+        ? `the file is UTF-16 and larger than ${MAX_WIDE_BYTES >> 20} MiB; convert it to UTF-8`
+        : `line ${linesBefore + 1} is longer than ${MAX_LINE_BYTES >> 20} MiB`;
       throw new TextFileError(path, reason);
     }
   }

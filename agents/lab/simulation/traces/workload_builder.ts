@@ -23,7 +23,7 @@ const SPOT_PRIORITY = -1;
 /** Traces contain no limit; this is higher than the number of pods on any of their machines. */
 const PODS_PER_NODE = 1001;
 /** The maximum that fits into a process, including a copy in each thread of an experiment. */
-const MOST_PODS = 10_000_000;
+const MAX_PODS = 10_000_000;
 const RANDOM_STEPS = 2 ** 30;
 
 export interface Amounts {
@@ -115,9 +115,9 @@ export class WorkloadBuilder {
   addPods({ name, count, ...pod }: SimulatedPod & { readonly count: number }): void {
     for (let at = 0; at < count; at++) {
       if (!(pod.gang ? this.#keepsName(pod.gang) : this.#keeps(this.#random))) continue;
-      if (this.#pods.length === MOST_PODS) {
+      if (this.#pods.length === MAX_PODS) {
         throw new StartupError(
-          `the trace has more than ${MOST_PODS} pods; use a part of them, e.g. --sample 1`,
+          `the trace has more than ${MAX_PODS} pods; use a part of them, e.g. --sample 1`,
         );
       }
       this.#pods.push({ name: count === 1 ? name : `${name}-${at}`, ...pod });

@@ -60,14 +60,14 @@ export interface S3Call {
   readonly into?: string;
 }
 
-export interface S3Answer {
+export interface S3Response {
   readonly headers: IncomingHttpHeaders;
   /** Empty if the body was written to a file. */
   readonly text: string;
 }
 
 type Attempt =
-  | { readonly kind: "answer"; readonly answer: S3Answer }
+  | { readonly kind: "answer"; readonly answer: S3Response }
   | { readonly kind: "refusal"; readonly status: number; readonly text: string };
 
 export class S3Service {
@@ -88,7 +88,7 @@ export class S3Service {
   }
 
   /** Errors: rejects with StartupError after the last attempt. */
-  async ask(call: S3Call): Promise<S3Answer> {
+  async ask(call: S3Call): Promise<S3Response> {
     for (let attempt = 1;; attempt++) {
       const isLast = attempt === ATTEMPTS;
       try {

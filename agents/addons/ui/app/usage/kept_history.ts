@@ -7,9 +7,9 @@ import type { History, Measure, Subject, Values } from "./measures.ts";
 
 const STORAGE_KEY = "balsa-usage";
 /** One hour at one sample per 15 seconds. */
-const MOST_POINTS = 240;
-const MOST_SUBJECTS = 1_000;
-const MOST_STORED = 30;
+const MAX_POINTS = 240;
+const MAX_SUBJECTS = 1_000;
+const MAX_STORED = 30;
 
 /** By `namespace/name`; the one that was measured last is the last one. */
 let histories: Map<string, History> | null = null;
@@ -34,9 +34,9 @@ function add(key: string, values: Values): History {
   const history = (histories ??= stored()).get(key) ?? {};
   for (const [measure, value] of Object.entries(values) as [Measure, number][]) {
     const points = history[measure] ??= [];
-    if (points.push([Date.now(), Number(value.toPrecision(4))]) > MOST_POINTS) points.shift();
+    if (points.push([Date.now(), Number(value.toPrecision(4))]) > MAX_POINTS) points.shift();
   }
-  keepNewest(histories, key, history, MOST_SUBJECTS);
+  keepNewest(histories, key, history, MAX_SUBJECTS);
   return history;
 }
 
@@ -46,7 +46,7 @@ export function historyOf(subject: Subject): History {
 
 export function record(subject: Subject, values: Values): void {
   const all = stored();
-  keepNewest(all, keyOf(subject), add(keyOf(subject), values), MOST_STORED);
+  keepNewest(all, keyOf(subject), add(keyOf(subject), values), MAX_STORED);
   try {
     localStorage.setItem(STORAGE_KEY, JSON.stringify([...all]));
   } catch {
@@ -57,7 +57,7 @@ export function record(subject: Subject, values: Values): void {
 /** @param usages by `namespace/name`; of a long list, only objects that have a history count */
 export function recordListed(usages: ReadonlyMap<string, Amounts>): void {
   for (const [key, usage] of usages) {
-    if (usages.size <= MOST_SUBJECTS || histories?.has(key)) add(key, usage);
+    if (usages.size <= MAX_SUBJECTS || histories?.has(key)) add(key, usage);
   }
 }
 

@@ -1,4 +1,4 @@
-/** PURE. All files of a study's results. They depend on nothing but its manifest and runs. */
+/** PURE. All files of an experiment's results. They depend on nothing but its manifest and runs. */
 import { compareAll, type Comparison } from "../simulation/compare.ts";
 import { type Figure, FIGURES } from "../simulation/figures.ts";
 import { nameOf } from "../simulation/format_table.ts";
@@ -33,10 +33,10 @@ import {
   deviationTable,
   paperFigures,
 } from "./paper_report.ts";
-import { formatLines, type Manifest, RUNS_FILE, type StudyResults } from "./parts.ts";
+import { type ExperimentResults, formatLines, type Manifest, RUNS_FILE } from "./parts.ts";
 import { formatReversals, rankingsOf, rankingTable } from "./ranking.ts";
 
-export interface StudyReport {
+export interface ExperimentReport {
   /** Text by relative path. */
   readonly files: ReadonlyMap<string, string>;
   /** For the terminal. */
@@ -48,7 +48,7 @@ export interface StudyReport {
 /** By workload. */
 type Compared = ReadonlyMap<string, Comparison>;
 
-export function reportOf({ manifest, runs }: StudyResults): StudyReport {
+export function reportOf({ manifest, runs }: ExperimentResults): ExperimentReport {
   const workloads = new Map(manifest.workloads.map(({ name }) => [name, [] as RunResult[]]));
   for (const { workload, result } of runs) workloads.get(workload)!.push(result);
   const metric = FIGURES.find(({ name }) => name === manifest.metric)!;

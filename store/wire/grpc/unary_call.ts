@@ -4,7 +4,7 @@
  * Source: PROTOCOL-HTTP2.md.
  */
 import type { ProtoWriter } from "../../mvcc/proto.ts";
-import type { AnswerFrame, BriefHandler, BriefStreams } from "../http2/brief.ts";
+import type { ResponseFrame, UnaryHandler, UnaryStreams } from "../http2/unary.ts";
 import { type HeaderBlock, VARYING_FIELD } from "../http2/header_block.ts";
 import { encodeStateless } from "../http2/hpack.ts";
 import type { PeerIdentity } from "../http2/socket.ts";
@@ -21,7 +21,7 @@ import {
 } from "./status.ts";
 
 /** Head and trailers of an answer with status OK. */
-export const OK_FRAME: AnswerFrame = {
+export const OK_FRAME: ResponseFrame = {
   head: encodeStateless([":status", "200", "content-type", "application/grpc"]),
   trailers: encodeStateless(["grpc-status", "0"]),
 };
@@ -78,7 +78,7 @@ export function sendParts(
 }
 
 /** Calls of one method whose heads differ in nothing but the time they have. */
-export interface BriefCallParts {
+export interface UnaryCallParts {
   readonly run: (message: Uint8Array, call: UnaryCall) => void;
   /** The head of the first of them. */
   readonly model: HeaderBlock;
@@ -90,7 +90,7 @@ export interface BriefCallParts {
 }
 
 /** @returns the handler of requests with this head */
-export function briefHandler(parts: BriefCallParts): BriefHandler {
+export function unaryHandler(parts: UnaryCallParts): UnaryHandler {
   const { maxMessageBytes, model, run } = parts;
   const hasDeadline = model.get(VARYING_FIELD) !== undefined;
   return {
@@ -100,7 +100,7 @@ export function briefHandler(parts: BriefCallParts): BriefHandler {
         prefixLength(bytes, start) === length;
     },
     run(bytes, start, end, streams, id, headers) {
-      const call = new BriefCall(parts, streams, id, headers);
+      const call = new DirectUnaryCall(parts, streams, id, headers);
       const message = bytes.subarray(start + PREFIX_BYTES, end);
       if (!hasDeadline) return run(message, call);
       const timeout = headers.get(VARYING_FIELD) ?? "";
@@ -113,16 +113,16 @@ export function briefHandler(parts: BriefCallParts): BriefHandler {
   };
 }
 
-class BriefCall implements UnaryCall, Expiring {
-  readonly #parts: BriefCallParts;
+class DirectUnaryCall implements UnaryCall, Expiring {
+  readonly #parts: UnaryCallParts;
   readonly #headers: HeaderBlock;
-  readonly #streams: BriefStreams;
+  readonly #streams: UnaryStreams;
   readonly #id: number;
   over = false;
   bucket: Expiring[] | null = null;
   position = 0;
 
-  constructor(parts: BriefCallParts, streams: BriefStreams, id: number, headers: HeaderBlock) {
+  constructor(parts: UnaryCallParts, streams: UnaryStreams, id: number, headers: HeaderBlock) {
     this.#parts = parts;
     this.#headers = headers;
     this.#streams = streams;

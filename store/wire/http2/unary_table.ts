@@ -1,20 +1,20 @@
 /**
- * The brief requests of a connection by stream ID. IDs rise by two and few are open at a time, so
+ * The unary requests of a connection by stream ID. IDs rise by two and few are open at a time, so
  * the ID selects a slot of an array; a `Map` would rebuild its table every few requests.
  */
-import type { BriefHead } from "./brief.ts";
+import type { UnaryHead } from "./unary.ts";
 
 /** Requests that stay open while this many others begin become ordinary streams. */
 const MAX_SLOTS = 4096;
 
-export class BriefTable {
+export class UnaryTable {
   /** 0 in a free slot; the length is a power of two. */
   #ids: number[] = [0];
-  #heads: (BriefHead | null)[] = [null];
+  #heads: (UnaryHead | null)[] = [null];
   size = 0;
 
   /** @returns the head while the body is awaited, null while the response is, else undefined */
-  get(id: number): BriefHead | null | undefined {
+  get(id: number): UnaryHead | null | undefined {
     const slot = this.#slotOf(id);
     return this.#ids[slot] === id && id !== 0 ? this.#heads[slot] : undefined;
   }
@@ -26,7 +26,7 @@ export class BriefTable {
   }
 
   /** @param id of a request in the table, or one for which `reserve` made room */
-  set(id: number, head: BriefHead | null): void {
+  set(id: number, head: UnaryHead | null): void {
     const slot = this.#slotOf(id);
     if (this.#ids[slot] === 0) this.size++;
     this.#ids[slot] = id;

@@ -1,5 +1,5 @@
 /** Results of verbs, for HTTP responses and for callers in this process. */
-import type { ApiAnswer } from "../../api/call.ts";
+import type { ApiResult } from "../../api/call.ts";
 import type { KubeObject, ListMeta } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { typeOfKind } from "../../api/schema/fields.ts";
@@ -9,7 +9,7 @@ import type { StoredObject } from "../cache/stored_object.ts";
 /**
  * The result of a verb: stored objects retain their bytes, so that HTTP need not encode them again.
  */
-export type VerbAnswer =
+export type VerbResponse =
   | { readonly kind: "stored"; readonly stored: StoredObject; readonly created: boolean }
   | { readonly kind: "plain"; readonly object: KubeObject; readonly created: boolean }
   | {
@@ -42,17 +42,21 @@ export function serve(resource: Resource, stored: StoredObject): KubeObject {
 }
 
 /** The same result for a caller in this process. */
-export function toApiAnswer(resource: Resource, answer: VerbAnswer): ApiAnswer {
-  switch (answer.kind) {
+export function toApiResult(resource: Resource, response: VerbResponse): ApiResult {
+  switch (response.kind) {
     case "stored":
-      return { kind: "object", object: serve(resource, answer.stored), created: answer.created };
+      return {
+        kind: "object",
+        object: serve(resource, response.stored),
+        created: response.created,
+      };
     case "plain":
-      return { kind: "object", object: answer.object, created: answer.created };
+      return { kind: "object", object: response.object, created: response.created };
     case "plainList":
-      return { kind: "list", items: answer.items, metadata: answer.metadata };
+      return { kind: "list", items: response.items, metadata: response.metadata };
     case "list": {
-      const items = answer.items.map((stored) => serve(resource, stored));
-      return { kind: "list", items, metadata: answer.metadata };
+      const items = response.items.map((stored) => serve(resource, stored));
+      return { kind: "list", items, metadata: response.metadata };
     }
   }
 }

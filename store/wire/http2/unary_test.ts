@@ -1,6 +1,6 @@
 /** Requests without a stream object. */
 import assert from "node:assert/strict";
-import type { BriefStreams } from "./brief.ts";
+import type { UnaryStreams } from "./unary.ts";
 import { Http2Connection } from "./connection.ts";
 import {
   CLIENT_PREFACE,
@@ -19,7 +19,7 @@ import {
 } from "./frames.ts";
 import { encodeStateless, HpackEncoder } from "./hpack.ts";
 
-const BRIEF = encodeStateless([":method", "POST", ":scheme", "http", ":path", "/brief"]);
+const UNARY = encodeStateless([":method", "POST", ":scheme", "http", ":path", "/unary"]);
 const FRAME = {
   head: encodeStateless([":status", "200"]),
   trailers: encodeStateless(["grpc-status", "0"]),
@@ -29,7 +29,7 @@ const decoder = new TextDecoder();
 
 /** A server that takes bodies starting with `b` without a stream. */
 function serve(settings: [number, number][] = []) {
-  const taken: { body: string; id: number; streams: BriefStreams }[] = [];
+  const taken: { body: string; id: number; streams: UnaryStreams }[] = [];
   const opened: { id: number; body: string; resets: number[] }[] = [];
   let isClosing = false;
   const connection = new Http2Connection({
@@ -44,8 +44,8 @@ function serve(settings: [number, number][] = []) {
       stream.onEnd = () => stream.respondWhole(FRAME.head, encoder.encode("o"), FRAME.trailers);
       stream.onReset = (code) => one.resets.push(code);
     },
-    briefOf: ({ path }) =>
-      path !== "/brief" ? null : {
+    unaryOf: ({ path }) =>
+      path !== "/unary" ? null : {
         accepts: (bytes, start) => bytes[start] === 98,
         run: (bytes, start, end, streams, id) =>
           void taken.push({ body: decoder.decode(bytes.subarray(start, end)), id, streams }),
@@ -81,7 +81,7 @@ function serve(settings: [number, number][] = []) {
 }
 
 const head = (out: OutputBuffer, id: number, endStream = false) =>
-  writeHeaders(out, BRIEF, id, { endStream, maxFrameSize: 16384 });
+  writeHeaders(out, UNARY, id, { endStream, maxFrameSize: 16384 });
 
 function data(out: OutputBuffer, id: number, text: string, flags: number = Flag.endStream): void {
   writeFrameHeader(out, text.length, FrameType.data, flags, id);
@@ -203,7 +203,7 @@ Deno.test("requests that differ in their time alone share a handler, and keep th
     onOutput: () => {},
     onClosing: () => {},
     onStream: () => void opened++,
-    briefOf: ({ path }) => {
+    unaryOf: ({ path }) => {
       asked.push(path);
       return {
         accepts: () => true,

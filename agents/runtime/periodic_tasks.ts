@@ -3,18 +3,18 @@ import type { Cancel, Clock } from "../machine/clock.ts";
 import { messageOf } from "../machine/log.ts";
 import { SyncLoop } from "./sync_loop.ts";
 
-export interface TurnsOptions {
+export interface PeriodicTasksOptions {
   readonly clock: Clock;
   readonly warn: (message: string, reason: string) => void;
 }
 
-export class Turns {
-  readonly #options: TurnsOptions;
+export class PeriodicTasks {
+  readonly #options: PeriodicTasksOptions;
   readonly #loops: SyncLoop[] = [];
   /** By the beginning of their log messages. */
   readonly #single = new Map<string, Cancel>();
 
-  constructor(options: TurnsOptions) {
+  constructor(options: PeriodicTasksOptions) {
     this.#options = options;
   }
 

@@ -10,15 +10,15 @@ import type { HeaderBlock } from "./header_block.ts";
 import type { Http2Stream } from "./stream.ts";
 
 /** Head and trailers that many answers share, from `encodeStateless`. */
-export interface AnswerFrame {
+export interface ResponseFrame {
   readonly head: Uint8Array;
   readonly trailers: Uint8Array;
 }
 
-/** Where brief requests are answered; ids are those of streams. */
-export interface BriefStreams {
+/** Where unary requests are answered; ids are those of streams. */
+export interface UnaryStreams {
   /** Answers with `body[0, length)`, which may be reused afterwards; void when the client left. */
-  answer(id: number, frame: AnswerFrame, body: Uint8Array, length: number): void;
+  answer(id: number, frame: ResponseFrame, body: Uint8Array, length: number): void;
   /** Makes an ordinary stream of it; undefined when the client left. */
   promote(id: number): Http2Stream | undefined;
 }
@@ -26,7 +26,7 @@ export interface BriefStreams {
 /**
  * Takes the requests whose heads differ in VARYING_FIELD alone. Positional: runs for each request.
  */
-export interface BriefHandler {
+export interface UnaryHandler {
   /** @returns whether `run` will take this body; otherwise an ordinary stream is opened */
   accepts(bytes: Uint8Array, start: number, end: number): boolean;
   /** Runs the request; the bytes are valid during the call. The response may follow later. */
@@ -34,32 +34,32 @@ export interface BriefHandler {
     bytes: Uint8Array,
     start: number,
     end: number,
-    streams: BriefStreams,
+    streams: UnaryStreams,
     id: number,
     headers: HeaderBlock,
   ): void;
 }
 
 /** A header block of such requests, and their handler. */
-export interface BriefHead {
+export interface UnaryHead {
   readonly headers: HeaderBlock;
-  readonly handler: BriefHandler;
+  readonly handler: UnaryHandler;
 }
 
 /** Finds the handler of a head; equal requests share theirs, and like ones share a handler. */
-export class BriefHeads {
-  readonly #handlerOf: (headers: HeaderBlock) => BriefHandler | null;
+export class UnaryHeads {
+  readonly #handlerOf: (headers: HeaderBlock) => UnaryHandler | null;
   /** By the model of a head. */
-  readonly #handlers = new WeakMap<HeaderBlock, BriefHandler | null>();
+  readonly #handlers = new WeakMap<HeaderBlock, UnaryHandler | null>();
   #headers: HeaderBlock | null = null;
-  #head: BriefHead | null = null;
+  #head: UnaryHead | null = null;
 
-  constructor(handlerOf: (headers: HeaderBlock) => BriefHandler | null) {
+  constructor(handlerOf: (headers: HeaderBlock) => UnaryHandler | null) {
     this.#handlerOf = handlerOf;
   }
 
   /** @returns null when these requests are ordinary ones */
-  of(headers: HeaderBlock): BriefHead | null {
+  of(headers: HeaderBlock): UnaryHead | null {
     if (headers === this.#headers) return this.#head;
     let handler = this.#handlers.get(headers.model);
     if (handler === undefined) {
@@ -73,7 +73,7 @@ export class BriefHeads {
 }
 
 /** @returns whether this DATA frame is the whole body of a request that the handler takes */
-export function completesBrief(head: BriefHead, bytes: Uint8Array, frame: FrameView): boolean {
+export function completesUnary(head: UnaryHead, bytes: Uint8Array, frame: FrameView): boolean {
   if (frame.flags !== Flag.endStream) return false;
   const declared = head.headers.contentLength;
   if (declared >= 0 && declared !== frame.end - frame.start) return false;

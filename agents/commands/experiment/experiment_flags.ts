@@ -1,12 +1,12 @@
 /** The flags of commands that take an experiment file, or one workload instead. */
 import { file } from "../../../store/flags/flag_types.ts";
 import { DATA_FLAG, DEMAND_FLAG } from "../../flags/experiment_flags.ts";
-import type { Study } from "../../lab/experiment/study.ts";
+import type { Experiment } from "../../lab/experiment/experiment_file.ts";
 import { WORKLOAD_FLAGS } from "../workload_flags.ts";
 
 const { trace, nodes, pods, manifests } = WORKLOAD_FLAGS;
 
-export const STUDY_FLAGS = {
+export const EXPERIMENT_FLAGS = {
   "experiment": [file, "", "use the workloads of this experiment file, or beware-of-fragmentation"],
   ...DATA_FLAG,
   trace,
@@ -16,7 +16,7 @@ export const STUDY_FLAGS = {
   ...DEMAND_FLAG,
 } as const;
 
-interface StudyFlags {
+interface ExperimentFlags {
   readonly experiment: string | null;
   readonly data: string | null;
   readonly trace: readonly string[];
@@ -27,12 +27,12 @@ interface StudyFlags {
 }
 
 /** @returns the flags of one workload that are set, as fields of an experiment file */
-function fieldsOf({ trace, nodes, pods, manifests, demand }: StudyFlags): [string, unknown][] {
+function fieldsOf({ trace, nodes, pods, manifests, demand }: ExperimentFlags): [string, unknown][] {
   return Object.entries({ trace, nodes, pods, manifests, demand })
     .filter(([, value]) => value !== null && String(value) !== "");
 }
 
-export function checkStudyFlags(flags: StudyFlags): string[] {
+export function checkExperimentFlags(flags: ExperimentFlags): string[] {
   const [first] = fieldsOf(flags);
   if (flags.experiment !== null) {
     return first ? [`--${first[0]} can't be combined with --experiment; set it in the file`] : [];
@@ -44,9 +44,11 @@ export function checkStudyFlags(flags: StudyFlags): string[] {
 }
 
 /** Errors: rejects with StartupError, TextFileError. */
-export async function studyOf(flags: StudyFlags): Promise<Study> {
-  const { checkStudy, readStudy } = await import("../../lab/experiment/study.ts");
-  if (flags.experiment !== null) return await readStudy(flags.experiment, flags.data);
+export async function experimentOf(flags: ExperimentFlags): Promise<Experiment> {
+  const { checkExperiment, readExperiment } = await import(
+    "../../lab/experiment/experiment_file.ts"
+  );
+  if (flags.experiment !== null) return await readExperiment(flags.experiment, flags.data);
   const workload = { name: "workload", ...Object.fromEntries(fieldsOf(flags)) };
-  return checkStudy("the flags", { workloads: [workload] });
+  return checkExperiment("the flags", { workloads: [workload] });
 }

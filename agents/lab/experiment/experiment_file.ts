@@ -1,7 +1,4 @@
-/**
- * Experiment files: several workloads, with the policies and seeds to run on each. The code calls
- * this a study; an `Experiment` has one workload.
- */
+/** Experiment files: several workloads, with the policies and seeds to run on each. */
 import { dirname, extname, resolve } from "node:path";
 import { z } from "zod";
 import { parseConfigText } from "../../api/text/config_text.ts";
@@ -12,7 +9,7 @@ import { loadWorkload, named, type WorkloadSource } from "../simulation/load_wor
 import type { Sampling } from "../simulation/resample.ts";
 import { parseSeeds } from "../simulation/seeds.ts";
 import type { SkippedRow } from "../simulation/workload.ts";
-import { FRAGMENTATION_PAPER, fragmentationStudy } from "./fragmentation_paper.ts";
+import { FRAGMENTATION_PAPER, fragmentationExperiment } from "./fragmentation_paper.ts";
 
 const text = z.string().min(1);
 const paths = z.union([text.transform((path) => [path]), z.array(text).min(1)]);
@@ -51,7 +48,7 @@ const SEEDS = z.union([seed, z.array(seed).min(1)]).transform((given, context) =
 
 const isUnique = (items: readonly unknown[]) => new Set(items).size === items.length;
 
-const STUDY = z.strictObject({
+const EXPERIMENT = z.strictObject({
   title: text.default("Scheduling policies compared"),
   workloads: z.array(WORKLOAD).min(1).refine(
     (all) => isUnique(all.map(({ name }) => name.toLowerCase())),
@@ -63,22 +60,24 @@ const STUDY = z.strictObject({
   metric: z.enum(FIGURES.map(({ name }) => name)).optional(),
   /** Directory with the results of "Beware of Fragmentation". */
   published: text.optional(),
-}).transform(({ metric, ...study }) => ({
-  ...study,
+}).transform(({ metric, ...experiment }) => ({
+  ...experiment,
   metric: metric ??
-    (study.workloads.every((it) => it.demand) ? "gpu_allocated_percent" : "waiting_mean_seconds"),
+    (experiment.workloads.every((it) => it.demand)
+      ? "gpu_allocated_percent"
+      : "waiting_mean_seconds"),
 }));
 
-export type Study = z.output<typeof STUDY>;
-export type StudyWorkload = z.output<typeof WORKLOAD>;
+export type Experiment = z.output<typeof EXPERIMENT>;
+export type ExperimentWorkload = z.output<typeof WORKLOAD>;
 
 /**
  * @param name path of an experiment file, or the name of a built-in experiment
  * @param data directory that paths of data are relative to; null = that of the file
- * @returns the study, with absolute paths
+ * @returns the experiment, with absolute paths
  * Errors: rejects with StartupError, TextFileError.
  */
-export async function readStudy(name: string, data: string | null): Promise<Study> {
+export async function readExperiment(name: string, data: string | null): Promise<Experiment> {
   const isBuiltIn = name === FRAGMENTATION_PAPER;
   if (isBuiltIn && data === null) {
     throw new StartupError(
@@ -86,18 +85,18 @@ export async function readStudy(name: string, data: string | null): Promise<Stud
     );
   }
   const value = isBuiltIn
-    ? fragmentationStudy()
+    ? fragmentationExperiment()
     : await named(name, async () => parseConfigText(await readTextFile(name)));
   return mapPaths(
-    checkStudy(name, value),
+    checkExperiment(name, value),
     (path) => resolve(data ?? dirname(name), path),
     (path) => resolve(dirname(name), path),
   );
 }
 
 /** Errors: throws StartupError. */
-export function checkStudy(name: string, value: unknown): Study {
-  const parsed = STUDY.safeParse(value);
+export function checkExperiment(name: string, value: unknown): Experiment {
+  const parsed = EXPERIMENT.safeParse(value);
   if (parsed.success) return parsed.data;
   const problems = parsed.error.issues.map(({ path, message }) =>
     path.length === 0 ? message : `${z.core.toDotPath(path)}: ${message}`
@@ -107,13 +106,13 @@ export function checkStudy(name: string, value: unknown): Study {
 
 /** Replaces the paths of data and of policies. */
 export function mapPaths(
-  study: Study,
+  experiment: Experiment,
   data: (path: string) => string,
   policy: (path: string) => string,
-): Study {
+): Experiment {
   return {
-    ...study,
-    workloads: study.workloads.map((it) => ({
+    ...experiment,
+    workloads: experiment.workloads.map((it) => ({
       ...it,
       trace: it.trace?.map((path) => data(path)),
       nodes: it.nodes && data(it.nodes),
@@ -121,12 +120,12 @@ export function mapPaths(
       manifests: it.manifests?.map((path) => data(path)),
       quotas: it.quotas && data(it.quotas),
     })),
-    policies: study.policies.map((it) => extname(it) === "" ? it : policy(it)),
-    published: study.published && data(study.published),
+    policies: experiment.policies.map((it) => extname(it) === "" ? it : policy(it)),
+    published: experiment.published && data(experiment.published),
   };
 }
 
-export function sourceOf(entry: StudyWorkload): WorkloadSource {
+export function sourceOf(entry: ExperimentWorkload): WorkloadSource {
   const { trace, part = 100, machines = null, workload = null, nodes, pods, manifests } = entry;
   if (trace !== undefined) {
     return {
@@ -145,7 +144,7 @@ export interface LoadedEntry extends Sampling {
 }
 
 /** Errors: rejects with StartupError, TextFileError. */
-export async function loadEntry(entry: StudyWorkload): Promise<LoadedEntry> {
+export async function loadEntry(entry: ExperimentWorkload): Promise<LoadedEntry> {
   const { name, demand = null, scale = 1 } = entry;
   const { workload: trace, skipped } = await loadWorkload(sourceOf(entry), entry.quotas);
   if (demand !== null && !trace.nodes.some(({ gpus }) => gpus !== undefined)) {

@@ -5,9 +5,9 @@
 import type { ApiCall } from "../../api/call.ts";
 import type { Resource } from "../../api/resource.ts";
 import type { ApiResponse } from "../requests/message.ts";
-import { serve, type VerbAnswer } from "../storage/answers.ts";
+import { serve, type VerbResponse } from "../storage/responses.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
-import type { AnsweredObject, AuditTrail } from "../requests/trail.ts";
+import type { AuditTrail, ResponseObject } from "../requests/trail.ts";
 
 /** Records the request's object; called before the verb, which fills in missing fields. */
 export function recordRequest(trail: AuditTrail, call: ApiCall): void {
@@ -19,7 +19,7 @@ export function recordRequest(trail: AuditTrail, call: ApiCall): void {
 }
 
 /** The result of a verb, in the served version. */
-export function answeredObject(resource: Resource, answered: VerbAnswer): AnsweredObject {
+export function answeredObject(resource: Resource, answered: VerbResponse): ResponseObject {
   switch (answered.kind) {
     case "stored":
       return { kind: "object", object: serve(resource, answered.stored) };
@@ -39,7 +39,7 @@ export function answeredObject(resource: Resource, answered: VerbAnswer): Answer
 }
 
 /** @returns a Promise if the response has to wait for audit backends */
-export function followAnswer(
+export function followResponse(
   trail: AuditTrail,
   response: ApiResponse,
 ): ApiResponse | Promise<ApiResponse> {

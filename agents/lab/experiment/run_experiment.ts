@@ -1,7 +1,7 @@
-/** Runs a study, or some of its runs. */
+/** Runs an experiment, or some of its runs. */
 import { createHash } from "node:crypto";
 import { describeSkipped } from "../simulation/describe_skipped.ts";
-import { type Experiment, tasksOf, WorkerPool } from "../simulation/experiment.ts";
+import { tasksOf, WorkerPool, type WorkloadExperiment } from "../simulation/experiment.ts";
 import { findPolicySources } from "../simulation/policies/load_policy.ts";
 import { Progress } from "../simulation/progress.ts";
 import {
@@ -12,24 +12,27 @@ import {
 } from "../simulation/report/provenance.ts";
 import type { Manifest, StoredRun } from "./parts.ts";
 import { readPublished } from "./published.ts";
-import { loadEntry, sourceOf, type Study } from "./study.ts";
+import { type Experiment, loadEntry, sourceOf } from "./experiment_file.ts";
 
-export interface LoadedStudy {
+export interface LoadedExperiment {
   readonly manifest: Manifest;
   /** One per workload. */
-  readonly experiments: readonly Experiment[];
+  readonly experiments: readonly WorkloadExperiment[];
 }
 
 /**
- * @param isQuiet see `Experiment`
+ * @param isQuiet see `WorkloadExperiment`
  * Errors: rejects with StartupError, TextFileError.
  */
-export async function loadStudy(study: Study, isQuiet = false): Promise<LoadedStudy> {
-  const { title, metric, seeds } = study;
-  const policies = await findPolicySources(study.policies);
-  const experiments: Experiment[] = [];
+export async function loadExperiment(
+  experiment: Experiment,
+  isQuiet = false,
+): Promise<LoadedExperiment> {
+  const { title, metric, seeds } = experiment;
+  const policies = await findPolicySources(experiment.policies);
+  const experiments: WorkloadExperiment[] = [];
   const workloads: WorkloadFacts[] = [];
-  for (const entry of study.workloads) {
+  for (const entry of experiment.workloads) {
     const { skipped, ...sampling } = await loadEntry(entry);
     for (const line of describeSkipped(skipped)) console.error(line);
     experiments.push({ ...sampling, policies, seeds, isStrict: true, isQuiet });
@@ -43,12 +46,20 @@ export async function loadStudy(study: Study, isQuiet = false): Promise<LoadedSt
     title,
     metric,
     seeds,
-    policies: await Promise.all(policies.map((it, at) => describePolicy(study.policies[at], it))),
+    policies: await Promise.all(
+      policies.map((it, at) => describePolicy(experiment.policies[at], it)),
+    ),
     workloads,
-    ...study.published && { published: await readPublished(study.published) },
+    ...experiment.published && { published: await readPublished(experiment.published) },
   };
-  const experiment = sha256Of([program.sha256, content]).slice(0, 32);
-  const manifest = { kind: "manifest", schemaVersion: 1, experiment, program, ...content } as const;
+  const id = sha256Of([program.sha256, content]).slice(0, 32);
+  const manifest = {
+    kind: "manifest",
+    schemaVersion: 1,
+    experiment: id,
+    program,
+    ...content,
+  } as const;
   return { manifest, experiments };
 }
 
@@ -57,8 +68,8 @@ export async function loadStudy(study: Study, isQuiet = false): Promise<LoadedSt
  * @param onRun called in the order of completion
  * @returns the runs, by index
  */
-export async function runStudy(
-  { manifest, experiments }: LoadedStudy,
+export async function runExperiment(
+  { manifest, experiments }: LoadedExperiment,
   indexes: readonly number[],
   cores: number,
   onRun: (run: StoredRun) => void = () => {},

@@ -90,22 +90,22 @@ function readEvent<T extends KubeObject>(line: string): WatchEvent<T> {
 }
 
 /** @returns the object in a response, or the error that it reports */
-export function parseAnswer(code: number, text: string): unknown | ApiError {
-  let answer: unknown;
+export function parseResponse(code: number, text: string): unknown | ApiError {
+  let response: unknown;
   try {
-    answer = parseExactJson(text);
+    response = parseExactJson(text);
   } catch {
     return unreadable(code, text);
   }
-  if (code >= 200 && code < 300) return answer;
-  const status = answer as Partial<Status> | null;
+  if (code >= 200 && code < 300) return response;
+  const status = response as Partial<Status> | null;
   return status?.kind === "Status" ? new ApiError(status as Status) : unreadable(code, text);
 }
 
-/** Like `parseAnswer`, for a response that must be an error. */
+/** Like `parseResponse`, for a response that must be an error. */
 export function parseFailure(code: number, text: string): ApiError {
-  const answer = parseAnswer(code, text);
-  return answer instanceof ApiError ? answer : unreadable(code, "");
+  const response = parseResponse(code, text);
+  return response instanceof ApiError ? response : unreadable(code, "");
 }
 
 const REASONS: Readonly<Record<number, StatusReason>> = {

@@ -1,17 +1,17 @@
-/** The table of brief requests, compared with a `Map`. */
+/** The table of unary requests, compared with a `Map`. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import type { BriefHead } from "./brief.ts";
-import { BriefTable } from "./brief_table.ts";
+import type { UnaryHead } from "./unary.ts";
+import { UnaryTable } from "./unary_table.ts";
 
-const HEAD = {} as BriefHead;
+const HEAD = {} as UnaryHead;
 /** Gaps of 4,096 streams reach the same slot of the largest table. */
 const STEP = fc.record({ gap: fc.constantFrom(1, 1, 2, 7, 64, 4096), ends: fc.boolean() });
 
 Deno.test("the table holds what a Map holds, and names the request that is in the way", () => {
   fc.assert(
     fc.property(fc.array(STEP, { maxLength: 30 }), (steps) => {
-      const [table, model] = [new BriefTable(), new Map<number, BriefHead | null>()];
+      const [table, model] = [new UnaryTable(), new Map<number, UnaryHead | null>()];
       const remove = (id: number) => {
         assert.ok(model.delete(id));
         table.delete(id);
