@@ -1,11 +1,14 @@
 /**
- * Long work in short turns, so that no request waits for another's list. Works take turns: between
- * two of them sockets and timers are looked at, however many there are. Never pauses work that is
- * done within one turn.
+ * Divides long work into time slices, so that no request waits for another's list. Sockets and
+ * timers are polled between two slices. The clock sets their length: on a manual clock, work never
+ * pauses.
  */
+import type { Clock } from "./interfaces.ts";
+
+export type SliceClock = Pick<Clock, "sliceMillis">;
 
 /** Well below the 10 ms for which a store member's thread may be blocked. */
-const TURN_MILLIS = 4;
+const SLICE_MILLIS = 4;
 
 /** Tasks whose time slice has ended, in the order of waiting. */
 const waiting: (() => void)[] = [];
@@ -22,7 +25,13 @@ function schedule(): void {
 }
 
 export class TimeSlice {
-  #until = performance.now() + TURN_MILLIS;
+  readonly #millis: number;
+  #until: number;
+
+  constructor(clock: SliceClock = {}) {
+    this.#millis = clock.sliceMillis ?? SLICE_MILLIS;
+    this.#until = performance.now() + this.#millis;
+  }
 
   get isOver(): boolean {
     return performance.now() >= this.#until;
@@ -34,6 +43,6 @@ export class TimeSlice {
       waiting.push(resolve);
       if (!isScheduled) schedule();
     });
-    this.#until = performance.now() + TURN_MILLIS;
+    this.#until = performance.now() + this.#millis;
   }
 }

@@ -15,6 +15,8 @@ export interface Clock {
   every(intervalMillis: number, action: () => void): Cancel;
   /** Uniformly distributed, 0 <= x < 1. */
   random(): number;
+  /** Real time after which long work pauses for other work; absent = 4 ms. */
+  readonly sliceMillis?: number;
 }
 
 /** setTimeout fires immediately for longer delays, so longer waits are split. */

@@ -12,6 +12,8 @@ interface Timer {
 }
 
 export class ManualClock implements Clock {
+  /** Work takes no virtual time, so the order of events does not depend on the machine's speed. */
+  readonly sliceMillis: number = Infinity;
   #nowMillis: number;
   /** Sorted by time, the next one last; equal ones in the order of their creation. */
   readonly #timers: Timer[] = [];

@@ -21,6 +21,7 @@ export const ADMIN: UserInfo = {
 
 /** A clock that tests advance. */
 export class HandClock {
+  readonly sliceMillis = Infinity;
   #now: number;
   readonly #timers = new Set<{ at: number; every: number; callback: () => void }>();
 

@@ -10,7 +10,7 @@ import type { FieldError } from "../../api/resource.ts";
 import { maxCostOf } from "../../cel/mod.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 import { copyJson, equalJson } from "../../api/json_values.ts";
-import { TimeSlice } from "../time_slice.ts";
+import { type SliceClock, TimeSlice } from "../time_slice.ts";
 import { ObjectChecks } from "../custom/object_checks.ts";
 import { leastBytesOf, MAX_REQUEST } from "../custom/schema/cel_types.ts";
 import {
@@ -36,8 +36,9 @@ const SCHEMA_LIMIT = 100_000_000;
 export async function definitionErrors(
   { object, old }: AdmissionRequest,
   found: readonly FieldError[],
+  clock: SliceClock,
 ): Promise<FieldError[]> {
-  const slice = new TimeSlice();
+  const slice = new TimeSlice(clock);
   const before = (old as CustomResourceDefinition | null)?.spec;
   const versions = (object as CustomResourceDefinition).spec?.versions ?? [];
   const errors: FieldError[] = [];

@@ -51,7 +51,7 @@ function allCauses(
   }
   if (subresource !== "") return found;
   if (resource === customResourceDefinitions) {
-    return definitionErrors(request, found).then((errors) => [...found, ...errors]);
+    return definitionErrors(request, found, deps.clock).then((errors) => [...found, ...errors]);
   }
   const errors = expressionErrors(resource, object!, old, found);
   return errors.length === 0 ? found : [...found, ...errors];

@@ -294,6 +294,7 @@ function encoderOf(
       query,
       isPretty: wantsPretty(request),
       nowMillis: clock.nowMillis(),
+      clock,
       warnings,
     });
 }
@@ -358,6 +359,7 @@ async function handleWatch(
     representation,
     include: includeOf(query),
     nowMillis: () => deps.clock.nowMillis(),
+    clock: deps.clock,
   };
   const stream = await watchObjects(deps, target, { ...options, timeoutSeconds }, convert).then(
     (watcher) => watchStream({ ...common, watcher, ...(convert === undefined ? {} : { convert }) }),

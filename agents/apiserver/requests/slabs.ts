@@ -2,7 +2,7 @@
  * Joins many small chunks into few large ones, in time slices. Never blocks the thread for longer
  * than a slice, or builds a slab before it is read.
  */
-import { TimeSlice } from "../time_slice.ts";
+import type { TimeSlice } from "../time_slice.ts";
 
 export const SLAB_BYTES = 256 * 1024;
 /** Initial size of the first slab; most lists are short. */
@@ -30,7 +30,7 @@ export interface Chunks {
  */
 export async function* slabsOf(
   { chunks, isDear = false }: Chunks,
-  slice: Pick<TimeSlice, "isOver" | "next"> = new TimeSlice(),
+  slice: Pick<TimeSlice, "isOver" | "next">,
   isFree: () => boolean = () => false,
 ): AsyncGenerator<Uint8Array<ArrayBuffer>> {
   const bytesPerCheck = isDear ? EXPENSIVE_BYTES_PER_CHECK : Infinity;

@@ -3,7 +3,7 @@ import type { UserInfo } from "../../api/meta.ts";
 import { ANONYMOUS } from "../auth/authorize.ts";
 import type { Peers } from "../auth/peers.ts";
 import type { Pipeline } from "../pipeline/pipeline.ts";
-import type { Log } from "../interfaces.ts";
+import type { Clock, Log } from "../interfaces.ts";
 import type { ApiRequest, ByteStream } from "../requests/message.ts";
 import type { Overdue } from "./overdue.ts";
 
@@ -14,6 +14,7 @@ export interface Endpoint {
   readonly streams: Set<ByteStream>;
   /** Clients that owe the rest of a request. */
   readonly overdue: Overdue;
+  readonly clock: Clock;
   readonly log: Log;
 }
 

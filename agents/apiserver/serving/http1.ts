@@ -27,6 +27,7 @@ import { type Endpoint, isKnown, type OpenRequest } from "./endpoint.ts";
 import { Http1Body, isWorthClosing, linger } from "./http1_body.ts";
 import { hasBody, limitHttp1 } from "./overdue.ts";
 import defer * as webSocket from "./web_socket.ts";
+import { TimeSlice } from "../time_slice.ts";
 
 /** A server without a port: connections are accepted elsewhere, and passed to it as events. */
 export function createHttp1(endpoint: Endpoint): Server {
@@ -217,7 +218,7 @@ function write(
   const headers = headersOf(answer);
   response.statusCode = status;
   for (let i = 0; i < headers.length; i += 2) response.appendHeader(headers[i], headers[i + 1]);
-  if (body.kind === "chunks") return writeChunks(response, body, delivery);
+  if (body.kind === "chunks") return writeChunks(endpoint, response, body, delivery);
   return pipe(endpoint, response, body.stream, delivery);
 }
 
@@ -233,11 +234,12 @@ function isClosed({ destroyed, socket }: ServerResponse): boolean {
 
 /** If the body fits into one slab, its length is sent first. */
 async function writeChunks(
+  { clock }: Endpoint,
   response: ServerResponse,
   body: Chunks,
   delivery: Delivery,
 ): Promise<void> {
-  const slabs = slabsOf(body);
+  const slabs = slabsOf(body, new TimeSlice(clock));
   let slab = await slabs.next();
   let following = await slabs.next();
   if (following.done && !slab.done) response.setHeader("content-length", slab.value.length);

@@ -144,16 +144,21 @@ async function write(
   stream.respond(response.status, fields);
   const delivery = deliveryOf(endpoint, stream, holding);
   if (body.kind === "stream") await pipe(endpoint, stream, body.stream, delivery);
-  if (body.kind === "chunks") await writeChunks(stream, body, delivery);
+  if (body.kind === "chunks") await writeChunks(endpoint, stream, body, delivery);
   stream.end();
   if (stream.queuedBytes === 0) return;
   await delivery.waitForRest(closed(stream), stream.queue[0].buffer.byteLength);
 }
 
-async function writeChunks(stream: Http2Stream, body: Chunks, delivery: Delivery): Promise<void> {
+async function writeChunks(
+  { clock }: Endpoint,
+  stream: Http2Stream,
+  body: Chunks,
+  delivery: Delivery,
+): Promise<void> {
   // The connection has copied all bytes that are not in the stream's queue.
   const isSent = () => stream.queuedBytes === 0;
-  for await (const slab of slabsOf(body, new TimeSlice(), isSent)) {
+  for await (const slab of slabsOf(body, new TimeSlice(clock), isSent)) {
     if (!stream.write(slab)) await delivery.wait(drained(stream));
     if (!stream.writable) return;
   }

@@ -47,7 +47,7 @@ export async function listen(options: ListenOptions): Promise<Listener> {
   const streams = new Set<ByteStream>();
   const overdue = new Overdue(clock);
   const peers = new Peers(log);
-  const endpoint = { pipeline, peers, streams, overdue, log };
+  const endpoint = { pipeline, peers, streams, overdue, clock, log };
   const http1 = createHttp1(endpoint);
   const endHttp1 = drainHttp1(http1);
   const server = new Http2Server({

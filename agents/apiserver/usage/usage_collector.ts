@@ -82,7 +82,7 @@ export class UsageCollector {
 
   async #checkAll(names: readonly string[]): Promise<void> {
     let next = 0;
-    const slice = new TimeSlice();
+    const slice = new TimeSlice(this.#parts.clock);
     const work = async () => {
       while (next < names.length) {
         const name = names[next++];

@@ -41,10 +41,6 @@ Deno.test("resource usage: omitted after a restart, without a new measurement, o
 });
 
 Deno.test("resource usage: kubelets are read only on request, twice at first, then at most every 15 s", async () => {
-  // Time slices depend on the system clock, which must not affect the test on a busy machine.
-  const { now } = performance;
-  performance.now = () => 0;
-  using _restored = { [Symbol.dispose]: () => void (performance.now = now) };
   const clock = new ManualClock();
   let looks = 0;
   const measure = (name: string) => {
@@ -79,6 +75,7 @@ const everyOf = (clock: ManualClock) => ({
   nowMillis: () => clock.nowMillis(),
   after: (millis: number, action: () => void) => clock.after(millis, action),
   every: () => () => {},
+  sliceMillis: clock.sliceMillis,
 });
 
 const METRICS = "/apis/metrics.k8s.io/v1beta1";

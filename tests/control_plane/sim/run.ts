@@ -54,9 +54,6 @@ const SIGNS_OF_LIFE = /^(leases|minions|events\/\w+\/data-db-)/;
 export async function runSeed(options: RunOptions): Promise<RunOutcome> {
   const { seed, seconds = DEFAULT_SECONDS, settings = {}, say = () => {} } = options;
   const clock = new ManualClock(START_MILLIS, seed);
-  // The server cuts long work by the machine's clock; here that stands still between two events.
-  const { now } = performance;
-  performance.now = () => clock.nowMillis() - START_MILLIS;
   const api = await openApi(clock, { seed });
   const world = new World(api, clock, (line) => say(`${clock.nowMillis() - START_MILLIS} ${line}`));
   try {
@@ -69,7 +66,6 @@ export async function runSeed(options: RunOptions): Promise<RunOutcome> {
   } finally {
     await world.end();
     await api.close();
-    performance.now = now;
   }
 }
 

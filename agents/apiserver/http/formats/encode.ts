@@ -29,6 +29,7 @@ import {
   tableOf,
   tableRow,
 } from "../../requests/table.ts";
+import type { SliceClock } from "../../time_slice.ts";
 
 export interface EncodeParts {
   readonly resource: Resource;
@@ -37,6 +38,7 @@ export interface EncodeParts {
   /** True if JSON is indented. */
   readonly isPretty: boolean;
   readonly nowMillis: number;
+  readonly clock: SliceClock;
   readonly warnings: readonly string[];
 }
 
@@ -61,10 +63,11 @@ function isList(response: VerbResponse): response is ListResponse {
 
 async function encodeProtobufList(
   response: ListResponse,
-  { resource, representation: { shape }, warnings }: EncodeParts,
+  { resource, representation: { shape }, warnings, clock }: EncodeParts,
 ): Promise<ApiResponse> {
   if (shape === "partial") throw notAcceptable([JSON_TYPE]);
-  const chunks = await listProtobuf(resource, { ...response, isPartial: shape === "partialList" });
+  const list = { ...response, isPartial: shape === "partialList" };
+  const chunks = await listProtobuf(resource, list, clock);
   return withWarnings(
     chunksResponse(response, { chunks, isDear: true }, MEDIA_TYPES.protobuf),
     warnings,

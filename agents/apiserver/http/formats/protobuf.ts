@@ -14,7 +14,7 @@ import {
 import { ProtobufWriter, varintBytes, writeVarint } from "../../../api/schema/protobuf_wire.ts";
 import { StoredObject } from "../../cache/stored_object.ts";
 import { joinBytes } from "../../../api/text/join_bytes.ts";
-import { TimeSlice } from "../../time_slice.ts";
+import { type SliceClock, TimeSlice } from "../../time_slice.ts";
 import { serve } from "../../storage/responses.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { EncodedObject } from "./encoded_object.ts";
@@ -62,6 +62,7 @@ interface ProtobufList {
 export async function listProtobuf(
   resource: Resource,
   { items, metadata, isPartial }: ProtobufList,
+  clock: SliceClock,
 ): Promise<Iterable<Uint8Array>> {
   const start = new ProtobufWriter();
   start.bytesField(1, encodeMessage(META_TYPES + "ListMeta", metadata));
@@ -77,7 +78,7 @@ export async function listProtobuf(
     return derived?.(item) ?? messageOf(resource, isReleased ? draft : item);
   };
   let size = before.length;
-  const slice = new TimeSlice();
+  const slice = new TimeSlice(clock);
   for (let i = 0; i < items.length; i++) {
     const item = items[i];
     const isCached = derived === null && item instanceof StoredObject;

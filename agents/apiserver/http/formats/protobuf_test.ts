@@ -18,7 +18,7 @@ function written(name: string, bytes: number): StoredObject {
 Deno.test("protobuf: a list is complete if its objects are released before it is sent", async () => {
   const items = [written("small", 10), written("large", 100_000)];
   for (let round = 0; round < 2; round++) {
-    const chunks = await listProtobuf(configMaps, { items, metadata: {}, isPartial: false });
+    const chunks = await listProtobuf(configMaps, { items, metadata: {}, isPartial: false }, {});
     for (const item of items) item.release();
     const list = decodeObject(joinBytes([...chunks]));
     assert(list.kind === "ok");

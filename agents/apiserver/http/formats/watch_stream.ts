@@ -12,7 +12,7 @@ import { ObjectEvent } from "../../cache/stored_object.ts";
 import type { Watcher } from "../../cache/watcher.ts";
 import { joinBytes } from "../../../api/text/join_bytes.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
-import { TimeSlice } from "../../time_slice.ts";
+import { type SliceClock, TimeSlice } from "../../time_slice.ts";
 import type { ByteStream } from "../../requests/message.ts";
 import type { Format, Representation } from "./negotiate.ts";
 import { objectFrame, storedFrame } from "./protobuf.ts";
@@ -28,6 +28,7 @@ interface FrameParts {
 
 export interface WatchStreamParts extends FrameParts {
   readonly watcher: Watcher;
+  readonly clock: SliceClock;
   /** Converts objects to the requested version, if that requires a webhook. */
   readonly convert?: (objects: readonly KubeObject[]) => Promise<void>;
 }
@@ -74,7 +75,7 @@ async function* encodeBatches(parts: WatchStreamParts): AsyncIterator<Uint8Array
     }
     let frames: Uint8Array[] = [];
     let size = 0;
-    const slice = new TimeSlice();
+    const slice = new TimeSlice(parts.clock);
     const failure = parts.convert === undefined ? null : await convertBatch(parts, batch);
     if (failure !== null) {
       yield frameOf(parts, failure, false);

@@ -41,26 +41,18 @@ const QUIET_MILLIS = 15 * 60_000;
 export async function runCluster(input: ClusterRunInput): Promise<RunResult> {
   const { policy, seed, typicalPods, workload } = input;
   const clock = new ManualClock(START_MILLIS - WARM_UP_MILLIS, seed);
-  // The server ends long work by the machine's clock; the virtual clock does not advance between
-  // two events.
-  const { now } = performance;
-  performance.now = () => clock.nowMillis() - START_MILLIS;
+  let problem = "";
+  const onProblem = (message: string) => void (problem ||= message);
+  const profile = policy.profile({ typicalPods, onProblem });
+  const cluster = await startCluster(clock, { profile, seed });
   try {
-    let problem = "";
-    const onProblem = (message: string) => void (problem ||= message);
-    const profile = policy.profile({ typicalPods, onProblem });
-    const cluster = await startCluster(clock, { profile, seed });
-    try {
-      for (const node of workload.nodes) await changeNode(cluster, node.name, node);
-      await clock.advance(START_MILLIS - clock.nowMillis());
-      const run = new ClusterRun(cluster, clock, input);
-      await run.toEnd();
-      return { ...run.result(), problem };
-    } finally {
-      await cluster.stop();
-    }
+    for (const node of workload.nodes) await changeNode(cluster, node.name, node);
+    await clock.advance(START_MILLIS - clock.nowMillis());
+    const run = new ClusterRun(cluster, clock, input);
+    await run.toEnd();
+    return { ...run.result(), problem };
   } finally {
-    performance.now = now;
+    await cluster.stop();
   }
 }
 

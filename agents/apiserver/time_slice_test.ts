@@ -1,0 +1,33 @@
+/** Tests of time slices on the system clock and on a manual clock. */
+import assert from "node:assert/strict";
+import { systemClock } from "../machine/clock.ts";
+import { ManualClock } from "../machine/manual_clock.ts";
+import { TimeSlice } from "./time_slice.ts";
+
+function stall(millis: number): void {
+  for (const end = performance.now() + millis; performance.now() < end;);
+}
+
+Deno.test("time slices: on the system clock, long work pauses for timers", async () => {
+  const slice = new TimeSlice(systemClock);
+  let hasFired = false;
+  systemClock.after(0, () => hasFired = true);
+  stall(5);
+  assert(slice.isOver);
+  await slice.next();
+  assert(hasFired);
+});
+
+Deno.test("time slices: on a manual clock, a stall does not change the order of events", async () => {
+  const clock = new ManualClock();
+  let hasFired = false;
+  const work = async () => {
+    const slice = new TimeSlice(clock);
+    stall(5);
+    assert(!slice.isOver);
+    await Promise.resolve();
+    clock.after(1_000, () => hasFired = true);
+  };
+  await Promise.all([work(), clock.advance(2_000)]);
+  assert(hasFired);
+});
