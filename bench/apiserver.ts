@@ -1,9 +1,9 @@
 /**
  * Claim: the API server handles more small, equal JSON requests than kube-apiserver with etcd does.
- * That is its best case; `bench/clients.ts` has the requests of real clients.
- * Writes a table and bench/results/apiserver.json: throughput, CPU time, latency, memory, ratios.
- * Never shares the server's process: `balsa up` runs on its own, over HTTPS, HTTP/2, bearer token,
- * with a durable store; with a peer both sides take turns in one run.
+ * That is its best case; `bench/clients.ts` has the requests of real clients. Writes a table and
+ * bench/results/apiserver.json: throughput, CPU time, latency, memory, ratios. `balsa up` runs in
+ * its own process, with HTTPS, HTTP/2, a bearer token and a durable store. With a peer, the two
+ * servers alternate within one run.
  */
 import { dirname, join } from "node:path";
 import { freePort } from "../tests/free_port.ts";

@@ -1,5 +1,5 @@
 /**
- * Runs h2load and reads what it found. Never hides a failed request; a run with failures throws.
+ * Runs h2load and reads what it found. A run with a failed request throws.
  * Source: h2load(1) of nghttp2.
  */
 import { requireTool } from "../tests/system/tools.ts";

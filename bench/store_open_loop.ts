@@ -1,6 +1,7 @@
 /**
  * Calls at a fixed rate, whatever the server does: the latency that clients of their own pace see.
- * Never leaves out a stall (a call that could not be sent yet waits, too); never decodes answers.
+ * Latencies include the time that a call waits to be sent, so stalls count. Responses are not
+ * decoded.
  */
 import { RawClient } from "./store_raw.ts";
 import { pause } from "./store_requests.ts";

@@ -1,6 +1,6 @@
 /**
- * The requests of the store's bench as protobuf, and h2load that repeats one of them. Never counts
- * an answer that is not a success of HTTP; `checkCall` shows once that gRPC agrees.
+ * The requests of the store's bench as protobuf, and h2load that repeats one of them. Only
+ * successful HTTP responses count; `checkCall` verifies the gRPC status once.
  */
 import { ProtoWriter } from "../store/mvcc/proto.ts";
 import { encodePut, encodeRange, encodeTxn } from "../store/mvcc/request_codec.ts";

@@ -1,7 +1,7 @@
 /**
  * The two sides of the store's bench: Balsa's members and etcd's, each in processes of their own.
- * Never shares a data directory; never leaves a process or a directory behind; never turns fsync
- * off.
+ * Each server has its own data directory and runs with fsync. Processes and directories are removed
+ * afterwards.
  */
 import { join } from "node:path";
 import { freePort } from "../tests/free_port.ts";

@@ -1,6 +1,6 @@
 /**
- * Places one pod at a time: decides, reserves what its plugins reserve, and finds victims. Never
- * binds or queues a pod; each placement can be taken back.
+ * Places one pod at a time: decides, reserves what its plugins reserve, and finds victims. Binding
+ * and queueing are up to the caller; each placement can be undone.
  * Source: the scheduling cycle of Kubernetes v1.36 (schedule_one.go, the framework's Reserve and
  * PostFilter).
  */

@@ -1,6 +1,6 @@
 /**
  * `exp` and `log` from the operations that IEEE 754 rounds exactly. ECMAScript leaves the last bits
- * of `Math.exp` and `Math.log` to the platform, and decisions must be equal on all of them.
+ * of `Math.exp` and `Math.log` to the engine, and decisions must be equal on all engines.
  */
 
 /** The relative error is below 1e-13 for |x| <= 64. */

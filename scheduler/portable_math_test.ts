@@ -1,4 +1,4 @@
-/** Tests of `exp` and `log` against those of the platform. */
+/** Tests of `exp` and `log` against `Math.exp` and `Math.log`. */
 import assert from "node:assert/strict";
 import { exp, log } from "./portable_math.ts";
 

@@ -96,7 +96,7 @@ export function chainOf(socket: TLSSocket): Uint8Array[] {
       chain.push(new Uint8Array(issuer.raw));
     }
   } catch {
-    // A certificate that the platform can't read is not an issuer.
+    // A certificate that Deno can't parse is not an issuer.
   }
   return chain;
 }

@@ -1,6 +1,6 @@
 /**
- * Reads the fields of an X.509 certificate that its verification needs. The platform's
- * `X509Certificate` lacks most of them, and reads another certificate if the DER contains PEM.
+ * Reads the fields of an X.509 certificate that its verification needs. Deno's `X509Certificate`
+ * lacks most of them, and reads another certificate if the DER contains PEM.
  * Source: RFC 5280 section 4.
  */
 import { Buffer } from "node:buffer";

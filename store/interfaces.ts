@@ -1,11 +1,11 @@
 /**
- * Every effect of the store as an interface: disk, peers, time, randomness, log. Never hides an
- * error; each method says what it throws.
+ * Every effect of the store as an interface: disk, peers, time, randomness, log. Errors are passed
+ * on; each method documents what it throws.
  */
 import type { TlsFiles } from "./member/config.ts";
 import type { Message } from "./raft/types.ts";
 
-/** An open file. Offsets and lengths in bytes. Every method throws the platform's error. */
+/** An open file. Offsets and lengths in bytes. Every method throws Deno's error. */
 export interface DiskFile {
   readonly path: string;
   size(): number;

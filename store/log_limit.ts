@@ -1,7 +1,7 @@
 /**
  * Rate limit for log messages that clients can trigger. The first message of a kind is logged
- * immediately, then at most one per minute, with the number of suppressed ones. Never holds back a
- * line of another kind, up to a bound of kinds; never schedules anything.
+ * immediately, then at most one per minute, with the number of suppressed ones. Kinds are limited
+ * independently, up to a maximum number of kinds. It uses no timers.
  */
 import type { Log } from "./interfaces.ts";
 

@@ -1,6 +1,6 @@
 /**
  * PEM files by the kind of their blocks. One file may hold a certificate, its key and parameters of
- * the key in any order; the platform's parsers read the first block only. Source: RFC 7468.
+ * the key in any order; Deno's parsers read only the first block. Source: RFC 7468.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 

@@ -1,4 +1,4 @@
-/** Explains errors of the platform to the user who caused them. */
+/** Turns Deno's errors into messages for users. */
 
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: "no such file or directory",

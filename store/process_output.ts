@@ -1,11 +1,11 @@
 /**
  * Standard output and error of a process that keeps running. A line that cannot be written, as on a
- * full disk or to a closed pipe, is dropped and counted. Never throws.
+ * full disk or to a closed pipe, is dropped and counted. It doesn't throw.
  */
 
 /** The part of `Deno.stderr` that is needed. */
 export interface OutputStream {
-  /** Errors: throws the platform's error. */
+  /** Errors: throws Deno's error. */
   writeSync(bytes: Uint8Array): number;
 }
 

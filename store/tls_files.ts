@@ -1,7 +1,7 @@
 /**
- * Certificate files that are rotated while the process runs. Never hands over a key that is not the
- * certificate's, as between the two writes of a rotation; what was good stays in use until
- * something good replaces it.
+ * Certificate files that are rotated while the process runs. A key that doesn't match the
+ * certificate, as between the two writes of a rotation, is not used: the last valid pair stays in
+ * use.
  * Source: etcd reads its files at each handshake; looking once a second comes to the same.
  */
 import { readFileSync, statSync } from "node:fs";

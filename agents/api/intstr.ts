@@ -1,5 +1,6 @@
 /**
- * Values that are a count or a percentage: `3`, `"25%"`. Never clamps; callers do.
+ * Values that are a count or a percentage: `3`, `"25%"`. Values are not clamped; that is up to the
+ * caller.
  * Source: apimachinery util/intstr GetScaledValueFromIntOrPercent (v1.36).
  */
 

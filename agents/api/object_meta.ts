@@ -1,5 +1,5 @@
 /**
- * The rules of metadata, which all kinds share.
+ * Validation of ObjectMeta, shared by all kinds.
  * Source: apimachinery api/validation/objectmeta.go (v1.36).
  */
 import { checkCanonicalAddress } from "./ip.ts";

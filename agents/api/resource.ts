@@ -57,7 +57,10 @@ export interface SubresourceRules {
   readonly validateUpdate?: (draft: KubeObject, old: KubeObject) => FieldError[];
 }
 
-/** The rules of a kind. All work on a private, mutable draft and are synchronous. */
+/**
+ * A kind's defaulting and validation; upstream calls this a strategy. All work on a private,
+ * mutable draft and are synchronous.
+ */
 export interface Rules {
   /** Fills defaults as upstream's defaulting functions do. */
   readonly setDefaults?: (draft: KubeObject) => void;

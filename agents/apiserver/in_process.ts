@@ -1,6 +1,6 @@
 /**
- * The API server as components in its own process see it: calls without HTTP and encoding. Never
- * skips the audit log, authorization, admission or rules.
+ * The API server as components in its own process see it: calls without HTTP and encoding. Audit,
+ * authorization, admission and validation apply as for any request.
  */
 import type {
   ApiCall,

@@ -1,6 +1,6 @@
 /**
- * The door of the API server: a store in, the API out — in process, as a handler, over HTTPS. Never
- * opens the store or reads flags; its caller does.
+ * The door of the API server: a store in, the API out — in process, as a handler, over HTTPS. The
+ * caller opens the store and parses the flags.
  */
 import type { Store } from "../../store/mod.ts";
 import type { ThreadLimits } from "../../store/threads/cores.ts";

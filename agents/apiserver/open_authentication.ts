@@ -1,6 +1,6 @@
 /**
- * Creates all authenticators. Never waits for an external provider at start; it is contacted when
- * its first user arrives.
+ * Creates all authenticators. External providers are contacted on the first request that needs
+ * them, not at start.
  */
 import type { Resource } from "../api/resource.ts";
 import { nodes, pods, secrets, serviceAccounts } from "../api/resources.ts";

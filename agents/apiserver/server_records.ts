@@ -1,6 +1,6 @@
 /**
  * Records of the running API servers of a store, so that the `kubernetes` Service has all of them
- * as endpoints. Never publishes a loopback address, which differs on each machine.
+ * as endpoints. Loopback addresses are not published, because they are local to each machine.
  * Source: pkg/controlplane/reconcilers/lease.go (v1.36): records of 15 s, renewed every 10 s.
  */
 import { ApiError } from "../api/status.ts";

@@ -49,7 +49,8 @@ export async function proxyServices(
   settings: Pick<KubeProxyConfig, "clusterCidr" | "dataPlane" | "nodePortAddresses">,
 ): Promise<{ readonly proxy: RunningKubeProxy; readonly stop: () => Promise<void> }> {
   const proxy = await runKubeProxy({ ...context, ...settings, flows: conntrackTable() });
-  // The rules of an earlier run, after nftables is active: Services work without interruption.
+  // Removes the rules of an earlier run only after nftables is active, so that Services keep
+  // working.
   if (mode === "nftables") {
     await removeIpvs().catch(({ message }: Error) => {
       context.log("warn", "failed to remove the IPVS rules of an earlier run", { reason: message });

@@ -1,7 +1,7 @@
 /**
  * A cluster to compare with, as its kubeconfig describes it. Where the kubeconfig has no bearer
  * token, which is what h2load can show, an account of the bench's own gets one, and is removed
- * again. Never writes the kubeconfig.
+ * again. The kubeconfig is only read.
  */
 import { parse } from "yaml";
 import type { KubeObject } from "../../agents/api/meta.ts";

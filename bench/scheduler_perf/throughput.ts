@@ -1,7 +1,7 @@
 /**
- * Pods bound per second, from the moments at which bindings were seen committed. Never leaves out a
- * second: unlike upstream's collector, the first one counts, and so do idle ones. The mean is all
- * pods over the time from the first creation to the last binding.
+ * Pods bound per second, from the moments at which bindings were seen committed. Unlike upstream's
+ * collector, it counts every second, including the first and idle ones. The mean is all pods over
+ * the time from the first creation to the last binding.
  */
 import type { DataItem } from "../result.ts";
 

@@ -1,7 +1,8 @@
 /**
  * Equal pods share one column of verdicts and scores, made once and then repaired row by row. A pod
  * that fits nowhere gets the same object until something changes, so that what follows from it can
- * be remembered too. Never guesses; what can't be shared exactly is decided in full.
+ * be remembered too. Results are shared only if they are exactly equal; otherwise the pod gets a
+ * full decision.
  */
 
 import { decide, Scratch } from "./decide.ts";

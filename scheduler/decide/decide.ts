@@ -1,7 +1,7 @@
 /**
- * One pod, one decision: filters write verdicts, scores fill columns, the best row is picked. Never
- * samples nodes; every feasible node is scored. Never reads a clock or its own randomness: the same
- * state, pod and seed give the same decision.
+ * One pod, one decision: filters write verdicts, scores fill columns, the best row is picked. Every
+ * feasible node is scored, without sampling. Deterministic: the same state, pod and seed give the
+ * same decision.
  * Source: the scheduling cycle of Kubernetes v1.36 (findNodesThatFitPod, prioritizeNodes).
  */
 

@@ -1,6 +1,6 @@
 /**
- * Rows sorted into classes by small tuples of numbers, each class with its rows by score. Never
- * holds more classes than pay off; it throws `TooManyClasses`, which the caller catches.
+ * Rows sorted into classes by small tuples of numbers, each class with its rows by score. If there
+ * are too many classes to be worthwhile, it throws `TooManyClasses`, which the caller catches.
  */
 
 import { FEASIBLE } from "../plugins/plugin.ts";

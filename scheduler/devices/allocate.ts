@@ -1,7 +1,7 @@
 /**
  * Finds devices for the claims of a pod on one node: the first solution of an exhaustive search.
- * Never takes from a pool that is incomplete or contradicts itself; never changes what it is given.
- * Devices are tried in the order of pools, slices and devices, requests and alternatives in theirs.
+ * Incomplete and inconsistent pools are skipped. The arguments are not modified. Devices are tried
+ * in the order of pools, slices and devices, requests and alternatives in theirs.
  * Source: structured parameters of Kubernetes v1.36 (dynamic-resource-allocation).
  */
 

@@ -1,6 +1,6 @@
 /**
- * Constraints of a claim: which devices may be had together. Never lets in a device that has no
- * value of the attribute at all.
+ * Constraints of a claim: which devices may be had together. A device that lacks the attribute
+ * doesn't match.
  * Source: matchAttribute and distinctAttribute of resource.k8s.io/v1 DeviceConstraint (v1.36).
  */
 

@@ -1,6 +1,6 @@
 /**
- * Pools of devices, put together from the slices that drivers publish. Never mixes generations:
- * only the newest counts, and only once all its slices are there.
+ * Pools of devices, put together from the slices that drivers publish. Only the newest generation
+ * of a pool counts, and only when all its slices exist.
  * Source: the documentation of ResourceSlice and pool information of Kubernetes v1.36.
  */
 

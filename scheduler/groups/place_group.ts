@@ -1,7 +1,7 @@
 /**
- * Places the pods of a group: all that it lacks get a node, or none keeps one. Never leaves a pod in
- * the table for a group that does not start. Proposes victims only if the group would start without
- * them.
+ * Places the pods of a group: all that it lacks get a node, or none keeps one. If the group can't
+ * start, all its pods are removed from the table. Proposes victims only if the group would start
+ * without them.
  * Source: schedule_one_podgroup.go of Kubernetes v1.37 (default algorithm).
  */
 

@@ -1,6 +1,6 @@
 /**
- * Fit, LeastAllocated and BalancedAllocation over cpu and memory in one pass over all nodes. Never
- * picks another row than the general loops of `plugins/` do. Tables of `SIMD_ROWS` rows and more
+ * Fit, LeastAllocated and BalancedAllocation over cpu and memory in one pass over all nodes. It
+ * must pick the same row as the general loops of `plugins/`. Tables of `SIMD_ROWS` rows and more
  * live in the memory of a WebAssembly instance and are passed over in 128-bit lanes; smaller ones
  * by the scalar twin below.
  */

@@ -1,7 +1,6 @@
 /**
- * Resources as pairs of columns, and the formulas that turn use of them into scores. Never floors
- * with floating error: products stay below 2^53 for nodes under 80 TiB, larger ones take the exact
- * path through big integers.
+ * Resources as pairs of columns, and the formulas that turn use of them into scores. Rounding is
+ * exact: products stay below 2^53 for nodes under 80 TiB, and larger nodes use big integers.
  * Source: Kubernetes v1.36 scheduler plugin NodeResourcesFit and its scoring strategies.
  */
 

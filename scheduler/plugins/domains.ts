@@ -1,6 +1,6 @@
 /**
- * Sums over topology domains: a count by row becomes a count by label value. Never counts a node
- * that lacks the label.
+ * Sums over topology domains: a count by row becomes a count by label value. Nodes without the
+ * label are not counted.
  */
 
 import type { NodeTable } from "../rows/node_table.ts";

@@ -1,6 +1,6 @@
 /**
- * NodeUnschedulable: a cordoned node takes only pods that tolerate being cordoned. Never reads
- * taints of the node; spec.unschedulable alone counts here.
+ * NodeUnschedulable: a cordoned node takes only pods that tolerate being cordoned. Only
+ * `spec.unschedulable` counts here, not the node's taints.
  * Source: Kubernetes v1.36 scheduler plugin NodeUnschedulable.
  */
 

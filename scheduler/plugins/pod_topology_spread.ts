@@ -1,7 +1,7 @@
 /**
  * PodTopologySpread: keeps matching pods evenly spread over topology domains, as a demand
  * (DoNotSchedule) or as a wish (ScheduleAnyway), with the system's wishes for pods that state none.
- * Never visits pods. Domains of excluded nodes don't count.
+ * It doesn't iterate over pods. Domains of excluded nodes don't count.
  * Source: Kubernetes v1.36 scheduler plugin PodTopologySpread.
  */
 

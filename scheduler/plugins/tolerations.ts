@@ -1,6 +1,6 @@
 /**
- * Does a pod tolerate a taint? Never compares numbers; the Lt and Gt operators are off by default
- * in v1.36 and match nothing.
+ * Does a pod tolerate a taint? The operators Lt and Gt are disabled by default in v1.36 and match
+ * nothing.
  * Source: Kubernetes v1.36 core/v1 Toleration.
  */
 

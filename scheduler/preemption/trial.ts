@@ -1,6 +1,6 @@
 /**
- * What would have to go from one node, so that a pod fits there. Never leaves a trace; pods taken
- * off for the trial are put back before it ends.
+ * What would have to go from one node, so that a pod fits there. Pods that are removed for the
+ * trial are restored before it ends.
  * Source: SelectVictimsOnNode of the Kubernetes v1.37 scheduler plugin DefaultPreemption.
  */
 

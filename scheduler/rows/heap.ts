@@ -1,6 +1,6 @@
 /**
- * A binary heap whose items can be found and removed by key. Never keeps an item in place after its
- * rank changed; the caller adds it again.
+ * A binary heap whose items can be found and removed by key. If an item's rank changes, the caller
+ * has to add it again.
  */
 
 interface Slot<T> {

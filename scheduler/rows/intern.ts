@@ -1,6 +1,6 @@
 /**
- * Strings and small structures become small integers, so that hot loops compare numbers. Never
- * grows without bound. Values and lists are counted and their ids are used again once nothing
+ * Strings and small structures become small integers, so that hot loops compare numbers. The
+ * table's size is bounded. Values and lists are counted and their ids are used again once nothing
  * refers to them; the template table forgets what it knew when it is full, which costs sharing
  * only.
  */

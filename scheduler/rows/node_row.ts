@@ -1,6 +1,6 @@
 /**
- * A node as the scheduler sees it. Never knows of conditions or addresses; a node that is not ready
- * arrives here as taints.
+ * A node as the scheduler sees it. It has no conditions or addresses; a node that is not ready is
+ * represented by its taints.
  * Source: Kubernetes v1.36 core/v1 NodeSpec and NodeStatus.
  */
 

@@ -1,6 +1,6 @@
 /**
- * Label and node selectors, matched against one label set (pods) or whole columns (nodes). Never
- * throws on a selector that does not parse; such a term matches nothing, as in Kubernetes.
+ * Label and node selectors, matched against one label set (pods) or whole columns (nodes). A
+ * selector that does not parse matches nothing, as in Kubernetes.
  * Source: Kubernetes v1.36 labels.Requirement and component-helpers nodeaffinity.
  */
 

@@ -1,6 +1,6 @@
 /**
- * Reads the buckets of a bbolt file. Never trusts a number of the file: every page, position and
- * size is checked against it.
+ * Reads the buckets of a bbolt file. The file is untrusted: every page, offset and size is checked
+ * against its bounds.
  */
 import {
   BUCKET_BYTES,

@@ -1,7 +1,7 @@
 /**
  * Every stored version in the order of revisions, as the `key` bucket of an etcd file holds them.
- * Never holds the thread for long: what compactions kept lies in no order and is sorted in runs, a
- * slice at a time, before the first walk.
+ * Entries that survived compaction are unordered; they are sorted in runs, one time slice at a
+ * time, before the first walk.
  * Source: etcd's mvcc revisions (main 8 bytes, `_`, sub 8 bytes, `t` behind a deletion).
  */
 import type { HistoryWalk } from "../mvcc/storage/history.ts";

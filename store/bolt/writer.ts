@@ -1,8 +1,8 @@
 /**
- * Writes a bbolt file front to back, a slice at a time, without holding its data. Never seeks, or
- * keeps more than one key a page. The first walk only measures, since the first pages name the last
- * ones; the second one writes. Layout: two metas, an empty freelist, the root bucket, then each
- * bucket's leaves and branches.
+ * Writes a bbolt file front to back, a slice at a time, without holding its data. It writes
+ * sequentially and keeps one key per page in memory. The first walk only measures, since the first
+ * pages name the last ones; the second one writes. Layout: two metas, an empty freelist, the root
+ * bucket, then each bucket's leaves and branches.
  */
 import {
   BUCKET_BYTES,

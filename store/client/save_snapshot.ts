@@ -1,6 +1,6 @@
 /**
- * The whole data of a store as a database file of etcd, as `etcdctl snapshot save` gets it. Never
- * retries: a file put together from two attempts would be none.
+ * The whole data of a store as a database file of etcd, as `etcdctl snapshot save` gets it. There
+ * is no retry, because two attempts can't be combined into one valid file.
  */
 import { ProtoReader } from "../mvcc/proto.ts";
 import { decodeRevision } from "../wire/etcd/decode.ts";

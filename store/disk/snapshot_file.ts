@@ -1,7 +1,7 @@
 /**
- * Snapshot files: the state machine as of one log index, in checksummed chunks. Never lets an
- * unfinished file carry a final name, holds more than one chunk in memory, knows what the chunks
- * mean. Layout: frames of `record.ts`; frame 0 is the head, an empty frame is the end.
+ * Snapshot files: the state machine as of one log index, in checksummed chunks. A file gets its
+ * final name only when complete. Chunks are opaque, and only one is in memory at a time. Layout:
+ * frames of `record.ts`; frame 0 is the head, an empty frame is the end.
  */
 import type { Disk, DiskFile } from "../interfaces.ts";
 import { crc32c } from "../crc32c.ts";
@@ -51,7 +51,7 @@ export function listSnapshots(disk: Disk, directory: string): SnapshotMarker[] {
  * A finished file newer than all of `keep` stays: it was received and is about to be named.
  * @param keep markers whose files stay, newest first
  * @param unfinished one that is being written now, null = none
- * Errors: rejects with the platform's error.
+ * Errors: rejects with Deno's error.
  */
 export async function removeOtherSnapshots(
   disk: Disk,
@@ -85,7 +85,7 @@ export class SnapshotWriter {
   /** Holds each frame in turn. */
   #buffer = new Uint8Array(0);
 
-  /** Errors: throws the platform's error when the file can't be created. */
+  /** Errors: throws Deno's error when the file can't be created. */
   constructor(disk: Disk, directory: string, head: SnapshotHead) {
     this.#disk = disk;
     this.#directory = directory;
@@ -102,7 +102,7 @@ export class SnapshotWriter {
 
   /**
    * Appends one chunk of at most MAX_CHUNK_BYTES, not empty.
-   * Errors: throws the platform's error; call `discard` then.
+   * Errors: throws Deno's error; then call `discard`.
    */
   write(chunk: Uint8Array): void {
     const length = alignFrame(FRAME_HEADER_BYTES + chunk.length);
@@ -149,7 +149,7 @@ export class SnapshotWriter {
     this.#file.close();
   }
 
-  /** Stops writing and gives the space back. Errors: throws the platform's error. */
+  /** Stops writing and gives the space back. Errors: throws Deno's error. */
   discard(): void {
     this.#file.close();
     this.#disk.remove(this.#file.path);
@@ -220,7 +220,7 @@ export type SnapshotOpened =
 
 /**
  * Opens a finished snapshot and reads its head.
- * Errors: throws the platform's error when the file is missing or can't be read.
+ * Errors: throws Deno's error when the file is missing or can't be read.
  */
 export function openSnapshot(
   disk: Disk,

@@ -1,7 +1,7 @@
 /**
- * The write-ahead log: batches of Raft's records in preallocated segment files. Never retries a
- * failed sync (the page cache may have dropped the data: the rejection reaches the member, which
- * stops), removes a segment that a kept snapshot still needs.
+ * The write-ahead log: batches of Raft's records in preallocated segment files. A failed sync is
+ * not retried, because the page cache may have dropped the data: the member stops. Segments are
+ * retained while a kept snapshot needs them.
  * Source: Ongaro's thesis section 3.8; Rebello et al., "Can Applications Recover from fsync
  * Failures?" (ATC '20).
  */
@@ -244,7 +244,7 @@ export class Wal {
 
 /**
  * Starts an empty log in an existing directory.
- * Errors: rejects with the platform's error.
+ * Errors: rejects with Deno's error.
  */
 export async function createWal(
   disk: Disk,
@@ -305,7 +305,7 @@ async function syncOrFail(file: DiskFile): Promise<void> {
 
 class SyncError extends Error {}
 
-/** The platform's errors do not name the file. */
+/** Deno's errors do not name the file. */
 function writeError(cause: unknown, path: string): Error {
   return cause instanceof SyncError ? cause : new Error(`writing ${path} failed`, { cause });
 }

@@ -1,6 +1,6 @@
 /**
- * Recovery of the write-ahead log: reads every segment, cuts a torn tail, refuses damage. Never
- * guesses past damage; a frame that was once durable and can't be read now stops the member.
+ * Recovery of the write-ahead log: reads every segment, cuts a torn tail, refuses damage. If a
+ * frame that was once durable is unreadable, the member stops.
  * Source: Ongaro's thesis section 3.8; Alagappan et al., "Protocol-Aware Recovery" (FAST '18).
  */
 import type { Disk, DiskFile } from "../interfaces.ts";
@@ -52,7 +52,7 @@ export function walExists(disk: Disk, directory: string): boolean {
  * @param snapshotIndex the entries up to it are returned without their data, which can be several
  * times as large as the store
  * @returns the log and its contents, or where the damage lies
- * Errors: rejects with the platform's error when a file can't be read or cut.
+ * Errors: rejects with Deno's error when a file can't be read or cut.
  */
 export async function openWal(
   disk: Disk,

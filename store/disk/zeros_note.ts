@@ -37,7 +37,7 @@ export function readZerosNote(disk: Disk, directory: string): ZerosState | null 
   }
 }
 
-/** Errors: rejects with the platform's error, save for a full disk: the note stays as it is. */
+/** Errors: rejects with Deno's error, except on a full disk, which leaves the note unchanged. */
 export async function writeZerosNote(
   disk: Disk,
   directory: string,

@@ -1,6 +1,6 @@
 /**
- * Carries committed entries into the state machine and the membership, in order, in slices. Never
- * applies past an installation in progress, or an entry twice.
+ * Carries committed entries into the state machine and the membership, in order, in slices. Each
+ * entry is applied once, and applying pauses while a snapshot is installed.
  */
 import type { StateMachine } from "../mvcc/state_machine.ts";
 import type { StoreFailure } from "../mvcc/types.ts";

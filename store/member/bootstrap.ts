@@ -1,8 +1,8 @@
 /**
- * What a member starts from: its first configuration, or what its data directory holds. Never
- * starts on damaged data; the refusal names file and offset. A new cluster starts from a snapshot
- * at index 1 that holds its membership, so that a member that joins later can't replay the log
- * without having received it.
+ * What a member starts from: its first configuration, or what its data directory holds. Damaged
+ * data prevents the start; the error names the file and offset. A new cluster starts from a
+ * snapshot at index 1 that holds its membership, so that a member that joins later can't replay the
+ * log without having received it.
  */
 import {
   listSnapshots,
@@ -68,7 +68,7 @@ export function hasLog(disk: Disk, dataDirectory: string): boolean {
 
 /**
  * Opens or creates a member's data. The caller holds the directory's lock.
- * Errors: rejects with the platform's error.
+ * Errors: rejects with Deno's error.
  */
 export async function bootstrap(parts: BootstrapParts): Promise<BootstrapOutcome> {
   const { config, disk } = parts;
@@ -282,7 +282,7 @@ export type LoadedSnapshot =
 
 /**
  * Replaces the state machine by a snapshot file, a slice at a time.
- * Errors: rejects with the platform's error when the file can't be read.
+ * Errors: rejects with Deno's error when the file can't be read.
  */
 export async function loadSnapshot(
   parts: Pick<BootstrapParts, "disk" | "timer" | "machine">,

@@ -1,6 +1,6 @@
 /**
- * Membership as users change it: add, remove, update, promote, move the leader. Never decides
- * alone; every change goes through the leader and the log.
+ * Membership as users change it: add, remove, update, promote, move the leader. Every change goes
+ * through the leader and the log.
  * Source: etcd server/etcdserver/api/membership (checks and their order).
  */
 import { encodeAlarm } from "../mvcc/admin_codec.ts";

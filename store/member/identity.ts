@@ -1,6 +1,6 @@
 /**
- * Member and cluster ids, computed as etcd computes them. Never draws randomness; the same command
- * lines give the same ids on every member.
+ * Member and cluster ids, computed as etcd computes them. IDs are deterministic: the same command
+ * lines give the same IDs on every member.
  * Source: etcd server/etcdserver/api/membership (member and cluster ids).
  */
 import { createHash } from "node:crypto";

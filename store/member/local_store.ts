@@ -1,6 +1,6 @@
 /**
- * The Store interface over a member of this process. Never copies answers, or encodes anything but
- * what must travel through the log.
+ * The Store interface over a member of this process. Responses are not copied, and only log entries
+ * are encoded.
  */
 import { COMMAND, type CommandKind } from "../mvcc/command.ts";
 import { encodeCompaction, encodeLeaseGrant, encodeLeaseRevoke } from "../mvcc/admin_codec.ts";

@@ -1,6 +1,6 @@
 /**
- * Makes Readys durable, one at a time. Never has two writes under way; never gives up a batch
- * because the disk is full (it waits for space); never survives a failed sync.
+ * Makes Readys durable, one at a time. One write is in flight at a time. On a full disk it waits
+ * for space; a failed sync is fatal.
  */
 import type { Wal } from "../disk/wal.ts";
 import type { SnapshotMarker } from "../disk/wal_record.ts";

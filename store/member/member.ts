@@ -1,8 +1,8 @@
 /**
- * The runner of one member: proposals and messages in, Ready after Ready carried out. Never answers
- * a write before it is durable on a quorum and applied; never retries a failed sync; never works
- * longer than about 10 ms before it gives the thread back. While one batch is being synced, the
- * next one gathers and the last one is applied.
+ * The runner of one member: proposals and messages in, Ready after Ready carried out. A write is
+ * acknowledged only when it is durable on a quorum and applied. A failed sync is fatal. The member
+ * yields the thread after about 10 ms of work. While one batch is being synced, the next one
+ * gathers and the last one is applied.
  * Source: Ongaro's thesis section 10.2; etcd's raftNode for the order of effects.
  */
 import type { DurationHistogram } from "../disk/duration_histogram.ts";

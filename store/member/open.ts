@@ -1,6 +1,6 @@
 /**
- * Puts a member together: lock, recovery, runner, leases, upkeep, peers. Never starts two members
- * on one data directory.
+ * Puts a member together: lock, recovery, runner, leases, upkeep, peers. Only one member at a time
+ * can open a data directory.
  */
 import type { StoreDeps } from "../deno_runtime.ts";
 import type { WalIdentity } from "../disk/wal.ts";

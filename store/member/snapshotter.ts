@@ -1,7 +1,6 @@
 /**
  * Decides when the log has grown enough, writes a snapshot a slice at a time, and forgets what it
- * replaces. Never holds the thread longer than a slice, or removes what the oldest kept snapshot
- * needs.
+ * replaces. It works in time slices, and retains everything that the oldest kept snapshot needs.
  */
 import { isDiskFull } from "../disk/disk_full.ts";
 import {

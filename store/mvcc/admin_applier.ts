@@ -1,6 +1,6 @@
 /**
- * Applies commands that are not data requests: compaction, leases, alarms, users and roles. Never
- * decides by time; leases end by command only.
+ * Applies commands that are not data requests: compaction, leases, alarms, users and roles. It
+ * doesn't read the time; leases end only by command.
  * Source: etcd's applier, which checks admin rights before alarms and alarms before the request.
  */
 import {

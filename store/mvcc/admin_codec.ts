@@ -1,6 +1,6 @@
 /**
- * The requests of compaction, leases, alarms and auth between protobuf bytes and objects. Never
- * throws on bytes; never hashes a password (the runner puts the hash in).
+ * The requests of compaction, leases, alarms and auth between protobuf bytes and objects. Malformed
+ * input doesn't throw. The runner hashes passwords before they are encoded.
  * Source: etcd v3.6 rpc.proto and auth.proto; fields are listed beside each message.
  */
 import { malformed } from "./command.ts";

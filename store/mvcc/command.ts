@@ -1,6 +1,6 @@
 /**
  * The replicated command: a small header before a client's own protobuf bytes, and batches of them.
- * Never decodes a request; that happens once, at apply.
+ * Requests are decoded once, when they are applied.
  *
  *   batch   := { varint length, command }*
  *   command := kind byte (bit 7: identity follows), request id u64 little endian,

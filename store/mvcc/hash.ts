@@ -1,6 +1,6 @@
 /**
- * One number for the whole data at a revision, equal on members that hold equal data. Never depends
- * on how far a member's background compaction got, or on its segments.
+ * One number for the whole data at a revision, equal on members that hold equal data. The hash is
+ * independent of a member's segments and of the progress of its background compaction.
  * Source: the idea of etcd's HashKV; the number itself is our own.
  */
 import type { HashOutcome, HashReader } from "./api.ts";

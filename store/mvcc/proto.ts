@@ -1,6 +1,6 @@
 /**
- * Reads and writes protobuf's wire format, fast and by hand. Never throws on input (a reader turns
- * `failed` and answers zeros), copies what it can view.
+ * Reads and writes protobuf's wire format, fast and by hand. Malformed input doesn't throw: the
+ * reader sets `failed` and returns zeros. Bytes are returned as views.
  * Source: https://protobuf.dev/programming-guides/encoding/
  */
 

@@ -1,6 +1,7 @@
 /**
- * The replicated state machine: applies commands in log order, and serves all reads. Never throws
- * on bytes of a client or peer; never reads a clock; its results are the same on all members.
+ * The replicated state machine: applies commands in log order, and serves all reads. Deterministic:
+ * it reads no clock and gives the same results on all members. Malformed input from a client or
+ * peer doesn't throw.
  * Source: the order of checks is etcd's: alarms, then auth, then the request itself.
  */
 import type {
@@ -143,7 +144,7 @@ export class StateMachine {
     return this.#requestAuth.range(request, identity);
   }
 
-  /** Applies one encoded command (`command.ts`). Never throws on any bytes. */
+  /** Applies one encoded command (`command.ts`). Malformed input doesn't throw. */
   apply(command: Uint8Array): ApplyOutcome {
     this.#command.parse(command, 0, command.length);
     const outcome = this.#apply(command, command.length);

@@ -1,6 +1,6 @@
 /**
- * What members say to each other, as bytes. Never trusts a length or a number that came from the
- * network; bytes it can't read are null.
+ * What members say to each other, as bytes. Lengths and numbers from the network are validated;
+ * malformed input decodes to null.
  *
  *   frame := length u32 (of what follows), type u8, body; integers little-endian
  */

@@ -1,6 +1,6 @@
 /**
- * The connection this member dials to one other member. Never queues messages for a peer that is
- * away (Raft repeats what matters), or more than a bound.
+ * The connection this member dials to one other member. The queue is bounded. Messages to a
+ * disconnected peer are dropped, because Raft retransmits.
  */
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";

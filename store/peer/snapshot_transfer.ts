@@ -1,6 +1,6 @@
 /**
- * Both ends of a snapshot's way from the leader's disk to a follower's. Never starts again from
- * zero after a broken connection, or hands over an unverified file.
+ * Both ends of a snapshot's way from the leader's disk to a follower's. A transfer resumes after a
+ * broken connection, and the file is verified before use.
  */
 import { openSnapshotFile, snapshotName } from "../disk/snapshot_file.ts";
 import type { Disk, DiskFile, Timer } from "../interfaces.ts";
@@ -16,7 +16,7 @@ export class OutgoingSnapshot {
   readonly #file: DiskFile;
   #offset = 0;
 
-  /** Errors: throws the platform's error if the file does not exist. */
+  /** Errors: throws Deno's error if the file does not exist. */
   constructor(disk: Disk, directory: string, meta: SnapshotMeta) {
     this.#file = disk.open(`${directory}/${snapshotName(meta)}`, { create: false });
     this.size = this.#file.size();
@@ -53,7 +53,7 @@ export class IncomingSnapshot {
 
   /**
    * @param parts.size of the whole file, bytes
-   * Errors: throws the platform's error when the file can't be created.
+   * Errors: throws Deno's error when the file can't be created.
    */
   constructor(
     parts: {
@@ -84,7 +84,7 @@ export class IncomingSnapshot {
 
   /**
    * Writes one chunk. @returns false when it does not belong here
-   * Errors: throws the platform's error.
+   * Errors: throws Deno's error.
    */
   write(offset: number, bytes: Uint8Array): boolean {
     if (offset !== this.#received || offset + bytes.length > this.#size) return false;
@@ -96,7 +96,7 @@ export class IncomingSnapshot {
   /**
    * Syncs, verifies and names the file.
    * @returns null, or why the file is unusable; it is deleted then
-   * Errors: rejects with the platform's error.
+   * Errors: rejects with Deno's error.
    */
   async finish(timer: Timer): Promise<string | null> {
     const path = this.#file.path;

@@ -1,6 +1,5 @@
 /**
- * TCP and TLS sockets between members. Never accepts a certificate that the configured authorities
- * did not sign.
+ * TCP and TLS sockets between members. Only certificates signed by the configured CAs are accepted.
  */
 import { connect as connectTcp, createServer as createTcpServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";

@@ -1,8 +1,8 @@
 /**
- * What only a leader does: propose, replicate, commit, confirm reads, hand over. Never counts
- * itself before its disk answered; never commits an older term's entry by counting. Handlers only
- * note that appends are due; `sendAppends` runs once per Ready, so that whatever gathered meanwhile
- * leaves in one message per follower.
+ * What only a leader does: propose, replicate, commit, confirm reads, hand over. The leader counts
+ * itself only after its own write is durable, and commits by counting only entries of its own term.
+ * Handlers only note that appends are due; `sendAppends` runs once per Ready, so that whatever
+ * gathered meanwhile leaves in one message per follower.
  * Source: Ongaro's thesis, sections 3.5, 3.6, 3.10, 6.2 and 10.2.
  */
 import {

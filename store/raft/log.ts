@@ -1,6 +1,6 @@
 /**
- * The replicated log in memory: entries not forgotten yet, and five marks on them. Never decides
- * what is committed; never writes; never changes an entry once appended. Marks, each at most the
+ * The replicated log in memory: entries not forgotten yet, and five marks on them. Entries are
+ * immutable once appended. Committing and writing to disk happen elsewhere. Marks, each at most the
  * next one where the runner keeps its order: applied ≤ applying ≤ min(commit, stable); stable ≤
  * handed ≤ lastIndex.
  * Source: Ongaro's thesis, sections 3.5, 3.6 and 5.

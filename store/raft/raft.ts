@@ -1,8 +1,8 @@
 /**
- * The Raft core as its runner sees it: the rules on terms, dispatch by role, and Ready. Never does
- * I/O, reads a clock, draws randomness of its own, or waits. At most one Ready's synced writes are
- * outstanding: until `persisted`, later Readys carry messages and committed entries only, while
- * entries, term and vote gather for the next write.
+ * The Raft core as its runner sees it: the rules on terms, dispatch by role, and Ready. Synchronous
+ * and deterministic: no I/O, no clock and no randomness of its own. At most one Ready's synced
+ * writes are outstanding: until `persisted`, later Readys carry messages and committed entries
+ * only, while entries, term and vote gather for the next write.
  * Source: Ongaro's thesis (2014), chapters 3, 4, 6 and 10.
  */
 import { assert } from "./assert.ts";

@@ -1,7 +1,7 @@
 /**
  * Hundreds of random schedules, each from one seed, with the invariants checked after every step. A
  * failure prints the seed to replay with `RAFT_SEED=n deno test -A store/raft/simulation_test.ts`.
- * Never passes without having exercised elections, crashes, snapshots, memberships and reads.
+ * It fails unless the run included elections, crashes, snapshots, membership changes and reads.
  */
 import assert from "node:assert/strict";
 import { Simulation, type SimulationCounts } from "../../tests/support/raft/simulation.ts";

@@ -71,7 +71,8 @@ export class Channel {
   }
 
   /**
-   * Copies a message of any length. Never blocks: callers limit how much they send without an answer.
+   * Copies a message of any length. Sending doesn't block: callers limit how many of their messages
+   * are unacknowledged.
    * @param kind 0 to 255
    * @param id an unsigned 32-bit integer
    */

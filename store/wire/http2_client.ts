@@ -1,6 +1,6 @@
 /**
- * One HTTP/2 connection as a client: dialled, kept alive, its streams counted. Never knows what
- * streams carry, retries, or dials again: its owner does.
+ * One HTTP/2 connection as a client: dialled, kept alive, its streams counted. The streams'
+ * content, retries and reconnecting are up to its owner.
  * Source: RFC 9113 sections 3.3 and 5.1.2.
  */
 import { connectTls } from "../tls_client.ts";

@@ -1,6 +1,6 @@
 /**
- * PURE. Objects and events as lines that are equal when two controller managers did the same. Never
- * shows times, addresses, uids, versions, or what is random in a name.
+ * PURE. Objects and events as lines that are equal when two controller managers did the same.
+ * Times, addresses, UIDs, versions and random name suffixes are omitted.
  */
 import type { KubeObject } from "../../agents/api/meta.ts";
 
@@ -49,7 +49,7 @@ export function describe(
   return [...lines.map(plain), ...new Set(told.map(plain))].sort();
 }
 
-/** Begins with a capital letter: what is told of stateful sets does from v1.36 on. */
+/** Capitalised, as the messages about StatefulSets are since v1.36. */
 function sentence(message: string): string {
   return message.slice(0, 1).toUpperCase() + message.slice(1);
 }

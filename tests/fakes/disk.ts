@@ -13,7 +13,7 @@ export class PowerLost extends Error {
   }
 }
 
-/** Same shape as the platform's error for a full disk. */
+/** Same shape as Deno's error for a full disk. */
 export class FakeDiskFull extends Error {
   readonly code = "ENOSPC";
   constructor() {
@@ -21,7 +21,7 @@ export class FakeDiskFull extends Error {
   }
 }
 
-/** Same shape as the platform's error for a broken disk. */
+/** Same shape as Deno's error for a broken disk. */
 export class FakeDiskBroken extends Error {
   readonly code = "EIO";
   constructor() {

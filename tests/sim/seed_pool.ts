@@ -1,6 +1,6 @@
 /**
- * Many seeds on all processors. Never lets the order in which threads finish change what a seed
- * does.
+ * Many seeds on all processors. A seed's outcome is independent of the order in which threads
+ * finish.
  */
 import type { RunOptions } from "./run.ts";
 import type { SeedResult } from "./seed_worker.ts";

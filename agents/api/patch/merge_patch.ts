@@ -1,6 +1,6 @@
 /**
- * JSON merge patch (RFC 7386): objects merge, null removes, everything else replaces. Never changes
- * its inputs.
+ * JSON merge patch (RFC 7386): objects merge, null removes, everything else replaces. The inputs
+ * are not modified.
  */
 import type { Json, PatchOutcome } from "./outcome.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Sums and comparisons over amounts by name, as quotas keep them. Never changes what it is given.
+ * Sums and comparisons over amounts by name, as quotas keep them. The arguments are not modified.
  * Source: apiserver's quota/v1/resources.go (v1.36).
  */
 import {

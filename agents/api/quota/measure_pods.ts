@@ -1,6 +1,6 @@
 /**
  * Quota usage of a pod: its count, requests and limits. Pods that have ended use nothing.
- * Source: pkg/quota/v1/evaluator/core/pods.go (v1.36). Never charges what has ended.
+ * Source: pkg/quota/v1/evaluator/core/pods.go (v1.36). Terminated pods are not charged.
  */
 import { qosClassOf } from "../kinds/pod/qos.ts";
 import { podTotalWithOverhead } from "../kinds/pod/totals.ts";

@@ -1,6 +1,6 @@
 /**
- * Reads Kubernetes protobuf by the field tables: the `k8s\0` envelope and any tabled message. Never
- * throws on bad bytes; fields without a table line are skipped, as protobuf wants it.
+ * Reads Kubernetes protobuf by the field tables: the `k8s\0` envelope and any tabled message.
+ * Malformed input doesn't throw. Unknown fields are skipped, as protobuf requires.
  * Source: apimachinery runtime/serializer/protobuf; the protobuf wire format.
  */
 import { knownDocument } from "../field_documents.ts";

@@ -1,6 +1,6 @@
 /**
- * Writes Kubernetes protobuf by the field tables, with the same bytes as Go. Never checks; a value of
- * a wrong type is our own bug and throws.
+ * Writes Kubernetes protobuf by the field tables, with the same bytes as Go. Values are not
+ * validated: a wrong type is a bug in the caller and throws.
  * Source: apimachinery runtime/serializer/protobuf.
  */
 import { documentText } from "../field_documents.ts";

@@ -17,7 +17,7 @@ const HIGHEST_NUMBER = 2 ** 28;
 
 const encoder = new TextEncoder();
 
-/** Up to this length, JavaScript converts ASCII faster than a call of the platform does. */
+/** Up to this length, JavaScript converts ASCII faster than a native call. */
 const SHORT_TEXT = 64;
 /**
  * Short strings that were read recently, by the hash of their bytes. Objects repeat most of theirs,

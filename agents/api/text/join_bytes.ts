@@ -1,4 +1,4 @@
-/** PURE. Pieces of bytes made one. Never copies where there is one piece already. */
+/** PURE. Pieces of bytes made one. A single piece is returned without a copy. */
 
 /**
  * Joins chunks.

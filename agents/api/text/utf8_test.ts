@@ -1,4 +1,4 @@
-/** Tests of the UTF-8 encoder, compared with the platform's TextEncoder. */
+/** Tests of the UTF-8 encoder against `TextEncoder`. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { encodeUtf8 } from "./utf8.ts";

@@ -1,6 +1,6 @@
 /**
- * Lets pods stay for a while on a node that stops answering. Never changes a toleration that is
- * there.
+ * Lets pods stay for a while on a node that stops answering. Existing tolerations are left
+ * unchanged.
  * Source: plugin/pkg/admission/defaulttolerationseconds.
  */
 import { pods } from "../../api/resources.ts";

@@ -1,6 +1,6 @@
 /**
- * Numbers of some ranges that belong to objects: cluster IPs and node ports. Never gives one number
- * to two owners, or forgets a claim before its write can be seen.
+ * Numbers of some ranges that belong to objects: cluster IPs and node ports. Each number has at
+ * most one owner, and a claim is retained until its write is visible.
  */
 import type { Clock, Random } from "../interfaces.ts";
 

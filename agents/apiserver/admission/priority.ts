@@ -1,6 +1,6 @@
 /**
- * Turns the priority class of a pod or a PodGroup into its number, and keeps the classes consistent. Never lets a
- * client set a priority that its class does not have.
+ * Turns the priority class of a pod or a PodGroup into its number, and keeps the classes
+ * consistent. A priority set by the client must match the PriorityClass.
  * Source: plugin/pkg/admission/priority (v1.37).
  */
 import type { KubeObject } from "../../api/meta.ts";

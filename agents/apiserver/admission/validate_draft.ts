@@ -1,7 +1,7 @@
 /**
  * The end of a create or an update: one rejection with all causes, then the plugins that only
- * validate. The rules of a kind are pure; causes that need the compiler of expressions, other
- * objects or the authorizer are added here.
+ * validate. A kind's own validation is pure; checks that need the CEL compiler, other objects or
+ * the authorizer are added here.
  * Source: Validate and ValidateUpdate of upstream's registry strategies (v1.36).
  */
 import type { FieldError } from "../../api/resource.ts";

@@ -134,7 +134,10 @@ export class RemoteDocuments {
     this.#discoveryRevision++;
   }
 
-  /** Fetches what is due of an available service. Never rejects for what the server does. */
+  /**
+   * Fetches what is due of an available service. A failure of the remote server doesn't reject the
+   * promise.
+   */
   async refresh(service: APIService, fetch: FetchDocument, nowMillis: number): Promise<void> {
     const name = service.metadata.name!;
     let known = this.#known.get(name);

@@ -1,6 +1,6 @@
 import { equalJson } from "../../api/json_values.ts";
 /**
- * PURE. OpenAPI documents of several servers as one. Never changes a document it was given.
+ * PURE. OpenAPI documents of several servers as one. The input documents are not modified.
  * Source: kube-openapi's aggregator and openapiconv packages; OpenAPI 2.0 and 3.0.
  */
 

@@ -1,6 +1,6 @@
 /**
  * PURE. Plans the changes to the APIService of a version that this server serves, or no longer
- * serves. Never changes one that was registered by a user.
+ * serves. APIServices that users registered are left unchanged.
  * Source: kube-aggregator's controllers/autoregister (v1.36), the table of its sync.
  */
 import { equalJson } from "../../api/json_values.ts";

@@ -1,6 +1,6 @@
 /**
- * Reads of components in this process from groups of aggregated servers, such as metrics. Never
- * writes there, and always has a timeout.
+ * Reads of components in this process from groups of aggregated servers, such as metrics. Calls are
+ * read-only and have a timeout.
  */
 import type { ApiCall } from "../../api/call.ts";
 import type { APIService } from "../../api/kinds/extensions/api_service.ts";

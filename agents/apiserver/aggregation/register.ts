@@ -1,6 +1,6 @@
 /**
- * Registers what is served here: an API service for each group and version. Never registers the
- * group of API services itself, which is always there.
+ * Registers what is served here: an API service for each group and version. The group of
+ * APIServices always exists and is not registered here.
  * Source: kube-aggregator's controllers/autoregister, kube-apiserver's crdregistration (v1.36).
  */
 import type { APIService } from "../../api/kinds/extensions/api_service.ts";

@@ -1,7 +1,7 @@
 /**
- * One request to another API server, over HTTPS, in the name of the user who sent it. Never passes
- * on a credential of the client's; the identity travels in headers that only this server's
- * certificate makes true.
+ * One request to another API server, over HTTPS, in the name of the user who sent it. Client
+ * credentials are not forwarded: the identity is sent in headers, authenticated by this server's
+ * certificate.
  * Source: kube-aggregator's apiserver/handler_proxy.go and client-go's transport/round_trippers.go
  * (v1.36).
  */
@@ -58,7 +58,7 @@ export function remoteHeaders(
   return headers;
 }
 
-/** Errors: rejects with the platform's error. */
+/** Errors: rejects with Deno's error. */
 export async function fetchFromRemote(
   remote: Remote,
   client: PemPair,
@@ -81,7 +81,7 @@ export interface RemoteText {
   readonly text: string;
 }
 
-/** A document of another server. Errors: rejects with the platform's error, or when it is long. */
+/** A document of another server. Errors: rejects with Deno's error, or if the body is too long. */
 export async function fetchRemote(
   remote: Remote,
   client: PemPair,

@@ -1,6 +1,6 @@
 /**
- * Groups and versions of aggregated servers, and the proxy to these. Never sends a request to a
- * server that is not known to be available.
+ * Groups and versions of aggregated servers, and the proxy to these. Requests are sent only to
+ * servers that are known to be available.
  * Source: kube-aggregator's apiserver/handler_proxy.go (v1.36).
  */
 import { isConditionTrue } from "../../api/conditions.ts";

@@ -87,7 +87,7 @@ export interface AuditBackend {
    */
   readonly hasSeamlessBatches: boolean;
   encode(event: AuditEvent): string;
-  /** @returns whether the events were delivered; never rejects */
+  /** @returns whether the events were delivered; doesn't reject */
   deliver(events: readonly string[]): Promise<boolean>;
   /** No pauses from now on: what fails is lost. */
   hurry(): void;

@@ -51,7 +51,7 @@ const DEFAULT_MEGABYTES = 100;
 const DAY_MILLIS = 86_400_000;
 const encoder = new TextEncoder();
 
-/** Opens the log for appending. Errors: rejects with the platform's error. */
+/** Opens the log for appending. Errors: rejects with Deno's error. */
 export async function openAuditLog(options: AuditLogOptions, deps: Deps): Promise<AuditSink> {
   const { format = "json", mode = "blocking", batch = AS_THEY_COME, truncate = null } = options;
   const target = options.path === "-" ? STANDARD_OUTPUT : new TurnedFile(options, deps);

@@ -1,6 +1,6 @@
 /**
- * Authenticates a request by its client certificate or bearer token, or as anonymous. Never takes a
- * subject from a certificate that did not verify, or logs a token.
+ * Authenticates a request by its client certificate or bearer token, or as anonymous. Only verified
+ * certificates yield a subject. Tokens must not be logged.
  * Source: apiserver's authentication/request (x509, bearertoken, union), v1.36.
  */
 import type { VerifiedCertificate } from "../../../store/certificate_chain.ts";

@@ -1,6 +1,6 @@
 /**
- * Bootstrap tokens: what a machine joins a cluster with, kept as secrets of kube-system. Never
- * takes an expired token, or one that is not meant for authentication.
+ * Bootstrap tokens: what a machine joins a cluster with, kept as secrets of kube-system. Tokens
+ * that have expired or lack the authentication usage are rejected.
  * Source: plugin/pkg/auth/authenticator/token/bootstrap (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
- * The cluster's keys and certificates in the data directory, created on the first start. Never
- * replaces an existing CA or token key; files are 0600 in a directory of 0700.
+ * The cluster's keys and certificates in the data directory, created on the first start. An
+ * existing CA or token key is kept. Files have mode 0600, their directory 0700.
  */
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile, TextFileError } from "../../machine/text_file.ts";

@@ -1,5 +1,6 @@
 /**
- * Makes X.509 v3 certificates of P-256 keys: a CA, servers, clients. Never stores or logs a key.
+ * Makes X.509 v3 certificates of P-256 keys: a CA, servers, clients. Keys are neither stored nor
+ * logged here.
  * Source: RFC 5280; kubeadm's certificate list for subjects and usages.
  */
 import { parseCertificate } from "../../../store/pem.ts";

@@ -1,6 +1,5 @@
 /**
- * Writes the file that kubectl reads to reach this cluster. Never merges into a file that is
- * already there.
+ * Writes the file that kubectl reads to reach this cluster. An existing file is not merged.
  * Source: client-go's clientcmd/api/v1 Config.
  */
 import defer * as yaml from "../../api/text/yaml.ts";

@@ -1,6 +1,6 @@
 /**
- * Authorizes a kubelet: for its own node, its own pods, and the objects that these pods refer to.
- * Never lets a node list objects that it can't name.
+ * Authorizes a kubelet: for its own node, its own pods, and the objects that these pods refer to. A
+ * node can't list objects without selecting them by name.
  * Source: plugin/pkg/auth/authorizer/node (v1.37).
  */
 import { directoryNodeOf } from "../../api/kinds/storage/local_path.ts";

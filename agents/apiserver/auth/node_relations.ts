@@ -1,6 +1,6 @@
 /**
- * Which objects a node has to do with: those that its pods name, and those that these name. Never
- * follows what a mirror pod names: its kubelet wrote that itself.
+ * Which objects a node has to do with: those that its pods name, and those that these name.
+ * References in mirror pods grant nothing, because the kubelet writes those pods itself.
  * Source: plugin/pkg/auth/authorizer/node/graph.go (v1.36).
  */
 import { claimNameOf } from "../../api/kinds/pod/claims.ts";

@@ -1,7 +1,7 @@
 /**
  * Creates the objects that every cluster has: namespaces, PriorityClasses, the `kubernetes`
- * Service. Never changes an existing object, except the Service's endpoints when the address has
- * changed.
+ * Service. Existing objects are left unchanged, except for the Service's endpoints after a change
+ * of address.
  * Source: pkg/controlplane (system namespaces, kubernetes service), pkg/apis/scheduling.
  */
 import type { KubeObject } from "../../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
- * The flow schemas and priority levels that every cluster has, and their making. Never touches an
- * object whose `apf.kubernetes.io/autoupdate-spec` annotation is "false".
+ * The flow schemas and priority levels that every cluster has, and their making. Objects whose
+ * `apf.kubernetes.io/autoupdate-spec` annotation is "false" are left unchanged.
  * Source: apiserver's apis/flowcontrol/bootstrap/default.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

@@ -47,7 +47,7 @@ function completeRole(role: ClusterRole, wanted: ClusterRole): void {
     if (missing.length > 0) role.rules = [...role.rules ?? [], ...copyJson(missing)];
     return;
   }
-  // The rules of a gathering role are its follower's.
+  // The aggregation controller owns the rules of an aggregated role.
   const selectors = role.aggregationRule?.clusterRoleSelectors ?? [];
   const missing = (wanted.aggregationRule.clusterRoleSelectors ?? [])
     .filter((selector) => !selectors.some((one) => equalJson(one, selector)));

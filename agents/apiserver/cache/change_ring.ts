@@ -1,6 +1,6 @@
 /**
- * The recent changes of one resource, oldest first, for watches that resume from a revision. Never
- * exceeds its limits in changes and in bytes; raises its floor when it deletes changes.
+ * The recent changes of one resource, oldest first, for watches that resume from a revision. It is
+ * limited in changes and in bytes; when full, it drops the oldest changes and raises its floor.
  */
 import type { Change } from "./stored_object.ts";
 

@@ -1,7 +1,6 @@
 /**
- * A set of keys that is read in order now and then and changed all the time. Never sorts more than
- * what was added since the last read, or lets so much come together that the next read is held up
- * by it.
+ * A set of keys that is read in order now and then and changed all the time. Only keys added since
+ * the last read are sorted, and their number is limited so that the next read stays fast.
  */
 
 /** Maximum number of additions and removals that are sorted together. */

@@ -1,6 +1,6 @@
 /**
- * The current objects of one resource, its recent changes, and its watchers. Never talks to the
- * store, waits, or copies an object.
+ * The current objects of one resource, its recent changes, and its watchers. It is synchronous, has
+ * no access to the store, and doesn't copy objects.
  */
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import { expired } from "../../api/status.ts";

@@ -1,6 +1,6 @@
 /**
- * Canonical stored bytes of an object, put together from as many known bytes as there are. Never
- * takes over a part that the draft does not share with that version.
+ * Canonical stored bytes of an object, put together from as many known bytes as there are. Bytes
+ * are reused only for parts that the draft shares with that version.
  */
 import { documentText } from "../../api/field_documents.ts";
 import type { KubeObject } from "../../api/meta.ts";

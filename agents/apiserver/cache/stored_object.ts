@@ -1,6 +1,6 @@
 /**
- * One version of one object, and one event about it: decoded and encoded on first use, and shared by
- * every reader from then on. Never changes after it was made.
+ * One version of one object, and one event about it: decoded and encoded on first use, and shared
+ * by every reader from then on. Immutable.
  */
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import { inWrittenVersion } from "../../api/resources.ts";

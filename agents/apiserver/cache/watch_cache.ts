@@ -1,8 +1,8 @@
 /**
  * Keeps every resource's cache equal to the store: one list at start, then one watch. A consistent
  * read gets the store's revision, once for all simultaneous reads, and waits until the watch has
- * reached it. Never writes, and never polls while no read waits; after a gap in the watch it lists
- * again and reports the differences.
+ * reached it. It is read-only and polls only while a read is waiting. After a gap in the watch it
+ * relists and reports the differences.
  */
 import { Buffer } from "node:buffer";
 import type { Store, StoreEvent, WatchHandle, WatchNotice } from "../../../store/mod.ts";

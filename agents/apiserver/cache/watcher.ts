@@ -1,6 +1,6 @@
 /**
- * One running watch: what it selects, what waits for it, and the stream its reader pulls. Never
- * blocks the cache; a reader that falls too far behind is ended, and lists again.
+ * One running watch: what it selects, what waits for it, and the stream its reader pulls. It
+ * doesn't block the cache: a watcher that falls too far behind is closed and has to relist.
  */
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import type { WatchStream } from "../../api/call.ts";

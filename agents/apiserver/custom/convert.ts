@@ -1,6 +1,6 @@
 /**
- * Converts objects between their storage version and the requested version. Never calls a webhook;
- * results of webhooks are cached by object.
+ * Converts objects between their storage version and the requested version. Webhooks are called
+ * elsewhere; their results are cached by object.
  * Source: apiextensions-apiserver's apiserver/conversion (v1.36).
  */
 import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom_resource_definition.ts";

@@ -1,6 +1,6 @@
 /**
- * PURE. The status of a CustomResourceDefinition: accepted names, and whether it is established.
- * Never takes a name from a definition that has it.
+ * PURE. The status of a CustomResourceDefinition: accepted names, and whether it is established. A
+ * definition keeps the names that it already holds.
  * Source: apiextensions-apiserver's controller/status and controller/establish (v1.36).
  */
 import { isConditionTrue, setCondition } from "../../api/conditions.ts";

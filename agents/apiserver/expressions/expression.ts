@@ -1,6 +1,6 @@
 /**
- * Expressions of admission, compiled once and evaluated within a budget. Never evaluates beyond
- * what a policy may spend on one request.
+ * Expressions of admission, compiled once and evaluated within a budget. Evaluation stops at the
+ * policy's cost budget for one request.
  * Source: apiserver's admission/plugin/cel (condition.go, composition.go), v1.36.
  */
 import {

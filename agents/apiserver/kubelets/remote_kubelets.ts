@@ -1,6 +1,6 @@
 /**
- * Client of the kubelets on other machines, over HTTPS: logs, metrics, upgraded connections. Sends
- * nothing to a node without a kubelet port, such as a hollow one; never reuses a connection.
+ * Client of the kubelets on other machines, over HTTPS: logs, metrics, upgraded connections. Nodes
+ * without a kubelet port, such as hollow nodes, get no requests. Connections are not reused.
  * Source: pkg/kubelet/client, pkg/registry/core/pod/strategy.go (v1.36).
  */
 import { request as httpsRequest } from "node:https";

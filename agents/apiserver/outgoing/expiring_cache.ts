@@ -1,6 +1,6 @@
 /**
- * Caches responses for a limited time, and merges equal requests that run at the same time. Never
- * caches a failure, or more entries or characters of keys than its limits.
+ * Caches responses for a limited time, and merges equal requests that run at the same time.
+ * Failures are not cached. The number of entries and the total length of keys are limited.
  */
 
 /** Keys contain text of requests, which can take megabytes. */

@@ -1,7 +1,6 @@
 /**
- * JSON to servers outside: one POST over connections that are kept, and what came back. Never
- * trusts another authority than the one given, where one is; never follows a redirect, or reads an
- * answer without end.
+ * JSON to servers outside: one POST over connections that are kept, and what came back. If a CA is
+ * given, no other is trusted. Redirects are not followed, and the response size is limited.
  * Source: apiserver's util/webhook/client.go (v1.36).
  */
 import { Agent as PlainAgent, type IncomingMessage, request as plainRequest } from "node:http";
@@ -70,7 +69,7 @@ export class Poster {
     for (const agent of this.#proxied.values()) agent.destroy();
   }
 
-  /** Errors: rejects with the platform's error. */
+  /** Errors: rejects with Deno's error. */
   send(post: Post, mayRetry = true): Promise<PostResponse> {
     const { promise, resolve, reject } = Promise.withResolvers<PostResponse>();
     const outgoing = this.#request(post, (incoming) => {

@@ -1,6 +1,6 @@
 /**
- * A webhook that a kubeconfig names: JSON there and back, tried again while that may help. Never
- * puts what it sends, or what it shows, into a message.
+ * A webhook that a kubeconfig names: JSON there and back, tried again while that may help. Messages
+ * must not contain the request body or credentials.
  * Source: apiserver's util/webhook (v1.36).
  */
 import type { Clock } from "../interfaces.ts";

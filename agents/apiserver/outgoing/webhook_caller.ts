@@ -1,6 +1,6 @@
 /**
- * Speaks HTTPS to webhooks, over connections that are kept. Never trusts another authority than the
- * caBundle's where there is one.
+ * Speaks HTTPS to webhooks, over connections that are kept. If a caBundle is set, no other CA is
+ * trusted.
  * Source: apiserver's util/webhook/client.go (v1.36).
  */
 import { endpointSlices, services } from "../../api/resources.ts";

@@ -1,5 +1,5 @@
 /**
- * The options that travel in a query string. Never ignores a value it can't read: 400.
+ * The options that travel in a query string. A malformed value is rejected with 400.
  * Source: meta/v1 ListOptions and friends (v1.36).
  */
 import type { DeleteOptions, ListOptions, WatchOptions, WriteOptions } from "../../api/call.ts";

@@ -1,6 +1,6 @@
 /**
- * Joins many small chunks into few large ones, in time slices. Never blocks the thread for longer
- * than a slice, or builds a slab before it is read.
+ * Joins many small chunks into few large ones, in time slices. Slabs are built on demand, and the
+ * thread is blocked for one time slice at most.
  */
 import type { TimeSlice } from "../time_slice.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Converts HTTP/1.1 messages to ApiRequests and back, including protocol upgrades. A request
- * starts with its head. Never writes to a socket whose queue is full.
+ * Converts HTTP/1.1 messages to ApiRequests and back, including protocol upgrades. A request starts
+ * with its head. Writing pauses while the socket's queue is full.
  */
 import { Buffer, isAscii } from "node:buffer";
 import { createServer, type IncomingMessage, type Server, ServerResponse } from "node:http";

@@ -1,6 +1,6 @@
 /**
- * HTTP/2 streams to ApiRequests and back. A request starts with its head. Never writes to a stream
- * whose queue is full.
+ * HTTP/2 streams to ApiRequests and back. A request starts with its head. Writing pauses while the
+ * stream's queue is full.
  */
 import { encodeResponseHead, type Http2Stream } from "../../../store/wire/http2/stream.ts";
 import { unauthorized } from "../../api/status.ts";

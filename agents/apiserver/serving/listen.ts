@@ -40,7 +40,7 @@ const CLOSE_GRACE_MILLIS = 3000;
 
 /**
  * Binds the address and serves requests.
- * Errors: rejects with the platform's error if the address is in use.
+ * Errors: rejects with Deno's error if the address is in use.
  */
 export async function listen(options: ListenOptions): Promise<Listener> {
   const { clock, log, pipeline, socketThreads = 0 } = options;

@@ -1,6 +1,6 @@
 /**
  * The two writes of the API server: put or delete one object if its key has the expected revision.
- * Never retries; the calling verb handles a conflict.
+ * The calling verb retries after a conflict.
  */
 import type { RequestOp, Store, TxnRequest } from "../../../store/mod.ts";
 import type { Resource } from "../../api/resource.ts";

@@ -1,6 +1,6 @@
 /**
- * Parses the lines of a kubelet's `/metrics/resource` that metrics.k8s.io needs. Never fails: other
- * lines are ignored.
+ * Parses the lines of a kubelet's `/metrics/resource` that metrics.k8s.io needs. Other lines are
+ * ignored, so parsing can't fail.
  * Source: the Prometheus text format 0.0.4; names of pkg/kubelet/metrics/collectors (v1.36).
  */
 

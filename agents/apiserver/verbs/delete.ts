@@ -1,6 +1,6 @@
 /**
- * DELETE: remove now, or mark and let grace periods and finalizers have their time. Never removes
- * an object whose finalizers are not done.
+ * DELETE: remove now, or mark and let grace periods and finalizers have their time. An object is
+ * removed only after its finalizers are done.
  * Source: apiserver's registry/rest/delete.go and generic store's Delete (v1.36).
  */
 import type { CallTarget, DeleteOptions } from "../../api/call.ts";

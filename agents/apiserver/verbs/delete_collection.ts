@@ -1,6 +1,6 @@
 /**
- * DELETE of a collection: each selected object by the rules of a single delete. Never stops at an
- * object that another client deleted first.
+ * DELETE of a collection: each selected object by the rules of a single delete. Objects that
+ * another client has already deleted are skipped.
  */
 import type { CallTarget, DeleteOptions, ListOptions } from "../../api/call.ts";
 import { ApiError } from "../../api/status.ts";

@@ -1,6 +1,6 @@
 /**
- * LIST: the selected objects of a resource at one revision, whole or in pages. Never mixes two
- * revisions in one list; later pages come from history when the state moved on.
+ * LIST: the selected objects of a resource at one revision, whole or in pages. A list comes from a
+ * single revision; if the state has changed, later pages are read from history.
  * Source: the API conventions' table of resourceVersion and resourceVersionMatch.
  */
 import type { CallTarget, ListOptions } from "../../api/call.ts";

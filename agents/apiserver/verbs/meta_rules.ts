@@ -1,5 +1,5 @@
 /**
- * The rules of metadata that hold for every kind, on create and on update.
+ * Metadata handling on create and update, shared by all kinds.
  * Source: apiserver's registry/rest and apimachinery's ValidateObjectMeta.
  */
 import { equalJson } from "../../api/json_values.ts";

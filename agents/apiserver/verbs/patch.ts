@@ -1,7 +1,7 @@
 /**
  * PATCH: JSON patch, merge patch, strategic merge patch as an update of the current object, and
- * apply. Never changes the stored object in place; a conflict is tried again, a stale version in
- * the patch itself is not.
+ * apply. The stored object is not modified in place. Conflicts are retried, unless the patch itself
+ * sets a stale resourceVersion.
  * Source: apiserver's endpoints/handlers/patch.go (v1.36).
  */
 import type { CallTarget, PatchType, WriteOptions } from "../../api/call.ts";

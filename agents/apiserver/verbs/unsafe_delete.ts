@@ -1,7 +1,7 @@
 /**
  * DELETE with `ignoreStoreReadErrorWithClusterBreakingPotential`: removes a stored value that can't
- * be decrypted or decoded, without admission, finalizers or a grace period. Never removes an object
- * that is readable.
+ * be decrypted or decoded, without admission, finalizers or a grace period. Readable objects are
+ * not removed.
  * Source: apiserver's registry/generic/registry/corrupt_obj_deleter.go (v1.37).
  */
 import type { CallTarget, DeleteOptions } from "../../api/call.ts";

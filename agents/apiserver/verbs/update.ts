@@ -1,6 +1,6 @@
 /**
- * UPDATE, and the read-change-write loop under every other change of a stored object. Never writes
- * over a version it has not seen; writes nothing when nothing changed.
+ * UPDATE, and the read-change-write loop under every other change of a stored object. Writes are
+ * conditional on the version that was read, and no-op updates are not written.
  * Source: apiserver's registry/rest/update.go and generic store (v1.36).
  */
 import type { CallTarget, WriteOptions } from "../../api/call.ts";

@@ -61,7 +61,7 @@ export class WriteThread {
     return this.#pending.length;
   }
 
-  /** Never rejects. */
+  /** The promise doesn't reject. */
   prepare(job: Job, body: Uint8Array, old: StoredObject | null): Promise<Result> {
     if (!this.#isReady) return Promise.resolve(DECLINED);
     if (!this.#copies.every((copy) => this.#update(copy))) {

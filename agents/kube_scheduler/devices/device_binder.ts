@@ -1,7 +1,7 @@
 /**
- * Writes the scheduler's decisions into ResourceClaims: allocations and reservations. Never
- * allocates a claim that another client has allocated in the meantime, and writes a claim only once
- * at a time: pods of a gang can share it.
+ * Writes the scheduler's decisions into ResourceClaims: allocations and reservations. A claim that
+ * another client has allocated in the meantime is left unchanged. Writes to one claim are
+ * serialised, because the pods of a gang can share it.
  * Source: bindClaim, Unreserve and PostFilter of Kubernetes v1.36 scheduler plugin
  * DynamicResources.
  */

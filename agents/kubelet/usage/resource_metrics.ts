@@ -10,7 +10,7 @@ import { formatLabels, formatMetric, type Metric } from "../../runtime/metrics_t
 export interface Usage {
   /** Time of the measurement, milliseconds since 1970. */
   readonly atMillis: number;
-  /** Core-seconds since it started; never falls. */
+  /** Core-seconds since it started; monotonic. */
   readonly cpuSeconds: number;
   /** Working set. */
   readonly memoryBytes: number;

@@ -25,7 +25,7 @@ async function ask(
     (error: Error) => error.message,
   );
   const find = () => api.all("certificatesigningrequests")[0] as CertificateSigningRequest;
-  // The key is created by the platform, independently of the manual clock.
+  // WebCrypto creates the key, independently of the manual clock.
   while (find() === undefined) await new Promise((resolve) => setTimeout(resolve, 1));
   for (let half = 0; half < seconds * 2; half++) await clock.advance(500);
   const status = await decide(find());

@@ -1,6 +1,6 @@
 /**
- * Reads of the auth service, from the member's replicated auth state. Never returns a password or
- * its hash.
+ * Reads of the auth service, from the member's replicated auth state. Passwords and their hashes
+ * are not returned.
  */
 import type { StateMachine } from "../../mvcc/state_machine.ts";
 import { authFailure, type Identity } from "../../mvcc/outcome.ts";

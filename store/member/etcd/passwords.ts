@@ -1,7 +1,7 @@
 /**
- * Passwords of users, hashed as etcd hashes them, so that a snapshot carries them both ways. Never
- * computes on the caller's thread (one hash takes it a tenth of a second), logs or keeps a
- * password, lets more callers wait than a bound.
+ * Passwords of users, hashed as etcd hashes them, so that a snapshot carries them both ways.
+ * Hashing is slow, so it runs in another thread, with a bounded queue. Passwords must not be logged
+ * or retained.
  * Source: bcrypt, `$2a$` with cost 10, as etcd's `--bcrypt-cost` has it by default.
  */
 import type { PasswordQuestion, PasswordResponse } from "./password_worker.ts";

@@ -1,7 +1,7 @@
 /**
- * Tokens of users. Never compares secrets in time that depends on them. A token is signed with a
- * key that all members derive from the replicated auth state, so every member accepts it without
- * having issued it; a new root password ends every token.
+ * Tokens of users. Secrets are compared in constant time. A token is signed with a key that all
+ * members derive from the replicated auth state, so every member accepts it without having issued
+ * it; a new root password ends every token.
  * Source: RFC 2104 (HMAC); etcd server/auth/simple_token.go (renewal at use).
  */
 import { Buffer } from "node:buffer";

@@ -1,6 +1,6 @@
 /**
- * Users, roles and permissions: the replicated auth state and its rules. Never sees a password
- * (only hashes made by the runner), makes or checks a token.
+ * Users, roles and permissions: the replicated auth state and its rules. It sees only password
+ * hashes, which the runner computes; tokens are handled elsewhere.
  * Source: etcd's auth store; https://etcd.io/docs/v3.6/learning/design-auth-v3/
  */
 import { authFailure, type Identity, type Permission } from "../outcome.ts";

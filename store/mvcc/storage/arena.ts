@@ -1,6 +1,6 @@
 /**
- * Bytes of keys and values in a few large buffers instead of one object each. Never overwrites a
- * record while it lives, so views of it stay true; a buffer goes away whole.
+ * Bytes of keys and values in a few large buffers instead of one object each. Live records are not
+ * overwritten, so views of them stay valid; buffers are freed as a whole.
  *
  *   record  := length, owner, extra (three u32), payload padded to four bytes
  *   address := segment id << 20 | offset in four-byte units

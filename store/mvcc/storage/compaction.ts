@@ -1,6 +1,6 @@
 /**
- * Forgets history before the compact revision, a little at a time. Never changes what any allowed
- * read answers; never runs while a reader has history pinned.
+ * Forgets history before the compact revision, a little at a time. It doesn't change the result of
+ * any permitted read, and pauses while a reader pins history.
  * Source: etcd's rule: of each key keep the newest version at or before the compact revision,
  * unless it is a deletion made before it.
  *

@@ -1,6 +1,6 @@
 /**
- * PURE. Bytes as their differences from similar bytes, the source. Never reads a delta from outside:
- * deltas exist only in memory.
+ * PURE. Bytes as their differences from similar bytes, the source. Deltas exist only in memory, so
+ * they are trusted.
  *
  *   delta := { literal length u32, copy start u32, copy length u32, literal bytes }*
  *

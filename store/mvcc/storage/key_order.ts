@@ -1,6 +1,6 @@
 /**
- * Key ids in the order of their keys: a B+ tree of up to 128 entries a node. Never holds a key;
- * what a node keeps of them is in `order_node.ts`.
+ * Key ids in the order of their keys: a B+ tree of up to 128 entries a node. It stores no keys
+ * itself; see `order_node.ts` for what a node stores.
  *
  * A deleted key stays here until compaction drops its history; each branch counts the keys below
  * it that exist now, so that counting a range of any width is two descents.

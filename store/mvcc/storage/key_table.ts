@@ -1,7 +1,6 @@
 /**
- * Every key of the store: its newest version, and its id by hash. Never knows an order of keys
- * (`key_order.ts`); never holds a key, for the record of its newest version does, tombstones
- * included.
+ * Every key of the store: its newest version, and its id by hash. It is unordered (see
+ * `key_order.ts`). A key's bytes are in the record of its newest version, which can be a tombstone.
  *
  * The hash index is 256 small tables, so that growing one never stalls the caller.
  */

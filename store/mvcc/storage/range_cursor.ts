@@ -1,6 +1,6 @@
 /**
- * A range read in slices at one revision, so that a long list never holds up its thread. Never sees
- * a later write; never keeps history pinned after `close`.
+ * A range read in slices at one revision, so that a long list never holds up its thread. Later
+ * writes are not visible. `close` unpins the history.
  */
 import type { RangeCursor } from "../api.ts";
 import type { ProtoWriter } from "../proto.ts";

@@ -1,6 +1,6 @@
 /**
- * Versions of keys: where each is, when it was written, and which one came before it. Never holds a
- * value; that is in the value log.
+ * Versions of keys: where each is, when it was written, and which one came before it. Values are in
+ * the value log.
  *
  * Each version points to the one before and, by a skew-binary jump, to one much further back, so
  * that a read at an old revision takes a logarithmic number of steps. Compaction frees versions

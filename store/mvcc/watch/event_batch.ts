@@ -1,6 +1,6 @@
 /**
  * The events of one or several whole revisions, made once and shared by every watcher of a range.
- * Never reads the map later; it keeps views of the records, which stay true for ever.
+ * It holds views of the records, which stay valid, so it doesn't read the map again.
  * Source: etcd v3.6 kv.proto Event { type 1, kv 2, prev_kv 3 }; WatchResponse.events is field 11.
  */
 import { ProtoWriter, varintSize } from "../proto.ts";

@@ -1,6 +1,6 @@
 /**
- * The Auth service: users, roles, permissions, tokens. Never lets a password reach the log, an
- * error or an answer.
+ * The Auth service: users, roles, permissions, tokens. Passwords must not appear in the log, in
+ * errors or in responses.
  * Source: etcdserverpb.Auth.
  */
 import { encodePermission } from "../../mvcc/admin_codec.ts";

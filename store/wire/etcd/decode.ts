@@ -1,6 +1,6 @@
 /**
- * Answers of an etcd server as the store's own types. Never keeps a view of the input; what it
- * returns owns its bytes.
+ * Answers of an etcd server as the store's own types. The results own their bytes; they are not
+ * views of the input.
  * Source: rpc.proto and kv.proto of etcd v3.6, field by field.
  */
 import { EMPTY_BYTES, ProtoReader } from "../../mvcc/proto.ts";

@@ -1,6 +1,6 @@
 /**
- * The KV service: Range, RangeStream, Put, DeleteRange, Txn, Compact. Never proposes a transaction
- * that writes nothing, or a request that is wrong whatever the data.
+ * The KV service: Range, RangeStream, Put, DeleteRange, Txn, Compact. Read-only transactions and
+ * requests that are invalid regardless of the data are not proposed.
  * Source: etcdserverpb.KV.
  */
 import { ConditionalWriteReader } from "../../mvcc/conditional_write_reader.ts";

@@ -1,6 +1,6 @@
 /**
- * The Maintenance service: alarms, status, defragment, hashes, snapshot, leader, downgrade. Never
- * holds a snapshot in memory; it is read at the client's pace.
+ * The Maintenance service: alarms, status, defragment, hashes, snapshot, leader, downgrade.
+ * Snapshots are streamed at the client's pace, not held in memory.
  * Source: etcdserverpb.Maintenance.
  */
 import { createHash } from "node:crypto";

@@ -1,6 +1,6 @@
 /**
- * gRPC calls over one HTTP/2 connection, as a client. Never retries (see `store/client.ts`); never
- * reuses a connection that refuses new streams.
+ * gRPC calls over one HTTP/2 connection, as a client. Retries are in `store/client.ts`. A
+ * connection that refuses new streams is not reused.
  * Source: PROTOCOL-HTTP2.md.
  */
 import { ErrorCode } from "../http2/frames.ts";

@@ -1,6 +1,6 @@
 /**
- * Deadlines of many calls with one timer. Never ends a call early; a long deadline is kept to a
- * tick, a short one to the millisecond.
+ * Deadlines of many calls with one timer. No call expires early; long deadlines are accurate to a
+ * tick, short ones to a millisecond.
  */
 
 /** Deadlines this long share a tick. */

@@ -1,6 +1,6 @@
 /**
- * gRPC messages in a byte stream: a flag byte, a 32-bit length, the message. Never decompresses; a
- * compressed message is refused.
+ * gRPC messages in a byte stream: a flag byte, a 32-bit length, the message. Compressed messages
+ * are rejected.
  * Source: PROTOCOL-HTTP2.md, "Length-Prefixed-Message".
  */
 import type { ProtoWriter } from "../../mvcc/proto.ts";

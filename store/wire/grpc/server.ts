@@ -1,6 +1,7 @@
 /**
  * gRPC on HTTP/2 streams: finds the method, cuts messages, keeps deadlines, answers with a status.
- * Never decodes messages; never runs a method twice; never answers a call that is over.
+ * Messages are opaque here. A method runs once per call, and a finished call gets no further
+ * response.
  * Source: PROTOCOL-HTTP2.md.
  */
 import { ProtoWriter } from "../../mvcc/proto.ts";

@@ -1,6 +1,6 @@
 /**
- * Unary calls without a stream: the request came whole, the answer leaves whole. Never takes a call
- * with an encoding, which the ordinary road has; never decodes messages.
+ * Unary calls without a stream: the request came whole, the answer leaves whole. Calls with a
+ * message encoding take the ordinary path. Messages are opaque here.
  * Source: PROTOCOL-HTTP2.md.
  */
 import type { ProtoWriter } from "../../mvcc/proto.ts";

@@ -1,6 +1,6 @@
 /**
- * The state of one HTTP/2 connection, either side: bytes in, stream events and bytes out. Never
- * touches a socket, a timer or a clock (`now` is given); never throws on what a peer sends.
+ * The state of one HTTP/2 connection, either side: bytes in, stream events and bytes out. It uses
+ * no socket, timer or clock (`now` is passed in). Malformed input from the peer doesn't throw.
  * Source: RFC 9113.
  */
 import { completesUnary, UnaryHeads } from "./unary.ts";

@@ -1,7 +1,7 @@
 /**
  * Couples one `Http2Connection` to one `ByteSocket`. While a read is parsed nothing is written;
  * answers made later in the same turn (an apply loop that completes a batch) are gathered until the
- * microtask after it. Never reads on while the peer does not take what it is sent.
+ * microtask after it. Reading pauses while the peer doesn't accept output.
  */
 import { CONNECTION_BYTES, type ConnectionBudget } from "../../connection_budget.ts";
 import { Http2Connection } from "./connection.ts";

@@ -1,6 +1,6 @@
 /**
- * How much unproductive traffic a peer may still cause before it is sent away. Never counts useful
- * frames; a keep-alive ping a second costs a connection nothing.
+ * How much unproductive traffic a peer may still cause before it is sent away. Useful frames are
+ * not counted, and one keep-alive ping per second is free.
  */
 
 /** Most that can be saved up, and what a new connection starts with. */

@@ -1,8 +1,8 @@
 /**
  * The sending half of a connection: output buffers, the peer's settings, windows, queued data. It
  * alternates two buffers: one fills while the socket writes the other. `onOutput` is called once
- * when a first byte is buffered; the writer then calls `takeOutput` until it is empty. Never
- * exceeds a window, nor a bound on what it buffers.
+ * when a first byte is buffered; the writer then calls `takeOutput` until it is empty. It respects
+ * the flow-control windows, and its buffer is bounded.
  * Source: RFC 9113 sections 5.2, 6.5.2 and 6.9.
  */
 import type { ResponseFrame } from "./unary.ts";

@@ -1,7 +1,7 @@
 /**
  * HTTP/2 servers on TCP, unix and TLS sockets; the etcd API and the API server sit on it. On plain
  * sockets HTTP/2 is recognised by its preface and anything else goes to `onHttp1`; on TLS, ALPN
- * decides. Never trusts a client certificate that did not verify (see `client_certificate.ts`).
+ * decides. Only verified client certificates are trusted (see `client_certificate.ts`).
  * Source: RFC 9113 section 3.
  */
 import { type AddressInfo, createServer, type Server } from "node:net";
@@ -96,7 +96,7 @@ export class Http2Server {
 
   /**
    * @param tls given, the port takes TLS connections beside plain ones
-   * Errors: throws the platform's error when the address can't be bound.
+   * Errors: throws Deno's error when the address can't be bound.
    */
   listenTcp(
     address: { readonly hostname: string; readonly port: number },
@@ -111,7 +111,7 @@ export class Http2Server {
     return this.#accepting(Deno.listen({ transport: "unix", path }), 0);
   }
 
-  /** Resolves once bound; rejects with the platform's error. */
+  /** Resolves once bound; rejects with Deno's error. */
   listenTls(
     address: { readonly hostname: string; readonly port: number },
     tls: TlsServerConfig,

@@ -1,6 +1,6 @@
 /**
  * The bytes below a connection: Deno's TCP and unix sockets and node's TLS sockets, as one shape.
- * Never parses; never buffers more than the one read it hands over.
+ * It doesn't parse, and buffers only the current read.
  */
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";

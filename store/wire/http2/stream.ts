@@ -1,7 +1,7 @@
 /**
- * One HTTP/2 stream as its user sees it, on a server or a client. Never touches bytes of the
- * connection; a callback runs synchronously from `receive`, and the slices it is given are views of
- * the read buffer, valid only until it returns.
+ * One HTTP/2 stream as its user sees it, on a server or a client. The connection does the framing.
+ * Callbacks run synchronously from `receive`; their slices are views of the read buffer, valid only
+ * until they return.
  * Source: RFC 9113 section 5.
  */
 import { DEFAULT_WINDOW, ErrorCode } from "./frames.ts";

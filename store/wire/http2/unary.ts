@@ -1,8 +1,8 @@
 /**
- * Requests that need no stream object: a head, one DATA frame that ends the stream, one answer.
- * Never decides for a handler; never keeps anything of a request but its id. Such a stream is an id
- * in the stream table (waiting for its body, then for its answer); whatever else happens to it
- * makes it an ordinary stream first.
+ * Requests that need no stream object: a head, one DATA frame that ends the stream, one answer. The
+ * handler decides how to respond; only a request's ID is retained. Such a stream is an id in the
+ * stream table (waiting for its body, then for its answer); whatever else happens to it makes it an
+ * ordinary stream first.
  */
 import { Flag } from "./frames.ts";
 import type { FrameView } from "./frame_parser.ts";

@@ -1,6 +1,6 @@
 /**
  * A socket thread: does the TLS handshakes, the encryption and the system calls of the connections
- * that it is given, and relays their plain bytes. Never interprets those bytes.
+ * that it is given, and relays their plain bytes. The bytes are opaque here.
  */
 import { Socket } from "node:net";
 import type { Server, TLSSocket } from "node:tls";

@@ -150,7 +150,7 @@ class Stage {
     return this.#turn;
   }
 
-  /** @returns null if Balsa differs from a recording, which does not tell how */
+  /** @returns null if Balsa differs from a recording, which has no details to compare */
   async #playFirst(one: NamedHistory, namespace: string): Promise<Play | null> {
     const { recording } = this.#options;
     if (!recording.has(one.name)) return await this.#playBoth(one, namespace);

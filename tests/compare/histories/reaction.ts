@@ -1,6 +1,6 @@
 /**
- * How long controllers take to react at the moment. On a busy machine they pause for seconds, and
- * whoever waits for them to be at rest has to wait longer.
+ * How long controllers take to react at the moment. On a busy machine they pause for seconds, so
+ * the wait for them to settle has to be longer.
  */
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import type { Resource } from "../../../agents/api/resource.ts";

@@ -14,7 +14,9 @@ const PODS = ["10.42.0.0/16", "fd00:42::/48"];
 /** As many as specs ask for; some want two nodes in each. */
 const ZONES = 3;
 const BALANCERS = `${NETWORK}.200-${NETWORK}.230`;
-/** Where the suite runs: in another subnet, as specs tell clients from nodes by that. */
+/**
+ * The suite runs in another subnet, because specs use the subnet to distinguish clients from nodes.
+ */
 const CLIENT = { name: "client", address: "10.232.0.2", subnet: "10.232.0.0/24" } as const;
 
 export interface SuiteCluster {

@@ -114,7 +114,7 @@ async function makeLayer(
   if (extra !== undefined && await isThere(join(programs, extra))) {
     await Deno.copyFile(join(programs, extra), join(layer, extra));
   }
-  // By another name the suite tells its command from the image's.
+  // The suite uses the other name to distinguish its command from the image's.
   if (program === "agnhost") await Deno.symlink("agnhost", join(layer, "agnhost-2"));
   for (const [name, text] of Object.entries(files)) {
     await Deno.writeTextFile(join(layer, name), text);

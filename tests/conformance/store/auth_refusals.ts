@@ -1,6 +1,6 @@
 /**
- * What the etcd API refuses while auth is enabled, by who asks, with status and words. Never lists
- * what etcd 3.5 and later versions answer differently (3.5 gives some maintenance calls no gRPC
+ * What the etcd API refuses while auth is enabled, by who asks, with status and words. Cases in
+ * which etcd 3.5 and later versions differ are omitted (3.5 gives some maintenance calls no gRPC
  * code, and lets anyone move the leader and list members and leases).
  */
 import { encodeFields, type Field, putOp } from "./refusals.ts";

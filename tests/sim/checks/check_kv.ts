@@ -1,7 +1,7 @@
 /**
  * Linearizability by revisions: the store says in which order it did everything, so that order is
  * replayed and compared, answer by answer, and with the order in which clients saw things happen.
- * Never searches; the order is given. `check_linear.ts` searches without believing it.
+ * The order is given, so no search is needed. `check_linear.ts` searches without believing it.
  * Source: the etcd API guarantees (linearizable requests, revisions in the order of effect).
  */
 import { type History, type OpRecord, Violation } from "./history.ts";

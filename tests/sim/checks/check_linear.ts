@@ -1,8 +1,8 @@
 /**
  * Linearizability without believing revisions: for each key a search for some order of its
- * operations that one register could have shown. Never searches for ever; a key that is too hard is
- * counted as given up. Keys are independent here, because an order of the whole store gives one for
- * each of its keys.
+ * operations that one register could have shown. The search is bounded; a key that exceeds the
+ * bound is counted as given up. Keys are independent here, because an order of the whole store
+ * gives one for each of its keys.
  * Source: Wing and Gong (1993), with Lowe's memory of visited states (2017), as Porcupine does it.
  */
 import type { OpRecord } from "./history.ts";

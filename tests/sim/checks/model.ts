@@ -1,6 +1,6 @@
 /**
  * The store as the simulation's clients and checkers see it: small operations, their bytes on the
- * store's interface, and what each must do to an obviously correct map. Never shares code with the
+ * store's interface, and what each must do to an obviously correct map. It shares no code with the
  * store.
  * Source: the etcd v3 API (KV and Txn semantics).
  */

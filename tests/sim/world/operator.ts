@@ -1,6 +1,6 @@
 /**
  * The operator of a simulated cluster: starts what is down, replaces what is lost, changes the
- * membership while clients work. Never removes so many that no majority of sound members is left.
+ * membership while clients work. A majority of healthy members always remains.
  */
 import type { ClusterOutcome, ClusterRequest } from "../../../store/member/cluster.ts";
 import type { Machine } from "./machine.ts";

@@ -1,6 +1,6 @@
 /**
- * A machine's disk: survives its processes, forgets on power loss what no sync covered. Never
- * touches a real disk; never keeps more than a random part of what was written and not synced.
+ * A machine's disk: survives its processes, forgets on power loss what no sync covered. It uses no
+ * real disk. Only a random part of the unsynced writes survives a crash.
  */
 import type { Disk, DiskFile } from "../../../store/interfaces.ts";
 import type { SimProcess } from "./process.ts";

@@ -41,7 +41,7 @@ export class StreamPorts {
     });
   }
 
-  /** True if connections to the HTTPS port have to be told apart by their server name. */
+  /** True if connections to the HTTPS port are routed by their server name (SNI). */
   get sharesHttps(): boolean {
     return this.#shared.length > 0;
   }

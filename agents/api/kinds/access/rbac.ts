@@ -1,5 +1,5 @@
 /**
- * The rules of roles, cluster roles and their bindings.
+ * Defaults and validation of Role, ClusterRole and their bindings.
  * Source: pkg/apis/rbac/validation, pkg/apis/rbac/v1/defaults.go (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of certificate signing requests, with their approval.
+ * Defaults and validation of CertificateSigningRequest and its approval.
  * Source: pkg/apis/certificates/validation, pkg/registry/certificates/certificates (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

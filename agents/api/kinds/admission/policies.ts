@@ -1,5 +1,5 @@
 /**
- * The rules of validating and mutating admission policies and their bindings.
+ * Defaults and validation of ValidatingAdmissionPolicy, MutatingAdmissionPolicy and their bindings.
  * Source: pkg/apis/admissionregistration (defaults and validation, v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

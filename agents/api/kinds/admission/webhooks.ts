@@ -1,5 +1,5 @@
 /**
- * The rules of validating and mutating webhook configurations.
+ * Defaults and validation of ValidatingWebhookConfiguration and MutatingWebhookConfiguration.
  * Source: pkg/apis/admissionregistration (defaults and validation), apiserver's util/webhook
  * (v1.36).
  */

@@ -1,5 +1,5 @@
 /**
- * The rules of daemon sets.
+ * Defaults and validation of DaemonSet.
  * Source: pkg/registry/apps/daemonset/strategy.go, ValidateDaemonSetSpec (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of deployments.
+ * Defaults and validation of Deployment.
  * Source: pkg/registry/apps/deployment/strategy.go, ValidateDeploymentSpec (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

@@ -1,5 +1,6 @@
 /**
- * The rules of replica sets, and those that all controllers with a pod template share.
+ * Defaults and validation of ReplicaSet, and the checks shared by all controllers with a pod
+ * template.
  * Source: pkg/registry/apps/replicaset/strategy.go, ValidateReplicaSetSpec (v1.36).
  */
 import type { KubeObject, LabelSelector } from "../../meta.ts";

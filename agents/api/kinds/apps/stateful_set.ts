@@ -1,5 +1,5 @@
 /**
- * The rules of stateful sets.
+ * Defaults and validation of StatefulSet.
  * Source: pkg/registry/apps/statefulset/strategy.go, ValidateStatefulSetSpec (v1.37).
  */
 import type { KubeObject } from "../../meta.ts";

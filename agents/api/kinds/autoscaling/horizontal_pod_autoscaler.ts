@@ -1,5 +1,5 @@
 /**
- * The rules of horizontal pod autoscalers, for both versions of the API.
+ * Defaults and validation of HorizontalPodAutoscaler, in both API versions.
  * Source: pkg/apis/autoscaling/validation, pkg/apis/autoscaling/v2/defaults.go (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

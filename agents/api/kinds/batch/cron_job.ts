@@ -1,5 +1,5 @@
 /**
- * The rules of cron jobs.
+ * Defaults and validation of CronJob.
  * Source: pkg/registry/batch/cronjob/strategy.go, validateCronJobSpec (v1.36).
  */
 import { parseSchedule } from "../../cron/schedule.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of jobs.
+ * Defaults and validation of Job.
  * Source: pkg/registry/batch/job/strategy.go, ValidateJobSpec (v1.36).
  */
 import { isConditionTrue } from "../../conditions.ts";

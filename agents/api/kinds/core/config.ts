@@ -1,5 +1,6 @@
 /**
- * The rules of config maps, secrets and service accounts. Never shows a secret's value in an error.
+ * Defaults and validation of ConfigMap, Secret and ServiceAccount. Errors must not contain a
+ * Secret's values.
  * Source: ValidateConfigMap, ValidateSecret and their strategies (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of endpoints, the older form of endpoint slices.
+ * Defaults and validation of Endpoints, the predecessor of EndpointSlice.
  * Source: pkg/registry/core/endpoint, ValidateEndpoints (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of events, which two groups serve from one store.
+ * Defaults and validation of Event, which two API groups serve from the same storage.
  * Source: pkg/apis/core/validation/events.go, pkg/apis/events/v1/conversion.go (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

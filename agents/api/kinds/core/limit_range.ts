@@ -1,5 +1,5 @@
 /**
- * The rules of limit ranges.
+ * Defaults and validation of LimitRange.
  * Source: ValidateLimitRange, SetDefaults_LimitRangeItem (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of namespaces.
+ * Defaults and validation of Namespace.
  * Source: pkg/registry/core/namespace/strategy.go (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of nodes.
+ * Defaults and validation of Node.
  * Source: pkg/registry/core/node/strategy.go, ValidateNode (v1.36).
  */
 import { findCondition } from "../../conditions.ts";

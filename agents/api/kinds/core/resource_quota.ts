@@ -1,5 +1,5 @@
 /**
- * The rules of resource quotas.
+ * Defaults and validation of ResourceQuota.
  * Source: ValidateResourceQuota, pkg/apis/core/helper (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

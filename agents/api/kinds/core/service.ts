@@ -1,5 +1,5 @@
 /**
- * The rules of services.
+ * Defaults and validation of Service.
  * Source: pkg/registry/core/service/strategy.go, ValidateService (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

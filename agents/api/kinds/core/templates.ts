@@ -1,5 +1,5 @@
 /**
- * The rules of pod templates and of controller revisions: shapes of pods, kept for later.
+ * Defaults and validation of PodTemplate and ControllerRevision.
  * Source: ValidatePodTemplate, ValidateControllerRevisionCreate (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

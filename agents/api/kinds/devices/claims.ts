@@ -1,5 +1,5 @@
 /**
- * The rules of resource claims, their templates and device classes.
+ * Defaults and validation of ResourceClaim, ResourceClaimTemplate and DeviceClass.
  * Source: pkg/apis/resource/validation, pkg/apis/resource/v1/defaults.go (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

@@ -1,6 +1,5 @@
 /**
- * The rules of one device in a slice: what it is, what of it may be taken, whence it is reached,
- * what keeps pods off it.
+ * Validation of one device in a ResourceSlice: attributes, capacity, node selection and taints.
  * Source: validateDevice of pkg/apis/resource/validation (v1.36).
  */
 import { checkDns1123Label, checkDns1123Subdomain, checkLabelValue } from "../../names.ts";

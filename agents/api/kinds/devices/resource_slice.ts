@@ -1,5 +1,5 @@
 /**
- * The rules of resource slices: the devices of a pool, as its driver publishes them.
+ * Defaults and validation of ResourceSlice, in which a driver publishes the devices of a pool.
  * Source: validateResourceSliceSpec of pkg/apis/resource/validation (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of API services: groups and versions that are served here or by another server.
+ * Defaults and validation of APIService.
  * Source: kube-aggregator's pkg/apis/apiregistration/validation (v1.36).
  */
 import { findCondition } from "../../conditions.ts";

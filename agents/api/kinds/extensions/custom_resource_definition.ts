@@ -1,5 +1,5 @@
 /**
- * The rules of custom resource definitions.
+ * Defaults and validation of CustomResourceDefinition.
  * Source: apiextensions-apiserver's defaults, validation and strategy (v1.36).
  */
 import { findCondition, isConditionTrue, setCondition } from "../../conditions.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of a schema as text, and what only the root of a schema may hold.
+ * Validation of structural schemas, including the restrictions at a schema's root.
  * Source: apiextensions-apiserver's apis/apiextensions/validation (v1.36).
  */
 import type { JSONSchemaProps } from "../../schema/generated/apiextensions_v1.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of service CIDRs and of the addresses that services hold.
+ * Defaults and validation of ServiceCIDR and IPAddress.
  * Source: ValidateServiceCIDR, ValidateIPAddress (v1.36).
  */
 import { checkCanonicalBlock, parseBlock } from "../../ip.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of ingresses and ingress classes.
+ * Defaults and validation of Ingress and IngressClass.
  * Source: pkg/apis/networking/validation, pkg/apis/networking/v1/defaults.go (v1.36).
  */
 import { parseAddress } from "../../ip.ts";

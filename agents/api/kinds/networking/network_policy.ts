@@ -1,5 +1,5 @@
 /**
- * The rules of network policies.
+ * Defaults and validation of NetworkPolicy.
  * Source: ValidateNetworkPolicySpec, SetDefaults_NetworkPolicy (v1.36).
  */
 import { checkBlock, contains, parseBlock } from "../../ip.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of pod disruption budgets.
+ * Defaults and validation of PodDisruptionBudget.
  * Source: pkg/apis/policy/validation (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

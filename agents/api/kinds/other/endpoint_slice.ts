@@ -1,5 +1,5 @@
 /**
- * The rules of endpoint slices.
+ * Defaults and validation of EndpointSlice.
  * Source: pkg/apis/discovery/validation, pkg/apis/discovery/v1/defaults.go (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of leases.
+ * Defaults and validation of Lease.
  * Source: pkg/apis/coordination/validation (v1.36).
  */
 import type { FieldError, Rules } from "../../resource.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of priority classes.
+ * Defaults and validation of PriorityClass.
  * Source: pkg/apis/scheduling/validation (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of runtime classes.
+ * Defaults and validation of RuntimeClass.
  * Source: pkg/apis/node/validation (v1.36).
  */
 import { checkDns1123Label } from "../../names.ts";

@@ -1,7 +1,7 @@
 /**
  * Turns label keys of affinity terms and spread constraints into requirements of their selectors,
- * with the values that the new pod has. Never touches a term without a selector, which matches
- * nothing.
+ * with the values that the new pod has. Terms without a selector match nothing and are left
+ * unchanged.
  * Source: mutatePodAffinity, mutateTopologySpreadConstraints of pkg/registry/core/pod (v1.36).
  */
 import type {

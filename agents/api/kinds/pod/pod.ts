@@ -1,5 +1,5 @@
 /**
- * The rules of pods.
+ * Defaults and validation of Pod.
  * Source: pkg/registry/core/pod/strategy.go (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of pod groups: pods that are placed together, and how many it takes.
+ * Defaults and validation of PodGroup, a set of pods that are scheduled together.
  * Source: pkg/apis/scheduling (v1beta1 of v1.37), its printers; the gates GenericWorkload and
  * TopologyAwareWorkloadScheduling on.
  */

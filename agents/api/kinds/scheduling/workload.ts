@@ -1,5 +1,5 @@
 /**
- * The rules of workloads: templates of the pod groups that a piece of work is made of.
+ * Defaults and validation of Workload, which holds templates of PodGroups.
  * Source: pkg/apis/scheduling (v1beta1 of v1.37).
  */
 import type { KubeObject } from "../../meta.ts";

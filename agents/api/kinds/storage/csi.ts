@@ -1,5 +1,5 @@
 /**
- * The rules of CSI drivers, CSI nodes, storage capacities and volume attachments.
+ * Defaults and validation of CSIDriver, CSINode, CSIStorageCapacity and VolumeAttachment.
  * Source: pkg/apis/storage/validation, pkg/apis/storage/v1/defaults.go (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of persistent volumes.
+ * Defaults and validation of PersistentVolume.
  * Source: pkg/registry/core/persistentvolume/strategy.go, ValidatePersistentVolumeSpec (v1.36).
  */
 import { copyJson, semanticEqual } from "../../json_values.ts";

@@ -1,5 +1,5 @@
 /**
- * The rules of persistent volume claims, and of the templates that hold one.
+ * Defaults and validation of PersistentVolumeClaim and of claim templates.
  * Source: pkg/registry/core/persistentvolumeclaim/strategy.go, ValidatePersistentVolumeClaimSpec,
  * pkg/api/persistentvolumeclaim/util.go (v1.36).
  */

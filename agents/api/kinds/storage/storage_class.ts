@@ -1,5 +1,5 @@
 /**
- * The rules of storage classes and of volume attributes classes.
+ * Defaults and validation of StorageClass and VolumeAttributesClass.
  * Source: pkg/apis/storage/validation, pkg/apis/storage/v1/defaults.go (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

@@ -1,6 +1,6 @@
 /**
- * Server-side apply, and the ownership that other writes leave behind. Never changes its inputs,
- * defaults or validates.
+ * Server-side apply, and the ownership that other writes leave behind. The inputs are not modified;
+ * defaulting and validation are up to the caller.
  * Source: structured-merge-diff's merge.Updater and apimachinery's util/managedfields (v1.36).
  */
 import type { KubeObject, ManagedFieldsEntry } from "../../meta.ts";
@@ -139,7 +139,7 @@ function apply(parts: ApplyParts): ApplyOutcome {
   const isOwned = last === undefined ? isEmptySet(fields) : equalSets(last.fields, fields);
   if (isSame && isOwned && conflicts.length === 0) {
     if (tidy === stored) return { kind: "unchanged" };
-    // The rules of the kind see the empty fields; the managers keep their times.
+    // Defaulting and validation see the empty fields; the managers keep their timestamps.
     return { kind: "applied", object: { ...stored, metadata: live.metadata } };
   }
   return { kind: "applied", object: withManagers(stored, managers, parts) };

@@ -1,6 +1,6 @@
 /**
- * The two changes that an apply makes: lay a configuration over an object, take fields away. Never
- * changes its inputs or knows managers.
+ * The two changes that an apply makes: lay a configuration over an object, take fields away. The
+ * inputs are not modified, and field managers are handled elsewhere.
  * Source: structured-merge-diff's typed package (merge, remove), EnsureNamedFieldsAreMembers.
  */
 import { isObject, setOwn } from "../merge_patch.ts";

@@ -1,6 +1,6 @@
 /**
- * Signing requests are approved by those who may approve for their signer. Never trusts the draft's
- * signer.
+ * Signing requests are approved by those who may approve for their signer. The signer in the
+ * submitted object is not trusted.
  * Source: plugin/pkg/admission/certificates/approval (v1.36).
  */
 import { certificateSigningRequests } from "../../../api/resources.ts";

@@ -1,6 +1,6 @@
 /**
- * Pods of a runtime class carry its overhead and stay on the nodes that have it. Never lets a pod
- * claim an overhead that its class does not have.
+ * Pods of a runtime class carry its overhead and stay on the nodes that have it. A pod's overhead
+ * must match that of its RuntimeClass.
  * Source: plugin/pkg/admission/runtimeclass, component-helpers' tolerations (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";

@@ -1,6 +1,6 @@
 /**
- * Pods carry the zone and the region of their node, so that what runs in them can read it. Never
- * waits for a node that is not known.
+ * Pods carry the zone and the region of their node, so that what runs in them can read it. An
+ * unknown node is skipped without waiting.
  * Source: plugin/pkg/admission/podtopologylabels (v1.36).
  */
 import type { KubeObject } from "../../../api/meta.ts";

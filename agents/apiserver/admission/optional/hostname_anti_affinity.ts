@@ -1,6 +1,6 @@
 /**
- * Pods keep others off their own node at most, not off a whole zone. Never minds what is only
- * preferred. Off by default.
+ * Pods keep others off their own node at most, not off a whole zone. Preferred terms are not
+ * checked. Off by default.
  * Source: plugin/pkg/admission/antiaffinity (v1.36).
  */
 import { pods } from "../../../api/resources.ts";

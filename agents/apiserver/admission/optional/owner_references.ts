@@ -1,6 +1,6 @@
 /**
  * Owners are set by those who may delete the object, and made to wait by those who may hold them.
- * Never minds references that stay. Off by default.
+ * Unchanged references are not checked. Off by default.
  * Source: plugin/pkg/admission/gc (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";

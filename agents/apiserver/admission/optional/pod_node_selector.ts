@@ -1,6 +1,6 @@
 /**
- * Pods go to the nodes that their namespace is given. Never lets a pod choose against its
- * namespace. Off by default.
+ * Pods go to the nodes that their namespace is given. A selector that conflicts with the
+ * namespace's is rejected. Off by default.
  * Source: plugin/pkg/admission/podnodeselector (v1.36).
  */
 import { namespaces, pods } from "../../../api/resources.ts";

@@ -1,6 +1,6 @@
 /**
- * Pods tolerate what their namespace gives them, and no more than it lets them. Never takes a
- * toleration away unless another covers it. Off by default.
+ * Pods tolerate what their namespace gives them, and no more than it lets them. A toleration is
+ * removed only if another one covers it. Off by default.
  * Source: plugin/pkg/admission/podtolerationrestriction, pkg/util/tolerations (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";

@@ -1,6 +1,6 @@
 /**
- * Enforces the Pod Security Standards that a namespace sets by its labels. Never rejects a
- * template, or checks parts that an update leaves unchanged.
+ * Enforces the Pod Security Standards that a namespace sets by its labels. Pod templates are not
+ * rejected, and parts that an update leaves unchanged are not checked.
  * Source: pod-security-admission (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";

@@ -1,6 +1,6 @@
 /**
- * Evaluates a validating policy for one request. Never rejects the request; the binding decides
- * what a failed validation does.
+ * Evaluates a validating policy for one request. The caller applies the binding's validation
+ * actions; nothing is rejected here.
  * Source: apiserver's admission/plugin/policy/validating/validator.go (v1.36).
  */
 import type { KubeObject } from "../../../api/meta.ts";

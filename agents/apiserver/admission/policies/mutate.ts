@@ -1,6 +1,6 @@
 /**
- * Applies a mutating policy to an object. Never changes the object it is given, or an atomic list
- * or map in part.
+ * Applies a mutating policy to an object. The input is not modified, and atomic lists and maps
+ * can't be changed in part.
  * Source: apiserver's admission/plugin/policy/mutating/patch (v1.36).
  */
 import type { KubeObject } from "../../../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
- * The plugin that holds requests to ValidatingAdmissionPolicies. Never costs a request anything
- * where no policy is bound.
+ * The plugin that holds requests to ValidatingAdmissionPolicies. Requests pay nothing if no policy
+ * is bound.
  * Source: apiserver's admission/plugin/policy/validating/dispatcher.go (v1.36).
  */
 import {

@@ -1,8 +1,7 @@
 /**
  * Charges requests to the ResourceQuotas of their namespace. Waiting requests are checked together
- * and charged with one write. Never
- * lets two changes spend the same amount, in this server or in another one: the status is written
- * on the revision that was checked.
+ * and charged with one write. The status is written on the revision that was checked, so two
+ * requests can't spend the same amount, even on different servers.
  * Source: resourcequota/controller.go (v1.36).
  */
 import type { KubeObject } from "../../../api/meta.ts";

@@ -1,5 +1,6 @@
 /**
- * Claims that name no storage class get the cluster's default one. Never replaces one, not even "".
+ * Claims that name no storage class get the cluster's default one. An existing class name is kept,
+ * even "".
  * Source: plugin/pkg/admission/storage/storageclass/setdefault (v1.36).
  */
 import { persistentVolumeClaims, storageClasses } from "../../../api/resources.ts";

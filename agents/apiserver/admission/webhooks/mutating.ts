@@ -1,6 +1,6 @@
 /**
- * The plugin that lets webhooks change drafts, one after the other. Never costs a request anything
- * where no hook is configured.
+ * The plugin that lets webhooks change drafts, one after the other. Requests pay nothing if no
+ * webhook is configured.
  * Source: apiserver's webhook/mutating/dispatcher.go (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";

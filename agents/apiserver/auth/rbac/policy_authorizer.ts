@@ -1,6 +1,6 @@
 /**
- * The authorizer of a cluster: masters, then nodes, then roles. Never waits; a decision is made on
- * the caches as they are.
+ * The authorizer of a cluster: masters, then nodes, then roles. Decisions are synchronous and use
+ * the current state of the caches.
  * Source: the order of `--authorization-mode=Node,RBAC` (v1.36).
  */
 import { componentOf } from "../../../api/component_users.ts";

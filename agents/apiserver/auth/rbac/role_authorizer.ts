@@ -1,6 +1,6 @@
 /**
- * Authorizes requests by roles and bindings. Never denies what another authorizer allows:
- * permissions are additive.
+ * Authorizes requests by roles and bindings. Permissions are additive: RBAC doesn't deny what
+ * another authorizer allows.
  * Source: plugin/pkg/auth/authorizer/rbac, pkg/registry/rbac/validation (v1.36).
  */
 import type { KubeObject, UserInfo } from "../../../api/meta.ts";

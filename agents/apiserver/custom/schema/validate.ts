@@ -1,6 +1,7 @@
 /**
- * Checks a value against a schema: types, formats, ranges, patterns, required fields, choices.
- * Never changes the value; a part that an update leaves as it was is not held to newer rules.
+ * Checks a value against a schema: types, formats, ranges, patterns, required fields, choices. The
+ * value is not modified. Parts that an update leaves unchanged are exempt from newer rules
+ * (ratcheting).
  * Source: kube-openapi's validation/validate and validation/errors, apiextensions-apiserver's
  * validation/ratcheting.go (v1.36).
  */

@@ -1,7 +1,7 @@
 /**
  * The channels of an exec or attach session over one WebSocket: v5 and v4.channel.k8s.io, and
- * channel.k8s.io, which reports errors as plain text and success by sending nothing. Never buffers
- * without limit: a full stdin pauses the socket, a full socket pauses stdout.
+ * channel.k8s.io, which reports errors as plain text and success by sending nothing. Buffers are
+ * bounded: a full stdin pauses the socket, and a full socket pauses stdout.
  * Source: client-go tools/remotecommand (websocket.go, v4.go, v5.go) and cri-streaming's
  * remotecommand/websocket.go, v1.36.
  */

@@ -1,8 +1,8 @@
 /**
  * Ports of a pod over one WebSocket: v4.channel.k8s.io, which clients without SPDY speak. Two
  * channels a port, one of data and one of errors; each begins with the port's number,
- * little-endian, in two bytes. Never buffers without bound: a slow port pauses the socket, a slow
- * socket holds the port back.
+ * little-endian, in two bytes. Buffers are bounded: a slow port pauses the socket, and a slow
+ * socket pauses the port.
  * Source: kubelet/pkg/cri/streaming/portforward/websocket.go (v1.36).
  */
 // @ts-types="@types/ws"

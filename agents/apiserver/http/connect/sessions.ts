@@ -1,6 +1,6 @@
 /**
- * Connections that leave HTTP: exec, attach and port-forward, over WebSocket or SPDY/3.1. Never
- * switches protocols before it is known what the client wants.
+ * Connections that leave HTTP: exec, attach and port-forward, over WebSocket or SPDY/3.1. The
+ * protocol is switched only after the client's request is known.
  * Source: kubelet's remotecommand and apiserver's streaming tunnels (v1.36).
  */
 import type { Buffer } from "node:buffer";

@@ -1,6 +1,6 @@
 /**
  * The channels of one WebSocket: each frame begins with the number of the channel it belongs to.
- * Never buffers without bound.
+ * Buffers are bounded.
  * Source: the channel.k8s.io protocols of apimachinery's wsstream.
  */
 // @ts-types="@types/ws"

@@ -1,7 +1,6 @@
 /**
  * The paths of the OpenAPI documents: of what is served here, and of what other servers serve.
- * Never makes a document again that has not changed, or takes a group that is served here from
- * elsewhere.
+ * Documents are rebuilt only after a change. Local groups take precedence over aggregated ones.
  * Source: kube-aggregator's controllers/openapi{,v3} (v1.36).
  */
 import type { Resource } from "../../../api/resource.ts";

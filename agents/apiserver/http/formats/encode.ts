@@ -1,6 +1,4 @@
-/**
- * A verb's answer as a response body. Never encodes an object again whose bytes the cache holds.
- */
+/** A verb's answer as a response body. Encodings in the cache are reused. */
 import { encodeCbor } from "../../../api/schema/cbor.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";

@@ -1,7 +1,6 @@
 /**
  * A running watch as bytes: one JSON line, CBOR item or length-prefixed message per event, one
- * chunk per batch. Never encodes an object whose frame the cache holds, or buffers beyond the
- * watcher's own queue.
+ * chunk per batch. Frames in the cache are reused, and the watcher's queue is the only buffer.
  */
 import type { KubeObject, WatchEvent } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";

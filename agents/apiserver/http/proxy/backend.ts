@@ -1,6 +1,6 @@
 /**
- * The backend of `…/proxy/…` of a pod, a service or a node, and the connection to it. Never opens a
- * socket to the pod network; the pods' kubelets do.
+ * The backend of `…/proxy/…` of a pod, a service or a node, and the connection to it. Connections
+ * to the pod network are opened by the pods' kubelets.
  * Source: ResourceLocation of pkg/registry/core/{pod,service,node} (v1.36).
  */
 import type { Duplex } from "node:stream";

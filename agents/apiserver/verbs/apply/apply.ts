@@ -1,6 +1,6 @@
 /**
  * Server-side apply: a PATCH with the fields that its manager sets; it takes over or shares their
- * ownership. Never takes a field from another manager unless forced.
+ * ownership. Fields of other managers are taken over only with `force`.
  * Source: apiserver's endpoints/handlers/patch.go and util/managedfields/internal (v1.36).
  */
 import type { CallTarget, WriteOptions } from "../../../api/call.ts";

@@ -1,7 +1,8 @@
 /**
- * Binds pods to nodes: one at a time over HTTP, many at once for the scheduler in this process.
- * Never moves a bound pod, or stores two bindings under one revision: a watcher that resumes from a
- * revision would miss the rest of it. Writes of one call still share the store's batch.
+ * Binds pods to nodes: one at a time over HTTP, many at once for the scheduler in this process. A
+ * bound pod can't be bound again. Each binding gets its own revision, because a watcher that
+ * resumes from a revision would miss the rest of it. Writes of one call still share the store's
+ * batch.
  * Source: pkg/registry/core/pod/storage (assignPod, v1.37).
  */
 import type { ApiCall, Binding, CallTarget, WriteOptions } from "../../../api/call.ts";

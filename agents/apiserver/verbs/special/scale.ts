@@ -115,7 +115,7 @@ async function changeScale(
     const { resourceVersion, managedFields: _, ...metadata } = old.metadata;
     const { resourceVersion: sent, uid = metadata.uid } = scale.metadata;
     const pin = sent && sent !== resourceVersion ? { resourceVersion: sent } : {};
-    // The rules of a custom resource fill defaults anywhere in the draft.
+    // Defaulting of a custom resource can write anywhere in the draft.
     const owners = managersOfParent(parent, scale.metadata.managedFields);
     const owned = owners === undefined ? {} : { managedFields: owners };
     const draft = { ...copyJson(old), metadata: { ...metadata, uid, ...pin, ...owned } };

@@ -1,6 +1,6 @@
 /**
- * PURE. Ownership of the replica count, seen from the object and from its Scale: metadata.managedFields
- * of both. Never changes the ownership of other fields.
+ * PURE. Ownership of the replica count, seen from the object and from its Scale:
+ * metadata.managedFields of both. The ownership of other fields is unchanged.
  * Source: apimachinery's util/managedfields/scalehandler.go (v1.36).
  */
 import type { ManagedFieldsEntry } from "../../../api/meta.ts";

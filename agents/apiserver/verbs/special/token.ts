@@ -1,6 +1,6 @@
 /**
- * POST of a TokenRequest: a signed token for a service account, optionally bound to an object.
- * Never stores or logs the token.
+ * POST of a TokenRequest: a signed token for a service account, optionally bound to an object. The
+ * token must not be stored or logged.
  * Source: pkg/registry/core/serviceaccount/storage/token.go.
  */
 import type { CallTarget } from "../../../api/call.ts";

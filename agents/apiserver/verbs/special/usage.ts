@@ -1,6 +1,6 @@
 /**
- * `metrics.k8s.io`: usage of nodes and running pods, measured at each request. Never stores an
- * object, and omits a pod if one of its containers was not measured.
+ * `metrics.k8s.io`: usage of nodes and running pods, measured at each request. The objects are not
+ * stored. A pod is omitted if one of its containers has no measurement.
  * Source: metrics-server's pkg/api (v0.8).
  */
 import type { ApiCall, CallTarget } from "../../../api/call.ts";

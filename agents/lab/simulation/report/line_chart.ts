@@ -126,7 +126,7 @@ export function scaleOf(values: readonly number[], from: number, to: number): Sc
 
 /** @returns 1, 2 or 5 times a power of ten */
 function niceStep(least: number): number {
-  // Without `**` and logarithms, whose last digit depends on the platform.
+  // Avoids `**` and logarithms, whose last digit depends on the JavaScript engine.
   const power = Number(least.toExponential().replace(/.*e/, "1e"));
   return [1, 2, 5, 10].map((factor) => factor * power).find((step) => step >= least * 0.999)!;
 }

@@ -1,7 +1,7 @@
 /**
  * The Huffman code of HPACK: strings to bytes and back. The code is canonical, so the lengths below
- * define it; decoding walks a table by half bytes. Never accepts an end-of-string symbol or a
- * padding that is not a short run of ones.
+ * define it; decoding walks a table by half bytes. The end-of-string symbol is rejected, as is
+ * padding other than a short run of ones.
  * Source: RFC 7541 section 5.2 and appendix B.
  */
 import type { OutputBuffer } from "../frames.ts";
