@@ -63,39 +63,49 @@ async function addGatewayApi(client: Client): Promise<void> {
   } as KubeObject);
 }
 
-systemTest("a TLS session of one host gives no access to a host with another CA", [
-  "openssl",
-], async () => {
-  const directory = await Deno.makeTempDir();
-  const backend = await startBackend("web");
-  await withIngress(async ({ client, ingress }) => {
-    await addGatewayApi(client);
-    await serve(client, "web", [backend.port]);
-    for (const name of ["one", "two"]) await addHost(client, name, directory);
-    const ask = async (serverName: string, host: string, options: readonly string[]) => {
-      const { stdout } = await run(requireTool("openssl"), [
-        ...["s_client", "-ign_eof", "-connect", `${HOST}:${ingress.httpsPort}`],
-        ...["-servername", `${serverName}.example`, ...options],
-      ], { stdin: `GET / HTTP/1.1\r\nhost: ${host}.example\r\nconnection: close\r\n\r\n` });
-      return /HTTP\/1\.1 (\d+)/.exec(stdout)?.[1] ?? "closed";
-    };
-    const certificateOf = (name: string) => ["-cert", join(directory, `${name}.pem`)];
-    for (const name of ["one", "two"]) {
-      await until(async () => await ask(name, name, certificateOf(name)) === "200", 100);
-    }
-    for (const version of ["-tls1_2", "-tls1_3"]) {
-      const session = join(directory, `session${version}`);
-      const resumed = async (serverName: string, host: string) => {
-        // A session can be used only once.
-        await ask("one", "one", [version, ...certificateOf("one"), "-sess_out", session]);
-        return await ask(serverName, host, [version, "-sess_in", session]);
+systemTest(
+  "a TLS session of one host gives no access to a host with another CA, and outlasts its changes",
+  [
+    "openssl",
+  ],
+  async () => {
+    const directory = await Deno.makeTempDir();
+    const backend = await startBackend("web");
+    await withIngress(async ({ client, ingress }) => {
+      await addGatewayApi(client);
+      await serve(client, "web", [backend.port]);
+      for (const name of ["one", "two"]) await addHost(client, name, directory);
+      const ask = async (serverName: string, host: string, options: readonly string[]) => {
+        const { stdout } = await run(requireTool("openssl"), [
+          ...["s_client", "-ign_eof", "-connect", `${HOST}:${ingress.httpsPort}`],
+          ...["-servername", `${serverName}.example`, ...options],
+        ], { stdin: `GET / HTTP/1.1\r\nhost: ${host}.example\r\nconnection: close\r\n\r\n` });
+        return /HTTP\/1\.1 (\d+)/.exec(stdout)?.[1] ?? "closed";
       };
-      // Without a certificate, only a resumed session can be accepted.
-      assert.equal(await resumed("one", "one"), "200", version);
-      assert.equal(await resumed("two", "two"), "closed", version);
-      assert.equal(await resumed("one", "two"), "421", version);
-    }
-  });
-  await backend.close();
-  await Deno.remove(directory, { recursive: true });
-});
+      const certificateOf = (name: string) => ["-cert", join(directory, `${name}.pem`)];
+      for (const name of ["one", "two"]) {
+        await until(async () => await ask(name, name, certificateOf(name)) === "200", 100);
+      }
+      for (const version of ["-tls1_2", "-tls1_3"]) {
+        const session = join(directory, `session${version}`);
+        const resumed = async (serverName: string, host: string) => {
+          // A session can be used only once.
+          await ask("one", "one", [version, ...certificateOf("one"), "-sess_out", session]);
+          return await ask(serverName, host, [version, "-sess_in", session]);
+        };
+        // Without a certificate, only a resumed session can be accepted.
+        assert.equal(await resumed("one", "one"), "200", version);
+        assert.equal(await resumed("two", "two"), "closed", version);
+        assert.equal(await resumed("one", "two"), "421", version);
+        await ask("one", "one", [version, ...certificateOf("one"), "-sess_out", session]);
+        const name = `added${version.at(-1)}`;
+        await addHost(client, name, directory);
+        await until(async () => await ask(name, name, certificateOf(name)) === "200", 100);
+        const again = await ask("one", "one", [version, "-sess_in", session]);
+        assert.equal(again, "200", `${version}, after a change of another host`);
+      }
+    });
+    await backend.close();
+    await Deno.remove(directory, { recursive: true });
+  },
+);

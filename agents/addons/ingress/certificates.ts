@@ -6,6 +6,7 @@ import { createPrivateKey } from "node:crypto";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { Buffer } from "node:buffer";
 import { isKeyOf, selectPem } from "../../../store/pem.ts";
+import { equalJson } from "../../api/json_values.ts";
 import type { Secret } from "../../api/types.ts";
 import type { CertificateRef, SecretOf } from "./plan/planned.ts";
 import type { ClientCheck } from "./routes.ts";
@@ -51,7 +52,7 @@ export class Certificates {
       if (loaded.kind === "problem") problems.set(`${namespace}/${name}`, loaded.problem);
       else if (!byName.has(host)) {
         byName.set(host, loaded.context);
-        if (check !== undefined) checked.set(host, { pair: loaded.pair, check });
+        if (check !== undefined) checked.set(host, this.#keep(host, { pair: loaded.pair, check }));
       }
     }
     this.#checked = checked;
@@ -83,6 +84,15 @@ export class Certificates {
   /** @returns undefined if the clients of this name are not verified */
   checkOf(name: string): CheckedHost | undefined {
     return this.#checked.get(hostsOf(name).find((host) => this.has(host)) ?? "");
+  }
+
+  /**
+   * An unchanged host stays the same object. It then keeps its TLS server, which closes resumed
+   * sessions that another server began.
+   */
+  #keep(host: string, next: CheckedHost): CheckedHost {
+    const known = this.#checked.get(host);
+    return known !== undefined && equalJson(known, next) ? known : next;
   }
 
   #load(secret: Secret): Loaded {
