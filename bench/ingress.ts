@@ -11,6 +11,7 @@ import { jsonFlag, readFlags } from "./flags.ts";
 import { h2load } from "./h2load.ts";
 import { cpuSeconds } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+import { childOf } from "../tests/child_processes.ts";
 
 export interface IngressBenchOptions {
   /** Of each row and round. */
@@ -31,7 +32,6 @@ const LOADS = [
   { name: "HTTP/1.1, 32 connections", connections: 32, streams: 1, http1: true },
 ] as const;
 const DAY_MILLIS = 86_400_000;
-const START_MILLIS = 10_000;
 
 export async function benchIngress(
   { requests, rounds }: IngressBenchOptions,
@@ -82,7 +82,7 @@ async function startAll(
   const files = await writePair(directory);
   const backendPort = freePort();
   const backend = `server { listen ${HOST}:${backendPort}; location / { return 200 "hello"; } }`;
-  await startNginx(directory, { name: "backend", port: backendPort, running, server: backend });
+  await startNginx(directory, { name: "backend", running, server: backend });
   const port = freePort();
   const server = `upstream web { server ${HOST}:${backendPort}; keepalive 256; }
     server {
@@ -98,7 +98,7 @@ async function startAll(
         proxy_set_header X-Forwarded-Proto $scheme;
       }
     }`;
-  const pid = await startNginx(directory, { name: "proxy", port, running, server });
+  const pid = await startNginx(directory, { name: "proxy", running, server });
   return [await startOurs(backendPort, files, running), { name: "nginx", port, pid }];
 }
 
@@ -118,12 +118,11 @@ async function startOurs(
   return { name: "Balsa", port: Number(value), pid: child.pid };
 }
 
-/** @returns the process id of its worker */
+/** @returns the process id of its worker, which starts after the port is open */
 async function startNginx(
   directory: string,
-  { name, port, running, server }: {
+  { name, running, server }: {
     readonly name: string;
-    readonly port: number;
     readonly running: Deno.ChildProcess[];
     readonly server: string;
   },
@@ -142,18 +141,7 @@ async function startNginx(
     stdin: "null",
   }).spawn();
   running.push(child);
-  const endMillis = performance.now() + START_MILLIS;
-  for (;;) {
-    const isOpen = await Deno.connect({ hostname: HOST, port }).then((one) => {
-      one.close();
-      return true;
-    }, () => false);
-    if (isOpen) break;
-    if (performance.now() > endMillis) throw new Error(`nginx does not answer on port ${port}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-  const children = await Deno.readTextFile(`/proc/${child.pid}/task/${child.pid}/children`);
-  return Number(children.trim().split(" ")[0]);
+  return await childOf(child.pid);
 }
 
 async function writePair(directory: string) {

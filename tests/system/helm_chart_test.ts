@@ -5,8 +5,9 @@
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { freePort } from "../free_port.ts";
-import { Kubectl, makeDataDir, run, startCluster } from "./cluster.ts";
+import { Kubectl, makeDataDir, startCluster } from "./cluster.ts";
 import { systemTest, toolPath } from "./tools.ts";
+import { childOf } from "../child_processes.ts";
 
 const QUIET = ["--cri", "none", "--hollow-nodes", "0"];
 const READY = "-o jsonpath={.status.conditions[0].reason}:{.status.conditions[0].message}";
@@ -83,10 +84,10 @@ spec:
       );
     await values("{isSlow: true}");
     await kubectl.until("get pod slow -o name", (text) => text !== "");
-    const children = await run("pgrep", ["-P", String(cluster.pid), "helm"]);
-    const score = await Deno.readTextFile(`/proc/${Number(children.stdout)}/oom_score_adj`);
+    const pid = await childOf(cluster.pid, "helm");
+    const score = await Deno.readTextFile(`/proc/${pid}/oom_score_adj`);
     assert.equal(score, "0\n", "helm does not inherit the server's OOM score");
-    Deno.kill(Number(children.stdout), "SIGKILL");
+    Deno.kill(pid, "SIGKILL");
     await values("{word: again}");
     await kubectl.until(
       "get configmap greeting -o jsonpath={.data.word}",

@@ -16,6 +16,7 @@ import {
 } from "./cluster.ts";
 import { connect, MemberProcess, withDirectory } from "./store/member_process.ts";
 import { requireTool, systemTest } from "./tools.ts";
+import { childOf, readThreadFiles } from "../child_processes.ts";
 
 const withCores = (cores: string, task = "balsa"): StartWay => ({
   command: [Deno.execPath(), "task", "--quiet", task],
@@ -24,16 +25,7 @@ const withCores = (cores: string, task = "balsa"): StartWay => ({
 
 /** The number of Deno's workers in a process. */
 function workerCount(pid: number): number {
-  return [...Deno.readDirSync(`/proc/${pid}/task`)].filter(({ name }) =>
-    Deno.readTextFileSync(`/proc/${pid}/task/${name}/comm`).startsWith("worker")
-  ).length;
-}
-
-/** The process that `deno task` has started. */
-function childOf(pid: number): number {
-  const lists = [...Deno.readDirSync(`/proc/${pid}/task`)]
-    .map(({ name }) => Deno.readTextFileSync(`/proc/${pid}/task/${name}/children`));
-  return parseInt(lists.join(" "));
+  return readThreadFiles(pid, "comm").filter((name) => name.startsWith("worker")).length;
 }
 
 systemTest(
@@ -44,7 +36,7 @@ systemTest(
     const options = { dataDir, port: freePort(), flags: HOLLOW, way: withCores("8") };
     let cluster = await startCluster(options);
     const kubectl = new Kubectl("kubectl-1.36", cluster);
-    const pid = childOf(cluster.pid);
+    const pid = await childOf(cluster.pid);
     const clients = await Promise.all([1, 2, 3, 4].map(() => clientOf(cluster)));
     try {
       assert.equal(workerCount(pid), 0, "an idle server has no threads");

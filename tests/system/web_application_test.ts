@@ -22,6 +22,7 @@ import {
   upFlags,
   withMachines,
 } from "./two_machines.ts";
+import { childOf } from "../child_processes.ts";
 
 const KUBELET_ROOT = "/var/lib/kubelet";
 const HOST = "shop.example";
@@ -111,8 +112,7 @@ class Shop {
   async end(signal: "SIGINT" | "SIGKILL"): Promise<void> {
     const { exited, pid, printed } = this.#up!;
     this.machines.running.pop();
-    const target = signal === "SIGINT" ? pid : (await run("pgrep", ["-P", String(pid)])).stdout;
-    Deno.kill(Number(target), signal);
+    Deno.kill(signal === "SIGINT" ? pid : await childOf(pid), signal);
     const code = await exited;
     if (signal === "SIGINT") assert.equal(code, 0, printed());
   }

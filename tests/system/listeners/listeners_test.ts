@@ -155,7 +155,9 @@ async function testInvalid(row: Row, world: World, clients: Clients): Promise<vo
       50,
     );
     assert(isResumed, `${row.name}: no session was resumed with ${version}`);
-    for (const status of statuses) assert.equal(isAdmitted(status), row.ca !== null, row.name);
+    for (const status of statuses) {
+      assert.equal(isAdmitted(status), row.ca !== null, `${row.name}, ${version}: ${statuses}`);
+    }
   }
 }
 

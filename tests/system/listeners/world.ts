@@ -15,6 +15,7 @@ import { startRuntime } from "../runtime/start.ts";
 
 import { SERVER_NAME } from "./connection.ts";
 import { type PortName, SECURE_PORTS, type SecurePort } from "./table.ts";
+import { childOf } from "../../child_processes.ts";
 
 export type CaName = NonNullable<SecurePort["ca"]>;
 
@@ -141,7 +142,7 @@ export class World implements AsyncDisposable {
     this.#stack.use(child);
     const health = () => fetch(`http://${both}/health`).then((one) => one.text(), () => "");
     await until(async () => (await health()).includes('"true"'), 100);
-    this.pids.push(...childrenOf(child.pid));
+    this.pids.push(await childOf(child.pid));
   }
 
   async #startGateway(): Promise<void> {
@@ -232,12 +233,6 @@ async function servingPair(): Promise<PemPair> {
     ...{ subject: { commonName: SERVER_NAME }, usage: "server", names: [SERVER_NAME, LOOPBACK] },
     ...{ nowMillis: Date.now(), lifetimeMillis: DAY_MILLIS },
   });
-}
-
-function childrenOf(pid: number): number[] {
-  return [...Deno.readDirSync(`/proc/${pid}/task`)].flatMap(({ name }) =>
-    Deno.readTextFileSync(`/proc/${pid}/task/${name}/children`).match(/\d+/g)?.map(Number) ?? []
-  );
 }
 
 function definitionOf(plural: string, kind: string): object {
