@@ -28,7 +28,7 @@ export class TimeSlice {
   readonly #millis: number;
   #until: number;
 
-  constructor(clock: SliceClock = {}) {
+  constructor(clock: SliceClock) {
     this.#millis = clock.sliceMillis ?? SLICE_MILLIS;
     this.#until = performance.now() + this.#millis;
   }

@@ -12,6 +12,7 @@ import { type Change, ObjectEvent, StoredObject } from "./stored_object.ts";
 import { StateReader } from "./state_reader.ts";
 import { type Prepare, type Selection, Watcher, type WatcherOptions } from "./watcher.ts";
 import { WatcherSet } from "./watcher_set.ts";
+import { type SliceClock, TimeSlice } from "../time_slice.ts";
 
 export interface ResourceCacheOptions {
   /** `/registry/pods/` */
@@ -28,6 +29,8 @@ export interface ResourceCacheOptions {
   /** A value of the spec alone to index objects by, such as a pod's spec.nodeName. */
   readonly indexOf?: (object: KubeObject) => string;
   readonly onDelivered?: WatcherOptions["onDelivered"];
+  /** Sets the time slices of a watch's initial events; absent = those of the system clock. */
+  readonly clock?: SliceClock;
 }
 
 /** The start of a watch; `state` sends the current objects first. */
@@ -241,7 +244,7 @@ export class ResourceCache {
       onDelivered: this.#options.onDelivered,
     });
     if (start.kind === "state" && this.isLong(selection)) {
-      watcher.readFirst(this.read(selection.keyPrefix));
+      watcher.readFirst(this.read(selection.keyPrefix), new TimeSlice(this.#options.clock ?? {}));
       if (initialEnd !== undefined) watcher.push(initialEnd);
     } else if (start.kind === "state") {
       for (const stored of this.select(selection)) {

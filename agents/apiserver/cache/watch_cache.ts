@@ -122,7 +122,8 @@ export class WatchCache {
           advice: "the client watches again by itself; if this continues, find the slow client, " +
             "or the one that changes large objects often",
         }));
-      const limits = { ringCapacity, watcherCapacity, queueBytes, onOverflow };
+      const { clock } = this.#options;
+      const limits = { ringCapacity, watcherCapacity, queueBytes, onOverflow, clock };
       cache = new ResourceCache({ ...limits, prefix, revision, indexOf, onDelivered });
       this.#caches.set(prefix, cache);
     }

@@ -6,7 +6,7 @@ import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import type { WatchStream } from "../../api/call.ts";
 import { ApiError, internalError } from "../../api/status.ts";
 import { unreadable } from "../registry.ts";
-import { TimeSlice } from "../time_slice.ts";
+import type { TimeSlice } from "../time_slice.ts";
 import { sizeOf } from "./change_ring.ts";
 import type { StateReader } from "./state_reader.ts";
 import { type Change, ObjectEvent } from "./stored_object.ts";
@@ -168,8 +168,8 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
   }
 
   /** Sends this state first, in batches as the reader requests them. */
-  readFirst(state: StateReader): void {
-    this.#first = state.left > 0 ? { state, slice: new TimeSlice() } : null;
+  readFirst(state: StateReader, slice: TimeSlice): void {
+    this.#first = state.left > 0 ? { state, slice } : null;
   }
 
   /** Ends the initial events; from here on a reader can fall behind. */

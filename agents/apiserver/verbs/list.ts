@@ -78,16 +78,19 @@ export async function listObjects(
   }
   const revision = exact ?? deps.watchCache.revision;
   const page = limit === 0 && cache.isLong(selection)
-    ? { items: await selectInTurns(cache, selection), nextKey: null }
+    ? { items: await selectInTurns(cache, selection, new TimeSlice(deps.clock)), nextKey: null }
     : pageFromCache(deps.watchCache, { target, selection, limit, from: "" });
   return servePage(deps.watchCache, { target, options, revision, selection, page });
 }
 
 /** All selected objects of the current state, selected in time slices. */
-async function selectInTurns(cache: ResourceCache, selection: Selection): Promise<StoredObject[]> {
+async function selectInTurns(
+  cache: ResourceCache,
+  selection: Selection,
+  slice: TimeSlice,
+): Promise<StoredObject[]> {
   const { keyPrefix, matches } = selection;
   const state = cache.read(keyPrefix);
-  const slice = new TimeSlice();
   const items: StoredObject[] = [];
   try {
     while (state.left > 0) {
