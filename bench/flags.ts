@@ -7,7 +7,7 @@ import {
 } from "../store/flags/flag_table.ts";
 import { choice, file, list } from "../store/flags/flag_types.ts";
 
-/** What of a bench can be measured alone. */
+/** The parts of a benchmark that can run separately. */
 export interface Choice {
   readonly id: string;
   readonly name: string;

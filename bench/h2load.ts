@@ -22,10 +22,10 @@ export interface LoadOptions {
 
 export interface LoadResult {
   readonly requestsPerSecond: number;
-  /** Milliseconds from request to answer. */
+  /** Latency in milliseconds. */
   readonly meanMillis: number;
   readonly maxMillis: number;
-  /** 99 of 100 answers came sooner; 0 where none came. */
+  /** 99th percentile of the latency; 0 if there was no response. */
   readonly p99Millis: number;
   /** Body bytes received. */
   readonly dataBytes: number;

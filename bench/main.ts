@@ -7,7 +7,7 @@ import { closest } from "../store/flags/flag_table.ts";
 import { type Choice, formatChoices } from "./flags.ts";
 import { formatHeadlines } from "./readme.ts";
 
-/** What each measures; a file is one claim. */
+/** The subject of each benchmark; each file measures one claim. */
 const BENCHES: readonly (Choice & { readonly file: string })[] = [
   {
     id: "up",
@@ -172,7 +172,7 @@ async function runBench(
 /** Results go to a temporary directory: `bench/results` has complete ones only. */
 async function measureClaims(): Promise<number> {
   const minutes = CLAIMS.reduce((sum, claim) => sum + claim.minutes, 0);
-  console.log(`What README.md claims, measured here; it takes about ${minutes} minutes:`);
+  console.log(`Measures the claims of README.md on this machine, in about ${minutes} minutes:`);
   const benches = CLAIMS.map((claim) => ({
     ...claim,
     ...BENCHES.find(({ id }) => id === claim.id)!,

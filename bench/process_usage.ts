@@ -1,5 +1,5 @@
 /**
- * What a running process costs: processor time and memory, as the kernel accounts for it.
+ * CPU time and memory of a running process, as the kernel accounts for them.
  * Source: proc(5), fields of /proc/PID/stat and /proc/PID/status.
  */
 

@@ -8,7 +8,7 @@ import type { BenchResult, DataItem } from "./result.ts";
 const ROOT = join(import.meta.dirname!, "..");
 export const PAGES = ["README.md", "bench/README.md"] as const;
 
-/** What README.md shows of each result, by the names of its rows. */
+/** The rows of each result that README.md shows, by name. */
 const HEADLINES: readonly (readonly [result: string, row: string, what: string, cpu?: "CPU"])[] = [
   ["up", "time to ready, 3 hollow nodes", "`up`, until the cluster is ready"],
   ["up", "resident memory, 3 hollow nodes", "memory of that whole cluster"],

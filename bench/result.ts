@@ -1,6 +1,6 @@
 /**
- * What a bench found, as data: the shape of kube-scheduler's scheduler_perf results. Values keep
- * their measured precision; the tables are generated from these files alone.
+ * Benchmark results, in the format of kube-scheduler's scheduler_perf. Values keep their measured
+ * precision; the tables are generated from these files alone.
  */
 import { join } from "node:path";
 

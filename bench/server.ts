@@ -141,7 +141,7 @@ function podOf(name: string, nodeName?: string): KubeObject {
     metadata: { name, namespace: "default", labels: { app: "many" } },
     spec: {
       nodeName,
-      // No kubelet answers for its node here.
+      // Its node has no kubelet here.
       tolerations: [{ operator: "Exists" }],
       containers: [{ name: "c", image: "registry.example/c:1", resources }],
     },

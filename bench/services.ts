@@ -81,7 +81,7 @@ async function measure(
   ];
 }
 
-/** From an endpoint that is ready in the API to the answer that a client gets from it. */
+/** Time from a ready endpoint in the API to a client's first response from it. */
 async function measureFirstPacket(changes: number): Promise<DataItem> {
   const each: number[] = [];
   await withServiceNetwork(async (network) => {

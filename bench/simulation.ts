@@ -23,10 +23,10 @@ const SEEDS = Array.from({ length: 10 }, (_, at) => 42 + at);
 /** GPU demand, % of all, at which the publication compares. */
 const DEMANDS = [100, 130];
 
-/** Where a clone of the publication's repository has its files. */
+/** The directory of a clone of the publication's repository. */
 const DIRECTORIES = ["", "data/csv", "experiments/analysis/expected_results"];
 
-/** @param names of which one is there. Errors: throws SyntaxError where none is. */
+/** @param names of which one is there. Errors: throws SyntaxError if none is. */
 function findFile(directory: string, ...names: readonly string[]): string {
   const paths = DIRECTORIES.flatMap((part) => names.map((name) => join(directory, part, name)));
   const found = paths.find((path) => existsSync(path));

@@ -169,7 +169,7 @@ function itemOf(
   };
 }
 
-/** What binds a row: the thread where it ran all the time, else the disk or the client. */
+/** A row's bottleneck: the thread if it was always busy, otherwise the disk or the client. */
 function formatThread({ longestStall, running, syncing }: ThreadUse): string {
   const percent = (part: number) => `${Math.round(part * 100)} %`;
   return `${percent(running)} running, ${percent(syncing)} waiting for syncs, ` +

@@ -141,7 +141,7 @@ async function compact(channel: GrpcChannel): Promise<void> {
   await insist(() => call(channel, PATHS.compact, writer.finish()));
 }
 
-/** An overloaded side refuses at first. */
+/** An overloaded server rejects requests at first. */
 async function insist(ask: () => Promise<Uint8Array>): Promise<Uint8Array> {
   for (let tries = 0; tries < OVERLOADED_TRIES; tries++) {
     try {
@@ -153,7 +153,7 @@ async function insist(ask: () => Promise<Uint8Array>): Promise<Uint8Array> {
   return await ask();
 }
 
-/** @returns the revision in an answer's header */
+/** @returns the revision in a response's header */
 function revisionOf(response: Uint8Array): number {
   const reader = new ProtoReader(response);
   while (reader.next()) {
@@ -167,5 +167,5 @@ function revisionOf(response: Uint8Array): number {
       header.skip();
     }
   }
-  throw new Error("an answer without a revision");
+  throw new Error("a response without a revision");
 }

@@ -52,7 +52,7 @@ export async function readLongestStall(port: number): Promise<number> {
   return longestStalls.get(port) ?? NaN;
 }
 
-/** What a Balsa member's thread did for a while. */
+/** The activity of a Balsa member's thread over an interval. */
 export interface ThreadUse {
   /** Longest stall of the event loop, milliseconds. */
   readonly longestStall: number;

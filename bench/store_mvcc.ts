@@ -89,7 +89,7 @@ class MvccBench {
     appendCommand(this.#batch, { kind: COMMAND.put, requestId: index }, this.#body.view());
   }
 
-  /** What the API server does on an update: the revision must not have moved. */
+  /** Like an update by the API server: conditional on an unchanged revision. */
   guardedPut(index: number): void {
     const key = this.key(index);
     const request: TxnRequest = {
@@ -115,7 +115,7 @@ class MvccBench {
     this.rows.push({ what, value: count / elapsedMs * 1000 });
   }
 
-  /** Requests as bytes, answers as bytes: the way of a gRPC Range. */
+  /** Encoded requests and responses, as in a gRPC Range call. */
   encodedReads(what: string, count: number, rangeEnd?: Uint8Array, limit = 0): void {
     const { keys } = this.#options;
     const writer = new ProtoWriter(1 << 20);

@@ -8,7 +8,7 @@ import { pause } from "./store_requests.ts";
 
 /** Calls that came due are sent this often. */
 const TICK_MILLIS = 1;
-/** Of one connection; the store refuses more than 1,000. */
+/** Per connection; the store rejects more than 1,000. */
 const MAX_STREAMS = 900;
 const DRAIN_MILLIS = 10_000;
 
@@ -35,7 +35,7 @@ class Lane {
     this.client = client;
   }
 
-  /** @param onDone when a call was due, and whether it was answered */
+  /** @param onDone gets the time at which a call was due, and whether it got a response */
   static async open(
     loop: Pick<OpenLoop, "port" | "path">,
     onDone: (due: number, answered: boolean) => void,

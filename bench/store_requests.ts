@@ -98,7 +98,7 @@ export interface LoadResult {
 
 /**
  * Repeats one message for some seconds.
- * Errors: throws when any answer failed.
+ * Errors: throws if any call failed.
  */
 export async function runLoad(load: Load): Promise<LoadResult> {
   return parseLoad(await runH2load(load));
@@ -148,7 +148,7 @@ export function connect(port: number): Promise<GrpcChannel> {
   });
 }
 
-/** One call. @returns the answer. Errors: throws when the status is not OK. */
+/** One call. @returns the response. Errors: throws when the status is not OK. */
 export async function call(
   channel: GrpcChannel,
   path: string,

@@ -1,4 +1,4 @@
-/** What the store's bench measures, a row each, as data: requests repeated by h2load. */
+/** The rows of the store benchmark: requests that h2load repeats. */
 import {
   fill,
   listMessage,
@@ -17,7 +17,7 @@ import type { Servers } from "./store_servers.ts";
 export interface Figure {
   readonly name: string | ((scale: Scale) => string);
   readonly unit: string;
-  /** What the ratio of ours to the peer's is meant to be, for the reader of a run. */
+  /** The target ratio of Balsa to the peer, printed with the results. */
   readonly aim?: string;
 }
 

@@ -142,7 +142,7 @@ export class Servers {
     return elapsed;
   }
 
-  /** What each thread of Balsa did between a start and the stop after it; none of etcd's. */
+  /** The activity of each Balsa thread between a start and the following stop; empty for etcd. */
   get threadUse(): readonly ThreadUse[] {
     return this.#threadUse;
   }
@@ -199,7 +199,7 @@ function listenFlags(side: Side, plain: string, tls: Place["tls"]): [string, str
   return [...urls, ["cert-file", cert], ["key-file", key], ["trusted-ca-file", ca]];
 }
 
-/** Both sides answer `/health` with 200 once a leader is known and reads are served. */
+/** Both servers respond to `/health` with 200 once they have a leader and serve reads. */
 async function untilServing(port: number): Promise<void> {
   const deadline = performance.now() + READY_MILLIS;
   for (;;) {

@@ -38,7 +38,7 @@ function asking(cpuMilli: number, memoryBytes: number): Partial<PodSpecRow> {
   return { requests, nonzeroCpuMilli: cpuMilli, nonzeroMemoryBytes: memoryBytes };
 }
 
-Deno.test("a pod that asks for more than the world has is refused, and costs no one anything", () => {
+Deno.test("a pod with impossibly large requests is rejected and doesn't affect other pods", () => {
   const scheduler = machine(3);
   for (const [i, amount] of [2 ** 24 + 1, 2 ** 31, 2 ** 40, 2 ** 52].entries()) {
     scheduler.setPending(pod(scheduler, `cpu${i}`, asking(amount, 0)), PROFILE, 0);
@@ -79,7 +79,7 @@ Deno.test("selectors over ever new keys and resources of ever new names leave no
   assert.ok(scheduler.table.labelSpan < 100);
 });
 
-Deno.test("a node that vanishes under a placed pod: refused, it goes elsewhere", () => {
+Deno.test("a pod whose node is deleted before the binding is scheduled elsewhere", () => {
   const scheduler = machine(2);
   scheduler.setPending(pod(scheduler, "a", asking(100, 0)), PROFILE, 0);
   const [action] = scheduler.plan(0, 10);

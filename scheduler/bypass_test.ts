@@ -1,7 +1,7 @@
 /**
- * The scheduler with everything that it remembers (shared columns, trials of preemptions, refusals)
- * against the same scheduler with all of that bypassed: every action must be the same, over random
- * clusters in which pods come, are evicted and go. Run one case with `SEED=n`.
+ * Compares the scheduler with its caches (shared columns, preemption trials, rejections) to one
+ * without them. All actions must be equal, in random clusters in which pods are created, evicted
+ * and deleted. Run one case with `SEED=n`.
  */
 
 import assert from "node:assert/strict";

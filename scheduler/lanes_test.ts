@@ -20,7 +20,7 @@ const MEGABYTE = 2 ** 20;
 const NODES = 520;
 const DECISIONS = 100_000;
 
-/** Sizes of nodes: the quick pass takes other ways where they are alike, or lack something. */
+/** Node sizes: the fast path differs if they are equal, or if a resource is missing. */
 const SIZES = [
   { cpu: [4000], memory: [32_768 * MEGABYTE] },
   { cpu: [3999, 4000, 4000, 16_000], memory: [8_000_000_000, 8192 * MEGABYTE] },

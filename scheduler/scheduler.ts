@@ -158,7 +158,10 @@ export class Scheduler {
     this.#notifyDeleted(pod, nowMs);
   }
 
-  /** What was nominated for a pod is free for its equals and those below, as if it had left. */
+  /**
+   * Resources nominated for a pod become free for pods of equal or lower priority, as if it were
+   * deleted.
+   */
   #endNomination(pod: PodRow, nowMs: number): void {
     if (pod.nominatedNode !== "") this.#notifyDeleted(pod, nowMs, pod.template.spec.priority);
   }
@@ -256,7 +259,7 @@ export class Scheduler {
    * Decides for up to `limit` waiting pods. The actions for a group follow after the decision for
    * its last pod, which may take several calls.
    *
-   * @returns one action for each pod tried; bindings are assumed until confirmed or refused.
+   * @returns one action for each pod tried; bindings are assumed until confirmed or rejected.
    */
   plan(nowMs: number, limit: number): Action[] {
     this.queue.tick(nowMs);
@@ -287,7 +290,7 @@ export class Scheduler {
     return this.#groups.isPlacedTogether(pod.group) || this.#groups.faultOf(pod) !== "";
   }
 
-  /** Takes back a binding that the API refused; the pod is tried again after a backoff. */
+  /** Undoes a binding that the API server rejected; the pod is retried after a backoff. */
   refuse(uid: string, nowMs: number): void {
     const entry = this.#assumed.get(uid);
     if (entry === undefined) return;

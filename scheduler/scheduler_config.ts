@@ -1,4 +1,4 @@
-/** What a scheduler is made with. */
+/** The configuration of a scheduler. */
 
 import type { DeviceMatcher } from "./devices/device_row.ts";
 import type { ProfileConfig } from "./plugins/profile.ts";
@@ -18,7 +18,7 @@ export interface SchedulerConfig {
   readonly queue?: QueueConfig;
   /** True if equal pods share score columns; false decides each pod in full. Default true. */
   readonly shareColumns?: boolean;
-  /** What selectors of devices mean; absent = no device is ever selected. */
+  /** Evaluates device selectors; absent = no device is selected. */
   readonly matchDevice?: DeviceMatcher;
   /** 32-bit number that all ties hang on. Default 1. */
   readonly seed?: number;

@@ -48,12 +48,12 @@ const KV = "/etcdserverpb.KV/";
 const LEASE = "/etcdserverpb.Lease/";
 const MALFORMED: StoreFailure = {
   kind: "invalidRequest",
-  detail: "malformed answer of the server",
+  detail: "malformed response from the server",
 };
 
 type Lease = { readonly kind: "lease"; readonly id: bigint; readonly ttlSeconds: number };
 
-/** Opens a remote store and waits until an endpoint answers or the request timeout passes. */
+/** Opens a remote store and waits until an endpoint responds or the request timeout passes. */
 export async function openRemoteStore(
   config: RemoteStoreConfig,
   deps: ClientDeps,
@@ -80,7 +80,7 @@ class RemoteStore implements Store {
     this.#deps = deps;
   }
 
-  /** Highest revision any answer has shown; it goes back when the store was restored. */
+  /** The highest revision in any response; it decreases if the store was restored. */
   get revision(): number {
     return this.#timeline.revision;
   }
@@ -229,7 +229,7 @@ class RemoteStore implements Store {
     options: {
       readonly decode: (message: Uint8Array) => T | null;
       readonly idempotent: boolean;
-      /** The answer may lack what was acknowledged before. */
+      /** The response may lack writes that were acknowledged earlier. */
       readonly isStale?: boolean;
       /** A key that the client has permission to read. */
       readonly key?: Uint8Array;

@@ -7,7 +7,7 @@ import { lineWriter } from "./process_output.ts";
 import type { Random } from "./raft/types.ts";
 import { readThreadLimits } from "./threads/cores.ts";
 
-/** What a member needs of the machine it runs on. */
+/** The host services that a member needs. */
 export interface StoreDeps {
   readonly disk: Disk;
   readonly timer: Timer;

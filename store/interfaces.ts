@@ -59,13 +59,13 @@ export interface Peers {
   close(): Promise<void>;
 }
 
-/** What a peer transport does to the member it belongs to. */
+/** The member's callbacks for its peer transport. */
 export interface PeerHost {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   receive(messages: readonly Message[]): void;
   unreachable(id: bigint): void;
-  /** Another member answers that the cluster removed this one while it was away. */
+  /** Another member reports that this one was removed from the cluster while it was offline. */
   removed(): void;
   /** The outcome of `Peers.sendSnapshot`. */
   snapshotSent(id: bigint, ok: boolean): void;
@@ -73,7 +73,7 @@ export interface PeerHost {
   respond(request: Uint8Array): Promise<Uint8Array | null>;
 }
 
-/** What a transport is given by the member it serves. */
+/** The options that a member passes to its transport. */
 export interface PeerConnection {
   readonly host: PeerHost;
   /** Empty: a single member that no other can join. */

@@ -15,7 +15,7 @@ const REASONS: Readonly<Record<string, string>> = {
 
 /** @returns the reason, without the call that failed or the runtime's advice */
 export function reasonOf(error: unknown): string {
-  // The runtime refuses some system files itself, and would have the user give it more rights.
+  // Deno itself denies access to some system files, and would suggest granting more permissions.
   if (error instanceof Deno.errors.NotCapable) return REASONS.EACCES;
   if (!(error instanceof Error)) return String(error);
   const { code = "" } = error as Error & { readonly code?: string };

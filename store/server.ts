@@ -22,7 +22,7 @@ import { parseListenUrl } from "./wire/listen_url.ts";
 import { processMetrics } from "./wire/process_metrics.ts";
 import { serveEtcd } from "./wire/serve.ts";
 
-/** A stop that takes longer is cut; a failing disk may never answer. */
+/** Shutdown is aborted after this time, because a failing disk can hang forever. */
 const STOP_MILLIS = 5_000;
 
 /** A serving member. */

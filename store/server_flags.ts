@@ -33,7 +33,7 @@ export interface ServerSettings {
   readonly logLevel: LogLevel;
 }
 
-/** What the command line says of the store itself. */
+/** The store's own settings from the command line. */
 type StoreOptionsOf = Partial<StoreConfig> & Pick<StoreConfig, "dataDirectory">;
 
 export type ServerCommandLine =
@@ -97,7 +97,7 @@ export const CLUSTER_FLAGS = {
   "initial-cluster": [list(initialMember), "", "members of a new cluster, with their peer URLs (default: this member alone)"],
   "initial-cluster-state": [choice(["new", "existing"]), "new", "new = start a cluster, existing = join one"],
   "initial-cluster-token": [name, "etcd-cluster", "token that keeps clusters with the same URLs apart"],
-  "strict-reconfig-check": [boolean, "true", "refuse member changes that could cost the quorum"],
+  "strict-reconfig-check": [boolean, "true", "reject member changes that could lose the quorum"],
   "peer-cert-file": [file, "", "TLS certificate for connections between members"],
   "peer-key-file": [file, "", "private key of --peer-cert-file"],
   "peer-client-cert-auth": [boolean, "false", "require peer certificates signed by --peer-trusted-ca-file"],

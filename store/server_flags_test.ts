@@ -60,7 +60,7 @@ Deno.test("booleans and choices are read as Go and users write them", () => {
   equal(withDefaults(settingsOf(["--quota-backend-bytes=-1"]).store).quotaBytes, -1);
 });
 
-Deno.test("a mistyped flag, variable or command is answered with the one that was meant", () => {
+Deno.test("suggests the intended name for a mistyped flag, variable or command", () => {
   const problems = (...args: string[]) => {
     const parsed = parseServerFlags(args, {});
     return parsed.kind === "problems" ? parsed.problems : [];

@@ -1,4 +1,4 @@
-/** What a store offers: a member of this process, or a client over the wire. */
+/** The interface of a store, implemented by an in-process member and by the remote client. */
 import type {
   DeleteRangeRequest,
   DeleteRangeResponse,

@@ -12,7 +12,7 @@ import type { Log, Timer } from "./interfaces.ts";
 
 const POLL_MILLIS = 1_000;
 
-/** PEM texts; absent where no file is named. */
+/** PEM texts; absent if no file is named. */
 export interface TlsContents {
   readonly cert?: string;
   readonly key?: string;
@@ -94,7 +94,7 @@ export function watchTlsFiles(
   });
 }
 
-/** What changes with the files, without reading them. */
+/** A fingerprint that changes with the files and doesn't require reading them. */
 function marksOf({ certFile, keyFile, trustedCaFile }: TlsFiles): string {
   return [certFile, keyFile, trustedCaFile].map((path) => {
     if (path === "") return "";

@@ -60,7 +60,7 @@ export function runLock(entries: readonly string[]): string {
   ) + "\n";
 }
 
-/** A lock file leaves the version out where it has one version of a package. */
+/** A lock file leaves the version out if it has one version of a package. */
 function keyOf(lock: Lock, name: string): string {
   if (lock.npm[name] !== undefined) return name;
   const found = Object.keys(lock.npm).find((key) => key.startsWith(`${name}@`));

@@ -1,4 +1,4 @@
-/** What a simulation foretells is what the scheduler of a running cluster does. */
+/** Tests that a simulation predicts the decisions of a running cluster's scheduler. */
 import assert from "node:assert/strict";
 import type { Pod } from "../agents/api/types.ts";
 import { nodes, pods } from "../agents/api/resources.ts";

@@ -1,4 +1,4 @@
-/** PURE. What prevents a node or a pod from working, and what to do about it. */
+/** PURE. Diagnoses why a node or a pod doesn't work, and suggests a remedy. */
 import { findCondition, isConditionTrue } from "./conditions.ts";
 import type { KubeObject } from "./meta.ts";
 import { parseMillis } from "./time.ts";

@@ -12,7 +12,7 @@ import {
   parseTime,
 } from "./time.ts";
 
-Deno.test("times: agree with the platform's Date in both directions", () => {
+Deno.test("times: agree with Date in both directions", () => {
   const millis = fc.integer({ min: -60_000_000_000_000, max: 250_000_000_000_000 });
   fc.assert(fc.property(millis, (value) => {
     const whole = Math.floor(value / 1000) * 1000;

@@ -1,7 +1,7 @@
 /**
  * Object <-> key, stored bytes <-> object, store revision <-> resourceVersion: the one bilingual
  * file between the API and the store. Stored JSON starts with kind, apiVersion, metadata and holds
- * no resourceVersion, so an answer is the stored bytes with the revision spliced in.
+ * no resourceVersion, so a response is the stored bytes with the revision spliced in.
  * Source: upstream's storage layout (default_storage_factory_builder.go, v1.36).
  */
 import type { KubeObject } from "../api/meta.ts";

@@ -44,7 +44,7 @@ function amountOf(value: bigint | number | Uint): bigint | number {
   return value instanceof Uint ? value.amount : value;
 }
 
-/** @returns negative, 0, positive; NaN where one of them is. */
+/** @returns negative, 0, positive; NaN if one of them is. */
 export function compareNumbers(a: bigint | number | Uint, b: bigint | number | Uint): number {
   const left = amountOf(a);
   const right = amountOf(b);

@@ -208,7 +208,7 @@ function formatProblem(source: string, { at, message }: SyntaxProblem): string {
 
 /**
  * Evaluates a program.
- * @param variables JSON, or values, by name; a name that is left out fails where it is read.
+ * @param variables JSON, or values, by name; reading an omitted name is an error.
  * @param options.costLimit steps, as upstream counts them; one takes some tens of nanoseconds.
  */
 export function evaluate(

@@ -12,7 +12,7 @@ import { apiServices, customResourceDefinitions, optionalResources } from "../ap
 import { placeholderOf } from "../api/row.ts";
 import { type InformerSet, resourceName } from "../client/informer_set.ts";
 
-/** One of each established definition, in the version it is kept in where that is served. */
+/** One for each established CRD, in its storage version if that is served. */
 export function customResourcesOf(definitions: readonly CustomResourceDefinition[]): Resource[] {
   const found: Resource[] = [];
   for (const { metadata, spec, status } of definitions) {

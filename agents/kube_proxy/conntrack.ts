@@ -6,7 +6,7 @@ import type { Flow } from "./plan_stale_flows.ts";
 
 /** The table's UDP connections, and how the kernel treats those of TCP. */
 export interface FlowTable {
-  /** Errors: rejects where the table can't be read. */
+  /** Errors: rejects if the table can't be read. */
   list(family: Family): Promise<readonly Flow[]>;
   /** Forgets a flow of all its clients. @returns how many there were */
   forget(flow: Flow): Promise<number>;

@@ -18,7 +18,7 @@ export interface HttpPort {
 /**
  * Serves plain HTTP.
  * @param hostname null = all addresses of the machine
- * Errors: throws where the port can't be had.
+ * Errors: throws if it can't bind the port.
  */
 export function servePort(
   { hostname, port }: { readonly hostname: string | null; readonly port: number },

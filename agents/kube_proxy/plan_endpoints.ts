@@ -76,7 +76,7 @@ function namesOf(hints: readonly { readonly name?: string }[] | undefined): read
   return hints?.map(({ name = "" }) => name) ?? NO_HINTS;
 }
 
-/** Draining endpoints serve only where no ready one is left. */
+/** Draining endpoints serve only if no ready one is left. */
 export function chooseEndpoints(
   endpoints: readonly ServiceEndpoint[],
   node: NodePlace,

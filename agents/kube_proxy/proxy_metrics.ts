@@ -36,8 +36,8 @@ export class ProxyMetrics {
   readonly #forgotten = counter("conntrack_reconciler_deleted_entries", "Stale UDP flows removed");
   readonly #serviceChanges = counter("sync_proxy_rules_service_changes", "Changes of services");
   readonly #sliceChanges = counter("sync_proxy_rules_endpoint_changes", "Changes of endpoints");
-  readonly #health = counter("proxy_healthz", "Answers of /healthz");
-  readonly #liveness = counter("proxy_livez", "Answers of /livez");
+  readonly #health = counter("proxy_healthz", "Responses of /healthz");
+  readonly #liveness = counter("proxy_livez", "Responses of /livez");
   #pending = { services: 0, endpoints: 0 };
   #queuedSeconds = 0;
   #syncedSeconds = 0;

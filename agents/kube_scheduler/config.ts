@@ -1,7 +1,7 @@
 /**
  * KubeSchedulerConfiguration (kubescheduler.config.k8s.io/v1) to profiles and queue settings.
- * Unsupported settings, such as extenders and unknown plugins, are rejected by name. What would
- * limit upstream's work (percentageOfNodesToScore, parallelism, qps) limits nothing here.
+ * Unsupported settings, such as extenders and unknown plugins, are rejected by name. Upstream's
+ * limits on work (percentageOfNodesToScore, parallelism, qps) have no effect here.
  * Source: Kubernetes v1.36 scheduler apis/config/v1 and apis/config/validation.
  */
 import * as z from "zod";

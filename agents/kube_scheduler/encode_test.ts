@@ -1,6 +1,6 @@
 /**
- * What becomes of API objects: requests of every kind of container, selectors, ports, images, and
- * configuration files.
+ * Tests of the encoding of API objects: requests of every kind of container, selectors, ports,
+ * images, and configuration files.
  */
 import assert from "node:assert/strict";
 import { EMPTY_SPEC } from "../../scheduler/mod.ts";

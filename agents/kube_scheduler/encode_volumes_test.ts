@@ -1,5 +1,6 @@
 /**
- * What claims demand of a node: bound, waiting, missing and lost ones, in kube-scheduler's words.
+ * Tests of the node constraints of bound, waiting, missing and lost claims, with kube-scheduler's
+ * messages.
  */
 import assert from "node:assert/strict";
 import { EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../../scheduler/mod.ts";

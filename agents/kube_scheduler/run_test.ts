@@ -1,5 +1,6 @@
 /**
- * The runner against a cluster in memory: what it binds, refuses, explains and evicts.
+ * Tests of the runner against an in-memory cluster: binding, rejection, explanations and
+ * preemption.
  */
 import assert from "node:assert/strict";
 import type { Binding, PodReport } from "../api/call.ts";

@@ -27,7 +27,7 @@ export interface EnvironmentContext {
 }
 
 interface ContainerContext extends EnvironmentContext {
-  /** Text of a file in one of the pod's volumes; null where there is none. */
+  /** Text of a file in one of the pod's volumes; null if there is none. */
   readonly volumeFile: (volumeName: string, path: string) => Promise<string | null>;
 }
 
@@ -200,8 +200,8 @@ export function expand(text: string, values: ReadonlyMap<string, string>): strin
 
 /**
  * The part of a volume that a `subPathExpr` names.
- * Errors: throws where a variable is missing or empty, for the path would be another one's; and
- * where the path starts at the root.
+ * Errors: throws if a variable is missing or empty, because that would yield a different path, and
+ * if the path is absolute.
  */
 export function expandSubPath(text: string, values: ReadonlyMap<string, string>): string {
   const names = [...text.matchAll(/\$(?:\$|\(([^)]*)\))/g)].flatMap(([, name]) => name ?? []);

@@ -299,7 +299,7 @@ export async function reportNode(
   ]);
   const images = (await runtime.listImages().catch(() => []))
     .map(({ names, sizeBytes }) => ({ names: [...names], sizeBytes }));
-  // A runtime that doesn't answer has what it had.
+  // If the runtime doesn't respond, its previous values are kept.
   const features = await runtime.features().then(reportedFeatures).catch(() => ({}));
   const status = {
     ...features,
@@ -337,7 +337,7 @@ function comparedPart(status: KubeObject["status"]): KubeObject["status"] {
   return { ...status, conditions, nodeInfo };
 }
 
-/** Renews the node's lease, making it first where there is none. */
+/** Renews the node's lease, making it first if there is none. */
 export async function renewLease(client: Client, node: KubeObject, nowMillis: number) {
   const name = node.metadata.name!;
   const renewTime = formatMicroTime(nowMillis);

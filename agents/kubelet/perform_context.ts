@@ -33,8 +33,8 @@ export interface PerformContext extends VolumeContext, EnvironmentContext {
   /** Name of the pod's runtime class in the runtime's own configuration; rejects where it's missing. */
   readonly runtimeHandler: (pod: KubeObject) => Promise<string>;
   /**
-   * Ids of the machine that a pod's own ones are; null = it has the machine's. Rejects where it
-   * can't have its own.
+   * Ids of the machine that a pod's own ones are; null = it has the machine's. Rejects if it can't
+   * have its own.
    */
   readonly idsOf: (pod: KubeObject) => Promise<IdRange | null>;
   /** Fires when the plan no longer holds: the pod is deleted, or has less time to end. */

@@ -6,7 +6,7 @@ import type { KubeObject } from "../api/meta.ts";
 
 export interface PodNames {
   readonly hostname: string;
-  /** With the domain of the pod's headless service; only where it has one. */
+  /** With the domain of the pod's headless Service, if it has one. */
   readonly fullName?: string;
 }
 

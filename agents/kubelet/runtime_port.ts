@@ -121,7 +121,7 @@ export interface ImageFacts {
   readonly id: string;
   /** 0 if the image has no user: its containers run as root. */
   readonly uid: number;
-  /** Empty where the user is a number. */
+  /** Empty if the user is a number. */
   readonly username: string;
 }
 

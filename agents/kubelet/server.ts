@@ -35,7 +35,7 @@ export interface KubeletServerOptions {
   readonly observe: (pod: KubeObject) => Observed;
   /** Every container of the machine's pods as of the last look, by id. */
   readonly containers: () => ReadonlyMap<string, PodContainer>;
-  /** What the machine itself uses, now. */
+  /** The current usage of the machine itself. */
   readonly machineUsage: (nowMillis: number) => Promise<Usage>;
   /** This node as the API server has it. */
   readonly node: () => KubeObject;
@@ -47,7 +47,7 @@ export interface KubeletServerOptions {
   readonly workMetrics: () => Promise<() => readonly string[]>;
 }
 
-/** What `/logs/` shows, on every machine. */
+/** The content of `/logs/`, on every machine. */
 const LOG_DIRECTORY = "/var/log";
 
 /** A container of one of this machine's pods. */

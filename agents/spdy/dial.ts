@@ -12,7 +12,7 @@ import { socketLink } from "./links.ts";
 import { SpdySession } from "./session.ts";
 
 const DIAL_TIMEOUT_MILLIS = 30_000;
-/** Longest refusal that is quoted. */
+/** Maximum length of a quoted error response. */
 const REFUSAL_LIMIT = 1000;
 
 /** TLS options of a server; absent = no client certificate, and default verification. */
@@ -63,7 +63,7 @@ export function dialSpdy(
       response.on("data", (chunk: Uint8Array) => text += new TextDecoder().decode(chunk));
       response.on("end", () => {
         const said = text.trim().slice(0, REFUSAL_LIMIT);
-        reject(new Error(`the ${peer} refused the stream (${response.statusCode}): ${said}`));
+        reject(new Error(`the ${peer} rejected the stream (${response.statusCode}): ${said}`));
       });
     });
     opening.on("timeout", () => opening.destroy(new Error(`the ${peer} did not respond in time`)));

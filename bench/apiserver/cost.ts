@@ -45,7 +45,7 @@ export async function measureCost(
 ): Promise<Cost & { readonly value: number; readonly p99Millis: number }> {
   const before = threadNanos(server.pids);
   const { requests, requestsPerSecond, p99Millis } = await runFull();
-  if (requests === 0) throw new Error("the server answered no request in time; measure for longer");
+  if (requests === 0) throw new Error("all requests timed out; measure for longer");
   const micros = [...threadNanos(server.pids)]
     .map(([thread, nanos]) => (nanos - (before.get(thread) ?? 0)) / 1000 / requests);
   const half = { requests: Math.ceil(requests / 2), perSecond: requestsPerSecond / 2, requestOf };

@@ -1,7 +1,7 @@
 /**
- * A cluster to compare with, as its kubeconfig describes it. Where the kubeconfig has no bearer
- * token, which is what h2load can show, an account of the bench's own gets one, and is removed
- * again. The kubeconfig is only read.
+ * A cluster to compare with, as its kubeconfig describes it. h2load needs a bearer token. If the
+ * kubeconfig has none, the benchmark creates a temporary ServiceAccount. The kubeconfig is only
+ * read.
  */
 import { parse } from "yaml";
 import type { KubeObject } from "../../agents/api/meta.ts";
@@ -33,7 +33,7 @@ interface NamedUser {
   };
 }
 
-/** What the current context of a kubeconfig says. */
+/** The current context of a kubeconfig. */
 export async function readKubeconfig(
   path: string,
 ): Promise<HttpsClientOptions & { readonly ca: string }> {

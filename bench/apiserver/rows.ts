@@ -1,4 +1,4 @@
-/** The rows of the API server's bench: what is asked, how fast it is answered. */
+/** The rows of the API server benchmark: requests and their throughput and latency. */
 import { namespaces } from "../../agents/api/resources.ts";
 import { encodeUtf8 } from "../../agents/api/text/utf8.ts";
 import { createHttpsClient } from "../../agents/client/https.ts";
@@ -51,7 +51,7 @@ export interface ApiRow {
 export interface Measured extends Partial<Cost> {
   /** In the row's unit. */
   readonly value: number;
-  /** 99 of 100 requests of the row were answered sooner; absent where a row is none of requests. */
+  /** 99th percentile of the latency; absent if the row doesn't measure requests. */
   readonly p99Millis?: number;
 }
 
@@ -111,7 +111,7 @@ interface AskOptions {
   readonly client?: Deno.HttpClient;
 }
 
-/** One request outside the measured load. Errors: rejects unless the answer is 2xx. */
+/** One request outside the measured load. Errors: rejects unless the status is 2xx. */
 async function ask(side: Side, path: string, options: AskOptions = {}): Promise<Uint8Array> {
   const client = options.client ?? Deno.createHttpClient({ caCerts: [side.ca] });
   try {

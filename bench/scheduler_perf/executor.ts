@@ -33,7 +33,7 @@ const HOSTNAME = "kubernetes.io/hostname";
 /** As the default node; leases as long as their holders may leave them. */
 const HOLLOW_NODE = { cpu: "4", memory: "32Gi", pods: 110, leaseIntervalMillis: 39_000 } as const;
 
-/** What a run reaches the cluster with. */
+/** A run's connection to the cluster. */
 export interface Reach {
   /** Makes the workload's objects. */
   readonly client: Client;

@@ -55,14 +55,17 @@ interface Run {
   readonly client: ClientKind;
 }
 
-/** Where the workloads are from. */
+/** The source of the workloads. */
 interface Source {
   readonly testCases: readonly TestCase[];
   /** Path of upstream's file; null = ours. */
   readonly config: string | null;
 }
 
-/** Without names, every workload that has a floor, over HTTPS too where it has one for that. */
+/**
+ * Without names, every workload that has a threshold; also over HTTPS if it has a threshold for
+ * that.
+ */
 function chosen(
   { testCases, config }: Source,
   patterns: readonly string[],
@@ -146,7 +149,7 @@ function report(items: readonly DataItem[], testCases: readonly TestCase[]): voi
   ]);
 }
 
-/** Ends the process where the file can't be read. */
+/** Ends the process if the file can't be read. */
 async function casesOf(config: string | null): Promise<readonly TestCase[]> {
   if (config === null) return TEST_CASES;
   try {

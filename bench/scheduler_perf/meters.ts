@@ -1,5 +1,5 @@
 /**
- * What a run costs beside its throughput: attempts, stalls of the thread, memory, processor time.
+ * Measurements of a run other than throughput: attempts, event loop stalls, memory and CPU time.
  */
 import { type DataItem, summarize } from "../result.ts";
 import { cpuSeconds } from "../process_usage.ts";

@@ -1,6 +1,6 @@
 /**
- * What workloads talk to: an API server on a durable store, in the thread that starts it. There are
- * no controllers or kubelets; nodes are objects only, as in upstream's scheduler_perf.
+ * The API server for the workloads, on a durable store, in the calling thread. There are no
+ * controllers or kubelets; nodes are objects only, as in upstream's scheduler_perf.
  */
 import { join } from "node:path";
 import {

@@ -1,5 +1,5 @@
 /**
- * What a scheduling workload is: nodes and pods to make, in order, and what to measure.
+ * A scheduling workload: nodes and pods to create, in order, and the phases to measure.
  * Source: opcodes and names of kube-scheduler's scheduler_perf (v1.36).
  */
 import type { KubeObject } from "../../agents/api/meta.ts";

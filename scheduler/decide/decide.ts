@@ -433,7 +433,7 @@ export interface Outcome {
   readonly helpable: number;
   /** Set if one pass over the table gave the decision. */
   readonly isInLanes?: true;
-  /** @returns `Uint32Array[rows]` behind a refusal, good until the next decision. */
+  /** @returns `Uint32Array[rows]` behind a rejection, valid until the next decision. */
   verdicts(): Uint32Array;
 }
 

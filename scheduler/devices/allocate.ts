@@ -84,7 +84,7 @@ class Search {
   readonly #shares = new Shares();
   readonly #results: number[];
   readonly #counters: Counters;
-  /** What a request takes of a device, null = it may not have it. */
+  /** The capacity that a request consumes on a device; null = it can't use the device. */
   readonly #wishes = new Map<Alternative, Map<DeviceRow, Consumption | null>>();
   readonly #all = new Map<Alternative, readonly Candidate[]>();
   #steps = 0;
@@ -202,7 +202,7 @@ class Search {
     return (holders?.size ?? 0) > 0 || this.#input.isTaken(id);
   }
 
-  /** @returns what the request takes of a device; null where it does not select it. */
+  /** @returns the capacity that the request consumes on a device; null if it does not select it. */
   #wishFor(claim: ClaimRow, alternative: Alternative, device: DeviceRow): Consumption | null {
     let wishes = this.#wishes.get(alternative);
     if (wishes === undefined) this.#wishes.set(alternative, wishes = new Map());

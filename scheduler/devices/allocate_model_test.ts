@@ -1,7 +1,7 @@
 /**
- * The allocator against brute force: on small random nodes it finds a solution exactly where there
- * is one, the first request gets its earliest alternative, and what is found breaks no rule. Run
- * one case with `SEED=n`.
+ * Compares the allocator with brute force on small random nodes: it finds a solution if and only if
+ * one exists, the first request gets its earliest alternative, and the solution is valid. Run one
+ * case with `SEED=n`.
  */
 
 import assert from "node:assert/strict";
@@ -77,7 +77,7 @@ function randomWorld(dice: Dice): World {
   return { devices, taken, parts, counter: BigInt(dice.roll(6)), claims };
 }
 
-/** What an alternative takes of a device's memory; undefined where there is too little. */
+/** What an alternative takes of a device's memory; undefined if there is too little. */
 function partOf({ capacities: asked }: Alternative, { capacities }: DeviceRow) {
   if (capacities.length === 0) return asked.size === 0 ? 0n : undefined;
   const part = asked.get("memory") ?? capacities[0].amount;

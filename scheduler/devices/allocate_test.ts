@@ -1,6 +1,6 @@
 /**
- * What is documented of structured parameters, case by case: counts, all devices, lists,
- * constraints, taints, counters, admin access, reach, generations.
+ * Tests of the documented behaviour of structured parameters: counts, all devices, lists,
+ * constraints, taints, counters, admin access, node selection, generations.
  */
 
 import assert from "node:assert/strict";

@@ -30,7 +30,7 @@ export interface CounterAmount {
   readonly amount: bigint;
 }
 
-/** What a device has of something, and which parts of it may be taken; amounts in billionths. */
+/** A device's capacity and the amounts that can be requested, in billionths. */
 export interface CapacityRow {
   /** As its slice writes it; requests name it in the same way. */
   readonly name: string;
@@ -147,14 +147,14 @@ export interface AllocatedDevice {
   readonly pool: string;
   readonly device: string;
   readonly adminAccess: boolean;
-  /** What is taken of a device that others may share; null = it is had alone. */
+  /** The capacity consumed on a shareable device; null = exclusive use. */
   readonly share: Consumption | null;
   readonly conditions: BindingConditions;
 }
 
 export interface Allocation {
   readonly devices: readonly AllocatedDevice[];
-  /** Where the devices can be used; null = everywhere. */
+  /** The nodes that can use the devices; null = all. */
   readonly terms: readonly NodeTerm[] | null;
 }
 

@@ -20,7 +20,7 @@ export interface ExtendedClaim {
   readonly mappings: readonly RequestMapping[];
 }
 
-/** What a pod needs on a node: nothing, a claim, or what the node can't have. */
+/** A pod's needs on a node: nothing, a claim, or something that the node can't provide. */
 export type ExtendedNeed =
   | { readonly kind: "nothing" }
   | { readonly kind: "claim"; readonly claim: ExtendedClaim }
@@ -114,7 +114,7 @@ export function requestsFor(
   return { requests: requests.sort((a, b) => a.name < b.name ? -1 : 1), mappings };
 }
 
-/** What one pod needs, node by node; nodes that offer the same need the same. */
+/** One pod's needs per node; nodes with equal resources share the result. */
 export class ExtendedNeeds {
   readonly #pod: PodRow;
   /** Resource -> class, "" = none. */

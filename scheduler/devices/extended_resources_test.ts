@@ -124,7 +124,7 @@ function nodeWith(name: string, scalars: Readonly<Record<string, number>>) {
   return { ...nodeNamed(name), allocatable, allowedPods: 100 };
 }
 
-Deno.test("devices stand in where the node has no such resource of its own", () => {
+Deno.test("devices provide an extended resource that the node itself lacks", () => {
   const scheduler = new Scheduler();
   const pod = podRow(scheduler, "p", [["app", { [GPU]: 1, [NIC]: 1 }]]);
   const needs = new ExtendedNeeds(pod, (resource) => resource === GPU ? "gpu" : "");

@@ -32,13 +32,13 @@ interface Pending {
   isWritten: boolean;
 }
 
-/** What binding a pod has to write into one claim. */
+/** The changes to one claim when a pod is bound. */
 export interface ClaimBinding {
   readonly key: string;
   readonly uid: string;
   /** null = it has one already. */
   readonly allocation: Allocation | null;
-  /** Set where the claim is yet to be made, for extended resources. */
+  /** Set if the claim has yet to be created, for extended resources. */
   readonly extended: ExtendedClaim | null;
 }
 
@@ -120,7 +120,7 @@ export class DeviceLedger {
 
   /**
    * @param idleClaim what `idleClaim` found
-   * @returns what a refusal of the pod says of claims that are given up
+   * @returns the part of the pod's rejection message about deallocated claims
    */
   wordsOn(pod: PodRow, idleClaim: string): string {
     if (!this.isAskedBy(pod)) return "no new claims to deallocate";
@@ -164,7 +164,7 @@ export class DeviceLedger {
     return { kind: "underWay", claim };
   }
 
-  /** What a node could give to claims that have nothing yet. */
+  /** The devices that a node could allocate to pending claims. */
   tryOn(claims: readonly ClaimRow[], node: NodeRow): AllocateOutcome {
     return allocate({
       claims,
@@ -187,7 +187,7 @@ export class DeviceLedger {
   }
 
   /**
-   * @param nodes all nodes; undefined where a row is empty
+   * @param nodes all nodes; undefined if a row is empty
    * @param timeoutMs how long devices may take to be ready
    * @returns a claim that only this pod uses and that some node can't reach, or whose devices
    * failed, "" = none
@@ -217,7 +217,7 @@ export class DeviceLedger {
     const outcome = this.tryOn(extended === null ? open : [...open, extended.row], node);
     if (outcome.kind !== "allocated") return false;
     outcome.allocations.forEach((allocation, index) => {
-      // What is not made yet has no key of its own.
+      // A claim that has not been created yet has no key.
       const claim = open[index] ?? extended!.row;
       const key = index < open.length ? claim.key : claim.uid;
       this.#pending.set(key, {

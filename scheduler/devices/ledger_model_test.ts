@@ -99,7 +99,7 @@ class World {
     return row.key;
   }
 
-  /** Writes what a binding says, or has it refused. */
+  /** Writes a binding's changes, or simulates its rejection. */
   perform(action: Action & { readonly kind: "bind" }): void {
     const { pod } = action.entry;
     const { devices } = this.scheduler;

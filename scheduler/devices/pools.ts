@@ -21,7 +21,7 @@ export interface Pool {
   readonly counters: ReadonlyMap<string, bigint>;
 }
 
-/** What a node can use of a pool. */
+/** The part of a pool that a node can use. */
 export interface PoolView {
   readonly pool: Pool;
   readonly devices: readonly DeviceRow[];

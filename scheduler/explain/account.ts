@@ -9,18 +9,18 @@ import { DETAIL_MASK, FEASIBLE, normaliseScores, UNRESOLVABLE } from "../plugins
 import type { Cycle } from "../plugins/plugin.ts";
 import { relax, type Relaxation } from "./relax.ts";
 
-/** What one filter says of one node. */
+/** The result of one filter for one node. */
 export interface FilterAccount {
   readonly plugin: string;
   /** Empty = it lets the pod pass. */
   readonly reasons: readonly string[];
-  /** What exactly the node has or lacks, "" when there is nothing to add. */
+  /** Details of what the node has or lacks; "" if there are none. */
   readonly detail: string;
   /** True if evicting other pods might change it. */
   readonly resolvable: boolean;
 }
 
-/** What one score says of one node. */
+/** The result of one score plugin for one node. */
 export interface ScoreAccount {
   readonly plugin: string;
   readonly raw: number;
@@ -50,7 +50,7 @@ export interface Account {
   readonly tied: number;
   /** Why the pod itself was rejected, "" when it was not. */
   readonly rejection: string;
-  /** What would make a pod fit that fits nowhere; most freed nodes first. */
+  /** Changes that would make an unschedulable pod fit, those that free the most nodes first. */
   readonly relaxations: readonly Relaxation[];
 }
 

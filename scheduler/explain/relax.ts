@@ -13,18 +13,18 @@ import { FEASIBLE } from "../plugins/plugin.ts";
 import { type AmountKey, formatAmount, offeredAt } from "../rows/amounts.ts";
 import { demandsOf } from "./demands.ts";
 
-/** What, given up, would make nodes feasible. */
+/** Finds the constraints whose removal would make nodes feasible. */
 export interface Relaxation {
   /** Several joined by "+" where one alone frees no node. */
   readonly plugin: string;
   /** The pod's demand, or the node's objection if no demand of the pod causes it. */
   readonly demand: string;
   readonly nodes: number;
-  /** How much of an amount would still fit, "" where it is all or nothing. */
+  /** The amount that would still fit; "" if it is all or nothing. */
   readonly instead: string;
 }
 
-/** What is said of a node. */
+/** The verdict on a node. */
 export interface EvaluatedNode {
   readonly nodeName: string;
   readonly filters: readonly {
@@ -33,7 +33,7 @@ export interface EvaluatedNode {
   }[];
 }
 
-/** Combinations shown where no demand alone is to blame. */
+/** Combinations to show if no single constraint is the cause. */
 const MAX_COMBINATIONS = 5;
 
 /** @returns rows of a range that would take the pod with another spec. */

@@ -1,4 +1,7 @@
-/** Each demand of a pod, given up alone: what it frees, and what is said where none does. */
+/**
+ * Tests of removing each of a pod's constraints: the nodes that it frees, and the report if none
+ * does.
+ */
 
 import assert from "node:assert/strict";
 import { TemplateTable } from "../rows/intern.ts";
@@ -125,7 +128,7 @@ Deno.test("each demand is named with the nodes that it alone keeps the pod from"
   }
 });
 
-Deno.test("where no demand alone is to blame, those are named that are so together", () => {
+Deno.test("if no single constraint is the cause, reports the combinations that are", () => {
   const nodes = [node("a"), node("b"), node("c", { unschedulable: true })];
   assert.deepEqual(relaxations({ nodes }, { ...cpu(9000), nodeSelector: { disk: "ssd" } }), [
     "NodeAffinity + NodeResourcesFit: node(s) didn't match Pod's node affinity/selector + " +

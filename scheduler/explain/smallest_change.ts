@@ -14,7 +14,7 @@ import { rowsThatTake } from "./relax.ts";
 export interface Change {
   readonly plugin: string;
   readonly demand: string;
-  /** How much of an amount the node has left, "" where it is all or nothing. */
+  /** The amount left on the node; "" if it is all or nothing. */
   readonly free: string;
 }
 

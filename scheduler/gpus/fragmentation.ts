@@ -25,7 +25,7 @@ interface DemandClass {
   readonly shares: readonly number[];
 }
 
-/** What a pod would use of the node being scored. */
+/** A pod's usage of the node being scored. */
 export interface Taken {
   readonly cpuMilli: number;
   readonly milli: number;

@@ -16,7 +16,7 @@ export interface GpuDemand {
   readonly milli: number;
   /** Models that will do; empty = any. */
   readonly models: readonly string[];
-  /** Set where it is slices of a partitioned GPU, side by side, that make up the thousandths. */
+  /** Set if the thousandths are the sum of slices of a partitioned GPU. */
   readonly slices?: GpuSlices;
 }
 

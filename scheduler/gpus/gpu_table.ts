@@ -1,6 +1,6 @@
 /**
- * What is free on each GPU of each node, kept up to date as pods come and go. Costs nothing while no
- * node offers GPUs in this way.
+ * Free capacity of each GPU of each node, updated as pods are added and removed. Costs nothing
+ * while no node offers GPUs in this way.
  */
 import { grown } from "../rows/columns.ts";
 import {
@@ -61,7 +61,7 @@ export class GpuTable {
     this.kinds = grown(this.kinds, capacity * (this.width + 1));
   }
 
-  /** Sets what a node offers, or takes it back (undefined). What pods hold stays counted. */
+  /** Sets what a node offers, or takes it back (undefined). The pods' allocations stay counted. */
   setNode(row: number, offer: GpuOffer | undefined): void {
     const count = offer?.count ?? 0;
     if (count === 0 && this.width === 0) return;

@@ -94,7 +94,7 @@ Deno.test("whatever the racks, a group starts where most of it fits, if enough o
   }
 });
 
-Deno.test("where no domain is large enough nothing is kept, and a node may change that", () => {
+Deno.test("if no domain is large enough, nothing is reserved, and a new node can change that", () => {
   const scheduler = machine({ a: 2, b: 2 });
   ask(scheduler, 3);
   wait(scheduler, "xyz");

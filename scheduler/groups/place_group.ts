@@ -21,7 +21,7 @@ export const WAITS_FOR_PREEMPTION =
 /** One pod of the group and what was found for it. */
 export interface TriedPod {
   readonly entry: QueuedPod;
-  /** Where it is, or would be without its victims; "" = nowhere. */
+  /** Its node, or the one that it would get without its victims; "" = none. */
   readonly nodeName: string;
   readonly victims: readonly PodRow[];
   /** Why it is not bound; "" if it is. */

@@ -67,7 +67,7 @@ Deno.test("a group of which too few fit leaves no trace and starts once there is
   assert.deepEqual(bound(scheduler.plan(60_000, 10)), ["a", "b", "c"]);
 });
 
-Deno.test("once started, later members and refused ones are placed one by one", () => {
+Deno.test("after a group has started, later and rejected members are placed one by one", () => {
   const scheduler = machine(4);
   scheduler.setGroup(GROUP, { minCount: 2 }, 0);
   wait(scheduler, "a", "b");

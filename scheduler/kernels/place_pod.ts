@@ -100,8 +100,8 @@ export class HotColumns {
   readonly #smallest: Float64Array;
   readonly #headWords: Int32Array;
   /**
-   * Written by `place`: the best worth of each block, -1 = none fits, and how many rows have it.
-   * Where the best is below that of a block before it, it may be too low.
+   * Written by `place`: the best worth of each block, -1 = none fits, and how many rows have it. If
+   * the best score is below that of an earlier block, it may be too low.
    */
   readonly blockBest: Int32Array;
   readonly blockTies: Int32Array;
@@ -260,7 +260,9 @@ export class HotColumns {
     words[2 * head + APART] += this.#areApart(at) - wereApart;
   }
 
-  /** @returns 1 where a row's free shares by requests are not those that scores count, else 0 */
+  /**
+   * @returns 1 if a row's free shares by requests differ from those that scores use, otherwise 0
+   */
   #areApart(at: number): number {
     const narrow = this.#narrow;
     return narrow[at] === narrow[at + 6 * BLOCK_ROWS] &&

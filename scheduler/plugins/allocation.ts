@@ -28,7 +28,7 @@ export function isCpuAndMemory(resources: readonly ResourceWeight[]): boolean {
 export interface ResourceColumn {
   readonly allocatable: Float64Array;
   readonly requested: Float64Array;
-  /** What the pod adds. */
+  /** The pod's requests. */
   readonly request: number;
   readonly weight: number;
 }

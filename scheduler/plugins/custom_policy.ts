@@ -1,14 +1,14 @@
 /**
  * A scheduling policy of one's own: plain functions over plain objects, run as a plugin of the
- * scheduler. Answers are remembered for equal pods until the node changes, so they must follow from
- * the pod and that node alone.
+ * scheduler. Results are cached for equal pods until the node changes, so they must depend only on
+ * the pod and that node.
  */
 import type { GpuDemand } from "../gpus/gpu_row.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { Labels, PodSpecRow } from "../rows/pod_row.ts";
 import { MAX_NODE_SCORE, type Plugin } from "./plugin.ts";
 
-/** What a policy knows of the pod that it places. */
+/** A policy's view of the pod being scheduled. */
 export interface PolicyPod {
   readonly namespace: string;
   readonly labels: Labels;
@@ -19,7 +19,7 @@ export interface PolicyPod {
   readonly gpu: GpuDemand | null;
 }
 
-/** What it knows of a node. */
+/** A policy's view of a node. */
 export interface PolicyNode {
   readonly name: string;
   readonly labels: Labels;
@@ -48,7 +48,7 @@ export interface PolicyColumns {
 }
 
 /**
- * What the default export of a policy's module is. Pods go only where the default filters let them.
+ * The default export of a policy module. Pods go only where the default filters let them.
  *
  * @example
  * ```ts

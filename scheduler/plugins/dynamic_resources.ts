@@ -37,7 +37,10 @@ interface Wanted {
   readonly refusal: string;
 }
 
-/** What one node says: "" and the allocations of the open claims, or why not. */
+/**
+ * The result for one node: "" and the allocations of the pending claims, or the reason for
+ * rejection.
+ */
 interface NodeResult {
   readonly reason: string;
   readonly allocations: readonly Allocation[];

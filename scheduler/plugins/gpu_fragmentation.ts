@@ -1,6 +1,6 @@
 /**
- * GpuFragmentation: fragmentation gradient descent (FGD). A pod goes where it adds least to the free
- * GPU that typical pods can't use.
+ * GpuFragmentation: fragmentation gradient descent (FGD). Prefers the node where the pod adds least
+ * to the free GPU capacity that typical pods can't use.
  * Source: Weng et al., USENIX ATC 2023; scores as in hkust-adsl/kubernetes-scheduler-simulator.
  */
 import { exp } from "../portable_math.ts";
@@ -13,7 +13,7 @@ import type { GpuShareArgs } from "./gpu_share.ts";
 import { MAX_NODE_SCORE, type Plugin } from "./plugin.ts";
 
 export interface GpuFragmentationArgs {
-  /** What the cluster's workload is made of. Default: the pods that have a node. */
+  /** The pod shapes of the cluster's workload. Default: the pods that have a node. */
   readonly typicalPods?: readonly TypicalPod[];
 }
 

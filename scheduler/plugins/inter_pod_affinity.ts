@@ -17,7 +17,7 @@ import type { RowRange } from "../rows/selector.ts";
 import { DomainSums, isSingular } from "./domains.ts";
 
 export interface InterPodAffinityArgs {
-  /** What required affinity of existing pods is worth, 0..100. Default 1. */
+  /** The weight of existing pods' required affinity, 0..100. Default 1. */
   readonly hardPodAffinityWeight?: number;
   /** Skips scoring for pods without preferred terms of their own. Default false. */
   readonly ignorePreferredTermsOfExistingPods?: boolean;
@@ -256,7 +256,7 @@ function sumForScore(table: NodeTable, spec: PodSpecRow, hardWeight: number): Sc
   return { sums, counters };
 }
 
-/** What the single rows that are domains of their own add up to, and the ids of larger domains. */
+/** Totals for the rows that are domains of their own, and the IDs of larger domains. */
 function scoreClassing(table: NodeTable, { sums, counters }: ScoreSums): Classing {
   sums.remember();
   const keys = [...sums.keys()];

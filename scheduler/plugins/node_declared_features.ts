@@ -1,5 +1,6 @@
 /**
- * NodeDeclaredFeatures: a pod that uses what not every kubelet can do goes where one says it can.
+ * NodeDeclaredFeatures: a pod that needs optional kubelet features fits only on nodes that declare
+ * them.
  * Source: Kubernetes v1.36 scheduler plugin NodeDeclaredFeatures.
  */
 

@@ -1,7 +1,8 @@
 /**
- * What a plugin is. A filter writes a verdict for each row it rejects; a score fills a column.
- * Never a per-node object; a run works on ranges of rows, so that the same code serves the whole
- * table, the repair of one row in a batch, and the trial of one node in a preemption.
+ * The interface of scheduler plugins. A filter writes a verdict for each row it rejects; a score
+ * fills a column. Never a per-node object; a run works on ranges of rows, so that the same code
+ * serves the whole table, the repair of one row in a batch, and the trial of one node in a
+ * preemption.
  * Source: the extension points of the Kubernetes v1.36 scheduling framework.
  */
 
@@ -92,7 +93,10 @@ export interface FilterRun {
   readonly local: boolean;
   /** Names of the only nodes worth looking at; absent = all. */
   readonly onlyNodes?: ReadonlySet<string>;
-  /** Writes `mark | UNRESOLVABLE? | detail` where it rejects a row whose verdict is still 0. */
+  /**
+   * Writes `mark | UNRESOLVABLE? | detail` for each row that it rejects and whose verdict is still
+   * 0.
+   */
   filter(verdicts: Uint32Array, range: RowRange, mark: number): void;
   /** @returns the reasons behind the detail bits, in the order Kubernetes gives them. */
   reasons(detail: number): readonly string[];

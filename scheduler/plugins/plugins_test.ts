@@ -213,7 +213,7 @@ Deno.test("volumes: claims in use, attach limits, reachable nodes, zones", () =>
   );
 });
 
-Deno.test("a profile names its plugins, and a name without a row is refused", () => {
+Deno.test("a profile selects plugins by name and rejects unknown names", () => {
   const profile = buildProfile({ filters: ["NodeName"], scores: [] });
   assert.deepEqual(profile.filters.map(({ name }) => name), ["NodeName"]);
   assert.throws(() => buildProfile({ filters: ["Nonsense"] }), /plugin Nonsense has no/);

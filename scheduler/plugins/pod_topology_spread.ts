@@ -105,7 +105,7 @@ function filterClassing(all: readonly SpreadDomains[]): Classing {
   };
 }
 
-/** What the score of one wish needs. */
+/** The state for scoring one preferred constraint. */
 interface Wish {
   readonly domains: SpreadDomains;
   readonly byHost: boolean;

@@ -30,7 +30,7 @@ function matchingPods(
   return table.index.counter(query);
 }
 
-/** @returns `Uint8Array[rows]`: 1 where a node has every topology key. Not to be written. */
+/** @returns `Uint8Array[rows]`: 1 if a node has every topology key. Not to be written. */
 export function havingKeys(
   table: NodeTable,
   constraints: readonly SpreadConstraint[],
@@ -104,7 +104,7 @@ export class SpreadDomains {
   /** Fewest pods of a domain and how many domains have as few; -1 = to be found again. */
   #fewest = -1;
   #atFewest = 0;
-  /** What `refresh` saw last, by row; made when the run is to be shared. */
+  /** The values at the last `refresh`, by row; created when the run is shared. */
   #seen: Int32Array | null = null;
 
   /** @param eligible `Uint8Array[rows]`: rows that count; null = `counts` is not needed */

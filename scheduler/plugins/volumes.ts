@@ -112,7 +112,7 @@ export function createVolumeRestrictions(): Plugin {
   };
 }
 
-/** What a pod would attach of one driver. */
+/** The volumes of one driver that a pod would attach. */
 interface DriverDemand {
   readonly name: string;
   readonly columns: DriverColumns;

@@ -15,13 +15,13 @@ import { NO_CANDIDATE, TriedRows } from "./tried_rows.ts";
 import type { TrialMemory, TriedInput } from "./tried_rows.ts";
 
 export interface PreemptInput extends TriedInput {
-  /** What trials found for pods that are alike, by their filters; absent = nothing is kept. */
+  /** Cached trial results for equal pods, by their filters; absent = no caching. */
   readonly memory?: TrialMemory;
   /** Where among the nodes the search starts; any 32-bit number. Default 0. */
   readonly seed?: number;
 }
 
-/** What a preemption that has no one to evict needs to know. */
+/** The inputs of a preemption without victims. */
 export interface VictimlessInput {
   readonly table: NodeTable;
   readonly pod: PodRow;

@@ -42,7 +42,7 @@ export class Preemptor {
   /** The same array for as long as no budget changes. */
   #budgets: readonly DisruptionBudget[] = [];
   readonly #trials: TrialMemory = new WeakMap();
-  /** What was said of pods that fit nowhere; equal pods get the same outcome from the decider. */
+  /** Cached results for unschedulable pods; equal pods get the same outcome from the decider. */
   readonly #refused = new WeakMap<Outcome, TriedPreemption>();
 
   constructor(table: NodeTable, watch?: SchedulerWatch, groups?: WholeGroups) {

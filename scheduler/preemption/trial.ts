@@ -1,6 +1,6 @@
 /**
- * What would have to go from one node, so that a pod fits there. Pods that are removed for the
- * trial are restored before it ends.
+ * Finds the victims on one node whose removal makes a pod fit. Pods that are removed for the trial
+ * are restored before it ends.
  * Source: SelectVictimsOnNode of the Kubernetes v1.37 scheduler plugin DefaultPreemption.
  */
 

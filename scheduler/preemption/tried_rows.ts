@@ -19,7 +19,7 @@ export interface TriedInput extends TrialInput {
 /** Trials by prepared filters, which equal pods share for as long as those hold. */
 export type TrialMemory = WeakMap<TrialInput["filtering"], TriedRows>;
 
-/** The cost of a row that no eviction helps, or where none is needed. */
+/** The cost of a row on which eviction doesn't help or is not needed. */
 export const NO_CANDIDATE = 0;
 const UNTRIED = -1;
 /** Numbered costs kept beyond one a row. */

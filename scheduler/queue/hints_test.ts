@@ -1,7 +1,7 @@
 /**
- * Each plugin's hints as tables: the pod that it rejected, what happened, whether to try again.
- * The cases are those that upstream documents for its queueing hints; where the answer is another
- * one here, the case says why.
+ * Each plugin's hints as tables: the pod that it rejected, what happened, whether to try again. The
+ * cases are those that upstream documents for its queueing hints; a case that differs here states
+ * why.
  * Source: EventsToRegister and the hint functions of the Kubernetes v1.36 plugins.
  */
 

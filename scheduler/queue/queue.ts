@@ -21,7 +21,7 @@ import type { QueuedPod } from "./queued_pod.ts";
 /** Backoffs end at whole windows, so that pods of one window come out by priority. */
 const WINDOW_MS = 1000;
 
-/** What brings a pod into a queue, where it is no event of the cluster. */
+/** Reasons other than cluster events for which a pod enters a queue. */
 const ARRIVALS = {
   added: "UnschedulablePodAdd",
   failed: "ScheduleAttemptFailure",
@@ -210,7 +210,7 @@ export class SchedulingQueue {
     return { ...entry, gate: "", gatedBy: "", attempts: entry.attempts + 1 };
   }
 
-  /** @returns the pod that is next in turn, left where it is. */
+  /** @returns the next pod, without removing it. */
   peek(): QueuedPod | undefined {
     return this.#active.peek();
   }

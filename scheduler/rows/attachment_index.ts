@@ -133,7 +133,7 @@ export class AttachmentIndex {
   }
 }
 
-/** @returns where a row's count is in the list of a volume's users, -1 when it is not. */
+/** @returns the index of a row's count in the list of a volume's users, or -1. */
 function placeOf(users: readonly number[] | undefined, row: number): number {
   if (users === undefined) return -1;
   for (let at = 0; at < users.length; at += 2) if (users[at] === row) return at;

@@ -3,7 +3,7 @@
 import type { NodeTable } from "./node_table.ts";
 import { matchNodeDemand, type NodeDemand } from "./selector.ts";
 
-/** @returns `Uint8Array[rows]`: 1 where a row has a node that matches. Not to be written. */
+/** @returns `Uint8Array[rows]`: 1 if a row has a node that matches. Not to be written. */
 export function demandedRows(table: NodeTable, demand: NodeDemand): Uint8Array {
   const key = JSON.stringify(["demanded", demand.nodeSelector, demand.requiredNodeTerms]);
   return table.derived.get(key, () => {

@@ -34,7 +34,7 @@ export interface NodeRow {
   readonly attached: readonly DriverVolume[];
   /** CSI drivers that are installed. Absent = none. */
   readonly csiDrivers?: readonly string[];
-  /** What its kubelet says it can do beyond what all can. */
+  /** The optional features that its kubelet declares. */
   readonly declaredFeatures: readonly string[];
   /** GPUs that pods may share. */
   readonly gpus?: GpuOffer;

@@ -50,7 +50,7 @@ export interface TermColumn {
   total: number;
 }
 
-/** What the index needs of the table around it. */
+/** The part of the node table that the index uses. */
 export interface PodSource {
   readonly capacity: number;
   readonly rows: number;

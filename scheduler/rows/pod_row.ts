@@ -98,7 +98,7 @@ export interface DriverVolume {
   readonly handle: string;
 }
 
-/** What the volumes of a pod demand of its node, resolved by the encoder against PVs and PVCs. */
+/** The node constraints of a pod's volumes, which the encoder resolves against PVs and PVCs. */
 export interface VolumeNeeds {
   /** Claims with ReadWriteOncePod, "namespace/name". */
   readonly exclusiveClaims: readonly string[];
@@ -203,13 +203,15 @@ export interface PodSpecRow {
   readonly schedulingGates: readonly string[];
   readonly volumes: VolumeNeeds;
   readonly devices: DeviceNeeds;
-  /** What the kubelet must be able to do beyond what all can. */
+  /** The optional features that the kubelet must support. */
   readonly requiredFeatures: readonly string[];
   /** GPUs, where a part of one will do. */
   readonly gpu?: GpuDemand;
 }
 
-/** What of a pod's spec comes from other objects: services, controllers, volumes, claims. */
+/**
+ * The parts of a pod's spec that come from other objects: Services, controllers, volumes, claims.
+ */
 export type Surroundings = Pick<PodSpecRow, "defaultSpreadSelector" | "volumes" | "devices">;
 
 export const NO_SURROUNDINGS: Surroundings = {
@@ -222,7 +224,7 @@ export const NO_SURROUNDINGS: Surroundings = {
 export interface PodTemplate {
   readonly id: number;
   readonly spec: PodSpecRow;
-  /** The same spec without surroundings; null where it has none. */
+  /** The same spec without surroundings; null if it has none. */
   readonly plain: PodTemplate | null;
 }
 

@@ -8,7 +8,7 @@ import type { Labels, NodeTerm, Requirement } from "./pod_row.ts";
 
 const INTEGER = /^[+-]?\d+$/;
 
-/** @returns the number that Gt and Lt compare, or null where the text is no 64-bit integer. */
+/** @returns the number that Gt and Lt compare, or null if the text is not a 64-bit integer. */
 function parseInteger(text: string | undefined): bigint | null {
   if (text === undefined || !INTEGER.test(text)) return null;
   const value = BigInt(text.startsWith("+") ? text.slice(1) : text);
@@ -65,9 +65,9 @@ export function isReadable(term: NodeTerm): boolean {
   return true;
 }
 
-/** What a selector needs to know of the node table. */
+/** The part of the node table that selectors use. */
 export interface LabelColumns {
-  /** Ids of the values of one label by row, `ABSENT` where a node lacks it. */
+  /** Ids of the values of one label by row, `ABSENT` if a node lacks it. */
   labelIds(key: string): Int32Array;
   /** @returns the text of a value id. */
   labelValue(id: number): string | undefined;
@@ -83,7 +83,7 @@ export interface RowRange {
   readonly to: number;
 }
 
-/** Clears `keep[row]` where the requirement does not hold. */
+/** Clears `keep[row]` if the requirement does not hold. */
 function restrict(
   columns: LabelColumns,
   requirement: Requirement,
@@ -173,7 +173,7 @@ export function meetsNodeDemand(
   return terms === null || terms.some((term) => matchesNodeTerm(term, node));
 }
 
-/** What a pod demands of the labels of its node. */
+/** A pod's requirements on node labels. */
 export interface NodeDemand {
   readonly nodeSelector: Labels | null;
   readonly requiredNodeTerms: readonly NodeTerm[] | null;

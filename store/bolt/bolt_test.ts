@@ -1,4 +1,4 @@
-/** What the writer wrote the reader reads; damage is refused, never followed. */
+/** Tests that the reader reads the writer's files and rejects damaged ones. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { PAGE_BYTES } from "./page.ts";

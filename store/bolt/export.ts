@@ -15,7 +15,7 @@ import { BoltWriter, type BucketSource, type EntryWalk } from "./writer.ts";
 /** Entries measured in one slice: about 0.1 ms. */
 const MEASURED_ENTRIES = 500;
 
-/** What the file says besides the data. */
+/** The file's metadata. */
 export interface ExportHead {
   /** Log index of the last command applied, and its term. */
   readonly index: number;

@@ -1,4 +1,4 @@
-/** What an etcd snapshot holds at its newest revision. */
+/** The contents of an etcd snapshot at its newest revision. */
 import { RecordFields } from "../mvcc/storage/record.ts";
 import { BoltDamage, BoltReader } from "./reader.ts";
 import { decodeRevision } from "./revision_walk.ts";

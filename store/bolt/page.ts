@@ -23,7 +23,7 @@ const META_BYTES = 56;
 const FNV_OFFSET = 0xcbf29ce484222325n;
 const FNV_PRIME = 0x100000001b3n;
 
-/** What a meta page says of the whole file. */
+/** The contents of a meta page. */
 export interface Meta {
   readonly pageBytes: number;
   /** Page of the root bucket. */

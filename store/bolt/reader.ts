@@ -20,7 +20,7 @@ export interface Entry {
   readonly value: Uint8Array;
 }
 
-/** What a damaged file is refused with; `readBolt` and walks throw it. */
+/** The error for a damaged file; `readBolt` and walks throw it. */
 export class BoltDamage extends Error {}
 
 /** The file does not seem to be a bbolt file. */

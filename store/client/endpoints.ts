@@ -1,6 +1,6 @@
 /**
- * Calls to whichever endpoint of a cluster answers. A call moves to the next endpoint when its own
- * is gone; a write that may have been processed is never sent twice.
+ * Sends calls to any available endpoint of a cluster. A call moves to the next endpoint when its
+ * own is gone; a write that may have been processed is never sent twice.
  */
 import { ProtoWriter } from "../mvcc/proto.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
@@ -189,7 +189,7 @@ export class Endpoints {
     }, { metadata: [...REQUIRE_LEADER, ...metadata ?? []] });
   }
 
-  /** @returns whether a new login can change a refusal, which the next call or stream then makes */
+  /** @returns whether logging in again can fix the error; the next call or stream then logs in */
   renewsToken(refusal: string): boolean {
     if (this.#config.user === undefined || !STALE_TOKEN.test(refusal)) return false;
     this.#token = null;
@@ -202,7 +202,7 @@ export class Endpoints {
     this.#channel = null;
   }
 
-  /** The open channel, or one dialled now; null when the endpoint does not answer. */
+  /** The open channel, or a new one; null if the endpoint does not respond. */
   async #connected(): Promise<GrpcChannel | null> {
     const known = await this.#channel?.catch(() => null) ?? null;
     if (known !== null && known.usable) return known;
@@ -247,7 +247,7 @@ export class Endpoints {
       if (channel !== failed || this.#closed) return;
       this.#channel = null;
       this.#rotate();
-      // Its other calls may still be answered.
+      // Its other calls may still get responses.
       failed.retire();
     }, () => {});
   }
@@ -283,5 +283,5 @@ function isOutage(status: GrpcStatus): boolean {
 }
 
 function unexpected(status: GrpcStatus): StoreFailure {
-  return { kind: "invalidRequest", detail: `server answered ${status.code}: ${status.message}` };
+  return { kind: "invalidRequest", detail: `server returned ${status.code}: ${status.message}` };
 }

@@ -44,7 +44,7 @@ export async function askMembers(
   }
 }
 
-/** @returns also the field in which the answer has its list */
+/** @returns also the response field that holds the list */
 function encodeRequest(request: MemberRequest) {
   const writer = new ProtoWriter();
   switch (request.kind) {

@@ -34,7 +34,7 @@ export class RemoteWatch implements WatchHandle {
       readonly timer: Timer;
       readonly request: WatchRequest;
       readonly onNotice: (notice: WatchNotice) => void;
-      /** Given each answer, for its header. */
+      /** Called with each response, for its header. */
       readonly onResponse: (message: Uint8Array) => void;
       /** The member that resumes the watch is behind the revision already received. */
       readonly onBehind: () => void;

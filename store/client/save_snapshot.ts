@@ -11,7 +11,7 @@ const PATH = "/etcdserverpb.Maintenance/Snapshot";
 export interface RemoteSnapshot {
   /** Of the store when it began. */
   readonly revision: number;
-  /** Errors: the stream fails where the member does before its end. */
+  /** Errors: the stream fails if the member fails before the end. */
   readonly bytes: ReadableStream<Uint8Array>;
 }
 

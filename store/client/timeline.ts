@@ -4,17 +4,19 @@
  */
 import { decodeRevision } from "../wire/etcd/decode.ts";
 
-/** Tags of an answer's header (field 1, a message) and of the cluster id in it (field 1, a varint). */
+/**
+ * Tags of a response's header (field 1, a message) and of the cluster ID in it (field 1, a varint).
+ */
 const HEADER_TAG = 0x0a;
 const CLUSTER_TAG = 0x08;
 const ID_START = 3;
 
 export class Timeline {
   #revision = 0;
-  /** The varint of the cluster's id; compared as bytes, as it comes with each answer. */
+  /** The varint of the cluster ID; compared as bytes, because every response has it. */
   #cluster: Uint8Array | null = null;
 
-  /** Highest revision that an answer has shown. */
+  /** The highest revision seen in a response. */
   get revision(): number {
     return this.#revision;
   }

@@ -25,7 +25,7 @@ const RETRY_MILLIS = 1_000;
 /** A sync of this many bytes most likely serves several clients, so others are waiting too. */
 const BUSY_SYNC_BYTES = 4 * 1024;
 
-/** Keeps syncs on the thread while the disk answers quickly, else sends them off it. */
+/** Syncs on this thread while the disk is fast, otherwise in the background. */
 export class SyncPace {
   readonly #now: () => number;
   #slow = 0;

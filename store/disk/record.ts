@@ -41,7 +41,7 @@ export function sealFrame(
   return next;
 }
 
-/** What lies at an offset where a frame is expected. */
+/** The result of reading at an offset where a frame is expected. */
 export type FrameRead =
   | {
     readonly kind: "frame";

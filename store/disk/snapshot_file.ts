@@ -22,7 +22,7 @@ const HEAD_FIXED_BYTES = 24;
 /** No chunk is longer; a longer length read from a disk is damage. */
 export const MAX_CHUNK_BYTES = 64 * 1024 * 1024;
 
-/** What a snapshot file says of itself. */
+/** The metadata of a snapshot file. */
 export interface SnapshotHead extends SnapshotMarker {
   /** The membership as of `index`, encoded by the member. */
   readonly membership: Uint8Array;
@@ -64,7 +64,7 @@ export async function removeOtherSnapshots(
     marker.index <= newest &&
     !keep.some(({ index, term }) => index === marker.index && term === marker.term)
   ).map(snapshotName);
-  // What is begun after this call must not be taken for a leftover either.
+  // Files started after this call must not be treated as leftovers either.
   const written = unfinished === null ? "" : `${snapshotName(unfinished)}.tmp`;
   const leftovers = disk.list(directory).filter((name) =>
     name.endsWith(".snap.tmp") && name !== written

@@ -109,7 +109,7 @@ export class Wal {
     this.#hardState = parts.hardState;
   }
 
-  /** True if the disk refused the last attempt to reserve space ahead of the log. */
+  /** True if the last attempt to preallocate log space failed. */
   get spaceLow(): boolean {
     return this.#spaceLow;
   }

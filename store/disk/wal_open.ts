@@ -1,6 +1,6 @@
 /**
- * Recovery of the write-ahead log: reads every segment, cuts a torn tail, refuses damage. If a
- * frame that was once durable is unreadable, the member stops.
+ * Recovery of the write-ahead log: reads every segment, truncates a torn tail, rejects other
+ * damage. If a frame that was once durable is unreadable, the member stops.
  * Source: Ongaro's thesis section 3.8; Alagappan et al., "Protocol-Aware Recovery" (FAST '18).
  */
 import type { Disk, DiskFile } from "../interfaces.ts";
@@ -85,7 +85,8 @@ export async function openWal(
       return { kind: "damaged", path, offset: scan.position, detail };
     }
     if (isLast) {
-      // What a killed process wrote without a sync is in memory only; power may still take it.
+      // Unsynced writes of a killed process are only in the page cache, and a power loss can still
+      // drop them.
       if (scan.leftoverEnd > 0) {
         // Until the zeros are back, a crash leaves a log without them.
         if (zeros !== null) await writeZerosNote(disk, directory, { ...zeros, areKept: false });
@@ -181,7 +182,7 @@ function scanSegment(bytes: Uint8Array, replay: Replay): SegmentScan {
   }
 }
 
-/** What is wrong with a readable segment in its place among the others. */
+/** Checks that a readable segment is consistent with its neighbours. */
 function disagreement(
   scan: SegmentScan,
   place: { readonly isLast: boolean; readonly replay: Replay; readonly name: string },
@@ -231,7 +232,7 @@ function lastNonZero(bytes: Uint8Array, from: number): number {
 /** Applies records in order, as the member once did. */
 class Replay {
   segmentHead: SegmentHead | null = null;
-  /** What can't be true of an undamaged log. */
+  /** Checks the invariants of an undamaged log. */
   problem: string | null = null;
   #identity: WalIdentity | null = null;
   #firstSegment = 0;

@@ -1,12 +1,12 @@
 /**
- * What one batch of the write-ahead log holds: hard state, entries, snapshot markers, and the head
- * of a segment.
+ * The records of a write-ahead log batch: hard state, entries, snapshot markers, and the segment
+ * header.
  * Source: own layout; little-endian, integers of eight bytes.
  */
 import type { Entry, HardState } from "../raft/types.ts";
 import { FRAME_HEADER_BYTES, readSafeInteger, sealFrame, writeSafeInteger } from "./record.ts";
 
-/** Grows with the format; an unknown one is refused by name. */
+/** Incremented when the format changes; an unknown version is rejected with its number. */
 export const WAL_VERSION = 1;
 
 const RECORD_HEAD = 1;

@@ -14,7 +14,7 @@ export interface FlagType<T> {
   readonly parse: (texts: readonly string[]) => Parsed<T>;
   /** The value of an absent flag without a default; a type without this member makes it required. */
   readonly absent?: T;
-  /** What the flag means without a value; a type without this member needs one. */
+  /** The flag's value if none is given; without this member, a value is required. */
   readonly bare?: string;
   /** Completion of the value in a shell: file names, or these words. */
   readonly completion?: "files" | readonly string[];
@@ -22,7 +22,7 @@ export interface FlagType<T> {
 
 /**
  * Type, default, meaning, and the member of the configuration that it fills, which is the flag's
- * name in camel case where none is given. The default is what a user would type; "" = none.
+ * name in camel case if none is given. The default is what a user would type; "" = none.
  */
 export type FlagRow<T> = readonly [
   type: FlagType<T>,
@@ -177,7 +177,7 @@ function readWords(flags: readonly Flag[], args: readonly string[], hasOperands:
     if (flag === undefined) {
       if (name === "help" || name === "h") return { given, operands, problems, isHelp: true };
       problems.push(unknownFlag(word.split("=")[0], name, [...byName.keys()]));
-      // What follows is its value, and nothing to complain of as well.
+      // The next argument is its value, so it is not reported as a second error.
       if (attached === undefined && args[i + 1]?.startsWith("-") === false) i++;
       continue;
     }
@@ -249,7 +249,7 @@ export function usageOf({ names: [name, ...others], type }: Flag): string {
   return `${short.join("")}--${name} ${type.placeholder}`;
 }
 
-/** The help text, with what holds where the flag is absent. */
+/** The help text, with the default. */
 export function meaningOf({ type, fallback, meaning }: Flag): string {
   if (fallback !== "") return `${meaning} (default: ${fallback})`;
   return "absent" in type ? meaning : `${meaning} (required)`;

@@ -1,4 +1,4 @@
-/** Tables of flags: how a command line is read, what is refused, and the help text. */
+/** Tests of flag tables: parsing, errors and help text. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { closest, type FlagSections, formatFlags, parseFlags } from "./flag_table.ts";
@@ -76,7 +76,7 @@ Deno.test("a value may be attached or follow, after one dash or two; the last on
   assert.equal(valuesOf("--note=").note, "");
 });
 
-Deno.test("a boolean may stand alone, and takes a word after it only where that is its value", () => {
+Deno.test("a boolean needs no value, and consumes the next argument only if it is a boolean", () => {
   assert.equal(valuesOf("--verbose").verbose, true);
   assert.equal(valuesOf("--verbose", "false").verbose, false);
   assert.equal(valuesOf("--verbose", "--port", "1").verbose, true);
@@ -122,7 +122,7 @@ Deno.test("all problems are reported together, each by its flag and value", () =
   });
 });
 
-Deno.test("a value from elsewhere counts where the command line has none", () => {
+Deno.test("a value from another source applies if the command line has none", () => {
   const environment = (flag: string) => ({ port: "7", color: "green" })[flag];
   const parsed = parseFlags(SECTIONS, ["--port=8"], { environment });
   assert(parsed.kind === "values");

@@ -10,7 +10,7 @@ export function single<T>(
   return { placeholder, parse: (texts) => parse(texts[texts.length - 1]), ...more };
 }
 
-/** As `type`, and null where the flag is absent. */
+/** As `type`, and null if the flag is absent. */
 export function optional<T>(type: FlagType<T>): FlagType<T | null> {
   return { ...type, absent: null };
 }
@@ -53,7 +53,7 @@ export function repeatable<T>(type: FlagType<T>): FlagType<readonly T[]> {
   };
 }
 
-/** Any text; "" where the flag is absent. */
+/** Any text; "" if the flag is absent. */
 export const text: FlagType<string> = {
   ...single<string>("TEXT", (value) => ({ value })),
   absent: "",

@@ -11,7 +11,7 @@ import type { Membership } from "./membership.ts";
 import { ENTRY_HEADER_BYTES, type Proposals } from "./proposals.ts";
 import { Waiters } from "./waiters.ts";
 
-/** What a proposed membership change came to. */
+/** The outcome of a proposed membership change. */
 export type ConfChangeOutcome =
   | { readonly kind: "changed" }
   | { readonly kind: "refused"; readonly reason: string }
@@ -129,7 +129,7 @@ export class Applier {
 
   /**
    * Waits for a membership change. Raft accepts the next one when this one is applied or lost.
-   * @param proposed where it is in the log
+   * @param proposed its position in the log
    */
   waitConfChange(
     proposed: { readonly index: number; readonly term: number },

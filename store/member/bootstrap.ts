@@ -1,5 +1,5 @@
 /**
- * What a member starts from: its first configuration, or what its data directory holds. Damaged
+ * A member's initial state: its first configuration, or the contents of its data directory. Damaged
  * data prevents the start; the error names the file and offset. A new cluster starts from a
  * snapshot at index 1 that holds its membership, so that a member that joins later can't replay the
  * log without having received it.
@@ -275,7 +275,7 @@ function refuse(config: StoreConfig, problem: string): BootstrapOutcome {
   return { kind: "refused", problem: `${problem} ${recoveryAdvice(config.dataDirectory)}` };
 }
 
-/** What a snapshot file held besides the state machine, which now holds the rest. */
+/** The contents of a snapshot file other than the state machine, which has loaded the rest. */
 export type LoadedSnapshot =
   | { readonly kind: "loaded"; readonly membership: Membership; readonly conf: ConfState }
   | { readonly kind: "refused"; readonly problem: string };

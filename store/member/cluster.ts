@@ -24,7 +24,10 @@ import {
 /** A learner may vote once its log is this close to the leader's. */
 const READY_FRACTION = 0.9;
 const MAX_LEARNERS = 1;
-/** A member that has answered for this long is stable; a group with quick elections waits less. */
+/**
+ * A member that has been responsive for this long is stable; the time is shorter with fast
+ * elections.
+ */
 const STABLE_MILLIS = 5_000;
 const STABLE_ELECTIONS = 5;
 

@@ -34,8 +34,8 @@ export interface StoreConfig {
   /** `--listen-peer-urls`; default none: a single member that no other can join. */
   readonly listenPeerUrls: readonly string[];
   /**
-   * `--strict-reconfig-check`, default true: refuses to add, remove or promote a member where that
-   * could cost the cluster its quorum.
+   * `--strict-reconfig-check`, default true: rejects adding, removing or promoting a member if the
+   * cluster could lose its quorum.
    */
   readonly strictReconfigCheck?: boolean;
   /** `--peer-cert-file` and its companions; needed for https peer URLs. Default null. */
@@ -70,7 +70,10 @@ export interface StoreConfig {
   readonly autoCompactionMode: "periodic" | "revision";
   /** `--auto-compaction-retention`: milliseconds or revisions by mode; 0 = never, the default. */
   readonly autoCompactionRetention: number;
-  /** What is left of longer leases is written down this often, milliseconds; default 300,000. */
+  /**
+   * Interval between checkpoints of the remaining TTL of long leases, milliseconds; default
+   * 300,000.
+   */
   readonly leaseCheckpointMillis: number;
   /** Milliseconds a write or read may wait for a quorum, default 5,000. */
   readonly requestTimeoutMillis: number;

@@ -1,4 +1,4 @@
-/** What a running member reports to members that start without data: its cluster and its state. */
+/** The cluster and state that a running member reports to members that start without data. */
 import { formatId } from "./identity.ts";
 import type { Member } from "./member.ts";
 import { decodeObject, encodeObject } from "./peer_calls.ts";
@@ -18,7 +18,7 @@ export interface Description {
   /** 0 for members of releases that report only `clusterId` and `members`. */
   readonly version: number;
   readonly clusterId: bigint;
-  /** Of the member that answers; 0 when it does not say. */
+  /** Of the responding member; 0 if not reported. */
   readonly id: bigint;
   /** True if its log holds no entry. */
   readonly isEmpty: boolean;

@@ -1,6 +1,6 @@
 /**
- * Data directories that etcd or `etcdctl snapshot restore` wrote: found, checked and read.
- * A directory is only taken over where nothing that etcd acknowledged can be missing.
+ * Data directories that etcd or `etcdctl snapshot restore` wrote: found, checked and read. A
+ * directory is imported only if it is certain to hold every write that etcd acknowledged.
  */
 import { type EtcdLog, readEtcdLog } from "../bolt/etcd_log.ts";
 import { countMembers, importBolt, readAppliedIndex } from "../bolt/import.ts";

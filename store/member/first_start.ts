@@ -1,7 +1,7 @@
 /**
  * The first start of a member of a group. An empty data directory may belong to a new member, or to
  * one whose disk was replaced. The latter has forgotten its votes and what it acknowledged, so it
- * must not take part again. The other members know the difference; until they have answered, this
+ * must not take part again. The other members know the difference; until they have responded, this
  * member neither votes nor stores entries.
  * Source: etcd server/etcdserver/bootstrap.go (`isMemberBootstrapped`).
  */
@@ -12,7 +12,7 @@ import type { Member } from "./member.ts";
 import { MemberError } from "./member_error.ts";
 
 const POLL_MILLIS = 100;
-/** The start waits this long for the first answers, so that a refusal ends it. */
+/** Startup waits this long for the first responses, so that a rejection can abort it. */
 const FIRST_RESPONSES_MILLIS = 1_000;
 const REPORT_MILLIS = 10_000;
 
@@ -109,7 +109,7 @@ export function runFirstStart(
   let isDecided = false;
   const decide = () => {
     const plan = planOf(member, start, responses);
-    // The one that has not answered yet may know this member.
+    // The member that has not responded yet may know this one.
     if (isDecided || plan.kind === "wait" || (plan.kind === "begin" && pending.size > 0)) return;
     isDecided = true;
     if (plan.kind === "begin") member.begin();

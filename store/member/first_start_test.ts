@@ -1,4 +1,6 @@
-/** Whether a member without data may take part, by what the other members answer. */
+/**
+ * Tests of how the other members' responses decide whether a member without data can participate.
+ */
 import { deepEqual, match } from "node:assert/strict";
 import type { Description } from "./description.ts";
 import { type FirstStart, planFirstStart } from "./first_start.ts";

@@ -175,5 +175,5 @@ export function memberStatus(member: Member): StoreStatus {
 
 function expectFailure(outcome: ApplyOutcome): StoreFailure {
   if (isFailure(outcome)) return outcome;
-  throw new Error(`a command was answered with ${outcome.kind}`);
+  throw new Error(`unexpected outcome of a command: ${outcome.kind}`);
 }

@@ -41,7 +41,7 @@ const COMPACT_KEYS = { idle: 2_000, busy: 500 } as const;
 
 /** A former leader that takes longer may be cut off, and still hold what it was sent. */
 const FORMER_LEADER_MILLIS = 2_000;
-/** Members answer it with "not understood". */
+/** Members respond to it with "not understood". */
 const EMPTY_REQUEST = encodeObject({});
 
 export interface MemberParts {
@@ -139,7 +139,7 @@ export class Member {
     return this.#applier.index;
   }
 
-  /** What was counted since the start. */
+  /** Counters since the start. */
   get counters(): { readonly appliedCommands: number; readonly walSyncs: DurationHistogram } {
     return { appliedCommands: this.#applier.commands, walSyncs: this.#parts.started.wal.syncs };
   }
@@ -167,7 +167,7 @@ export class Member {
     return this.#failed.promise;
   }
 
-  /** What `failed` resolved with; null while the member works. */
+  /** The value that `failed` resolved with; null while the member is running. */
   get error(): MemberError | null {
     return this.#error;
   }
@@ -265,7 +265,7 @@ export class Member {
     this.#wake();
   }
 
-  /** @returns what the transport calls; `respond` answers the calls of other members */
+  /** @returns the transport's callbacks; `respond` handles the calls of other members */
   peerHost(respond: PeerHost["respond"]): PeerHost {
     return {
       memberId: this.id,
@@ -320,7 +320,7 @@ export class Member {
 
   /**
    * As a leader sees it.
-   * @returns since when another member has answered without a break; null for one that is down
+   * @returns since when another member has been responsive; null if it is down
    */
   activeSince(id: bigint): number | null {
     return this.#contacts?.activeSince(id, this.#timer.now()) ?? null;
@@ -372,7 +372,8 @@ export class Member {
       this.#apply(end);
       this.#reads.answer(this.#applier.index);
       const more = this.#background();
-      // Answers may have queued further requests; what Raft held back waits for a message or tick.
+      // Responses may have queued more requests; those that Raft held back wait for a message or
+      // tick.
       const proposable = !held && this.#proposals.hasQueued && !this.#writer.busy;
       if (more || proposable || this.#raft.hasReady() || this.#applier.hasWork) this.#wake();
     } catch (error) {
@@ -425,8 +426,8 @@ export class Member {
 
   /**
    * Leaders of the first release accept proposals after their term, and pass them on once they are
-   * deposed. What such a leader was sent is proposed again only when it can't arrive any more:
-   * after its answer to a later message, or the end of its connection.
+   * deposed. A proposal sent to such a leader is repeated only when it can no longer arrive: after
+   * the leader's response to a later message, or after its connection has closed.
    */
   async #queryFormerLeaders(term: number): Promise<void> {
     // The new leader rejects what names an earlier term.
@@ -545,7 +546,7 @@ export class Member {
     return this.#raft.role === "leader";
   }
 
-  /** True if the disk refuses new data. */
+  /** True if the disk is full. */
   get #isDiskFull(): boolean {
     return this.#parts.started.wal.spaceLow;
   }
@@ -638,7 +639,7 @@ export class Member {
   }
 }
 
-/** True if a full disk refuses a command; the rest free space or are needed to. */
+/** True if a command is rejected on a full disk; the others free space or are needed for that. */
 function addsData(kind: CommandKind, body: Uint8Array): boolean {
   if (kind !== COMMAND.txn) return kind === COMMAND.put || kind === COMMAND.leaseGrant;
   const request = decodeTxn(body);

@@ -1,5 +1,5 @@
 /**
- * The reasons for which a member refuses to start or can't continue. Their messages name the file,
+ * The errors that prevent a member from starting or continuing. Their messages name the file,
  * directory or flag at fault and what to do about it.
  */
 import { isDiskFull } from "../disk/disk_full.ts";
@@ -15,7 +15,7 @@ export type MemberErrorKind =
   | "data"
   /** The cluster removed this member. */
   | "removed"
-  /** No other member responds to a request that must be answered before the start. */
+  /** No other member responds to a request that the start depends on. */
   | "unreachable"
   /** The cluster does not list this member. */
   | "notMember"

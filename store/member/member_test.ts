@@ -116,7 +116,7 @@ Deno.test("a damaged newest snapshot is passed over for the one before", async (
   await again.close();
 });
 
-Deno.test("a damaged snapshot that a leader sent is refused, for nothing else holds its entries", async () => {
+Deno.test("rejects a damaged snapshot from a leader, because no other file holds its entries", async () => {
   const disk = new FakeDisk();
   const { store } = await open(disk);
   await put(store, "k10");
@@ -129,7 +129,7 @@ Deno.test("a damaged snapshot that a leader sent is refused, for nothing else ho
     membership: bytes(""),
   });
   await writer.finish();
-  // What is durable of the commit index may lie before every snapshot.
+  // The durable commit index can be older than every snapshot.
   const hardState = { ...log.contents.hardState, commit: 1 };
   await log.wal.append({ hardState, entries: [], marker: received });
   log.wal.close();
@@ -163,7 +163,7 @@ Deno.test("a directory that lost its log, or the log's first segment, is not tak
   await rejects(open(cut), /0000000000000001\.wal is missing, and the log needs it; put it back/);
 });
 
-Deno.test("damaged data refuses to start, naming file and offset", async () => {
+Deno.test("fails to start on damaged data, naming the file and offset", async () => {
   const disk = new FakeDisk();
   const { store } = await open(disk);
   for (let i = 0; i < 20; i++) await put(store, `k${i}`);
@@ -176,7 +176,7 @@ Deno.test("damaged data refuses to start, naming file and offset", async () => {
   await rejects(open(after), problem);
 });
 
-Deno.test("a full disk refuses growth, serves reads, and recovers when space returns", async () => {
+Deno.test("on a full disk, rejects growth, serves reads, and recovers when space is freed", async () => {
   const disk = new FakeDisk();
   const { store, timer } = await open(disk);
   await put(store, "k1");

@@ -93,7 +93,7 @@ async function start(
     deps.log("info", "imported the data of etcd", { from: etcdDatabase, revision });
     etcdDatabase = null;
   };
-  // What can't be taken over is refused before anything is written.
+  // Data that can't be imported is rejected before anything is written.
   if (isNew) fill();
   const described = isJoining && isNew ? await findCluster(config, deps) : null;
   const outcome = await bootstrap({

@@ -17,7 +17,7 @@ export const ENTRY_HEADER_BYTES = 16;
 const BATCH_BYTES = 1024 * 1024;
 /** Commands of one batch; each costs the thread 1 to 3 µs to apply. */
 const BATCH_COMMANDS = 4096;
-/** More than this waiting is refused. */
+/** Proposals beyond this backlog are rejected. */
 const QUEUE_BYTES = 64 * 1024 * 1024;
 
 /**
@@ -93,7 +93,7 @@ export class Proposals {
     return this.hasQueued || this.#waiting.size > 0;
   }
 
-  /** Adds one command to the batch being gathered. @returns null, or why it is refused */
+  /** Adds one command to the current batch. @returns null, or the reason for rejecting it */
   add(
     kind: CommandKind,
     body: Uint8Array,
@@ -160,8 +160,8 @@ export class Proposals {
   }
 
   /**
-   * An entry of `term` is applied. What went to an earlier leader and was not applied before it
-   * never will be, so it is queued once more, ahead of the rest.
+   * An entry of `term` is applied. Proposals that went to an earlier leader and are still unapplied
+   * are lost, so they are queued again, ahead of the rest.
    */
   proposeAgain(term: number): void {
     const lost = [...this.#waiting.values()]

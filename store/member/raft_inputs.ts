@@ -1,4 +1,4 @@
-/** What passes between the runner and Raft's proposals: configuration, messages, refusals. */
+/** Conversions between the runner and Raft: configuration, messages and rejected proposals. */
 import type { Message, ProposeOutcome, RaftConfig, Random } from "../raft/types.ts";
 import type { ConfChangeOutcome } from "./applier.ts";
 import type { StoreConfig } from "./config.ts";

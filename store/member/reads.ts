@@ -63,7 +63,7 @@ export class Reads {
     this.#round = null;
   }
 
-  /** Answers every read that is confirmed up to `applied`. */
+  /** Completes every read that is confirmed up to `applied`. */
   answer(applied: number): void {
     while (this.#confirmed.length > 0 && this.#confirmed[0].index <= applied) {
       this.#waiters.settle(this.#confirmed.shift()!.end, null);

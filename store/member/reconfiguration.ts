@@ -8,9 +8,9 @@ export interface VoterHealth {
   readonly id: bigint;
   /** It has started at least once. */
   readonly isStarted: boolean;
-  /** It answers now. */
+  /** It is responding now. */
   readonly isActive: boolean;
-  /** It has answered for a while without a break. */
+  /** It has been responding continuously for some time. */
   readonly isStable: boolean;
 }
 

@@ -1,4 +1,7 @@
-/** Which membership changes are safe, by how many voters have started, answer, and have done so for long. */
+/**
+ * Tests of which membership changes are safe, given how many voters have started, respond and are
+ * stable.
+ */
 import { deepEqual, equal } from "node:assert/strict";
 import { Contacts } from "./contacts.ts";
 import { refuseAdd, refusePromote, refuseRemove, type VoterHealth } from "./reconfiguration.ts";
@@ -60,7 +63,7 @@ Deno.test("a learner votes only where that leaves enough started members", () =>
   equal(refusePromote(voters("SNN")), "notEnoughStarted");
 });
 
-Deno.test("a leader knows since when each member answers", () => {
+Deno.test("a leader tracks since when each member has been responsive", () => {
   const contacts = new Contacts(1_000, 100);
   equal(contacts.activeSince(2n, 1_000), null);
   contacts.received(2n, 1_050);

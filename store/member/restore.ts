@@ -81,7 +81,7 @@ export async function restoreSnapshot(
 
 interface Source {
   readonly file: DiskFile;
-  /** Where the file is the database of an etcd's data directory. */
+  /** Set if the file is the database in an etcd data directory. */
   readonly etcdDirectory: string | null;
 }
 

@@ -152,7 +152,7 @@ export class AdminApplier {
   }
 }
 
-/** Goes on with a decoded request, or answers why it could not be decoded. */
+/** Continues with a decoded request, or returns the decoding error. */
 function when<T extends object>(
   decoded: T | StoreFailure,
   then: (request: T) => StoreFailure | undefined,

@@ -28,8 +28,8 @@ export class ConditionalWriteReader implements RevisionCheck {
   #keyEnd = 0;
 
   /**
-   * @returns what the transaction does with the key; undefined where it is more than one compare of
-   *   a key's revision, one put or deletion of the same key, and a read of one key on failure
+   * @returns the transaction's effect on the key; undefined if it is more than one compare of a
+   *   key's revision, one put or deletion of the same key, and a read of one key on failure
    */
   read(bytes: Uint8Array, start: number, end: number): "put" | "delete" | undefined {
     const reader = this.#reader;
@@ -104,7 +104,8 @@ export class ConditionalWriteReader implements RevisionCheck {
     if (inner.failed || inner.position !== end) return undefined;
     if (!put.read(this.#bytes, end - size, end) || !put.hasNoFlags) return undefined;
     if (isPut) return "put";
-    // A deletion has its key where a put has it, its range end and prev_kv at value and lease.
+    // A deletion uses a put's fields: the same key, with range end and prev_kv in place of value
+    // and lease.
     return put.valueStart === put.valueEnd && put.lease === 0n ? "delete" : undefined;
   }
 

@@ -242,7 +242,7 @@ class Comparison {
     this.watches.push({ key: one.key, end: one.end, from, lines });
     const request = { key: one.key, rangeEnd: one.end, startRevision: one.from };
     const watcher = this.drive.machine.watch(request, (notice) => {
-      // Every third notice is refused once, and must come again.
+      // Every third notice is declined once, and must be delivered again.
       if (++this.#refusals % 3 === 0) {
         watchers.push(watcher);
         return false;
@@ -288,7 +288,7 @@ class Comparison {
     const { naive } = this;
     const wanted = naive.watch(key, end, from);
     if (lines.at(-1) === "compacted") {
-      // What it received before its history was compacted is a beginning of the whole.
+      // The events received before the history was compacted are a prefix of all events.
       assert.deepEqual(lines.slice(0, -1), wanted.slice(0, lines.length - 1));
       assert.ok(from < naive.compactRevision);
       return;
@@ -320,7 +320,7 @@ Deno.test("a read of one key with a limit, as kube-apiserver sends it, is not de
   }
 });
 
-Deno.test("random histories answer as the naive store does", () => {
+Deno.test("random histories give the same results as the naive store", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
       const comparison = new Comparison();

@@ -30,7 +30,7 @@ export interface Permission {
   readonly rangeEnd: Uint8Array;
 }
 
-/** Answers that are neither data nor failure. Lists are sorted. */
+/** Outcomes that are neither data nor a failure. Lists are sorted. */
 export type AdminOutcome =
   | { readonly kind: "compactedTo"; readonly revision: number; readonly compactRevision: number }
   | { readonly kind: "lease"; readonly id: bigint; readonly ttlSeconds: number }

@@ -104,7 +104,7 @@ export class ProtoWriter {
     if (value.length > 0) this.bytesFieldAlways(field, textEncoder.encode(value));
   }
 
-  /** Opens a nested message; give the answer to `endMessage`. */
+  /** Opens a nested message; pass the result to `endMessage`. */
   beginMessage(field: number): number {
     this.varint((field << 3) | 2);
     this.byte(0);
@@ -288,7 +288,7 @@ export class ProtoReader {
     return new ProtoReader(this.#bytes, this.position - length, this.position);
   }
 
-  /** Steps over a field of any type; groups are refused, as proto3 has none. */
+  /** Skips a field of any type; groups are rejected, because proto3 has none. */
   skip(): void {
     if (this.wireType === 0) this.#varint();
     else if (this.wireType === 2) this.span();

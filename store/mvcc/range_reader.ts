@@ -17,7 +17,7 @@ export class RangeReader {
 
   /**
    * @param bytes a RangeRequest.
-   * @returns true when it names one key and no option that changes the answer.
+   * @returns true if it names one key and has no option that changes the response.
    */
   read(bytes: Uint8Array): boolean {
     const reader = this.#reader;

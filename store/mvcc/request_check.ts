@@ -1,6 +1,6 @@
 /**
- * What makes a request wrong whatever the data: empty keys, contradicting flags, doubled keys. The
- * wire may call it before proposing; apply always does.
+ * Validation of requests, independent of the data: empty keys, conflicting flags, duplicate keys.
+ * The wire may call it before proposing; apply always does.
  * Source: the checks of etcd's v3 KV service.
  */
 import { compareBytes, isOpenEnd } from "./storage/kv.ts";
@@ -88,7 +88,7 @@ export function someOp(request: TxnRequest, passes: (op: PlainOp) => boolean): b
 export const isPut = (op: PlainOp): boolean => op.kind === "put";
 export const isWrite = (op: PlainOp): boolean => op.kind !== "range";
 
-/** What one branch writes. */
+/** The keys that one branch writes. */
 interface Writes {
   readonly puts: Map<string, Uint8Array>;
   readonly deletes: DeleteRangeRequest[];

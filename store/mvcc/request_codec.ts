@@ -27,7 +27,7 @@ const COMPARE_TARGETS: readonly Compare["target"][] = [
   "value",
   "lease",
 ];
-/** Deeper transactions are refused before they can exhaust the stack. */
+/** Deeper transactions are rejected before they can exhaust the stack. */
 const MAX_DEPTH = 64;
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
@@ -223,7 +223,7 @@ function readOp(reader: ProtoReader, depth: number): RequestOp | StoreFailure {
     if (!isOp(op)) return op;
   }
   if (reader.failed) return malformed("RequestOp");
-  // etcd answers an operation that names nothing with "key not found".
+  // etcd responds to an empty operation with "key not found".
   return op ?? { kind: "keyNotFound" };
 }
 

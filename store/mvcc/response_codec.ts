@@ -1,7 +1,7 @@
 /**
  * etcd's response messages as bytes, from outcomes or straight from stored records.
  * Source: etcd v3.6 rpc.proto. A response inside a transaction carries only the revision in its
- * header, and a nested transaction's header is empty, as etcd answers.
+ * header, and a nested transaction's header is empty, as in etcd.
  */
 import type { HeaderFields } from "./api.ts";
 import { ProtoWriter } from "./proto.ts";
@@ -97,7 +97,7 @@ export function encodeKeyValue(writer: ProtoWriter, field: number, kv: KeyValue)
 
 /**
  * Appends the response to a range, put, delete or transaction.
- * @param writer target. @param response what apply or range answered.
+ * @param writer target. @param response the result of apply or range.
  * @param headers encoder of the header. @param fields of the header.
  */
 export function encodeResponse(

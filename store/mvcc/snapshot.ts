@@ -105,7 +105,7 @@ class StateReader implements SnapshotViewer {
   }
 }
 
-/** What a snapshot holds besides leases and records. */
+/** The contents of a snapshot other than leases and records. */
 export interface SnapshotParts extends Pick<MachineState, "auth" | "alarms"> {
   readonly revision: number;
   readonly compactRevision: number;
@@ -208,7 +208,7 @@ function writeSmallParts(writer: ProtoWriter, parts: SnapshotParts): void {
   }
 }
 
-/** Builds a state from chunks; it is whole when `finish` answers nothing. */
+/** Builds a state from chunks; it is complete if `finish` returns nothing. */
 export class StateRestore {
   readonly state: MachineState;
   #rest: Uint8Array = new Uint8Array(0);

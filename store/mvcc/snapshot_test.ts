@@ -50,7 +50,7 @@ Deno.test("leases, users, roles and alarms travel too", () => {
   assert.deepEqual(machine.alarms("none"), [{ memberId: 9n, alarm: "corrupt" }]);
 });
 
-Deno.test("a cut snapshot is refused and changes nothing", () => {
+Deno.test("a truncated snapshot is rejected and changes nothing", () => {
   const drive = new Drive();
   drive.put("k", "v");
   const whole = drive.snapshot();

@@ -31,7 +31,7 @@ export interface RangeRequest {
   readonly revision?: number;
   readonly sortOrder?: SortOrder;
   readonly sortTarget?: SortTarget;
-  /** True: answered by this member alone, possibly stale; false: linearizable. */
+  /** True: served by this member alone, possibly stale; false: linearizable. */
   readonly serializable?: boolean;
   readonly keysOnly?: boolean;
   readonly countOnly?: boolean;
@@ -80,7 +80,7 @@ export type RequestOp = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequ
 
 export interface RangeResponse {
   readonly kind: "range";
-  /** The store's revision when the answer was made. */
+  /** The store's revision at the time of the response. */
   readonly revision: number;
   readonly kvs: readonly KeyValue[];
   readonly more: boolean;
@@ -127,7 +127,7 @@ export type StoreFailure =
   | { readonly kind: "invalidRequest"; readonly detail: string }
   | { readonly kind: "requestTooLarge" }
   | { readonly kind: "tooManyRequests" }
-  /** `directory`: where the disk is full; absent where the quota is used up. */
+  /** `directory`: the location of the full disk; absent if the quota is exhausted. */
   | { readonly kind: "noSpace"; readonly directory?: string }
   | { readonly kind: "corrupt" }
   | { readonly kind: "noLeader" }

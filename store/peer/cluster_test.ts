@@ -116,7 +116,7 @@ Deno.test("a member that comes back at another address is led, and gets what it 
 Deno.test("a member that was away follows a leader that joined meanwhile", async () => {
   const ports = freePorts(4);
   const disks = NAMES.map(() => new FakeDisk());
-  // Adding a fourth member while one of three is down is what the check is there to refuse.
+  // The check has to reject adding a fourth member while one of three is down.
   const [a, b, c] = await Promise.all(
     disks.map((disk, i) => startMember(i, ports, disk, { strictReconfigCheck: false })),
   );

@@ -1,5 +1,5 @@
 /**
- * What members say to each other, as bytes. Lengths and numbers from the network are validated;
+ * The wire format of messages between members. Lengths and numbers from the network are validated;
  * malformed input decodes to null.
  *
  *   frame := length u32 (of what follows), type u8, body; integers little-endian
@@ -7,7 +7,7 @@
 import { readSafeInteger, writeSafeInteger } from "../disk/record.ts";
 import type { ConfState, Entry, Message, MessageType, SnapshotMeta } from "../raft/types.ts";
 
-/** Why a removed member's connections are refused; releases compare the text. */
+/** The error for a removed member's connections; other releases compare this text. */
 export const REMOVED = "the member was removed";
 
 export const FRAME = {

@@ -59,7 +59,7 @@ Deno.test("messages arrive as they were sent", () => {
   }));
 });
 
-Deno.test("a shortened or lengthened body is refused", () => {
+Deno.test("rejects a truncated or extended body", () => {
   fc.assert(fc.property(message, fc.nat(), (one, cut) => {
     const bytes = encodeMessages([one]);
     equal(decodeMessages(bytes.subarray(0, cut % bytes.length)), null);

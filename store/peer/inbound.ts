@@ -63,7 +63,7 @@ export class Inbound {
     return this.#peerId;
   }
 
-  /** Answers on the connection of a member whose address is not known here yet. */
+  /** Responds on the inbound connection of a member whose address is not known yet. */
   send(messages: readonly Message[]): void {
     if (this.#socket.writableLength > MAX_BUFFERED_BYTES) return;
     this.#socket.write(encodeFrame(FRAME.messages, encodeMessages(messages)));

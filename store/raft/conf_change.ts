@@ -60,7 +60,7 @@ export function parseConfChange(bytes: Uint8Array): ConfChange | null {
 
 /**
  * Reads the data of a committed `confChange` entry.
- * Errors: throws when it is none; followers refuse such entries before they enter the log.
+ * Errors: throws if it is malformed; followers reject such entries before they enter the log.
  */
 export function decodeConfChange(bytes: Uint8Array): ConfChange {
   const change = parseConfChange(bytes);

@@ -1,4 +1,4 @@
-/** Membership changes: encoding, simple and joint ones, what is refused. */
+/** Tests of membership changes: encoding, simple and joint changes, and invalid ones. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import {
@@ -44,7 +44,7 @@ Deno.test("a change survives encoding", () => {
   }));
 });
 
-Deno.test("bytes that are no change are refused, never misread", () => {
+Deno.test("rejects bytes that are not a valid change", () => {
   const bytes = encodeConfChange(change([{ type: "addVoter", id: 5n }]));
   for (let length = 0; length < bytes.length; length++) {
     assert.equal(parseConfChange(bytes.subarray(0, length)), null, `${length} bytes`);
@@ -90,7 +90,7 @@ Deno.test("a learner is promoted and a voter removed in one change", () => {
   assert.deepEqual(applied(joint, leaveJoint), confOf([1n, 3n]));
 });
 
-Deno.test("contradictory changes are refused", () => {
+Deno.test("rejects contradictory changes", () => {
   const conf = confOf([1n]);
   const joint = applied(conf, change([{ type: "addVoter", id: 2n }], "jointExplicit"));
   assert.equal(refusal(conf, leaveJoint), "the configuration is not joint");

@@ -165,8 +165,8 @@ function stepSnapshot(r: RaftState, message: Message): void {
 }
 
 /**
- * Answers a request for a vote or a pre-vote of this term or, for a pre-vote, a later one.
- * Learners answer too: one may have been promoted without knowing it yet.
+ * Handles a vote or pre-vote request of this term or, for a pre-vote, a later one. Learners respond
+ * too: one may have been promoted without knowing it yet.
  */
 export function handleVoteRequest(r: RaftState, message: Message): void {
   const asksOnly = message.type === "preVote";

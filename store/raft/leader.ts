@@ -1,8 +1,8 @@
 /**
- * What only a leader does: propose, replicate, commit, confirm reads, hand over. The leader counts
- * itself only after its own write is durable, and commits by counting only entries of its own term.
- * Handlers only note that appends are due; `sendAppends` runs once per Ready, so that whatever
- * gathered meanwhile leaves in one message per follower.
+ * The leader's part of Raft: proposals, replication, commits, read confirmation and leadership
+ * transfer. The leader counts itself only after its own write is durable, and commits by counting
+ * only entries of its own term. Handlers only note that appends are due; `sendAppends` runs once
+ * per Ready, so that whatever gathered meanwhile leaves in one message per follower.
  * Source: Ongaro's thesis, sections 3.5, 3.6, 3.10, 6.2 and 10.2.
  */
 import {
@@ -290,7 +290,7 @@ export function neededFrom(r: RaftState): number {
   const { firstIndex, lastIndex, snapshot } = r.log;
   let needed = lastIndex + 1;
   for (const peer of r.peers) {
-    // What an answering member holds is about to be known.
+    // A responding member's log position will be known soon.
     if (peer.state === "probe" && peer.recentActive) return firstIndex;
     const from = peer.state === "snapshot" ? peer.next : peer.match + 1;
     // A member that the log can't bring up to date, or that gets a snapshot, needs only the tail.

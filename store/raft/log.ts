@@ -24,7 +24,7 @@ function bytesOf(entry: Entry): number {
   return entry.data.length + entryOverheadBytes;
 }
 
-/** What `termAt` answers for an index that is compacted or not yet written; terms are never so. */
+/** Returned by `termAt` for an index that is compacted or not yet written; not a valid term. */
 export const unknownTerm = -1;
 
 export class RaftLog {

@@ -180,7 +180,7 @@ Deno.test("a restored snapshot replaces the log and is applied when installed", 
   assert.deepEqual([log.applied, log.stable, log.pendingSnapshot], [10, 11, null]);
 });
 
-Deno.test("a disk that contradicts itself is refused", () => {
+Deno.test("rejects inconsistent data from the disk", () => {
   const snapshot = metaAt(2, 1);
   const found = { snapshot, entries: entriesOf(3, [1]), commit: 3, applied: 2 };
   assert.equal(new RaftLog(found).lastIndex, 3);

@@ -1,5 +1,5 @@
 /**
- * What a leader believes about one member's log, and how fast it may send to it. Three states:
+ * A leader's view of one member's log, and the flow control for sending to it. Three states:
  * `probe` (one message, then wait), `replicate` (a window of messages in flight), `snapshot` (wait
  * until the snapshot arrived). match < next always.
  * Source: Ongaro's thesis, section 10.2.1; the states' names are those of etcd-io/raft.
@@ -56,11 +56,11 @@ export class Progress {
   sentCommit = 0;
   /** True if it responded since the leader last counted its quorum. */
   recentActive: boolean;
-  /** A probe is out: send nothing until it is answered or a heartbeat is. */
+  /** A probe is in flight: send nothing until the response to it or to a heartbeat. */
   probeSent = false;
   /** Send one append even without new entries: its response shows whether earlier ones were lost. */
   needsAppend = false;
-  /** Largest heartbeat round answered; see `read_index.ts`. */
+  /** The highest acknowledged heartbeat round; see `read_index.ts`. */
   ackedRound = 0;
   readonly inflights: Inflights;
 
@@ -144,10 +144,10 @@ export class Progress {
   }
 
   /**
-   * The member refused an append after `rejected`.
-   * @param rejected index before the refused entries
+   * The member rejected an append after `rejected`.
+   * @param rejected index before the rejected entries
    * @param hint the largest index where the logs may still match
-   * @returns false when the refusal is of an older message and changes nothing.
+   * @returns false if the rejection is for an older message and changes nothing.
    */
   rejected(rejected: number, hint: number): boolean {
     if (this.state === "replicate") {

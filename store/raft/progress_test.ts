@@ -1,4 +1,4 @@
-/** What a leader knows of a follower: probing, replicating, the window in flight. */
+/** Tests of a follower's progress: probing, replicating and the in-flight window. */
 import assert from "node:assert/strict";
 import { Inflights, Progress, type ProgressState } from "./progress.ts";
 
@@ -33,7 +33,7 @@ Deno.test("the window of messages in flight wraps around and frees in order", ()
   assert.equal(inflights.count, 0);
 });
 
-Deno.test("a refusal moves a probe to the hint, never below what matches", () => {
+Deno.test("a rejection moves a probe to the hint, but not below the match index", () => {
   const cases: {
     state: ProgressState;
     match: number;

@@ -30,7 +30,7 @@ export function majorityIndex(reached: number[], count: number): number {
 }
 
 /**
- * @param votes how many granted and how many refused
+ * @param votes the numbers of granted and rejected votes
  * @param voters how many may vote; none of them wins, as in an empty half of a joint configuration
  */
 export function majorityVote(

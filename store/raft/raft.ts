@@ -43,7 +43,7 @@ export function createRaft(config: RaftConfig, initial: RaftInitialState): RaftC
   return new Raft(config, initial);
 }
 
-/** What a Ready gave the runner to write and sync. */
+/** The part of a Ready that the runner has to write and sync. */
 interface OutstandingWrite {
   /** Last entry's index, or 0 without entries. */
   readonly lastIndex: number;

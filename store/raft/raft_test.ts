@@ -83,7 +83,7 @@ Deno.test("a vote waits for the disk", () => {
   assert.deepEqual(ready.messagesAfterPersist.map((m) => m.type), ["voteResponse"]);
 });
 
-Deno.test("while a write is outstanding, later answers and entries wait for the next one", () => {
+Deno.test("while a write is outstanding, later responses and entries wait for the next one", () => {
   const core = coreOf({});
   core.step(messageOf("append", { entries: [entryOf(1, 1)] }));
   assert.equal(core.ready().entries.length, 1);
@@ -207,7 +207,7 @@ Deno.test("a leader whose connection broke is replaced at once, one follower aft
   assert.equal(ticksUntilElection(1n, 1), 1 + config.electionTicks, "it was heard again");
 });
 
-Deno.test("a disk or a configuration that contradicts itself is refused", () => {
+Deno.test("rejects an inconsistent disk or configuration", () => {
   assert.throws(() => coreOf({ hard: { commit: 4 } }), /commit index/);
   assert.throws(() => coreOf({}, { id: 0n }), /never zero/);
   assert.throws(() => coreOf({}, { electionTicks: 1 }), /elections wait longer/);

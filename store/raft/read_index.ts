@@ -29,7 +29,7 @@ export class ReadIndexQueue {
   clear(): void {
     this.#waiting = [];
     this.#confirming = [];
-    // Rounds keep growing, so that an answer to an older leadership never confirms a new read.
+    // Rounds are monotonic, so that a response from an earlier term can't confirm a new read.
   }
 
   hold(from: bigint, requestId: bigint): void {
@@ -67,7 +67,7 @@ export class ReadIndexQueue {
     return this.#round;
   }
 
-  /** @returns the reads that `round`, answered by a quorum, confirms; oldest first. */
+  /** @returns the reads that a quorum's acknowledgement of `round` confirms; oldest first. */
   takeConfirmed(round: number): readonly ReadRequest[] {
     let count = 0;
     while (count < this.#confirming.length) {

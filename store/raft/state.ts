@@ -41,7 +41,7 @@ export class RaftState {
   voters: Progress[] = [];
   votersOutgoing: Progress[] = [];
 
-  /** Answers of the running election, by voter. */
+  /** Votes of the current election, by voter. */
   readonly votes = new Map<bigint, boolean>();
   /**
    * A member that does not know yet of this one's removal or demotion requested its vote, and this

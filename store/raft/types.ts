@@ -14,7 +14,7 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** What must be durable before a vote or an acknowledgement leaves this member. */
+/** The state that must be durable before this member sends a vote or an acknowledgement. */
 export interface HardState {
   readonly term: number;
   /** Member id voted for in `term`, 0n when none. */
@@ -103,7 +103,7 @@ export interface SoftState {
   readonly leader: bigint;
 }
 
-/** A linearizable read may be answered once `index` is applied. */
+/** A linearizable read can be served once `index` is applied. */
 export interface ReadState {
   readonly index: number;
   readonly requestId: bigint;
@@ -144,13 +144,13 @@ export interface RaftConfig {
   readonly heartbeatTicks: number;
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
-  /** `leaderLease` answers reads without a round trip and needs `checkQuorum`. */
+  /** `leaderLease` serves reads without a round trip and needs `checkQuorum`. */
   readonly readMode: "readIndex" | "leaderLease";
   /** Bytes of entries in one append message. Default 1 MiB. */
   readonly maxAppendBytes: number;
   /** Append messages in flight to one follower. Default 256. */
   readonly maxInflightMessages: number;
-  /** Bytes of proposals not yet committed; more are refused. Default 64 MiB. */
+  /** Maximum bytes of uncommitted proposals; more are rejected. Default 64 MiB. */
   readonly maxUncommittedBytes: number;
   /** Entries that `trim` leaves for members that fall behind. Default 5,000. */
   readonly tailEntries: number;
@@ -161,7 +161,10 @@ export interface RaftConfig {
   readonly random: Random;
 }
 
-/** What a member found on its disk; the log's entries follow `snapshot.index` without a gap. */
+/**
+ * The state that a member loaded from disk; the log's entries follow `snapshot.index` without a
+ * gap.
+ */
 export interface RaftInitialState {
   readonly hardState: HardState;
   readonly snapshot: SnapshotMeta;
@@ -200,7 +203,7 @@ export interface RaftStatus {
   readonly wantsSnapshot: boolean;
   /** @returns the term of the entry at `index`, -1 when it is compacted or not written yet. */
   termAt(index: number): number;
-  /** Per-follower progress, for status answers and metrics; empty unless leader. */
+  /** Per-follower progress, for status responses and metrics; empty unless leader. */
   progress(): ReadonlyMap<
     bigint,
     { match: number; next: number; state: string; learner: boolean }

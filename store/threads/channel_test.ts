@@ -40,7 +40,7 @@ function workerOf(source: string): Worker {
   return new Worker(`data:text/javascript,${encodeURIComponent(source)}`, { type: "module" });
 }
 
-Deno.test("no wake-up is lost between two threads that answer each other", async () => {
+Deno.test("no wake-up is lost between two threads that reply to each other", async () => {
   const ROUNDS = 20_000;
   const done = Promise.withResolvers<number>();
   const echo = workerOf(`

@@ -27,7 +27,7 @@ export interface Http2ClientOptions {
   readonly streamWindow?: number;
   /** Milliseconds between pings; one unanswered when the next is due ends the connection. */
   readonly pingMillis?: number;
-  /** A multiple of `pingMillis`, for an answer that may take longer than that; read at each ping. */
+  /** A multiple of `pingMillis`, for an acknowledgement that can take longer; read at each ping. */
   readonly pingTimeoutMillis?: number | (() => number);
   /**
    * For servers that end connections with too many pings, as all gRPC servers do: the least time
@@ -62,7 +62,7 @@ export class Http2Client {
   readonly #options: Http2ClientOptions;
   readonly #stopPings: () => void;
   readonly #pings: PingLimit | null;
-  /** How long a ping has been without an answer; -1 = none is. */
+  /** How long a ping has been unacknowledged; -1 = none is pending. */
   #unansweredMillis = -1;
   /** Callers that wait for a stream to end. */
   readonly #waiting: (() => void)[] = [];
@@ -166,7 +166,7 @@ export class Http2Client {
       const isQuiet = connection.receivedFrames === received;
       received = connection.receivedFrames;
       if (this.#unansweredMillis >= 0) {
-        // What else arrives shows as well that the peer is there.
+        // Any other data also shows that the peer is alive.
         this.#unansweredMillis = isQuiet ? this.#unansweredMillis + pingMillis : 0;
         const limitMillis = typeof pingTimeoutMillis === "number"
           ? pingTimeoutMillis

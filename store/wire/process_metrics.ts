@@ -1,5 +1,5 @@
 /**
- * What the process itself uses, for scrapers and for `etcdctl check`.
+ * Resource usage of the process, for scrapers and for `etcdctl check`.
  * Source: https://prometheus.io/docs/instrumenting/writing_clientlibs/#process-metrics
  */
 import process from "node:process";

@@ -40,7 +40,7 @@ async function open(...endpoints: string[]): Promise<Store> {
   return store;
 }
 
-Deno.test("health, readiness, version and metrics answer on the port of the API", async () => {
+Deno.test("serves health, readiness, version and metrics on the API port", async () => {
   const member = new FakeMember();
   const serving = await serve(member);
   const get = async (path: string) => {
@@ -80,7 +80,7 @@ Deno.test("a port for metrics serves metrics and health, and neither keys nor gR
   await serving.close(0);
 });
 
-Deno.test("the gateway refuses what is no request of its method, streams included", async () => {
+Deno.test("the gateway rejects invalid requests, also for streaming methods", async () => {
   const serving = await serve(new FakeMember());
   const ask = async (path: string, body: string) => {
     const url = `http://127.0.0.1:${serving.ports[0]}/v3/${path}`;
@@ -94,7 +94,7 @@ Deno.test("the gateway refuses what is no request of its method, streams include
   await serving.close(0);
 });
 
-Deno.test("browsers are answered by origin, and unknown names by no data", async () => {
+Deno.test("checks the origin of browser requests, and serves no data to unknown host names", async () => {
   const config = {
     listenClientUrls: ["http://127.0.0.1:0"],
     cors: ["http://good.example"],
@@ -118,7 +118,7 @@ Deno.test("browsers are answered by origin, and unknown names by no data", async
   await serving.close(0);
 });
 
-Deno.test("a broken HTTP/1.1 request is answered 400 and closed", async () => {
+Deno.test("a malformed HTTP/1.1 request gets a 400 and its connection is closed", async () => {
   const serving = await serve(new FakeMember());
   const conn = await Deno.connect({ hostname: "127.0.0.1", port: serving.ports[0] });
   await conn.write(bytes("NONSENSE\r\n\r\n"));
@@ -227,7 +227,7 @@ Deno.test("another cluster behind the same address ends watches as compacted", a
   await replaceStore(other, { before: 3, after: 9 });
 });
 
-Deno.test("a watch that is refused for an old token opens again with a new one", async () => {
+Deno.test("a watch that is rejected for an old token reopens with a new one", async () => {
   const member = new FakeMember();
   const watch = member.watch;
   let refusals = 0;
@@ -273,7 +273,7 @@ Deno.test("a write that its leader took along is given up once another leads", a
   }
 });
 
-Deno.test("a slow member's answer to a write counts after a change of leader", async () => {
+Deno.test("a slow member's response to a write counts after a change of leader", async () => {
   const member = new FakeMember();
   const serving = await serve(member);
   const endpoints = [`http://127.0.0.1:${serving.ports[0]}`];

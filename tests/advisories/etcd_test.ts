@@ -43,7 +43,7 @@ const SET_UP: readonly (readonly [string, readonly Field[]])[] = [
 type Caller = "anonymous" | "guest" | "root";
 
 interface Member {
-  /** @returns "" if the call or the first message of a stream is answered, otherwise the error */
+  /** @returns "" if the call or the first message of a stream succeeds, otherwise the error */
   ask(
     caller: Caller,
     method: string,

@@ -9,7 +9,7 @@ const answer = (code: number, json: Json, warnings: readonly string[] = []): Pee
   ...{ code, json, warnings, type: "application/json", text: "", headers: new Headers() },
 });
 
-Deno.test("answers are equal but for what each server decides for itself", () => {
+Deno.test("responses are equal except for server-generated fields", () => {
   const object = (uid: string, more: Json = {}) => ({
     kind: "ConfigMap",
     metadata: { name: "a", uid, creationTimestamp: "2026-01-01T00:00:00Z" },
@@ -24,7 +24,7 @@ Deno.test("answers are equal but for what each server decides for itself", () =>
   assert.deepEqual(compare(answer(201, data), answer(201, data, ["w"])), ["warnings"]);
 });
 
-Deno.test("refusals are compared by the fields of their causes, not by their wording", () => {
+Deno.test("rejections are compared by the fields of their causes, not by their wording", () => {
   const refusal = (field: string, message: string) =>
     essenceOf(answer(422, {
       kind: "Status",
@@ -59,7 +59,7 @@ Deno.test("every field of a schema is tried, also below lists, maps and referenc
   assert.deepEqual(changed, { a: [{ b: 1, d: 3 }], c: 2 });
 });
 
-Deno.test("a known difference explains only the answers that it names", () => {
+Deno.test("a known difference explains only the responses that it names", () => {
   const difference = { path: "code", theirs: 500, ours: 400 };
   assert.notEqual(reasonFor("lives pods: get", difference), undefined);
   assert.equal(reasonFor("lives pods: get", { ...difference, theirs: 200 }), undefined);

@@ -8,7 +8,7 @@ import type { KubeObject } from "../../agents/api/meta.ts";
 const PASSING = new Set([
   ...["uid", "resourceVersion", "creationTimestamp", "managedFields"],
   ...["hostIP", "hostIPs", "podIP", "podIPs", "clusterIP", "clusterIPs", "addresses"],
-  // Where a pod runs is the scheduler's matter.
+  // A pod's node is up to the scheduler.
   ...["nodeName", "zone", "topology.kubernetes.io/zone", "containerID", "imageID"],
   "volume.kubernetes.io/selected-node",
   // Conditions once more, as a text with times in it, for clients of autoscaling/v1.

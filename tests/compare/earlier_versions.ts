@@ -1,7 +1,7 @@
 /**
  * PURE. Kinds that 1.34 to 1.36 serve only in an earlier version with the same fields. Requests to
- * the real Kubernetes and its answers are rewritten, so that cases name the stable version on both
- * sides.
+ * the real Kubernetes and its responses are rewritten, so that cases name the stable version on
+ * both sides.
  */
 
 /** Group, plural and the version of 1.34. */

@@ -1,11 +1,14 @@
 /**
- * PURE. The part of an answer on which two API servers have to agree. Leaves out what each server
+ * PURE. The part of a response on which two API servers have to agree. Leaves out what each server
  * decides for itself: uids, versions, times, addresses, ports, random names, and the wording of
  * messages.
  */
 import type { Json, PeerResponse } from "./peer.ts";
 
-/** What is compared of an answer. A refusal has `reason` and `causes`, another answer `body`. */
+/**
+ * The compared part of a response. A rejection has `reason` and `causes`; other responses have
+ * `body`.
+ */
 export interface Essence {
   readonly code: number;
   readonly reason?: string;
@@ -125,7 +128,7 @@ function byText(left: Json, right: Json): number {
 export interface Difference {
   /** `body.spec.ports[0].name`, or empty for the whole */
   readonly path: string;
-  /** The value of the real Kubernetes; undefined where it has none. */
+  /** The value of the real Kubernetes; undefined if it has none. */
   readonly theirs: Json;
   readonly ours: Json;
 }

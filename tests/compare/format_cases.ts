@@ -1,4 +1,4 @@
-/** Media types of answers by the Accept header, for objects, lists, documents and what is absent. */
+/** Response media types by Accept header, for objects, lists, documents and missing objects. */
 import type { Case } from "./play.ts";
 
 const ACCEPTED = [

@@ -365,7 +365,7 @@ const CHOSEN: readonly Known[] = [
   },
 ];
 
-/** The two clusters are not set up alike, or the answer depends on the moment. */
+/** The two clusters are configured differently, or the response depends on timing. */
 const CIRCUMSTANCES: readonly Known[] = [
   {
     reason: "the components of the real cluster listen on other ports than upstream expects",

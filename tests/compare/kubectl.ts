@@ -1,4 +1,4 @@
-/** What kubectl prints, on both clusters. */
+/** Compares kubectl's output on both clusters. */
 import { requireTool } from "../system/tools.ts";
 import { run } from "../system/cluster.ts";
 import type { Session } from "./session.ts";

@@ -1,6 +1,6 @@
 /**
- * Sends the same requests to the real Kubernetes and to Balsa, and prints the answers that differ.
- * See README.md for the suites.
+ * Sends the same requests to the real Kubernetes and to Balsa, and prints the responses that
+ * differ. See README.md for the suites.
  *
  *     deno run -A tests/compare/main.ts [SUITE ...] [--all] [--case TEXT] [--step TEXT] [--seed N]
  *       [--programs DIRECTORY | --servers DIRECTORY] [--recording DIRECTORY] [--strict]

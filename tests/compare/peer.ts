@@ -1,4 +1,4 @@
-/** One of the two API servers, and its answers to requests. */
+/** One of the two API servers, and its responses. */
 import { parse } from "yaml";
 import { parseExactJson } from "../../agents/api/large_integers.ts";
 import { type Rewriting, rewritingFor } from "./earlier_versions.ts";

@@ -1,4 +1,4 @@
-/** Runs cases on both servers at the same time and reports the steps whose answers differ. */
+/** Runs cases on both servers at the same time and reports the steps whose responses differ. */
 import { namespaces } from "../../agents/api/resources.ts";
 import { type Difference, differences } from "./essence.ts";
 import { reasonFor } from "./known.ts";
@@ -21,7 +21,7 @@ export interface Case {
    * real Kubernetes more than a hundred requests.
    */
   readonly leavesNothing?: boolean;
-  /** True if its objects change the answers to other cases: it runs while no other one does. */
+  /** True if its objects affect the responses of other cases; it then runs alone. */
   readonly runsAlone?: boolean;
 }
 

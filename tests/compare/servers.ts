@@ -15,7 +15,9 @@ import { connect, type Peer, type Peers } from "./peer.ts";
 const START_MILLIS = 120_000;
 const STOP_MILLIS = 5_000;
 
-/** On in Balsa, which follows 1.37; with them an earlier release gives most answers of 1.37. */
+/**
+ * Enabled in Balsa, which follows 1.37; with them, an earlier release mostly responds like 1.37.
+ */
 const GATES = [
   ...["ClearingNominatedNodeNameAfterBinding", "ContainerRestartRules", "DRAConsumableCapacity"],
   ...["DRADeviceBindingConditions", "DRADeviceTaints", "DRAExtendedResource"],

@@ -23,9 +23,9 @@ export interface RequestOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** The name of the step. Default: method, path and body. */
   readonly label?: string;
-  /** Sends the request without comparing the answer. */
+  /** Sends the request without comparing the response. */
   readonly isQuiet?: boolean;
-  /** The part of a JSON answer that is compared. */
+  /** The part of a JSON response that is compared. */
   readonly only?: (json: Json) => Json;
 }
 

@@ -1,4 +1,4 @@
-/** Reviews that admission webhooks receive, and the effect of their answers. */
+/** Reviews that admission webhooks receive, and the effect of their responses. */
 import { type HookResponse, startWebhookServer } from "../fakes/webhook_server.ts";
 import { clean } from "./essence.ts";
 import type { Json } from "./peer.ts";
@@ -25,7 +25,7 @@ const RULES = [{
   ],
 }];
 
-/** Answers of a webhook, which an object asks for by its annotation `answer`. */
+/** Webhook responses, which an object selects with its annotation `answer`. */
 const RESPONSES: readonly Json[] = [
   { allowed: false },
   { allowed: false, status: { message: "no" } },

@@ -1,4 +1,4 @@
-/** Both clients against the real API server: the same answers, errors and watches. */
+/** Both clients against the real API server: the same responses, errors and watches. */
 import assert from "node:assert/strict";
 import { createApiServer, DEFAULT_CONFIG, randomFrom } from "../../agents/apiserver/mod.ts";
 import type { KubeletPort } from "../../agents/apiserver/interfaces.ts";

@@ -1,6 +1,6 @@
 /**
- * What Helm asks of an API server, replayed: install, upgrade, rollback, list, uninstall, as Helm 3
- * (create and three-way merge patches) and as Helm 4 (server-side apply) do it.
+ * Replays Helm's requests: install, upgrade, rollback, list, uninstall, as Helm 3 (create and
+ * three-way merge patches) and as Helm 4 (server-side apply) do it.
  * Source: pkg/kube/client.go, pkg/storage/driver/secrets.go, pkg/action of helm.sh/helm v3 and v4.
  */
 import assert from "node:assert/strict";

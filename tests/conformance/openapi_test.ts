@@ -32,7 +32,7 @@ for (const { group, version } of openApiV3Versions(rows)) {
   });
 }
 
-Deno.test("a document that is none is refused", async () => {
+Deno.test("rejects an invalid document", async () => {
   const { valid } = await new Validator().validate({ openapi: "3.0.0", info: {}, paths: [] });
   assert.equal(valid, false);
 });

@@ -24,11 +24,11 @@ export interface AggregatedServer {
   readonly port: number;
   /** PEM of the authority behind its certificate, in base64. */
   readonly caBundle: string;
-  /** What lies behind it. */
+  /** The backend behind it. */
   readonly api: FakeApi;
   /** `user path` of each request whose peer was the front proxy, with `groups`. */
   readonly seen: { readonly path: string; readonly user: UserInfo; readonly headers: Json }[];
-  /** Answers like a server of old, which has no OpenAPI of version 3. */
+  /** Behaves like an old server without OpenAPI v3. */
   isLegacy: boolean;
   close(): Promise<void>;
 }

@@ -1,7 +1,7 @@
 /**
- * A plugin in its own process, on `node:http2` and not on the project's server. It answers each
- * gRPC call with an empty message, and calls of the method `Wait` only when it ends. A line on its
- * standard input selects how it ends; any line on its output reports that it serves.
+ * A plugin in its own process, on `node:http2` and not on the project's server. It responds to each
+ * gRPC call with an empty message, and to `Wait` only when it exits. A line on its standard input
+ * selects how it ends; any line on its output reports that it serves.
  */
 import { Buffer } from "node:buffer";
 import { createServer, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";

@@ -54,7 +54,7 @@ interface Request {
   readonly text: string;
 }
 
-/** What an answer is written to. */
+/** The destination of a response. */
 interface Reply {
   head(status: number, contentType: string): void;
   write(text: string): void;

@@ -27,7 +27,7 @@ export interface OidcProvider {
   keys: SigningKey[];
   /** Replaces the discovery document. */
   document: Record<string, unknown> | null;
-  /** Answers at `/claims`, and to whom. */
+  /** The responses of `/claims`, and their recipients. */
   claims: { readonly token: string; readonly accessToken: string } | null;
   /** Closes each connection without a response. */
   isAway: boolean;

@@ -102,7 +102,7 @@ export function countTests(success: boolean, text: string): Counts {
   };
 }
 
-/** Upstream's golden objects, read from Debian's package where it is unpacked. */
+/** Upstream's golden objects, read from Debian's package if it is unpacked. */
 function goldenObjects(): Record<string, string> {
   const source = toolPath("go-src");
   return source === null ? {} : { BALSA_K8S_TESTDATA: join(source, "api/testdata/HEAD") };

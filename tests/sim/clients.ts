@@ -20,10 +20,10 @@ import type { RunningWatch, World } from "./world/world.ts";
 
 const CLIENTS = 12;
 const OPERATIONS_PER_SECOND = 100;
-/** Operations of one client without an answer. */
+/** Outstanding operations of one client. */
 const MAX_OUTSTANDING = 8;
 
-/** Failures that leave no doubt: the command was refused before, or without, any effect. */
+/** Definite failures: the command was rejected without any effect. */
 const REFUSALS: ReadonlySet<string> = new Set([
   "compacted",
   "futureRevision",
@@ -57,7 +57,7 @@ export class Clients {
     this.#world = world;
   }
 
-  /** Operations that wait for an answer. */
+  /** Operations that are waiting for a response. */
   get busy(): number {
     return this.#busy;
   }

@@ -1,4 +1,4 @@
-/** What a run exercised, so that a simulation that tests nothing is noticed. */
+/** Counts the events that a run exercised, to detect a simulation that tests nothing. */
 
 export class Coverage {
   runs = 0;
@@ -25,7 +25,7 @@ export class Coverage {
   autoCompactions = 0;
   alarmsRaised = 0;
   authChanges = 0;
-  /** Requests that an alarm or auth refused. */
+  /** Requests rejected by an alarm or by auth. */
   refusedByRule = 0;
   messages = 0;
   messagesLost = 0;

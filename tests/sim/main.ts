@@ -41,7 +41,7 @@ const FLAGS = {
 
 type Arguments = TableValues<typeof FLAGS>;
 
-/** @returns the arguments, or the exit code where there is nothing to run */
+/** @returns the arguments, or the exit code if there is nothing to run */
 function readArguments(args: readonly string[]): Arguments | number {
   const sections = { "Flags": FLAGS };
   const parsed = parseFlags(sections, args);

@@ -14,7 +14,7 @@ const CLIENT_STRIDE = 64;
 export class OpMaker {
   readonly #random: SimRandom;
   #value: number;
-  /** What this client believes of keys, for comparing and swapping. */
+  /** This client's view of the keys, for compare-and-swap. */
   readonly #believed = new Map<string, Item>();
 
   constructor(client: number, random: SimRandom) {

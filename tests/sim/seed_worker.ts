@@ -2,7 +2,7 @@
 import type { CoverageData } from "./coverage.ts";
 import { type RunOptions, runSeed } from "./run.ts";
 
-/** What a thread says of one run. */
+/** A thread's report on one run. */
 export interface SeedResult {
   readonly seed: number;
   readonly coverage: CoverageData;

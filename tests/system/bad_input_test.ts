@@ -50,7 +50,7 @@ async function asking(cluster: TestCluster, anonymous = false): Promise<Ask> {
           try {
             parsed = JSON.parse(text);
           } catch {
-            // Health answers are plain text.
+            // Health responses are plain text.
           }
           resolve({ code: response.statusCode ?? 0, body: parsed });
         });

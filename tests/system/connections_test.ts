@@ -54,7 +54,7 @@ async function assertResponds(name: string, port: number, hello: Uint8Array): Pr
   }
 }
 
-/** A TLS record that no server accepts, but each answers with an alert. */
+/** A TLS record that every server rejects with an alert. */
 const TLS_HELLO = Uint8Array.of(0x16, 3, 1, 0, 4, 1, 0, 0, 0);
 /** More than a frame of a peer may have. */
 const PEER_HELLO = new Uint8Array(64).fill(0xff);

@@ -90,7 +90,7 @@ interface Programs {
   readonly path: readonly string[];
 }
 
-/** @param isNew takes Debian's stable ones only where a newer one is missing */
+/** @param isNew takes Debian's stable ones only if a newer one is missing */
 function programsOf(isNew: boolean): Programs {
   const containerd = toolPath("containerd-2.1");
   const ctr = toolPath("ctr-2.1");

@@ -47,7 +47,7 @@ systemTest("kill -9 during creates loses no acknowledged object", [], async () =
   }
 });
 
-/** Writers create as fast as they are answered until the process is killed under them. */
+/** Writers create objects as fast as the server responds, until its process is killed. */
 async function createUntilKilled(
   cluster: TestCluster,
   client: Client,
@@ -86,7 +86,7 @@ async function checkAllThere(client: Client, answered: readonly Acknowledged[]):
   assert(Number(list.metadata.resourceVersion) >= highest, "resourceVersions went back");
 }
 
-/** A watch from before the crash shows every answered create since, once and in order. */
+/** A watch from before the crash shows every acknowledged create since then, once and in order. */
 async function checkWatchResumes(
   client: Client,
   from: string,

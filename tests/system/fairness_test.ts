@@ -185,7 +185,7 @@ interface People {
   readonly node: Ask;
 }
 
-/** While the flood runs: a user's reads and a node's beats, each answered. */
+/** During the flood, a user's reads and a node's heartbeats must all succeed. */
 async function goOn({ mouse, node }: People): Promise<void> {
   let lease = JSON.parse((await node("GET", `${LEASES}/n1`)).text);
   await Promise.all([

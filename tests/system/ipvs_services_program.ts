@@ -105,8 +105,8 @@ function inTime<T>(work: Promise<T>): Promise<T | "silent"> {
 
 /**
  * Connects until it has met all whom it can.
- * @param most as many different answers can come
- * @returns each answer once
+ * @param most the maximum number of distinct responses
+ * @returns the distinct responses
  */
 async function ask(place: Place, hostname: string, port: number, most = 2) {
   const once = async () => {
@@ -230,7 +230,7 @@ async function tryDraining(dataPlane: DataPlane): Promise<readonly string[]> {
   return [await inTime(read(old)), ...await ask("client", ...OF_A)];
 }
 
-/** @returns answers to two clients, and to the first one once its endpoint has gone */
+/** @returns responses to two clients, and to the first one after its endpoint was removed */
 async function tryDatagrams(dataPlane: DataPlane): Promise<readonly string[]> {
   using first = await datagramClient();
   using second = await datagramClient();

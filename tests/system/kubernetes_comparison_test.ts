@@ -6,7 +6,7 @@ import { systemTest } from "./tools.ts";
 
 /** Cases that have not begun by then are left out. */
 const LONGEST_MINUTES = 2;
-/** Controllers of both clusters write at other moments, so that a few answers differ by chance. */
+/** The two clusters' controllers write at different times, so a few responses differ by chance. */
 const MAX_FAULTS = 0.02;
 
 systemTest(

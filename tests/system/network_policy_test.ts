@@ -19,7 +19,7 @@ const namespace = "shop";
 const NODE_NAME = "node-1";
 const both = ["Ingress", "Egress"] as const;
 
-/** What gets through from where: TCP, TCP over IPv6 and UDP from `b` to `a`, TCP from the node. */
+/** Reachability: TCP, TCP over IPv6 and UDP from `b` to `a`, and TCP from the node. */
 interface Case {
   readonly name: string;
   /** Of pod `a`, unless it selects otherwise; null = no policy. */

@@ -112,7 +112,7 @@ const STATE = 'job="kube-state-metrics"';
 const ON_NODE = `* on (namespace, pod) group_left (node)
   max by (namespace, pod, node) (kube_pod_info{${STATE},node!=""})`;
 
-/** What panels and alerts do with the metrics, with labels that one series of the result has. */
+/** Queries of dashboards and alerts, with the labels that one series of the result has. */
 const EXPRESSIONS: readonly (readonly [expression: string, labels: Record<string, RegExp>])[] = [
   // Every endpoint can be scraped.
   ["count(up == 1) == count(up)", {}],

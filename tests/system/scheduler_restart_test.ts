@@ -83,7 +83,7 @@ async function createPods(client: Client, from: number): Promise<number> {
         await client.create(pods, podOf(index));
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
-        // The write before the restart may have been kept without having been answered.
+        // The write before the restart may have been stored without being acknowledged.
         if (error.reason !== "AlreadyExists") missing = Math.min(missing, index);
       }
     }

@@ -62,7 +62,8 @@ export const CASES: readonly Case[] = [
     connections: [
       ["client", "10.96.0.1", 80, [`a ${NODE_FOR_PODS}`, `b ${NODE_FOR_PODS}`]],
       ["node", "10.96.0.1", 80, [`a ${NODE_FOR_PODS}`, `b ${NODE_FOR_PODS}`]],
-      // A pod that reaches itself sees the node, or it would answer itself.
+      // A pod that connects to itself must see the node's address, or it would reply to itself
+      // directly.
       ["a", "10.96.0.1", 80, [`a ${NODE_FOR_PODS}`, `b ${PODS.a.address}`]],
       ["client", "10.96.0.1", 81, ["refused"]],
     ],

@@ -185,12 +185,12 @@ export type Tool = keyof typeof PATHS;
 /** The tools that a test can need; "root" means that it must run as root. */
 export type Need = Tool | "root";
 
-/** @returns where the tool is, or null when this machine has none. */
+/** @returns the tool's path, or null if this machine doesn't have it. */
 export function toolPath(tool: Tool): string | null {
   return exists(PATHS[tool]) ? PATHS[tool] : null;
 }
 
-/** @returns where the tool is. Errors: throws when it is missing; guard with `systemTest`. */
+/** @returns the tool's path. Errors: throws when it is missing; guard with `systemTest`. */
 export function requireTool(tool: Tool): string {
   const path = toolPath(tool);
   if (path === null) throw new Error(`${tool} is missing: run "deno task test" once as root`);

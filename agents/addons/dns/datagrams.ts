@@ -22,7 +22,7 @@ export interface DatagramOptions {
 
 const LARGEST_BYTES = 65_535;
 
-/** Errors: rejects where the port can't be had. */
+/** Errors: rejects if it can't bind the port. */
 export function openDatagrams(options: DatagramOptions): Promise<Datagrams> {
   return Deno.listenDatagram === undefined
     ? openNodeSocket(options)
@@ -40,7 +40,7 @@ function openDenoSocket({ address, port, received }: DatagramOptions): Datagrams
         const { hostname } = from as Deno.NetAddr;
         received(message, hostname, (bytes) => void socket.send(bytes, from).catch(() => {}));
       } catch (error) {
-        // An ICMP message about an earlier answer ends one call, not the socket.
+        // An ICMP error for an earlier response fails one call, not the socket.
         if (isClosed || error instanceof Deno.errors.BadResource) return;
       }
     }

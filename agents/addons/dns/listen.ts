@@ -28,7 +28,7 @@ const MAX_STREAMS = 1_000;
 
 /**
  * @param port 0 = any free one
- * Errors: rejects where the port can't be had.
+ * Errors: rejects if it can't bind the port.
  */
 export async function listenDns(
   { address, port }: { readonly address: string; readonly port: number },

@@ -29,7 +29,7 @@ export class DnsMetrics {
   readonly #responses = new Map<string, number>();
   readonly #durations = new Histogram(
     "coredns_dns_request_duration_seconds",
-    "From question to answer.",
+    "Time from query to response.",
     exponential(0.00025, 2, 16),
   );
 
@@ -60,7 +60,7 @@ export class DnsMetrics {
         {
           name: "coredns_dns_responses_total",
           type: "counter",
-          help: "Answers by their code.",
+          help: "Responses by response code.",
         },
         Array.from(this.#responses, ([rcode, value]) => ({
           labels: formatLabels({ ...SERVER, view: "", rcode, plugin: "" }),
@@ -68,21 +68,21 @@ export class DnsMetrics {
         })),
       ),
       ...this.#durations.lines(),
-      ...counter("coredns_cache_hits_total", "Questions answered from the cache.", statistics.hits),
+      ...counter("coredns_cache_hits_total", "Queries served from the cache.", statistics.hits),
       ...counter("coredns_cache_misses_total", "Questions that were not in it.", statistics.misses),
       ...counter(
         "coredns_cache_served_stale_total",
-        "Old answers, as no server had a new one.",
+        "Stale responses served because no upstream server responded.",
         statistics.stale,
       ),
       ...formatMetric({
         name: "coredns_cache_entries",
         type: "gauge",
-        help: "Answers of other servers that are kept.",
+        help: "Upstream responses in the cache.",
       }, [{ labels: WHOLE_SERVER, value: size }]),
       ...counter(
         "coredns_forward_healthcheck_broken_total",
-        "Questions that no other server answered.",
+        "Queries to which no upstream server responded.",
         statistics.failures,
         "",
       ),

@@ -1,6 +1,6 @@
 /**
- * Answers a query: from the cluster's names once they are loaded, from the custom configuration, or
- * from upstream servers, which are queried only for clients with a private address.
+ * Resolves a query: from the cluster's names once they are loaded, from the custom configuration,
+ * or from upstream servers, which are queried only for clients with a private address.
  */
 import type { CustomConfig } from "./custom/plan_custom.ts";
 import { findHosts, planForward, serverOf } from "./custom/plan_route.ts";
@@ -34,7 +34,7 @@ export interface ResolverOptions {
 /** Address of the client. */
 export interface DnsClient {
   readonly address: string;
-  /** The longest answer that reaches it. */
+  /** Maximum size of a response to this client. */
   readonly limitBytes: number;
 }
 

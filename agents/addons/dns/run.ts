@@ -46,7 +46,7 @@ const TTL_SECONDS = 5;
 const READ_AGAIN_MILLIS = 30_000;
 const CUSTOM = { namespace: "kube-system", name: "coredns-custom" };
 
-/** Errors: rejects where the port can't be had. */
+/** Errors: rejects if it can't bind the port. */
 export async function runDns(options: DnsOptions): Promise<RunningDns> {
   const { client, clock, clusterDomain, listen, log } = options;
   const onFailure = (what: string, { message }: Error) =>

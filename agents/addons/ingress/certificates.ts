@@ -1,6 +1,6 @@
 /**
- * Certificates of Secrets, by their host names. Reads a Secret again only if it has changed; never
- * logs a key.
+ * Certificates of Secrets, by their host names. A Secret is parsed again only if it has changed.
+ * Keys must not be logged.
  */
 import { createPrivateKey } from "node:crypto";
 import { createSecureContext, type SecureContext } from "node:tls";

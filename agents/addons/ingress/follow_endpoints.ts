@@ -17,7 +17,7 @@ const BY_SERVICE = "ingress-service";
 const MAX_START = 1_000_000;
 
 export interface FollowedEndpoints {
-  /** @returns null where there is no such service or port */
+  /** @returns null if there is no such service or port */
   of(port: ServicePortRef): RoundRobin | null;
 }
 

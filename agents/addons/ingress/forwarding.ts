@@ -33,9 +33,9 @@ export interface ForwardingPlan {
   readonly retry?: Retry;
   readonly timeouts: Timeouts;
   readonly maxBodyBytes: number;
-  /** Changes the head of the answer. */
+  /** Modifies the response headers. */
   readonly answer: (head: ResponseHead, address: string) => ResponseHead;
-  /** No endpoint answered. */
+  /** No endpoint responded. */
   readonly failed: (status: 502 | 503 | 504, reason: string) => void;
   readonly tooLarge: () => void;
   readonly done: (status: number) => void;
@@ -49,7 +49,7 @@ export class Forwarding implements ResponseSink {
   readonly #tried: string[] = [];
   #tries = 0;
   /** Why the last endpoint could not be used. */
-  #problem = "no endpoint answered";
+  #problem = "no endpoint responded";
   #status = 0;
   #isOver = false;
   #hasUpload = false;

@@ -260,7 +260,7 @@ Deno.test("a TCPRoute forwards connections once its port is free, until the list
     other.close();
     await makeRoute(client, "tcproutes", "db");
     await statusOf(client, "gateways", "main", /"TCPRoute".*"attachedRoutes":1.*Programmed=True/);
-    // One endpoint refuses connections; the answer follows the end of the request.
+    // One endpoint refuses connections; the response follows the end of the request.
     for (let i = 0; i < 2; i++) {
       assert.equal(await exchange(connect(port, HOST), "x".repeat(3e6), true), "3000000 bytes");
     }
@@ -485,7 +485,7 @@ Deno.test("retry repeats a request for its codes and lost connections, within it
   await backend.close();
 });
 
-Deno.test("the CORS filter answers preflight requests, and never sends * with credentials", async () => {
+Deno.test("the CORS filter responds to preflight requests, and doesn't send * with credentials", async () => {
   const backend = await startBackend(
     "web",
     (_, response) => response.setHeader("access-control-allow-origin", "*").end(),

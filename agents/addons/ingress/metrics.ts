@@ -15,7 +15,7 @@ export class IngressMetrics {
   );
   readonly #durations = new Histogram(
     "nginx_ingress_controller_request_duration_seconds",
-    "From a request's head to its whole answer.",
+    "Time from the request headers to the end of the response.",
     BUCKETS,
   );
   /** Labels by owner and status. */

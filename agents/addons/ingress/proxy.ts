@@ -28,7 +28,7 @@ import {
 
 export interface ProxyParts {
   readonly backends: Backends;
-  /** @returns null where there is no such service or port */
+  /** @returns null if there is no such service or port */
   readonly endpointsOf: (port: ServicePortRef) => RoundRobin | null;
   readonly metrics: IngressMetrics;
   /** Port for HTTPS in redirects. */
@@ -100,7 +100,10 @@ export class Proxy {
       return false;
     };
     if (refusal !== undefined) {
-      return refuse(503, `closed, as the proxy can't apply what the ingress asks for: ${refusal}`);
+      return refuse(
+        503,
+        `closed, because the proxy can't apply the Ingress's settings: ${refusal}`,
+      );
     }
     if (verifiedBy !== undefined && client.verifiedBy !== verifiedBy) {
       return refuse(421, "this host needs a connection of its own, with a client certificate");
@@ -146,7 +149,7 @@ export class Proxy {
     return true;
   }
 
-  /** @returns whether it was a CORS preflight request, which is answered then */
+  /** @returns whether it was a CORS preflight request, in which case the response has been sent */
   #permit(found: Found): boolean {
     const { request, route: { policy: { cors } } } = found;
     const { fields, method } = request.head;
@@ -208,7 +211,7 @@ export class Proxy {
       answer: (head, address) => responseOf(head, { request, route, chosen, address, preferred }),
       failed: (status, reason) => {
         this.#parts.log("no answer", { route: route.owner, service: name, reason });
-        this.#answer(request, status, "the backend gave no answer");
+        this.#answer(request, status, "the backend did not respond");
       },
       tooLarge: () => this.#answer(request, 413, "the body is too large"),
       done: (status) => this.#count(found, status),

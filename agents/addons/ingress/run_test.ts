@@ -272,7 +272,7 @@ Deno.test("data that a backend sends after its response is not used for the next
     await serve(client, "web", [listener.addr.port]);
     await route(client, "web", { spec: { rules: [{ http: { paths: [pathTo("web")] } }] } });
     for (let i = 0; i < 5; i++) assert.equal((await ask(http, "a", "/")).body, "ok");
-    // A client that offers HTTP/2 in this way is answered in HTTP/1.1.
+    // A client that offers HTTP/2 in this way gets an HTTP/1.1 response.
     const offer = { connection: "upgrade, http2-settings", upgrade: "h2c", "http2-settings": "AA" };
     assert.equal((await ask(http, "a", "/", { headers: offer })).body, "ok");
   });

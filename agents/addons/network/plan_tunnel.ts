@@ -64,7 +64,7 @@ export function tunnelEnd(
   };
 }
 
-/** Of outer packets: IPv4 where this node has it. */
+/** Of outer packets: IPv4 if this node has it. */
 export function outerFamily(own: Node): 4 | 6 {
   return addressesOf(own).some((one) => parseAddress(one)?.family === 4) ? 4 : 6;
 }

@@ -16,13 +16,13 @@ import {
 
 export interface WireguardHost {
   /**
-   * Makes the private key where there is none.
+   * Makes the private key if there is none.
    * @returns the public one
    * Errors: rejects where `wg` is missing, or the file holds no key.
    */
   publicKey(): Promise<string>;
   /**
-   * Makes the interface where there is none.
+   * Makes the interface if there is none.
    * @returns whether it is new
    * Errors: rejects with what this machine lacks.
    */

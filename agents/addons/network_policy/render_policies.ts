@@ -61,7 +61,7 @@ const REFUSE = [
   "meta l4proto tcp reject with tcp reset",
   "reject with icmpx admin-prohibited",
 ];
-/** Connections outlive a change of policies; datagrams have none, and only answers are known. */
+/** Connections outlive a policy change; for datagrams, only replies count as established. */
 const KNOWN = [
   "meta l4proto != udp ct state established,related accept",
   "ct direction reply ct state established,related accept",

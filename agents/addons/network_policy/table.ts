@@ -30,7 +30,7 @@ export function formatTable(name: string, table: NftTable): string {
     formatChanges(name, NO_TABLE, table);
 }
 
-/** @returns "" where nothing has changed */
+/** @returns "" if nothing has changed */
 export function formatChanges(name: string, from: NftTable, to: NftTable): string {
   const lines: string[] = [];
   const isNew = (set: string) => !from.sets.has(set);

@@ -147,7 +147,7 @@ export const STATEFUL_SET_FAMILIES: readonly Family<StatefulSet>[] = [
   generation("statefulset"),
   {
     name: "kube_statefulset_persistentvolumeclaim_retention_policy",
-    help: "What happens to claims when the StatefulSet is deleted or scaled down.",
+    help: "The retention policy of claims when the StatefulSet is deleted or scaled down.",
     samples: ({ spec }) => {
       const policy = spec?.persistentVolumeClaimRetentionPolicy;
       if (policy === undefined) return [];

@@ -1,5 +1,5 @@
 /**
- * Builds the columns of Table answers.
+ * Builds the columns of Table responses.
  * Source: upstream's printers (names, types, priorities).
  */
 import type { KubeObject } from "../meta.ts";

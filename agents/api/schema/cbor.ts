@@ -1,8 +1,8 @@
 /**
- * CBOR as Kubernetes speaks it: strings as byte strings, objects with string keys, one item a body.
- * cbor-x is not used for it: it refuses keys that are byte strings, which is how Go's clients write
+ * Kubernetes' CBOR encoding: strings as byte strings, objects with string keys, one item per body.
+ * cbor-x is not used for it: it rejects keys that are byte strings, which is how Go's clients write
  * every key, keeps the last of repeated keys silently, and writes integers beyond 32 bits as
- * floats, which Go's clients refuse for integer fields.
+ * floats, which Go's clients reject for integer fields.
  * Source: RFC 8949; apimachinery runtime/serializer/cbor; KEP-4222.
  */
 import { exactInteger, int64Of, type Integer } from "../large_integers.ts";

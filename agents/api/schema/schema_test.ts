@@ -136,7 +136,7 @@ Deno.test("decoding: removes nulls and empty values, and normalises quantities",
   });
 });
 
-Deno.test("decoding: null in a list of texts is an empty text, also where the list is a type", () => {
+Deno.test("decoding: null in a list of strings is an empty string, also if the list is a named type", () => {
   const { typeName } = certificateSigningRequests;
   const checked = checkDecoded(typeName, { spec: { groups: [null], extra: { k: [null, "a"] } } });
   assert.ok(checked.kind === "ok");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { encodeUtf8 } from "./utf8.ts";
 
-Deno.test("UTF-8: any text is encoded like the platform's TextEncoder", () => {
+Deno.test("UTF-8: encodes any text like TextEncoder", () => {
   const text = fc.oneof(
     fc.string(),
     fc.string({ unit: "binary" }),

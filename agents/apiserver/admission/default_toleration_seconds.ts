@@ -1,6 +1,6 @@
 /**
- * Lets pods stay for a while on a node that stops answering. Existing tolerations are left
- * unchanged.
+ * Adds the default tolerations for nodes that are not ready or unreachable. Existing tolerations
+ * are left unchanged.
  * Source: plugin/pkg/admission/defaulttolerationseconds.
  */
 import { pods } from "../../api/resources.ts";

@@ -76,7 +76,7 @@ Deno.test("validation rules: a default has to satisfy the rules of its schema", 
   assert.deepEqual(pathsOf({ type: "object", properties, default: { a: 0 } }), [`${at}.a`]);
 });
 
-Deno.test("validation rules: oldSelf is rejected where the old value can't be correlated", () => {
+Deno.test("validation rules: oldSelf is rejected if the old value can't be correlated", () => {
   const changing = { type: "string", "x-kubernetes-validations": rule("self == oldSelf") };
   const optional = {
     type: "string",

@@ -1,5 +1,5 @@
 /**
- * Refuses objects in namespaces that are missing or going, and to delete those that must stay.
+ * Rejects objects in missing or terminating namespaces, and the deletion of system namespaces.
  * Source: apiserver's plugin/namespace/lifecycle (v1.36).
  */
 import { namespaces } from "../../api/resources.ts";

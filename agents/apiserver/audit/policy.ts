@@ -1,5 +1,5 @@
 /**
- * Reads the audit policy file: audit.k8s.io/v1 Policy, YAML or JSON. Unknown fields are refused.
+ * Reads the audit policy file: audit.k8s.io/v1 Policy, YAML or JSON. Unknown fields are rejected.
  * Source: apiserver's apis/audit/v1 types and validation (v1.36).
  */
 import { z } from "zod";

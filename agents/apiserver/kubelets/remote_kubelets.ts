@@ -51,7 +51,7 @@ export const ADDRESS_TYPES: readonly string[] = [
 
 /** As upstream's client allows for a TLS handshake. */
 const CONNECT_TIMEOUT_MILLIS = 10_000;
-/** Longest refusal that is passed on. */
+/** Maximum length of a forwarded error response. */
 const REFUSAL_LIMIT = 4096;
 /** Far more than the metrics of a full node. */
 const METRICS_LIMIT = 4 * 1024 * 1024;

@@ -1,6 +1,6 @@
 /**
- * Closes a request's trail with its answer, which gets its Audit-Id; that of a stream or a session
- * with its end.
+ * Completes a request's audit trail when the response is sent, and sets its Audit-Id. For a stream
+ * or a session, the trail is completed when it ends.
  */
 import type { ApiCall } from "../../api/call.ts";
 import type { Resource } from "../../api/resource.ts";

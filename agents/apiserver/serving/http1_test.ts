@@ -116,7 +116,7 @@ Deno.test({
 });
 
 listeningTest(
-  "HTTP/1.1: pipelined requests are answered, unless the client never reads the responses",
+  "HTTP/1.1: serves pipelined requests, unless the client doesn't read the responses",
   async (api, port) => {
     const caCerts = [api.server.pki.ca.certificate];
     using socket = await Deno.connectTls({ hostname: "127.0.0.1", port, caCerts });

@@ -1,5 +1,5 @@
 /**
- * Changes an object, or creates it where it is not there: a PUT of some kinds, every apply.
+ * Updates an object, or creates it if it is missing: for PUT of some kinds, and for every apply.
  * Source: apiserver's endpoints/handlers (withAuthorization) and generic store (v1.36).
  */
 import type { CallTarget } from "../../api/call.ts";

@@ -36,7 +36,7 @@ export interface WriteThreadParts {
 export class WriteThread {
   readonly #parts: WriteThreadParts;
   readonly #worker: WorkerChannel;
-  /** The thread answers jobs in order. */
+  /** The thread completes jobs in order. */
   readonly #pending: ((result: Result) => void)[] = [];
   readonly #copies: Copy[] = [];
   /** Key prefixes that were copied, or are too large for that. */

@@ -165,7 +165,7 @@ threadTest("a write is admitted again if its namespace changes meanwhile", async
   const { json: namespace } = await api.ask("GET", SPACE);
   const metadata = { ...namespace.metadata, deletionTimestamp: "2026-01-02T03:04:05Z" };
   const created = api.ask("POST", PODS, podNamed("late"));
-  // Applied before the thread can answer, which takes a turn of the event loop.
+  // Applied before the thread can respond, which takes a turn of the event loop.
   await storeObject(api, "namespaces/default", { ...namespace, metadata });
   assert.equal((await created).status, 403);
   assert.equal((await api.ask("GET", `${PODS}/late`)).status, 404);

@@ -207,7 +207,7 @@ class Estimator {
     return plus(most, ...costs);
   }
 
-  /** The size of a call's result after one more overload that may answer it. */
+  /** The size of a call's result, including one more overload that can match. */
   #resultSize(
     node: Call,
     params: readonly CelType[],

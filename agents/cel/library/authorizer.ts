@@ -31,7 +31,7 @@ export interface AccessQuestion {
 export interface AccessResponse {
   readonly allowed: boolean;
   readonly reason: string;
-  /** Why the question could not be answered. */
+  /** Why the authorization check failed. */
   readonly error?: string;
 }
 

@@ -86,7 +86,7 @@ export function formatTimestamp(nanos: bigint): string {
     `${two(hours)}:${two(minutes)}:${two(seconds)}${fractionOf(BigInt(nanosOfSecond))}Z`;
 }
 
-/** @returns seconds with a fraction where there is one: `90s`, `1.5s`. */
+/** @returns seconds with a fraction if there is one: `90s`, `1.5s`. */
 export function formatSeconds(nanos: bigint): string {
   const size = nanos < 0n ? -nanos : nanos;
   return `${nanos < 0n ? "-" : ""}${size / NANO}${fractionOf(size % NANO)}s`;

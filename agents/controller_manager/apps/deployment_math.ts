@@ -96,7 +96,7 @@ export function historyLimit(deployment: Deployment): number | undefined {
   return revisionHistoryLimit === UNLIMITED ? undefined : revisionHistoryLimit;
 }
 
-/** @returns the number an annotation holds; undefined where there is none. */
+/** @returns the number an annotation holds; undefined if there is none. */
 export function annotatedNumber(set: ReplicaSet, annotation: string): number | undefined {
   const text = set.metadata.annotations?.[annotation];
   return text !== undefined && /^\d+$/.test(text) ? Number(text) : undefined;

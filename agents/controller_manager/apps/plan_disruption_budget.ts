@@ -230,7 +230,7 @@ function notesOf(
 /** Limits the Events of one change of a large budget. */
 const MAX_OVERLAP_EVENTS = 10;
 
-/** Warnings about pods that another budget selects too: the API server refuses to evict them. */
+/** Warnings about pods that another budget selects too: the API server rejects their eviction. */
 function overlapsOf(budget: PodDisruptionBudget, selected: readonly Pod[], view: View): Action[] {
   const { namespace, name } = budget.metadata;
   const others = view.list<PodDisruptionBudget>(disruptionBudgets, namespace)

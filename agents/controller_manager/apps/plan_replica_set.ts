@@ -42,7 +42,7 @@ import { chooseVictims } from "./victims.ts";
 import { createsPod, deletesPod } from "../pod_writes.ts";
 
 const BURST = 500;
-/** Many pods change together; one plan answers them all. */
+/** Pods often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 10;
 
 /** A kind whose objects keep a number of equal pods. */

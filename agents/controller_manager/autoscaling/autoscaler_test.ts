@@ -64,7 +64,7 @@ interface World {
   readonly generation?: number;
   readonly refused?: boolean;
   readonly selector?: string;
-  /** Answers to queries of other metrics than usage, in order. */
+  /** Responses to queries for metrics other than resource usage, in order. */
   readonly answers?: readonly Found<readonly KubeObject[]>[];
 }
 

@@ -51,7 +51,7 @@ export interface LimitInput {
   readonly current: number;
   /** The number of replicas that the metrics require. */
   readonly wanted: number;
-  /** Window for fewer replicas where the behaviour has none, milliseconds. */
+  /** Window for fewer replicas if the behaviour has none, milliseconds. */
   readonly stabilizationMillis: number;
   readonly nowMillis: number;
 }

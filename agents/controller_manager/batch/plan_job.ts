@@ -22,7 +22,7 @@ import { batchOf, endPods, NOTHING, releasePod, scale, type Scaling } from "./jo
 import { type JobState, stateOf } from "./job_state.ts";
 import { countPods, endingConditions, newCondition, statusOf } from "./job_tracking.ts";
 
-/** Many pods change together; one plan answers them all. */
+/** Pods often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 50;
 
 /** The row of run.ts. */

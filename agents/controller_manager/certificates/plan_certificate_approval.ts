@@ -72,7 +72,7 @@ export function planApproval(key: string, { view }: PlanInput): readonly Action[
   return askFor(request, REASONS.filter(({ applies }) => applies(request, identity)));
 }
 
-/** One question after the other, until one is answered with yes. */
+/** The access reviews run one after another, until one is allowed. */
 function askFor(
   request: CertificateSigningRequest,
   [first, ...others]: readonly Reason[],

@@ -180,7 +180,7 @@ function makeClaim(pod: Pod, entry: PodResourceClaim, view: View): Action {
   return { kind: "create", resource: resourceClaims, object, announce: { about: pod, failure } };
 }
 
-/** Both names are cut in proportion where they are too long together. */
+/** Both names are cut in proportion if they are too long together. */
 function baseName(podName: string, entryName: string): string {
   const whole = `${podName}-${entryName}-`;
   if (whole.length <= MAX_BASE) return whole;

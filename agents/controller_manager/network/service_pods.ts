@@ -9,7 +9,7 @@ import type { View, Watch } from "../../runtime/controller.ts";
 import type { Pod, Service, ServicePort } from "../../api/types.ts";
 import { isReady, isTerminal } from "../pod_state.ts";
 
-/** Pods change in swarms; one plan answers a tenth of a second of them. */
+/** Pods change in bursts; one plan covers a tenth of a second of changes. */
 export const SETTLE_MILLIS = 100;
 
 export interface BackendPort {

@@ -32,7 +32,7 @@ export interface Endpoint {
 
 export interface Slice extends KubeObject {
   addressType: Family;
-  /** Null where there is none, like the endpoints. */
+  /** Null if there is none, like the endpoints. */
   ports?: readonly BackendPort[] | null;
   endpoints?: readonly Endpoint[] | null;
 }

@@ -105,7 +105,7 @@ export type Command = keyof typeof COMMANDS;
 
 export interface IpvsRequest {
   readonly command: Command;
-  /** With options where the service is made or changed. */
+  /** With options if the service is made or changed. */
   readonly service?: ServiceKey | Service;
   readonly destination?: DestinationKey | Destination;
 }

@@ -34,7 +34,7 @@ const NO_SUCH_FAMILY = 2;
 /** Each method rejects with `NetlinkError` if the kernel rejects the request. */
 export interface Ipvs {
   services(): Promise<readonly ServiceState[]>;
-  /** Those of one service; none where there is no such service. */
+  /** Those of one service; none if there is no such service. */
   destinations(service: ServiceKey): Promise<readonly DestinationState[]>;
   addService(service: Service): Promise<void>;
   /** Connections continue. Omitted options are reset to their defaults. */
@@ -54,7 +54,7 @@ export interface Ipvs {
   drainDestination(service: ServiceKey, destination: DestinationKey): Promise<boolean>;
   /**
    * Does all of it in one go, which is much faster for many services.
-   * Errors: rejects with the first refusal; what came after it was done all the same.
+   * Errors: rejects with the first error; the changes after it are still applied.
    */
   change(requests: readonly IpvsChange[]): Promise<void>;
   /** Removes all services. */

@@ -143,7 +143,7 @@ export class VirtualServers {
     return changes;
   }
 
-  /** A node port is served where no service has the address itself. */
+  /** A node port is served if no service has the address itself. */
   #frontendAt({ address, protocol, port }: Place): Frontend | undefined {
     const family = familyOf(address);
     const at = (address: string | null) =>

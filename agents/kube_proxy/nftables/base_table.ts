@@ -83,7 +83,7 @@ const LOOPBACK = { 4: "127.0.0.0/8", 6: "::1" } as const;
 export const PORT_KEY = "meta l4proto . th dport";
 
 /**
- * Refusals of TCP are resets: the kernel sends only a few ICMP messages a second.
+ * TCP is rejected with a reset, because the kernel rate-limits ICMP.
  * @returns commands that leave one family's table as if it were new
  */
 export function formatBaseTable(family: Family, node: NodeNetwork): string {
@@ -119,8 +119,8 @@ function formatPods({ podBlocks }: NodeNetwork, family: Family): string {
 }
 
 /**
- * Matches packets to addresses that serve node ports. From localhost, answers of pods on other
- * machines would have nowhere to go; and programs there keep their ports.
+ * Matches packets to addresses that serve node ports. Not on localhost: replies from pods on other
+ * machines couldn't be routed back, and local programs keep their ports.
  * Source: pkg/proxy/nftables/proxier.go (v1.36).
  * @returns null = there are no such addresses
  */

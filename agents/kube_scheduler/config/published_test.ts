@@ -1,4 +1,4 @@
-/** What the running scheduler is configured with reaches `balsa explain`. */
+/** Tests that `balsa explain` uses the running scheduler's configuration. */
 import assert from "node:assert/strict";
 import { leases } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";

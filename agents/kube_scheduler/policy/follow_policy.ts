@@ -1,6 +1,6 @@
 /**
- * A scheduling policy of one's own in a running scheduler: replaced when its file changes, left out
- * when it fails to answer.
+ * Runs a custom scheduling policy in a live scheduler. It is reloaded when its file changes, and
+ * ignored if it times out.
  */
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";

@@ -1,4 +1,4 @@
-/** The thread of a scheduling policy: loads its module, then answers one question after the other. */
+/** The thread of a scheduling policy: loads its module, then handles requests one at a time. */
 import { createContext, Script } from "node:vm";
 import type { PolicyColumns, PolicyNode, SchedulingPolicy } from "../../../scheduler/mod.ts";
 import type { PolicyQuestion, PolicyResponse, PolicyStart } from "./policy_thread.ts";

@@ -17,7 +17,7 @@ export interface Hierarchy {
 /**
  * PURE.
  * @param mounts as `/proc/self/mounts` lists them
- * @returns null where the machine has no cgroups for processors and memory
+ * @returns null if the machine has no cgroups for processors and memory
  */
 export function parseHierarchy(mounts: string): Hierarchy | null {
   const found = mounts.split("\n").map((line) => line.split(" "))

@@ -89,7 +89,7 @@ export function higherLimits(a: CgroupLimits, b: CgroupLimits): CgroupLimits {
   return Object.fromEntries(both.map((name) => [name, Math.max(a[name] ?? 0, b[name] ?? 0)]));
 }
 
-/** The sum of some limits is none where one container has no limit. */
+/** A pod has no limit if one of its containers has none. */
 function isLimited(spec: Spec, resource: "cpu" | "memory"): boolean {
   if (milliOf(spec.resources?.limits?.[resource]) > 0) return true;
   return [...(spec.initContainers ?? []), ...(spec.containers ?? [])]

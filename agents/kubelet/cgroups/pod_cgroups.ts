@@ -24,7 +24,7 @@ export interface PodCgroups {
   /** The `cgroup_parent` of the pod's sandbox; empty = what the runtime thinks best. */
   parentOf(pod: KubeObject): string;
   /**
-   * Makes the pod's cgroup where it is missing, and gives it the limits that follow from its spec.
+   * Makes the pod's cgroup if it is missing, and gives it the limits that follow from its spec.
    * @param before with another size: limits that were higher stay for now
    */
   set(pod: KubeObject, before?: KubeObject): Promise<void>;
@@ -57,7 +57,7 @@ export interface CgroupSettings {
 
 /**
  * Errors: rejects, naming what the machine forbids.
- * @param hierarchy found on this machine where it is absent
+ * @param hierarchy found on this machine if it is absent
  */
 export async function openPodCgroups(
   settings: CgroupSettings,

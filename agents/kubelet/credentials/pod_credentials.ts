@@ -151,7 +151,7 @@ export class PodCredentials {
 
   #onResponse({ metadata, spec }: KubeObject): void {
     for (const { pending, onResponse } of this.#projections.get(spec.podUID)?.values() ?? []) {
-      // The answer can arrive before the response to the creation, which has the name.
+      // The certificate can arrive before the response to the creation, which has the name.
       if (pending === undefined || pending.name === metadata.name) onResponse?.();
     }
     this.#options.onChange(spec.podUID);

@@ -26,7 +26,7 @@ import {
 import { stopWithCacheRepair } from "./cni_cache.ts";
 import { MESSAGES } from "./messages.ts";
 
-/** Sandboxes pull images and set up networks; anything else should answer soon. */
+/** Sandboxes pull images and set up networks; all other calls should return quickly. */
 const SLOW_TIMEOUT_MILLIS = 240_000;
 const TIMEOUT_MILLIS = 30_000;
 const PULL_TIMEOUT_MILLIS = 1_800_000;

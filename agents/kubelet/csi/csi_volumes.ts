@@ -221,7 +221,7 @@ export class CsiVolumes {
     await tryEach(await namesIn(volumes), (name) => this.takeDown(join(volumes, name), podUid));
   }
 
-  /** @returns where it is; empty = the driver has no such step */
+  /** @returns the staging path; empty = the driver doesn't stage volumes */
   async #stage(
     { metadata }: KubeObject,
     volume: CsiVolume,

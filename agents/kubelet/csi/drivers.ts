@@ -44,7 +44,7 @@ export class CsiDrivers implements PluginHandler {
     this.#nodeName = nodeName;
   }
 
-  /** Errors: throws where no such driver has registered. */
+  /** Errors: throws if no such driver has registered. */
   get(name: string): Driver {
     const driver = this.#drivers.get(name);
     if (driver !== undefined) return driver;

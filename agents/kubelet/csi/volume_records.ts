@@ -37,7 +37,7 @@ export function markWithoutRecord(directory: string): void {
   }
 }
 
-/** @returns null where no driver has mounted anything. Errors: rejects on a malformed record. */
+/** @returns null if no driver has mounted anything. Errors: rejects on a malformed record. */
 export async function readRecord(directory: string): Promise<VolumeRecord | null> {
   if (await Deno.lstat(`${directory}${NO_RECORD}`).then(() => true, () => false)) return null;
   return await readState(join(directory, FILE));

@@ -100,7 +100,7 @@ export class DeviceClaims implements PluginHandler {
     return [accessOf(container, names, this.#claims.filter(({ pods }) => pods.includes(podUid)))];
   }
 
-  /** Claims that only other pods used are taken back. Errors: rejects where a driver can't. */
+  /** Claims that only other pods used are taken back. Errors: rejects if a driver fails. */
   async keepOnly(podUids: ReadonlySet<string>): Promise<void> {
     if (this.#claims.every(({ pods }) => pods.every((uid) => podUids.has(uid)))) return;
     await this.#inTurn(() =>

@@ -8,7 +8,7 @@ import type { DeviceAccess } from "./protocol.ts";
 
 type Spec = KubeObject["spec"];
 
-/** As the driver's plugin answers. */
+/** As returned by the driver's plugin. */
 export interface PreparedDevice {
   readonly requestNames: readonly string[];
   readonly cdiDeviceIds: readonly string[];

@@ -50,7 +50,7 @@ export class PullRecords {
     return own.some((one) => pulled.logins.includes(one));
   }
 
-  /** Errors: rejects where the file can't be written. */
+  /** Errors: rejects if the file can't be written. */
   async begin(image: string): Promise<void> {
     await this.#change((records) => ({ ...records, begun: [...records.begun, image] }));
   }

@@ -56,7 +56,7 @@ const OWN_RIGHTS: Readonly<Record<string, string>> = {
 /** Paths that `nodes/proxy` does not cover. */
 const APART: Readonly<Record<string, string>> = { stats: "stats", metrics: "metrics", logs: "log" };
 
-/** Listens; requests are answered with 503 until there is a kubelet to serve. */
+/** Listens; requests get a 503 until there is a kubelet to serve. */
 export async function listenKubelet(options: KubeletListenOptions): Promise<KubeletListener> {
   let kubelet: KubeletBehind | null = null;
   const parts = {

@@ -231,7 +231,7 @@ Deno.test("a client without a valid certificate or token can access only the hea
     const { exec } = strangers;
     await assert.rejects(
       exec.call(strangers, about(node, "command=id"), { stdout: new WritableStream() }),
-      /refused the stream \(401\)/,
+      /rejected the stream \(401\)/,
     );
     const status = (path: string, token?: string) =>
       new Promise<number>((resolve, reject) => {

@@ -39,7 +39,7 @@ export interface NodeDescription {
   readonly startedAtMillis: number;
   /** Directory that `/logs/` serves; null = none. */
   readonly logDirectory: string | null;
-  /** Disk, network and processes; null where there is no machine. */
+  /** Disk, network and processes; null if there is no machine. */
   readonly machine: MachineState | null;
 }
 

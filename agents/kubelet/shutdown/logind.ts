@@ -105,7 +105,7 @@ interface Child extends Pick<Deno.ChildProcess, "status" | "stdin" | "stdout"> {
   readonly problem: Promise<string>;
 }
 
-/** Errors: throws where there is no such program. */
+/** Errors: throws if there is no such program. */
 function start(program: string, args: string[]): Child {
   const options = { args, stdin: "piped", stdout: "piped", stderr: "piped" } as const;
   const child = new Deno.Command(program, options).spawn();

@@ -117,7 +117,7 @@ export class StaticPods {
     this.#logged.set(about, message);
   }
 
-  /** @returns the last usable content where there is no other; the reason is logged */
+  /** @returns the last usable content if there is no other; the reason is logged */
   async #read(name: string): Promise<PodFile | undefined> {
     const path = join(this.#directory, name);
     const known = this.#files.get(name);

@@ -6,7 +6,7 @@ import { type IdRange, parseSubordinateIds, usualIds } from "./id_ranges.ts";
 
 const USER = "kubelet";
 
-/** Errors: rejects where the user is there, and has no one range for users and groups. */
+/** Errors: rejects if the user exists but doesn't have exactly one range for users and groups. */
 export async function readMachineIds(idsPerPod: number): Promise<IdRange> {
   if (await output("getent", ["passwd", USER]) === null) return usualIds(idsPerPod);
   const users = await output("getsubids", [USER]);

@@ -69,7 +69,8 @@ export class UserNamespaces {
 
   /**
    * The ids that a pod's own ones are on this machine; null = it has the machine's.
-   * @param runtimeHandler of the pod. Errors: rejects where the runtime can't, or no ids are left.
+   * @param runtimeHandler of the pod. Errors: rejects if the runtime doesn't support them, or if no
+   *   IDs are left.
    */
   async of(pod: KubeObject, runtimeHandler: () => Promise<string>): Promise<IdRange | null> {
     if (pod.spec.hostUsers !== false) return null;

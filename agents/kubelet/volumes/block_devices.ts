@@ -41,7 +41,7 @@ export function checkVolumeMode(pod: KubeObject, name: string, { spec }: KubeObj
 
 /**
  * The device behind a volume of this node.
- * Errors: rejects where there is none, or the volume is of a kind that has none.
+ * Errors: rejects if there is none, or if the volume's type has none.
  */
 export async function localDevice({ spec }: KubeObject): Promise<string> {
   if (spec.local === undefined) {

@@ -47,7 +47,7 @@ export class ClaimedVolumes {
     this.#directory = directory;
   }
 
-  /** Errors: rejects where the pod has no such volume yet, or not any more. */
+  /** Errors: rejects if the pod has no such volume yet, or not any more. */
   async find(pod: KubeObject, { claimName: name, isOwn }: ClaimQuestion): Promise<BoundClaim> {
     const { namespace, uid } = pod.metadata;
     const place = { namespace, name };

@@ -48,7 +48,7 @@ export class VolumeRefresher {
   }
 
   /**
-   * Brings a running pod's volumes up to date where that is due.
+   * Brings a running pod's volumes up to date if that is due.
    * Errors: rejects with what is missing; it is tried again a minute later.
    */
   async refresh(pod: KubeObject, context: VolumeContext): Promise<void> {

@@ -31,7 +31,7 @@ export class ServiceAccountTokens {
     this.#clock = clock;
   }
 
-  /** Errors: rejects where there is no token that is still good. */
+  /** Errors: rejects if there is no token that is still good. */
   async get(pod: KubeObject, request: TokenRequest): Promise<MountedToken> {
     const podUid = String(pod.metadata.uid);
     const key = JSON.stringify([podUid, request.audience, request.expirationSeconds]);

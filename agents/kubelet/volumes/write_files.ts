@@ -21,7 +21,7 @@ const DATA = "..data";
 const NEXT = "..next";
 
 /**
- * Makes these the files of a volume; nothing is written where they are already.
+ * Sets the files of a volume; nothing is written if they are unchanged.
  * @param group that may read them, by ID
  * @param mountPoints directories to create and keep in addition to the files
  * Errors: rejects where a path leaves the volume.
@@ -64,7 +64,7 @@ async function makeMountPoint(directory: string, path: string): Promise<void> {
   }
 }
 
-/** Errors: throws where the path leaves the volume or takes a name that is kept for the links. */
+/** Errors: throws if the path leaves the volume or uses a name that is reserved for the links. */
 function checkedPath(path: string): string {
   const clean = normalize(path);
   if (clean.startsWith("..") || clean.startsWith("/") || clean === ".") {

@@ -1,5 +1,5 @@
 /**
- * PURE. What prevents draining a node, other than a lack of room elsewhere.
+ * PURE. Finds the obstacles to draining a node, other than a lack of capacity elsewhere.
  * Source: kubectl drain, and the annotations of Karpenter and cluster-autoscaler.
  */
 import { MIRROR_ANNOTATION } from "../../api/kinds/pod/subresources.ts";

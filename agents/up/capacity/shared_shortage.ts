@@ -39,7 +39,7 @@ export class SharedShortage {
     return this.#others;
   }
 
-  /** Publishes this server's state and reads the others'. What fails is repeated by the next call. */
+  /** Publishes this server's state and reads the others'. The next call retries after a failure. */
   async sync(own: Shortage | null, nowMillis: number): Promise<void> {
     if (this.#isBusy || this.#isClosed) return;
     this.#isBusy = true;

@@ -363,7 +363,7 @@ export class EtcdApi implements MemberApi {
       writer.boolField(3, cursor.more);
       writer.int64Field(4, cursor.count);
       cursor.close();
-      // What is left of the last buffer is not kept while the client reads.
+      // The rest of the last buffer is released while the client reads.
       parts.push(finishLastPart(writer));
       done(stopped ? { kind: "stopped" } : parts);
     };

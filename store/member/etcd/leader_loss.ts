@@ -2,7 +2,7 @@
 import type { Timer } from "../../interfaces.ts";
 import type { Member } from "../member.ts";
 
-/** Reconnecting costs clients more than a refused call, so a single missed election is waited out. */
+/** Reconnecting costs clients more than a rejected call, so one missed election is tolerated. */
 const ELECTION_TIMEOUTS = 3;
 
 /** Calls `onLost` once each time that no leader was known for three election timeouts. */

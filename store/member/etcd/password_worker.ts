@@ -35,7 +35,7 @@ function fits(password: string, stored: string): boolean {
   try {
     return compareSync(password, stored);
   } catch {
-    // What is stored is no bcrypt hash, so nothing fits it.
+    // The stored value is not a bcrypt hash, so no password matches.
     return false;
   }
 }

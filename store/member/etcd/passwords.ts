@@ -6,7 +6,7 @@
  */
 import type { PasswordQuestion, PasswordResponse } from "./password_worker.ts";
 
-/** Logins beyond this many are refused while earlier ones are being checked. */
+/** Further logins are rejected while this many are being checked. */
 const MAX_WAITING = 128;
 
 interface Waiting {
@@ -19,7 +19,7 @@ export class Passwords {
   #nextId = 1;
   readonly #waiting = new Map<number, Waiting>();
 
-  /** True if so many wait already that a login is better refused. */
+  /** True if so many logins are waiting that a new one should be rejected. */
   get isBusy(): boolean {
     return this.#waiting.size >= MAX_WAITING;
   }

@@ -23,7 +23,7 @@ Deno.test("what etcd stored fits, what is no hash fits nothing", async () => {
   }
 });
 
-Deno.test("the caller's thread goes on, and many at once are refused", async () => {
+Deno.test("hashing doesn't block the caller's thread, and excess logins are rejected", async () => {
   const passwords = new Passwords();
   const many = Array.from({ length: 128 }, () => passwords.check("secret", ""));
   ok(passwords.isBusy);

@@ -74,7 +74,9 @@ class TimeHeap {
     items[at] = item;
   }
 
-  /** @returns the lease of the first moment where that is the one that counts, else undefined. */
+  /**
+   * @returns the lease of the earliest deadline if that deadline is current, otherwise undefined.
+   */
   pop(): Timing | undefined {
     const { at: moment, waiting, timing } = this.#items[0];
     this.#dropFirst();

@@ -4,7 +4,7 @@
  */
 import type { StoreFailure } from "../types.ts";
 
-/** About 285 years; etcd refuses longer ones. */
+/** About 285 years; etcd rejects longer ones. */
 export const MAX_LEASE_TTL_SECONDS = 9_000_000_000;
 
 export interface Lease {
@@ -17,7 +17,7 @@ export interface Lease {
   readonly keys: Set<number>;
 }
 
-/** What a copy of the state says of a lease. */
+/** A lease as recorded in a snapshot. */
 export type LeaseNumbers = Pick<Lease, "id" | "ttlSeconds" | "remainingTtlSeconds">;
 
 /** The numbers of all leases at one moment, by ascending unsigned id. */

@@ -17,7 +17,7 @@ const SPARSE = 0.6;
 /** Moving that much costs about as much as looking at a record. */
 const MOVED_BYTES_PER_UNIT = 64;
 
-/** What is compacted. */
+/** The storage to compact. */
 export interface Compactable {
   readonly keys: KeyTable;
   readonly versions: VersionTable;

@@ -155,7 +155,10 @@ export class KeyOrder {
     }
   }
 
-  /** @returns the leaf where a key is or belongs; `#path` and `#slots` lead there. */
+  /**
+   * @returns the leaf that holds the key or would hold it; `#path` and `#slots` give the path to
+   *   it.
+   */
   #descend(bytes: Uint8Array, start: number, end: number): OrderNode {
     let node = this.#root;
     let depth = 0;

@@ -23,7 +23,7 @@ interface Shard {
   removed: number;
 }
 
-/** Where a key's bytes are. */
+/** The location of a key's bytes. */
 export interface KeyPlace {
   readonly bytes: Uint8Array;
   readonly start: number;
@@ -82,7 +82,7 @@ export class KeyTable {
   #freeCount = 0;
   #nextId = 0;
   #slotBytes = SHARDS * FIRST_SLOTS * 2 * 4;
-  /** What `locate` answers, again and again. */
+  /** The result object of `locate`, reused for every call. */
   readonly #place = { bytes: EMPTY_BYTES, start: 0, end: 0 };
 
   constructor(versions: VersionTable, history: History) {
@@ -191,7 +191,7 @@ export class KeyTable {
     return this.#versions.hashOf(this.newest(id));
   }
 
-  /** @returns where the key's bytes are, valid until the next call. */
+  /** @returns the location of the key's bytes, valid until the next call. */
   locate(id: number): KeyPlace {
     const { arena } = this.#history;
     const address = this.#versions.addressOf(this.newest(id));

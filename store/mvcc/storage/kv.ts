@@ -72,7 +72,7 @@ export class Kv {
     this.#writing = false;
   }
 
-  /** What a reader within the command sees: the new revision once something was written. */
+  /** The revision that reads within the command see: the new one after its first write. */
   get readRevision(): number {
     return this.#writing && this.changes.length > 0 ? this.revision + 1 : this.revision;
   }

@@ -45,7 +45,7 @@ export function hasFilters(request: RangeRequest): boolean {
 }
 
 /**
- * Finds the versions that answer a request.
+ * Finds the versions that match a request.
  * @param kv the map; reads see what the current command wrote.
  * @param request valid by `request_check.ts`.
  * @returns the selection. Errors: compacted, futureRevision.

@@ -1,6 +1,6 @@
 /**
- * One stored version as bytes: exactly the mvccpb.KeyValue that clients are answered with. Records
- * are written only by this code, so a malformed one is a broken invariant.
+ * One stored version as bytes: exactly the mvccpb.KeyValue that clients receive. Records are
+ * written only by this code, so a malformed one is a broken invariant.
  * Source: etcd v3.6 kv.proto (key 1, create_revision 2, mod_revision 3, version 4, value 5, lease
  * 6), fields always in that order, zero fields left out.
  */

@@ -20,7 +20,7 @@ const PREV_KV = 1;
 const NO_PUT = 2;
 const NO_DELETE = 4;
 
-/** What a watcher follows, in little memory. Keys are texts of their bytes. */
+/** A compact index of the keys and ranges that watchers follow. Keys are texts of their bytes. */
 export interface WatchRange {
   readonly key: string;
   /** Empty for a single key; undefined when open ended. */

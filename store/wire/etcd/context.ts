@@ -131,13 +131,13 @@ export class ServiceContext {
     });
   }
 
-  /** Answers a data request. */
+  /** Responds to a data request. */
   replyData(call: UnaryCall, response: ResponseOp): void {
     encodeResponse(call.beginReply(), response, this.#headers, this.#currentFields());
     call.finishReply();
   }
 
-  /** Answers with a header and what `body` writes after it. */
+  /** Responds with a header, followed by the fields that `body` writes. */
   reply(
     call: UnaryCall,
     body?: (writer: ProtoWriter) => void,

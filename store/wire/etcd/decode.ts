@@ -1,5 +1,5 @@
 /**
- * Answers of an etcd server as the store's own types. The results own their bytes; they are not
+ * Decodes etcd responses into the store's own types. The results own their bytes; they are not
  * views of the input.
  * Source: rpc.proto and kv.proto of etcd v3.6, field by field.
  */

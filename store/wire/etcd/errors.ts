@@ -109,7 +109,7 @@ export function isMemberFailure<T extends { readonly kind: string }>(
   return result.kind === "member" || isFailure(result);
 }
 
-/** @returns the status etcd answers for a failure */
+/** @returns etcd's status for a failure */
 export function statusOf(failure: MemberFailure): GrpcStatus {
   switch (failure.kind) {
     case "auth":

@@ -17,7 +17,7 @@ export function healthMethods(): [string, Method][] {
         call.fail({ code: GrpcCode.notFound, message: "unknown service" });
       },
     }],
-    // The state stays what it is while the server is there, so one answer says it all.
+    // The state is constant while the server runs, so one response is enough.
     [`${service}Watch`, {
       kind: "stream",
       open(call) {

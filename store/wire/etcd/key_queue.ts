@@ -24,21 +24,24 @@ const DEFAULT_TTL_SECONDS = 60;
 const NOTHING = new Uint8Array(0);
 const encoder = new TextEncoder();
 
-/** A step was refused, or its client has left; ends the call with the status. */
+/** A step was rejected, or its client has disconnected; ends the call with the status. */
 export class Refusal extends Error {
   constructor(readonly status: GrpcStatus) {
     super(status.message);
   }
 }
 
-/** What a place in a queue is known by. */
+/** Identifies a position in a queue. */
 export interface Place {
   readonly key: Uint8Array;
   readonly createRevision: number;
   readonly lease: bigint;
 }
 
-/** The steps of one call, made in its caller's name; each throws `Refusal` once the client left. */
+/**
+ * The steps of one call, run as its caller; each throws `Refusal` after the client has
+ * disconnected.
+ */
 export class KeyQueue {
   readonly #member: MemberApi;
   readonly #caller: Identity | null;
@@ -74,7 +77,7 @@ export class KeyQueue {
     return { place: { key, createRevision, lease: id }, value: held?.value ?? value };
   }
 
-  /** Runs `then` where the key is still the one that was created then; 0 = where it is absent. */
+  /** Runs `then` if the key still has that create revision; 0 = if it is absent. */
   async ifCreated(
     { key, createRevision }: Place,
     then: readonly RequestOp[],
@@ -183,7 +186,7 @@ export class KeyQueue {
 }
 
 /**
- * Runs a method with one request and one answer that may be long in coming.
+ * Runs a method with one request and one response, which can take a long time.
  * @param body returns the header's revision and what follows it
  */
 export function respondOnce(

@@ -95,7 +95,7 @@ export interface RequestSeries {
   readonly histogram: DurationHistogram;
 }
 
-/** What a member counts since its start. */
+/** A member's counters since its start. */
 export interface MemberCounters {
   readonly appliedCommands: number;
   /** Of the log. */
@@ -173,13 +173,13 @@ export interface MemberApi {
 
   /**
    * Appends the RangeResponse for RangeRequest bytes that name one key, the most frequent read.
-   * @returns false, with nothing written, if `range` has to answer
+   * @returns false, with nothing written, if `range` has to handle the request
    */
   readPoint(bytes: Uint8Array, writer: ProtoWriter): boolean;
 
   /**
-   * Answers RangeRequest bytes with RangeResponse bytes, after a read index unless the request is
-   * `serializable`.
+   * Serves an encoded RangeRequest with an encoded RangeResponse, after a read index unless the
+   * request is `serializable`.
    *
    * @param bytes a view only valid during the call.
    * @param done gets a view only valid during the callback. Long lists come after a while, in parts
@@ -197,8 +197,8 @@ export interface MemberApi {
   nextTurn(): Promise<void>;
 
   /**
-   * Answers a txn without writes from the applied state, after a read index unless `serializable`
-   * (all its ranges are).
+   * Serves a read-only txn from the applied state, after a read index unless all its ranges are
+   * `serializable`.
    */
   readTxn(
     request: TxnRequest,
@@ -210,8 +210,8 @@ export interface MemberApi {
   readIndex(done: (failure: MemberFailure | null) => void): void;
 
   /**
-   * Starts a watch. A notice refused with `false` is read again from history after `resume`, so a
-   * slow client costs no queue.
+   * Starts a watch. A notice declined with `false` is read again from history after `resume`, so a
+   * slow client needs no queue.
    * @returns a failure when the caller may not read the range.
    */
   watch(

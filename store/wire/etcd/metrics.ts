@@ -42,7 +42,7 @@ export function memberMetrics(member: MemberApi): string {
     formatHistogram("etcd_disk_wal_fsync_duration_seconds", "Syncs of the log.", [[[], walSyncs]]) +
     formatHistogram(
       "etcd_server_request_duration_seconds",
-      "Time until a request is answered, by type.",
+      "Request latency, by type.",
       requests.map((one) => [[`success="${one.isSuccess}"`, `type="${one.type}"`], one.histogram]),
     );
 }

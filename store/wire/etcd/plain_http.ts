@@ -1,5 +1,5 @@
 /**
- * What an etcd port answers to plain HTTP: health, readiness, version, metrics.
+ * The plain HTTP endpoints of an etcd port: health, readiness, version and metrics.
  * Source: etcd's etcdhttp package (paths and JSON shapes).
  */
 import type { HttpExchange, HttpHandler } from "../http/exchange.ts";
@@ -31,7 +31,7 @@ const json = (value: unknown, status = 200): PlainResponse => ({
   body: JSON.stringify(value),
 });
 
-/** What is served where only metrics and health are. */
+/** The endpoints of a listener that serves only metrics and health. */
 const METRICS_PATHS = ["/metrics", "/health", "/livez", "/readyz"];
 
 /** @returns the handler of ports that are for scrapers and probes alone */

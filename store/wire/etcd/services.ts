@@ -90,7 +90,7 @@ class LeaderStreams {
 const FOR_LEARNERS = ["/etcdserverpb.Maintenance/Status", "/etcdserverpb.Maintenance/Snapshot"];
 const RANGE = "/etcdserverpb.KV/Range";
 
-/** Wraps a method so that a learner refuses it; etcd's rule, per request. */
+/** Wraps a method so that a learner rejects it; checked per request, as in etcd. */
 function forVoters(path: string, method: Method, member: MemberApi): Method {
   if (FOR_LEARNERS.includes(path)) return method;
   const refusal = statusOf({ kind: "member", reason: "learnerUnsupported" });

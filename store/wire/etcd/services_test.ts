@@ -210,7 +210,7 @@ Deno.test("failures carry etcd's codes and words", async () => {
   assert.deepEqual(await bench.status("KV/Put", put("a", "1")), [14, "etcdserver: no leader"]);
 });
 
-Deno.test("a client that requires a leader is refused without one", async () => {
+Deno.test("rejects a client that requires a leader while there is none", async () => {
   const bench = new Bench();
   bench.member.leaderId = 0n;
   bench.metadata = ["hasleader", "true"];
@@ -299,7 +299,7 @@ Deno.test("Watch: progress on request speaks for the whole stream, once", async 
   assert.deepEqual(heard.map((response) => [response.revision, response.events.length]), [[2, 0]]);
 });
 
-Deno.test("Watch: large answers are fragmented when asked, and the last part says so", async () => {
+Deno.test("Watch: fragments large responses on request, and marks the last fragment", async () => {
   const bench = new Bench({ maxRequestBytes: 1000 });
   const ops: RequestOp[] = Array.from({ length: 5 }, (_, i) => ({
     kind: "put",
@@ -513,7 +513,7 @@ Deno.test("Lease: a renewal carries the revision before it", async () => {
   assert.equal(bench.member.revision, revision + 1);
 });
 
-Deno.test("any bytes as any request end in an answer or a status", async () => {
+Deno.test("arbitrary bytes in any request yield a response or a status", async () => {
   const bench = new Bench();
   const methods = [...etcdMethods(bench.member, {
     maxRequestBytes: 1000,

@@ -26,7 +26,7 @@ export function isGatewayPath(path: string): boolean {
   return path.startsWith("/v3/") || path.startsWith("/v3beta/");
 }
 
-/** Answers one request; the exchange's body has not been read yet. */
+/** Handles one request; the exchange's body has not been read yet. */
 export function serveGateway(exchange: HttpExchange, options: GatewayOptions): void {
   const route = findRoute(exchange.path);
   const method = route === undefined ? undefined : options.methods.get(route.method);

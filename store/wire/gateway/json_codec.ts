@@ -1,11 +1,11 @@
 /**
  * etcd's messages between JSON and protobuf, by the table in `messages.ts`.
- * Source: protobuf's JSON mapping, with the proto files' own field names in answers.
+ * Source: protobuf's JSON mapping, with the proto files' own field names in responses.
  */
 import { ProtoReader, ProtoWriter } from "../../mvcc/proto.ts";
 import { type Field, fieldsOf, namesOf } from "./messages.ts";
 
-/** What a client sent is not JSON, or not of the message's type. */
+/** The client's input is not JSON, or doesn't match the message type. */
 export class JsonProblem extends Error {}
 
 type Json = Record<string, unknown>;

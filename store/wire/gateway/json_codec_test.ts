@@ -5,7 +5,7 @@ import { decodeToJson, encodeJson, JsonProblem } from "./json_codec.ts";
 import { JsonSplitter } from "./json_splitter.ts";
 import { type Field, fieldsOf, namesOf } from "./messages.ts";
 
-/** Any message of a type, as answers show it. */
+/** Any message of a type, as it appears in responses. */
 function messageOf(type: string, depth = 0): fc.Arbitrary<Record<string, unknown>> {
   const fields = (fieldsOf(type) ?? []).filter((field) => depth < 3 || !isMessage(field));
   const values = fields.map((field) => {
@@ -69,7 +69,7 @@ Deno.test("names, numbers and base64 are read in every form that clients write",
   );
 });
 
-Deno.test("what does not fit is refused by its field's name", () => {
+Deno.test("rejects mismatched values and names the field", () => {
   const problems: [string, RegExp][] = [
     ["[]", /RangeRequest must be a JSON object/],
     ['{"key":1}', /key must be base64/],

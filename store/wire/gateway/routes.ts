@@ -7,7 +7,7 @@ export interface Route {
   readonly response: string;
   /** True if the body may hold several requests, one JSON object after the other. */
   readonly takesMany: boolean;
-  /** True if the answer is a line of JSON for each message. */
+  /** True if the response has one line of JSON per message. */
   readonly sendsMany: boolean;
 }
 

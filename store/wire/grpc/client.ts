@@ -101,7 +101,7 @@ export class GrpcChannel {
           const ok = end.status.code === GrpcCode.ok;
           if (ok && response !== null) return resolve({ kind: "message", message: response });
           const status = ok
-            ? { code: GrpcCode.internal, message: "answer without a message" }
+            ? { code: GrpcCode.internal, message: "response without a message" }
             : end.status;
           resolve({ ...end, status });
         },
@@ -221,7 +221,7 @@ class OpenCall implements ClientCall {
   }
 }
 
-/** From the trailers, or from the head of an answer that is trailers alone. */
+/** From the trailers, or from the headers of a trailers-only response. */
 function statusOfStream(stream: Http2Stream): GrpcStatus {
   const fields = stream.trailers ?? stream.headers;
   const code = fields.get("grpc-status");

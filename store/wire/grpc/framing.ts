@@ -35,7 +35,7 @@ export function beginFramed(writer: ProtoWriter): ProtoWriter {
 
 export class MessageReader {
   readonly #maxBytes: number;
-  /** Value of `grpc-encoding`, to name in the refusal. */
+  /** The value of `grpc-encoding`, for the error message. */
   readonly #encoding: string;
   #held: Uint8Array<ArrayBuffer> | null = null;
   #heldLength = 0;

@@ -55,7 +55,7 @@ function connect(methods: [string, Method][], { isDirect = false, maxMessageByte
 
 const echo: Method = { kind: "unary", run: (message, call) => call.reply(message) };
 
-Deno.test("unary: an answer, an error, an unknown method and an unknown service", async () => {
+Deno.test("unary: a response, an error, an unknown method and an unknown service", async () => {
   const { channel } = connect([
     ["/a.B/Echo", echo],
     ["/a.B/Fail", {
@@ -77,7 +77,7 @@ Deno.test("unary: an answer, an error, an unknown method and an unknown service"
   assert.deepEqual(await status("/c.D/No"), { code: 12, message: "unknown service c.D" });
 });
 
-Deno.test("an answer in parts arrives as one message, with and without a stream", async () => {
+Deno.test("a response in parts arrives as one message, with and without a stream", async () => {
   const parts = [bytes("one "), bytes(""), bytes("two ".repeat(200)), bytes("three")];
   for (const isDirect of [false, true]) {
     const { channel } = connect([
@@ -90,7 +90,7 @@ Deno.test("an answer in parts arrives as one message, with and without a stream"
   }
 });
 
-Deno.test("the parts of an answer can be overwritten once they are reported as sent", async () => {
+Deno.test("the parts of a response can be overwritten once they are reported as sent", async () => {
   for (
     const [isDirect, size] of [[false, 10], [true, 10], [false, 3 << 20], [true, 3 << 20]] as const
   ) {
@@ -183,7 +183,7 @@ Deno.test("a lost connection ends open calls as unavailable", async () => {
   assert.equal(channel.usable, false);
 });
 
-Deno.test("a slow client makes send answer false, and onDrain follows", async () => {
+Deno.test("send returns false for a slow client, and onDrain follows", async () => {
   let sent = 0;
   let drained = 0;
   const { channel } = connect([["/a.B/Flood", {
@@ -234,7 +234,7 @@ Deno.test("other content types and methods are not gRPC", async () => {
   driver.destroy();
 });
 
-Deno.test("compressed messages are refused by name", () => {
+Deno.test("rejects compressed messages and names the encoding", () => {
   const framed = frameMessage(bytes("x"));
   framed[0] = 1;
   const refusal = (encoding?: string) =>

@@ -1,7 +1,7 @@
 /**
- * gRPC on HTTP/2 streams: finds the method, cuts messages, keeps deadlines, answers with a status.
- * Messages are opaque here. A method runs once per call, and a finished call gets no further
- * response.
+ * gRPC on HTTP/2 streams: dispatches methods, frames messages, enforces deadlines and sends the
+ * status. Messages are opaque here. A method runs once per call, and a finished call gets no
+ * further response.
  * Source: PROTOCOL-HTTP2.md.
  */
 import { ProtoWriter } from "../../mvcc/proto.ts";
@@ -27,7 +27,7 @@ export type Method =
   | { readonly kind: "unary"; readonly run: (message: Uint8Array, call: UnaryCall) => void }
   /**
    * Called as the stream opens; sets `onMessage`, `onEnd`, `onCancel` before it returns. Also for
-   * single messages that are answered after a wait, which the client may give up.
+   * unary calls that wait before responding, which the client can cancel.
    */
   | { readonly kind: "stream"; readonly open: (call: StreamingCall) => void };
 
@@ -39,7 +39,7 @@ export interface StreamingCall extends UnaryCall {
   onEnd: () => void;
   /** The call ended without our status: cancelled, timed out, or its connection lost. */
   onCancel: () => void;
-  /** After `send` answered false: the client took what was queued. */
+  /** Called when the client has read the queued data, after `send` returned false. */
   onDrain: () => void;
   /**
    * Sends one message; the bytes are copied.
@@ -182,7 +182,7 @@ export class GrpcServer {
   readonly #methods: ReadonlyMap<string, Method>;
   readonly #services: ReadonlySet<string>;
   readonly #options: GrpcServerOptions;
-  /** Answers are encoded and copied out within one turn, so all calls share one buffer. */
+  /** Responses are encoded and copied out within one turn, so all calls share one buffer. */
   readonly #writer = new ProtoWriter(64 * 1024);
   readonly #deadlines: Deadlines;
 

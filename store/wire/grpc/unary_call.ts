@@ -1,6 +1,6 @@
 /**
- * Unary calls without a stream: the request came whole, the answer leaves whole. Calls with a
- * message encoding take the ordinary path. Messages are opaque here.
+ * Unary calls without a stream object: the request has arrived in one piece, and the response is
+ * sent in one. Calls with a message encoding take the ordinary path. Messages are opaque here.
  * Source: PROTOCOL-HTTP2.md.
  */
 import type { ProtoWriter } from "../../mvcc/proto.ts";
@@ -20,7 +20,7 @@ import {
   parseTimeout,
 } from "./status.ts";
 
-/** Head and trailers of an answer with status OK. */
+/** Headers and trailers of a response with status OK. */
 export const OK_FRAME: ResponseFrame = {
   head: encodeStateless([":status", "200", "content-type", "application/grpc"]),
   trailers: encodeStateless(["grpc-status", "0"]),
@@ -30,21 +30,21 @@ export const OK_FRAME: ResponseFrame = {
 export interface UnaryCall {
   readonly peer: PeerIdentity;
   readonly path: string;
-  /** No answer can be sent any more. */
+  /** A response can no longer be sent. */
   readonly over: boolean;
   /** @returns the first value of a request header field */
   metadata(name: string): string | undefined;
   /**
-   * Starts the answer without an intermediate buffer: encode the message into the writer and call
+   * Starts the response without an intermediate buffer: encode the message into the writer and call
    * `finishReply` in the same turn.
    */
   beginReply(): ProtoWriter;
   /** Sends what was encoded since `beginReply`, with status OK. */
   finishReply(): void;
-  /** Answers with a message that is copied. */
+  /** Responds with a copy of the message. */
   reply(message: Uint8Array): void;
   /**
-   * Answers with a long message in parts; none is copied as a whole.
+   * Responds with a long message in parts; none is copied as a whole.
    * @param onSent called when the parts can be reused; maybe never, if the call is cancelled
    */
   replyParts(parts: readonly Uint8Array[], onSent?: () => void): void;
@@ -52,12 +52,12 @@ export interface UnaryCall {
   fail(status: GrpcStatus): void;
 }
 
-/** @returns fields of trailers, or of a head that is the whole answer */
+/** @returns the fields of the trailers, or of a trailers-only response */
 export function statusFields(status: GrpcStatus): string[] {
   return ["grpc-status", String(status.code), "grpc-message", encodeMessage(status.message)];
 }
 
-/** Sends a whole answer of status OK; see `UnaryCall.replyParts`. */
+/** Sends a complete response with status OK; see `UnaryCall.replyParts`. */
 export function sendParts(
   stream: Http2Stream,
   parts: readonly Uint8Array[],

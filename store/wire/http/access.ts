@@ -11,7 +11,7 @@ export interface AccessOptions {
   readonly hostWhitelist?: readonly string[];
 }
 
-/** @returns whether the request goes on; otherwise it was answered */
+/** @returns whether to continue with the request; otherwise the response has been sent */
 export function admit(exchange: HttpExchange, options: AccessOptions): boolean {
   const { cors = ["*"], hostWhitelist = ["*"] } = options;
   const host = hostOf(exchange);

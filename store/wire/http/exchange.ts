@@ -1,4 +1,4 @@
-/** One plain HTTP request and its answer, the same over HTTP/1.1 and HTTP/2. */
+/** One plain HTTP request and its response, the same over HTTP/1.1 and HTTP/2. */
 import type { PeerIdentity } from "../http2/socket.ts";
 
 export interface HttpExchange {
@@ -13,21 +13,21 @@ export interface HttpExchange {
   onEnd: () => void;
   /** The client disconnected before the response was finished. */
   onLost: () => void;
-  /** After `write` answered false: the client took what was queued. */
+  /** Called when the client has read the queued data, after `write` returned false. */
   onDrain: () => void;
-  /** Added to whatever is answered; flat `[name, value, …]`. */
+  /** Added to every response; flat `[name, value, …]`. */
   addHeaders(fields: readonly string[]): void;
-  /** Answers with a whole body. */
+  /** Responds with a complete body. */
   answer(status: number, contentType: string, body: string | Uint8Array): void;
-  /** Begins an answer in parts. */
+  /** Starts a streamed response. */
   begin(status: number, contentType: string): void;
   /** @returns false when the client is slow: stop until `onDrain` */
   write(bytes: Uint8Array): boolean;
-  /** Ends an answer in parts. */
+  /** Ends a streamed response. */
   end(): void;
 }
 
-/** Sets the exchange's callbacks before it returns, and answers now or later. */
+/** Sets the exchange's callbacks before it returns, and responds now or later. */
 export type HttpHandler = (exchange: HttpExchange) => void;
 
 export const ignore = (): void => {};

@@ -1,6 +1,6 @@
 /**
  * HTTP/1.1 on the port that also speaks gRPC, for health checks, metrics and the JSON gateway.
- * Requests are answered in order, one at a time. Source: RFC 9112.
+ * Requests are served in order, one at a time. Source: RFC 9112.
  */
 import type { SocketUser } from "../http2/socket.ts";
 import type { ByteSocket, PeerIdentity } from "../http2/socket.ts";
@@ -8,9 +8,9 @@ import { type HttpExchange, type HttpHandler, ignore } from "./exchange.ts";
 import { parseHead, type RequestHead } from "./http1_request.ts";
 
 const MAX_HEAD_BYTES = 16 * 1024;
-/** Of later requests, while one is answered. */
+/** Of pipelined requests, while one is being served. */
 const MAX_WAITING_BYTES = 64 * 1024;
-/** `write` answers false while more than this waits for the client. */
+/** `write` returns false while more than this is queued for the client. */
 const QUEUE_HIGH_BYTES = 64 * 1024;
 const encoder = new TextEncoder();
 
@@ -164,7 +164,7 @@ export class Http1Connection implements SocketUser {
     else exchange.onEnd();
   }
 
-  /** The next request may follow once this one was read and answered. */
+  /** The next request can start once this one has been read and its response sent. */
   #answered(): void {
     const current = this.#current;
     if (current === null || !current.exchange.isOver) return;

@@ -1,4 +1,4 @@
-/** HTTP/1.1 requests however their bytes arrive, and what is refused. */
+/** Tests of HTTP/1.1 requests that arrive in arbitrary pieces, and of malformed ones. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import fc from "fast-check";
 import { memorySocketPair } from "../../../tests/fakes/memory_socket.ts";
@@ -6,7 +6,7 @@ import { Http1Connection } from "./http1.ts";
 
 const encoder = new TextEncoder();
 
-/** Echoes method, path and body; `/parts` answers in parts. */
+/** Echoes method, path and body; `/parts` streams its response. */
 class Bench {
   readonly connection: Http1Connection;
   readonly refusals: string[] = [];
@@ -48,7 +48,7 @@ const REQUESTS = [
   "HEAD /c HTTP/1.1\r\n\r\n",
 ].join("");
 
-Deno.test("requests in any pieces are answered in order", async () => {
+Deno.test("requests in arbitrary pieces are served in order", async () => {
   const whole = await new Bench().send(REQUESTS);
   const bodies = whole.split("\r\n\r\n").map((part) => part.split("HTTP/1.1")[0]);
   deepEqual(bodies.slice(0, 4), [
@@ -74,7 +74,7 @@ Deno.test("a request with Expect: 100-continue gets the interim response", async
   match(await bench.send("ok"), /POST \/b ok$/);
 });
 
-Deno.test("HTTP/1.0 and Connection: close end the connection after the answer", async () => {
+Deno.test("HTTP/1.0 and Connection: close end the connection after the response", async () => {
   for (
     const head of ["GET /parts HTTP/1.0\r\n\r\n", "GET /a HTTP/1.1\r\nConnection: close\r\n\r\n"]
   ) {
@@ -84,7 +84,7 @@ Deno.test("HTTP/1.0 and Connection: close end the connection after the answer", 
   }
 });
 
-Deno.test("a client that leaves is noticed while it is answered", async () => {
+Deno.test("detects a client that disconnects during the response", async () => {
   const bench = new Bench();
   await bench.send("POST /never HTTP/1.1\r\nContent-Length: 1\r\n\r\n1");
   bench.connection.ended();
@@ -112,7 +112,7 @@ for (const [name, request, status] of refused) {
   });
 }
 
-Deno.test("any bytes end in an answer, a refusal or patience", async () => {
+Deno.test("arbitrary bytes yield a response, an error or a wait for more input", async () => {
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
       const bench = new Bench();
@@ -132,7 +132,7 @@ Deno.test("a client that has finished sending still gets its response", async ()
   equal(bench.isClosed, true);
 });
 
-Deno.test("a stopping server answers the current request, and no later one", async () => {
+Deno.test("a stopping server completes the current request, and no later one", async () => {
   const bench = new Bench();
   await bench.send("POST /a HTTP/1.1\r\ncontent-length: 2\r\n\r\nx");
   const finished = bench.connection.finish();

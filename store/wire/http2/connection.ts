@@ -452,7 +452,7 @@ export class Http2Connection {
     if (stream !== undefined) {
       this.#streams.lose(stream, readUint32(bytes, frame.start) as ErrorCode);
     }
-    // To end what was being answered, such as a watch, is no waste of anybody's time.
+    // Cancelling a stream that already has a response, such as a watch, doesn't count as abuse.
     if (this.#isServer && stream?.headSent !== true) this.#spend(1, "RST_STREAM");
   }
 

@@ -1,5 +1,5 @@
 /**
- * What a connection is made with and how it ends.
+ * The options of a connection, and the reasons for which it closes.
  * Source: RFC 9113 section 6.5.2 for the settings behind the limits.
  */
 import type { UnaryHandler } from "./unary.ts";
@@ -35,7 +35,7 @@ export interface ConnectionOptions extends ConnectionLimits {
    * for each distinct block.
    */
   readonly unaryOf?: (headers: HeaderBlock) => UnaryHandler | null;
-  /** Server: a request was refused for its head, while the connection goes on; for a log. */
+  /** Server: a request was rejected for its headers, and the connection stays open; for logging. */
   readonly onRefused?: (detail: string) => void;
   /** Output exists where there was none. */
   readonly onOutput: () => void;
@@ -43,7 +43,7 @@ export interface ConnectionOptions extends ConnectionLimits {
   readonly onClosing: (reason: CloseReason) => void;
   /** Client: the peer takes no new streams; those above `lastStreamId` were not processed. */
   readonly onGoAway?: (lastStreamId: number) => void;
-  /** A ping of this side was answered. */
+  /** A ping from this side was acknowledged. */
   readonly onPong?: () => void;
 }
 

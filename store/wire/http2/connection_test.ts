@@ -116,7 +116,7 @@ function raw(
 const post = (out: OutputBuffer, streamId: number) =>
   writeHeaders(out, POST, streamId, { endStream: false, maxFrameSize: 16384 });
 
-Deno.test("a request is answered, byte by byte as well as at once", () => {
+Deno.test("serves a request that arrives byte by byte or in one piece", () => {
   for (const chunk of [1, 7, 100000]) {
     const bench = new Bench();
     const out = new OutputBuffer();
@@ -412,7 +412,7 @@ Deno.test("a ping a second goes on for ever", () => {
   assert.ok(!bench.connection.closed);
 });
 
-Deno.test("pings after data, and ends of streams that were answered, cost a client nothing", () => {
+Deno.test("pings after data and resets of streams with a response don't count as a flood", () => {
   const bench = new Bench().open();
   bench.send((out) => writeWindowUpdate(out, 0, 1 << 20));
   bench.get(1);
@@ -433,7 +433,7 @@ Deno.test("pings after data, and ends of streams that were answered, cost a clie
   assert.equal(bench.reason?.code, ErrorCode.enhanceYourCalm);
 });
 
-Deno.test("flood refused: endless CONTINUATION", () => {
+Deno.test("flood rejected: endless CONTINUATION", () => {
   const bench = new Bench().open();
   bench.send((out) => raw(out, { type: 1, streamId: 1, payload: GET }));
   for (let i = 0; i < 200 && !bench.connection.closed; i++) {
@@ -442,7 +442,7 @@ Deno.test("flood refused: endless CONTINUATION", () => {
   assert.equal(bench.reason?.code, ErrorCode.enhanceYourCalm);
 });
 
-Deno.test("streams beyond the limit are refused, and headers beyond it answered 431", () => {
+Deno.test("streams beyond the limit are refused, and oversized headers get a 431", () => {
   const bench = new Bench({ maxConcurrentStreams: 1 }).open();
   bench.get(1);
   const refused = bench.get(3).find((frame) => frame.type === FrameType.rstStream);
@@ -474,7 +474,7 @@ Deno.test("shutdown lets open streams end and refuses later ones", () => {
   assert.equal(bench.reason?.code, ErrorCode.noError);
 });
 
-Deno.test("an answer before the end of the request resets without an error", () => {
+Deno.test("a response before the end of the request resets the stream without an error", () => {
   const bench = new Bench().open();
   bench.send((out) => post(out, 1));
   bench.streams[0].respond(413, [], true);

@@ -1,4 +1,4 @@
-/** Counts an HTTP/1.1 connection in a budget, with the input that it has not answered yet. */
+/** Charges an HTTP/1.1 connection and its unprocessed input to a budget. */
 import { CONNECTION_BYTES, type ConnectionBudget } from "../../connection_budget.ts";
 import type { ByteSocket, SocketUser } from "./socket.ts";
 

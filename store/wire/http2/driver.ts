@@ -1,7 +1,7 @@
 /**
- * Couples one `Http2Connection` to one `ByteSocket`. While a read is parsed nothing is written;
- * answers made later in the same turn (an apply loop that completes a batch) are gathered until the
- * microtask after it. Reading pauses while the peer doesn't accept output.
+ * Couples one `Http2Connection` to one `ByteSocket`. Nothing is written while a read is parsed.
+ * Responses from later in the same turn, as when the apply loop completes a batch, are collected
+ * until the next microtask. Reading pauses while the peer doesn't accept output.
  */
 import { CONNECTION_BYTES, type ConnectionBudget } from "../../connection_budget.ts";
 import { Http2Connection } from "./connection.ts";

@@ -5,7 +5,7 @@
 
 export const FRAME_HEADER_BYTES = 9;
 
-/** What a client sends before its first frame. */
+/** The connection preface, which a client sends before its first frame. */
 export const CLIENT_PREFACE: Uint8Array<ArrayBuffer> = ascii("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
 export const FrameType = {

@@ -188,7 +188,7 @@ export class HpackDecoder {
 
   #indexedValue = "";
 
-  /** Reads the index and, for a literal with a new name, the name; null when refused. */
+  /** Reads the index and, for a literal with a new name, the name; null if invalid. */
   #readName(first: number): string | null {
     const prefixBits = (first & 0x80) !== 0 ? 7 : (first & 0x40) !== 0 ? 6 : 4;
     const index = this.#readInteger(prefixBits);

@@ -179,7 +179,7 @@ export class Sender implements StreamHost {
   }
 
   /**
-   * Sends the whole answer of a unary request. Positional: runs for each request.
+   * Sends the complete response to a unary request. Positional: runs for each request.
    * @returns false when it does not fit now, and nothing was sent
    */
   sendResponse(id: number, frame: ResponseFrame, body: Uint8Array, length: number): boolean {

@@ -64,8 +64,8 @@ export interface Listening {
 }
 
 /**
- * A handler sets `stream.onData`, `onEnd`, `onReset` before it returns, and answers, then or later,
- * with `respond`, `write` (false means: wait for `onDrain`), `end`, or `reset`:
+ * A handler sets `stream.onData`, `onEnd`, `onReset` before it returns, and responds, then or
+ * later, with `respond`, `write` (false means: wait for `onDrain`), `end`, or `reset`:
  *
  *     new Http2Server({ now, onStream: (stream, peer) => {
  *       stream.onEnd = () => {

@@ -15,7 +15,7 @@ export interface PeerIdentity {
   readonly tls: boolean;
   /** The verdict on the client certificate when the connection began; null without one. */
   readonly certificate: CertificateVerdict | null;
-  /** What ALPN agreed on; empty without TLS. */
+  /** The protocol negotiated by ALPN; empty without TLS. */
   readonly alpn: string;
 }
 
@@ -34,7 +34,7 @@ export interface ByteSocket {
   abort?(): void;
 }
 
-/** What an idle connection holds; one whose read fills it goes on with the larger buffer. */
+/** The buffer size of an idle connection; a read that fills it switches to the larger buffer. */
 const FIRST_READ_BYTES = 2 * 1024;
 const READ_BYTES = 64 * 1024;
 /**

@@ -27,7 +27,7 @@ export interface StreamHost {
   sendCredit(stream: Http2Stream, bytes: number): void;
 }
 
-/** `write` answers false beyond this, and `onDrain` follows when the queue is empty again. */
+/** `write` returns false beyond this, and `onDrain` follows when the queue is empty again. */
 const QUEUE_HIGH_BYTES = 64 * 1024;
 
 const ignore = () => {};
@@ -60,7 +60,7 @@ export class Http2Stream {
   onEnd: () => void = ignore;
   /** The stream died before both sides ended: reset by the peer, or with its connection. */
   onReset: (code: ErrorCode) => void = ignore;
-  /** The send queue is empty again after `write` answered false. */
+  /** The send queue is empty again after `write` returned false. */
   onDrain: () => void = ignore;
   /** The stream is closed, for any reason; runs before `onReset`. */
   onClose: () => void = ignore;
@@ -93,7 +93,7 @@ export class Http2Stream {
   queue: Uint8Array[] = [];
   queueAt = 0;
   queuedBytes = 0;
-  /** What follows the queue: nothing yet, the end, or trailers. */
+  /** The frame that follows the queue: none yet, the end, or trailers. */
   afterQueue: "nothing" | "end" | Uint8Array = "nothing";
   owesDrain = false;
 

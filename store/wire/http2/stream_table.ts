@@ -173,7 +173,7 @@ export class StreamTable implements UnaryStreams {
 
   localEnd(stream: Http2Stream): void {
     if (stream.remoteClosed) this.#forget(stream);
-    // A complete answer before the end of the request: the rest need not be sent.
+    // The response is complete before the request, so the client need not send the rest.
     else if (this.#options.isServer && !stream.manualReset) {
       this.#options.sender.sendReset(stream, ErrorCode.noError);
     }

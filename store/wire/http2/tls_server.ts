@@ -12,7 +12,7 @@ export interface TlsServerConfig {
   readonly ca?: string | Uint8Array;
   /** Requests a certificate from clients; one that does not verify makes the client anonymous. */
   readonly requestCert?: boolean;
-  /** Refuses clients without a certificate that verifies. */
+  /** Rejects clients without a valid certificate. */
   readonly requireCert?: boolean;
 }
 
@@ -61,7 +61,7 @@ export function pemOf({ cert, key, ca }: TlsServerConfig) {
   return { cert: pem(cert), key: pem(key), ca: pem(ca) };
 }
 
-/** @returns `host:port`, undefined where the socket has forgotten it */
+/** @returns `host:port`, undefined if the socket has forgotten it */
 export function addressOf({ remoteAddress, remotePort }: Socket): string | undefined {
   return remoteAddress === undefined ? undefined : `${remoteAddress}:${remotePort}`;
 }

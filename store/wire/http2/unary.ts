@@ -1,23 +1,25 @@
 /**
- * Requests that need no stream object: a head, one DATA frame that ends the stream, one answer. The
- * handler decides how to respond; only a request's ID is retained. Such a stream is an id in the
- * stream table (waiting for its body, then for its answer); whatever else happens to it makes it an
- * ordinary stream first.
+ * Requests that need no stream object: headers, one DATA frame that ends the stream, and one
+ * response. The handler decides how to respond; only a request's ID is retained. Such a stream is
+ * only an ID in the stream table, waiting for its body and then for its response. Any other event
+ * first turns it into an ordinary stream.
  */
 import { Flag } from "./frames.ts";
 import type { FrameView } from "./frame_parser.ts";
 import type { HeaderBlock } from "./header_block.ts";
 import type { Http2Stream } from "./stream.ts";
 
-/** Head and trailers that many answers share, from `encodeStateless`. */
+/** Headers and trailers that many responses share, from `encodeStateless`. */
 export interface ResponseFrame {
   readonly head: Uint8Array;
   readonly trailers: Uint8Array;
 }
 
-/** Where unary requests are answered; ids are those of streams. */
+/** Sends the responses to unary requests, by stream ID. */
 export interface UnaryStreams {
-  /** Answers with `body[0, length)`, which may be reused afterwards; void when the client left. */
+  /**
+   * Responds with `body[0, length)`, which can be reused afterwards; a no-op if the client is gone.
+   */
   answer(id: number, frame: ResponseFrame, body: Uint8Array, length: number): void;
   /** Makes an ordinary stream of it; undefined when the client left. */
   promote(id: number): Http2Stream | undefined;

@@ -93,10 +93,10 @@ const whole = (out: OutputBuffer, id: number) => {
   data(out, id, `b${id}`);
 };
 
-/** Frames of one answer: head, data, trailers that end the stream. */
+/** The frames of one response: headers, data, and trailers that end the stream. */
 const answered = (id: number) => [`${id}:1:4`, `${id}:0:0`, `${id}:1:5`];
 
-Deno.test("a request that stays open while thousands begin is still answered", () => {
+Deno.test("a request that stays open while thousands start still gets its response", () => {
   const server = serve();
   server.send((out) => {
     whole(out, 1);
@@ -107,7 +107,7 @@ Deno.test("a request that stays open while thousands begin is still answered", (
   assert.equal(server.connection.streamCount, 0);
 });
 
-Deno.test("whole requests are taken without a stream and answered in any order", () => {
+Deno.test("complete requests are handled without a stream, and responses can be in any order", () => {
   const server = serve();
   server.send((out) => {
     for (const id of [1, 3, 5]) head(out, id);
@@ -140,7 +140,7 @@ Deno.test("a body in pieces, or one the handler does not take, goes the ordinary
   assert.deepEqual(said, [...answered(1), ...answered(3), ...answered(5)]);
 });
 
-Deno.test("an answer beyond the window waits for it", () => {
+Deno.test("a response larger than the window waits for it", () => {
   const server = serve([[Setting.initialWindowSize, 4]]);
   server.send((out) => whole(out, 1));
   assert.deepEqual(server.answer(0, "123456"), ["1:1:4", "1:0:0"]);
@@ -148,14 +148,14 @@ Deno.test("an answer beyond the window waits for it", () => {
   assert.equal(server.connection.streamCount, 0);
 });
 
-Deno.test("a window opened before the answer counts", () => {
+Deno.test("a window update before the response counts", () => {
   const server = serve([[Setting.initialWindowSize, 4]]);
   server.send((out) => whole(out, 1));
   server.send((out) => writeWindowUpdate(out, 1, 2));
   assert.deepEqual(server.answer(0, "123456"), answered(1));
 });
 
-Deno.test("after a reset nothing is answered, before the body and after it", () => {
+Deno.test("no response is sent after a reset, before or after the body", () => {
   const server = serve();
   server.send((out) => {
     head(out, 1);

@@ -42,7 +42,7 @@ export interface Rest {
   readonly lines: readonly string[];
 }
 
-/** What the histories of one cluster share. */
+/** State shared by the histories of one cluster. */
 export interface Cluster {
   readonly client: Client;
   readonly view: ClusterView;
@@ -101,7 +101,7 @@ export class Actor {
     }
   }
 
-  /** The watch may show a change later than the answer to the request. */
+  /** The watch can show a change later than the response to the request. */
   #expect({ kind, namespaced }: Resource, object: KubeObject | undefined): void {
     if (object === undefined || !namespaced) return;
     this.#expected.set(`${kind}/${object.metadata.name}`, object.metadata.generation ?? -1);

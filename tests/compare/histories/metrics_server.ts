@@ -17,7 +17,7 @@ const GROUPS = { "metrics.k8s.io": ["pods", "PodMetrics"], "external.metrics.k8s
 const LIFETIME_MILLIS = 24 * 3_600_000;
 
 export interface Load {
-  /** What each pod uses, or all of them together. */
+  /** The usage of each pod, or of all pods together. */
   readonly cpuMilli: number;
   readonly memoryMebi: number;
   readonly isShared: boolean;

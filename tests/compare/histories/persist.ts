@@ -1,4 +1,4 @@
-/** Requests to a busy server, which refuses some or answers too late. */
+/** Retries requests to a busy server, which rejects some or times out. */
 import { ApiError } from "../../../agents/api/status.ts";
 import { pause } from "../../system/store/member_process.ts";
 
@@ -6,8 +6,8 @@ const TRIES = 6;
 const PAUSE_MILLIS = 500;
 
 /**
- * Sends a request again while the server does not answer it.
- * @returns undefined if an earlier try had its effect without an answer
+ * Retries a request until the server responds.
+ * @returns undefined if an earlier attempt took effect but its response was lost
  */
 export async function persist<T>(send: () => Promise<T>): Promise<T | undefined> {
   for (let tries = 1;; tries++) {

@@ -22,7 +22,7 @@ const POLL_MILLIS = 100;
 const MERGE = "application/merge-patch+json";
 
 export class PodPlayer {
-  /** The last action for each pod, by uid, so that no state is answered twice. */
+  /** The last action for each pod, by UID, so that no state is handled twice. */
   readonly #done = new Map<string, string>();
   /** By namespace, so that its pods start together. */
   readonly #waits = new Map<string, Promise<void>>();

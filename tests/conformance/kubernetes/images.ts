@@ -10,7 +10,7 @@ import { requireTool } from "../../system/tools.ts";
 const DEBIAN_PACKAGES = ("bash bind9-dnsutils conntrack curl iproute2 libc-bin " +
   "netcat-openbsd nginx perl util-linux wget").split(" ");
 
-/** What an image is made of. */
+/** The contents of an image. */
 interface Recipe {
   /** The lowest layer: busybox alone, or Debian's packages too. */
   readonly base: "busybox" | "debian";
@@ -97,7 +97,7 @@ export async function makeSuiteImages(
   return { images, missing };
 }
 
-/** @returns nothing to add, one directory, or null where the program is missing */
+/** @returns nothing to add, one directory, or null if the program is missing */
 async function makeLayer(
   { program, programPath = "", isSetuid = false, extra, shell, files = {} }: Recipe,
   { directory, programs }: { readonly directory: string; readonly programs: string },
@@ -229,7 +229,7 @@ http {
   await Deno.mkdir(join(files, "var/lib/nginx"), { recursive: true });
 }
 
-/** What agnhost serves HTTPS with. */
+/** agnhost's serving certificate and key. */
 async function addCertificate(files: string): Promise<void> {
   const [key, certificate] = ["localhost.key", "localhost.crt"].map((name) => join(files, name));
   const request = ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "3650"];

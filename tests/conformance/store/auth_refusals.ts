@@ -1,6 +1,6 @@
 /**
- * What the etcd API refuses while auth is enabled, by who asks, with status and words. Cases in
- * which etcd 3.5 and later versions differ are omitted (3.5 gives some maintenance calls no gRPC
+ * Requests that the etcd API denies while auth is enabled, by user, with status and message. Cases
+ * in which etcd 3.5 and later versions differ are omitted (3.5 gives some maintenance calls no gRPC
  * code, and lets anyone move the leader and list members and leases).
  */
 import { encodeFields, type Field, putOp } from "./refusals.ts";
@@ -45,7 +45,7 @@ const WRONG = [
   "etcdserver: authentication failed, invalid user ID or password",
 ] as const;
 
-/** Null where the call is answered. */
+/** Null if the call is answered. */
 type Row = readonly [Caller, string, readonly Field[], readonly [number, string] | null];
 
 export const AUTH_REFUSALS: readonly Row[] = [

@@ -29,7 +29,7 @@ const range = (key: string, rangeEnd?: string) =>
 const shown = (kv: KeyValue) =>
   [text(kv.key), text(kv.value), kv.createRevision, kv.modRevision, kv.version, kv.lease] as const;
 
-/** Fails unless the answer is of the kind asked for. */
+/** Fails unless the response has the expected kind. */
 function expect<T extends { readonly kind: string }, K extends T["kind"]>(
   response: T,
   kind: K,

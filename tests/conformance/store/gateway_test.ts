@@ -16,7 +16,7 @@ type Json = Record<string, unknown>;
 const TIMEOUT_MILLIS = 30_000;
 const SERVERS: readonly ServerKind[] = ["balsa", "etcd-3.5"];
 
-/** Path below /v3/, request, HTTP status, answer without its header. */
+/** Path below /v3/, request, HTTP status, response without its header. */
 type Case = readonly [path: string, body: string | Json, status: number, response: Json];
 
 const KEY = { key: btoa("a") };

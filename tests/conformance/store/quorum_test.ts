@@ -1,4 +1,4 @@
-/** What a cluster refuses and ends to keep its quorum: the same on a real etcd and on ours. */
+/** Tests of how a cluster protects its quorum, on a real etcd and on Balsa's store. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ELECTION_MILLIS, Group } from "../../system/store/group.ts";

@@ -1,4 +1,4 @@
-/** Requests that the etcd API refuses, each with its gRPC status and words. */
+/** Requests that the etcd API rejects, each with its gRPC status and message. */
 
 /** A protobuf field: a string or bytes, or a number as a varint. */
 export type Field = readonly [number: number, value: string | Uint8Array | number];

@@ -54,7 +54,7 @@ export function findProblems(objects: Objects): string[] {
     expect(set, "counts", set.status.numberAvailable ?? 0, of("nodes").length);
   }
   for (const job of of("jobs")) {
-    // A pod whose creation was answered by a timeout may have a double, as upstream.
+    // A pod whose creation timed out can have a duplicate, as upstream.
     expect(job, "has all it wants:", job.status.succeeded >= job.spec.completions, true);
     const succeeded = podsOf(job, job.metadata.name!).length;
     expect(job, "left out pods:", succeeded > (job.status.succeeded ?? 0), false);

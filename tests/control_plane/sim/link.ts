@@ -28,7 +28,7 @@ import { type Clock, sleep } from "../../../agents/machine/clock.ts";
 export interface Trouble {
   /** Rejected before it was applied. */
   readonly refused: number;
-  /** Done, but the answer got lost. */
+  /** Done, but the response was lost. */
   readonly lostResponses: number;
   /** Longest delay of a call, milliseconds. */
   readonly delayMillis: number;

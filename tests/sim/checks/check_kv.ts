@@ -1,7 +1,7 @@
 /**
- * Linearizability by revisions: the store says in which order it did everything, so that order is
- * replayed and compared, answer by answer, and with the order in which clients saw things happen.
- * The order is given, so no search is needed. `check_linear.ts` searches without believing it.
+ * Checks linearizability by revisions: replays the operations in the order that the store reports,
+ * and compares each response, and that order, with the clients' observations. The order is given,
+ * so no search is needed. `check_linear.ts` searches without believing it.
  * Source: the etcd API guarantees (linearizable requests, revisions in the order of effect).
  */
 import { type History, type OpRecord, Violation } from "./history.ts";
@@ -183,7 +183,7 @@ class Replay {
 }
 
 function withPrevious(model: Model, changed: readonly SimChange[]): readonly SimChange[] {
-  // Watchers with prevKv are compared with this, so it is filled in where the truth is known.
+  // Watchers with prevKv are compared with this, so it is filled in if the truth is known.
   for (const change of changed) {
     (change as { prev: SimChange["prev"] }).prev = model.items.get(change.item.key) ?? null;
   }

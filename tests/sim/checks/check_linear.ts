@@ -9,7 +9,7 @@ import type { OpRecord } from "./history.ts";
 import { Violation } from "./history.ts";
 import { type Condition, isInRange, type KvOp, type KvResponse, show } from "./model.ts";
 
-/** What one operation does to one key: a condition on what is there, and what is there then. */
+/** The effect of one operation on one key: a precondition and the resulting value. */
 interface Action {
   readonly record: OpRecord;
   readonly invoked: number;

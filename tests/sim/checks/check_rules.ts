@@ -27,7 +27,7 @@ interface Span<T> {
 export class RuleBook {
   readonly #alarms: Span<null>[] = [];
   readonly #auth: Span<AuthRule>[] = [];
-  /** Refusals that a rule explains, for coverage. */
+  /** Rejections that a rule explains, for coverage. */
   refused = 0;
 
   /** A member was seen to have applied an alarm. */
@@ -108,7 +108,7 @@ function grows({ op, outcome }: OpRecord): boolean {
   return (outcome.answer.succeeded ? op.success : op.failure).some(({ kind }) => kind === "put");
 }
 
-/** etcd refuses a transaction by both of its branches. */
+/** etcd checks both branches of a transaction. */
 function mayGrow(op: KvOp): boolean {
   return op.kind === "put" || (op.kind === "txn" && [...op.success, ...op.failure].some(mayGrow));
 }

@@ -11,7 +11,7 @@ export class Violation extends Error {}
 export type Outcome =
   | { readonly kind: "pending" }
   | { readonly kind: "ok"; readonly answer: KvResponse }
-  /** Refused for certain: it never took effect. */
+  /** Definitely rejected: it had no effect. */
   | { readonly kind: "refused"; readonly reason: string }
   /** Took effect, or not, or will. */
   | { readonly kind: "unknown"; readonly reason: string };

@@ -261,7 +261,7 @@ export class Model {
     }
   }
 
-  /** @returns what `op` answers and changes if it is the next to be applied; changes nothing */
+  /** @returns the response and the changes of `op` if it is applied next; modifies nothing */
   evaluate(op: KvOp): { readonly answer: KvResponse; readonly changes: readonly SimChange[] } {
     const run = new Run(this);
     const response = run.perform(op);
@@ -407,7 +407,7 @@ export function sameChanges(a: readonly SimChange[], b: readonly SimChange[]): b
     a.every((change, i) => change.type === b[i].type && sameItem(change.item, b[i].item));
 }
 
-/** True if two answers agree; inner revisions of a transaction are not compared. */
+/** True if two responses agree; inner revisions of a transaction are not compared. */
 export function sameResponse(a: KvResponse, b: KvResponse, inner = false): boolean {
   if (!inner && a.revision !== b.revision) return false;
   switch (a.kind) {

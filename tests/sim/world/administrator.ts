@@ -167,7 +167,7 @@ export class Administrator {
     let revision = 0;
     for (const [kind, body] of commands) {
       const known = await this.#insist(kind, body);
-      // What did not happen is tried again with the next change.
+      // A change that didn't take effect is retried with the next one.
       if (known === null) return;
       revision = known;
     }

@@ -30,7 +30,7 @@ const settlePromises: () => void = (() => {
 const SLOT_MILLIS = 64;
 
 export class EventQueue {
-  /** What is due before the current slot's end. */
+  /** Events due before the end of the current slot. */
   readonly #heap: SimEvent[] = [];
   /** All later events by slot, unordered: most are timeouts that are cancelled. */
   readonly #later = new Map<number, SimEvent[]>();

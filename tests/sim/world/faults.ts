@@ -211,7 +211,7 @@ export class Faults {
 
   // ---- machines ---------------------------------------------------------------------------------
 
-  /** What a restart found in the machine's memory was never on its disk, and then power fails. */
+  /** A restart reads unsynced data from the page cache, and then power fails. */
   #killThenLosePower(machine: Machine): void {
     machine.disk.faults.killAfterOperations = this.#random.nextInt(6);
     machine.onDeath.add(() => {

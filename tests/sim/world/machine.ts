@@ -53,9 +53,9 @@ export class Machine {
   #starts = 0;
   /** The state that the invariants checked last. */
   readonly #checked = { term: -1, commit: 0, applied: 0, lastIndex: 0, lastTerm: 0, role: "" };
-  /** Why the last start was refused. */
+  /** Why the last start failed. */
   refusal: MemberError | null = null;
-  /** Bytes of the disk were damaged, so a refusal to start is the right answer. */
+  /** The disk was damaged, so failing to start is correct. */
   damaged = false;
   /** True if it has taken part with data on its disk; until then it counts as lost. */
   hasData = false;
@@ -93,7 +93,7 @@ export class Machine {
     return this.process === null ? null : this.#guestStore;
   }
 
-  /** What requests of this machine's clients say of auth. */
+  /** The credentials of this machine's clients. */
   get authRevision(): number {
     return this.opened?.member.machine.auth.revision ?? 0;
   }

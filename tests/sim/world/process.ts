@@ -82,7 +82,7 @@ export class SimProcess implements Timer {
     this.#paused = true;
   }
 
-  /** What came due during the pause runs now, each lane in its order, the lanes in any. */
+  /** Work that became due during the pause runs now: in order within a lane, lanes in any order. */
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;

@@ -18,7 +18,7 @@ interface Span {
 interface Inode {
   bytes: Uint8Array;
   size: number;
-  /** What a power loss is sure to keep; as long as `bytes`. */
+  /** The bytes that certainly survive a power loss; as long as `bytes`. */
   durable: Uint8Array;
   durableSize: number;
   /** Written and not yet covered by a finished sync. */

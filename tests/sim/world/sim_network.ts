@@ -257,7 +257,7 @@ class SimPeers implements Peers {
   readonly #network: SimNetwork;
   readonly #endpoint: Endpoint;
   readonly #known = new Set<bigint>();
-  /** Members that connected to this one, known or not, can be answered. */
+  /** Any member that connected to this one can get responses, even an unknown one. */
   readonly #callers = new Set<bigint>();
   #closed = false;
 

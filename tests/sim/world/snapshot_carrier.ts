@@ -10,7 +10,7 @@ import type { Endpoint } from "./sim_network.ts";
 const STALL_MILLIS = 5_000;
 const RECONNECT_MILLIS = 150;
 const PIECE_BYTES = 6 * 1024;
-/** What a link carries in a millisecond. */
+/** A link's bandwidth per millisecond. */
 const BYTES_PER_MILLI = 25_000;
 
 export interface CarrierParts {

@@ -65,7 +65,7 @@ export class World {
   readonly #handles = new Set<RunningWatch>();
   /** Every core of a member that starts, before it is used. */
   onCore: (core: RaftCore, machine: Machine) => void = () => {};
-  /** What went wrong first. */
+  /** The first failure. */
   violation: unknown = null;
   readonly #options: WorldOptions;
   readonly #invariants = new InvariantChecker();

@@ -32,7 +32,7 @@ const MAX_STEPS = 10_000;
 
 /**
  * Repeats a step of background work to its end, so that work that never ends fails a test.
- * @param what the work's name. @param step answers whether there is more to do.
+ * @param what the work's name. @param step returns whether there is more to do.
  */
 export function runOut(what: string, step: () => boolean): void {
   for (let steps = 0; step(); steps++) {

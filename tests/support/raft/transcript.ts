@@ -16,7 +16,7 @@ import type {
 } from "../../../store/raft/types.ts";
 import { confOf, Member } from "./group.ts";
 
-/** What tests of the core change in places. */
+/** Settings that tests of the core override. */
 export const RAFT_DEFAULTS = {
   electionTicks: 10,
   heartbeatTicks: 1,

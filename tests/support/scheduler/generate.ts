@@ -185,7 +185,7 @@ function volumesOf(dice: Dice): VolumeNeeds {
   };
 }
 
-/** @returns the same spec with volumes of its own where they are not shared. */
+/** @returns the same spec with volumes of its own if they are not shared. */
 export function withOwnVolumes(dice: Dice, spec: PodSpecRow): PodSpecRow {
   const attachments = spec.volumes.attachments.map(({ driver, handle }) => ({
     driver,

@@ -18,9 +18,9 @@ export interface Exchange {
   /** Accept of the request, "" = none; for an upgrade the requested protocols. */
   readonly accept: string;
   readonly status: number;
-  /** Content-Type of the answer; of an upgrade the protocol chosen. */
+  /** Content-Type of the response; for an upgrade, the chosen protocol. */
   readonly contentType: string;
-  /** The first bytes of the answer, as text. */
+  /** The first bytes of the response, as text. */
   readonly opening: () => string;
 }
 
@@ -131,7 +131,7 @@ function exchange(
   incoming.pipe(onward);
 }
 
-/** An upgraded connection is passed on byte by byte; only the answer's head is read on the way. */
+/** An upgraded connection is forwarded unchanged; only the response head is parsed. */
 function upgrade(
   incoming: IncomingMessage,
   near: { readonly socket: Duplex; readonly head: Uint8Array },

@@ -16,7 +16,7 @@ import {
 import { makeTestImages, PAUSE_IMAGE, type TestImage, writeImages } from "./image.ts";
 import type { RuntimeOptions, TestRuntime } from "./start.ts";
 
-/** Errors: throws with its log when it does not answer. */
+/** Errors: throws with its log if it does not respond. */
 export async function startCrio(
   inside: readonly string[],
   { hasNetwork = true }: RuntimeOptions,
@@ -72,7 +72,7 @@ async function skopeo(...args: string[]): Promise<void> {
   await run(requireTool("skopeo"), ["--insecure-policy", ...args]);
 }
 
-/** Its socket is there some time before anybody answers on it. */
+/** Its socket exists some time before it accepts requests. */
 async function answers(socketPath: string): Promise<void> {
   await run(requireTool("crio"), ["status", "--socket", socketPath, "info"]);
 }

@@ -34,7 +34,7 @@ export interface TestRuntime {
 export interface RuntimeOptions {
   /** Configures a network for pods; otherwise the test does so in `networkDirectory`. */
   readonly hasNetwork?: boolean;
-  /** Takes a newer containerd and runc where they are at hand. */
+  /** Takes a newer containerd and runc if they are at hand. */
   readonly isNew?: boolean;
 }
 

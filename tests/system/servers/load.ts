@@ -10,12 +10,12 @@ import type { Client } from "../../../agents/client/client.ts";
 
 export type MakeClient = () => Client & { close(): void };
 
-/** One write that was answered, or found done. */
+/** One write that was acknowledged, or later found to be applied. */
 export interface Written {
   readonly kind: "put" | "delete";
   readonly name: string;
   readonly value: string;
-  /** 0 where only the answer was lost. */
+  /** 0 if only the response was lost. */
   readonly revision: number;
 }
 
@@ -31,7 +31,7 @@ const UPDATES = 3;
 
 export const pause = (millis: number) => new Promise<void>((done) => setTimeout(done, millis));
 
-/** True if an answer leaves open what happened, or nothing has. */
+/** True if the outcome is unknown, or if the write had no effect. */
 export function isOutage(error: unknown): boolean {
   return error instanceof ApiError && [429, 500, 503, 504].includes(error.code);
 }
@@ -106,7 +106,7 @@ export class Writer {
     });
   }
 
-  /** A consistent read. It must show the last write that was answered. */
+  /** A consistent read. It must show the last acknowledged write. */
   async #read(name: string): Promise<KubeObject> {
     return await this.#client.get<KubeObject>(configMaps, {
       namespace: this.#place.namespace,

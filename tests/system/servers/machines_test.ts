@@ -100,7 +100,7 @@ class Cluster {
   }
 }
 
-/** Writes from a machine of its own to whichever server answers. */
+/** Writes from a separate machine to any available server. */
 class RemoteWriter {
   readonly acknowledged: string[] = [];
   readonly #child: Deno.ChildProcess;

@@ -70,7 +70,7 @@ async function withServers(
   }
 }
 
-/** Waits until every writer has been answered again. @returns milliseconds that took */
+/** Waits until every writer has succeeded again. @returns the milliseconds that it took */
 async function recovered(writers: readonly Writer[]): Promise<number> {
   const started = performance.now();
   const before = writers.map(({ written }) => written.length);

@@ -252,7 +252,7 @@ systemTest(
     }),
 );
 
-/** A minute of the tool's smallest load, 150 writes a second; each of them must be answered. */
+/** A minute of the tool's smallest load, 150 writes per second; all must succeed. */
 async function checkPerf({ url }: MemberProcess) {
   const { stdout, stderr } = await new Etcdctl("3.5", url).try(["check", "perf", "--load=s"]);
   const text = stdout + stderr;

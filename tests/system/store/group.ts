@@ -151,13 +151,13 @@ export class Load {
     await store.close();
   }
 
-  /** The longest time without an answer since `start`, milliseconds. */
+  /** The longest time without a response since `start`, milliseconds. */
   longestGap(start: number): number {
     const times = [start, ...this.#times.filter((time) => time > start), performance.now()];
     return Math.max(...times.slice(1).map((time, i) => time - times[i]));
   }
 
-  /** Runs a fault and a while after it. @returns the longest time without an answer */
+  /** Injects a fault and continues for a while. @returns the longest time without a response */
   async during(fault: () => void | Promise<void>): Promise<number> {
     const start = performance.now();
     await fault();

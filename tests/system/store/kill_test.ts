@@ -21,7 +21,7 @@ interface Acknowledged {
   readonly revision: number;
 }
 
-/** Writes as fast as it is answered until `isOver` or a refusal. */
+/** Writes as fast as the store responds, until `isOver` or an error. */
 async function write(
   store: Store,
   prefix: string,

@@ -114,7 +114,7 @@ export class MemberProcess {
     }
   }
 
-  /** Waits until it has a leader and answers clients over plain HTTP. */
+  /** Waits until it has a leader and serves clients over plain HTTP. */
   async healthy(): Promise<this> {
     await this.until("health", async () => {
       try {

@@ -46,7 +46,7 @@ class Writer {
     this.#over = this.#run();
   }
 
-  /** Waits for the answer of the last write. */
+  /** Waits for the response to the last write. */
   async stop(): Promise<void> {
     this.#isOver = true;
     await this.#over;

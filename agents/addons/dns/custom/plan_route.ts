@@ -1,6 +1,6 @@
 /**
- * PURE. Selects how a query outside of the cluster's names is answered.
- * Source: CoreDNS: the block of the longest zone answers, `hosts` before `forward`.
+ * PURE. Selects how a query for a name outside the cluster is resolved.
+ * Source: CoreDNS: the block with the longest zone handles the query, `hosts` before `forward`.
  */
 import { addressBytes, addressOfReverseName } from "../records/reverse.ts";
 import { formatAddress } from "../../../api/ip.ts";

@@ -20,7 +20,10 @@ function overUdp(
 ): Promise<Uint8Array> {
   const socket = createSocket(address.includes(":") ? "udp6" : "udp4");
   return new Promise<Uint8Array>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error("no answer in time")), timeoutMillis);
+    const timer = setTimeout(
+      () => reject(new Error("timed out waiting for a response")),
+      timeoutMillis,
+    );
     const settle = <T>(give: (value: T) => void) => (value: T) => {
       clearTimeout(timer);
       give(value);
@@ -56,7 +59,7 @@ async function overTcp(
   try {
     await writeMessage(connection, bytes);
     for await (const message of readMessages(connection)) return message;
-    throw new Error("the connection ended without an answer");
+    throw new Error("connection closed without a response");
   } finally {
     signal.removeEventListener("abort", close);
     close();

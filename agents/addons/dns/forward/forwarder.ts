@@ -88,7 +88,7 @@ export class Forwarder {
     this.#entries.clear();
   }
 
-  /** Errors: none; no answer is null. */
+  /** Errors: none; returns null if no server responds. */
   async ask(query: Query, options: ForwardOptions): Promise<KeptReply | null> {
     const key = keyOf(query);
     const known = this.#entries.get(key);
@@ -150,7 +150,7 @@ export class Forwarder {
     return refusal;
   }
 
-  /** Those that answered last time go first. */
+  /** Servers that responded last time are tried first. */
   #ordered({ servers, order }: ForwardOptions): readonly ServerAddress[] {
     const nowMillis = this.#clock.nowMillis();
     const start = order === "random" ? Math.floor(this.#clock.random() * servers.length) : 0;

@@ -92,7 +92,7 @@ function text({ type, data }: ResourceRecord): string {
   }
 }
 
-/** As `dig +short` prints it; the code where there are no records. */
+/** As `dig +short` prints it; the code if there are no records. */
 function ask(question: string): string {
   const [name, type] = question.split(" ") as [string, keyof typeof TYPE];
   const finding = planAnswer({ name: name.toLowerCase(), type: TYPE[type], class: 1 }, ZONE, NAMES);

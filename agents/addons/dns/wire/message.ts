@@ -91,7 +91,10 @@ export interface Answer {
 
 export type QueryResult =
   | { readonly kind: "query"; readonly query: Query }
-  /** Answered with a code alone; `id` and `opcode` are the client's. Absent opcode = 0, a query. */
+  /**
+   * Gets a response with only a code; `id` and `opcode` are the client's. Absent opcode = 0, a
+   * query.
+   */
   | {
     readonly kind: "refused";
     readonly id: number;
@@ -193,19 +196,19 @@ export function datagramBytes({ edns }: Query): number {
   return edns === null ? PLAIN_BYTES : Math.min(UDP_BYTES, Math.max(PLAIN_BYTES, edns.udpBytes));
 }
 
-/** @returns an answer without a question or records */
+/** @returns a response without a question or records */
 export function encodeRefusal(id: number, rcode: number, opcode = 0): Uint8Array {
   const bytes = new Uint8Array(HEADER_BYTES);
   bytes.set([id >> 8, id & 0xff, 0x80 | opcode << 3, rcode]);
   return bytes;
 }
 
-/** All answers are written here first: one thread writes one at a time. */
+/** Shared buffer for all responses: a thread encodes one at a time. */
 const room = new Uint8Array(TCP_BYTES);
 
 /**
- * @param limitBytes what does not fit is left out, and the answer marked as truncated; additional
- * records may be missing without that
+ * @param limitBytes records that don't fit are omitted and the response is marked as truncated,
+ *   unless only additional records are missing
  */
 export function encodeAnswer(query: Query, answer: Answer, limitBytes: number): Uint8Array {
   const { questionBytes, edns } = query;
@@ -276,7 +279,7 @@ class MessageWriter {
     return written === records.length;
   }
 
-  /** @returns -1 where there is no room */
+  /** @returns -1 if there is no room */
   #write({ name, type, ttlSeconds, data }: ResourceRecord): number {
     try {
       const at = this.#names.write(room, this.end, name);

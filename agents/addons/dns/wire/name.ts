@@ -115,7 +115,7 @@ export class NameWriter {
     this.#first = first.includes("\\") ? "" : first;
   }
 
-  /** @returns where the name's bytes end. Errors: throws RangeError where there is no more room. */
+  /** @returns where the name's bytes end. Errors: throws RangeError if there is no more room. */
   write(bytes: Uint8Array, start: number, name: string, compress = true): number {
     let at = start;
     let rest = name;

@@ -66,7 +66,7 @@ export function refusesEdns(bytes: Uint8Array, id: number): boolean {
   return codes.includes(bytes[3] & 0xf) && number16(bytes, 10) === 0;
 }
 
-/** @returns null for bytes that are no answer to this question */
+/** @returns null if the bytes are not a response to this query */
 export function decodeReply(bytes: Uint8Array, id: number, question: Question): Reply | null {
   try {
     if (bytes.length < HEADER_BYTES || number16(bytes, 0) !== id) return null;
@@ -157,7 +157,7 @@ export function encodeReply(
   return out;
 }
 
-/** The records that answer, to be put behind an alias of this cluster. */
+/** The answer records, to be appended to a CNAME of this cluster. */
 export function answersOf({ bytes, rcode }: Reply, ageSeconds = 0): readonly ResourceRecord[] {
   if (rcode !== RCODE.NOERROR) return [];
   const records: ResourceRecord[] = [];

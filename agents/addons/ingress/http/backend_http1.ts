@@ -46,7 +46,7 @@ export class Http1Backend {
   #held: Uint8Array = NO_BYTES;
   #current: Http1Exchange | null = null;
   #isEnded = false;
-  /** Takes another request once it is sure that nothing follows the answer. */
+  /** The connection is reused once it is certain that no data follows the response. */
   #hasResponse = false;
   #resumeReading: () => void = ignore;
 
@@ -84,7 +84,7 @@ export class Http1Backend {
     const current = this.#current;
     if (current === null || current.isPaused || current.isTunnel) return;
     if (nowMillis - this.activeMillis > this.timeoutMillis) {
-      this.#lost("did not answer in time", "late");
+      this.#lost("did not respond in time", "late");
     }
   }
 
@@ -128,7 +128,7 @@ export class Http1Backend {
       // Data without a request must not be used as the response to the next one.
       if (current === null) return this.#end();
       const used = current.take(input.subarray(at));
-      if (used < 0) return this.#lost("sent what is no answer");
+      if (used < 0) return this.#lost("sent a malformed response");
       if (used === 0) break;
       at += used;
     }
@@ -167,7 +167,7 @@ class Http1Exchange implements BackendRequest {
   /** Of the length that the request declares: what lies beyond would be the next request. */
   #leftBytes: number;
   #isSent = false;
-  /** Null until the answer's head is there. */
+  /** Null until the response head has arrived. */
   #body: BodyReader | null = null;
   #endsWithConnection = false;
   #keepsOpen = false;
@@ -228,7 +228,7 @@ class Http1Exchange implements BackendRequest {
     this.#connection.finished(this, false);
   }
 
-  /** @returns bytes used, -1 for what is no answer */
+  /** @returns bytes consumed, -1 for a malformed response */
   take(bytes: Uint8Array): number {
     if (this.#body === null) return this.#takeHead(bytes);
     if (this.isPaused) return 0;
@@ -256,7 +256,7 @@ class Http1Exchange implements BackendRequest {
     if (parsed === null) return -1;
     const { head, bodyLength, keepsOpen } = parsed;
     const used = found.bytes;
-    // Continue, Early Hints: the answer itself follows.
+    // Continue, Early Hints: the final response follows.
     if (head.status < 200 && head.status !== 101) return used;
     this.isTunnel = head.status === 101;
     if (this.isTunnel) {
@@ -276,7 +276,10 @@ class Http1Exchange implements BackendRequest {
     this.sink.failed({ reason, kind: "lost" });
   }
 
-  /** The answer is whole; a backend that answers before it has read everything reads no more. */
+  /**
+   * The response is complete; a backend that responds before reading the whole request stops
+   * reading.
+   */
   #ended(): void {
     if (this.#isOver) return;
     this.#isOver = true;

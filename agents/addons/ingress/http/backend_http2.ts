@@ -96,7 +96,7 @@ class Http2Exchange implements BackendRequest {
   #notifyEnd(): void {
     if (!this.#isRead || this.#isPaused || this.#isOver) return;
     const trailers = this.#stream.trailers?.fields ?? [];
-    // An answer that ended before the request did: the rest of that is of no use.
+    // The response ended before the request, so the rest of the request is not needed.
     if (this.#stream.writable) this.#stream.reset(ErrorCode.noError);
     this.#over();
     this.#sink.end(trailers);

@@ -27,7 +27,7 @@ export interface BackendTarget {
 
 export interface Timeouts {
   readonly connectMillis: number;
-  /** Between two parts of an answer. */
+  /** Between two reads of a response. */
   readonly readMillis: number;
 }
 
@@ -58,7 +58,7 @@ export class Backends implements BackendOwner {
 
   /**
    * Sends a request on a connection that is there already.
-   * @returns null where there is none
+   * @returns null if there is none
    */
   reuse(
     target: BackendTarget,

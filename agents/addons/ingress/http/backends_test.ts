@@ -13,7 +13,7 @@ import { isAllowed, resolveExternal } from "./external_name.ts";
 const PREFACE_BYTES = 24;
 const PING = 6;
 
-/** PING frames that are no answers, in a read that ends with a whole frame. */
+/** PING frames that are not acknowledgements, in a read that ends with a whole frame. */
 function countPings(bytes: Uint8Array): number {
   let pings = 0;
   // "PRI *" begins the preface.
@@ -76,7 +76,7 @@ Deno.test("an idle gRPC server gets one ping, not one every ten seconds", async 
   await until(() => streams.length === 1);
   for (let i = 0; i < 12; i++) {
     await clock.advance(10_000);
-    // The answer to a ping takes a few turns of the sockets.
+    // The acknowledgement of a ping takes a few turns of the event loop.
     await settle(10);
   }
   assert.deepEqual([pings, failures], [1, []]);

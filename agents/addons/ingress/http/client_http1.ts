@@ -104,7 +104,7 @@ export class Http1Client implements SocketUser {
     resume();
   }
 
-  /** The request was answered whole. */
+  /** The response is complete. */
   finished(request: Http1Request): void {
     if (this.#isClosed || this.#current !== request) return;
     if (!request.isRead) return request.discard(MAX_DISCARDED_BYTES);
@@ -133,7 +133,7 @@ export class Http1Client implements SocketUser {
     this.#resumeReading();
   }
 
-  /** Waits where a body is not wanted yet, or a client sends its next requests ahead. */
+  /** Pauses if the body is not being read yet, or if the client pipelines requests. */
   #mustWait(): boolean {
     const current = this.#current;
     return current !== null && (current.isPaused || (current.isRead && this.#held.length > 0));
@@ -236,7 +236,7 @@ class Http1Request implements ClientRequest {
   readonly #output: Output;
   #body: BodyReader;
   #sink: BodySink | null = null;
-  /** Of the answer. */
+  /** Of the response. */
   #framing: "length" | "chunked" | "close" | "none" = "none";
   #isOver = false;
   #isTunnel = false;

@@ -1,7 +1,7 @@
 /**
  * A client's HTTP/2 stream as a request. Extends the flow-control window only for bytes that were
  * consumed, and rejects fields that HTTP/1.1 could interpret differently.
- * Source: RFC 9113 section 8.2.1: what HTTP/1.1 could read otherwise than HTTP/2 is refused.
+ * Source: RFC 9113 section 8.2.1: requests that HTTP/1.1 could interpret differently are rejected.
  */
 import { encodeStateless } from "../../../../store/wire/http2/hpack.ts";
 import { ErrorCode } from "../../../../store/wire/http2/frames.ts";

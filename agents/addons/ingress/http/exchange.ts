@@ -55,12 +55,12 @@ export interface ClientRequest {
   readonly hasResponse: boolean;
   /** The client disconnected before the end of the response. */
   onLost: () => void;
-  /** After `write` answered false: the client took what was queued. */
+  /** Called when the client has read the queued data, after `write` returned false. */
   onDrain: () => void;
   /** Hands over the body from now on. Until then nothing of it is read. */
   readBody(sink: BodySink): void;
   resume(): void;
-  /** Begins the answer; 101 makes both bodies plain bytes until either side ends. */
+  /** Starts the response; after a 101, both bodies are raw bytes until either side closes. */
   respond(head: ResponseHead): void;
   /** @returns false when the client is slow: stop until `onDrain` */
   write(bytes: Uint8Array): boolean;
@@ -69,12 +69,12 @@ export interface ClientRequest {
   abort(): void;
 }
 
-/** Takes the answer of a backend. */
+/** Receives a backend's response. */
 export interface ResponseSink extends BodySink {
   head(head: ResponseHead): void;
-  /** The backend took what was queued, after `write` answered false. */
+  /** Called when the backend has read the queued data, after `write` returned false. */
   drained(): void;
-  /** No answer, or no whole one. Nothing follows. */
+  /** The response is missing or incomplete. Nothing follows. */
   failed(failure: BackendFailure): void;
 }
 

@@ -10,7 +10,7 @@ const FORBIDDEN = [
   ...["::/127", "::ffff:0:0/96", "fe80::/10"],
 ].map((block) => parseBlock(block)!);
 
-/** Errors: rejects where the name has no address, or only forbidden ones. */
+/** Errors: rejects if the name has no address, or only forbidden ones. */
 export async function resolveExternal(name: string): Promise<string> {
   const found = parseAddress(name) === null
     ? (await lookup(name, { all: true })).map(({ address }) => address)

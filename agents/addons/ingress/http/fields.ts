@@ -112,7 +112,7 @@ export function answeredFields(fields: readonly string[]): readonly string[] {
   });
 }
 
-/** The first value of a field; undefined where there is none. */
+/** The first value of a field; undefined if there is none. */
 export function fieldOf(fields: readonly string[], name: string): string | undefined {
   for (let i = 0; i < fields.length; i += 2) if (fields[i] === name) return fields[i + 1];
   return undefined;

@@ -90,7 +90,7 @@ export function parseRequest(text: string): ParsedRequest | null {
   };
 }
 
-/** @param method of the request it answers. @returns null for what is no response */
+/** @param method of the request. @returns null for a malformed response */
 export function parseResponse(text: string, method: string): ParsedResponse | null {
   const end = text.indexOf("\r\n");
   const line = STATUS_LINE.exec(end < 0 ? text : text.slice(0, end));
@@ -142,7 +142,7 @@ export interface FoundHead {
 /**
  * Backends may end lines with LF alone, as nginx, Go and browsers accept it.
  * Source: RFC 9112 section 2.2.
- * @returns null where the blank line has not arrived
+ * @returns null if the blank line has not arrived
  */
 export function findResponseHead(bytes: Buffer): FoundHead | null {
   let hasBareFeeds = false;

@@ -21,7 +21,7 @@ const PROTOCOLS: ReadonlyMap<string, BackendProtocol> = new Map([
   ["https", "https"],
 ]);
 
-/** @returns null where the service has no such port */
+/** @returns null if the service has no such port */
 export function planEndpoints(
   service: Service | undefined,
   slices: readonly EndpointSlice[],

@@ -67,7 +67,7 @@ const { table } = planTable({
   ],
 });
 
-/** Host and path, and the service that answers. */
+/** Host and path, and the Service that gets the request. */
 const RESPONSES: readonly (readonly [string, string, string | undefined])[] = [
   ["shop.example", "/", "web"],
   ["shop.example", "/api", "api-root"],

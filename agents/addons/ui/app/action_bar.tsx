@@ -86,7 +86,7 @@ export function ActionBar({ resource, rows, isSelected }: ActionBarProps) {
   );
 }
 
-/** The objects of the question: the list can change before the answer. */
+/** The objects that the prompt is about: the list can change before the user confirms. */
 interface Asked {
   readonly action: Action;
   readonly rows: readonly Chosen[];

@@ -45,7 +45,7 @@ function useNodeLoads(version: string) {
               : describeProblem(error),
           ),
       );
-    // Each answer needs all pods: changes during a request cause only one more.
+    // Each request needs all pods, so changes during a request trigger only one more.
     reading.current = reading.current.then(() => isCurrent ? read() : undefined);
     return () => void (isCurrent = false);
   }, [version, at]);

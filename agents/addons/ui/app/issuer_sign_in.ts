@@ -57,7 +57,7 @@ export async function finishIssuerSignIn(session: Session): Promise<string | nul
     const description = answer.get("error_description");
     return `${issuer}: ${error}${description === null ? "" : `: ${description}`}`;
   }
-  // Another issuer's answer, which must not receive this one's code. Source: RFC 9207.
+  // A response from another issuer, which must not receive this issuer's code. Source: RFC 9207.
   if ((answer.get("iss") ?? issuer) !== issuer) return `${issuer}: another issuer has responded`;
   try {
     const body = { issuer, nonce, verifier, code: answer.get("code") };

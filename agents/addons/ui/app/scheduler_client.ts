@@ -20,7 +20,7 @@ function start(): Worker {
   return started;
 }
 
-/** Errors: rejects with the reason why there is no answer. */
+/** Errors: rejects with the reason for the failure. */
 export async function askScheduler<Name extends keyof Questions>(
   session: Session,
   name: Name,

@@ -37,7 +37,7 @@ export interface Place {
 
 const LINE = /^( *(?:- +)*)([^\s:#]*)(:?)/;
 
-/** Finds the fields by the indentation. @returns null where no field's name can be */
+/** Finds the fields by the indentation. @returns null if no field name is possible here */
 export function placeAt(text: string, cursor: number): Place | null {
   const lines = text.slice(0, cursor).split("\n");
   const current = lines.pop()!;

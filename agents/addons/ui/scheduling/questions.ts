@@ -1,4 +1,4 @@
-/** The questions that pages send to the scheduler's worker, and its answers. */
+/** The requests that pages send to the scheduler's worker, and its responses. */
 
 export interface ExplainedPod {
   readonly sentences: readonly string[];
@@ -61,7 +61,7 @@ export interface Manifest {
   readonly json: string;
 }
 
-/** Each question by its name, with its parameters and its answer. */
+/** Parameters and result of each request, by name. */
 export interface Questions {
   explain: {
     readonly parameters: { readonly namespace: string; readonly name: string; readonly at: string };

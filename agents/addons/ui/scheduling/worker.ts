@@ -1,6 +1,6 @@
 /**
- * Answers questions about scheduling with the scheduler's own code, in a worker of the browser: large
- * clusters neither load the server nor stop the page.
+ * Runs the scheduler's own code in a web worker, so that large clusters neither load the server nor
+ * block the page.
  */
 import { stringify } from "yaml";
 import { nodeMetrics, nodes, pods } from "../../../api/resources.ts";

@@ -1,6 +1,6 @@
 /**
- * Checks the status of a job, which other controllers than this server's may write. What was wrong
- * before only prevents changes to the same fields.
+ * Checks the status of a job, which other controllers than this server's may write. Existing
+ * violations block only changes to the same fields.
  * Source: validateJobStatus, ValidateJobStatusUpdate, getStatusValidationOptions (v1.36).
  */
 import { findCondition, isConditionTrue } from "../../conditions.ts";

@@ -1,6 +1,6 @@
 /**
- * How a value merges: atomically, by field name, by key, or as a set. Depends on the type only,
- * except where no table has the type.
+ * How a value merges: atomically, by field name, by key, or as a set. Depends only on the type,
+ * unless the type is in no table.
  * Source: the conversion of OpenAPI extensions to structured-merge-diff schemas (kube-openapi
  * pkg/schemaconv): list-type first, then patch-strategy, then atomic.
  */

@@ -42,7 +42,7 @@ const SHARED: Readonly<Record<string, string>> = {
   matchResources: "Further limits the requests that the policy applies to.",
   variables: "Named CEL expressions, used as variables.NAME.",
   failurePolicy:
-    "Fail refuses requests when an expression fails; Ignore lets them pass. Default: Fail.",
+    "Fail rejects requests when an expression fails; Ignore admits them. Default: Fail.",
   policyName: "Name of the policy.",
   paramRef: "Objects that hold the policy's parameters.",
   items: "The objects of the list.",

@@ -1,6 +1,6 @@
 /**
- * The plugin that lets webhooks refuse what would be stored, all at once. Requests pay nothing if
- * no webhook is configured.
+ * Calls the validating admission webhooks, in parallel. Requests pay nothing if no webhook is
+ * configured.
  * Source: apiserver's webhook/validating/dispatcher.go (v1.36).
  */
 import { validatingWebhookConfigurations } from "../../../api/resources.ts";

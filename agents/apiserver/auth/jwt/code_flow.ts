@@ -25,7 +25,7 @@ export type SignInOffer =
   }
   | { readonly issuer: string; readonly problem: string };
 
-/** What the browser has when the issuer sends it back. */
+/** The browser's state when the issuer redirects it back. */
 export interface CodeProof {
   readonly code: string;
   /** PKCE's secret, whose hash the issuer received with the sign-in. */

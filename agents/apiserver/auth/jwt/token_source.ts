@@ -65,7 +65,9 @@ export class JwtSource implements TokenSource {
     return REFUSED;
   }
 
-  /** Verifies a token. The reason of a refusal names a claim or an algorithm, never the token. */
+  /**
+   * Verifies a token. The reason for a rejection names a claim or an algorithm, but not the token.
+   */
   async check(token: string): Promise<TokenVerdict> {
     const { groups } = this.#issuer.mappings;
     try {

@@ -1,9 +1,9 @@
 /**
  * The default roles and bindings as objects. The tables are built in, so they are not validated. A
- * role's line has its name, `to=x` where it is part of role x, `from=x` where it gathers the parts
- * of x; its rules follow, one blank in: `verbs groups resources [names]` or `verbs url paths`; two
- * blanks continue a line. A binding's line has its name and the role's kind; its role, where named
- * differently, and subjects follow.
+ * role's line has its name, `to=x` if it is aggregated into role x, `from=x` if it aggregates the
+ * parts of x. Its rules follow, indented by one space: `verbs groups resources [names]` or `verbs
+ * url paths`; two spaces continue a line. A binding's line has its name and the role's kind; its
+ * role, where named differently, and subjects follow.
  */
 import type { KubeObject } from "../../../api/meta.ts";
 import type {

@@ -1,5 +1,5 @@
 /**
- * Subresources that a kubelet answers: logs here, exec, attach and port-forward in `sessions.ts`,
+ * Subresources that a kubelet serves: logs here, exec, attach and port-forward in `sessions.ts`,
  * proxied HTTP in `../proxy/`.
  */
 import { nodes } from "../../../api/resources.ts";

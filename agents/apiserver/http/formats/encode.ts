@@ -1,4 +1,4 @@
-/** A verb's answer as a response body. Encodings in the cache are reused. */
+/** Encodes a verb's result as a response body. Encodings in the cache are reused. */
 import { encodeCbor } from "../../../api/schema/cbor.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";

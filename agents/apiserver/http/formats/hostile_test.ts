@@ -296,7 +296,7 @@ Deno.test("fuzz: queries, paths and headers", () =>
           const response = await api.ask(method, url, undefined, { headers });
           const { body } = response.response;
           if (body.kind === "stream") return body.stream.close();
-          // kube-apiserver answers 500 to a resourceVersion that is not a number.
+          // kube-apiserver responds with 500 to a resourceVersion that is not a number.
           const isAsUpstream = response.status === 504 ||
             /"message": ?"resourceVersion: Invalid value/.test(response.text);
           assert(response.status < 500 || isAsUpstream, `${method} ${url}: ${response.text}`);

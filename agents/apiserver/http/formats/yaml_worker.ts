@@ -1,4 +1,4 @@
-/** The thread on which long YAML is read. Answers in the order of its questions. */
+/** The thread on which long YAML is read. Responds in the order of the requests. */
 import { type ParsedYaml, parseYaml } from "../../../api/text/yaml.ts";
 import { BODY_LIMIT_BYTES } from "../../body_limit.ts";
 

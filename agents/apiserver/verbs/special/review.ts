@@ -1,6 +1,6 @@
 /**
- * Reviews of identity and permissions, which are answered and not stored. The route was authorized
- * before, so only permitted users learn about others.
+ * Authentication and authorization reviews, which are evaluated and not stored. The route was
+ * authorized before, so only permitted users learn about others.
  * Source: authentication.k8s.io/v1 and authorization.k8s.io/v1 (v1.36).
  */
 import type { CallTarget } from "../../../api/call.ts";

@@ -31,7 +31,7 @@ import { statusOf } from "./status.ts";
 import { createsPod, deletesPod } from "../../pod_writes.ts";
 
 const BURST = 250;
-/** Many pods change together, and many nodes join together; one plan answers them all. */
+/** Pods and nodes often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 10;
 
 /** Makes the row of run.ts. */

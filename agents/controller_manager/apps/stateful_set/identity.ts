@@ -114,7 +114,7 @@ export function draftPod(
   };
 }
 
-/** The pod with the labels and volumes of its identity; the same object where it has them. */
+/** The pod with the labels and volumes of its identity; the same object if it has them. */
 export function withIdentity(set: StatefulSet, pod: Pod): Pod {
   const ordinal = ordinalOf(pod);
   const hasClaims = [...claimNames(set, ordinal)].every(([name, claim]) =>

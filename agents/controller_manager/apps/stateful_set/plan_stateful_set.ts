@@ -27,7 +27,7 @@ import { statusOf } from "./status.ts";
 
 /** Index of StatefulSets: a claim's name without the ordinal. */
 const BY_CLAIM = "claim";
-/** Many pods change together; one plan answers them all. */
+/** Pods often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 10;
 
 /** The row of run.ts. */

@@ -110,7 +110,7 @@ export function failVolume(volume: PersistentVolume, reason: string, message: st
   return [...writes, { kind: "event", about: volume, type: "Warning", reason, message }];
 }
 
-/** @param volume what the claim is bound to; absent where it has none. */
+/** @param volume what the claim is bound to; absent if it has none. */
 export function setClaimPhase(
   claim: PersistentVolumeClaim,
   phase: NonNullable<PersistentVolumeClaimStatus["phase"]>,

@@ -106,7 +106,7 @@ const TABLE = buildDecodeTable(CODE);
  * Decodes one Huffman-coded string.
  *
  * @param bytes input; `start` inclusive, `end` exclusive
- * @returns the text, one character a byte, or `null` for a refused encoding
+ * @returns the text, one character per byte, or `null` for an invalid encoding
  */
 export function huffmanDecode(bytes: Uint8Array, start: number, end: number): string | null {
   const { next, emit } = TABLE;

@@ -81,7 +81,7 @@ export class Statuses {
     });
   }
 
-  /** @param refusal why its Gateway does not take it */
+  /** @param refusal why its Gateway does not accept it */
   addSet(set: ListenerSet, listeners: readonly PlannedListener[], refusal?: Finding): void {
     const conditions = refusal === undefined
       ? ownerConditions(listeners, SEE_LISTENERS)

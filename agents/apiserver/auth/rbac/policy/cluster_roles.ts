@@ -1,8 +1,8 @@
 /**
  * The cluster roles that every cluster begins with, in the short form that `parse_policy.ts` reads.
  * Source: plugin/pkg/auth/authorizer/rbac/bootstrappolicy (v1.37) with its default features, and
- * GenericWorkload, whose pod groups are served here. What upstream doesn't have is named `balsa:`,
- * so that it is in the way of no add-on.
+ * GenericWorkload, whose pod groups are served here. Roles that upstream doesn't have start with
+ * `balsa:`, so that they can't collide with an add-on's.
  */
 export const CLUSTER_ROLES = `
 admin from=admin
