@@ -14,8 +14,14 @@ import { writeZerosNote, type ZerosState } from "./zeros_note.ts";
 
 /** A new segment starts once the current one holds this much. */
 export const SEGMENT_BYTES = 64 * 1024 * 1024;
-/** Zeros are written ahead of the log in pieces of this size; one costs about 0.6 ms. */
+/** Zeros are written ahead of the log in pieces of at most this size. */
 const ALLOCATE_BYTES = 2 * 1024 * 1024;
+/**
+ * A piece delays the write that it precedes in proportion to its size, and adds a commit of the file
+ * system's journal to the sync. So it lasts for this many such writes, or is the minimum.
+ */
+const WRITES_PER_PIECE = 16;
+const MIN_ALLOCATE_BYTES = 256 * 1024;
 /** Zeros that follow each write, unless the segment ends before or the disk is full. */
 export const ZEROS_AHEAD_BYTES = ALLOCATE_BYTES / 2;
 const BUFFER_BYTES = 256 * 1024;
@@ -185,7 +191,7 @@ export class Wal {
       this.#current.file.writeAt(this.#position, frame);
       this.#allocated = Math.max(this.#allocated, this.#position + frame.length);
       const next = this.#position + frame.length;
-      this.#allocateAhead(next);
+      this.#allocateAhead(next, Math.max(MIN_ALLOCATE_BYTES, WRITES_PER_PIECE * frame.length));
       if (this.#spaceLow) await this.#noteZeros(false);
       const started = this.#options.now?.() ?? 0;
       await syncOrFail(this.#current.file);
@@ -226,11 +232,13 @@ export class Wal {
   }
 
   /** Keeps zeros before the writer, so that a sync need not wait for the file to grow. */
-  #allocateAhead(position = this.#position): void {
+  #allocateAhead(position = this.#position, pieceBytes = ALLOCATE_BYTES): void {
     const limit = this.#options.segmentBytes;
     const wanted = Math.min(limit, position + ZEROS_AHEAD_BYTES);
     if (this.#allocated >= wanted && !this.#spaceLow) return;
-    const target = Math.max(this.#allocated, Math.min(limit, this.#allocated + ALLOCATE_BYTES));
+    const piece = this.#spaceLow ? ALLOCATE_BYTES : Math.min(pieceBytes, ALLOCATE_BYTES);
+    const end = Math.max(wanted, this.#allocated + piece);
+    const target = Math.max(this.#allocated, Math.min(limit, end));
     try {
       this.#current.file.allocate(target);
       this.#spaceLow = false;

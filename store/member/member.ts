@@ -523,7 +523,7 @@ export class Member {
     // A snapshot would slow the replay of the log at a start, and hold back its compactions.
     const isReplayed = this.#applier.index >= this.#parts.started.initial.hardState.commit;
     const canStart = isReplayed && !this.#applier.isInstalling;
-    if (canStart && this.#snapshotter.isDue(this.#raft.wantsSnapshot)) {
+    if (canStart && this.#snapshotter.isDue(this.#raft.wantsSnapshot, machine.largeValueBytes)) {
       const { index, term } = this.#applier;
       const { conf } = this.#raft;
       const head = { index, term, conf, membership: this.membership.encode(conf) };

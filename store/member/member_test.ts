@@ -423,3 +423,16 @@ Deno.test("the entries that a start has replayed don't stay in memory", async ()
   ok(grown < 10_000_000, `${grown} bytes`);
   await again.close();
 });
+
+Deno.test("a snapshot of mostly large values waits for a compaction or for twice the log's limit", () => {
+  const policy = { snapshotCount: 10, snapshotLogBytes: 1_000 };
+  const deps = portsOf(new FakeDisk());
+  const snapshotter = new Snapshotter({ deps, directory: "/snapshots", policy, kept: [] });
+  snapshotter.count(20, 1_500);
+  ok(snapshotter.isDue(false, 0), "small values");
+  ok(!snapshotter.isDue(false, 1_400));
+  ok(snapshotter.isDue(true, 1_400), "a follower waits");
+  ok(snapshotter.isDue(false, 700), "compacted");
+  snapshotter.count(1, 500);
+  ok(snapshotter.isDue(false, 1_900));
+});

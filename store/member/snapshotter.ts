@@ -99,12 +99,17 @@ export class Snapshotter {
    * True if a snapshot should start. A snapshot as large as the log it replaces is not worth
    * writing yet, so the disk never writes more for snapshots than for the log.
    * @param isWanted a follower waits for one, whatever it costs
+   * @param largeBytes the size of the large values in all retained versions
    */
-  isDue(isWanted: boolean): boolean {
+  isDue(isWanted: boolean, largeBytes = 0): boolean {
     if (this.pendingIndex !== null || this.#timer.now() < this.#restsUntil) return false;
     if (isWanted || this.#bytes < this.#lastBytes) return isWanted;
-    return this.#entries >= this.#policy.snapshotCount ||
-      this.#bytes >= this.#policy.snapshotLogBytes;
+    const { snapshotCount, snapshotLogBytes } = this.#policy;
+    // A start reads large values as fast from the log as from a snapshot. Copying them is only
+    // worthwhile after a compaction, when the snapshot is much smaller than the files it replaces.
+    const isMostlyCopy = 2 * largeBytes > this.#lastBytes + this.#bytes;
+    if (isMostlyCopy) return this.#bytes >= 2 * snapshotLogBytes;
+    return this.#entries >= snapshotCount || this.#bytes >= snapshotLogBytes;
   }
 
   /** Starts writing; `reader` shows the state machine as of `head.index`. */

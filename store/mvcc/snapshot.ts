@@ -94,7 +94,7 @@ class StateReader implements SnapshotViewer {
       this.#ended = true;
       return;
     }
-    const record = history.recordOf(version);
+    const record = history.viewOf(version);
     const isDeleted = versions.isTombstone(version);
     this.#encoder.record(record, history.subOf(version), { isDeleted, isBase: this.#inBase });
   }

@@ -346,6 +346,11 @@ export class StateMachine {
     return this.#state.alarms.list(type);
   }
 
+  /** The size of all retained versions with large values, as a snapshot has them. */
+  get largeValueBytes(): number {
+    return this.#state.kv.history.large.wholeBytes;
+  }
+
   size(): SizeStatus {
     const { kv } = this.#state;
     return {

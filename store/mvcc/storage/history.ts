@@ -76,6 +76,12 @@ export class History {
     return this.arena.viewAt(this.#versions.addressOf(version));
   }
 
+  /** As `recordOf`, but valid only until the next call. */
+  viewOf(version: number): Uint8Array {
+    if (this.large.has(version)) return this.large.viewOf(version);
+    return this.arena.viewAt(this.#versions.addressOf(version));
+  }
+
   /** @returns the length of `recordOf` */
   lengthOf(version: number): number {
     if (this.large.has(version)) return this.large.lengthOf(version);

@@ -32,6 +32,7 @@ export class LargeRecords {
   readonly #replaced: number[] = [];
   /** Hold the versions between a delta and the next whole record, alternately. */
   readonly #between = [new Uint8Array(0), new Uint8Array(0)];
+  #viewed = new Uint8Array(0);
 
   constructor(segmentBytes: number) {
     this.#deltas = new Arena(segmentBytes);
@@ -98,6 +99,16 @@ export class LargeRecords {
     const record = new Uint8Array(this.lengthOf(version));
     this.#rebuild(stored, record, 0);
     return record;
+  }
+
+  /** As `recordOf`, but valid only until the next call. */
+  viewOf(version: number): Uint8Array {
+    const stored = this.#get(version)!;
+    if (typeof stored !== "number") return new Uint8Array(stored);
+    const length = this.lengthOf(version);
+    if (this.#viewed.length < length) this.#viewed = new Uint8Array(length);
+    this.#rebuild(stored, this.#viewed, 0);
+    return this.#viewed.subarray(0, length);
   }
 
   /** Writes the record at a position; `into` has room for `lengthOf`. */
