@@ -114,25 +114,28 @@ function apply(parts: ApplyParts): ApplyOutcome {
   const config = withoutIgnored(parts);
   const shape = parts.shape ?? shapeOfType(parts.typeName);
   const base = live === null ? {} : withoutManagers(live);
-  const before = managersOf(parts, shape, base);
   const manager: Manager = { ...parts.manager, operation: "Apply" };
   const id = managerId(manager);
-  const last = before.get(id);
+  const { managers, read, unread } = managersOf(parts, shape, base);
+  read((entry) => concerns(entry, manager, EMPTY_SET));
+  const last = managers.get(id);
   const merged = mergeValues(shape, base, config);
   const fields = difference(fieldsOf(shape, config), UNOWNED);
-  const managers: Managers = new Map(before);
   setFields(managers, { ...manager, time, fields });
   // Usually a manager applies the same fields again.
   const isPruned = last !== undefined && !isEmptySet(difference(last.fields, fields));
+  if (isPruned) read(() => true);
   const next = isPruned ? prune({ shape, merged, last: last.fields, managers }) : merged;
   // A new object has no other managers.
   const compared = compareValues(shape, live === null ? next : base, next);
+  const taken = union(union(compared.modified, compared.added), compared.removed);
+  read((entry) => concerns(entry, manager, taken));
   const conflicts = conflictsOf(managers, id, compared);
   if (conflicts.length > 0) {
     const isForced = parts.force || isAllowed(parts, conflicts);
     if (!isForced) return { kind: "conflict", conflicts: refusedOf(parts, conflicts) };
   }
-  takeFromOthers(managers, id, compared);
+  takeFromOthers(managers, id, taken);
   const stored = parts.isTidy && !isPruned ? next : decoded(parts, next);
   const tidy = parts.shape === undefined ? withoutNotedFields(parts.typeName, stored) : stored;
   const isSame = live !== null && equalJson(base, tidy);
@@ -142,7 +145,10 @@ function apply(parts: ApplyParts): ApplyOutcome {
     // Defaulting and validation see the empty fields; the managers keep their timestamps.
     return { kind: "applied", object: { ...stored, metadata: live.metadata } };
   }
-  return { kind: "applied", object: withManagers(stored, managers, parts) };
+  return {
+    kind: "applied",
+    object: withManagers(stored, formatManagers(managers, [...unread]), parts),
+  };
 }
 
 /**
@@ -167,15 +173,33 @@ function withoutIgnored({ config, ignored }: ApplyParts): KubeObject {
   return kept;
 }
 
+/** Most applies don't concern the other managers, whose entries are shared without being parsed. */
+interface LiveManagers {
+  readonly managers: Managers;
+  readonly unread: ReadonlySet<ManagedFieldsEntry>;
+  /** Moves the matching entries from `unread` to `managers`. */
+  read(matches: (entry: ManagedFieldsEntry) => boolean): void;
+}
+
 /** The current managers; an object without managers gets an entry for the time before tracking. */
-function managersOf(parts: ApplyParts, shape: Shape, base: Json): Managers {
-  const managers = parseManagers(parts.live?.metadata.managedFields) ?? new Map();
-  if (managers.size > 0 || parts.live === null) return managers;
-  const fields = difference(compareValues(shape, {}, base).added, UNOWNED);
-  const { apiVersion, subresource } = parts.manager;
-  const manager = { name: BEFORE_APPLY, operation: "Update" as const, apiVersion, subresource };
-  setFields(managers, { ...manager, time: parts.time, fields });
-  return managers;
+function managersOf(parts: ApplyParts, shape: Shape, base: Json): LiveManagers {
+  const entries = parts.live?.metadata.managedFields ?? [];
+  const unread = new Set(entries.every(hasValidHead) ? entries : []);
+  const managers: Managers = new Map();
+  if (unread.size === 0 && parts.live !== null) {
+    const fields = difference(compareValues(shape, {}, base).added, UNOWNED);
+    const { apiVersion, subresource } = parts.manager;
+    const manager = { name: BEFORE_APPLY, operation: "Update" as const, apiVersion, subresource };
+    setFields(managers, { ...manager, time: parts.time, fields });
+  }
+  const read: LiveManagers["read"] = (matches) => {
+    for (const entry of unread) {
+      if (!matches(entry)) continue;
+      unread.delete(entry);
+      for (const [id, managed] of parseManagers([entry]) ?? []) managers.set(id, managed);
+    }
+  };
+  return { managers, unread, read };
 }
 
 function withoutManagers(object: KubeObject): Json {
@@ -191,8 +215,11 @@ function unmanaged(object: KubeObject): Json {
   return { ...object, metadata: { ...object.metadata, managedFields: undefined } };
 }
 
-function withManagers(next: Json, managers: Managers, parts: ApplyParts): KubeObject {
-  const managedFields = formatManagers(managers);
+function withManagers(
+  next: Json,
+  managedFields: ManagedFieldsEntry[] | undefined,
+  parts: ApplyParts,
+): KubeObject {
   const metadata = { ...next.metadata, ...(managedFields === undefined ? {} : { managedFields }) };
   const isReported = parts.manager.name === "kubectl" && metadata.annotations?.[LAST_APPLIED];
   if (isReported) {
@@ -249,8 +276,7 @@ function conflictsOf(managers: Managers, self: string, compared: Comparison): Ap
 }
 
 /** Removes changed and deleted fields from other managers; managers without fields are deleted. */
-function takeFromOthers(managers: Managers, self: string, compared: Comparison): void {
-  const taken = union(union(compared.modified, compared.added), compared.removed);
+function takeFromOthers(managers: Managers, self: string, taken: FieldSet): void {
   if (isEmptySet(taken)) return;
   for (const [id, managed] of [...managers]) {
     if (id === self) continue;
@@ -339,7 +365,7 @@ export function trackUpdate(parts: UpdateParts): readonly ManagedFieldsEntry[] |
   const managers = sent ?? parseManagers(live?.filter((entry) => !others.includes(entry)));
   if (managers === null) return undefined;
   const id = managerId(manager);
-  takeFromOthers(managers, id, compared);
+  takeFromOthers(managers, id, taken);
   const known = managers.get(id);
   const changed = withoutTop(union(compared.modified, compared.added), parts.ignored);
   const gained = difference(changed, UNOWNED);

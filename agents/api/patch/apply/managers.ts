@@ -87,6 +87,8 @@ function overlaps(fieldsV1: unknown, { owned, children }: FieldSet): boolean {
   if (typeof fieldsV1 !== "object" || fieldsV1 === null) return false;
   if (owned) return true;
   for (const [element, child] of children) {
+    // Earlier releases stored such an element without its escapes.
+    if (element.includes("\\u")) return true;
     if (overlaps((fieldsV1 as Record<string, unknown>)[element], child)) return true;
   }
   return false;

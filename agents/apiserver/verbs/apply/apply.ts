@@ -119,6 +119,7 @@ export function appliedDraft(
   call: ApplyCall & CheckedConfig & { readonly live: KubeObject | null },
 ): KubeObject {
   const { config, isTidy, live, force, options } = call;
+  const ignored = ignoredFields(target, live === null);
   const outcome = applyConfig({
     typeName: target.resource.typeName,
     shape: target.resource.custom?.shape,
@@ -128,13 +129,18 @@ export function appliedDraft(
     force,
     manager: managerOf(target, options, options.fieldManager!),
     time: formatTime(clock.nowMillis()),
-    ignored: ignoredFields(target, live === null),
+    ignored,
   });
+  // The rules of the kind put the stored status back.
+  const draftOf = (object: KubeObject): KubeObject => {
+    const { status: _, ...rest } = object;
+    return copyJson(ignored.includes("status") ? rest : object);
+  };
   switch (outcome.kind) {
     case "applied":
-      return copyJson(outcome.object);
+      return draftOf(outcome.object);
     case "unchanged":
-      return copyJson(live!);
+      return draftOf(live!);
     case "conflict":
       throw conflictError(outcome.conflicts);
     case "malformed":

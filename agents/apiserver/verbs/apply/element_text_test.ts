@@ -45,3 +45,15 @@ apiTest("managed fields: keys that were stored without escapes keep their owner"
   const pruned = await apply(api, "first", [{ name: "other" }]);
   assert.deepEqual(pruned.json.template.spec.containers[0].env, [{ name: "other" }]);
 });
+
+apiTest("managed fields: an update takes a key that was stored without escapes", async (api) => {
+  const { json } = await apply(api, "first", [{ name: NAME, value: "1" }]);
+  const old = JSON.stringify(json)
+    .replace(JSON.stringify(KEY), JSON.stringify(`k:{"name":"${NAME}"}`));
+  await storeObject(api, "podtemplates/default/t", JSON.parse(old));
+  const url = `${PATH}?fieldManager=second`;
+  const updated = await api.ask("PUT", url, template([{ name: NAME, value: "2" }]));
+  const { fieldsV1 } = updated.json.metadata.managedFields[0];
+  const { "f:env": env } = fieldsV1["f:template"]["f:spec"]["f:containers"]['k:{"name":"c"}'];
+  assert.deepEqual(env, { [KEY]: { ".": {}, "f:name": {} } });
+});
