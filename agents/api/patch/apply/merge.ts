@@ -36,7 +36,10 @@ function mergeMembers(shape: Shape, live: Json, config: Json): Json {
     const old = Object.hasOwn(live, name) ? live[name] : undefined;
     if (config[name] === null) {
       // Null deletes a scalar or an atomic value, but does not change other lists and objects.
-      if (inner.kind === "scalar" || inner.kind === "atomic") delete out[name];
+      const isEntry = shape.kind === "map" && !shape.isField(name) && inner.kind === "scalar";
+      // The key of a map stays, and decoding gives it the zero value.
+      if (isEntry) setOwn(out, name, null);
+      else if (inner.kind === "scalar" || inner.kind === "atomic") delete out[name];
       // Without a schema, null is a value like any other.
       const isBranch = isObject(old) && Object.keys(old).length > 0;
       if (inner.kind === "untyped" && !isBranch) setOwn(out, name, null);

@@ -301,3 +301,14 @@ apiTest(
     assert.equal((await apply(api, "kubectl", nameless)).json.spec.replicas, 3);
   },
 );
+
+apiTest("apply: a null in a map keeps its key with the zero value, as upstream", async (api) => {
+  const url = "/api/v1/namespaces/default/configmaps/c?fieldManager=helm";
+  const text = (data: string) =>
+    `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: c, labels: {tier: null}}\ndata: ${data}\n`;
+  const created = await api.ask("PATCH", url, text("{a: null, b: x}"), APPLY);
+  assert.deepEqual(created.json.metadata.labels, { tier: "" });
+  assert.deepEqual(created.json.data, { a: "", b: "x" });
+  const changed = await api.ask("PATCH", url, text("{b: null}"), APPLY);
+  assert.deepEqual(changed.json.data, { b: "" });
+});
