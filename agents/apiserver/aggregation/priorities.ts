@@ -3,6 +3,7 @@
  * Source: kube-apiserver's app/aggregator.go and controlplane/apiserver/aggregator.go,
  * apiextensions' defaults for custom resources (v1.36).
  */
+import type { Resource } from "../../api/resource.ts";
 import { compareVersions } from "../custom/served_resources.ts";
 
 export interface Priority {
@@ -64,6 +65,23 @@ export function priorityOf(group: string, version: string): Priority {
   const row = BUILT_IN[group];
   if (row === undefined) return CUSTOM;
   return { group: row.group, version: row.versions[version] ?? CUSTOM.version };
+}
+
+/**
+ * The priorities in discovery. Upstream serves `workloads` and `podgroups` only on request, so users
+ * of Kueue and Volcano expect these names to mean their custom resources. While one has such a name,
+ * `scheduling.k8s.io` follows the groups of custom resources.
+ */
+export function priorityAmong(
+  served: readonly Resource[],
+  { group, version }: Pick<Resource, "group" | "version">,
+): Priority {
+  const priority = priorityOf(group, version);
+  const isShadowing = group === "scheduling.k8s.io" &&
+    served.some(({ custom, plural }) =>
+      custom && (plural === "workloads" || plural === "podgroups")
+    );
+  return isShadowing ? { ...priority, group: CUSTOM.group - 1 } : priority;
 }
 
 /**

@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import type { Resource, Subresource } from "../../../api/resource.ts";
 import { findResource, metricsRows } from "../../../api/resources.ts";
 import type { RemoteVersion } from "../../aggregation/plan_discovery.ts";
-import { type Prioritized, priorityOf, sortGroups } from "../../aggregation/priorities.ts";
+import { type Prioritized, priorityAmong, sortGroups } from "../../aggregation/priorities.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 
 type Document = Record<string, unknown>;
@@ -21,7 +21,7 @@ type AnyVersion = OwnVersion | RemoteVersion;
 function ownVersions(resources: readonly Resource[]): OwnVersion[] {
   return [...Map.groupBy(resources, apiVersionOf).values()].map((own) => {
     const [{ group, version }] = own;
-    return { group, version, priority: priorityOf(group, version), own };
+    return { group, version, priority: priorityAmong(resources, { group, version }), own };
   });
 }
 
