@@ -6,6 +6,7 @@ import {
   type TableValues,
 } from "../../store/flags/flag_table.ts";
 import {
+  boolean,
   integer,
   list,
   optional,
@@ -88,6 +89,8 @@ export const HOLLOW_FLAGS = {
   ...SHAPE_FLAGS,
   "hollow-group": [repeatable(group), "", "additional simulated nodes of another shape, e.g. gpu:nodes=2,cpu=64,nvidia.com/gpu=8,taint=gpu=true:NoSchedule; repeatable", "hollowGroups"],
   "hollow-stages": [repeatable(path), "", "YAML file of KWOK objects that control simulated nodes and their pods: Stage, ResourceUsage, ClusterResourceUsage; repeatable"],
+  "hollow-kwok": [boolean, "true", "also simulate Nodes with the annotation kwok.x-k8s.io/node=fake, and apply KWOK objects of the API; false = leave them to KWOK's controller"],
+  "hollow-event-nodes": [optional(count), "", "number of simulated nodes that record the Events Pulled, Created and Started; 0 = none, which saves three writes per container (default: all)"],
 } as const satisfies FlagTable;
 
 function shapeOf(
@@ -105,7 +108,7 @@ function shapeOf(
 /** Simulated nodes; `nodes` is null if no flag sets the number. */
 export type HollowNodesConfig =
   & Omit<HollowShape, "nodes">
-  & Pick<HollowConfig, "groups">
+  & Pick<HollowConfig, "groups" | "eventNodes" | "replacesKwok">
   & {
     readonly nodes: number | null;
     /** Paths of files with Stage objects. */
@@ -116,7 +119,8 @@ export function hollowOf(flags: TableValues<typeof HOLLOW_FLAGS>): HollowNodesCo
   const { hollowGroups: groups, hollowNodes } = flags;
   const nodes = hollowNodes ?? (groups.length > 0 ? 0 : null);
   const shape = shapeOf(HOLLOW_DEFAULTS.namePrefix, { ...flags, nodes: 0 });
-  return { ...shape, groups, nodes, stageFiles: flags.hollowStages };
+  const { hollowEventNodes: eventNodes, hollowKwok: replacesKwok } = flags;
+  return { ...shape, groups, nodes, eventNodes, replacesKwok, stageFiles: flags.hollowStages };
 }
 
 /** @returns problems of the groups in combination */

@@ -85,6 +85,7 @@ export class PodReporter {
       type: "Normal",
       reason: "Scheduled",
       action: "Binding",
+      isTimed: true,
       message: `Successfully assigned ${namespace}/${pod.name} to ${nodeName}`,
     });
   }

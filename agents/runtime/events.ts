@@ -8,7 +8,7 @@
 import type { KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
 import { ApiError } from "../api/status.ts";
-import { formatTime } from "../api/time.ts";
+import { formatMicroTime, formatTime } from "../api/time.ts";
 import type { Client } from "../client/client.ts";
 import { type Clock, sleep } from "../machine/clock.ts";
 import { type Correlated, EventCorrelator, type EventObject } from "./event_correlator.ts";
@@ -28,6 +28,8 @@ export interface EventNote {
   readonly fieldPath?: string;
   /** Host name of the component, if it differs from the recorder's. */
   readonly host?: string;
+  /** True sets `eventTime`, which has fractions of a second. Requires `action`. */
+  readonly isTimed?: boolean;
 }
 
 export interface EventRecorderOptions {
@@ -68,6 +70,11 @@ export class EventRecorder {
   /** Number of events dropped because the queue was full. */
   get dropped(): number {
     return this.#dropped;
+  }
+
+  /** A caller whose events must not be dropped waits for `flush` while this is true. */
+  get isHalfFull(): boolean {
+    return this.#queuedBytes >= QUEUE_BYTES / 2;
   }
 
   record(note: EventNote): void {
@@ -118,9 +125,9 @@ export class EventRecorder {
       type,
       ...(action === undefined ? {} : { action }),
       ...(related === undefined ? {} : { related: referenceTo(related) }),
-      eventTime: null,
+      eventTime: note.isTimed ? formatMicroTime(nowMillis) : null,
       reportingComponent: component,
-      reportingInstance: host ?? "",
+      reportingInstance: host ?? (note.isTimed ? component : ""),
     };
   }
 

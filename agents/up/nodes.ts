@@ -14,7 +14,11 @@ import { type Clock, systemClock } from "../machine/clock.ts";
 import type { HollowNodesConfig } from "../flags/hollow_flags.ts";
 import type { RuntimeChoice } from "../flags/up_flags.ts";
 import { countNodes, type HollowConfig } from "../kubelet/hollow/plan_hollow.ts";
-import { type KwokObjects, parseKwokObjects } from "../kubelet/hollow/kwok_objects.ts";
+import {
+  joinKwokObjects,
+  type KwokObjects,
+  parseKwokObjects,
+} from "../kubelet/hollow/kwok_objects.ts";
 import { readNamed, refused } from "./named_file.ts";
 import { type HollowNodes, runHollowNodes } from "../kubelet/hollow/run.ts";
 import type { RunningKubelet } from "../kubelet/run.ts";
@@ -74,14 +78,14 @@ export async function startNodes(
     stops.push(...machine.parts.map(({ stop }) => stop));
     details.push(...machine.details);
   } else details.push(...search.reasons);
-  if (countNodes(hollow) > 0) {
+  if (countNodes(hollow) > 0 || hollow.replacesKwok) {
     const fleet = await startHollow(hollow, context);
     context.kubelets.addFleet(fleet);
-    first ??= fleet.names[0];
+    first ??= fleet.names[0] ?? null;
     stops.push(() => fleet.stop());
     const { length } = fleet.names;
     const named = `${length} simulated (hollow) node${length === 1 ? "" : "s"}`;
-    details.push(`${named}: pods become Running, no container starts`);
+    if (length > 0) details.push(`${named}: pods become Running, no container starts`);
   }
   return {
     first,
@@ -121,10 +125,8 @@ async function readKwokObjects(
     if (parsed.problems.length > 0) throw refused("--hollow-stages", file, parsed.problems);
     objects.push(parsed);
   }
-  return {
-    stages: objects.flatMap(({ stages }) => stages),
-    usageRules: objects.flatMap(({ usageRules }) => usageRules),
-  };
+  const { stages, usageRules } = joinKwokObjects(objects);
+  return { stages, usageRules };
 }
 
 async function startHollow(

@@ -1,6 +1,6 @@
 /** Tests of hollow nodes: registration, heartbeats, pods that run and are deleted. */
 import assert from "node:assert/strict";
-import { namespaces, nodes, pods } from "../../api/resources.ts";
+import { leases, namespaces, nodes, pods } from "../../api/resources.ts";
 import { podSubresources } from "../../api/kinds/pod/subresources.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { type ApiError, serviceUnavailable } from "../../api/status.ts";
@@ -20,6 +20,7 @@ import {
   podPrefixOf,
   validateHollowConfig,
 } from "./plan_hollow.ts";
+import { formatMicroTime } from "../../api/time.ts";
 import { planPod } from "./plan_hollow_pod.ts";
 import { runHollowNodes } from "./run.ts";
 import { parseKwokObjects } from "./kwok_objects.ts";
@@ -297,12 +298,124 @@ Deno.test("hollow: pod addresses are unique, and reused after a deletion", async
   await hollow.stop();
 });
 
-Deno.test("hollow: a deleted node or lease is created again", async () => {
+Deno.test("hollow: a deleted node stays deleted, and a deleted lease is created again", async () => {
   const { api, client, clock, hollow } = await world({ nodes: 2 });
   await client.delete(nodes, { name: "hollow-0" });
+  for (const name of hollow.names) await client.delete(leases, { namespace: NODE_LEASES, name });
   await clock.advance(310_000);
-  assert.equal(api.all("nodes").length, 2);
+  for (const plural of ["nodes", "leases"]) {
+    assert.deepEqual(api.all(plural).map(({ metadata }) => metadata.name), ["hollow-1"]);
+  }
+  assert.equal(hollow.served("hollow-0"), undefined);
+  await client.create(nodes, { metadata: { name: "hollow-0" } });
+  await clock.advance(10);
+  assert.ok(
+    isReady(await client.get(nodes, { name: "hollow-0" })),
+    "a client has created it again",
+  );
   await hollow.stop();
+});
+
+const NODE_LEASES = "kube-node-lease";
+const KWOK = { nodes: 0, replacesKwok: true };
+
+const kwokNode = (name: string, status = {}): KubeObject => ({
+  metadata: { name, annotations: { "kwok.x-k8s.io/node": "fake" } },
+  status,
+});
+
+function isReady({ status }: KubeObject): boolean {
+  const conditions: readonly { type: string; status: string }[] = status?.conditions ?? [];
+  return conditions.some(({ type, status }) => type === "Ready" && status === "True");
+}
+
+Deno.test("hollow: only KWOK's nodes are adopted, and they keep the values that a client has set", async () => {
+  const { api, client, clock, hollow } = await world(KWOK);
+  const allocatable = { cpu: "3", pods: "9" };
+  const addresses = [{ type: "InternalIP", address: "192.0.2.1" }];
+  await client.create(nodes, kwokNode("bare"));
+  await client.create(nodes, kwokNode("given", { allocatable, addresses }));
+  await client.create(nodes, { metadata: { name: "real" } });
+  for (const nodeName of ["given", "real"]) {
+    await client.create(pods, pod(nodeName, {}, { nodeName }));
+  }
+  await clock.advance(60_000);
+  const [bare, given] = api.all("nodes");
+  assert.deepEqual(api.all("nodes").map(isReady), [true, true, false]);
+  assert.deepEqual(bare.status.allocatable, { cpu: "1k", memory: "1Ti", pods: "1M" });
+  assert.deepEqual([given.status.allocatable, given.status.capacity], [allocatable, allocatable]);
+  assert.deepEqual(api.all("pods").map(({ status }) => status?.hostIP), ["192.0.2.1", undefined]);
+  const ages = api.all("leases").map(({ spec }) => clock.nowMillis() - Date.parse(spec.renewTime));
+  assert.deepEqual(ages.map((age) => age < 13_000), [true, true]);
+  await hollow.stop();
+});
+
+Deno.test("hollow: adopted nodes have unique addresses after a restart", async () => {
+  const { api, client, clock, hollow } = await world(KWOK);
+  await client.create(nodes, kwokNode("old"));
+  await clock.advance(10);
+  await hollow.stop();
+  await client.create(nodes, kwokNode("new"));
+  const again = runHollowNodes({ client, clock, config: KWOK });
+  await clock.advance(10);
+  const found = api.all("nodes").map((
+    node,
+  ) => [node.metadata.name, node.status.addresses[0].address]);
+  assert.deepEqual(Object.fromEntries(found), { old: "172.16.0.1", new: "172.16.0.2" });
+  await again.stop();
+});
+
+Deno.test("hollow: a node is left to KWOK's controller while that holds its Lease", async () => {
+  const { api, client, clock, hollow } = await world(KWOK);
+  const renewTime = formatMicroTime(clock.nowMillis());
+  await client.create(leases, {
+    metadata: { namespace: NODE_LEASES, name: "theirs" },
+    spec: { holderIdentity: "kwok-controller", leaseDurationSeconds: 40, renewTime },
+  });
+  await client.create(nodes, kwokNode("theirs"));
+  await client.create(pods, pod("web", {}, { nodeName: "theirs" }));
+  const state = () => [
+    api.all("leases")[0].spec.holderIdentity,
+    isReady(api.all("nodes")[0]),
+    api.all("pods")[0].status?.phase === "Running",
+  ];
+  await clock.advance(39_000);
+  assert.deepEqual(state(), ["kwok-controller", false, false]);
+  await clock.advance(13_000);
+  assert.deepEqual(state(), ["theirs", true, true]);
+  await hollow.stop();
+});
+
+Deno.test("hollow: a stage decides when an adopted node becomes Ready", async () => {
+  const { stages } = parseKwokObjects(
+    `kind: Stage
+spec:
+  resourceRef: {kind: Node}
+  selector: {matchExpressions: [{jq: {key: .status.conditions, operator: DoesNotExist}}]}
+  delay: {durationMilliseconds: 400000}
+  steps:
+  - patch: {subresource: status, root: status, type: merge, template: 'conditions: [{type: Ready, status: "True"}]'}`,
+    { nowMillis: () => 0, random: () => 0 },
+  );
+  const { api, client, clock, hollow } = await world({ ...KWOK, stages });
+  await client.create(nodes, kwokNode("slow"));
+  await clock.advance(399_000);
+  assert.equal(isReady(api.all("nodes")[0]), false);
+  await clock.advance(2_000);
+  assert.equal(isReady(api.all("nodes")[0]), true);
+  assert.equal(api.all("nodes")[0].status.allocatable.pods, "1M");
+  await hollow.stop();
+});
+
+Deno.test("hollow: every node records Events unless their number is limited", async () => {
+  for (const [eventNodes, wanted] of [[undefined, 12], [2, 2], [0, 0]]) {
+    const limit = eventNodes === undefined ? {} : { eventNodes };
+    const { api, client, clock, hollow } = await world({ nodes: 12, ...limit });
+    for (const nodeName of hollow.names) await client.create(pods, pod(nodeName, {}, { nodeName }));
+    await clock.advance(100);
+    assert.equal(api.all("events").filter(({ reason }) => reason === "Started").length, wanted);
+    await hollow.stop();
+  }
 });
 
 Deno.test("hollow: containers with a run time exit, and restart according to restartPolicy", () => {

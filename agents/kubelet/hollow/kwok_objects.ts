@@ -1,7 +1,9 @@
-/** Reads KWOK's objects for simulated nodes from one YAML file. */
+/** Parses KWOK's objects for simulated nodes: those of a YAML file, or one of the API. */
 import { parseYaml } from "../../api/text/yaml.ts";
+import type { KwokClock } from "./kwok_cel.ts";
 import { parseStage, type Stage } from "./stages/stage.ts";
-import { parseUsageRule, type UsageClock, type UsageRule } from "./usage_rules.ts";
+import type { Draft } from "./stages/stage_values.ts";
+import { parseUsageRule, type UsageRule } from "./usage_rules.ts";
 
 export interface KwokObjects {
   readonly stages: readonly Stage[];
@@ -10,30 +12,55 @@ export interface KwokObjects {
   readonly problems: readonly string[];
 }
 
-/** @param clock for the functions of usage expressions */
-export function parseKwokObjects(text: string, clock: UsageClock): KwokObjects {
-  const stages: Stage[] = [];
-  const usageRules: UsageRule[] = [];
-  const problems: string[] = [];
-  for (const [at, document] of text.split(/^---(?:[ \t].*)?$/m).entries()) {
-    let name = `document ${at + 1}`;
-    try {
-      // deno-lint-ignore no-explicit-any -- every field is looked at before it is used
-      const draft = parseYaml(document).value as any;
-      if (draft === null || draft === undefined) continue;
-      name = draft.metadata?.name ?? name;
-      if (draft.kind === "Stage") stages.push(parseStage(draft));
-      else if (draft.kind === "ResourceUsage" || draft.kind === "ClusterResourceUsage") {
-        usageRules.push(...parseUsageRule(draft, clock));
-      } else {
-        const known = "Stage, ResourceUsage or ClusterResourceUsage";
-        throw new SyntaxError(`kind must be ${known}, not ${draft.kind}`);
-      }
-    } catch (error) {
-      if (!(error instanceof SyntaxError)) throw error;
-      problems.push(`${name}: ${error.message}`);
+const NONE: KwokObjects = { stages: [], usageRules: [], problems: [] };
+
+/** @param clock for the functions of CEL expressions */
+export function parseKwokObjects(text: string, clock: KwokClock): KwokObjects {
+  const all = joinKwokObjects(
+    text.split(/^---(?:[ \t].*)?$/m).map((document, at) => {
+      const name = `document ${at + 1}`;
+      return orProblem(name, () => parseKwokObject(parseYaml(document).value, clock, name));
+    }),
+  );
+  const isEmpty = all.stages.length + all.usageRules.length + all.problems.length === 0;
+  return isEmpty ? { ...NONE, problems: ["it holds no Stage"] } : all;
+}
+
+/** @param place names an object without a name in problems */
+export function parseKwokObject(draft: Draft, clock: KwokClock, place = ""): KwokObjects {
+  if (draft === null || draft === undefined) return NONE;
+  return orProblem(draft.metadata?.name ?? place, () => {
+    switch (draft.kind) {
+      case "List":
+        return joinKwokObjects(
+          (draft.items ?? []).map((item: Draft) => parseKwokObject(item, clock, place)),
+        );
+      case "Stage":
+        return { ...NONE, stages: [parseStage(draft, clock)] };
+      case "ResourceUsage":
+      case "ClusterResourceUsage":
+        return { ...NONE, usageRules: parseUsageRule(draft, clock) };
     }
+    const known = "Stage, ResourceUsage, ClusterResourceUsage or List";
+    throw new SyntaxError(`kind must be ${known}, not ${draft.kind}`);
+  });
+}
+
+export function joinKwokObjects(parts: readonly KwokObjects[]): KwokObjects {
+  return {
+    stages: parts.flatMap(({ stages }) => stages),
+    usageRules: parts.flatMap(({ usageRules }) => usageRules),
+    problems: parts.flatMap(({ problems }) => problems),
+  };
+}
+
+/** A CustomResourceDefinition without a schema admits fields of any type, hence TypeError. */
+function orProblem(name: string, parse: () => KwokObjects): KwokObjects {
+  try {
+    return parse();
+  } catch (error) {
+    if (error instanceof SyntaxError) return { ...NONE, problems: [`${name}: ${error.message}`] };
+    if (!(error instanceof TypeError)) throw error;
+    return { ...NONE, problems: [`${name}: a field has the wrong type (${error.message})`] };
   }
-  if (stages.length + usageRules.length + problems.length === 0) problems.push("it holds no Stage");
-  return { stages, usageRules, problems };
 }

@@ -51,8 +51,10 @@ export interface HollowConfig extends HollowShape {
   readonly statusIntervalMillis: number;
   /** Status writes in flight at the same time. Default 128. */
   readonly concurrency: number;
-  /** Nodes that record events about their pods, the first ones. Default 10. */
-  readonly eventNodes: number;
+  /** Number of nodes that record Events about their pods, the first ones. Default null = all. */
+  readonly eventNodes: number | null;
+  /** True if KWOK's nodes and objects in the API are simulated and applied. Default false. */
+  readonly replacesKwok: boolean;
   /** Stages of pods; without one they run until they are deleted. Default none. */
   readonly stages: readonly Stage[];
   /** Resource usage of containers without annotations. Default none. */
@@ -76,7 +78,8 @@ export const HOLLOW_DEFAULTS: HollowConfig = {
   leaseIntervalMillis: 10_000,
   statusIntervalMillis: 300_000,
   concurrency: 128,
-  eventNodes: 10,
+  eventNodes: null,
+  replacesKwok: false,
   stages: [],
   usageRules: [],
 };
@@ -90,7 +93,7 @@ const MAX_RENEWALS_PER_SECOND = 500;
 const MAX_REPORTS_PER_SECOND = 100;
 const VERSION = `${KUBERNETES_VERSION}+balsa`;
 /** As many as have addresses. */
-const MAX_NODES = 100_000;
+export const MAX_NODES = 100_000;
 
 /** Every problem of a configuration, each naming its field. */
 export function validateHollowConfig(config: HollowConfig): string[] {
@@ -102,7 +105,7 @@ export function validateHollowConfig(config: HollowConfig): string[] {
   };
   const whole = (field: keyof HollowConfig, least: number, most: number) =>
     check(field, config[field] as number, least, most);
-  check("nodes", countNodes(config), 1, MAX_NODES);
+  check("nodes", countNodes(config), config.replacesKwok ? 0 : 1, MAX_NODES);
   const prefixes = new Set<string>();
   for (const { namePrefix, nodes, pods, zones } of [config, ...config.groups]) {
     check("nodes", nodes, 0, MAX_NODES);
@@ -118,7 +121,7 @@ export function validateHollowConfig(config: HollowConfig): string[] {
   whole("startMillis", 0, 86_400_000);
   whole("leaseIntervalMillis", 100, LEASE_SECONDS * 1000 - 1);
   whole("statusIntervalMillis", 1_000, 86_400_000);
-  whole("eventNodes", 0, MAX_NODES);
+  if (config.eventNodes !== null) whole("eventNodes", 0, MAX_NODES);
   return problems;
 }
 
@@ -253,30 +256,32 @@ export function nodeStatus(
     ...shape.resources,
   };
   const name = nodeName(config, at.index);
-  const machine = String(at.index).padStart(32, "0");
   return {
     capacity: resources,
     allocatable: resources,
-    // Required by KWOK's stages of nodes.
-    ...(config.stages.some(({ target }) => target === "Node") && { phase: "Running" }),
     conditions: nodeConditions(at),
     addresses: [
       { type: "InternalIP", address: nodeAddress(at.index) },
       { type: "Hostname", address: name },
     ],
     declaredFeatures: DECLARED_FEATURES,
-    nodeInfo: {
-      architecture: "amd64",
-      bootID: machine,
-      containerRuntimeVersion: "hollow://1.0",
-      kernelVersion: "0.0.0-hollow",
-      kubeProxyVersion: "",
-      kubeletVersion: VERSION,
-      machineID: machine,
-      operatingSystem: "linux",
-      osImage: "Balsa hollow node",
-      systemUUID: machine,
-    },
+    nodeInfo: nodeInfo(at.index),
+  };
+}
+
+export function nodeInfo(index: number): Record<string, string> {
+  const machine = String(index).padStart(32, "0");
+  return {
+    architecture: "amd64",
+    bootID: machine,
+    containerRuntimeVersion: "hollow://1.0",
+    kernelVersion: "0.0.0-hollow",
+    kubeProxyVersion: "",
+    kubeletVersion: VERSION,
+    machineID: machine,
+    operatingSystem: "linux",
+    osImage: "Balsa hollow node",
+    systemUUID: machine,
   };
 }
 
@@ -295,12 +300,13 @@ export function hollowLease(
   const renewTime = formatMicroTime(nowMillis);
   const renewals = Math.ceil(RENEWALS_IN_LEASE * intervalMillis / 1000);
   const leaseDurationSeconds = Math.max(LEASE_SECONDS, renewals);
-  if (old !== undefined) return { ...old, spec: { ...old.spec, leaseDurationSeconds, renewTime } };
   const owner = { apiVersion: "v1", kind: "Node", name, uid: node.metadata.uid! };
+  const spec = { holderIdentity: name, leaseDurationSeconds, renewTime };
+  if (old !== undefined) return { ...old, spec: { ...old.spec, ...spec } };
   return {
     apiVersion: "coordination.k8s.io/v1",
     kind: "Lease",
     metadata: { name, namespace: LEASE_NAMESPACE, ownerReferences: [owner] },
-    spec: { holderIdentity: name, leaseDurationSeconds, renewTime },
+    spec,
   };
 }

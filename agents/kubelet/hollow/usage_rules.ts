@@ -1,30 +1,10 @@
 /**
  * KWOK's ResourceUsage and ClusterResourceUsage: the usage of simulated containers. In expressions,
  * quantities are numbers of cores or bytes.
- * Source: kwok.x-k8s.io/v1alpha1, pkg/apis/v1alpha1/resource_usage_types.go; pkg/utils/cel.
+ * Source: kwok.x-k8s.io/v1alpha1, pkg/apis/v1alpha1/resource_usage_types.go.
  */
 import type { KubeObject } from "../../api/meta.ts";
-import { parseQuantity } from "../../api/quantity.ts";
-import { parseMillis } from "../../api/time.ts";
-import {
-  compile,
-  DOUBLE,
-  DYN,
-  type Environment,
-  environment,
-  evaluate,
-  global,
-  type MapValue,
-  member,
-  STRING,
-  type Value,
-} from "../../cel/mod.ts";
-
-export interface UsageClock {
-  readonly nowMillis: () => number;
-  /** 0..1 */
-  readonly random: () => number;
-}
+import { compileKwokCel, type KwokClock, unitsOf, withMaps } from "./kwok_cel.ts";
 
 export interface UsageFacts {
   readonly pod: KubeObject;
@@ -45,18 +25,14 @@ export interface UsageRule {
   readonly memory: Amount | null;
 }
 
-const COST_LIMIT = 100_000;
-const NANO = 1e9;
-
 // deno-lint-ignore no-explicit-any -- every field is looked at before it is used
 type Draft = any;
 
 /** Errors: throws SyntaxError. */
-export function parseUsageRule(draft: Draft, clock: UsageClock): UsageRule[] {
+export function parseUsageRule(draft: Draft, clock: KwokClock): UsageRule[] {
   const { kind, metadata = {}, spec = {} } = draft;
   const { matchNamespaces, matchNames } = spec.selector ?? {};
   const isForOne = kind === "ResourceUsage";
-  const names = environmentOf(clock);
   return (spec.usages ?? []).map(({ containers = [], usage = {} }: Draft) => {
     const unknown = Object.keys(usage).find((name) => name !== "cpu" && name !== "memory");
     if (unknown !== undefined) throw new SyntaxError(`usage.${unknown} is not supported`);
@@ -64,57 +40,26 @@ export function parseUsageRule(draft: Draft, clock: UsageClock): UsageRule[] {
       namespaces: isForOne ? [metadata.namespace ?? "default"] : matchNamespaces ?? null,
       names: isForOne ? [metadata.name] : matchNames ?? null,
       containers,
-      cpu: amountOf(usage.cpu, names),
-      memory: amountOf(usage.memory, names),
+      cpu: amountOf(usage.cpu, clock),
+      memory: amountOf(usage.memory, clock),
     };
   });
 }
 
-function amountOf(draft: Draft, names: Environment): Amount | null {
+function amountOf(draft: Draft, clock: KwokClock): Amount | null {
   if (draft === undefined) return null;
   if (draft.value !== undefined) {
-    const amount = unitsOf(String(draft.value));
-    return () => amount;
+    const text = String(draft.value);
+    const amount = unitsOf(text);
+    if (!Number.isNaN(amount)) return () => amount;
+    throw new SyntaxError(`${JSON.stringify(text)} is not a quantity such as 500m or 16Mi`);
   }
-  const compiled = compile(String(draft.expression ?? ""), names);
-  if (compiled.kind === "refused") throw new SyntaxError(compiled.problems[0].text);
+  const run = compileKwokCel(String(draft.expression ?? ""), ["pod", "node", "container"], clock);
   return ({ pod, node, container }) => {
-    const variables = { pod: withMaps(pod), node: withMaps(node), container };
-    const result = evaluate(compiled.program, variables, { costLimit: COST_LIMIT });
+    const result = run({ pod: withMaps(pod), node: withMaps(node), container });
     const amount = result.kind === "value" ? Number(result.value) : NaN;
     return amount >= 0 ? amount : null;
   };
-}
-
-/** Expressions read keys of maps that an object can lack. */
-function withMaps({ metadata, ...rest }: KubeObject): KubeObject {
-  return { ...rest, metadata: { ...metadata, labels: {}, annotations: {}, ...metadata } };
-}
-
-/** Errors: throws SyntaxError. */
-function unitsOf(text: string): number {
-  const parsed = parseQuantity(text);
-  if (parsed.kind === "ok") return Number(parsed.quantity.nanos) / NANO;
-  throw new SyntaxError(`${JSON.stringify(text)} is not a quantity such as 500m or 16Mi`);
-}
-
-function environmentOf({ nowMillis, random }: UsageClock): Environment {
-  const ageOf = (object: MapValue) => {
-    const metadata = object.get("metadata") as MapValue | undefined;
-    const created = parseMillis(String(metadata?.get("creationTimestamp") ?? ""));
-    return Number.isNaN(created) ? 0 : (nowMillis() - created) / 1000;
-  };
-  return environment({ pod: DYN, node: DYN, container: DYN }, {
-    functions: [
-      global("Quantity", [STRING], DOUBLE, (text: Value) => {
-        const parsed = parseQuantity(String(text));
-        return parsed.kind === "ok" ? Number(parsed.quantity.nanos) / NANO : NaN;
-      }),
-      global("Rand", [], DOUBLE, random),
-      global("SinceSecond", [DYN], DOUBLE, ageOf),
-      member("SinceSecond", [DYN], DOUBLE, ageOf),
-    ],
-  });
 }
 
 /** The first rule that sets a container's usage of a resource. */

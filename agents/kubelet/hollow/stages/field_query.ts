@@ -1,13 +1,15 @@
 /**
  * The jq expressions that KWOK's own stages select by: `.status.phase`,
- * `.metadata.labels["example.com/x"]`, `.metadata.ownerReferences.[].kind`, and
+ * `.metadata.labels["example.com/x"]` or `.metadata.labels."example.com/x"`,
+ * `.metadata.ownerReferences.[].kind`, and
  * `.status.conditions.[] | select( .type == "Ready" ) | .status`. Others are rejected.
  */
 
 /** @returns what is there; missing fields are none */
 export type FieldQuery = (object: unknown) => readonly unknown[];
 
-const STEP = /\.?\[\s*"((?:[^"\\]|\\.)*)"\s*\]|\.?\[\s*\]|\.([A-Za-z_][\w-]*)/y;
+const STEP =
+  /\.?\[\s*"((?:[^"\\]|\\.)*)"\s*\]|\.?\[\s*\]|\.([A-Za-z_][\w-]*)|\."((?:[^"\\]|\\.)*)"/y;
 const SELECT = /^select\(\s*(\S+)\s*==\s*("(?:[^"\\]|\\.)*")\s*\)$/;
 
 /** Errors: throws SyntaxError that repeats the expression. */
@@ -29,7 +31,7 @@ function parsePart(part: string, whole: string): Step {
   for (STEP.lastIndex = 0; STEP.lastIndex < part.length;) {
     const match = STEP.exec(part);
     if (match === null) throw new SyntaxError(`expression ${whole} is not supported`);
-    const [, key, name] = match;
+    const [, bracketed, name, key = bracketed] = match;
     names.push(key !== undefined ? JSON.parse(`"${key}"`) : name ?? null);
   }
   if (names.length === 0) throw new SyntaxError(`expression ${whole} is not supported`);

@@ -5,12 +5,8 @@
 import type { KubeObject } from "../../../api/meta.ts";
 import type { PatchType } from "../../../api/call.ts";
 import { parseYaml } from "../../../api/text/yaml.ts";
-import { parseDuration, parseMillis } from "../../../api/time.ts";
-import type { FieldQuery } from "./field_query.ts";
 import type { Functions } from "./go_template.ts";
-import type { Stage, StagePatch, StageRequirement } from "./stage.ts";
-
-const NANOS_PER_MILLI = 1e6;
+import type { Stage, StageFinalizers, StagePatch } from "./stage.ts";
 
 export function matchesStage(pod: KubeObject, stage: Stage): boolean {
   const { labels = {}, annotations = {} } = pod.metadata;
@@ -19,21 +15,7 @@ export function matchesStage(pod: KubeObject, stage: Stage): boolean {
     found: Readonly<Record<string, string>>,
   ) => Object.entries(wanted).every(([key, value]) => found[key] === value);
   return holds(stage.labels, labels) && holds(stage.annotations, annotations) &&
-    stage.requirements.every((requirement) => meets(pod, requirement));
-}
-
-function meets(pod: KubeObject, { query, operator, values }: StageRequirement): boolean {
-  const found = query(pod);
-  switch (operator) {
-    case "Exists":
-      return found.length > 0;
-    case "DoesNotExist":
-      return found.length === 0;
-    case "In":
-      return found.some((value) => values.includes(String(value)));
-    case "NotIn":
-      return !found.some((value) => values.includes(String(value)));
-  }
+    stage.conditions.every((isMet) => isMet(pod));
 }
 
 /**
@@ -54,13 +36,12 @@ export function chooseStage(
 }
 
 function weightOf(pod: KubeObject, { weight, weightFrom }: Stage): number {
-  const [found] = weightFrom?.(pod) ?? [];
-  const number = Number(found ?? NaN);
+  const number = weightFrom?.(pod, 0) ?? NaN;
   return number >= 0 ? number : weight;
 }
 
 /**
- * Delay of a stage for a pod.
+ * Delay of a stage for a pod. As in KWOK, a jitter that is less than the duration replaces it.
  * @param chance 0..1
  */
 export function delayOf(
@@ -68,28 +49,18 @@ export function delayOf(
   { delay }: Stage,
   { nowMillis, chance }: { readonly nowMillis: number; readonly chance: number },
 ): number {
-  const least = timeIn(pod, delay.from, nowMillis) ?? delay.millis;
-  const most = timeIn(pod, delay.jitterFrom, nowMillis) ?? delay.jitterMillis;
-  return most === null || most <= least ? least : least + chance * (most - least);
-}
-
-/** A duration such as 10s, or how long it is until a time. */
-function timeIn(pod: KubeObject, query: FieldQuery | null, nowMillis: number): number | null {
-  const [found] = query?.(pod) ?? [];
-  if (found === undefined) return null;
-  const nanos = parseDuration(String(found));
-  if (nanos !== null) return nanos / NANOS_PER_MILLI;
-  const millis = parseMillis(String(found));
-  return Number.isNaN(millis) ? null : Math.max(0, millis - nowMillis);
+  const least = delay.from?.(pod, nowMillis) ?? delay.millis;
+  const most = delay.jitterFrom?.(pod, nowMillis) ?? delay.jitterMillis ?? least;
+  return Math.max(0, most <= least ? most : least + chance * (most - least));
 }
 
 /** @returns the finalizers that a pod has after its stage; null where they stay as they are */
-export function finalizersAfter(pod: KubeObject, { finalizers }: Stage): readonly string[] | null {
+export function finalizersAfter(
+  pod: KubeObject,
+  { add, empties, remove }: StageFinalizers,
+): readonly string[] | null {
   const known = pod.metadata.finalizers ?? [];
-  if (finalizers === null) return null;
-  if (finalizers === "empty") return known.length === 0 ? null : [];
-  const { add, remove } = finalizers;
-  const kept = known.filter((one) => !remove.includes(one));
+  const kept = empties ? [] : known.filter((one) => !remove.includes(one));
   const after = [...kept, ...add.filter((one) => !kept.includes(one))];
   return after.join() === known.join() ? null : after;
 }

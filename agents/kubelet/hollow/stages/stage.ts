@@ -3,23 +3,26 @@
  * Source: kwok.x-k8s.io/v1alpha1, pkg/apis/v1alpha1/stage_types.go.
  */
 import type { PatchType } from "../../../api/call.ts";
-import { type FieldQuery, parseFieldQuery } from "./field_query.ts";
+import type { KwokClock } from "../kwok_cel.ts";
 import { parseTemplate, type Template } from "./go_template.ts";
+import {
+  checkFields,
+  type Draft,
+  parseCondition,
+  parseDurationFrom,
+  parseWeightFrom,
+  type StageCondition,
+  type StageNumber,
+} from "./stage_values.ts";
 import { TEMPLATE_FUNCTIONS } from "./template_functions.ts";
-
-export interface StageRequirement {
-  readonly query: FieldQuery;
-  readonly operator: "In" | "NotIn" | "Exists" | "DoesNotExist";
-  readonly values: readonly string[];
-}
 
 export interface StageDelay {
   readonly millis: number;
   /** A duration or a time in the object, which goes first. */
-  readonly from: FieldQuery | null;
+  readonly from: StageNumber | null;
   /** The most that it takes: any time from the delay up to this. */
   readonly jitterMillis: number | null;
-  readonly jitterFrom: FieldQuery | null;
+  readonly jitterFrom: StageNumber | null;
 }
 
 export interface StageEvent {
@@ -38,28 +41,33 @@ export interface StagePatch {
   readonly type: PatchType;
 }
 
+export interface StageFinalizers {
+  /** True if all existing ones are removed. */
+  readonly empties: boolean;
+  readonly add: readonly string[];
+  readonly remove: readonly string[];
+}
+
+/** Its parts are performed in this order. After a deletion, only events are recorded. */
+export interface StageStep {
+  readonly event: StageEvent | null;
+  readonly finalizers: StageFinalizers | null;
+  readonly deletes: boolean;
+  readonly patch: StagePatch | null;
+}
+
 export interface Stage {
   readonly name: string;
   readonly target: "Pod" | "Node";
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
-  readonly requirements: readonly StageRequirement[];
+  readonly conditions: readonly StageCondition[];
   readonly weight: number;
-  /** A number in the object, which goes first. */
-  readonly weightFrom: FieldQuery | null;
+  /** A number in the object, which has priority. */
+  readonly weightFrom: StageNumber | null;
   readonly delay: StageDelay;
-  readonly patches: readonly StagePatch[];
-  readonly event: StageEvent | null;
-  /** "empty" = all are removed. */
-  readonly finalizers: "empty" | {
-    readonly add: readonly string[];
-    readonly remove: readonly string[];
-  } | null;
-  readonly deletes: boolean;
+  readonly steps: readonly StageStep[];
 }
-
-// deno-lint-ignore no-explicit-any -- every field is looked at before it is used
-type Draft = any;
 
 const TARGETS = ["Pod", "Node"] as const;
 const PATCH_TYPES: Readonly<Record<string, PatchType>> = {
@@ -67,8 +75,6 @@ const PATCH_TYPES: Readonly<Record<string, PatchType>> = {
   merge: "application/merge-patch+json",
   strategic: "application/strategic-merge-patch+json",
 };
-const PATCH_FIELDS = ["subresource", "root", "template", "type"];
-const OPERATORS = ["In", "NotIn", "Exists", "DoesNotExist"] as const;
 /** Fields that are known, by the path to the object that has them. */
 const FIELDS: Readonly<Record<string, readonly string[]>> = {
   "spec": [
@@ -78,6 +84,7 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
     "weightFrom",
     "delay",
     "next",
+    "steps",
     "immediateNextStage",
   ],
   "spec.selector": ["matchLabels", "matchAnnotations", "matchExpressions"],
@@ -87,62 +94,88 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
     "jitterDurationMilliseconds",
     "jitterDurationFrom",
   ],
-  "spec.next": ["statusTemplate", "patches", "event", "finalizers", "delete"],
-  "spec.next.finalizers": ["add", "remove", "empty"],
+  "spec.next": ["statusTemplate", "statusSubresource", "patches", "event", "finalizers", "delete"],
 };
 
 /** Errors: throws SyntaxError naming what can't be played. */
-export function parseStage(draft: Draft): Stage {
+export function parseStage(draft: Draft, clock: KwokClock): Stage {
   const { metadata = {}, spec = {} } = draft;
-  refuseUnknown({ spec });
+  for (const [path, known] of Object.entries(FIELDS)) {
+    checkFields(path.split(".").reduce((value, name) => value?.[name], draft), path, known);
+  }
   const { kind: wanted = "Pod" } = spec.resourceRef ?? {};
   const target = TARGETS.find((it) => it === wanted);
   if (target === undefined) {
     throw new SyntaxError(`resourceRef.kind ${wanted} is not supported, only Pod and Node are`);
   }
-  const { selector = {}, weight = 0, delay = {}, next = {} } = spec;
-  const { event, finalizers } = next;
+  const { selector, weight = 0, delay = {}, next = {}, steps = [] } = spec;
+  if (!selector) {
+    throw new SyntaxError("spec.selector is missing, so no object matches; {} matches all");
+  }
+  if (!Array.isArray(steps)) throw new SyntaxError("spec.steps must be a list");
+  const name = String(metadata.name ?? "");
+  const at = (field: string) => ({ stage: name, field, clock });
   return {
-    name: String(metadata.name ?? ""),
+    name,
     target,
     labels: selector.matchLabels ?? {},
     annotations: selector.matchAnnotations ?? {},
-    requirements: (selector.matchExpressions ?? []).map(parseRequirement),
+    conditions: (selector.matchExpressions ?? [])
+      .map((one: Draft) => parseCondition(one, at("matchExpressions"))),
     weight: numberOf(weight, "weight"),
-    weightFrom: queryOf(spec.weightFrom),
+    weightFrom: parseWeightFrom(spec.weightFrom, at("weightFrom")),
     delay: {
       millis: numberOf(delay.durationMilliseconds ?? 0, "durationMilliseconds"),
-      from: queryOf(delay.durationFrom),
+      from: parseDurationFrom(delay.durationFrom, at("durationFrom")),
       jitterMillis: delay.jitterDurationMilliseconds === undefined
         ? null
         : numberOf(delay.jitterDurationMilliseconds, "jitterDurationMilliseconds"),
-      jitterFrom: queryOf(delay.jitterDurationFrom),
+      jitterFrom: parseDurationFrom(delay.jitterDurationFrom, at("jitterDurationFrom")),
     },
-    patches: [
-      ...next.statusTemplate
-        ? [{ subresource: "status", root: "status", template: next.statusTemplate }]
-        : [],
-      ...next.patches ?? [],
-    ].map(parsePatch),
-    event: event === undefined ? null : {
+    steps: steps.length > 0
+      ? steps.map((step: Draft) => parseStep(step, "steps.patch"))
+      : stepsOf(next).map((step) => parseStep(step, "patches")),
+  };
+}
+
+/** Converts the deprecated `next` to steps. */
+function stepsOf(next: Draft): Draft[] {
+  const { event, finalizers, patches = [], statusTemplate: template } = next;
+  const status = { subresource: next.statusSubresource ?? "status", root: "status", template };
+  return [
+    ...event || finalizers ? [{ event, finalizers }] : [],
+    ...(patches.length === 0 && template ? [status] : patches).map((patch: Draft) => ({ patch })),
+    ...next.delete ? [{ delete: next.delete }] : [],
+  ];
+}
+
+function parseStep(draft: Draft, patchPath: string): StageStep {
+  checkFields(draft, "steps", ["event", "finalizers", "delete", "patch"]);
+  const { event, finalizers, patch } = draft;
+  checkFields(event, "event", ["type", "reason", "message"]);
+  checkFields(finalizers, "finalizers", ["add", "remove", "empty"]);
+  const valuesOf = (items: Draft = []) => items.map(({ value }: Draft) => String(value));
+  return {
+    event: !event ? null : {
       type: event.type === "Warning" ? "Warning" : "Normal",
       reason: String(event.reason ?? ""),
       message: String(event.message ?? ""),
     },
-    finalizers: finalizers === undefined ? null : finalizers.empty ? "empty" : {
-      add: (finalizers.add ?? []).map(({ value }: Draft) => String(value)),
-      remove: (finalizers.remove ?? []).map(({ value }: Draft) => String(value)),
+    finalizers: !finalizers ? null : {
+      empties: finalizers.empty === true,
+      add: valuesOf(finalizers.add),
+      remove: valuesOf(finalizers.remove),
     },
-    deletes: next.delete === true,
+    deletes: draft.delete === true,
+    patch: patch ? parsePatch(patch, patchPath) : null,
   };
 }
 
-function parsePatch(draft: Draft): StagePatch {
-  const unknown = Object.keys(draft).find((name) => !PATCH_FIELDS.includes(name));
-  if (unknown !== undefined) throw new SyntaxError(`patches.${unknown} is not supported`);
+function parsePatch(draft: Draft, path: string): StagePatch {
+  checkFields(draft, path, ["subresource", "root", "template", "type"]);
   const { subresource = "", root = "", template = "", type = "strategic" } = draft;
   if (!Object.hasOwn(PATCH_TYPES, type)) {
-    throw new SyntaxError(`patches.type must be one of json, merge, strategic, not ${type}`);
+    throw new SyntaxError(`${path}.type must be one of json, merge, strategic, not ${type}`);
   }
   return {
     subresource: String(subresource),
@@ -150,25 +183,6 @@ function parsePatch(draft: Draft): StagePatch {
     template: parseTemplate(String(template), TEMPLATE_FUNCTIONS),
     type: PATCH_TYPES[type],
   };
-}
-
-function refuseUnknown(draft: Draft): void {
-  for (const [path, known] of Object.entries(FIELDS)) {
-    const object = path.split(".").reduce((value, name) => value?.[name], draft);
-    const unknown = Object.keys(object ?? {}).find((name) => !known.includes(name));
-    if (unknown !== undefined) throw new SyntaxError(`${path}.${unknown} is not supported`);
-  }
-}
-
-function parseRequirement({ key, operator, values = [] }: Draft): StageRequirement {
-  if (!OPERATORS.includes(operator)) {
-    throw new SyntaxError(`operator must be one of ${OPERATORS.join(", ")}, not ${operator}`);
-  }
-  return { query: parseFieldQuery(String(key)), operator, values: values.map(String) };
-}
-
-function queryOf(from: { readonly expressionFrom?: string } | undefined): FieldQuery | null {
-  return from?.expressionFrom === undefined ? null : parseFieldQuery(from.expressionFrom);
 }
 
 function numberOf(value: unknown, field: string): number {

@@ -13,7 +13,6 @@ interface Player {
   /** The client of a node, by its name. */
   readonly clientOf: (node: string) => Client;
   readonly clock: Clock;
-  readonly stages: readonly Stage[];
   readonly record: (about: KubeObject, event: StageEvent) => void;
 }
 
@@ -25,18 +24,34 @@ export type Played = "default" | "done" | number;
 
 export class StagePlayer {
   readonly #player: Player;
+  #stages: readonly Stage[] = [];
   /** Chosen stages that wait for their time, by the object's uid. */
   readonly #due = new Map<string, { readonly stage: Stage; readonly atMillis: number }>();
   /** Objects that have stages: the default behaviour would contradict them. */
   readonly #played = new Set<string>();
 
   constructor(player: Player) {
-    const { resource: { kind }, stages } = player;
-    this.#player = { ...player, stages: stages.filter(({ target }) => target === kind) };
+    this.#player = player;
+  }
+
+  /**
+   * Replaces the stages. Objects that wait for a stage that remains keep their time.
+   * @returns true if those of this player's kind have changed
+   */
+  setStages(all: readonly Stage[]): boolean {
+    const before = this.#stages;
+    this.#stages = all.filter(({ target }) => target === this.#player.resource.kind);
+    return before.length !== this.#stages.length ||
+      before.some((stage) => !this.#stages.includes(stage));
   }
 
   get isIdle(): boolean {
-    return this.#player.stages.length === 0;
+    return this.#stages.length === 0;
+  }
+
+  /** True if a stage applies to an object now or after its delay. */
+  matches(object: KubeObject): boolean {
+    return this.#stages.some((stage) => matchesStage(object, stage));
   }
 
   /** True if a stage has set the status of an object. */
@@ -51,10 +66,11 @@ export class StagePlayer {
 
   /** Errors: rejects with ApiError. */
   async play(pod: KubeObject, facts: TemplateFacts): Promise<Played> {
-    const { clock, stages } = this.#player;
+    const { clock } = this.#player;
+    const stages = this.#stages;
     const uid = pod.metadata.uid!;
     let due = this.#due.get(uid);
-    if (due === undefined || !matchesStage(pod, due.stage)) {
+    if (due === undefined || !stages.includes(due.stage) || !matchesStage(pod, due.stage)) {
       const stage = chooseStage(pod, stages, clock.random());
       if (stage === null) {
         this.#due.delete(uid);
@@ -78,21 +94,28 @@ export class StagePlayer {
     const client = clientOf(facts.nodeName);
     const { namespace, name, uid } = pod.metadata;
     const place = { ...(namespace && { namespace }), name: name! };
-    if (stage.event !== null) record(pod, stage.event);
-    const finalizers = finalizersAfter(pod, stage);
-    if (finalizers !== null) {
-      const body = { metadata: { uid, finalizers } };
-      await client.patch(resource, place, { type: "application/merge-patch+json", body });
-    }
-    if (stage.deletes) {
-      const options = { gracePeriodSeconds: 0, preconditions: { uid: uid! } };
-      await client.delete(resource, place, options);
-      return;
-    }
-    for (const patch of stage.patches) {
-      const { subresource } = patch;
-      const target = { ...place, ...(subresource !== "" && { subresource }) };
-      await client.patch(resource, target, patchOf(pod, patch, templateFunctions(facts)));
+    let current: KubeObject | null = pod;
+    for (const step of stage.steps) {
+      if (step.event !== null) record(pod, step.event);
+      if (current === null) continue;
+      const finalizers: readonly string[] | null = step.finalizers &&
+        finalizersAfter(current, step.finalizers);
+      if (finalizers !== null) {
+        current = await client.patch<KubeObject>(resource, place, {
+          type: "application/merge-patch+json",
+          body: { metadata: { uid, finalizers } },
+        });
+      }
+      if (step.deletes) {
+        const options = { gracePeriodSeconds: 0, preconditions: { uid: uid! } };
+        await client.delete(resource, place, options);
+        current = null;
+      } else if (step.patch !== null) {
+        const { subresource } = step.patch;
+        const target = { ...place, ...(subresource !== "" && { subresource }) };
+        const patch = patchOf(pod, step.patch, templateFunctions(facts));
+        current = await client.patch<KubeObject>(resource, target, patch);
+      }
     }
   }
 }

@@ -61,13 +61,16 @@ Deno.test("a KWOK Stage is parsed, selected, delayed and rendered", () => {
   assert.equal(chooseStage(pod({}, { deletionTimestamp: "now" }), [stage], 0.5), null);
   assert.equal(delayOf(pod(), stage, { nowMillis: 0, chance: 0.5 }), 2000);
   const slow = pod({}, { annotations: { "example.com/delay": "1m", "example.com/only": "b" } });
-  assert.equal(delayOf(slow, stage, { nowMillis: 0, chance: 0.5 }), 60_000);
-  assert.deepEqual(finalizersAfter(pod({}, { finalizers: ["example.com/y", "z"] }), stage), [
+  assert.equal(delayOf(slow, stage, { nowMillis: 0, chance: 0.5 }), 3000, "the jitter is less");
+  const quick = pod({}, { annotations: { "example.com/delay": "2s" } });
+  assert.equal(delayOf(quick, stage, { nowMillis: 0, chance: 0.5 }), 2500);
+  const [{ finalizers }, { patch }] = stage.steps;
+  assert.deepEqual(finalizersAfter(pod({}, { finalizers: ["example.com/y", "z"] }), finalizers!), [
     "z",
     "example.com/x",
   ]);
   const render = (of: KubeObject) =>
-    (patchOf(of, stage.patches[0], templateFunctions(facts)).body as KubeObject).status;
+    (patchOf(of, patch!, templateFunctions(facts)).body as KubeObject).status;
   const finishedAt = "1970-01-01T00:00:00Z";
   assert.deepEqual(render(pod()), {
     phase: "Failed",
@@ -101,6 +104,7 @@ kind: Stage
 metadata: {name: patches}
 spec:
   resourceRef: {kind: Node}
+  selector: {}
   next:
     patches:
     - {root: metadata, type: merge, template: "labels: {host: {{ NodeName | Quote }}}"}
@@ -119,10 +123,10 @@ spec:
 `;
 
 Deno.test("a stage can patch any part of its object, and never another object of the same name", () => {
-  const { stages: [{ patches, target }], problems } = parseStages(PATCHES);
+  const { stages: [{ steps, target }], problems } = parseStages(PATCHES);
   assert.deepEqual([problems, target], [[], "Node"]);
   const node = { metadata: { name: "n", uid: "u" }, status: { capacity: { cpu: "4" } } };
-  const sent = patches.map((patch) => patchOf(node, patch, templateFunctions(facts)));
+  const sent = steps.map(({ patch }) => patchOf(node, patch!, templateFunctions(facts)));
   const metadata = { uid: "u" };
   assert.deepEqual(sent.map(({ type, body }) => [type.split("/")[1].split("-")[0], body]), [
     ["merge", { metadata: { labels: { host: "n" }, uid: "u" } }],
@@ -141,11 +145,67 @@ Deno.test("expressions select the matching fields", () => {
   const cases: readonly [string, readonly unknown[]][] = [
     [".status.phase", ["Running"]],
     [".status.podIP", []],
+    ['.metadata.labels."example.com/fails"', ["true"]],
     [".spec.containers.[].name", ["a", "b"]],
     ['.status.conditions.[] | select( .type == "Ready" ) | .status', ["True"]],
     ['.status.conditions.[] | select( .type == "Other" ) | .status', []],
   ];
   for (const [text, found] of cases) assert.deepEqual(parseFieldQuery(text)(pod()), found, text);
+});
+
+/** A List with one Stage, in the form that KWOK's CustomResourceDefinition stores. */
+function stageOf(spec: object) {
+  const item = { kind: "Stage", metadata: { name: "s" }, spec: { selector: {}, ...spec } };
+  const { stages, problems } = parseStages(JSON.stringify({ kind: "List", items: [item] }));
+  assert.deepEqual(problems, []);
+  return stages[0];
+}
+
+Deno.test("durations and weights are read with jq and CEL", () => {
+  const annotated = pod({}, { annotations: { runs: "1h", until: "1970-01-01T00:01:00Z", n: "9" } });
+  const jq = (key: string) => ({ jq: { expression: `.metadata.annotations.${key}` } });
+  const cel = (expression: string) => ({ cel: { expression } });
+  const delays: readonly (readonly [object, number])[] = [
+    [{ durationFrom: jq("runs") }, 3_600_000],
+    [{ durationFrom: jq("until") }, 50_000],
+    [{ durationFrom: jq("missing"), durationMilliseconds: 7 }, 7],
+    [{ jitterDurationFrom: jq("runs") }, 1_800_000],
+    [{ durationFrom: cel("self.metadata.annotations.runs") }, 3_600_000],
+    [{ durationFrom: cel("duration('90s')") }, 90_000],
+    [{ jitterDurationFrom: cel("2000000000") }, 1000],
+  ];
+  for (const [delay, millis] of delays) {
+    const found = delayOf(annotated, stageOf({ delay }), { nowMillis: 10_000, chance: 0.5 });
+    assert.equal(found, millis, JSON.stringify(delay));
+  }
+  for (const weightFrom of [jq("n"), cel("int(self.metadata.annotations.n)")]) {
+    const stages = [stageOf({ weight: 1 }), stageOf({ weightFrom })];
+    const chosen = [0.09, 0.11].map((chance) => chooseStage(annotated, stages, chance));
+    assert.deepEqual(chosen, stages);
+  }
+});
+
+Deno.test("selectors use jq and CEL, and a failed expression names its stage", () => {
+  const matches = (expression: object) =>
+    chooseStage(pod(), [stageOf({ selector: { matchExpressions: [expression] } })], 0) !== null;
+  const phase = (operator: string) => ({ key: ".status.phase", operator, values: ["Running"] });
+  assert.deepEqual([{ jq: phase("In") }, { jq: phase("NotIn") }].map(matches), [true, false]);
+  const cel = (expression: string) => matches({ cel: { expression } });
+  assert.equal(
+    cel("self.status.phase == 'Running' && !has(self.metadata.deletionTimestamp)"),
+    true,
+  );
+  assert.equal(cel("'a' in self.metadata.annotations"), false);
+  assert.throws(() => cel("self.status.podIP == ''"), /Stage s: matchExpressions.cel: no such key/);
+  assert.throws(() => cel("self.status.phase"), /the result has the wrong type/);
+});
+
+Deno.test("next becomes steps in KWOK's order, and steps replace it", () => {
+  const next = { delete: true, statusTemplate: "phase: Failed", statusSubresource: "status" };
+  const partsOf = (spec: object) =>
+    stageOf(spec).steps.map(({ deletes, patch }) => deletes ? "delete" : patch?.subresource);
+  assert.deepEqual(partsOf({ next }), ["status", "delete"]);
+  assert.deepEqual(partsOf({ next, steps: [{ patch: { subresource: "resize" } }] }), ["resize"]);
 });
 
 Deno.test("unsupported parts of a Stage are rejected by name", () => {
@@ -157,11 +217,18 @@ Deno.test("unsupported parts of a Stage are rejected by name", () => {
     ["{{ $now := Now }}", "{{ $now := env }}", /function env is not supported/],
     ["{{ else }}", "{{ break }}", /{{break}} is not supported/],
     ["operator: DoesNotExist", "operator: Gt", /operator must be one of In/],
+    ["{expressionFrom:", "{expression:", /durationFrom.expression is not supported/],
+    ["{expressionFrom:", "{jq: {key: .a}, expressionFrom:", /durationFrom.jq.key is not supported/],
+    ["  next:", "  steps: [{apply: {}}]\n  next:", /steps.apply is not supported/],
+    ["  next:", "  steps: 1\n  next:", /spec.steps must be a list/],
+    ["  weight: 3", "  weightFrom: {cel: {expression: 'Now()'}}", /undeclared reference to 'Now'/],
+    ["values: [Running]", "values: Running", /a field has the wrong type/],
   ];
   for (const [from, to, message] of cases) {
     const { stages, problems } = parseStages(FAILS.replace(from, to));
     assert.deepEqual(stages, []);
     assert.match(problems[0], message);
   }
+  assert.match(parseStages("kind: Stage\nspec: {}").problems[0], /spec.selector is missing/);
   assert.deepEqual(parseStages("").problems, ["it holds no Stage"]);
 });

@@ -1,0 +1,371 @@
+/**
+ * The nodes of a fleet: registration, heartbeats on one timer, adoption of KWOK's nodes, deletion.
+ * Like a kubelet, a node registers only at the start, so a deleted one stays deleted.
+ */
+import type { KubeObject } from "../../api/meta.ts";
+import { leases, nodes } from "../../api/resources.ts";
+import { ApiError } from "../../api/status.ts";
+import type { Client } from "../../client/client.ts";
+import type { Change } from "../../client/informer.ts";
+import { type Cancel, type Clock, sleep } from "../../machine/clock.ts";
+import { type NodeCondition, nodeConditions } from "./node_conditions.ts";
+import { indexOfNode, isKwokNode, otherHolder } from "./plan_adoption.ts";
+import {
+  countNodes,
+  type HollowConfig,
+  hollowLease,
+  hollowNode,
+  intervalsOf,
+  LEASE_NAMESPACE,
+  MAX_NODES,
+  missingShape,
+  nodeName,
+  nodeStatus,
+} from "./plan_hollow.ts";
+import type { UsageMemory } from "./plan_usage.ts";
+
+export interface HollowNode {
+  /** Determines the addresses of the node and of its pods. */
+  readonly index: number;
+  readonly name: string;
+  readonly client: Client;
+  /** True if a client has created it. */
+  readonly isAdopted: boolean;
+  /** True until the status of an adopted node has been completed. */
+  needsStatus: boolean;
+  /** True until an adopted node holds its Lease, and while another process holds it. */
+  isPaused: boolean;
+  /** That process, as it was last logged. */
+  otherHolder?: string | null;
+  /** Absent until it is registered. */
+  node?: KubeObject;
+  lease?: KubeObject;
+  startedMillis: number;
+  leaseDueMillis: number;
+  statusDueMillis: number;
+  /** A write for the node is under way. */
+  busy: boolean;
+  /** Last numbers of the addresses that pods hold, by uid. */
+  readonly addresses: Map<string, number>;
+  /** Its accumulated usage; absent until the first request. */
+  usage?: UsageMemory;
+}
+
+export interface FleetNodesOptions {
+  readonly config: HollowConfig;
+  readonly clock: Clock;
+  readonly clientOf: (node: string) => Client;
+  /** The Node as the watch shows it. */
+  readonly current: (name: string) => KubeObject | undefined;
+  /** True if a stage has set the status of the Node with this uid. */
+  readonly isStaged: (uid: string | undefined) => boolean;
+  /** Called when a node is no longer paused. */
+  readonly onResumed: (node: HollowNode) => void;
+  readonly onFailure: (where: string, error: unknown) => void;
+}
+
+/** Shortest interval between two passes over the nodes. */
+const SHORTEST_TICK_MILLIS = 100;
+const LONGEST_TICK_MILLIS = 1_000;
+const RETRY_MILLIS = 1_000;
+const REGISTRATIONS_IN_FLIGHT = 32;
+const MAX_HEARTBEATS_IN_FLIGHT = 64;
+/** Its multiples spread any number of nodes evenly over an interval. */
+const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
+
+export class FleetNodes {
+  /** Of the configured nodes. */
+  readonly names: readonly string[];
+  readonly #options: FleetNodesOptions;
+  /** By index; undefined = free. */
+  readonly #slots: (HollowNode | undefined)[];
+  readonly #byName = new Map<string, HollowNode>();
+  readonly #configured: ReadonlyMap<string, number>;
+  /** No index for an adopted node is free below this one. */
+  #lowestFree: number;
+  /** Heartbeats under way. */
+  #beating = 0;
+  /** Index of the node at which the next pass begins. */
+  #nextIndex = 0;
+  #cancelTick: Cancel = () => {};
+  #stopped = false;
+
+  constructor(options: FleetNodesOptions) {
+    const { config } = this.#options = options;
+    this.names = Array.from({ length: countNodes(config) }, (_, index) => nodeName(config, index));
+    this.#configured = new Map(this.names.map((name, index) => [name, index]));
+    this.#slots = [];
+    this.#lowestFree = this.names.length;
+    this.names.forEach((name, index) => this.#add(name, index, false));
+  }
+
+  /** @returns undefined unless this fleet simulates the node now */
+  get(name: string): HollowNode | undefined {
+    const node = this.#byName.get(name);
+    return node?.isPaused ? undefined : node;
+  }
+
+  /** Resolves when every configured node is registered. */
+  async start(): Promise<void> {
+    // The first nodes must send heartbeats while the last ones register.
+    this.#tick();
+    const waiting = Array.from(this.#byName.values()).values();
+    const register = async () => {
+      for (const node of waiting) {
+        while (!this.#stopped && !await this.#attempt(node, () => this.#register(node))) {
+          await sleep(this.#options.clock, RETRY_MILLIS);
+        }
+      }
+    };
+    await Promise.all(Array.from({ length: REGISTRATIONS_IN_FLIGHT }, register));
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#cancelTick();
+  }
+
+  /**
+   * Removes deleted nodes, and adopts KWOK's nodes and those that a client creates under the name of
+   * a configured one. They stay paused until `acquire` or a heartbeat gets their Lease.
+   * @returns the adopted nodes
+   */
+  observe(changes: readonly Change[]): HollowNode[] {
+    const found = new Map<string, KubeObject>();
+    for (const { type, object } of changes) {
+      const name = object.metadata.name!;
+      const isWanted = type !== "delete" &&
+        (this.#configured.has(name) || (this.#options.config.replacesKwok && isKwokNode(object)));
+      const known = this.#byName.get(name);
+      if (known !== undefined && (!isWanted || known.node?.metadata.uid !== object.metadata.uid)) {
+        this.#remove(known);
+      }
+      if (isWanted && !this.#byName.has(name)) found.set(name, object);
+      else found.delete(name);
+    }
+    // Nodes of an earlier start keep their addresses, so they are placed first.
+    const isNew = (object: KubeObject) => Number(indexOfNode(object) === null);
+    return Array.from(found.values()).sort((a, b) => isNew(a) - isNew(b)).map((object) => {
+      const node = this.#add(object.metadata.name!, this.#indexFor(object), true);
+      const nowMillis = node.startedMillis = this.#options.clock.nowMillis();
+      node.node = object;
+      this.#spread(node, nowMillis, (node.index * GOLDEN_RATIO) % 1);
+      return node;
+    });
+  }
+
+  /** Tries to get the Lease of a paused node without waiting for its first heartbeat. */
+  async acquire(name: string): Promise<void> {
+    const node = this.#byName.get(name);
+    if (node?.isPaused && !node.busy) await this.#attempt(node, () => this.#renew(node));
+  }
+
+  #indexFor(object: KubeObject): number {
+    const configured = this.#configured.get(object.metadata.name!);
+    if (configured !== undefined) return configured;
+    const earlier = indexOfNode(object) ?? -1;
+    const isUsable = earlier >= this.names.length && earlier < MAX_NODES;
+    if (isUsable && this.#slots[earlier] === undefined) return earlier;
+    while (this.#slots[this.#lowestFree] !== undefined) this.#lowestFree++;
+    return this.#lowestFree;
+  }
+
+  #add(name: string, index: number, isAdopted: boolean): HollowNode {
+    const node: HollowNode = {
+      index,
+      name,
+      client: this.#options.clientOf(name),
+      isAdopted,
+      needsStatus: isAdopted,
+      isPaused: isAdopted,
+      startedMillis: 0,
+      leaseDueMillis: Infinity,
+      statusDueMillis: Infinity,
+      busy: false,
+      addresses: new Map(),
+    };
+    this.#byName.set(name, this.#slots[index] = node);
+    return node;
+  }
+
+  #remove({ index, name }: HollowNode): void {
+    this.#byName.delete(name);
+    this.#slots[index] = undefined;
+    if (index >= this.names.length) this.#lowestFree = Math.min(this.#lowestFree, index);
+  }
+
+  get #intervals(): ReturnType<typeof intervalsOf> {
+    return intervalsOf(this.#options.config, this.#byName.size);
+  }
+
+  /** @param share the node's place in the intervals, 0..1 */
+  #spread(node: HollowNode, nowMillis: number, share: number): void {
+    const { renewalMillis, reportMillis } = this.#intervals;
+    node.leaseDueMillis = nowMillis + renewalMillis * share;
+    node.statusDueMillis = nowMillis + reportMillis * share;
+  }
+
+  /**
+   * Renews the Leases that are due; nodes are distributed evenly over the interval, so a tick has
+   * little to do. After a delay many are due: they are renewed in parts, so that other work can run
+   * in between.
+   */
+  #tick(): void {
+    if (this.#stopped) return;
+    const { clock } = this.#options;
+    const nowMillis = clock.nowMillis();
+    const { renewalMillis, reportMillis } = this.#intervals;
+    const { length } = this.#slots;
+    for (let left = length; left > 0 && this.#beating < MAX_HEARTBEATS_IN_FLIGHT; left--) {
+      const node = this.#slots[this.#nextIndex];
+      this.#nextIndex = (this.#nextIndex + 1) % length;
+      if (node?.node === undefined || node.busy) continue;
+      const reports = !node.isPaused && !node.needsStatus;
+      if (reports && isDue(node.statusDueMillis, reportMillis, nowMillis)) {
+        node.statusDueMillis = nowMillis + reportMillis;
+        void this.#beat(node, () => this.#report(node));
+      } else if (isDue(node.leaseDueMillis, renewalMillis, nowMillis)) {
+        node.leaseDueMillis = nowMillis + renewalMillis;
+        void this.#beat(node, () => this.#renew(node));
+      }
+    }
+    const wait = Math.min(
+      LONGEST_TICK_MILLIS,
+      Math.max(SHORTEST_TICK_MILLIS, renewalMillis / this.#byName.size),
+    );
+    this.#cancelTick = clock.after(wait, () => this.#tick());
+  }
+
+  async #beat(node: HollowNode, write: () => Promise<void>): Promise<void> {
+    this.#beating++;
+    try {
+      await this.#attempt(node, write);
+    } finally {
+      this.#beating--;
+    }
+  }
+
+  /**
+   * @returns false if the API server rejected it; it is retried at the next due time, or earlier.
+   */
+  async #attempt(node: HollowNode, write: () => Promise<void>): Promise<boolean> {
+    const { clock, onFailure } = this.#options;
+    node.busy = true;
+    try {
+      await write();
+      return true;
+    } catch (error) {
+      onFailure(node.name, error);
+      node.leaseDueMillis = Math.min(node.leaseDueMillis, clock.nowMillis() + RETRY_MILLIS);
+      return false;
+    } finally {
+      node.busy = false;
+    }
+  }
+
+  async #register(node: HollowNode): Promise<void> {
+    const { clock, config } = this.#options;
+    const nowMillis = clock.nowMillis();
+    const { index, name } = node;
+    node.startedMillis = nowMillis;
+    const draft = hollowNode(config, index, nowMillis);
+    try {
+      node.node = await node.client.create(nodes, draft);
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.reason !== "AlreadyExists") throw error;
+      node.node = await node.client.get<KubeObject>(nodes, { name });
+      const body = missingShape(node.node, draft);
+      const type = "application/merge-patch+json";
+      if (body !== null) node.node = await node.client.patch(nodes, { name }, { type, body });
+    }
+    // A node that was there before, or a server that takes no status at creation.
+    const heard = node.node.status?.conditions?.[0]?.lastHeartbeatTime;
+    if (heard !== draft.status.conditions[0].lastHeartbeatTime) {
+      const status = nodeStatus(config, { index, nowMillis, startedMillis: nowMillis });
+      node.node = await patchStatus(node, status);
+    }
+    await this.#renew(node);
+    this.#spread(node, nowMillis, (index + 1) / this.names.length);
+  }
+
+  async #renew(node: HollowNode): Promise<void> {
+    const { clock, onFailure, onResumed } = this.#options;
+    const holder = await writeLease(node, {
+      nowMillis: clock.nowMillis(),
+      intervalMillis: this.#intervals.renewalMillis,
+    });
+    const { isPaused: wasPaused, otherHolder: before } = node;
+    node.isPaused = holder !== null;
+    node.otherHolder = holder;
+    if (holder === null && wasPaused) {
+      node.needsStatus = true;
+      onResumed(node);
+    } else if (holder !== null && holder !== before) {
+      const advice = "--hollow-kwok=false leaves all of KWOK's nodes to it";
+      onFailure(node.name, new Error(`left to ${holder}, which holds its Lease; ${advice}`));
+    }
+  }
+
+  async #report(node: HollowNode): Promise<void> {
+    const { clock, current, isStaged } = this.#options;
+    const { name, startedMillis } = node;
+    const known: readonly NodeCondition[] = (current(name) ?? node.node)?.status?.conditions ?? [];
+    const healthy = nodeConditions({ nowMillis: clock.nowMillis(), startedMillis });
+    const own = isStaged(node.node?.metadata.uid)
+      ? healthy.map((one) => ({
+        ...known.find(({ type }) => type === one.type) ?? one,
+        lastHeartbeatTime: one.lastHeartbeatTime,
+      }))
+      : healthy;
+    const foreign = known.filter((one) => !own.some((mine) => mine.type === one.type));
+    try {
+      await patchStatus(node, { conditions: [...own, ...foreign] });
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.code !== 404) throw error;
+      if (this.#byName.get(name) === node) this.#remove(node);
+    }
+  }
+}
+
+/** @returns the other process that holds the Lease of an adopted node; null if it was written */
+async function writeLease(
+  node: HollowNode,
+  at: { readonly nowMillis: number; readonly intervalMillis: number },
+): Promise<string | null> {
+  if (node.lease !== undefined) {
+    try {
+      node.lease = await node.client.update(leases, hollowLease(node.node!, at, node.lease));
+      return null;
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      if (error.code !== 404 && error.code !== 409) throw error;
+      node.lease = undefined;
+    }
+  }
+  try {
+    node.lease = await node.client.create(leases, hollowLease(node.node!, at));
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.reason !== "AlreadyExists") throw error;
+    const place = { namespace: LEASE_NAMESPACE, name: node.name };
+    const old = await node.client.get<KubeObject>(leases, place);
+    const holder = node.isAdopted ? otherHolder(old, at.nowMillis) : null;
+    if (holder !== null) return holder;
+    node.lease = await node.client.update(leases, hollowLease(node.node!, at, old));
+  }
+  return null;
+}
+
+/** More than an interval away is only what was planned before the clock was set back. */
+function isDue(dueMillis: number, intervalMillis: number, nowMillis: number): boolean {
+  return nowMillis >= dueMillis || dueMillis - nowMillis > intervalMillis;
+}
+
+export function patchStatus(
+  { client, name }: HollowNode,
+  status: Record<string, unknown>,
+): Promise<KubeObject> {
+  return client.patch<KubeObject>(nodes, { name, subresource: "status" }, {
+    type: "application/merge-patch+json",
+    body: { status },
+  });
+}
