@@ -38,6 +38,9 @@ export const command = defineCommand({
         "--etcd-port serves the built-in store, which --datastore-endpoint replaces: leave out one of them",
       ]
       : []),
+    ...(flags.disableScheduler && (flags.schedulerConfig ?? flags.policy) !== null
+      ? ["--disable-scheduler leaves no scheduler for --scheduler-config or --policy"]
+      : []),
     ...rangeProblems({
       clusterCidrs: flags.clusterCidr,
       serviceCidrs: flags.serviceCidr.split(","),

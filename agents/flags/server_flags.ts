@@ -56,6 +56,8 @@ const STORE_FLAGS = {
   "node-name name": [optional(memberName), "", "name of this server, unique in the cluster (default: this machine's host name)"],
   "cluster-cidr": clusterCidr,
   "state-metrics": stateMetrics,
+  "controllers": CLUSTER_FLAGS.controllers,
+  "disable-scheduler": CLUSTER_FLAGS["disable-scheduler"],
   "scheduler-config": schedulerConfig,
   ...OOM_FLAGS,
   "peer-port": [port, "2380", "TCP port for the stores of the other servers"],

@@ -10,6 +10,7 @@ import {
   port,
   single,
 } from "../../store/flags/flag_types.ts";
+import { CONTROLLER_FLAGS } from "./controller_manager_flags.ts";
 import { dnsChoice } from "./dns_flags.ts";
 import { UP_INGRESS_FLAGS } from "./ingress_flags.ts";
 import { OOM_FLAGS } from "./oom_flags.ts";
@@ -47,6 +48,8 @@ export const CLUSTER_FLAGS = {
   "cluster-dns": [dnsChoice, "auto", "DNS server for pods; auto = the cluster's own, on port 53 of this machine's address; none = this machine's name servers"],
   ...UP_INGRESS_FLAGS,
   "state-metrics": [boolean, "false", "also serve metrics about objects at /metrics, under the names of kube-state-metrics"],
+  "controllers": CONTROLLER_FLAGS.controllers,
+  "disable-scheduler": [boolean, "false", "run no scheduler, so that only another one binds pods"],
   "scheduler-config": [file, "", "scheduler configuration (KubeSchedulerConfiguration file)"],
   "policy": [file, "", "custom scheduling policy, e.g. mine.ts; reloaded when the file changes"],
   "etcd-port": [optional(port), "", "also serve the store's etcd v3 API on this port of 127.0.0.1; 0 = any free port"],

@@ -34,6 +34,7 @@ import {
 } from "./scheduler_file.ts";
 import { renewGrants } from "./server/agent_rights.ts";
 import { restartable, runWhileLeading, type Work } from "./server/leading.ts";
+import { runUnlessHeld } from "./server/yielding.ts";
 import { ComponentLogs } from "./server_pods/component_logs.ts";
 import { showServer } from "./server_pods/run_server_pods.ts";
 import { serveLogs } from "./server_pods/serve_logs.ts";
@@ -42,6 +43,7 @@ import { refuseLostStore } from "./store_presence.ts";
 import { type SnapshotPolicy, startSnapshots } from "./snapshots/schedule.ts";
 
 const RUN_ONCE = "run on the leading server";
+const PAUSED = "paused while another process holds its Lease";
 const NOT_STARTED: string | null = "not started";
 
 /** Settings of `balsa up`. */
@@ -62,6 +64,9 @@ export interface UpConfig
   readonly cloud: CloudFlags;
   /** True if the state of objects is exported as metrics. */
   readonly stateMetrics: boolean;
+  /** `name`, `-name` or `*`, as in kube-controller-manager. */
+  readonly controllers: readonly string[];
+  readonly disableScheduler: boolean;
   /** IP ranges for pods; each node gets a block of them. */
   readonly clusterCidr: readonly string[];
   /** Path of a KubeSchedulerConfiguration; null = all defaults. */
@@ -238,7 +243,7 @@ async function startControlPlane(
     const own = logs.of(component.user, log);
     const running = { config, scheduler: prepared.scheduler, api, url, ...clients, log: own };
     await progress.step(component.name, async () => {
-      let detail = RUN_ONCE;
+      let detail = config.candidate === null ? PAUSED : RUN_ONCE;
       let lines: () => readonly string[] = () => [];
       metrics.push(() => lines());
       const start = async () => {
@@ -265,7 +270,8 @@ async function startControlPlane(
 }
 
 /**
- * Starts the component immediately on a single server; of several servers, only the leader runs it.
+ * A single server runs the component unless another process holds its Lease; of several servers,
+ * only the leader runs it.
  */
 async function inTurn(
   { clientOf, config, log }: Pick<ControlPlane, "clientOf" | "log"> & Pick<Starting, "config">,
@@ -273,10 +279,10 @@ async function inTurn(
   start: () => Promise<Work>,
 ): Promise<Work> {
   const identity = config.candidate;
-  if (identity === null) return await start();
+  const options = { client: clientOf(name), clock: systemClock, name, log };
+  if (identity === null) return await runUnlessHeld(options, start);
   log("info", "waiting to become leader");
-  const candidate = { client: clientOf(name), clock: systemClock, name, identity, log };
-  return { stop: runWhileLeading(candidate, start) };
+  return { stop: runWhileLeading({ ...options, identity }, start) };
 }
 
 /** Components of this process are trusted because the machine's administrator started them. */

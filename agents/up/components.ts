@@ -9,6 +9,7 @@ import type { Client } from "../client/client.ts";
 import { systemClock } from "../machine/clock.ts";
 import type { CloudFlags } from "../flags/cloud_flags.ts";
 import { signingBy } from "../controller_manager/certificates/plan_certificate_signing.ts";
+import { isWanted } from "../controller_manager/controller_names.ts";
 import { controllerUser } from "../controller_manager/controller_users.ts";
 import { runControllerManager } from "../controller_manager/run.ts";
 import { runKubeScheduler } from "../kube_scheduler/run.ts";
@@ -25,6 +26,8 @@ export interface ControlPlane {
   readonly config: Pick<ServingConfig, "settings"> & {
     /** True if the state of objects is exported as metrics. */
     readonly stateMetrics: boolean;
+    readonly controllers: readonly string[];
+    readonly disableScheduler: boolean;
     readonly cloud: CloudFlags;
     readonly clusterCidr: readonly string[];
     readonly dataDir: string;
@@ -68,7 +71,13 @@ export const COMPONENTS: readonly Component[] = [
     usesAuthority: true,
     start: startControllers,
   },
-  { name: "scheduler", user: "kube-scheduler", healthName: "scheduler", start: startScheduler },
+  {
+    name: "scheduler",
+    user: "kube-scheduler",
+    healthName: "scheduler",
+    isWanted: (config) => !config.disableScheduler,
+    start: startScheduler,
+  },
   ...ADDONS,
 ];
 
@@ -76,11 +85,13 @@ async function startControllers(
   { api, clientAs, clientOf, config, log, url }: ControlPlane,
 ): Promise<Started> {
   const caPem = api.pki.ca.certificate;
+  const { controllers } = config;
   const manager = runControllerManager({
     client: clientOf("kube-controller-manager"),
     clientOf: (controller) => clientAs(controllerUser(controller)),
     clock: systemClock,
     config: {
+      controllers,
       caPem,
       signing: signingBy(api.pki.ca),
       clusterInfo: { server: url, caPem },
@@ -93,8 +104,10 @@ async function startControllers(
     onFailure: (where, failure) => log("warn", `${where}: ${failure.message}`),
   });
   await manager.ready;
-  await provideLocalPath(clientOf("kube-controller-manager"));
-  const stopCharts = runHelmCharts({
+  if (isWanted("local-path-provisioner", controllers)) {
+    await provideLocalPath(clientOf("kube-controller-manager"));
+  }
+  const stopCharts = !isWanted("helm-controller", controllers) ? null : runHelmCharts({
     client: clientOf("helm-charts"),
     clock: systemClock,
     log,
@@ -102,13 +115,22 @@ async function startControllers(
     access: () => ({ server: url, ca: api.pki.ca.certificate, client: api.pki.admin }),
   });
   return {
-    detail: "running",
+    detail: describeControllers(controllers),
     metrics: () => manager.metrics(),
     async stop() {
-      await stopCharts();
+      await stopCharts?.();
       await manager.stop();
     },
   };
+}
+
+/** Without `*`, a list such as `-job` selects no controller, which the user must see. */
+function describeControllers(controllers: readonly string[]): string {
+  const named = (isOff: boolean) =>
+    controllers.filter((name) => name !== "*" && name.startsWith("-") === isOff)
+      .map((name) => name.replace(/^-/, "")).join(", ");
+  if (controllers.includes("*")) return named(true) ? `running, except ${named(true)}` : "running";
+  return named(false) ? `running only ${named(false)}` : "none: --controllers names none to run";
 }
 
 async function startScheduler(

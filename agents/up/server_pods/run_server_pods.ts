@@ -33,7 +33,8 @@ interface Deps {
  * @returns stops it
  */
 export function showServer(
-  { candidate, datastoreEndpoint, first, url }: {
+  { candidate, datastoreEndpoint, disableScheduler, first, url }: {
+    readonly disableScheduler?: boolean;
     readonly candidate: string | null;
     readonly datastoreEndpoint: readonly string[];
     readonly first: string | null;
@@ -48,6 +49,7 @@ export function showServer(
   const hasStore = datastoreEndpoint.length === 0;
   return runServerPods({
     components: SERVER_COMPONENTS.filter((name) => hasStore || name !== "etcd"),
+    disabled: disableScheduler ? "kube-scheduler" : undefined,
     facts: { hash, url, version, startedMillis: deps.clock.nowMillis() },
     nodeName,
     // A node of another process can have a kubelet that does not know such pods.
@@ -58,6 +60,8 @@ export function showServer(
 
 export interface ServerPodsConfig {
   readonly components: readonly ServerComponent[];
+  /** A component that does not run: the pod of an earlier start is deleted. */
+  readonly disabled?: ServerComponent;
   readonly facts: ServerFacts;
   readonly nodeName: string;
   /** True if the node's kubelet ignores these pods. */
@@ -66,7 +70,7 @@ export interface ServerPodsConfig {
 
 /** @returns stops it */
 export function runServerPods(
-  { components, facts, isFit, nodeName }: ServerPodsConfig,
+  { components, disabled, facts, isFit, nodeName }: ServerPodsConfig,
   { client, clock, log }: Deps,
 ): () => Promise<void> {
   const own = new Informer({
@@ -97,7 +101,11 @@ export function runServerPods(
     const name = `${key}-${nodeName}`;
     const found = present.lister.get({ namespace: SERVER_PODS_NAMESPACE, name });
     const nowMillis = clock.nowMillis();
-    const action = planServerPod(key as ServerComponent, found, { facts, node, nowMillis });
+    const action: ServerPodAction | null = key !== disabled
+      ? planServerPod(key as ServerComponent, found, { facts, node, nowMillis })
+      : found === undefined
+      ? null
+      : { kind: "remove", pod: found };
     try {
       if (action !== null) await perform(client, action);
       queue.forget(key);
