@@ -31,7 +31,7 @@ function parsePart(part: string, whole: string): Step {
   for (STEP.lastIndex = 0; STEP.lastIndex < part.length;) {
     const match = STEP.exec(part);
     if (match === null) throw new SyntaxError(`expression ${whole} is not supported`);
-    const [, bracketed, name, key = bracketed] = match;
+    const [key, name] = [match[1] ?? match[3], match[2]];
     names.push(key !== undefined ? JSON.parse(`"${key}"`) : name ?? null);
   }
   if (names.length === 0) throw new SyntaxError(`expression ${whole} is not supported`);
