@@ -1,6 +1,6 @@
 /** The `balsa` command: loads only the file of the requested command. */
-import { closest } from "../store/flags/flag_table.ts";
-import { escapeConsole } from "../store/process_output.ts";
+import { closest } from "../store/base/flags/flag_table.ts";
+import { escapeConsole } from "../store/base/process_output.ts";
 import { type ExitCode, formatHelp } from "./commands/command.ts";
 import { describeFailure } from "./commands/failure.ts";
 import { formatCommands, OVERVIEW } from "./commands/help.ts";

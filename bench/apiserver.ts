@@ -20,7 +20,7 @@ import {
   prepare,
   type Side,
 } from "./apiserver/rows.ts";
-import { boolean, file, integer } from "../store/flags/flag_types.ts";
+import { boolean, file, integer } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { residentBytes } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";

@@ -4,7 +4,7 @@
  * alternate. Writes tables and bench/results/clients.json.
  */
 import { dirname, join } from "node:path";
-import { boolean, file, integer } from "../store/flags/flag_types.ts";
+import { boolean, file, integer } from "../store/base/flags/flag_types.ts";
 import { buildGo } from "../tests/system/clients/go_build.ts";
 import { run } from "../tests/system/cluster.ts";
 import { ensureTools, requireTool } from "../tests/system/tools.ts";

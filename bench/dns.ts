@@ -4,7 +4,7 @@
  */
 import { services } from "../agents/api/resources.ts";
 import type { KubeObject } from "../agents/api/meta.ts";
-import { integer } from "../store/flags/flag_types.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
 import { freePort } from "../tests/free_port.ts";
 import { clientOf, run, startBalsa, withCluster } from "../tests/system/cluster.ts";
 import { ensureTools, requireTool } from "../tests/system/tools.ts";

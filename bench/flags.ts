@@ -4,8 +4,8 @@ import {
   formatFlags,
   parseFlags,
   type TableValues,
-} from "../store/flags/flag_table.ts";
-import { choice, file, list } from "../store/flags/flag_types.ts";
+} from "../store/base/flags/flag_table.ts";
+import { choice, file, list } from "../store/base/flags/flag_types.ts";
 
 /** The parts of a benchmark that can run separately. */
 export interface Choice {

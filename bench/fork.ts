@@ -21,7 +21,7 @@ import { ForkHost } from "../agents/lab/fork/host.ts";
 import type { Image, Origin } from "../agents/lab/fork/image.ts";
 import { readOrigin } from "../agents/lab/fork/sources.ts";
 import { SeededRandom } from "../agents/lab/simulation/random.ts";
-import { file, integer } from "../store/flags/flag_types.ts";
+import { file, integer } from "../store/base/flags/flag_types.ts";
 import { node, send } from "../tests/fork_objects.ts";
 import { type BareKubernetes, startBareKubernetes } from "../tests/system/bare_kubernetes.ts";
 import { balsaBy, run, SOURCES } from "../tests/system/cluster.ts";

@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { issueCertificate, makeAuthority } from "../agents/apiserver/auth/certificates.ts";
-import { integer } from "../store/flags/flag_types.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
 import { freePort } from "../tests/free_port.ts";
 import { ensureTools, requireTool } from "../tests/system/tools.ts";
 import { jsonFlag, readFlags } from "./flags.ts";

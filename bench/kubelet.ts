@@ -12,7 +12,7 @@ import { containerConfig, sandboxConfig } from "../agents/kubelet/runtime_config
 import type { ContainerRuntime } from "../agents/kubelet/runtime_port.ts";
 import { StartSlots } from "../agents/kubelet/start_slots.ts";
 import { systemClock } from "../agents/machine/clock.ts";
-import { integer } from "../store/flags/flag_types.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
 import { clientOf, startBalsa, withCluster } from "../tests/system/cluster.ts";
 import { startContainerd, TEST_IMAGE } from "../tests/system/containerd.ts";
 import { ensureTools } from "../tests/system/tools.ts";

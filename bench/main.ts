@@ -3,7 +3,7 @@
  * results are in README.md.
  */
 import { join } from "node:path";
-import { closest } from "../store/flags/flag_table.ts";
+import { closest } from "../store/base/flags/flag_table.ts";
 import { type Choice, formatChoices } from "./flags.ts";
 import { formatHeadlines } from "./readme.ts";
 

@@ -11,7 +11,7 @@ import { matchesLabels, parseLabelSelector } from "../agents/api/selector.ts";
 import { parseYaml } from "../agents/api/text/yaml.ts";
 import type { Pod } from "../agents/api/types.ts";
 import { encodeSpec } from "../agents/kube_scheduler/encode.ts";
-import { integer } from "../store/flags/flag_types.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, writeResult } from "./result.ts";
 

@@ -3,7 +3,7 @@
  * nodes and the watches. Measures all threads of `balsa up` from outside, over HTTPS, so garbage
  * collection and the reactions of controllers count.
  */
-import { integer } from "../store/flags/flag_types.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, writeResult } from "./result.ts";
 import { type Costs, scaleNodes, scalePods, scaleWatches } from "./scaling_series.ts";

@@ -3,7 +3,7 @@
  * than kube-scheduler, with less CPU time. The load is that of `bench/clients.ts`
  * (`clients/chart_row.go`). Writes a table and bench/results/charts.json.
  */
-import { boolean, integer } from "../store/flags/flag_types.ts";
+import { boolean, integer } from "../store/base/flags/flag_types.ts";
 import { ensureTools, requireTool } from "../tests/system/tools.ts";
 import { benchGroups } from "./clients.ts";
 import type { ClientScale, Group } from "./clients/rows.ts";

@@ -10,7 +10,7 @@ import { TemplateTable } from "../scheduler/rows/intern.ts";
 import { NodeTable } from "../scheduler/rows/node_table.ts";
 import { buildProfile, EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../scheduler/mod.ts";
 import type { NodeRow, PodRow, PodSpecRow, PodTerm, Requirement } from "../scheduler/mod.ts";
-import { integer, text } from "../store/flags/flag_types.ts";
+import { integer, text } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
 

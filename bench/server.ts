@@ -10,7 +10,7 @@ import type { KubeObject } from "../agents/api/meta.ts";
 import { leases, nodes as nodeResource, pods as podResource } from "../agents/api/resources.ts";
 import type { Client } from "../agents/client/client.ts";
 import { openRemoteStore } from "../store/client.ts";
-import { integer } from "../store/flags/flag_types.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
 import { denoDeps } from "../store/mod.ts";
 import { type BalsaProcess, clientOf, startBalsa } from "../tests/system/cluster.ts";
 import { startContainerd } from "../tests/system/containerd.ts";

@@ -11,7 +11,7 @@ import { conntrackTable } from "../agents/kube_proxy/conntrack.ts";
 import { openNftables } from "../agents/kube_proxy/nftables/nft.ts";
 import { openRuleWriter } from "../agents/kube_proxy/nftables/rule_writer.ts";
 import { runKubeProxy, type RunningKubeProxy } from "../agents/kube_proxy/run.ts";
-import { integer } from "../store/flags/flag_types.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
 import { MemoryApi } from "../tests/fakes/memory_api.ts";
 import { serviceOf as serviceCase, sliceOf as sliceCase } from "../tests/system/service_cases.ts";
 import { must, NODE, withServiceNetwork } from "../tests/system/service_network.ts";

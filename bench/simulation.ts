@@ -15,7 +15,7 @@ import { deviationOf, meanOf } from "../agents/lab/simulation/statistics.ts";
 import { PUBLISHED_POLICIES } from "../agents/lab/experiment/fragmentation_paper.ts";
 import { readCsv } from "../agents/api/text/csv.ts";
 import { EMPTY_NODE, EMPTY_SPEC } from "../scheduler/mod.ts";
-import { file, integer, list, name } from "../store/flags/flag_types.ts";
+import { file, integer, list, name } from "../store/base/flags/flag_types.ts";
 import { readFlags } from "./flags.ts";
 import { type DataItem, printTable, writeResult } from "./result.ts";
 

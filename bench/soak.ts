@@ -7,7 +7,7 @@
 import { events, pods } from "../agents/api/resources.ts";
 import type { Client } from "../agents/client/client.ts";
 import { seconds } from "../agents/flags/types.ts";
-import { integer } from "../store/flags/flag_types.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
 import { clientOf, HOLLOW, withCluster } from "../tests/system/cluster.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { cpuSeconds, residentBytes } from "./process_usage.ts";

@@ -5,7 +5,7 @@
  * sides alternate in one run, each sample on new data.
  */
 import { ensureTools, toolPath } from "../tests/system/tools.ts";
-import { boolean, file, integer, optional } from "../store/flags/flag_types.ts";
+import { boolean, file, integer, optional } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
 import { LATENCY_ROWS } from "./store_latency.ts";

@@ -4,7 +4,7 @@
  * bench/results/store_kubernetes.json.
  */
 import { cpuUsage } from "node:process";
-import { boolean, file, integer } from "../store/flags/flag_types.ts";
+import { boolean, file, integer } from "../store/base/flags/flag_types.ts";
 import { type CertificateFiles, writeCertificates } from "../tests/system/store/certificates.ts";
 import { ensureTools, requireTool } from "../tests/system/tools.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";

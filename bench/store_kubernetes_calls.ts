@@ -1,5 +1,5 @@
 /** Sends calls that all differ over TLS connections, as fast as possible or at a fixed rate. */
-import { ProtoReader, ProtoWriter } from "../store/mvcc/proto.ts";
+import { ProtoReader, ProtoWriter } from "../store/base/protobuf.ts";
 import { type ClientTls, RawClient } from "./store_raw.ts";
 import { pause } from "./store_requests.ts";
 

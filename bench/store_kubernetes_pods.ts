@@ -2,7 +2,7 @@
  * The requests that kube-apiserver sends to etcd for pods, with values of 2 to 10 kB that all differ.
  * Source: k8s.io/apiserver/pkg/storage/etcd3, and package kubernetes of etcd's clientv3.
  */
-import { ProtoReader, ProtoWriter } from "../store/mvcc/proto.ts";
+import { ProtoReader, ProtoWriter } from "../store/base/protobuf.ts";
 import { encodeRange, encodeTxn } from "../store/mvcc/request_codec.ts";
 import type { RequestOp } from "../store/mvcc/types.ts";
 import type { Endpoint, Requests } from "./store_kubernetes_calls.ts";

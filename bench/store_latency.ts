@@ -1,7 +1,7 @@
 /** Rows about latency: at half of each side's maximum load, and during a backup and a compaction. */
 import { join } from "node:path";
-import { ProtoReader, ProtoWriter } from "../store/mvcc/proto.ts";
-import type { GrpcChannel } from "../store/wire/grpc/client.ts";
+import { ProtoReader, ProtoWriter } from "../store/base/protobuf.ts";
+import type { GrpcChannel } from "../store/base/grpc/client.ts";
 import { requireTool } from "../tests/system/tools.ts";
 import { summarize } from "./result.ts";
 import { readLongestStall, resetStall } from "./store_metrics.ts";

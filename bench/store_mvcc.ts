@@ -6,7 +6,7 @@
  */
 import { appendCommand, COMMAND } from "../store/mvcc/command.ts";
 import { encodeCompaction } from "../store/mvcc/admin_codec.ts";
-import { ProtoWriter } from "../store/mvcc/proto.ts";
+import { ProtoWriter } from "../store/base/protobuf.ts";
 import { decodeRange, encodePut, encodeRange, encodeTxn } from "../store/mvcc/request_codec.ts";
 import { StateMachine } from "../store/mvcc/state_machine.ts";
 import type { RangeRequest, TxnRequest } from "../store/mvcc/types.ts";

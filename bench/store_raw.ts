@@ -5,8 +5,8 @@
  * Source: RFC 9113 section 4; the window granted to the server is 2 GiB per stream.
  */
 import { once } from "node:events";
-import { connectTls } from "../store/tls_client.ts";
-import { FrameParser, type FrameView } from "../store/wire/http2/frame_parser.ts";
+import { connectTls } from "../store/base/tls/client.ts";
+import { FrameParser, type FrameView } from "../store/base/http2/frame_parser.ts";
 import {
   CLIENT_PREFACE,
   DEFAULT_WINDOW,
@@ -22,10 +22,10 @@ import {
   writeSettings,
   writeSettingsAck,
   writeWindowUpdate,
-} from "../store/wire/http2/frames.ts";
-import { encodeStateless, HpackEncoder } from "../store/wire/http2/hpack.ts";
-import { type ByteSocket, socketOfConn, socketOfNet } from "../store/wire/http2/socket.ts";
-import { PREFIX_BYTES, writePrefix } from "../store/wire/grpc/framing.ts";
+} from "../store/base/http2/frames.ts";
+import { encodeStateless, HpackEncoder } from "../store/base/http2/hpack.ts";
+import { type ByteSocket, socketOfConn, socketOfNet } from "../store/base/http2/socket.ts";
+import { PREFIX_BYTES, writePrefix } from "../store/base/grpc/framing.ts";
 
 const MAX_FRAME_BYTES = 16_384;
 /** Of a request of kube-apiserver. */

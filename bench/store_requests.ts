@@ -2,10 +2,10 @@
  * The requests of the store's bench as protobuf, and h2load that repeats one of them. Only
  * successful HTTP responses count; `checkCall` verifies the gRPC status once.
  */
-import { ProtoWriter } from "../store/mvcc/proto.ts";
+import { ProtoWriter } from "../store/base/protobuf.ts";
 import { encodePut, encodeRange, encodeTxn } from "../store/mvcc/request_codec.ts";
-import { frameMessage } from "../store/wire/grpc/framing.ts";
-import { GrpcChannel } from "../store/wire/grpc/client.ts";
+import { frameMessage } from "../store/base/grpc/framing.ts";
+import { GrpcChannel } from "../store/base/grpc/client.ts";
 import { requireTool } from "../tests/system/tools.ts";
 import { RawClient } from "./store_raw.ts";
 

@@ -2,7 +2,7 @@
  * Rows about streams: events delivered to many watchers, leases kept alive. Events are counted one
  * by one, not by message.
  */
-import { ProtoReader, ProtoWriter } from "../store/mvcc/proto.ts";
+import { ProtoReader, ProtoWriter } from "../store/base/protobuf.ts";
 import { cpuFigures, CpuMeter } from "./store_cpu.ts";
 import { RawClient } from "./store_raw.ts";
 import { call, connect, keyOf, PATHS, pause, putMessage } from "./store_requests.ts";

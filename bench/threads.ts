@@ -3,8 +3,8 @@
  * limit of its throughput on a machine with enough cores. Runs rows of the API server's and the
  * store's benches alternately with BALSA_CORES=1 and a higher number, on any machine.
  */
-import { integer } from "../store/flags/flag_types.ts";
-import { CORES_VARIABLE } from "../store/threads/cores.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
+import { CORES_VARIABLE } from "../store/base/threads/cores.ts";
 import { ensureTools } from "../tests/system/tools.ts";
 import { benchApiserver, FULL as API_SCALE } from "./apiserver.ts";
 import { API_ROWS } from "./apiserver/rows.ts";

@@ -13,7 +13,7 @@ import {
   type TestCluster,
 } from "../tests/system/cluster.ts";
 import { ensureTools } from "../tests/system/tools.ts";
-import { integer } from "../store/flags/flag_types.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { cpuShare, residentBytes } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";

@@ -7,7 +7,7 @@
 import type { Page } from "puppeteer-core";
 import { deployments } from "../agents/api/resources.ts";
 import type { KubeObject } from "../agents/api/meta.ts";
-import { file, integer } from "../store/flags/flag_types.ts";
+import { file, integer } from "../store/base/flags/flag_types.ts";
 import { freePort } from "../tests/free_port.ts";
 import { shows, visit, withBrowser } from "../tests/system/browser.ts";
 import { clientOf, makeDataDir, startCluster, type TestCluster } from "../tests/system/cluster.ts";

@@ -7,7 +7,7 @@ import type { KubeObject } from "../agents/api/meta.ts";
 import type { Resource } from "../agents/api/resource.ts";
 import { configMaps, deployments, jobs, namespaces } from "../agents/api/resources.ts";
 import type { Client } from "../agents/client/client.ts";
-import { integer } from "../store/flags/flag_types.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
 import { clientOf, HOLLOW, type TestCluster, withCluster } from "../tests/system/cluster.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { cpuSeconds, cpuShare } from "./process_usage.ts";

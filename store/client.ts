@@ -10,7 +10,7 @@ import { RemoteWatch } from "./client/remote_watch.ts";
 import { Timeline } from "./client/timeline.ts";
 import type { Store, StoreStatus, WatchHandle } from "./mod.ts";
 import { encodeCompaction, encodeLeaseGrant, encodeLeaseRevoke } from "./mvcc/admin_codec.ts";
-import { ProtoWriter } from "./mvcc/proto.ts";
+import { ProtoWriter } from "./base/protobuf.ts";
 import { encodeDeleteRange, encodePut, encodeRange, encodeTxn } from "./mvcc/request_codec.ts";
 import { hasFilters, isKeyOrder } from "./mvcc/storage/range.ts";
 import type {
@@ -42,7 +42,7 @@ export type { ClientDeps, RemoteStoreConfig } from "./client/endpoints.ts";
 export type { ClientPorts } from "./former_names.ts";
 export { askMembers, type ClusterMember, type MembersResponse } from "./client/members.ts";
 export { readSnapshot, type RemoteSnapshot } from "./client/save_snapshot.ts";
-export { limitLog } from "./log_limit.ts";
+export { limitLog } from "./base/log_limit.ts";
 
 const KV = "/etcdserverpb.KV/";
 const LEASE = "/etcdserverpb.Lease/";

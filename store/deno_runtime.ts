@@ -3,9 +3,9 @@ import { setImmediate } from "node:timers";
 import { createDenoDisk } from "./disk/deno_disk.ts";
 import { hexJson } from "./hex_json.ts";
 import type { Disk, Log, LogLevel, PeerNetwork, Timer } from "./interfaces.ts";
-import { lineWriter } from "./process_output.ts";
+import { lineWriter } from "./base/process_output.ts";
 import type { Random } from "./raft/types.ts";
-import { readThreadLimits } from "./threads/cores.ts";
+import { readThreadLimits } from "./base/threads/cores.ts";
 
 /** The host services that a member needs. */
 export interface StoreDeps {

@@ -5,7 +5,7 @@
 import { encodeCompaction, encodeLeaseGrant, encodeLeaseRevoke } from "./mvcc/admin_codec.ts";
 import { COMMAND, type CommandName, encodeCommand } from "./mvcc/command.ts";
 import type { ApplyOutcome } from "./mvcc/outcome.ts";
-import { ProtoWriter } from "./mvcc/proto.ts";
+import { ProtoWriter } from "./base/protobuf.ts";
 import { encodeDeleteRange, encodePut, encodeTxn } from "./mvcc/request_codec.ts";
 import { StateMachine } from "./mvcc/state_machine.ts";
 import type {

@@ -7,7 +7,7 @@ import type { MemberRecord } from "./member/membership.ts";
 import { LocalStore } from "./member/local_store.ts";
 import type { StoreOptions } from "./member/config.ts";
 import type { Store } from "./store.ts";
-import type { TlsServerConfig } from "./wire/http2/server.ts";
+import type { TlsServerConfig } from "./base/http2/server.ts";
 import { serveEtcd } from "./wire/serve.ts";
 
 export type * from "./mvcc/types.ts";

@@ -1,7 +1,7 @@
 /** `restore FILE`: a data directory from a snapshot, under the flags of `etcdutl snapshot restore`. */
 import { denoDeps } from "./deno_runtime.ts";
-import { type FlagTable, formatFlags, parseFlags } from "./flags/flag_table.ts";
-import { boolean, integer } from "./flags/flag_types.ts";
+import { type FlagTable, formatFlags, parseFlags } from "./base/flags/flag_table.ts";
+import { boolean, integer } from "./base/flags/flag_types.ts";
 import { restoreSnapshot } from "./member/restore.ts";
 import {
   CLUSTER_FLAGS,

@@ -4,10 +4,10 @@ import type { Log } from "./interfaces.ts";
 import { ETCD_VERSION, EtcdApi } from "./member/etcd/etcd_api.ts";
 import type { TlsFiles } from "./member/config.ts";
 import { openMember } from "./member/open.ts";
-import { closest } from "./flags/flag_table.ts";
+import { closest } from "./base/flags/flag_table.ts";
 import { endpointOf } from "./peer/socket.ts";
 import { reasonOf } from "./platform_error.ts";
-import { guardConsole } from "./process_output.ts";
+import { guardConsole } from "./base/process_output.ts";
 import { runRestore } from "./restore_command.ts";
 import {
   findStrayVariables,
@@ -15,9 +15,9 @@ import {
   parseServerFlags,
   type ServerSettings,
 } from "./server_flags.ts";
-import { readThreadLimits } from "./threads/cores.ts";
+import { readThreadLimits } from "./base/threads/cores.ts";
 import { readTlsFiles, watchTlsFiles } from "./tls_files.ts";
-import type { TlsServerConfig } from "./wire/http2/server.ts";
+import type { TlsServerConfig } from "./base/http2/server.ts";
 import { parseListenUrl } from "./wire/listen_url.ts";
 import { processMetrics } from "./wire/process_metrics.ts";
 import { serveEtcd } from "./wire/serve.ts";

@@ -11,8 +11,8 @@ import {
   type FlagValues,
   formatFlags,
   parseFlags,
-} from "./flags/flag_table.ts";
-import { boolean, choice, file, integer, list, name, single } from "./flags/flag_types.ts";
+} from "./base/flags/flag_table.ts";
+import { boolean, choice, file, integer, list, name, single } from "./base/flags/flag_types.ts";
 import {
   type InitialMember,
   type StoreConfig,
@@ -21,7 +21,7 @@ import {
   withDefaults,
 } from "./member/config.ts";
 import type { LogLevel } from "./interfaces.ts";
-import type { AccessOptions } from "./wire/http/access.ts";
+import type { AccessOptions } from "./base/http/access.ts";
 import { parseListenUrl } from "./wire/listen_url.ts";
 
 export interface ServerSettings {

@@ -6,7 +6,7 @@
  */
 import { readFileSync, statSync } from "node:fs";
 import type { TlsFiles } from "./member/config.ts";
-import { isKeyOf, parseCertificate, selectPem } from "./pem.ts";
+import { isKeyOf, parseCertificate, selectPem } from "./base/tls/pem.ts";
 import { reasonOf } from "./platform_error.ts";
 import type { Log, Timer } from "./interfaces.ts";
 

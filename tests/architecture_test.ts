@@ -18,22 +18,7 @@ interface Row {
 }
 
 /** Parts of the store that are general: protocols, PEM files, flags, output of a process. */
-const SHARED = [
-  "store/certificate_chain.ts",
-  "store/client_certificate.ts",
-  "store/connection_budget.ts",
-  "store/der.ts",
-  "store/flags/",
-  "store/log_limit.ts",
-  "store/mvcc/proto.ts",
-  "store/node_server.ts",
-  "store/pem.ts",
-  "store/process_output.ts",
-  "store/threads/",
-  "store/tls_client.ts",
-  "store/wire/grpc/",
-  "store/wire/http",
-];
+const SHARED = ["store/base/"];
 
 /** Only these use the store itself; all other components send requests to the API server. */
 const USES_STORE = ["agents/apiserver/", "agents/lab/", "agents/up/"];
@@ -41,7 +26,7 @@ const STORE = ["store/mod.ts", "store/client.ts", "store/memory_store.ts"];
 
 const TABLE: readonly Row[] = [
   { from: "store/raft/", to: ["store/raft/"] },
-  { from: "store/mvcc/", to: ["store/mvcc/", "store/crc32c.ts"] },
+  { from: "store/mvcc/", to: ["store/mvcc/", "store/crc32c.ts", "store/base/protobuf.ts"] },
   { from: "store/disk/record.ts", to: ["store/disk/record.ts", "store/crc32c.ts"] },
   { from: "store/", to: ["store/"], packages: true },
   // A script that assembles the kernels; nothing imports it.
@@ -65,7 +50,7 @@ const LAYERS = /<!-- layers -->\n\n((?: {4}.+\n)+)/;
 const PURE: readonly RegExp[] = [
   /^store\/raft\//,
   /^store\/mvcc\//,
-  /^store\/(disk\/record|crc32c)\.ts$/,
+  /^store\/(disk\/record|crc32c|base\/protobuf)\.ts$/,
   /^scheduler\/(?!kernels\/build\.ts)/,
   // call.ts holds the types of the asynchronous port, and only types.
   /^agents\/api\/(?!schema\/generate|call\.ts)/,

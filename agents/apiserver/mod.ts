@@ -3,7 +3,7 @@
  * caller opens the store and parses the flags.
  */
 import type { Store } from "../../store/mod.ts";
-import type { ThreadLimits } from "../../store/threads/cores.ts";
+import type { ThreadLimits } from "../../store/base/threads/cores.ts";
 import type { ApiPort } from "../api/call.ts";
 import { formatHostPort, isUnspecified } from "../api/ip.ts";
 import type { KubeObject, UserInfo } from "../api/meta.ts";

@@ -6,7 +6,7 @@ import {
   formatFlags,
   type ParsedFlags,
   parseFlags,
-} from "../../store/flags/flag_table.ts";
+} from "../../store/base/flags/flag_table.ts";
 import { CONFIG_FLAGS, type Configuration, readConfiguration } from "./configuration.ts";
 
 const NOTHING_CONFIGURED: Configuration = { values: new Map(), problems: [] };

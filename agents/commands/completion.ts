@@ -1,6 +1,6 @@
 /** `balsa completion SHELL`: scripts that complete commands, flags and their values. */
-import { type Flag, flagsOf } from "../../store/flags/flag_table.ts";
-import { choice } from "../../store/flags/flag_types.ts";
+import { type Flag, flagsOf } from "../../store/base/flags/flag_table.ts";
+import { choice } from "../../store/base/flags/flag_types.ts";
 import { type Command, type CommandList, defineCommand } from "./command.ts";
 
 const SHELLS = { bash: formatBash, zsh: formatZsh, fish: formatFish } as const;

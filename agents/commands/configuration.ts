@@ -3,9 +3,14 @@
  * overrides the files of FILE.d, and those override FILE.
  * Source: k3s's config.yaml and config.yaml.d.
  */
-import { CORES_VARIABLE } from "../../store/threads/cores.ts";
-import { closest, type Flag, type FlagSections, flagsOf } from "../../store/flags/flag_table.ts";
-import { path } from "../../store/flags/flag_types.ts";
+import { CORES_VARIABLE } from "../../store/base/threads/cores.ts";
+import {
+  closest,
+  type Flag,
+  type FlagSections,
+  flagsOf,
+} from "../../store/base/flags/flag_table.ts";
+import { path } from "../../store/base/flags/flag_types.ts";
 import { fileProblem, nullIfMissing, readTextFile, TextFileError } from "../machine/text_file.ts";
 
 // deno-fmt-ignore

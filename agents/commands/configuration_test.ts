@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { parseFlags } from "../../store/flags/flag_table.ts";
+import { parseFlags } from "../../store/base/flags/flag_table.ts";
 import { COMMANDS } from "./list.ts";
 import { readConfiguration } from "./configuration.ts";
 

@@ -1,5 +1,5 @@
 /** `balsa explain pod NAME`: why a pod is, or would be, on its node. */
-import { file, integer, optional } from "../../store/flags/flag_types.ts";
+import { file, integer, optional } from "../../store/base/flags/flag_types.ts";
 import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
 import { outputFlag } from "../flags/types.ts";
 import { defineCommand } from "./command.ts";

@@ -1,6 +1,6 @@
 /** Tests that the command line is coherent: the overview, and the names of flags. */
 import assert from "node:assert/strict";
-import { flagsOf } from "../../store/flags/flag_table.ts";
+import { flagsOf } from "../../store/base/flags/flag_table.ts";
 import { OVERVIEW } from "./help.ts";
 import { COMMANDS } from "./list.ts";
 

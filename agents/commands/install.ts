@@ -1,5 +1,5 @@
 /** `balsa install`: a service of this machine. */
-import { choice } from "../../store/flags/flag_types.ts";
+import { choice } from "../../store/base/flags/flag_types.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import type { Role } from "../up/machine/install.ts";
 import { defineCommand } from "./command.ts";

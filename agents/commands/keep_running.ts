@@ -1,6 +1,6 @@
 /** Runs a command until a signal, or until it fails. */
 import { guardConsole } from "../machine/log.ts";
-import { returnFreedMemory } from "../runtime/returned_memory.ts";
+import { returnFreedMemory } from "../../store/base/deno/returned_memory.ts";
 import type { RunningCluster } from "../up/progress.ts";
 import type { ExitCode } from "./command.ts";
 

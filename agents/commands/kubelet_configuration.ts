@@ -4,7 +4,7 @@
  * Source: staging/src/k8s.io/kubelet/config/v1beta1/types.go and cmd/kubelet/app/server.go (v1.36).
  */
 import { dirname, join, resolve } from "node:path";
-import { closest } from "../../store/flags/flag_table.ts";
+import { closest } from "../../store/base/flags/flag_table.ts";
 import { equalJson } from "../api/json_values.ts";
 import { isObject } from "../api/patch/merge_patch.ts";
 import { parseConfigText } from "../api/text/config_text.ts";

@@ -1,7 +1,7 @@
 /** Tests of the KubeletConfiguration: supported fields and their flags. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { parseFlags } from "../../store/flags/flag_table.ts";
+import { parseFlags } from "../../store/base/flags/flag_table.ts";
 import { readKubeletConfiguration, readKubeletDocument } from "./kubelet_configuration.ts";
 import { COMMANDS } from "./list.ts";
 

@@ -7,7 +7,7 @@ import {
   flagsOf,
   meaningOf,
   usageOf,
-} from "../../store/flags/flag_table.ts";
+} from "../../store/base/flags/flag_table.ts";
 import { SERVER_SECTIONS } from "../../store/server_flags.ts";
 import { ALIASES, COMMANDS } from "./list.ts";
 

@@ -1,5 +1,5 @@
 /** `balsa scheduler`: the scheduler as a process of its own. */
-import { file } from "../../store/flags/flag_types.ts";
+import { file } from "../../store/base/flags/flag_types.ts";
 import { defineCommand } from "./command.ts";
 import { unpaired } from "../flags/unpaired.ts";
 import {

@@ -1,5 +1,5 @@
 /** `balsa simulate`: runs scheduling policies on a workload. */
-import type { FlagValues } from "../../store/flags/flag_table.ts";
+import type { FlagValues } from "../../store/base/flags/flag_table.ts";
 import { DEMAND_FLAG, EXPERIMENT_FLAGS, positive, QUOTAS_FLAG } from "../flags/experiment_flags.ts";
 import type { SimulateOptions } from "../lab/simulation/command.ts";
 import { defineCommand, type ExitCode } from "./command.ts";

@@ -1,5 +1,5 @@
 /** The flags that name a cluster, live or saved, and others that its readers share. */
-import { file, name, optional, path, repeatable } from "../../store/flags/flag_types.ts";
+import { file, name, optional, path, repeatable } from "../../store/base/flags/flag_types.ts";
 import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
 import { outputFlag } from "../flags/types.ts";
 import type { SourceFlags } from "../lab/fork/sources.ts";

@@ -1,5 +1,5 @@
 /** `balsa ui`: the web UI for any Kubernetes cluster, on this machine. */
-import { file, integer } from "../../store/flags/flag_types.ts";
+import { file, integer } from "../../store/base/flags/flag_types.ts";
 import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { defineCommand } from "./command.ts";

@@ -15,7 +15,7 @@ import { nodeSettingsOf } from "../flags/node_flags.ts";
 import { namedFilesOf } from "../flags/named_files.ts";
 import { SCHEDULE_FLAGS } from "../flags/snapshot_flags.ts";
 import { CLUSTER_FLAGS } from "../flags/up_flags.ts";
-import { warmRandom } from "../machine/warm_random.ts";
+import { warmRandom } from "../../store/base/deno/warm_random.ts";
 import { keepRunning } from "./keep_running.ts";
 
 type ClusterModule = typeof import("../up/cluster.ts");

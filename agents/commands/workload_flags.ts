@@ -1,5 +1,5 @@
 /** The flags that name a workload, for each command that takes one. */
-import type { TableValues } from "../../store/flags/flag_table.ts";
+import type { TableValues } from "../../store/base/flags/flag_table.ts";
 import {
   boolean,
   file,
@@ -8,7 +8,7 @@ import {
   path,
   repeatable,
   text,
-} from "../../store/flags/flag_types.ts";
+} from "../../store/base/flags/flag_types.ts";
 import type { WorkloadSource } from "../lab/simulation/load_workload.ts";
 import { percent } from "../flags/experiment_flags.ts";
 import { seconds } from "../flags/types.ts";

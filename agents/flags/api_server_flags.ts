@@ -5,7 +5,7 @@ import {
   type FlagTable,
   type FlagValues,
   type TableValues,
-} from "../../store/flags/flag_table.ts";
+} from "../../store/base/flags/flag_table.ts";
 import {
   boolean,
   file,
@@ -14,7 +14,7 @@ import {
   name,
   optional,
   port,
-} from "../../store/flags/flag_types.ts";
+} from "../../store/base/flags/flag_types.ts";
 import type { ApiServerConfig } from "../apiserver/config.ts";
 import {
   AUDIT_FLAGS,

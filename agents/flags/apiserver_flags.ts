@@ -1,6 +1,6 @@
 /** Flags of `balsa apiserver` alone; those that it shares with `up` are in api_server_flags.ts. */
-import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
-import { choice, file, list, optional, path, required } from "../../store/flags/flag_types.ts";
+import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
+import { choice, file, list, optional, path, required } from "../../store/base/flags/flag_types.ts";
 import { endpoints } from "./types.ts";
 
 const ADDRESS_TYPES = [

@@ -2,7 +2,7 @@
  * Flags for the authentication of requests.
  * Source: kube-apiserver's flags (v1.36).
  */
-import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
+import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
 import {
   boolean,
   choice,
@@ -14,7 +14,7 @@ import {
   repeatable,
   single,
   text,
-} from "../../store/flags/flag_types.ts";
+} from "../../store/base/flags/flag_types.ts";
 import { millis, pair, seconds } from "./types.ts";
 import type { OidcConfig } from "../apiserver/auth/oidc.ts";
 

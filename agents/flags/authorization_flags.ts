@@ -2,8 +2,8 @@
  * Flags for the authorization of requests.
  * Source: kube-apiserver's flags (v1.36).
  */
-import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
-import { choice, file, list, optional } from "../../store/flags/flag_types.ts";
+import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
+import { choice, file, list, optional } from "../../store/base/flags/flag_types.ts";
 import { millis } from "./types.ts";
 
 export const AUTHORIZATION_MODES = [

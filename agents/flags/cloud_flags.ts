@@ -1,6 +1,6 @@
 /** Flags that select a cloud provider, for all commands that run controllers. */
-import type { FlagTable, FlagType, TableValues } from "../../store/flags/flag_table.ts";
-import { choice, list, single, text } from "../../store/flags/flag_types.ts";
+import type { FlagTable, FlagType, TableValues } from "../../store/base/flags/flag_table.ts";
+import { choice, list, single, text } from "../../store/base/flags/flag_types.ts";
 import { type AddressRange, parseAddressRange } from "../addons/cloud/address_range.ts";
 import { withAliases } from "./types.ts";
 

@@ -2,8 +2,8 @@
  * Flags of the components that run as processes of their own: controller manager and scheduler.
  * Source: kube-scheduler's and kube-controller-manager's flags (v1.36) for names.
  */
-import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
-import { boolean, file, name, optional, port } from "../../store/flags/flag_types.ts";
+import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
+import { boolean, file, name, optional, port } from "../../store/base/flags/flag_types.ts";
 import {
   formatProblem,
   type LeaderElectionConfig,

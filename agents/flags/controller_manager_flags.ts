@@ -1,8 +1,15 @@
 /**
  * Flags of `balsa controller-manager` alone. Source: kube-controller-manager's flags (v1.37).
  */
-import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
-import { boolean, file, integer, list, optional, single } from "../../store/flags/flag_types.ts";
+import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
+import {
+  boolean,
+  file,
+  integer,
+  list,
+  optional,
+  single,
+} from "../../store/base/flags/flag_types.ts";
 import { canonicalName } from "../controller_manager/controller_names.ts";
 import { type NodeRangesConfig, rangeProblems } from "../controller_manager/nodes/node_ranges.ts";
 import type { ControllerManagerConfig } from "../controller_manager/run.ts";

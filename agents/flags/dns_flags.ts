@@ -1,6 +1,6 @@
 /** Flags of `balsa dns`. */
-import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
-import { name, optional, path, port, single } from "../../store/flags/flag_types.ts";
+import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
+import { name, optional, path, port, single } from "../../store/base/flags/flag_types.ts";
 import { isUnspecified, parseAddress } from "../api/ip.ts";
 
 /** An address at which pods reach a DNS server. */

@@ -7,7 +7,7 @@ import {
   optional,
   path,
   single,
-} from "../../store/flags/flag_types.ts";
+} from "../../store/base/flags/flag_types.ts";
 import { POLICIES } from "../lab/simulation/policies/policies.ts";
 import { parseSeeds } from "../lab/simulation/seeds.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { AUTOSCALER_DEFAULTS } from "../controller_manager/autoscaling/settings.ts";
 import { DEFAULT_NODE_LIFECYCLE } from "../controller_manager/nodes/plan_node_lifecycle.ts";
-import { type FlagSections, flagsOf, parseFlags } from "../../store/flags/flag_table.ts";
+import { type FlagSections, flagsOf, parseFlags } from "../../store/base/flags/flag_table.ts";
 import { ADDRESS_TYPES, DEFAULT_CONFIG, DEFAULT_KUBELET_CLIENT } from "../apiserver/mod.ts";
 import { completeElection } from "../runtime/election/election_config.ts";
 import { COMMANDS } from "../commands/list.ts";

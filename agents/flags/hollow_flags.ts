@@ -4,7 +4,7 @@ import {
   type FlagTable,
   parseFlags,
   type TableValues,
-} from "../../store/flags/flag_table.ts";
+} from "../../store/base/flags/flag_table.ts";
 import {
   boolean,
   integer,
@@ -14,7 +14,7 @@ import {
   repeatable,
   required,
   single,
-} from "../../store/flags/flag_types.ts";
+} from "../../store/base/flags/flag_types.ts";
 import { checkDns1123Subdomain, checkQualifiedName } from "../api/names.ts";
 import { parseQuantity } from "../api/quantity.ts";
 import {

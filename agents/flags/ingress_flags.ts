@@ -1,6 +1,6 @@
 /** Flags of the ingress proxy, within `balsa up` and as `balsa ingress`. */
-import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
-import { choice, list, optional, port, single } from "../../store/flags/flag_types.ts";
+import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
+import { choice, list, optional, port, single } from "../../store/base/flags/flag_types.ts";
 import { parseAddress } from "../api/ip.ts";
 import { checkDns1123Subdomain } from "../api/names.ts";
 import { address, addressRanges, seconds, withAliases } from "./types.ts";

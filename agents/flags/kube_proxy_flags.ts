@@ -1,6 +1,6 @@
 /** Flags of `balsa kube-proxy`. Source: kube-proxy's flag reference (v1.36) for names. */
-import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
-import { boolean, choice, list, optional, single } from "../../store/flags/flag_types.ts";
+import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
+import { boolean, choice, list, optional, single } from "../../store/base/flags/flag_types.ts";
 import { formatHostPort, parseAddress, parseBlock } from "../api/ip.ts";
 import { SCHEDULERS } from "../kube_proxy/ipvs/types.ts";
 import { CONNECTION_FLAGS } from "./component_flags.ts";

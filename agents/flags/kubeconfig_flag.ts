@@ -1,5 +1,5 @@
 /** The flag of commands that read any cluster, as `findCluster` evaluates it. */
-import { file } from "../../store/flags/flag_types.ts";
+import { file } from "../../store/base/flags/flag_types.ts";
 
 export const KUBECONFIG_FLAG = {
   "kubeconfig": [

@@ -1,5 +1,5 @@
 /** Flags of `balsa kubelet`. Source: the kubelet's flag reference (v1.36) for names. */
-import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
+import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
 import {
   boolean,
   choice,
@@ -12,7 +12,7 @@ import {
   port,
   required,
   single,
-} from "../../store/flags/flag_types.ts";
+} from "../../store/base/flags/flag_types.ts";
 import { RESERVABLE } from "../kubelet/reserved.ts";
 import { patternProblem } from "../kubelet/sysctls.ts";
 import { ID_UNIT, MAX_IDS } from "../kubelet/user_namespaces/id_ranges.ts";

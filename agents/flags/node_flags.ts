@@ -1,5 +1,5 @@
 /** Settings of a machine that runs pods, by component; from the flags of `balsa up` and `balsa agent`. */
-import type { TableValues } from "../../store/flags/flag_table.ts";
+import type { TableValues } from "../../store/base/flags/flag_table.ts";
 import type { DnsChoice } from "./dns_flags.ts";
 import type { IngressSettings, UP_INGRESS_FLAGS } from "./ingress_flags.ts";
 import type { NETWORK_FLAGS, ServiceProxyChoice } from "./types.ts";

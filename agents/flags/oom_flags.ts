@@ -1,6 +1,6 @@
 /** Flag for the OOM score of a process that shares its machine with pods. */
-import type { FlagTable } from "../../store/flags/flag_table.ts";
-import { integer } from "../../store/flags/flag_types.ts";
+import type { FlagTable } from "../../store/base/flags/flag_table.ts";
+import { integer } from "../../store/base/flags/flag_types.ts";
 
 /** Below the score of every container. Source: pkg/kubelet/qos/policy.go (v1.36). */
 export const OOM_SCORE_ADJ = -999;

@@ -2,7 +2,7 @@
  * Flags of servers, agents and join tokens.
  * Source: k3s's server and agent for names.
  */
-import type { FlagTable } from "../../store/flags/flag_table.ts";
+import type { FlagTable } from "../../store/base/flags/flag_table.ts";
 import {
   boolean,
   choice,
@@ -12,7 +12,7 @@ import {
   port,
   single,
   text,
-} from "../../store/flags/flag_types.ts";
+} from "../../store/base/flags/flag_types.ts";
 import { API_SERVER_SECTIONS } from "./api_server_flags.ts";
 import { DATASTORE_FLAGS } from "./apiserver_flags.ts";
 import { AGENT_INGRESS_FLAGS } from "./ingress_flags.ts";

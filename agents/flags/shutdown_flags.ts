@@ -1,6 +1,6 @@
 /** Flags of a node's shutdown. Source: KubeletConfiguration and its validation (v1.36). */
-import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
-import { list, single } from "../../store/flags/flag_types.ts";
+import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
+import { list, single } from "../../store/base/flags/flag_types.ts";
 import { type ShutdownPeriod, shutdownPeriods } from "../kubelet/shutdown/plan_shutdown.ts";
 import { millis } from "./types.ts";
 

@@ -1,6 +1,6 @@
 /** Tests of the shutdown periods of a node in a KubeletConfiguration and in flags. */
 import assert from "node:assert/strict";
-import { parseFlags } from "../../store/flags/flag_table.ts";
+import { parseFlags } from "../../store/base/flags/flag_table.ts";
 import { readKubeletDocument } from "../commands/kubelet_configuration.ts";
 import { periodsOf, SHUTDOWN_FLAGS, shutdownProblems } from "./shutdown_flags.ts";
 

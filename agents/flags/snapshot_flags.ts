@@ -1,5 +1,5 @@
 /** Flags of snapshots of a whole cluster. Source: k3s's --etcd-snapshot-* for meanings. */
-import type { FlagTable, TableValues } from "../../store/flags/flag_table.ts";
+import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
 import {
   boolean,
   file,
@@ -8,7 +8,7 @@ import {
   path,
   single,
   text,
-} from "../../store/flags/flag_types.ts";
+} from "../../store/base/flags/flag_types.ts";
 import { parseSchedule, type Schedule } from "../api/cron/schedule.ts";
 
 const snapshotLabel = single<string>("NAME", (value) => {

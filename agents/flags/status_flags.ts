@@ -1,6 +1,6 @@
 /** Flags of `balsa status`. */
-import type { FlagTable } from "../../store/flags/flag_table.ts";
-import { boolean, choice } from "../../store/flags/flag_types.ts";
+import type { FlagTable } from "../../store/base/flags/flag_table.ts";
+import { boolean, choice } from "../../store/base/flags/flag_types.ts";
 import { PLACE_FLAGS } from "./snapshot_flags.ts";
 
 // deno-fmt-ignore

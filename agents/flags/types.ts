@@ -1,6 +1,6 @@
 /** Flag types for addresses, names and durations. */
-import type { FlagTable, FlagType } from "../../store/flags/flag_table.ts";
-import { boolean, choice, integer, list, path, single } from "../../store/flags/flag_types.ts";
+import type { FlagTable, FlagType } from "../../store/base/flags/flag_table.ts";
+import { boolean, choice, integer, list, path, single } from "../../store/base/flags/flag_types.ts";
 import { parseAddress, parseBlock } from "../api/ip.ts";
 import {
   checkDns1123Subdomain,

@@ -1,5 +1,5 @@
 /** Flags of `balsa up` alone; those of its API server are in api_server_flags.ts. */
-import type { FlagTable } from "../../store/flags/flag_table.ts";
+import type { FlagTable } from "../../store/base/flags/flag_table.ts";
 import {
   boolean,
   choice,
@@ -9,7 +9,7 @@ import {
   path,
   port,
   single,
-} from "../../store/flags/flag_types.ts";
+} from "../../store/base/flags/flag_types.ts";
 import { CONTROLLER_FLAGS } from "./controller_manager_flags.ts";
 import { dnsChoice } from "./dns_flags.ts";
 import { UP_INGRESS_FLAGS } from "./ingress_flags.ts";

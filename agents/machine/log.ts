@@ -1,7 +1,7 @@
 /** The log of every component. Values must never hold a secret. */
-import { escapeControls, lineWriter } from "../../store/process_output.ts";
+import { escapeControls, lineWriter } from "../../store/base/process_output.ts";
 
-export { droppedLines, escapeControls, guardConsole } from "../../store/process_output.ts";
+export { droppedLines, escapeControls, guardConsole } from "../../store/base/process_output.ts";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 

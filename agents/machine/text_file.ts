@@ -3,7 +3,7 @@
  * endings are normalised.
  */
 import { decodeText } from "../api/text/decode_text.ts";
-import { joinBytes } from "../api/text/join_bytes.ts";
+import { joinBytes } from "../../store/base/join_bytes.ts";
 
 const MEBIBYTE = 1024 * 1024;
 /** Far above the size of any configuration; a larger file is a mistake, such as a disk image. */

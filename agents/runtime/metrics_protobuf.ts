@@ -3,7 +3,7 @@
  * Components write text; it is converted here, and each `Histogram` adds its native buckets.
  * Source: prometheus/client_model's io/prometheus/client/metrics.proto.
  */
-import { ProtoWriter } from "../../store/mvcc/proto.ts";
+import { ProtoWriter } from "../../store/base/protobuf.ts";
 import { type NativeBuckets, ZERO_THRESHOLD } from "./native_buckets.ts";
 import { withNativeBuckets } from "./series.ts";
 

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { MessageCodec } from "./grpc/codec.ts";
-import { ProtoReader } from "../../store/mvcc/proto.ts";
+import { ProtoReader } from "../../store/base/protobuf.ts";
 import { negotiateMetrics } from "./metrics_protobuf.ts";
 import { formatLabels, formatMetric } from "./metrics_text.ts";
 import { NativeBuckets } from "./native_buckets.ts";

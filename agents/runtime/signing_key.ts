@@ -1,6 +1,6 @@
 /** Parses the private keys of CAs in their common formats. */
 import { createPrivateKey, type KeyObject } from "node:crypto";
-import { selectPem } from "../../store/pem.ts";
+import { selectPem } from "../../store/base/tls/pem.ts";
 
 /** Reads keys of kubeadm, openssl and Balsa: RSA or elliptic curves, PKCS #1, SEC 1 or #8. */
 export async function importSigningKey(

@@ -6,8 +6,8 @@
 import { request } from "node:http";
 import { request as requestTls } from "node:https";
 import type { Duplex } from "node:stream";
-import type { TlsClient } from "../../store/tls_client.ts";
-import { httpsOptions } from "../../store/wire/https_agent.ts";
+import type { TlsClient } from "../../store/base/tls/client.ts";
+import { httpsOptions } from "../../store/base/tls/https_agent.ts";
 import { socketLink } from "./links.ts";
 import { SpdySession } from "./session.ts";
 

@@ -15,8 +15,8 @@ import {
   SETTING_FLAGS,
 } from "../flags/api_server_flags.ts";
 import type { KubeletClientFlags } from "../flags/apiserver_flags.ts";
-import { flagsOf } from "../../store/flags/flag_table.ts";
-import { readThreadLimits } from "../../store/threads/cores.ts";
+import { flagsOf } from "../../store/base/flags/flag_table.ts";
+import { readThreadLimits } from "../../store/base/threads/cores.ts";
 import { systemClock } from "../machine/clock.ts";
 import { type Log } from "../machine/log.ts";
 import { StartupError } from "../machine/startup_error.ts";

@@ -3,7 +3,7 @@
  * followed while the component runs, because dropping a CA is the only way to revoke a certificate.
  * Source: apiserver's server/dynamiccertificates (v1.36).
  */
-import { parseCertificate, selectPem } from "../../store/pem.ts";
+import { parseCertificate, selectPem } from "../../store/base/tls/pem.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { configMaps } from "../api/resources.ts";
 import { makeAuthority } from "../apiserver/auth/certificates.ts";

@@ -14,7 +14,7 @@ import {
   type StoreOptions,
   type StorePorts,
 } from "../../store/mod.ts";
-import { readThreadLimits } from "../../store/threads/cores.ts";
+import { readThreadLimits } from "../../store/base/threads/cores.ts";
 import { openEtcdPki } from "../apiserver/mod.ts";
 import { sleep, systemClock } from "../machine/clock.ts";
 import type { Log } from "../machine/log.ts";

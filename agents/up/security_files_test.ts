@@ -1,7 +1,7 @@
 /** Tests of the files of security flags: reloading, and invalid files. */
 import assert from "node:assert/strict";
 import type { JwtIssuer } from "../apiserver/auth/jwt/issuer.ts";
-import { parseFlags } from "../../store/flags/flag_table.ts";
+import { parseFlags } from "../../store/base/flags/flag_table.ts";
 import { API_SERVER_SECTIONS, securityOf } from "../flags/api_server_flags.ts";
 import { ReloadCounters } from "./reloadable_file.ts";
 import { readSecurity } from "./security_files.ts";

@@ -2,7 +2,7 @@
  * The serving certificate of a kubelet or another separate component. A self-signed one is not
  * stored, but generated at each start. Files that clients could not use are rejected.
  */
-import { isKeyOf, parseCertificate, selectPem } from "../../store/pem.ts";
+import { isKeyOf, parseCertificate, selectPem } from "../../store/base/tls/pem.ts";
 import { issueCertificate, makeAuthority, type PemPair } from "../apiserver/auth/certificates.ts";
 import { readNamed, refused } from "./named_file.ts";
 

@@ -4,10 +4,10 @@
  */
 import { once } from "node:events";
 import { connect } from "node:tls";
-import { ConnectionDriver } from "../../store/wire/http2/driver.ts";
-import { OutputBuffer } from "../../store/wire/http2/frames.ts";
-import { HpackEncoder } from "../../store/wire/http2/hpack.ts";
-import { socketOfTls } from "../../store/wire/http2/socket.ts";
+import { ConnectionDriver } from "../../store/base/http2/driver.ts";
+import { OutputBuffer } from "../../store/base/http2/frames.ts";
+import { HpackEncoder } from "../../store/base/http2/hpack.ts";
+import { socketOfTls } from "../../store/base/http2/socket.ts";
 
 export interface Server {
   /** `https://127.0.0.1:6443` */

@@ -6,7 +6,7 @@
  */
 import type { UserInfo } from "../../agents/api/meta.ts";
 import { createInProcessClient } from "../../agents/client/in_process.ts";
-import { choice, file, integer, name, repeatable } from "../../store/flags/flag_types.ts";
+import { choice, file, integer, name, repeatable } from "../../store/base/flags/flag_types.ts";
 import { jsonFlag, readFlags } from "../flags.ts";
 import { type BenchResult, type DataItem, printTable, writeResult } from "../result.ts";
 import { runClients } from "./clients.ts";

@@ -2,7 +2,7 @@
  * Reads as much of etcd's write-ahead log as is needed to check that its database is complete.
  * Source: etcd server/storage/wal (frames), raftpb (entries).
  */
-import { ProtoReader } from "../mvcc/proto.ts";
+import { ProtoReader } from "../base/protobuf.ts";
 
 export interface EtcdLog {
   /** Index of the last entry that carries a command; 0 without one. */

@@ -1,7 +1,7 @@
 /** Tests of the check for complete databases, with logs in etcd's format. */
 import { deepEqual, equal } from "node:assert/strict";
 import fc from "fast-check";
-import { ProtoWriter } from "../mvcc/proto.ts";
+import { ProtoWriter } from "../base/protobuf.ts";
 import { readEtcdLog } from "./etcd_log.ts";
 
 interface Entry {

@@ -7,7 +7,7 @@ import { ALARM_TYPES } from "../mvcc/outcome.ts";
 import { encodePermission } from "../mvcc/admin_codec.ts";
 import { writeLease } from "../mvcc/lease/lease_codec.ts";
 import type { LeaseCopy } from "../mvcc/lease/lease_table.ts";
-import { ProtoWriter } from "../mvcc/proto.ts";
+import { ProtoWriter } from "../base/protobuf.ts";
 import type { MachineState } from "../mvcc/machine_state.ts";
 import { encodeRevision, RevisionOrder } from "./revision_walk.ts";
 import { BoltWriter, type BucketSource, type EntryWalk } from "./writer.ts";

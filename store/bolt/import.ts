@@ -9,7 +9,7 @@ import { ALARM_TYPES } from "../mvcc/outcome.ts";
 import { Auth } from "../mvcc/auth/auth.ts";
 import { restoreLease } from "../mvcc/lease/lease_codec.ts";
 import { LeaseTable } from "../mvcc/lease/lease_table.ts";
-import { ProtoReader } from "../mvcc/proto.ts";
+import { ProtoReader } from "../base/protobuf.ts";
 import { RecordFields, tombstoneSize, writeTombstone } from "../mvcc/storage/record.ts";
 import { SnapshotEncoder, type SnapshotParts } from "../mvcc/snapshot.ts";
 import type { MachineState } from "../mvcc/machine_state.ts";

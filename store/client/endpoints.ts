@@ -2,7 +2,7 @@
  * Sends calls to any available endpoint of a cluster. A call moves to the next endpoint when its
  * own is gone; a write that may have been processed is never sent twice.
  */
-import { ProtoWriter } from "../mvcc/proto.ts";
+import { ProtoWriter } from "../base/protobuf.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
 import type { Log, Timer } from "../interfaces.ts";
 import { decodeToken } from "../wire/etcd/decode.ts";
@@ -12,8 +12,8 @@ import {
   type ClientCall,
   type ClientTls,
   GrpcChannel,
-} from "../wire/grpc/client.ts";
-import { GrpcCode, type GrpcStatus } from "../wire/grpc/status.ts";
+} from "../base/grpc/client.ts";
+import { GrpcCode, type GrpcStatus } from "../base/grpc/status.ts";
 import { LostWrites } from "./lost_writes.ts";
 import { ProgressSupport } from "./progress_support.ts";
 

@@ -8,8 +8,8 @@
 import type { Timer } from "../interfaces.ts";
 import { encodeLeaseRevoke } from "../mvcc/admin_codec.ts";
 import { decodeTerm } from "../wire/etcd/decode.ts";
-import type { GrpcChannel, UnaryResult } from "../wire/grpc/client.ts";
-import { GrpcCode } from "../wire/grpc/status.ts";
+import type { GrpcChannel, UnaryResult } from "../base/grpc/client.ts";
+import { GrpcCode } from "../base/grpc/status.ts";
 
 const POLL_MILLIS = 100;
 /** The second one is sent when the member has applied the first entry of the new term. */

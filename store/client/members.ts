@@ -2,7 +2,7 @@
  * The members of a store as a client sees and changes them, as `etcdctl member` does.
  * Source: etcdserverpb.Cluster.
  */
-import { ProtoReader, ProtoWriter } from "../mvcc/proto.ts";
+import { ProtoReader, ProtoWriter } from "../base/protobuf.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
 import { type ClientDeps, Endpoints, type RemoteStoreConfig } from "./endpoints.ts";
 

@@ -4,9 +4,9 @@
  * Source: k8s.io/apiserver, pkg/storage/feature.
  */
 import type { Log } from "../interfaces.ts";
-import { ProtoReader } from "../mvcc/proto.ts";
-import type { GrpcChannel } from "../wire/grpc/client.ts";
-import { GrpcCode } from "../wire/grpc/status.ts";
+import { ProtoReader } from "../base/protobuf.ts";
+import type { GrpcChannel } from "../base/grpc/client.ts";
+import { GrpcCode } from "../base/grpc/status.ts";
 
 const STATUS = "/etcdserverpb.Maintenance/Status";
 const TIMEOUT_MILLIS = 2_000;

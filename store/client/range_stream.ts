@@ -4,11 +4,11 @@
  * Source: k8s.io/apiserver 0.37, pkg/storage/etcd3.
  */
 import type { Timer } from "../interfaces.ts";
-import { EMPTY_BYTES, ProtoReader } from "../mvcc/proto.ts";
+import { EMPTY_BYTES, ProtoReader } from "../base/protobuf.ts";
 import type { KeyValue, RangeResponse } from "../mvcc/types.ts";
 import { decodeRangeResponse } from "../wire/etcd/decode.ts";
-import type { ClientCall } from "../wire/grpc/client.ts";
-import { GrpcCode } from "../wire/grpc/status.ts";
+import type { ClientCall } from "../base/grpc/client.ts";
+import { GrpcCode } from "../base/grpc/status.ts";
 import type { Endpoints } from "./endpoints.ts";
 
 /** Time until a store without the call is tried again; it might have been upgraded. */

@@ -2,12 +2,12 @@
  * A watch over the wire that survives its connection. It ends only with the store, or when the
  * server reports that the history was compacted.
  */
-import { ProtoWriter } from "../mvcc/proto.ts";
+import { ProtoWriter } from "../base/protobuf.ts";
 import type { WatchHandle } from "../mod.ts";
 import type { StoreEvent, WatchNotice, WatchRequest } from "../mvcc/types.ts";
 import type { Timer } from "../interfaces.ts";
 import { decodeWatchResponse, type WatchResponse } from "../wire/etcd/decode.ts";
-import type { ClientCall } from "../wire/grpc/client.ts";
+import type { ClientCall } from "../base/grpc/client.ts";
 import type { Endpoints } from "./endpoints.ts";
 
 const WATCH = "/etcdserverpb.Watch/Watch";

@@ -2,7 +2,7 @@
  * The whole data of a store as a database file of etcd, as `etcdctl snapshot save` gets it. There
  * is no retry, because two attempts can't be combined into one valid file.
  */
-import { ProtoReader } from "../mvcc/proto.ts";
+import { ProtoReader } from "../base/protobuf.ts";
 import { decodeRevision } from "../wire/etcd/decode.ts";
 import { type ClientDeps, Endpoints, type RemoteStoreConfig } from "./endpoints.ts";
 

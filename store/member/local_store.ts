@@ -6,7 +6,7 @@ import { COMMAND, type CommandKind } from "../mvcc/command.ts";
 import { encodeCompaction, encodeLeaseGrant, encodeLeaseRevoke } from "../mvcc/admin_codec.ts";
 import type { ApplyOutcome, Identity } from "../mvcc/outcome.ts";
 import { isFailure } from "../mvcc/outcome.ts";
-import { ProtoWriter } from "../mvcc/proto.ts";
+import { ProtoWriter } from "../base/protobuf.ts";
 import { encodeDeleteRange, encodePut, encodeTxn } from "../mvcc/request_codec.ts";
 import type {
   DeleteRangeRequest,

@@ -5,7 +5,7 @@
  */
 import { appendCommand, type CommandKind } from "../mvcc/command.ts";
 import type { ApplyOutcome, Identity } from "../mvcc/outcome.ts";
-import { ProtoWriter } from "../mvcc/proto.ts";
+import { ProtoWriter } from "../base/protobuf.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
 
 /** Called once with the outcome of a command; runs on the apply loop and must be quick. */

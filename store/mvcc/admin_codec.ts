@@ -4,7 +4,7 @@
  * Source: etcd v3.6 rpc.proto and auth.proto; fields are listed beside each message.
  */
 import { malformed } from "./command.ts";
-import { EMPTY_BYTES, ProtoReader, ProtoWriter } from "./proto.ts";
+import { EMPTY_BYTES, ProtoReader, ProtoWriter } from "../base/protobuf.ts";
 import { ALARM_TYPES, type AlarmType, type Permission, type PermissionType } from "./outcome.ts";
 import type { StoreFailure } from "./types.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import * as admin from "./admin_codec.ts";
 import { appendCommand, BatchReader, COMMAND, CommandView } from "./command.ts";
-import { ProtoReader, ProtoWriter } from "./proto.ts";
+import { ProtoReader, ProtoWriter } from "../base/protobuf.ts";
 import * as codec from "./request_codec.ts";
 import { encodeResponse, HeaderEncoder } from "./response_codec.ts";
 import { StateMachine } from "./state_machine.ts";

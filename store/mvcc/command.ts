@@ -8,7 +8,7 @@
  *
  * Source: bodies are messages of etcd's rpc.proto, named beside each kind.
  */
-import { EMPTY_BYTES, ProtoWriter, putVarint, varintSize } from "./proto.ts";
+import { EMPTY_BYTES, ProtoWriter, putVarint, varintSize } from "../base/protobuf.ts";
 import type { Identity } from "./outcome.ts";
 import type { StoreFailure } from "./types.ts";
 

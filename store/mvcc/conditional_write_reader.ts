@@ -7,7 +7,7 @@
  * request_range 1, request_put 2, request_delete_range 3 }, Compare { result 1, target 2, key 3,
  * mod_revision 6 }.
  */
-import { EMPTY_BYTES, ProtoReader } from "./proto.ts";
+import { EMPTY_BYTES, ProtoReader } from "../base/protobuf.ts";
 import { PutReader } from "./put_reader.ts";
 import type { RevisionCheck } from "./storage/kv.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { encodeAlarm } from "./admin_codec.ts";
 import { ConditionalWriteReader } from "./conditional_write_reader.ts";
-import { ProtoWriter } from "./proto.ts";
+import { ProtoWriter } from "../base/protobuf.ts";
 import { encodeTxn } from "./request_codec.ts";
 import type { TxnRequest } from "./types.ts";
 import { bytes, Drive } from "../../tests/support/mvcc/drive.ts";

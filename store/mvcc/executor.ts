@@ -6,7 +6,7 @@ import type { LeaseTable } from "./lease/lease_table.ts";
 import { compareBytes, type Kv, type RevisionCheck } from "./storage/kv.ts";
 import { existingKeys, selectRange } from "./storage/range.ts";
 import { type PutSource, RecordFields } from "./storage/record.ts";
-import { EMPTY_BYTES } from "./proto.ts";
+import { EMPTY_BYTES } from "../base/protobuf.ts";
 import type {
   Compare,
   DeleteRangeRequest,

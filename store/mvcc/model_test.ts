@@ -1,7 +1,7 @@
 /** The state machine against the naive store, over random histories. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { ProtoWriter } from "./proto.ts";
+import { ProtoWriter } from "../base/protobuf.ts";
 import type { Compare, RangeRequest, RequestOp, TxnRequest } from "./types.ts";
 import { checkTxn } from "./request_check.ts";
 import { encodeRange } from "./request_codec.ts";

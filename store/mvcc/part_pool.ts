@@ -3,7 +3,7 @@
  * V8 starts a major garbage collection for every few lists because of them. The collector can free
  * the unused ones, so an idle member holds none.
  */
-import { ProtoWriter } from "./proto.ts";
+import { ProtoWriter } from "../base/protobuf.ts";
 
 /** A part is complete at this size. */
 export const PART_BYTES = 512 * 1024;

@@ -3,7 +3,7 @@
  * request that is not plain is decoded again in full.
  * Source: etcd v3.6 rpc.proto PutRequest { key 1, value 2, lease 3, three flags 4..6 }.
  */
-import { EMPTY_BYTES, ProtoReader } from "./proto.ts";
+import { EMPTY_BYTES, ProtoReader } from "../base/protobuf.ts";
 import type { PutSource } from "./storage/record.ts";
 
 export class PutReader implements PutSource {

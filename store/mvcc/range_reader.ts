@@ -3,7 +3,7 @@
  * request that is not plain, or malformed, is decoded in full.
  * Source: etcd v3.6 rpc.proto RangeRequest { key 1, range_end 2, limit 3, …, serializable 7, … }.
  */
-import { EMPTY_BYTES, ProtoReader } from "./proto.ts";
+import { EMPTY_BYTES, ProtoReader } from "../base/protobuf.ts";
 
 /** kube-apiserver sends 1; no limit changes the response for one key. */
 const LIMIT = 3;

@@ -3,7 +3,7 @@
  * Source: etcd v3.6 rpc.proto, field numbers beside each case.
  */
 import { malformed } from "./command.ts";
-import { EMPTY_BYTES, ProtoReader, type ProtoWriter } from "./proto.ts";
+import { EMPTY_BYTES, ProtoReader, type ProtoWriter } from "../base/protobuf.ts";
 import type {
   Compare,
   CompareResult,

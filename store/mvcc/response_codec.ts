@@ -4,7 +4,7 @@
  * header, and a nested transaction's header is empty, as in etcd.
  */
 import type { HeaderFields } from "./api.ts";
-import { ProtoWriter } from "./proto.ts";
+import { ProtoWriter } from "../base/protobuf.ts";
 import { copyBytes } from "./storage/arena.ts";
 import type { Kv } from "./storage/kv.ts";
 import type { RangeSelection } from "./storage/range.ts";

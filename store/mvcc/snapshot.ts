@@ -18,7 +18,7 @@ import { malformed } from "./command.ts";
 import { restoreLease, writeLease } from "./lease/lease_codec.ts";
 import { type LeaseCopy, type LeaseNumbers, LeaseTable } from "./lease/lease_table.ts";
 import { ALARM_TYPES } from "./outcome.ts";
-import { ProtoReader, ProtoWriter } from "./proto.ts";
+import { ProtoReader, ProtoWriter } from "../base/protobuf.ts";
 import type { HistoryWalk } from "./storage/history.ts";
 import { Kv } from "./storage/kv.ts";
 import { restoreRecord } from "./storage/restore_record.ts";

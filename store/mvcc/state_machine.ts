@@ -32,7 +32,7 @@ import {
   authFailure,
   type Identity,
 } from "./outcome.ts";
-import type { ProtoWriter } from "./proto.ts";
+import type { ProtoWriter } from "../base/protobuf.ts";
 import { PutReader } from "./put_reader.ts";
 import { RangeReader } from "./range_reader.ts";
 import {

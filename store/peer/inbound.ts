@@ -5,7 +5,7 @@
 import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { PeerConnection } from "../interfaces.ts";
-import { HANDSHAKE_MILLIS } from "../node_server.ts";
+import { HANDSHAKE_MILLIS } from "../base/node_server.ts";
 import type { Message } from "../raft/types.ts";
 import {
   decodeHello,

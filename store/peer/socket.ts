@@ -3,12 +3,12 @@
  */
 import { connect as connectTcp, createServer as createTcpServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
-import { setServerTls, verifyClients } from "../client_certificate.ts";
-import { HANDSHAKE_LIMIT, keepAccepting, limitHandshakes } from "../node_server.ts";
+import { setServerTls, verifyClients } from "../base/tls/client_certificate.ts";
+import { HANDSHAKE_LIMIT, keepAccepting, limitHandshakes } from "../base/node_server.ts";
 import type { TlsFiles } from "../member/config.ts";
 import { reasonOf } from "../platform_error.ts";
-import { addressOf, handshakeProblem } from "../wire/http2/tls_server.ts";
-import { connectTls } from "../tls_client.ts";
+import { addressOf, handshakeProblem } from "../base/http2/tls_server.ts";
+import { connectTls } from "../base/tls/client.ts";
 import { readTlsFiles, type TlsContents } from "../tls_files.ts";
 
 /** Where a URL of a peer points. */

@@ -4,7 +4,7 @@
  */
 import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
-import { limitLog } from "../log_limit.ts";
+import { limitLog } from "../base/log_limit.ts";
 import type { TlsFiles } from "../member/config.ts";
 import type { PeerConnection, PeerNetwork, Peers, Timer } from "../interfaces.ts";
 import type { Message } from "../raft/types.ts";

@@ -3,7 +3,7 @@
  * Source: https://prometheus.io/docs/instrumenting/writing_clientlibs/#process-metrics
  */
 import process from "node:process";
-import { droppedLines } from "../process_output.ts";
+import { droppedLines } from "../base/process_output.ts";
 
 /** @returns lines of the text format */
 export function processMetrics(): string {

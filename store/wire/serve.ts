@@ -3,8 +3,8 @@
  * metrics, version) share each port, as etcd's do.
  * Source: etcd's embed package (URL forms, flag meanings).
  */
-import { ConnectionBudget } from "../connection_budget.ts";
-import { limitLog } from "../log_limit.ts";
+import { ConnectionBudget } from "../base/connection_budget.ts";
+import { limitLog } from "../base/log_limit.ts";
 import { reasonOf } from "../platform_error.ts";
 import type { Log, Timer } from "../interfaces.ts";
 import { etcdMethods } from "./etcd/services.ts";
@@ -12,15 +12,15 @@ import type { ServiceOptions } from "./etcd/context.ts";
 import type { MemberApi } from "./etcd/member_api.ts";
 import { metricsHandler, plainHttpHandler, type PlainHttpOptions } from "./etcd/plain_http.ts";
 import { isGatewayPath, serveGateway } from "./gateway/gateway.ts";
-import { GrpcServer } from "./grpc/server.ts";
-import { type AccessOptions, admit } from "./http/access.ts";
-import type { HttpExchange, HttpHandler } from "./http/exchange.ts";
-import { Http1Connection } from "./http/http1.ts";
-import { Http2Exchange } from "./http/http2_exchange.ts";
+import { GrpcServer } from "../base/grpc/server.ts";
+import { type AccessOptions, admit } from "../base/http/access.ts";
+import type { HttpExchange, HttpHandler } from "../base/http/exchange.ts";
+import { Http1Connection } from "../base/http/http1.ts";
+import { Http2Exchange } from "../base/http/http2_exchange.ts";
 import { parseListenUrl } from "./listen_url.ts";
-import { Http2Server, type Listening, type TlsServerConfig } from "./http2/server.ts";
-import { commonNameOf, type PeerIdentity } from "./http2/socket.ts";
-import type { Http2Stream } from "./http2/stream.ts";
+import { Http2Server, type Listening, type TlsServerConfig } from "../base/http2/server.ts";
+import { commonNameOf, type PeerIdentity } from "../base/http2/socket.ts";
+import type { Http2Stream } from "../base/http2/stream.ts";
 
 /** etcd takes messages this much larger than a request, for their other fields. */
 const MESSAGE_OVERHEAD_BYTES = 512 * 1024;

@@ -6,10 +6,10 @@ import type { Timer } from "../interfaces.ts";
 import { connect as connectTls } from "node:tls";
 import { openRemoteStore } from "../client.ts";
 import { FakeMember } from "../../tests/fakes/etcd_member.ts";
-import { Http2Server } from "./http2/server.ts";
-import { ConnectionDriver } from "./http2/driver.ts";
-import { encodeStateless } from "./http2/hpack.ts";
-import { commonNameOf, type PeerIdentity, socketOfTls } from "./http2/socket.ts";
+import { Http2Server } from "../base/http2/server.ts";
+import { ConnectionDriver } from "../base/http2/driver.ts";
+import { encodeStateless } from "../base/http2/hpack.ts";
+import { commonNameOf, type PeerIdentity, socketOfTls } from "../base/http2/socket.ts";
 import { serveEtcd } from "./serve.ts";
 
 const timer: Timer = {

@@ -6,7 +6,7 @@ import { openWal } from "../../store/disk/wal_open.ts";
 import { denoDeps, openServedStore, type Store, type WatchNotice } from "../../store/mod.ts";
 import { parseServerFlags } from "../../store/server_flags.ts";
 import { decodeToken } from "../../store/wire/etcd/decode.ts";
-import { GrpcChannel } from "../../store/wire/grpc/client.ts";
+import { GrpcChannel } from "../../store/base/grpc/client.ts";
 import { encodeFields, type Field } from "../conformance/store/refusals.ts";
 import { FakeDisk } from "../fakes/disk.ts";
 import { until } from "../until.ts";

@@ -5,7 +5,7 @@
 import { DurationHistogram } from "../../store/disk/duration_histogram.ts";
 import { COMMAND, encodeCommand } from "../../store/mvcc/command.ts";
 import type { AlarmMember, ApplyOutcome, Identity } from "../../store/mvcc/outcome.ts";
-import { ProtoWriter } from "../../store/mvcc/proto.ts";
+import { ProtoWriter } from "../../store/base/protobuf.ts";
 import { decodeRange } from "../../store/mvcc/request_codec.ts";
 import { StateMachine } from "../../store/mvcc/state_machine.ts";
 import type { StoreFailure } from "../../store/mvcc/types.ts";

@@ -7,9 +7,9 @@ import * as x509 from "@peculiar/x509";
 import type { ApiCall, ApiPort, CallTarget, PatchType } from "../../agents/api/call.ts";
 import { findResource } from "../../agents/api/resources.ts";
 import { ApiError, internalError } from "../../agents/api/status.ts";
-import { Http2Server } from "../../store/wire/http2/server.ts";
-import { commonNameOf } from "../../store/wire/http2/socket.ts";
-import type { Http2Stream } from "../../store/wire/http2/stream.ts";
+import { Http2Server } from "../../store/base/http2/server.ts";
+import { commonNameOf } from "../../store/base/http2/socket.ts";
+import type { Http2Stream } from "../../store/base/http2/stream.ts";
 
 export interface HttpsApi {
   readonly server: string;

@@ -1,5 +1,5 @@
 /** Two connected `ByteSocket`s, for tests without a network. */
-import { type ByteSocket, plainPeer } from "../../store/wire/http2/socket.ts";
+import { type ByteSocket, plainPeer } from "../../store/base/http2/socket.ts";
 
 class MemoryEnd implements ByteSocket {
   readonly peer = plainPeer("memory");

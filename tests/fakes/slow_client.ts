@@ -1,8 +1,8 @@
 /** A client of a test's own server that does not finish its bodies, or does not read responses. */
 import type { ClientRequest } from "node:http";
 import { request } from "node:https";
-import { encodeStateless } from "../../store/wire/http2/hpack.ts";
-import { Http2Client } from "../../store/wire/http2_client.ts";
+import { encodeStateless } from "../../store/base/http2/hpack.ts";
+import { Http2Client } from "../../store/base/http2/client.ts";
 
 export const PROTOCOLS = ["HTTP/2", "HTTP/1.1"] as const;
 export type Protocol = typeof PROTOCOLS[number];

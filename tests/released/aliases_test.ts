@@ -5,7 +5,7 @@ import { readConfiguration, strayVariables } from "../../agents/commands/configu
 import { ALIASES, COMMANDS } from "../../agents/commands/list.ts";
 import { annotated, annotatedRunMillis } from "../../agents/kubelet/hollow/annotations.ts";
 import { main } from "../../agents/main.ts";
-import { parseFlags } from "../../store/flags/flag_table.ts";
+import { parseFlags } from "../../store/base/flags/flag_table.ts";
 
 const FLAGS: readonly (readonly [commands: string, released: string, present: string])[] = [
   ["up,server,apiserver", "--bind 10.0.0.1", "--bind-address 10.0.0.1"],

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { COMMANDS } from "../../agents/commands/list.ts";
-import { type FlagSections, parseFlags } from "../../store/flags/flag_table.ts";
+import { type FlagSections, parseFlags } from "../../store/base/flags/flag_table.ts";
 import { SERVER_SECTIONS } from "../../store/server_flags.ts";
 
 const API_SERVER = `

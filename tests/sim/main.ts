@@ -7,8 +7,15 @@ import {
   type Parsed,
   parseFlags,
   type TableValues,
-} from "../../store/flags/flag_table.ts";
-import { boolean, choice, integer, list, optional, single } from "../../store/flags/flag_types.ts";
+} from "../../store/base/flags/flag_table.ts";
+import {
+  boolean,
+  choice,
+  integer,
+  list,
+  optional,
+  single,
+} from "../../store/base/flags/flag_types.ts";
 import { Coverage } from "./coverage.ts";
 import { type FaultKind, FAULTS } from "./world/faults.ts";
 import { replayCommand, type RunOptions, runSeed } from "./run.ts";

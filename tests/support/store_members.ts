@@ -5,7 +5,7 @@ import type { StoreOptions } from "../../store/member/config.ts";
 import { type OpenedMember, openMember } from "../../store/member/open.ts";
 import { COMMAND } from "../../store/mvcc/command.ts";
 import type { ApplyOutcome } from "../../store/mvcc/outcome.ts";
-import { ProtoWriter } from "../../store/mvcc/proto.ts";
+import { ProtoWriter } from "../../store/base/protobuf.ts";
 import { encodePut } from "../../store/mvcc/request_codec.ts";
 import type { FakeDisk } from "../fakes/disk.ts";
 import { seededRandom } from "../fakes/timer.ts";

@@ -9,7 +9,7 @@ import { dirname, join } from "node:path";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import { clusterTrustBundles, nodes, pods } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
-import { isKeyOf, pemBlocks } from "../../store/pem.ts";
+import { isKeyOf, pemBlocks } from "../../store/base/tls/pem.ts";
 import { clientOf, Kubectl, withCluster } from "./cluster.ts";
 import { run } from "./runtime/directory.ts";
 import { makeTestImages, type TestImage } from "./runtime/image.ts";

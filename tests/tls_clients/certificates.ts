@@ -13,7 +13,14 @@ import {
   makeAuthority,
   type PemPair,
 } from "../../agents/apiserver/auth/certificates.ts";
-import { BIT_STRING, der, membersOf, OCTET_STRING, OID, SEQUENCE } from "../../store/der.ts";
+import {
+  BIT_STRING,
+  der,
+  membersOf,
+  OCTET_STRING,
+  OID,
+  SEQUENCE,
+} from "../../store/base/tls/der.ts";
 
 export const HOST = "localhost";
 const HOUR_MILLIS = 3_600_000;

@@ -20,7 +20,7 @@ import { dialSpdy } from "../../agents/spdy/dial.ts";
 import { RemoteCluster } from "../../agents/addons/ui/local/remote_cluster.ts";
 import { S3Service } from "../../agents/up/snapshots/s3/service.ts";
 import { dial as dialPeer } from "../../store/peer/socket.ts";
-import { Http2Client } from "../../store/wire/http2_client.ts";
+import { Http2Client } from "../../store/base/http2/client.ts";
 import { serveProxy } from "../fakes/forward_proxy.ts";
 import { HOST } from "./certificates.ts";
 import type { RecordingServer } from "./server.ts";
@@ -204,7 +204,7 @@ export const CLIENTS: readonly Client[] = [{
   },
 }, {
   name: "the datastore",
-  files: ["store/wire/http2_client.ts"],
+  files: ["store/base/http2/client.ts"],
   has: ["pair", "serverName", "system"],
   open: ({ port }, stack) => async ({ pair, ...trust }) => {
     const tls = { ...trust, cert: pair.certificate, key: pair.key };
@@ -264,8 +264,8 @@ export const CLIENTS: readonly Client[] = [{
 
 /** The other files that open TLS connections, and why they are not a row of `CLIENTS`. */
 export const OTHERS: Readonly<Record<string, string>> = {
-  "store/tls_client.ts": "shared by all rows",
-  "store/wire/https_agent.ts": "shared by several rows",
+  "store/base/tls/client.ts": "shared by all rows",
+  "store/base/tls/https_agent.ts": "shared by several rows",
   [`${TRANSPORT}proxy.ts`]: "trusts only the system's CAs, which have their own test",
   "agents/up/status/observe.ts": "sends no data; reports the verdict of connectTls",
   "agents/up/server/authority.ts": "unverified: reads the CA, and compares it with a token's hash",

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { join } from "node:path";
-import { connectTls, isCertificateError } from "../../store/tls_client.ts";
+import { connectTls, isCertificateError } from "../../store/base/tls/client.ts";
 import { projectRoot, readSourceTree } from "../source_tree.ts";
 import { until } from "../until.ts";
 import { AUTHORITY, CASES, FOREIGN, HOST, issue, VALID } from "./certificates.ts";
@@ -98,7 +98,7 @@ Deno.test("TLS clients with the system's CAs verify each connection, also to a p
   const moduleOf = (path: string) => JSON.stringify(new URL(`../../${path}`, import.meta.url).href);
   // Each server gets an unverified connection, two verified ones, and a request as a proxy.
   const program = `
-    const { connectTls } = await import(${moduleOf("store/tls_client.ts")});
+    const { connectTls } = await import(${moduleOf("store/base/tls/client.ts")});
     const { throughProxy } = await import(${moduleOf("agents/client/transport/proxy.ts")});
     for (const port of ${JSON.stringify(servers.map(({ port }) => port))}) {
       for (const insecure of [true, false, false]) {

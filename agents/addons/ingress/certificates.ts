@@ -5,7 +5,7 @@
 import { createPrivateKey } from "node:crypto";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { Buffer } from "node:buffer";
-import { isKeyOf, selectPem } from "../../../store/pem.ts";
+import { isKeyOf, selectPem } from "../../../store/base/tls/pem.ts";
 import { equalJson } from "../../api/json_values.ts";
 import type { Secret } from "../../api/types.ts";
 import type { CertificateRef, SecretOf } from "./plan/planned.ts";

@@ -9,17 +9,21 @@ import {
   clientCertificateOf,
   isClientOf,
   verifyClients,
-} from "../../../store/client_certificate.ts";
-import { CONNECTION_BYTES, ConnectionBudget } from "../../../store/connection_budget.ts";
-import { HANDSHAKE_LIMIT, keepAccepting, limitHandshakes } from "../../../store/node_server.ts";
-import { ConnectionDriver } from "../../../store/wire/http2/driver.ts";
-import { CLIENT_PREFACE } from "../../../store/wire/http2/frames.ts";
+} from "../../../store/base/tls/client_certificate.ts";
+import { CONNECTION_BYTES, ConnectionBudget } from "../../../store/base/connection_budget.ts";
+import {
+  HANDSHAKE_LIMIT,
+  keepAccepting,
+  limitHandshakes,
+} from "../../../store/base/node_server.ts";
+import { ConnectionDriver } from "../../../store/base/http2/driver.ts";
+import { CLIENT_PREFACE } from "../../../store/base/http2/frames.ts";
 import {
   type ByteSocket,
   socketOfConn,
   socketOfTls,
   type SocketUser,
-} from "../../../store/wire/http2/socket.ts";
+} from "../../../store/base/http2/socket.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { readMemoryLimit } from "../../machine/memory_limit.ts";
 import type { CheckedHost, PemPair } from "./certificates.ts";

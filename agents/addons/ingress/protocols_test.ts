@@ -12,9 +12,9 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { WebSocketServer } from "ws";
-import { encodeStateless } from "../../../store/wire/http2/hpack.ts";
-import { Http2Server } from "../../../store/wire/http2/server.ts";
-import { Http2Client } from "../../../store/wire/http2_client.ts";
+import { encodeStateless } from "../../../store/base/http2/hpack.ts";
+import { Http2Server } from "../../../store/base/http2/server.ts";
+import { Http2Client } from "../../../store/base/http2/client.ts";
 import {
   HOST,
   keepSecret,

@@ -5,7 +5,7 @@
  */
 import { documentText } from "../field_documents.ts";
 import { sortedKeys } from "../json_values.ts";
-import { joinBytes } from "../text/join_bytes.ts";
+import { joinBytes } from "../../../store/base/join_bytes.ts";
 import { parseDuration, parseTime } from "../time.ts";
 import { compareAsUtf8 } from "./go_utf8.ts";
 import { MAGIC } from "./protobuf.ts";

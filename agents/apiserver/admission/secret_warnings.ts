@@ -2,7 +2,7 @@
  * Warnings about TLS Secrets whose certificate and key can't be used together.
  * Source: the Secret registry's strategy, which returns the errors of Go's tls.X509KeyPair.
  */
-import { isKeyOf } from "../../../store/pem.ts";
+import { isKeyOf } from "../../../store/base/tls/pem.ts";
 import type { Warnings } from "../../api/kinds/warnings/contract.ts";
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[^-]+-----END \1-----/g;

@@ -7,13 +7,13 @@
  */
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { request as openRequest, type RequestOptions } from "node:https";
-import { HttpsAgent, httpsOptions } from "../../../store/wire/https_agent.ts";
+import { HttpsAgent, httpsOptions } from "../../../store/base/tls/https_agent.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { PemPair } from "../auth/certificates.ts";
 import type { ApiRequest, ApiResponse } from "../requests/message.ts";
 import { answeredHeaders, type Headers, passedHeaders } from "../outgoing/passed_headers.ts";
 import { sendBody, streamOf } from "../outgoing/bodies.ts";
-import { obeySignal } from "../outgoing/obey_signal.ts";
+import { obeySignal } from "../../../store/base/deno/obey_signal.ts";
 
 /** Closes connections that are idle for 5 s. */
 const AGENT = new HttpsAgent({ keepAlive: true, timeout: 5_000 });

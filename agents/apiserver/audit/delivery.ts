@@ -4,7 +4,7 @@
  * Source: apiserver's plugin/pkg/audit/{buffered,truncate} and server/options/audit.go (v1.36).
  */
 import { Buffer } from "node:buffer";
-import { limitLog } from "../../../store/log_limit.ts";
+import { limitLog } from "../../../store/base/log_limit.ts";
 import type { Clock, Log } from "../interfaces.ts";
 import { type AuditEvent, MAX_OBJECT_BYTES } from "../requests/event.ts";
 

@@ -3,7 +3,7 @@
  * certificates yield a subject. Tokens must not be logged.
  * Source: apiserver's authentication/request (x509, bearertoken, union), v1.36.
  */
-import type { VerifiedCertificate } from "../../../store/certificate_chain.ts";
+import type { VerifiedCertificate } from "../../../store/base/tls/certificate_chain.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import { ANONYMOUS, AUTHENTICATED_GROUP } from "./authorize.ts";
 

@@ -4,7 +4,7 @@
  * Source: RFC 5280.
  */
 import { createHash, createPrivateKey, type KeyObject, sign } from "node:crypto";
-import { parseCertificate, selectPem } from "../../../store/pem.ts";
+import { parseCertificate, selectPem } from "../../../store/base/tls/pem.ts";
 import { formatAddress, parseAddress } from "../../api/ip.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import {
@@ -18,7 +18,7 @@ import {
   OID,
   SEQUENCE,
   SET,
-} from "../../../store/der.ts";
+} from "../../../store/base/tls/der.ts";
 
 /** The owner of a certificate; the first two members are DER. */
 export interface Owner {

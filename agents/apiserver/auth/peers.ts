@@ -3,9 +3,9 @@
  * Source: apiserver's authentication/request/x509 (v1.36).
  */
 import type { TLSSocket } from "node:tls";
-import { VERSION_1_PROBLEM } from "../../../store/certificate_chain.ts";
-import type { PeerStream } from "../../../store/wire/http2/peer_stream.ts";
-import { type PeerIdentity, tlsPeer } from "../../../store/wire/http2/socket.ts";
+import { VERSION_1_PROBLEM } from "../../../store/base/tls/certificate_chain.ts";
+import type { PeerStream } from "../../../store/base/http2/peer_stream.ts";
+import { type PeerIdentity, tlsPeer } from "../../../store/base/http2/socket.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { Log } from "../interfaces.ts";
 import { userOfCertificate } from "./authenticate.ts";

@@ -6,7 +6,7 @@ import { documentText } from "../../api/field_documents.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { isObject } from "../../api/patch/merge_patch.ts";
 import { inWrittenVersion } from "../../api/resources.ts";
-import { joinBytes } from "../../api/text/join_bytes.ts";
+import { joinBytes } from "../../../store/base/join_bytes.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 
 /** Offsets of the commas before the members' names. The status is last. */

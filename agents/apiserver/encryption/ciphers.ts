@@ -3,7 +3,7 @@
  * Source: apiserver's storage/value/encrypt/{aes,secretbox} (v1.36).
  */
 import { createCipheriv, createDecipheriv, createHmac, randomFillSync } from "node:crypto";
-import { joinBytes } from "../../api/text/join_bytes.ts";
+import { joinBytes } from "../../../store/base/join_bytes.ts";
 
 export interface Cipher {
   /** @param path the key in the store, which authenticated ciphers bind the data to */

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { connect, type TLSSocket } from "node:tls";
 import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
-import { Http2Client } from "../../../store/wire/http2_client.ts";
-import { encodeStateless } from "../../../store/wire/http2/hpack.ts";
+import { Http2Client } from "../../../store/base/http2/client.ts";
+import { encodeStateless } from "../../../store/base/http2/hpack.ts";
 import { BODY_MILLIS, HEAD_MILLIS, IDLE_MILLIS } from "../serving/overdue.ts";
 import { until } from "../../../tests/until.ts";
 

@@ -5,7 +5,7 @@
 import { lookup } from "node:dns/promises";
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
-import { connectTls } from "../../../store/tls_client.ts";
+import { connectTls } from "../../../store/base/tls/client.ts";
 import { isGlobalUnicast, parseAddress, unmapped } from "../../api/ip.ts";
 import { badRequest } from "../../api/status.ts";
 import { type DialOptions, tlsClientOf } from "../../spdy/dial.ts";

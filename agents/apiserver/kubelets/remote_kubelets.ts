@@ -4,7 +4,7 @@
  * Source: pkg/kubelet/client, pkg/registry/core/pod/strategy.go (v1.36).
  */
 import { request as httpsRequest } from "node:https";
-import { httpsOptions } from "../../../store/wire/https_agent.ts";
+import { httpsOptions } from "../../../store/base/tls/https_agent.ts";
 import type { IncomingMessage } from "node:http";
 import { type Duplex, Readable } from "node:stream";
 import { parseAddress } from "../../api/ip.ts";
@@ -13,7 +13,7 @@ import { ApiError, badRequest, internalError } from "../../api/status.ts";
 import { openPort, runSession } from "../../spdy/client_sessions.ts";
 import { type DialOptions, tlsClientOf } from "../../spdy/dial.ts";
 import type { PemPair } from "../auth/certificates.ts";
-import { obeySignal } from "../outgoing/obey_signal.ts";
+import { obeySignal } from "../../../store/base/deno/obey_signal.ts";
 import { refusalOf } from "../outgoing/post.ts";
 import { connectNode, isReachable } from "./node_connection.ts";
 import type {

@@ -5,12 +5,12 @@
  */
 import { Agent as PlainAgent, type IncomingMessage, request as plainRequest } from "node:http";
 import { request as tlsRequest } from "node:https";
-import { isCertificateError } from "../../../store/tls_client.ts";
-import { HttpsAgent, httpsOptions } from "../../../store/wire/https_agent.ts";
+import { isCertificateError } from "../../../store/base/tls/client.ts";
+import { HttpsAgent, httpsOptions } from "../../../store/base/tls/https_agent.ts";
 import { proxyFromEnvironment } from "../../client/kubeconfig/environment_proxy.ts";
 import { openAgent } from "../../client/transport/http1.ts";
 import { hostOf } from "../../client/transport/proxy.ts";
-import { obeySignal } from "./obey_signal.ts";
+import { obeySignal } from "../../../store/base/deno/obey_signal.ts";
 
 /** Credentials with which this server authenticates to another one. */
 export interface Credentials {

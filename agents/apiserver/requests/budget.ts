@@ -4,7 +4,7 @@
  * budget, the next one a quarter. Small amounts have a higher limit, so that the user's own reads
  * and deletes still work.
  */
-import { ConnectionBudget } from "../../../store/connection_budget.ts";
+import { ConnectionBudget } from "../../../store/base/connection_budget.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import { type ApiError, tooManyRequests } from "../../api/status.ts";
 import { formatSize } from "../../machine/memory_limit.ts";

@@ -2,7 +2,7 @@
  * HTTP/2 streams to ApiRequests and back. A request starts with its head. Writing pauses while the
  * stream's queue is full.
  */
-import { encodeResponseHead, type Http2Stream } from "../../../store/wire/http2/stream.ts";
+import { encodeResponseHead, type Http2Stream } from "../../../store/base/http2/stream.ts";
 import { unauthorized } from "../../api/status.ts";
 import { ANONYMOUS } from "../auth/authorize.ts";
 import type { Peer } from "../auth/peers.ts";

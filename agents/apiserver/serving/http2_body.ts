@@ -3,8 +3,8 @@
  * send only the stream's initial window.
  */
 import { Readable } from "node:stream";
-import { ErrorCode } from "../../../store/wire/http2/frames.ts";
-import type { Http2Stream } from "../../../store/wire/http2/stream.ts";
+import { ErrorCode } from "../../../store/base/http2/frames.ts";
+import type { Http2Stream } from "../../../store/base/http2/stream.ts";
 import type { Holding } from "../requests/budget.ts";
 import type { IncomingBody } from "../requests/message.ts";
 import { BodyBuffer } from "./body_buffer.ts";

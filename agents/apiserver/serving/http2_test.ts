@@ -1,12 +1,12 @@
 /** Tests of responses over HTTP/2, between two connections in memory. */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { Http2Connection } from "../../../store/wire/http2/connection.ts";
-import { encodeStateless } from "../../../store/wire/http2/hpack.ts";
-import type { Http2Stream } from "../../../store/wire/http2/stream.ts";
+import { Http2Connection } from "../../../store/base/http2/connection.ts";
+import { encodeStateless } from "../../../store/base/http2/hpack.ts";
+import type { Http2Stream } from "../../../store/base/http2/stream.ts";
 import { HandClock } from "../../../tests/fakes/api_server.ts";
 import { until } from "../../../tests/until.ts";
-import { joinBytes } from "../../api/text/join_bytes.ts";
+import { joinBytes } from "../../../store/base/join_bytes.ts";
 import { ANONYMOUS } from "../auth/authorize.ts";
 import { Peers } from "../auth/peers.ts";
 import { Budget } from "../requests/budget.ts";

@@ -2,7 +2,7 @@
  * One address for HTTP/2, selected by ALPN, and HTTP/1.1; requests client certificates. Uses a
  * certificate's subject only if the peer has proved that it has the key.
  */
-import { Http2Server } from "../../../store/wire/http2/server.ts";
+import { Http2Server } from "../../../store/base/http2/server.ts";
 import type { PemPair } from "../auth/certificates.ts";
 import { Peers } from "../auth/peers.ts";
 import type { ByteStream } from "../requests/message.ts";

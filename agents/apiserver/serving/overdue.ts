@@ -5,8 +5,8 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { ConnectionBudget } from "../../../store/connection_budget.ts";
-import { limitPipelining } from "../../../store/node_server.ts";
+import type { ConnectionBudget } from "../../../store/base/connection_budget.ts";
+import { limitPipelining } from "../../../store/base/node_server.ts";
 import type { Clock } from "../interfaces.ts";
 
 /** From the end of the handshake to the end of a request's head. */

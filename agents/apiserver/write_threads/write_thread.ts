@@ -1,6 +1,6 @@
 /** One write thread as the main thread sees it: its jobs, and its copies of caches. */
-import { decodeJson, encodeJson } from "../../../store/threads/channel.ts";
-import { connectWorker, type WorkerChannel } from "../../../store/threads/worker_channel.ts";
+import { decodeJson, encodeJson } from "../../../store/base/threads/channel.ts";
+import { connectWorker, type WorkerChannel } from "../../../store/base/threads/worker_channel.ts";
 import type { ResourceCache } from "../cache/resource_cache.ts";
 import type { StoredObject } from "../cache/stored_object.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";

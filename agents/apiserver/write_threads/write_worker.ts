@@ -1,6 +1,6 @@
 /** A write thread: handles the main thread's messages in order, one write at a time. */
-import { Channel, decodeJson, encodeJson } from "../../../store/threads/channel.ts";
-import type { WorkerStart } from "../../../store/threads/worker_channel.ts";
+import { Channel, decodeJson, encodeJson } from "../../../store/base/threads/channel.ts";
+import type { WorkerStart } from "../../../store/base/threads/worker_channel.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { type CopyChange, type Job, Message, type WriteThreadSettings } from "./messages.ts";
 import { Preparer, type Result } from "./preparer.ts";

@@ -3,7 +3,7 @@
  * are kept.
  * Source: client-go's transport/token_source.go, cert_rotation.go and ca_rotation.go (v1.36).
  */
-import { isKeyOf, parseCertificate, selectPem } from "../../../store/pem.ts";
+import { isKeyOf, parseCertificate, selectPem } from "../../../store/base/tls/pem.ts";
 import { readFollowed } from "../../machine/followed_file.ts";
 import { readTextFile, TextFileError } from "../../machine/text_file.ts";
 import type { Credentials, CredentialSource } from "../transport/credentials.ts";

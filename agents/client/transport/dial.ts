@@ -1,7 +1,7 @@
 /** Opens the sockets for all requests: directly or through a proxy, optionally with TLS. */
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { connectTls } from "../../../store/tls_client.ts";
+import { connectTls } from "../../../store/base/tls/client.ts";
 import type { Credentials } from "./credentials.ts";
 import { hostOf, portOf, throughProxy } from "./proxy.ts";
 import type { TransportOptions } from "./transport.ts";

@@ -4,14 +4,14 @@
  * certificate changes. A request is retried only if the server has certainly not seen it. Redirects
  * are not followed, and a slow reader pauses its stream.
  */
-import { ErrorCode } from "../../../store/wire/http2/frames.ts";
-import { socketOfTls } from "../../../store/wire/http2/socket.ts";
-import type { Http2Stream } from "../../../store/wire/http2/stream.ts";
+import { ErrorCode } from "../../../store/base/http2/frames.ts";
+import { socketOfTls } from "../../../store/base/http2/socket.ts";
+import type { Http2Stream } from "../../../store/base/http2/stream.ts";
 import {
   Http2Client,
   type Http2ClientOptions,
   NotHttp2Error,
-} from "../../../store/wire/http2_client.ts";
+} from "../../../store/base/http2/client.ts";
 import type { WatchStream } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { ApiError } from "../../api/status.ts";

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:tls";
-import { ErrorCode } from "../../../store/wire/http2/frames.ts";
-import { Http2Server } from "../../../store/wire/http2/server.ts";
-import type { Http2Stream } from "../../../store/wire/http2/stream.ts";
+import { ErrorCode } from "../../../store/base/http2/frames.ts";
+import { Http2Server } from "../../../store/base/http2/server.ts";
+import type { Http2Stream } from "../../../store/base/http2/stream.ts";
 import { type Identities, makeIdentities } from "../../../tests/fakes/https_api.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { ApiError } from "../../api/status.ts";

@@ -2,7 +2,7 @@
  * The transport to a server's address: HTTP/2 if TLS negotiates it, otherwise HTTP/1.1. Remembers
  * the result: a server without HTTP/2 is contacted with HTTP/1.1 from then on.
  */
-import { NotHttp2Error } from "../../../store/wire/http2_client.ts";
+import { NotHttp2Error } from "../../../store/base/http2/client.ts";
 import type { WatchStream } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { explainByClocks } from "../clock_difference.ts";

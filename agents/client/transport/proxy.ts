@@ -3,7 +3,7 @@
  * Source: RFC 9110 section 9.3.6, RFC 1928, RFC 1929.
  */
 import { connect as connectTcp, type Socket } from "node:net";
-import { connectTls } from "../../../store/tls_client.ts";
+import { connectTls } from "../../../store/base/tls/client.ts";
 import { parseAddress } from "../../api/ip.ts";
 import { basic } from "./credentials.ts";
 

@@ -2,8 +2,8 @@
  * HEADERS blocks of requests, valid on any connection; what all requests of a client share is
  * encoded once. No peer's table remembers a token. Source: RFC 7541, RFC 9113 section 8.3.1.
  */
-import { OutputBuffer } from "../../../store/wire/http2/frames.ts";
-import { appendStateless, encodeStateless } from "../../../store/wire/http2/hpack.ts";
+import { OutputBuffer } from "../../../store/base/http2/frames.ts";
+import { appendStateless, encodeStateless } from "../../../store/base/http2/hpack.ts";
 import { DEFAULT_USER_AGENT, type TransportRequest } from "./transport.ts";
 
 export class RequestHeads {

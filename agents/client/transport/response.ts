@@ -5,7 +5,7 @@
 import { parseExactJson } from "../../api/large_integers.ts";
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import { ApiError, serviceUnavailable, type Status, type StatusReason } from "../../api/status.ts";
-import { joinBytes } from "../../api/text/join_bytes.ts";
+import { joinBytes } from "../../../store/base/join_bytes.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import type { TransportRequest } from "./transport.ts";
 import { cutManagedFields, type Trimmer, trimObject } from "./trimming.ts";

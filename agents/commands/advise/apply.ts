@@ -1,5 +1,5 @@
 /** `balsa advise apply -f FILE`. */
-import { path, repeatable } from "../../../store/flags/flag_types.ts";
+import { path, repeatable } from "../../../store/base/flags/flag_types.ts";
 import { applyCommand } from "../../lab/advise/command.ts";
 import { defineCommand } from "../command.ts";
 import { checkSource, NAMESPACE_FLAG, OUTPUT_FLAG, SOURCE_FLAGS } from "../source_flags.ts";

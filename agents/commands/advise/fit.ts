@@ -1,5 +1,5 @@
 /** `balsa advise fit -f FILE`: whether pods would fit into the cluster as it is. */
-import { path, repeatable } from "../../../store/flags/flag_types.ts";
+import { path, repeatable } from "../../../store/base/flags/flag_types.ts";
 import { outputFlag } from "../../flags/types.ts";
 import { defineCommand } from "../command.ts";
 import { checkSource, CLUSTER_SOURCE_FLAGS, NAMESPACE_FLAG } from "../source_flags.ts";

@@ -1,5 +1,5 @@
 /** `balsa advise nodes`. */
-import { file } from "../../../store/flags/flag_types.ts";
+import { file } from "../../../store/base/flags/flag_types.ts";
 import { nodesCommand } from "../../lab/advise/command.ts";
 import { defineCommand } from "../command.ts";
 import { checkSource, OUTPUT_FLAG, SOURCE_FLAGS } from "../source_flags.ts";

@@ -1,5 +1,5 @@
 /** `balsa config show`: prints the effective flags of a command. */
-import { flagsOf } from "../../../store/flags/flag_table.ts";
+import { flagsOf } from "../../../store/base/flags/flag_table.ts";
 import { formatYaml } from "../../api/text/yaml.ts";
 import { type Command, type CommandList, defineCommand } from "../command.ts";
 import { CONFIG_FLAGS, readConfiguration, strayVariables } from "../configuration.ts";

@@ -1,5 +1,5 @@
 /** The flags of commands that take an experiment file, or one workload instead. */
-import { file } from "../../../store/flags/flag_types.ts";
+import { file } from "../../../store/base/flags/flag_types.ts";
 import { DATA_FLAG, DEMAND_FLAG } from "../../flags/experiment_flags.ts";
 import type { Experiment } from "../../lab/experiment/experiment_file.ts";
 import { WORKLOAD_FLAGS } from "../workload_flags.ts";

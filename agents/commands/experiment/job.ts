@@ -1,6 +1,6 @@
 /** `balsa experiment job`. */
 import { stringify } from "yaml";
-import { integer, name, optional, required, single } from "../../../store/flags/flag_types.ts";
+import { integer, name, optional, required, single } from "../../../store/base/flags/flag_types.ts";
 import { jobOf } from "../../lab/experiment/job.ts";
 import { defineCommand } from "../command.ts";
 

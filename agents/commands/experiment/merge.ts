@@ -1,5 +1,5 @@
 /** `balsa experiment merge`. */
-import { path } from "../../../store/flags/flag_types.ts";
+import { path } from "../../../store/base/flags/flag_types.ts";
 import { defineCommand } from "../command.ts";
 
 export const command = defineCommand({

@@ -1,5 +1,5 @@
 /** `balsa experiment pack`. */
-import { boolean, file, path } from "../../../store/flags/flag_types.ts";
+import { boolean, file, path } from "../../../store/base/flags/flag_types.ts";
 import { CORES_FLAG, DATA_FLAG } from "../../flags/experiment_flags.ts";
 import { defineCommand } from "../command.ts";
 

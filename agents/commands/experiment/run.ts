@@ -1,5 +1,5 @@
 /** `balsa experiment run`. */
-import { path } from "../../../store/flags/flag_types.ts";
+import { path } from "../../../store/base/flags/flag_types.ts";
 import { CORES_FLAG, DATA_FLAG, PART_FLAG } from "../../flags/experiment_flags.ts";
 import { defineCommand } from "../command.ts";
 

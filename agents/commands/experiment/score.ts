@@ -1,5 +1,5 @@
 /** `balsa experiment score`: the score of one policy, as JSON. */
-import { boolean, choice, integer, optional } from "../../../store/flags/flag_types.ts";
+import { boolean, choice, integer, optional } from "../../../store/base/flags/flag_types.ts";
 import { policy, seeds } from "../../flags/experiment_flags.ts";
 import { seconds } from "../../flags/types.ts";
 import { FIGURES } from "../../lab/simulation/figures.ts";

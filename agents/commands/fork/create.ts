@@ -1,7 +1,7 @@
 /** `balsa fork`: copies a cluster into a simulation, which runs in a process of its own. */
-import { boolean, name, optional } from "../../../store/flags/flag_types.ts";
+import { boolean, name, optional } from "../../../store/base/flags/flag_types.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { warmRandom } from "../../machine/warm_random.ts";
+import { warmRandom } from "../../../store/base/deno/warm_random.ts";
 import { FORK_NAME, forkOfKubeconfig, NAME_RULE } from "../../lab/fork/fork_files.ts";
 import { fileSourceOf, type SourceFlags } from "../../lab/fork/sources.ts";
 import { startCommand } from "../../up/machine/start_command.ts";

@@ -1,5 +1,5 @@
 /** `balsa fork diff`. */
-import { name, optional } from "../../../store/flags/flag_types.ts";
+import { name, optional } from "../../../store/base/flags/flag_types.ts";
 import { diffCommand } from "../../lab/fork/commands.ts";
 import { defineCommand } from "../command.ts";
 import { NAME_FLAG, OUTPUT_FLAG } from "../source_flags.ts";

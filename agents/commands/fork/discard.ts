@@ -1,5 +1,5 @@
 /** `balsa fork discard`. */
-import { boolean } from "../../../store/flags/flag_types.ts";
+import { boolean } from "../../../store/base/flags/flag_types.ts";
 import { discardCommand } from "../../lab/fork/commands.ts";
 import { defineCommand } from "../command.ts";
 import { NAME_FLAG } from "../source_flags.ts";

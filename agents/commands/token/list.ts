@@ -1,5 +1,5 @@
 /** `balsa token list`: lists the join tokens. */
-import { escapeControls } from "../../../store/process_output.ts";
+import { escapeControls } from "../../../store/base/process_output.ts";
 import { defineCommand } from "../command.ts";
 import { ADMIN_FLAGS } from "../../flags/server_flags.ts";
 

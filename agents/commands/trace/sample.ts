@@ -1,5 +1,5 @@
 /** `balsa trace sample`: a part of a trace in a small file. */
-import { path, required } from "../../../store/flags/flag_types.ts";
+import { path, required } from "../../../store/base/flags/flag_types.ts";
 import { defineCommand } from "../command.ts";
 import { NAME_ONE_WORKLOAD, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.ts";
 

@@ -1,5 +1,5 @@
 /** `balsa trace synthesise`: a new trace that resembles another one. */
-import { integer, optional, path, required } from "../../../store/flags/flag_types.ts";
+import { integer, optional, path, required } from "../../../store/base/flags/flag_types.ts";
 import { defineCommand } from "../command.ts";
 import { NAME_ONE_WORKLOAD, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.ts";
 

@@ -5,7 +5,7 @@
  */
 import { generateKeyPair, type KeyObject, sign } from "node:crypto";
 import { promisify } from "node:util";
-import { BIT_STRING, der, INTEGER, SEQUENCE } from "../../../store/der.ts";
+import { BIT_STRING, der, INTEGER, SEQUENCE } from "../../../store/base/tls/der.ts";
 
 interface KeyType {
   readonly generate: () => Promise<{ privateKey: KeyObject; publicKey: KeyObject }>;

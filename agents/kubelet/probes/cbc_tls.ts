@@ -12,7 +12,7 @@ import {
   createHmac,
   randomBytes,
 } from "node:crypto";
-import { joinBytes } from "../../api/text/join_bytes.ts";
+import { joinBytes } from "../../../store/base/join_bytes.ts";
 import type { ByteStream } from "./byte_stream.ts";
 
 const VERSION = [3, 3];

@@ -4,10 +4,10 @@
  * Source: k8s.io/kubelet 0.37, pkg/apis/pods/v1alpha1/api.proto.
  */
 import { join } from "node:path";
-import { ProtoReader, ProtoWriter } from "../../../store/mvcc/proto.ts";
-import { GrpcServer, type Method, type StreamingCall } from "../../../store/wire/grpc/server.ts";
-import { GrpcCode } from "../../../store/wire/grpc/status.ts";
-import { Http2Server } from "../../../store/wire/http2/server.ts";
+import { ProtoReader, ProtoWriter } from "../../../store/base/protobuf.ts";
+import { GrpcServer, type Method, type StreamingCall } from "../../../store/base/grpc/server.ts";
+import { GrpcCode } from "../../../store/base/grpc/status.ts";
+import { Http2Server } from "../../../store/base/http2/server.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { pods } from "../../api/resources.ts";
 import { encodeMessage } from "../../api/schema/protobuf_encode.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { BoltWriter } from "../../../store/bolt/writer.ts";
 import { encodeRevision } from "../../../store/bolt/revision_walk.ts";
-import { ProtoWriter } from "../../../store/mvcc/proto.ts";
+import { ProtoWriter } from "../../../store/base/protobuf.ts";
 import { encodeObject } from "../../api/schema/protobuf_encode.ts";
 import { savedCluster } from "../advise/fit/clusters.ts";
 import { readCluster } from "./read_cluster.ts";

@@ -3,7 +3,7 @@
  * messages per minute, and a general library takes several times as long for each.
  * Source: https://protobuf.dev/programming-guides/encoding/
  */
-import { ProtoReader, ProtoWriter } from "../../../store/mvcc/proto.ts";
+import { ProtoReader, ProtoWriter } from "../../../store/base/protobuf.ts";
 
 /**
  * Message → its fields, each as "name number type". A type is a scalar or the name of a message; `*`

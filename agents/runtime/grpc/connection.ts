@@ -10,8 +10,8 @@ import {
   type CallEvents,
   type ClientCall,
   GrpcChannel,
-} from "../../../store/wire/grpc/client.ts";
-import { GrpcCode } from "../../../store/wire/grpc/status.ts";
+} from "../../../store/base/grpc/client.ts";
+import { GrpcCode } from "../../../store/base/grpc/status.ts";
 import { sleep, systemClock } from "../../machine/clock.ts";
 
 export { GrpcCode };

@@ -3,10 +3,10 @@
  * calls.
  */
 import assert from "node:assert/strict";
-import { HANDSHAKE_MILLIS } from "../../../store/node_server.ts";
-import { GrpcServer } from "../../../store/wire/grpc/server.ts";
-import { ErrorCode } from "../../../store/wire/http2/frames.ts";
-import { Http2Server } from "../../../store/wire/http2/server.ts";
+import { HANDSHAKE_MILLIS } from "../../../store/base/node_server.ts";
+import { GrpcServer } from "../../../store/base/grpc/server.ts";
+import { ErrorCode } from "../../../store/base/http2/frames.ts";
+import { Http2Server } from "../../../store/base/http2/server.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { GrpcCode, GrpcConnection, GrpcError } from "./connection.ts";
 import type { Service } from "./service.ts";

@@ -1,8 +1,8 @@
 /** Serves the methods of a gRPC service on a unix socket, with plain objects as messages. */
 import { dirname } from "node:path";
-import { GrpcServer, type Method, type StreamingCall } from "../../../store/wire/grpc/server.ts";
-import { GrpcCode } from "../../../store/wire/grpc/status.ts";
-import { Http2Server } from "../../../store/wire/http2/server.ts";
+import { GrpcServer, type Method, type StreamingCall } from "../../../store/base/grpc/server.ts";
+import { GrpcCode } from "../../../store/base/grpc/status.ts";
+import { Http2Server } from "../../../store/base/http2/server.ts";
 import { sleep, systemClock } from "../../machine/clock.ts";
 import { type Service, serviceCodec } from "./service.ts";
 

@@ -8,13 +8,17 @@ import { X509Certificate } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
-import type { VerifiedCertificate } from "../../../store/certificate_chain.ts";
+import type { VerifiedCertificate } from "../../../store/base/tls/certificate_chain.ts";
 import {
   clientCertificateOf,
   setServerTls,
   verifyClients,
-} from "../../../store/client_certificate.ts";
-import { HANDSHAKE_LIMIT, keepAccepting, limitPipelining } from "../../../store/node_server.ts";
+} from "../../../store/base/tls/client_certificate.ts";
+import {
+  HANDSHAKE_LIMIT,
+  keepAccepting,
+  limitPipelining,
+} from "../../../store/base/node_server.ts";
 import type { UserInfo } from "../../api/meta.ts";
 
 export interface SecureOptions {

@@ -4,7 +4,7 @@
  * explicitly.
  */
 import { join } from "node:path";
-import { isKeyOf, parseCertificate, pemBlocks, selectPem } from "../../../store/pem.ts";
+import { isKeyOf, parseCertificate, pemBlocks, selectPem } from "../../../store/base/tls/pem.ts";
 import {
   certifyAuthority,
   makeAuthority,

@@ -1,7 +1,7 @@
 /** Measures the memory of this process against its nearest limit, and frees its garbage. */
 import { getBuiltinModule } from "node:process";
 import { type MemoryLimit, readHeapLimit, readMemoryUsage } from "../../machine/memory_limit.ts";
-import { trimFreedMemory } from "../../runtime/returned_memory.ts";
+import { trimFreedMemory } from "../../../store/base/deno/returned_memory.ts";
 import type { MemoryUsage } from "./plan_shortage.ts";
 
 /** A smaller heap is below every limit with which a server starts; `node:v8` is not loaded for it. */

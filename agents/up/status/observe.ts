@@ -2,7 +2,7 @@
 import { connect } from "node:net";
 import { join } from "node:path";
 import type { RemoteStoreConfig } from "../../../store/client.ts";
-import { connectTls, isCertificateError } from "../../../store/tls_client.ts";
+import { connectTls, isCertificateError } from "../../../store/base/tls/client.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { endpointSlices, leases, nodes, pods } from "../../api/resources.ts";
 import type { Resource } from "../../api/resource.ts";

@@ -1,5 +1,5 @@
 /** PURE. A summary of a cluster's state: its problems, and their solutions. */
-import { escapeControls } from "../../../store/process_output.ts";
+import { escapeControls } from "../../../store/base/process_output.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { isReady, nodeProblem, podProblem, type Problem, stateOf } from "../../api/diagnose.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";

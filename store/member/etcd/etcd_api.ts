@@ -6,7 +6,7 @@ import { BoltExport } from "../../bolt/export.ts";
 import { COMMAND } from "../../mvcc/command.ts";
 import type { AlarmMember, Identity } from "../../mvcc/outcome.ts";
 import { finishLastPart, PART_BYTES, takePart } from "../../mvcc/part_pool.ts";
-import { ProtoWriter } from "../../mvcc/proto.ts";
+import { ProtoWriter } from "../../base/protobuf.ts";
 import { decodeRange } from "../../mvcc/request_codec.ts";
 import { HeaderEncoder } from "../../mvcc/response_codec.ts";
 import type { HeaderFields, RangeCursor } from "../../mvcc/api.ts";

@@ -5,7 +5,7 @@
  */
 import { authFailure, type Identity, type Permission } from "../outcome.ts";
 import type { RoleGrantRequest, RoleRevokeRequest, UserAddRequest } from "../admin_codec.ts";
-import { EMPTY_BYTES } from "../proto.ts";
+import { EMPTY_BYTES } from "../../base/protobuf.ts";
 import { compareBytes, isOpenEnd } from "../storage/kv.ts";
 import type { StoreFailure } from "../types.ts";
 import { IntervalSet } from "./intervals.ts";

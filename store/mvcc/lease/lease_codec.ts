@@ -2,7 +2,7 @@
  * PURE. A lease as bytes: id 1, TTL 2, what was left of it at its last checkpoint 3.
  * Source: leasepb.Lease, which etcd keeps in its bucket `lease`; our snapshots use it as well.
  */
-import { ProtoReader, type ProtoWriter } from "../proto.ts";
+import { ProtoReader, type ProtoWriter } from "../../base/protobuf.ts";
 import type { LeaseNumbers, LeaseTable } from "./lease_table.ts";
 
 export function writeLease(

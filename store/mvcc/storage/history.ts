@@ -6,7 +6,7 @@
  * has at most one record in `base`, older than all its records in `recent`. Of a record with a
  * large value the streams hold only the head, which is the record without that value.
  */
-import { type ProtoWriter, putVarint } from "../proto.ts";
+import { type ProtoWriter, putVarint } from "../../base/protobuf.ts";
 import {
   afterRecord,
   Arena,

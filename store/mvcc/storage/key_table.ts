@@ -4,7 +4,7 @@
  *
  * The hash index is 256 small tables, so that growing one never stalls the caller.
  */
-import { EMPTY_BYTES } from "../proto.ts";
+import { EMPTY_BYTES } from "../../base/protobuf.ts";
 import type { History } from "./history.ts";
 import type { VersionTable } from "./version_table.ts";
 

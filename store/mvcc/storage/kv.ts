@@ -2,7 +2,7 @@
  * Keys, versions and history put together: the multi-version map under every request.
  * Source: etcd's data model, https://etcd.io/docs/v3.6/learning/data_model/
  */
-import { EMPTY_BYTES } from "../proto.ts";
+import { EMPTY_BYTES } from "../../base/protobuf.ts";
 import type { KeyValue } from "../types.ts";
 import { Compaction } from "./compaction.ts";
 import { History } from "./history.ts";

@@ -1,7 +1,7 @@
 /** Tests of large values: their old versions take little memory, and read as they were written. */
 import assert from "node:assert/strict";
 import { bytes, Drive, text } from "../../../tests/support/mvcc/drive.ts";
-import { ProtoWriter } from "../proto.ts";
+import { ProtoWriter } from "../../base/protobuf.ts";
 import type { KeyValue, StoreEvent } from "../types.ts";
 
 const VERSIONS = 20;

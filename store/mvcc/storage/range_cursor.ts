@@ -3,7 +3,7 @@
  * writes are not visible. `close` unpins the history.
  */
 import type { RangeCursor } from "../api.ts";
-import type { ProtoWriter } from "../proto.ts";
+import type { ProtoWriter } from "../../base/protobuf.ts";
 import type { RangeRequest, StoreFailure } from "../types.ts";
 import { OrderCursor } from "./key_order.ts";
 import type { Kv } from "./kv.ts";

@@ -11,7 +11,7 @@ import {
   putVarint,
   putVarintBig,
   varintSize,
-} from "../proto.ts";
+} from "../../base/protobuf.ts";
 import type { KeyValue } from "../types.ts";
 import { copyBytes } from "./arena.ts";
 

@@ -3,7 +3,7 @@
  * It holds views of the records, which stay valid, so it doesn't read the map again.
  * Source: etcd v3.6 kv.proto Event { type 1, kv 2, prev_kv 3 }; WatchResponse.events is field 11.
  */
-import { ProtoWriter, varintSize } from "../proto.ts";
+import { ProtoWriter, varintSize } from "../../base/protobuf.ts";
 import type { Kv } from "../storage/kv.ts";
 import { RecordFields } from "../storage/record.ts";
 import type { StoreEvent } from "../types.ts";

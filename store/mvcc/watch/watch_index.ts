@@ -5,7 +5,7 @@
  * It is rebuilt lazily: new ranges wait in a short list that is searched one by one.
  * Source: augmented interval tree, Cormen et al., "Introduction to Algorithms", chapter 14.
  */
-import { EMPTY_BYTES } from "../proto.ts";
+import { EMPTY_BYTES } from "../../base/protobuf.ts";
 import { hashKey } from "../storage/key_table.ts";
 import { isOpenEnd } from "../storage/kv.ts";
 import type { WatchRequest } from "../types.ts";

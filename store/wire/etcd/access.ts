@@ -5,7 +5,7 @@
 import type { Watcher } from "../../mvcc/api.ts";
 import { authFailure, type Identity } from "../../mvcc/outcome.ts";
 import type { StoreFailure, WatchRequest } from "../../mvcc/types.ts";
-import type { UnaryCall } from "../grpc/unary_call.ts";
+import type { UnaryCall } from "../../base/grpc/unary_call.ts";
 import type { ServiceContext } from "./context.ts";
 import { statusOf } from "./errors.ts";
 

@@ -4,11 +4,11 @@
  * Source: etcdserverpb.Auth.
  */
 import { encodePermission } from "../../mvcc/admin_codec.ts";
-import { ProtoReader, ProtoWriter } from "../../mvcc/proto.ts";
+import { ProtoReader, ProtoWriter } from "../../base/protobuf.ts";
 import type { Identity } from "../../mvcc/outcome.ts";
-import type { UnaryCall } from "../grpc/unary_call.ts";
-import type { Method } from "../grpc/server.ts";
-import { GrpcCode } from "../grpc/status.ts";
+import type { UnaryCall } from "../../base/grpc/unary_call.ts";
+import type { Method } from "../../base/grpc/server.ts";
+import { GrpcCode } from "../../base/grpc/status.ts";
 import type { ServiceContext } from "./context.ts";
 
 /** @returns the service's methods by path */

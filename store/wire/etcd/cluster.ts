@@ -2,9 +2,9 @@
  * The Cluster service: list, add, remove, update and promote members.
  * Source: etcdserverpb.Cluster.
  */
-import { ProtoReader } from "../../mvcc/proto.ts";
-import type { UnaryCall } from "../grpc/unary_call.ts";
-import type { Method } from "../grpc/server.ts";
+import { ProtoReader } from "../../base/protobuf.ts";
+import type { UnaryCall } from "../../base/grpc/unary_call.ts";
+import type { Method } from "../../base/grpc/server.ts";
 import { asUser } from "./access.ts";
 import type { ServiceContext } from "./context.ts";
 import { writeMember } from "./encode.ts";

@@ -1,13 +1,13 @@
 /** Shared by all etcd services: the member, the caller's identity, and the usual responses. */
-import { commonNameOf } from "../http2/socket.ts";
+import { commonNameOf } from "../../base/http2/socket.ts";
 import type { Identity } from "../../mvcc/outcome.ts";
 import type { HeaderFields } from "../../mvcc/api.ts";
-import type { ProtoWriter } from "../../mvcc/proto.ts";
+import type { ProtoWriter } from "../../base/protobuf.ts";
 import { encodeResponse, HeaderEncoder } from "../../mvcc/response_codec.ts";
 import type { ResponseOp, StoreFailure } from "../../mvcc/types.ts";
-import type { UnaryCall } from "../grpc/unary_call.ts";
-import type { Method } from "../grpc/server.ts";
-import { GrpcCode } from "../grpc/status.ts";
+import type { UnaryCall } from "../../base/grpc/unary_call.ts";
+import type { Method } from "../../base/grpc/server.ts";
+import { GrpcCode } from "../../base/grpc/status.ts";
 import { writeAdminOutcome } from "./encode.ts";
 import { isMemberFailure, statusOf } from "./errors.ts";
 import type { MemberApi, MemberFailure, WireCommand } from "./member_api.ts";

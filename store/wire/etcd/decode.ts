@@ -3,7 +3,7 @@
  * views of the input.
  * Source: rpc.proto and kv.proto of etcd v3.6, field by field.
  */
-import { EMPTY_BYTES, ProtoReader } from "../../mvcc/proto.ts";
+import { EMPTY_BYTES, ProtoReader } from "../../base/protobuf.ts";
 import type {
   DeleteRangeResponse,
   KeyValue,

@@ -3,11 +3,11 @@
  * Source: v3electionpb.Election, etcd server/etcdserver/api/v3election.
  */
 import type { Identity } from "../../mvcc/outcome.ts";
-import { ProtoReader, type ProtoWriter } from "../../mvcc/proto.ts";
+import { ProtoReader, type ProtoWriter } from "../../base/protobuf.ts";
 import { encodeKeyValue } from "../../mvcc/response_codec.ts";
 import type { KeyValue, RequestOp } from "../../mvcc/types.ts";
-import type { Method, StreamingCall } from "../grpc/server.ts";
-import { GrpcCode } from "../grpc/status.ts";
+import type { Method, StreamingCall } from "../../base/grpc/server.ts";
+import { GrpcCode } from "../../base/grpc/status.ts";
 import type { ServiceContext } from "./context.ts";
 import { KeyQueue, type Place, placesOf, Refusal, respondOnce } from "./key_queue.ts";
 

@@ -5,7 +5,7 @@
  */
 import { isFailure } from "../../mvcc/outcome.ts";
 import type { AuthFailure, StoreFailure } from "../../mvcc/types.ts";
-import { GrpcCode, type GrpcStatus } from "../grpc/status.ts";
+import { GrpcCode, type GrpcStatus } from "../../base/grpc/status.ts";
 import type { MemberFailure } from "./member_api.ts";
 
 type Row = readonly [code: GrpcCode, message: string];

@@ -1,7 +1,7 @@
 /** The gRPC health service, which reports the state of the whole server. Source: grpc.health.v1. */
-import { ProtoReader, ProtoWriter } from "../../mvcc/proto.ts";
-import type { Method } from "../grpc/server.ts";
-import { GrpcCode } from "../grpc/status.ts";
+import { ProtoReader, ProtoWriter } from "../../base/protobuf.ts";
+import type { Method } from "../../base/grpc/server.ts";
+import { GrpcCode } from "../../base/grpc/status.ts";
 
 const SERVING = 1;
 const SERVICE_UNKNOWN = 3;

@@ -4,7 +4,7 @@
  */
 import { encodeLeaseGrant } from "../../mvcc/admin_codec.ts";
 import type { ApplyOutcome, Identity } from "../../mvcc/outcome.ts";
-import { ProtoWriter } from "../../mvcc/proto.ts";
+import { ProtoWriter } from "../../base/protobuf.ts";
 import { encodeTxn } from "../../mvcc/request_codec.ts";
 import type {
   KeyValue,
@@ -13,8 +13,8 @@ import type {
   TxnResponse,
   WatchNotice,
 } from "../../mvcc/types.ts";
-import type { StreamingCall } from "../grpc/server.ts";
-import { GrpcCode, type GrpcStatus } from "../grpc/status.ts";
+import type { StreamingCall } from "../../base/grpc/server.ts";
+import { GrpcCode, type GrpcStatus } from "../../base/grpc/status.ts";
 import type { ServiceContext } from "./context.ts";
 import { isMemberFailure, statusOf } from "./errors.ts";
 import type { MemberApi, MemberFailure, WireCommand } from "./member_api.ts";

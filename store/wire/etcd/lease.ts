@@ -3,9 +3,9 @@
  * Source: etcdserverpb.Lease.
  */
 import { decodeLeaseGrant, encodeLeaseGrant } from "../../mvcc/admin_codec.ts";
-import { ProtoReader } from "../../mvcc/proto.ts";
-import type { UnaryCall } from "../grpc/unary_call.ts";
-import type { Method, StreamingCall } from "../grpc/server.ts";
+import { ProtoReader } from "../../base/protobuf.ts";
+import type { UnaryCall } from "../../base/grpc/unary_call.ts";
+import type { Method, StreamingCall } from "../../base/grpc/server.ts";
 import { asUser } from "./access.ts";
 import type { ServiceContext } from "./context.ts";
 import { isMemberFailure, statusOf } from "./errors.ts";

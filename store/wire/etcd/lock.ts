@@ -3,9 +3,9 @@
  * Source: v3lockpb.Lock, etcd server/etcdserver/api/v3lock.
  */
 import { encodeDeleteRange } from "../../mvcc/request_codec.ts";
-import { ProtoReader, ProtoWriter } from "../../mvcc/proto.ts";
-import type { Method } from "../grpc/server.ts";
-import { GrpcCode } from "../grpc/status.ts";
+import { ProtoReader, ProtoWriter } from "../../base/protobuf.ts";
+import type { Method } from "../../base/grpc/server.ts";
+import { GrpcCode } from "../../base/grpc/status.ts";
 import type { ServiceContext } from "./context.ts";
 import { KeyQueue, Refusal, respondOnce } from "./key_queue.ts";
 

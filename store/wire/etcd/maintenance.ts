@@ -5,10 +5,10 @@
  */
 import { createHash } from "node:crypto";
 import { decodeAlarm } from "../../mvcc/admin_codec.ts";
-import { ProtoReader } from "../../mvcc/proto.ts";
-import type { UnaryCall } from "../grpc/unary_call.ts";
-import type { Method, StreamingCall } from "../grpc/server.ts";
-import { GrpcCode } from "../grpc/status.ts";
+import { ProtoReader } from "../../base/protobuf.ts";
+import type { UnaryCall } from "../../base/grpc/unary_call.ts";
+import type { Method, StreamingCall } from "../../base/grpc/server.ts";
+import { GrpcCode } from "../../base/grpc/status.ts";
 import { asUser } from "./access.ts";
 import type { ServiceContext } from "./context.ts";
 import { writeAdminOutcome } from "./encode.ts";

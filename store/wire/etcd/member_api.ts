@@ -6,7 +6,7 @@
 import type { DurationHistogram } from "../../disk/duration_histogram.ts";
 import type { CommandName } from "../../mvcc/command.ts";
 import type { AlarmMember, ApplyOutcome, Identity, Permission } from "../../mvcc/outcome.ts";
-import type { ProtoWriter } from "../../mvcc/proto.ts";
+import type { ProtoWriter } from "../../base/protobuf.ts";
 import type {
   RangeRequest,
   StoreFailure,

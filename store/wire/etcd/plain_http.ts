@@ -2,7 +2,7 @@
  * The plain HTTP endpoints of an etcd port: health, readiness, version and metrics.
  * Source: etcd's etcdhttp package (paths and JSON shapes).
  */
-import type { HttpExchange, HttpHandler } from "../http/exchange.ts";
+import type { HttpExchange, HttpHandler } from "../../base/http/exchange.ts";
 import type { MemberApi } from "./member_api.ts";
 import { memberMetrics } from "./metrics.ts";
 

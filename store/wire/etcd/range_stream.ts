@@ -5,12 +5,12 @@
  */
 import type { RangeCursor } from "../../mvcc/api.ts";
 import type { Identity } from "../../mvcc/outcome.ts";
-import type { ProtoWriter } from "../../mvcc/proto.ts";
+import type { ProtoWriter } from "../../base/protobuf.ts";
 import { decodeRange } from "../../mvcc/request_codec.ts";
 import { hasFilters, isKeyOrder } from "../../mvcc/storage/range.ts";
 import type { RangeRequest } from "../../mvcc/types.ts";
-import type { StreamingCall } from "../grpc/server.ts";
-import { GrpcCode } from "../grpc/status.ts";
+import type { StreamingCall } from "../../base/grpc/server.ts";
+import { GrpcCode } from "../../base/grpc/status.ts";
 import type { ServiceContext } from "./context.ts";
 import { statusOf } from "./errors.ts";
 

@@ -3,7 +3,7 @@
  * Source: the services of etcd v3.7's rpc.proto.
  */
 import { decodeRange } from "../../mvcc/request_codec.ts";
-import type { Method, StreamingCall } from "../grpc/server.ts";
+import type { Method, StreamingCall } from "../../base/grpc/server.ts";
 import { authMethods } from "./auth.ts";
 import { clusterMethods } from "./cluster.ts";
 import { ServiceContext, type ServiceOptions } from "./context.ts";

@@ -10,13 +10,13 @@ import {
   encodeRoleGrant,
   encodeUserRole,
 } from "../../mvcc/admin_codec.ts";
-import { ProtoReader, ProtoWriter } from "../../mvcc/proto.ts";
+import { ProtoReader, ProtoWriter } from "../../base/protobuf.ts";
 import { encodeDeleteRange, encodePut, encodeRange, encodeTxn } from "../../mvcc/request_codec.ts";
 import type { RequestOp } from "../../mvcc/types.ts";
-import { type CallEnd, GrpcChannel, type UnaryResult } from "../grpc/client.ts";
-import { GrpcServer } from "../grpc/server.ts";
-import { GrpcCode } from "../grpc/status.ts";
-import { ConnectionDriver } from "../http2/driver.ts";
+import { type CallEnd, GrpcChannel, type UnaryResult } from "../../base/grpc/client.ts";
+import { GrpcServer } from "../../base/grpc/server.ts";
+import { GrpcCode } from "../../base/grpc/status.ts";
+import { ConnectionDriver } from "../../base/http2/driver.ts";
 import { memorySocketPair } from "../../../tests/fakes/memory_socket.ts";
 import {
   decodeDeleteRangeResponse,

@@ -6,10 +6,10 @@ import { decodeChunk } from "../../client/range_stream.ts";
 import { denoDeps, openServedStore } from "../../mod.ts";
 import type { RangeRequest, RangeResponse, Store } from "../../mod.ts";
 import { encodeName, encodeRoleGrant, encodeUserRole } from "../../mvcc/admin_codec.ts";
-import { ProtoReader, ProtoWriter } from "../../mvcc/proto.ts";
+import { ProtoReader, ProtoWriter } from "../../base/protobuf.ts";
 import { encodeRange } from "../../mvcc/request_codec.ts";
-import { GrpcChannel } from "../grpc/client.ts";
-import { GrpcCode, type GrpcStatus } from "../grpc/status.ts";
+import { GrpcChannel } from "../../base/grpc/client.ts";
+import { GrpcCode, type GrpcStatus } from "../../base/grpc/status.ts";
 import { decodeToken } from "./decode.ts";
 
 const deps = { ...denoDeps(), log: () => {} };

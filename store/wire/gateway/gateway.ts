@@ -3,9 +3,14 @@
  * Source: etcd server/embed/serve.go and grpc-gateway, whose responses are the same.
  */
 import type { Timer } from "../../interfaces.ts";
-import type { Method } from "../grpc/server.ts";
-import { GrpcCode, type GrpcStatus, malformedTimeout, parseTimeout } from "../grpc/status.ts";
-import type { HttpExchange } from "../http/exchange.ts";
+import type { Method } from "../../base/grpc/server.ts";
+import {
+  GrpcCode,
+  type GrpcStatus,
+  malformedTimeout,
+  parseTimeout,
+} from "../../base/grpc/status.ts";
+import type { HttpExchange } from "../../base/http/exchange.ts";
 import { GatewayCall, httpStatusOf, statusJson } from "./gateway_call.ts";
 import { encodeJson, JsonProblem } from "./json_codec.ts";
 import { JsonSplitter } from "./json_splitter.ts";

@@ -1,10 +1,10 @@
 /** A gRPC call whose client speaks JSON over plain HTTP. */
-import { ProtoWriter } from "../../mvcc/proto.ts";
-import { PREFIX_BYTES } from "../grpc/framing.ts";
-import type { StreamingCall } from "../grpc/server.ts";
-import { GrpcCode, type GrpcStatus } from "../grpc/status.ts";
-import { type HttpExchange, ignore } from "../http/exchange.ts";
-import { type PeerIdentity, plainPeer } from "../http2/socket.ts";
+import { ProtoWriter } from "../../base/protobuf.ts";
+import { PREFIX_BYTES } from "../../base/grpc/framing.ts";
+import type { StreamingCall } from "../../base/grpc/server.ts";
+import { GrpcCode, type GrpcStatus } from "../../base/grpc/status.ts";
+import { type HttpExchange, ignore } from "../../base/http/exchange.ts";
+import { type PeerIdentity, plainPeer } from "../../base/http2/socket.ts";
 import { decodeToJson } from "./json_codec.ts";
 import type { Route } from "./routes.ts";
 

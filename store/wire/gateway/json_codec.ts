@@ -2,7 +2,7 @@
  * etcd's messages between JSON and protobuf, by the table in `messages.ts`.
  * Source: protobuf's JSON mapping, with the proto files' own field names in responses.
  */
-import { ProtoReader, ProtoWriter } from "../../mvcc/proto.ts";
+import { ProtoReader, ProtoWriter } from "../../base/protobuf.ts";
 import { type Field, fieldsOf, namesOf } from "./messages.ts";
 
 /** The client's input is not JSON, or doesn't match the message type. */

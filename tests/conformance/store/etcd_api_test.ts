@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { openRemoteStore } from "../../../store/client.ts";
 import { denoPorts, type KeyValue, type Store, type WatchNotice } from "../../../store/mod.ts";
-import { ProtoReader } from "../../../store/mvcc/proto.ts";
-import { GrpcChannel } from "../../../store/wire/grpc/client.ts";
+import { ProtoReader } from "../../../store/base/protobuf.ts";
+import { GrpcChannel } from "../../../store/base/grpc/client.ts";
 import {
   type MemberProcess,
   type ServerKind,

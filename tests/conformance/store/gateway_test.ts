@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { denoPorts } from "../../../store/mod.ts";
-import { GrpcChannel } from "../../../store/wire/grpc/client.ts";
+import { GrpcChannel } from "../../../store/base/grpc/client.ts";
 import {
   type MemberProcess,
   type ServerKind,

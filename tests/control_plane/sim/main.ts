@@ -1,6 +1,6 @@
 /** Simulates control planes with faults, seed by seed; exit code 1 if one does not converge. */
-import { type FlagTable, formatFlags, parseFlags } from "../../../store/flags/flag_table.ts";
-import { boolean, integer } from "../../../store/flags/flag_types.ts";
+import { type FlagTable, formatFlags, parseFlags } from "../../../store/base/flags/flag_table.ts";
+import { boolean, integer } from "../../../store/base/flags/flag_types.ts";
 import { DEFAULT_SECONDS, formatFailure, runSeed } from "./run.ts";
 
 // deno-fmt-ignore

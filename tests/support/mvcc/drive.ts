@@ -5,7 +5,7 @@ import {
   encodeLeaseGrant,
   encodeLeaseRevoke,
 } from "../../../store/mvcc/admin_codec.ts";
-import { EMPTY_BYTES, ProtoWriter } from "../../../store/mvcc/proto.ts";
+import { EMPTY_BYTES, ProtoWriter } from "../../../store/base/protobuf.ts";
 import { encodeDeleteRange, encodePut, encodeTxn } from "../../../store/mvcc/request_codec.ts";
 import type { ApplyOutcome, Identity } from "../../../store/mvcc/outcome.ts";
 import { StateMachine } from "../../../store/mvcc/state_machine.ts";

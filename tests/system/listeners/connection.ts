@@ -1,8 +1,8 @@
 /** A TLS connection by `openssl s_client`, which can save a session and resume it. */
 import { encodeFrame, FRAME } from "../../../store/peer/codec.ts";
-import { ConnectionDriver } from "../../../store/wire/http2/driver.ts";
-import { encodeStateless } from "../../../store/wire/http2/hpack.ts";
-import { plainPeer } from "../../../store/wire/http2/socket.ts";
+import { ConnectionDriver } from "../../../store/base/http2/driver.ts";
+import { encodeStateless } from "../../../store/base/http2/hpack.ts";
+import { plainPeer } from "../../../store/base/http2/socket.ts";
 import { requireTool } from "../tools.ts";
 import type { Protocol } from "./table.ts";
 

@@ -11,7 +11,7 @@ import {
   signCertificate,
 } from "../../../agents/apiserver/auth/certificate_der.ts";
 import { encodeUtf8 } from "../../../agents/api/text/utf8.ts";
-import { der, OCTET_STRING, OID, SEQUENCE } from "../../../store/der.ts";
+import { der, OCTET_STRING, OID, SEQUENCE } from "../../../store/base/tls/der.ts";
 import { asVersion1 } from "../../support/version_1_certificate.ts";
 import { readSourceTree } from "../../source_tree.ts";
 import { until } from "../../until.ts";
@@ -32,7 +32,7 @@ Deno.test("every file that opens a socket is in the table of listeners", () => {
   const found = shipped.filter(({ code }) => OPENS_SOCKET.test(code)).map(({ path }) => path);
   const listed = Object.values(SECURE_PORTS).flatMap(({ files }): readonly string[] => files);
   // These only assemble listeners that other files open.
-  const callers = ["agents/apiserver/mod.ts", "store/wire/socket_threads/socket_worker.ts"];
+  const callers = ["agents/apiserver/mod.ts", "store/base/socket_threads/socket_worker.ts"];
   const all = new Set([...listed, ...Object.keys(OTHER_SOCKETS), ...callers]);
   assert.deepEqual(found.toSorted(), [...all].toSorted());
 });

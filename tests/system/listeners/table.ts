@@ -17,7 +17,7 @@ export interface SecurePort {
 }
 
 const HTTP = ["http1", "http2"] as const;
-const HTTP2_SERVER = ["store/wire/http2/server.ts", "store/wire/http2/tls_server.ts"];
+const HTTP2_SERVER = ["store/base/http2/server.ts", "store/base/http2/tls_server.ts"];
 const API = ["agents/apiserver/serving/listen.ts", "agents/apiserver/serving/http1.ts"];
 const STORE = ["store/wire/serve.ts", ...HTTP2_SERVER];
 const PEER = { files: ["store/peer/socket.ts"], protocols: ["peer"], path: "" } as const;

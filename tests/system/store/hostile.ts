@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import type { Store } from "../../../store/mod.ts";
-import { encodeStateless } from "../../../store/wire/http2/hpack.ts";
-import { CLIENT_PREFACE, ErrorCode, Flag, FrameType } from "../../../store/wire/http2/frames.ts";
+import { encodeStateless } from "../../../store/base/http2/hpack.ts";
+import { CLIENT_PREFACE, ErrorCode, Flag, FrameType } from "../../../store/base/http2/frames.ts";
 import { pause } from "./member_process.ts";
 
 /** The maximum duration of a put during an attack, on a busy machine. */

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { denoPorts } from "../../../store/mod.ts";
-import { GrpcChannel } from "../../../store/wire/grpc/client.ts";
-import { CLIENT_PREFACE, FrameType } from "../../../store/wire/http2/frames.ts";
+import { GrpcChannel } from "../../../store/base/grpc/client.ts";
+import { CLIENT_PREFACE, FrameType } from "../../../store/base/http2/frames.ts";
 import { encodeFields } from "../../conformance/store/refusals.ts";
 import { systemTest } from "../tools.ts";
 import {

@@ -4,9 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { denoPorts } from "../../../store/mod.ts";
-import { ProtoWriter } from "../../../store/mvcc/proto.ts";
+import { ProtoWriter } from "../../../store/base/protobuf.ts";
 import { encodePut } from "../../../store/mvcc/request_codec.ts";
-import { GrpcChannel } from "../../../store/wire/grpc/client.ts";
+import { GrpcChannel } from "../../../store/base/grpc/client.ts";
 import { type Release, storeProgramOf } from "../releases.ts";
 import { RunDelay } from "../run_delay.ts";
 import { systemTest } from "../tools.ts";

@@ -3,8 +3,8 @@
  * unsent only if the backend can't have read a byte of it.
  */
 import { Buffer } from "node:buffer";
-import type { BodyReader } from "../../../../store/wire/http/http1_request.ts";
-import type { ByteSocket } from "../../../../store/wire/http2/socket.ts";
+import type { BodyReader } from "../../../../store/base/http/http1_request.ts";
+import type { ByteSocket } from "../../../../store/base/http2/socket.ts";
 import {
   type BackendFailure,
   type BackendRequest,

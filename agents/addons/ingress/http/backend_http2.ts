@@ -2,10 +2,10 @@
  * Requests to backends with HTTP/2, such as gRPC servers: one connection per backend, one stream
  * per request. A request counts as sent once its header is.
  */
-import type { Http2Client } from "../../../../store/wire/http2_client.ts";
-import { encodeStateless } from "../../../../store/wire/http2/hpack.ts";
-import { ErrorCode } from "../../../../store/wire/http2/frames.ts";
-import type { Http2Stream } from "../../../../store/wire/http2/stream.ts";
+import type { Http2Client } from "../../../../store/base/http2/client.ts";
+import { encodeStateless } from "../../../../store/base/http2/hpack.ts";
+import { ErrorCode } from "../../../../store/base/http2/frames.ts";
+import type { Http2Stream } from "../../../../store/base/http2/stream.ts";
 import type { OutgoingHead } from "./backend_http1.ts";
 import type { BackendRequest, ResponseSink } from "./exchange.ts";
 

@@ -2,9 +2,9 @@
  * Connections to backends, opened on demand and reused. Retries a request on another connection if
  * it was not sent. Closes idle connections to addresses that are no longer endpoints.
  */
-import { connectTls } from "../../../../store/tls_client.ts";
-import { type ByteSocket, socketOfConn, socketOfTls } from "../../../../store/wire/http2/socket.ts";
-import { GRPC_PING_REST_MILLIS, Http2Client } from "../../../../store/wire/http2_client.ts";
+import { connectTls } from "../../../../store/base/tls/client.ts";
+import { type ByteSocket, socketOfConn, socketOfTls } from "../../../../store/base/http2/socket.ts";
+import { GRPC_PING_REST_MILLIS, Http2Client } from "../../../../store/base/http2/client.ts";
 import type { Clock } from "../../../machine/clock.ts";
 import { type BackendTls, connectBackendTls, splitAddress } from "./dial.ts";
 import { resolveExternal } from "./external_name.ts";

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { settle } from "../../../../tests/fakes/timer.ts";
 import { HOST, startBackend, until } from "../../../../tests/fakes/ingress_world.ts";
-import { ConnectionDriver } from "../../../../store/wire/http2/driver.ts";
-import { socketOfConn } from "../../../../store/wire/http2/socket.ts";
-import type { Http2Stream } from "../../../../store/wire/http2/stream.ts";
+import { ConnectionDriver } from "../../../../store/base/http2/driver.ts";
+import { socketOfConn } from "../../../../store/base/http2/socket.ts";
+import type { Http2Stream } from "../../../../store/base/http2/stream.ts";
 import { systemClock } from "../../../machine/clock.ts";
 import { ManualClock } from "../../../machine/manual_clock.ts";
 import { Backends } from "./backends.ts";

@@ -4,8 +4,8 @@
  * Source: RFC 9112 sections 9.3 (persistence) and 9.6 (how to close).
  */
 import { Buffer } from "node:buffer";
-import type { BodyReader } from "../../../../store/wire/http/http1_request.ts";
-import type { ByteSocket, SocketUser } from "../../../../store/wire/http2/socket.ts";
+import type { BodyReader } from "../../../../store/base/http/http1_request.ts";
+import type { ByteSocket, SocketUser } from "../../../../store/base/http2/socket.ts";
 import {
   type BodySink,
   type ClientPlace,

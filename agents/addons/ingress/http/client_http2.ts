@@ -3,9 +3,9 @@
  * consumed, and rejects fields that HTTP/1.1 could interpret differently.
  * Source: RFC 9113 section 8.2.1: requests that HTTP/1.1 could interpret differently are rejected.
  */
-import { encodeStateless } from "../../../../store/wire/http2/hpack.ts";
-import { ErrorCode } from "../../../../store/wire/http2/frames.ts";
-import type { Http2Stream } from "../../../../store/wire/http2/stream.ts";
+import { encodeStateless } from "../../../../store/base/http2/hpack.ts";
+import { ErrorCode } from "../../../../store/base/http2/frames.ts";
+import type { Http2Stream } from "../../../../store/base/http2/stream.ts";
 import {
   type BodySink,
   type ClientPlace,

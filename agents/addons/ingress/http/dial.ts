@@ -1,6 +1,6 @@
 /** Addresses of endpoints, and TLS connections to those that a BackendTLSPolicy covers. */
 import type { TLSSocket } from "node:tls";
-import { connectTls } from "../../../../store/tls_client.ts";
+import { connectTls } from "../../../../store/base/tls/client.ts";
 
 /** How a backend is verified. */
 export interface BackendTls {

@@ -4,7 +4,7 @@
  * Source: RFC 9112 sections 3 to 6.
  */
 import type { Buffer } from "node:buffer";
-import { BodyReader } from "../../../../store/wire/http/http1_request.ts";
+import { BodyReader } from "../../../../store/base/http/http1_request.ts";
 import type { RequestHead, ResponseHead } from "./exchange.ts";
 
 /** A head, and where its body ends. */

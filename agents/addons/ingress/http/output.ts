@@ -3,7 +3,7 @@
  * no view of the caller's bytes.
  */
 import { Buffer } from "node:buffer";
-import type { ByteSocket } from "../../../../store/wire/http2/socket.ts";
+import type { ByteSocket } from "../../../../store/base/http2/socket.ts";
 import { ignore } from "./exchange.ts";
 
 const FIRST_BYTES = 4 * 1024;

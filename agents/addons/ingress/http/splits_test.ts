@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
-import { type ByteSocket, plainPeer } from "../../../../store/wire/http2/socket.ts";
+import { type ByteSocket, plainPeer } from "../../../../store/base/http2/socket.ts";
 import { Http1Backend } from "./backend_http1.ts";
 import { Http1Client } from "./client_http1.ts";
 import type { ClientRequest } from "./exchange.ts";

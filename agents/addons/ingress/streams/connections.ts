@@ -6,7 +6,7 @@ import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { createServer, type SecureContext } from "node:tls";
-import { HANDSHAKE_MILLIS } from "../../../../store/node_server.ts";
+import { HANDSHAKE_MILLIS } from "../../../../store/base/node_server.ts";
 import type { Clock } from "../../../machine/clock.ts";
 import type { RoundRobin } from "../endpoints.ts";
 import { connectBackendTls, splitAddress } from "../http/dial.ts";

@@ -4,7 +4,7 @@
  */
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
-import { keepAccepting } from "../../../../store/node_server.ts";
+import { keepAccepting } from "../../../../store/base/node_server.ts";
 import { SyncLoop } from "../../../runtime/sync_loop.ts";
 import { portProblem } from "../listen.ts";
 import { forwardConnection, peekServerName, type StreamParts } from "./connections.ts";

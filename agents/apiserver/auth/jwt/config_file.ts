@@ -7,7 +7,7 @@ import { z } from "zod";
 import { checkDns1123Subdomain } from "../../../api/names.ts";
 import { readConfigDocument } from "../../config_document.ts";
 import type { AnonymousAccess } from "../authenticate.ts";
-import { pemBlocks } from "../../../../store/pem.ts";
+import { pemBlocks } from "../../../../store/base/tls/pem.ts";
 import {
   type ClaimExpression,
   compileClaims,

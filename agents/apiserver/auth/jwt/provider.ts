@@ -4,7 +4,7 @@
  */
 import { createRemoteJWKSet, customFetch, decodeJwt, jwtVerify, type JWTVerifyGetKey } from "jose";
 import type { JWTPayload } from "jose";
-import { joinBytes } from "../../../api/text/join_bytes.ts";
+import { joinBytes } from "../../../../store/base/join_bytes.ts";
 import { type FetchOptions, fetchTrusting } from "../../../client/transport/fetch.ts";
 import type { Log } from "../../interfaces.ts";
 import type { JwtIssuer } from "./issuer.ts";

@@ -3,8 +3,8 @@
  * Source: apiserver's kmsv2/v2/api.proto and kmsv2/envelope.go (v1.36).
  */
 import { Buffer } from "node:buffer";
-import { joinBytes } from "../../../api/text/join_bytes.ts";
-import { ProtoWriter } from "../../../../store/mvcc/proto.ts";
+import { joinBytes } from "../../../../store/base/join_bytes.ts";
+import { ProtoWriter } from "../../../../store/base/protobuf.ts";
 import { ENCRYPTED_OBJECT } from "./messages.ts";
 import type { EncryptedKey } from "./plugin.ts";
 

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { type FakeApi, podNamed, withApi } from "../../../../tests/fakes/api_server.ts";
 import { encodeCbor } from "../../../api/schema/cbor.ts";
-import { joinBytes } from "../../../api/text/join_bytes.ts";
+import { joinBytes } from "../../../../store/base/join_bytes.ts";
 import { slabsOf } from "../../requests/slabs.ts";
 import { formatYaml } from "../../../api/text/yaml.ts";
 import { listChunks, type ListLayout } from "./list_chunks.ts";

@@ -13,7 +13,7 @@ import {
 } from "../../../api/schema/protobuf_encode.ts";
 import { ProtobufWriter, varintBytes, writeVarint } from "../../../api/schema/protobuf_wire.ts";
 import { StoredObject } from "../../cache/stored_object.ts";
-import { joinBytes } from "../../../api/text/join_bytes.ts";
+import { joinBytes } from "../../../../store/base/join_bytes.ts";
 import { type SliceClock, TimeSlice } from "../../time_slice.ts";
 import { serve } from "../../storage/responses.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";

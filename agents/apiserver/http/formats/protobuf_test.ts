@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { configMaps } from "../../../api/resources.ts";
 import { decodeObject } from "../../../api/schema/protobuf.ts";
-import { joinBytes } from "../../../api/text/join_bytes.ts";
+import { joinBytes } from "../../../../store/base/join_bytes.ts";
 import { encodeStored } from "../../cache/stored_bytes.ts";
 import { StoredObject } from "../../cache/stored_object.ts";
 import { listProtobuf, storedProtobuf } from "./protobuf.ts";

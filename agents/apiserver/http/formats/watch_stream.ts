@@ -9,7 +9,7 @@ import { encodeCbor } from "../../../api/schema/cbor.ts";
 import { encodeUtf8 } from "../../../api/text/utf8.ts";
 import { ObjectEvent } from "../../cache/stored_object.ts";
 import type { Watcher } from "../../cache/watcher.ts";
-import { joinBytes } from "../../../api/text/join_bytes.ts";
+import { joinBytes } from "../../../../store/base/join_bytes.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { type SliceClock, TimeSlice } from "../../time_slice.ts";
 import type { ByteStream } from "../../requests/message.ts";

@@ -2,7 +2,7 @@
 import { Readable } from "node:stream";
 import { createGunzip, createZstdDecompress } from "node:zlib";
 import { decodeText } from "../../../api/text/decode_text.ts";
-import { joinBytes } from "../../../api/text/join_bytes.ts";
+import { joinBytes } from "../../../../store/base/join_bytes.ts";
 import { fileProblem, TextFileError } from "../../../machine/text_file.ts";
 import { ByteReader, CutOffError, readFrame } from "./zstd_frames.ts";
 

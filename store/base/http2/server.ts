@@ -6,8 +6,8 @@
  */
 import { type AddressInfo, createServer, type Server } from "node:net";
 import type { Server as TlsServer, TLSSocket } from "node:tls";
-import type { ConnectionBudget } from "../../connection_budget.ts";
-import { HANDSHAKE_MILLIS, keepAccepting } from "../../node_server.ts";
+import type { ConnectionBudget } from "../connection_budget.ts";
+import { HANDSHAKE_MILLIS, keepAccepting } from "../node_server.ts";
 import type { SocketThreads } from "../socket_threads/socket_threads.ts";
 import type { UnaryHandler } from "./unary.ts";
 import type { ConnectionLimits } from "./connection_options.ts";

@@ -3,7 +3,7 @@
  * are rejected.
  * Source: PROTOCOL-HTTP2.md, "Length-Prefixed-Message".
  */
-import type { ProtoWriter } from "../../mvcc/proto.ts";
+import type { ProtoWriter } from "../protobuf.ts";
 import { GrpcCode, type GrpcStatus } from "./status.ts";
 
 export const PREFIX_BYTES = 5;

@@ -1,8 +1,8 @@
 /** Time slices of a connection with a lot to read. */
 import assert from "node:assert/strict";
-import { memorySocketPair } from "../../tests/fakes/memory_socket.ts";
-import { ConnectionDriver } from "./http2/driver.ts";
-import { encodeStateless } from "./http2/hpack.ts";
+import { memorySocketPair } from "../../../tests/fakes/memory_socket.ts";
+import { ConnectionDriver } from "./driver.ts";
+import { encodeStateless } from "./hpack.ts";
 
 /** Enough for a read of several pieces. */
 const REQUESTS = 400;

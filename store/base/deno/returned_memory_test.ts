@@ -1,6 +1,6 @@
 /** Tests of a process's memory after its buffers are freed. */
 import assert from "node:assert/strict";
-import { run } from "../../tests/system/cluster.ts";
+import { run } from "../../../tests/system/cluster.ts";
 
 const SEGMENT_BYTES = 4 * 1024 * 1024;
 const TOTAL_BYTES = 200 * 1024 * 1024;

@@ -1,8 +1,8 @@
 /** The TLS settings of HTTP/2 servers, the same on the main thread and on socket threads. */
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
-import { setServerTls, verifyClients } from "../../client_certificate.ts";
-import { closeSlowHandshakes, HANDSHAKE_LIMIT, limitHandshakes } from "../../node_server.ts";
+import { setServerTls, verifyClients } from "../tls/client_certificate.ts";
+import { closeSlowHandshakes, HANDSHAKE_LIMIT, limitHandshakes } from "../node_server.ts";
 
 export interface TlsServerConfig {
   /** PEM chain of the server. */

@@ -3,7 +3,7 @@ import "reflect-metadata";
 import assert from "node:assert/strict";
 import * as x509 from "@peculiar/x509";
 import fc from "fast-check";
-import { asVersion1 } from "../tests/support/version_1_certificate.ts";
+import { asVersion1 } from "../../../tests/support/version_1_certificate.ts";
 import { type CertificateVerdict, readAuthorities, verifyChain } from "./certificate_chain.ts";
 import { readFields } from "./certificate_fields.ts";
 

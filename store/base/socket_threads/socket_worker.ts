@@ -4,9 +4,9 @@
  */
 import { Socket } from "node:net";
 import type { Server, TLSSocket } from "node:tls";
-import { HANDSHAKE_MILLIS } from "../../node_server.ts";
-import { Channel, type ChannelEnd, decodeJson, encodeJson } from "../../threads/channel.ts";
-import type { WorkerStart } from "../../threads/worker_channel.ts";
+import { HANDSHAKE_MILLIS } from "../node_server.ts";
+import { Channel, type ChannelEnd, decodeJson, encodeJson } from "../threads/channel.ts";
+import type { WorkerStart } from "../threads/worker_channel.ts";
 import { type ByteSocket, socketOfNet, socketOfTls } from "../http2/socket.ts";
 import { createTlsServer, setTls, type TlsServerConfig } from "../http2/tls_server.ts";
 import { Message, type SocketProblem } from "./messages.ts";

@@ -1,5 +1,5 @@
 /** Charges an HTTP/1.1 connection and its unprocessed input to a budget. */
-import { CONNECTION_BYTES, type ConnectionBudget } from "../../connection_budget.ts";
+import { CONNECTION_BYTES, type ConnectionBudget } from "../connection_budget.ts";
 import type { ByteSocket, SocketUser } from "./socket.ts";
 
 /** @param budget undefined = the connection is not counted */

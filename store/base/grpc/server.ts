@@ -4,7 +4,7 @@
  * further response.
  * Source: PROTOCOL-HTTP2.md.
  */
-import { ProtoWriter } from "../../mvcc/proto.ts";
+import { ProtoWriter } from "../protobuf.ts";
 import type { UnaryHandler } from "../http2/unary.ts";
 import type { ErrorCode } from "../http2/frames.ts";
 import type { HeaderBlock } from "../http2/header_block.ts";

@@ -3,10 +3,10 @@
  * content, retries and reconnecting are up to its owner.
  * Source: RFC 9113 sections 3.3 and 5.1.2.
  */
-import { connectTls } from "../tls_client.ts";
-import { ConnectionDriver } from "./http2/driver.ts";
-import { type ByteSocket, socketOfConn, socketOfTls } from "./http2/socket.ts";
-import type { Http2Stream } from "./http2/stream.ts";
+import { connectTls } from "../tls/client.ts";
+import { ConnectionDriver } from "./driver.ts";
+import { type ByteSocket, socketOfConn, socketOfTls } from "./socket.ts";
+import type { Http2Stream } from "./stream.ts";
 import { PingLimit } from "./ping_limit.ts";
 
 export interface ClientTls {

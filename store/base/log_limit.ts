@@ -3,7 +3,7 @@
  * immediately, then at most one per minute, with the number of suppressed ones. Kinds are limited
  * independently, up to a maximum number of kinds. It uses no timers.
  */
-import type { Log } from "./interfaces.ts";
+import type { Log } from "../interfaces.ts";
 
 const PERIOD_MILLIS = 60_000;
 /** Most kinds that are limited separately, as a client may be able to invent new ones. */

@@ -1,7 +1,7 @@
 /** HTTPS requests whose connections `connectTls` opens and verifies. */
 import { Agent, type RequestOptions } from "node:https";
 import type { TLSSocket } from "node:tls";
-import { connectTls, type TlsClient } from "../tls_client.ts";
+import { connectTls, type TlsClient } from "./client.ts";
 
 type Options = RequestOptions & { readonly tlsClient?: TlsClient };
 

@@ -6,7 +6,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Server, Socket } from "node:net";
 import { CONNECTION_BYTES, ConnectionBudget } from "./connection_budget.ts";
-import { enableTlsBackpressure } from "./tls_backpressure.ts";
+import { enableTlsBackpressure } from "./deno/tls_backpressure.ts";
 
 /**
  * How long a client may take to identify itself, milliseconds. Source: kube-apiserver's limit for

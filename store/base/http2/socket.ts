@@ -5,8 +5,8 @@
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Buffer } from "node:buffer";
-import type { CertificateVerdict } from "../../certificate_chain.ts";
-import { clientCertificateOf } from "../../client_certificate.ts";
+import type { CertificateVerdict } from "../tls/certificate_chain.ts";
+import { clientCertificateOf } from "../tls/client_certificate.ts";
 
 /** The peer's identity. */
 export interface PeerIdentity {

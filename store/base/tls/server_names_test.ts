@@ -1,13 +1,16 @@
 /** Tests of the names of servers' certificates, and of the name constraints of their CAs. */
 import assert from "node:assert/strict";
-import { alternativeNames, basicConstraints } from "../agents/apiserver/auth/certificate_der.ts";
+import {
+  alternativeNames,
+  basicConstraints,
+} from "../../../agents/apiserver/auth/certificate_der.ts";
 import {
   AUTHORITY,
   constraints,
   dnsName,
   reissue,
   VALID,
-} from "../tests/tls_clients/certificates.ts";
+} from "../../../tests/tls_clients/certificates.ts";
 import { readAuthorities } from "./certificate_chain.ts";
 import { der } from "./der.ts";
 import { nameProblem } from "./server_names.ts";

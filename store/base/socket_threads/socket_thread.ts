@@ -1,7 +1,7 @@
 /** One socket thread and its connections, as the main thread sees them. */
 import type { Socket } from "node:net";
-import { decodeJson, encodeJson } from "../../threads/channel.ts";
-import { connectWorker, type WorkerChannel } from "../../threads/worker_channel.ts";
+import { decodeJson, encodeJson } from "../threads/channel.ts";
+import { connectWorker, type WorkerChannel } from "../threads/worker_channel.ts";
 import type { ByteSocket } from "../http2/socket.ts";
 import { pemOf, type TlsServerConfig } from "../http2/tls_server.ts";
 import { Message, type SocketProblem } from "./messages.ts";

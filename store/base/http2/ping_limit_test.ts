@@ -1,12 +1,12 @@
 /** Pings of a client, counted as gRPC servers count them. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { memorySocketPair } from "../../tests/fakes/memory_socket.ts";
-import { FakeTimer, settle } from "../../tests/fakes/timer.ts";
-import { ConnectionDriver } from "./http2/driver.ts";
-import { encodeStateless } from "./http2/hpack.ts";
-import type { Http2Stream } from "./http2/stream.ts";
-import { Http2Client } from "./http2_client.ts";
+import { memorySocketPair } from "../../../tests/fakes/memory_socket.ts";
+import { FakeTimer, settle } from "../../../tests/fakes/timer.ts";
+import { ConnectionDriver } from "./driver.ts";
+import { encodeStateless } from "./hpack.ts";
+import type { Http2Stream } from "./stream.ts";
+import { Http2Client } from "./client.ts";
 import { PingLimit } from "./ping_limit.ts";
 
 /** The enforcement of grpc-go's server: it closes the connection at the third strike. */

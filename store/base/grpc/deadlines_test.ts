@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { HeaderBlock } from "../http2/header_block.ts";
 import { parseHeaderBlock } from "../http2/header_block.ts";
-import { ProtoWriter } from "../../mvcc/proto.ts";
+import { ProtoWriter } from "../protobuf.ts";
 import { type UnaryCall, unaryHandler } from "./unary_call.ts";
 import { Deadlines, type Expiring } from "./deadlines.ts";
 import { frameMessage } from "./framing.ts";

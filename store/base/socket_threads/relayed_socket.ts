@@ -3,7 +3,7 @@
  * under way, so a slow client or a busy server stops the other end as a TCP window would.
  */
 import { setImmediate } from "node:timers";
-import { type Channel, concat } from "../../threads/channel.ts";
+import { type Channel, concat } from "../threads/channel.ts";
 import type { ByteSocket, PeerIdentity } from "../http2/socket.ts";
 import { Message } from "./messages.ts";
 

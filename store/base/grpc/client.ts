@@ -7,11 +7,11 @@ import { ErrorCode } from "../http2/frames.ts";
 import { encodeStateless } from "../http2/hpack.ts";
 import type { ByteSocket } from "../http2/socket.ts";
 import type { Http2Stream } from "../http2/stream.ts";
-import { type DialOptions, GRPC_PING_REST_MILLIS, Http2Client } from "../http2_client.ts";
+import { type DialOptions, GRPC_PING_REST_MILLIS, Http2Client } from "../http2/client.ts";
 import { frameMessage, MessageReader } from "./framing.ts";
 import { decodeMessage, formatTimeout, GrpcCode, type GrpcStatus } from "./status.ts";
 
-export type { ClientTls } from "../http2_client.ts";
+export type { ClientTls } from "../http2/client.ts";
 
 export interface ChannelOptions extends DialOptions {
   /** Largest message taken, bytes. Default 1 GiB. */

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { join } from "node:path";
-import { writeCertificates } from "../tests/system/store/certificates.ts";
+import { writeCertificates } from "../../../tests/system/store/certificates.ts";
 import { isKeyOf, pemBlocks, selectPem } from "./pem.ts";
-import { readTlsFiles } from "./tls_files.ts";
+import { readTlsFiles } from "../../tls_files.ts";
 
 const block = (label: string) => `-----BEGIN ${label}-----\nAAAA\n-----END ${label}-----`;
 

@@ -3,7 +3,7 @@
  * Responses from later in the same turn, as when the apply loop completes a batch, are collected
  * until the next microtask. Reading pauses while the peer doesn't accept output.
  */
-import { CONNECTION_BYTES, type ConnectionBudget } from "../../connection_budget.ts";
+import { CONNECTION_BYTES, type ConnectionBudget } from "../connection_budget.ts";
 import { Http2Connection } from "./connection.ts";
 import type { CloseReason, ConnectionOptions } from "./connection_options.ts";
 import { DEFAULT_OUTPUT_BYTES } from "./sender.ts";

@@ -3,7 +3,7 @@
  * sent in one. Calls with a message encoding take the ordinary path. Messages are opaque here.
  * Source: PROTOCOL-HTTP2.md.
  */
-import type { ProtoWriter } from "../../mvcc/proto.ts";
+import type { ProtoWriter } from "../protobuf.ts";
 import type { ResponseFrame, UnaryHandler, UnaryStreams } from "../http2/unary.ts";
 import { type HeaderBlock, VARYING_FIELD } from "../http2/header_block.ts";
 import { encodeStateless } from "../http2/hpack.ts";
