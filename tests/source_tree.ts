@@ -62,7 +62,7 @@ function readSource(path: string): SourceFile {
 }
 
 const IMPORT =
-  /^[ \t]*(import|export)(\s+type)?\b(?:[^'";()]*?\bfrom)?\s*["']([^"']+)["']|\bimport\(\s*["']([^"']+)["'](?: as string)?\s*\)/gm;
+  /^[ \t]*(import|export)(\s+type)?\b(?:[^'";()]*?\bfrom)?\s*["']([^"']+)["']|\bimport\(\s*["']([^"']+)["']\s*\)/gm;
 
 function importsOf(path: string, text: string): Import[] {
   const found: Import[] = [];

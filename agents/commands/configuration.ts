@@ -53,9 +53,7 @@ export async function readConfiguration(
   });
   for (const source of file ? [file, ...others] : []) {
     // Loaded on demand: the YAML library takes longer to load than most commands.
-    const { parseConfigText }: typeof import("../api/text/config_text.ts") = await import(
-      "../api/text/config_text.ts" as string
-    );
+    const { parseConfigText } = await import("../api/text/config_text.ts");
     try {
       const document = parseConfigText(await readTextFile(source), { isOptional: true });
       const found = readDocument(document, flags);

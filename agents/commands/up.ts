@@ -18,8 +18,6 @@ import { CLUSTER_FLAGS } from "../flags/up_flags.ts";
 import { warmRandom } from "../../store/base/deno/warm_random.ts";
 import { keepRunning } from "./keep_running.ts";
 
-type ClusterModule = typeof import("../up/cluster.ts");
-
 export const command = defineCommand({
   description:
     "Starts a cluster on this machine and keeps it running until Ctrl-C. Its state is kept in\n" +
@@ -52,7 +50,7 @@ export const command = defineCommand({
   ],
   async run(flags) {
     warmRandom();
-    const { bringUp } = await import("../up/cluster.ts" as string) as ClusterModule;
+    const { bringUp } = await import("../up/cluster.ts");
     const { dataDir } = flags;
     const config = {
       ...flags,

@@ -5,8 +5,6 @@ import type { RuntimeChoice } from "../flags/up_flags.ts";
 import type { ContainerRuntime } from "../kubelet/runtime_port.ts";
 import { StartupError } from "../machine/startup_error.ts";
 
-type CriModule = typeof import("../kubelet/cri/cri_client.ts");
-
 /** Default sockets of CRI-O and containerd. */
 const USUAL_SOCKETS = ["/run/crio/crio.sock", "/run/containerd/containerd.sock"];
 
@@ -85,7 +83,7 @@ export async function connectRuntime(path: string, root: string): Promise<FoundR
       "start CRI-O or containerd, or set the socket of a running one",
     );
   if (problem !== null) throw refuse(`: ${problem}`);
-  const { connectCri } = await import("../kubelet/cri/cri_client.ts" as string) as CriModule;
+  const { connectCri } = await import("../kubelet/cri/cri_client.ts");
   const runtime = connectCri(path, root);
   try {
     return { runtime, identity: await runtime.version(), path };

@@ -29,8 +29,6 @@ import { findRuntime } from "./container_runtime.ts";
 import type { MachineConfig, MachineContext } from "./machine_node.ts";
 import { chooseRoot } from "./node_directories.ts";
 
-type MachineModule = typeof import("./machine_node.ts");
-
 const HOLLOW_WITHOUT_RUNTIME = 3;
 
 export interface NodesConfig extends MachineConfig {
@@ -73,7 +71,7 @@ export async function startNodes(
   if (search.kind === "found") {
     // Imported on demand: clusters with only simulated nodes don't need it, and it is a quarter of
     // the program.
-    const { startMachine } = await import("./machine_node.ts" as string) as MachineModule;
+    const { startMachine } = await import("./machine_node.ts");
     const machine = await startMachine(search, { config, name, root }, { ...context, clientOf });
     stops.push(...machine.parts.map(({ stop }) => stop));
     details.push(...machine.details);

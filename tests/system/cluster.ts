@@ -56,7 +56,7 @@ export interface StartWay {
 /** As the tasks of deno.json, with types left out. */
 export const SOURCES: StartWay = {
   command: [
-    ...[Deno.execPath(), "run", "-A", "--unstable-net"],
+    ...[Deno.execPath(), "run", "-A", "--unstable-net", "--unstable-lazy-dynamic-imports"],
     ...["--no-config", "--import-map=deno.json", "--lock=agents/deno.lock", "--frozen"],
     join(projectRoot(), "agents/main.ts"),
   ],

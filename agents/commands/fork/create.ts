@@ -8,10 +8,6 @@ import { startCommand } from "../../up/machine/start_command.ts";
 import { type Command, defineCommand, type ExitCode } from "../command.ts";
 import { checkSource, SOURCE_FLAGS } from "../source_flags.ts";
 
-type RemoteModule = typeof import("../../lab/fork/remote.ts");
-type ServeModule = typeof import("../../lab/fork/serve.ts");
-type CommandsModule = typeof import("../../lab/fork/commands.ts");
-
 /** Set for the background process, whose first line of output is the result as JSON. */
 const IN_BACKGROUND = "BALSA_FORK_IN_BACKGROUND";
 
@@ -52,8 +48,8 @@ const create = defineCommand({
       console.error("balsa fork: a fork of a fork runs in its parent's process; omit --foreground");
       return 1;
     }
-    const remote = await import("../../lab/fork/remote.ts" as string) as RemoteModule;
-    const commands = await import("../../lab/fork/commands.ts" as string) as CommandsModule;
+    const remote = await import("../../lab/fork/remote.ts");
+    const commands = await import("../../lab/fork/commands.ts");
     const { source } = await remote.findSource(flags);
     if (source.kind !== "fork") throw new StartupError("the kubeconfig has changed", "try again");
     const created = await commands.forkOfFork(source, flags.name);
@@ -90,7 +86,7 @@ function forkInUse(flags: SourceFlags): string | null {
 /** @returns false, without serving, if the kubeconfig is a copy of a fork's */
 async function serve(flags: SourceFlags, name: string | null, isQuiet: boolean): Promise<boolean> {
   warmRandom();
-  const { serveFork } = await import("../../lab/fork/serve.ts" as string) as ServeModule;
+  const { serveFork } = await import("../../lab/fork/serve.ts");
   const served = await serveFork(flags, name);
   if (served === null) return false;
   const { text, command, emptied, close } = served;

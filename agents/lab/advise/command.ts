@@ -79,7 +79,7 @@ async function ask<T extends { readonly report: Report }>(
   let advice: T;
   if (source.kind === "fork") advice = await source.call<T>("POST", `advise/${topic}`, question);
   else {
-    const { adviseOnce } = await import("./advise_once.ts" as string);
+    const { adviseOnce } = await import("./advise_once.ts");
     advice = await adviseOnce(source, topic, question) as T;
   }
   console.log(formatResult(advice, flags.output));

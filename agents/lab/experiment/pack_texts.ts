@@ -64,7 +64,8 @@ source=$(dirname "$0")/source
 deno="npx -y deno@${denoVersion}"
 if [ "$(deno -v 2>/dev/null)" = "deno ${denoVersion}" ]; then deno=deno; fi
 exec $deno run --quiet --no-config --import-map="$source/deno.json" \\
-  --lock="$source/agents/deno.lock" --frozen --allow-all "$source/agents/main.ts" "$@"
+  --lock="$source/agents/deno.lock" --frozen --unstable-lazy-dynamic-imports \\
+  --allow-all "$source/agents/main.ts" "$@"
 `;
 }
 

@@ -286,7 +286,7 @@ export class Fork {
   async #restart({ server, store }: Running): Promise<void> {
     this.#mustRestart = false;
     // Loaded with the first change, so that a new fork answers sooner.
-    const { startComponents } = await import("./components.ts" as string);
+    const { startComponents } = await import("./components.ts");
     if (this.#components !== null) await this.#drive(this.#components.stop());
     this.#clock.source = seeded(`${store.revision} ${this.nowMillis}`);
     this.#components = startComponents(server.port, this.#clock, this.origin) as Components;

@@ -24,8 +24,6 @@ import { type Image, keysOf } from "./image.ts";
 import type { ForkInfo } from "./reports.ts";
 import type { Forks } from "./routes.ts";
 
-type RoutesModule = typeof import("./routes.ts");
-
 interface Hosted {
   readonly fork: Fork;
   readonly parent: string | null;
@@ -167,7 +165,7 @@ export class ForkHost implements Forks {
         if (isPage(request)) return await servePage(request, this.#signIn);
         if (!request.path.startsWith(files.ROUTES)) return await fork.handle(request).catch(failed);
         // Loaded on demand: kubectl needs neither the advice nor the scheduler.
-        const { handleRoute } = await import("./routes.ts" as string) as RoutesModule;
+        const { handleRoute } = await import("./routes.ts");
         return await handleRoute(request, this, subject).catch(failed);
       },
       isForwarded: () => false,

@@ -11,8 +11,6 @@ import { publishedConfiguration } from "../../kube_scheduler/config/published.ts
 import { StartupError } from "../../machine/startup_error.ts";
 import { COPIED, customResourceOf, type ReadCluster } from "./import_objects.ts";
 
-type ConfigModule = typeof import("../explain/find_explanation.ts");
-
 /** A fork's only access to the objects of the original cluster. */
 export type Reader = Pick<Client, "list" | "get">;
 
@@ -93,8 +91,7 @@ export async function readRest(client: Reader, read: PartlyRead): Promise<ReadCl
 async function schedulerOf(client: Reader) {
   if (await publishedConfiguration(client) === undefined) return {};
   // Loaded on demand: it imports the scheduler, and only Balsa publishes a configuration.
-  const path = "../explain/find_explanation.ts";
-  return await (await import(path) as ConfigModule).runningConfig(client);
+  return await (await import("../explain/find_explanation.ts")).runningConfig(client);
 }
 
 /** Reads the current state if the server no longer has the revision. */

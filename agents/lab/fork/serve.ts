@@ -10,7 +10,6 @@ import {
 } from "./sources.ts";
 
 type DescribeModule = typeof import("./describe_fork.ts");
-type HostModule = typeof import("./host.ts");
 
 export interface ServedForks extends ReturnType<DescribeModule["describeFork"]> {
   /** Resolves when the last fork was discarded. */
@@ -30,10 +29,10 @@ export async function serveFork(
   const reading: Promise<Beginning | null> = files === null
     ? readInThread(flags)
     : readOrigin(files).then((origin) => ({ origin }));
-  const { describeFork } = await import("./describe_fork.ts" as string) as DescribeModule;
+  const { describeFork } = await import("./describe_fork.ts");
   const [read, opened] = await Promise.allSettled([
     reading,
-    import("./host.ts" as string).then((it: HostModule) => it.ForkHost.open(forksDirectory())),
+    import("./host.ts").then((it) => it.ForkHost.open(forksDirectory())),
   ]);
   if (opened.status === "rejected") throw opened.reason;
   const host = opened.value;

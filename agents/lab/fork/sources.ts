@@ -43,16 +43,16 @@ export function fileSourceOf(
 /** Errors: rejects with StartupError, TextFileError, ApiError. */
 export async function readOrigin(source: Source): Promise<Origin> {
   if (source.kind !== "cluster") {
-    const { readFiles } = await import("./file_sources.ts" as string);
+    const { readFiles } = await import("./file_sources.ts");
     return await readFiles(source);
   }
-  const { beginLive } = await import("./live_origin.ts" as string);
+  const { beginLive } = await import("./live_origin.ts");
   return await withDefaultProfile((await beginLive(source.options, Infinity)).first);
 }
 
 /** Gives the first profile the plugins of the cluster's release. */
 export async function withDefaultProfile({ origin, version }: LiveOrigin): Promise<Origin> {
-  const { defaultProfileOf } = await import("./earlier_balance.ts" as string);
+  const { defaultProfileOf } = await import("./earlier_balance.ts");
   const [first, ...others] = origin.scheduler.profiles!;
   const profiles = [{ ...defaultProfileOf(version), ...first }, ...others];
   return { ...origin, scheduler: { ...origin.scheduler, profiles } };
@@ -64,7 +64,7 @@ export async function firstFork(
   origin: Origin,
   pki: string,
 ): Promise<Fork> {
-  const { Fork } = await import("./fork.ts" as string) as typeof import("./fork.ts");
+  const { Fork } = await import("./fork.ts");
   const fork = new Fork(origin, origin.image, pki);
   if (kind !== "manifests") return fork;
   try {

@@ -8,8 +8,6 @@ import { type DecisionWatch, run, type RunInput, type RunResult, typicalPodsIn }
 
 export { workloadOf };
 
-type ClusterModule = typeof import("./controllers/run.ts");
-
 const STEP_LIMIT_MILLIS = 60_000;
 
 export interface WorkloadExperiment extends Sampling {
@@ -77,7 +75,7 @@ async function runPolicy(
   const typicalPods = typicalPodsIn(experiment.trace);
   if (experiment.cluster !== undefined) {
     // Imported on demand, because the API server and the controllers are most of the program.
-    const { runCluster } = await import("./controllers/run.ts" as string) as ClusterModule;
+    const { runCluster } = await import("./controllers/run.ts");
     const { trace: workload, cluster } = experiment;
     return await runCluster({ workload, ...cluster, policy, seed, typicalPods });
   }

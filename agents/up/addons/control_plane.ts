@@ -8,8 +8,6 @@ import type { CloudFlags } from "../../flags/cloud_flags.ts";
 import { systemClock } from "../../machine/clock.ts";
 import type { Controller } from "../../runtime/controller.ts";
 
-type StateMetrics = typeof import("../../addons/state_metrics/run.ts");
-
 /** Rows as in `../components.ts`. */
 export const ADDONS = [
   {
@@ -17,7 +15,7 @@ export const ADDONS = [
     user: "state-metrics",
     isWanted: (config: { readonly stateMetrics: boolean }) => config.stateMetrics,
     async start({ clientOf }: { readonly clientOf: (component: string) => Client }) {
-      const module: StateMetrics = await import("../../addons/state_metrics/run.ts" as string);
+      const module = await import("../../addons/state_metrics/run.ts");
       const ports = { client: clientOf("state-metrics"), clock: systemClock };
       return { detail: "kube_… at /metrics", ...await module.runStateMetrics(ports) };
     },

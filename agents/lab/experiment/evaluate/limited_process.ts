@@ -94,6 +94,7 @@ function spawn(policy: PolicySource, { timeSeconds, memoryMib }: Limits): Deno.C
       "--no-prompt",
       "--no-remote",
       "--no-npm",
+      "--unstable-lazy-dynamic-imports",
       ...directory === null ? [] : [`--allow-read=${directory.replaceAll(",", ",,")}`],
       `--v8-flags=--max-old-space-size=${memoryMib}`,
       join(ROOT, "agents/lab/experiment/evaluate/policy_process.ts"),

@@ -13,8 +13,6 @@ import { divertConsole } from "./divert_console.ts";
 import { importAfresh } from "./import_afresh.ts";
 import { GPU_FILTERS, POLICIES, type Policy, withGpuShare } from "./policies.ts";
 
-type ConfigModule = typeof import("../../../kube_scheduler/config.ts");
-
 /** Source of a policy, in a form that can be sent to another thread. */
 export type PolicySource =
   /** @param policy its name in `POLICIES` */
@@ -53,9 +51,7 @@ export async function locatePolicy(text: string): Promise<PolicySource> {
   }
   if (/^\.(ya?ml|json)$/.test(extension)) {
     // Imported on demand: the processes of `balsa experiment score` start faster without it.
-    const { parseSchedulerConfig } = await import(
-      "../../../kube_scheduler/config.ts" as string
-    ) as ConfigModule;
+    const { parseSchedulerConfig } = await import("../../../kube_scheduler/config.ts");
     const parsed = parseSchedulerConfig(await readTextFile(text));
     if (parsed.kind !== "ok") {
       throw new StartupError(`--policy ${text}: ${parsed.problems.join("; ")}`);

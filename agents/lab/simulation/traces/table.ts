@@ -7,8 +7,6 @@ import type { SkippedRow } from "../workload.ts";
 import { type JsonObject, ObjectSplitter } from "./json_objects.ts";
 import { readLines } from "./trace_lines.ts";
 
-type ParquetModule = typeof import("./parquet.ts");
-
 export interface TableLayout {
   /** The publisher's file name; it identifies files whose names contain it. */
   readonly name: string;
@@ -142,7 +140,7 @@ export async function readTable(
     }
   };
   if (/\.parquet$/i.test(file)) {
-    const { readParquet } = await import("./parquet.ts" as string) as ParquetModule;
+    const { readParquet } = await import("./parquet.ts");
     const places = new Map(layout.columns.map((name, at) => [name, at]));
     let line = 0;
     for await (const rows of readParquet(file, layout)) {
