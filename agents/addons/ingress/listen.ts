@@ -259,6 +259,8 @@ class Connections {
     port: number,
     verifiedBy: string | undefined,
   ): void {
+    // Its handshake can end after the port was closed.
+    if (this.#isClosing) return void socket.destroy();
     socket.on("error", () => socket.destroy());
     const serverName = (socket.servername || "").toLowerCase();
     const address = bareAddress(socket.remoteAddress ?? "");
