@@ -32,7 +32,7 @@ export async function serve(options?: ClusterOptions): Promise<void> {
 }
 
 /** The differences, the most frequent sort first, and the numbers. */
-export function report({ compared, equal, known, faults, unplayed }: Tally): string {
+export function report({ compared, equal, known, faults, unplayed, repeated }: Tally): string {
   const sorted = [...faults.values()].sort((left, right) => right.count - left.count);
   const different = sorted.reduce((sum, { count }) => sum + count, 0);
   const explained = compared - equal - different;
@@ -42,6 +42,7 @@ export function report({ compared, equal, known, faults, unplayed }: Tally): str
     ),
     `\n${compared} answers: ${equal} equal, ${explained} explained, ${different} different`,
     ...[...known].map(([reason, count]) => `  ${count} × ${reason}`),
+    ...(repeated.length > 0 ? [`repeated: ${repeated.join(", ")}`] : []),
     ...(unplayed.length > 0 ? [`no time for ${unplayed.join(", ")}`] : []),
   ].join("\n");
 }
@@ -56,6 +57,7 @@ export interface PlayedPart {
   readonly minutes?: number;
   readonly recording?: string;
   readonly isStrict?: boolean;
+  readonly repeats?: number;
   /** Receives a line with the numbers of each suite. */
   readonly log?: (line: string) => void;
 }
@@ -64,14 +66,14 @@ export interface PlayedPart {
 export async function playSuites(peers: Peers, part: PlayedPart): Promise<Tally> {
   const { isAll = false, selection = {}, seed = 1 } = part;
   const { suites = isAll ? Object.keys(SUITES) : SHORT_SUITES } = part;
-  const { parallel = 3, minutes = DAY_MINUTES, recording, isStrict } = part;
+  const { parallel = 3, minutes = DAY_MINUTES, recording, isStrict, repeats } = part;
   const tally = newTally();
   const endMillis = performance.now() + minutes * 60_000;
   for (const suite of suites) {
     const cases = await SUITES[suite](peers, { seed, isAll });
     const flags = `${isAll ? " --all" : ""} --seed ${seed}`;
     const { compared, equal } = tally;
-    const options = { suite, flags, selection, parallel, endMillis, recording, isStrict };
+    const options = { suite, flags, selection, parallel, endMillis, recording, isStrict, repeats };
     await play(peers, cases, tally, options);
     part.log?.(`${suite}: ${tally.compared - compared} answers, ${tally.equal - equal} equal`);
   }

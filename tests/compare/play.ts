@@ -41,10 +41,12 @@ export interface Tally {
   readonly faults: Map<string, { readonly text: string; count: number }>;
   /** Cases for which there was no time. */
   readonly unplayed: string[];
+  /** Cases that were run again, once for each repetition. */
+  readonly repeated: string[];
 }
 
 export function newTally(): Tally {
-  return { compared: 0, equal: 0, known: new Map(), faults: new Map(), unplayed: [] };
+  return { compared: 0, equal: 0, known: new Map(), faults: new Map(), unplayed: [], repeated: [] };
 }
 
 export interface PlayOptions {
@@ -59,6 +61,8 @@ export interface PlayOptions {
   readonly recording?: string;
   /** Reports the differences that `known.ts` explains as faults too. */
   readonly isStrict?: boolean;
+  /** How often a case with an unexplained difference is run again; only its last run counts. */
+  readonly repeats?: number;
 }
 
 export async function play(
@@ -67,24 +71,37 @@ export async function play(
   tally: Tally,
   options: PlayOptions,
 ): Promise<void> {
-  const { suite, selection, parallel, endMillis } = options;
+  const { suite, selection, parallel, endMillis, repeats = 0 } = options;
+  const nameOf = ({ name }: Case) => `${suite} ${name}`;
   const chosen = cases.filter(({ name }) => name.includes(selection.case ?? ""));
   const together = chosen.filter(({ runsAlone }) => !runsAlone);
   const alone = chosen.filter(({ runsAlone }) => runsAlone);
   const work = async (waiting: Case[]) => {
     while (waiting.length > 0 && performance.now() < endMillis) {
       const one = waiting.shift()!;
-      const namespace = namespaceFor(suite, one.name);
-      const [theirs, ours] = await Promise.all([
-        recallOrRun(peers.kubernetes, one, namespace, options),
-        runOn(peers.balsa, one, namespace, selection),
-      ]);
-      compareSteps(theirs, ours, one.name, tally, options);
+      const [theirs, ours] = await runOnBoth(peers, one, options);
+      const own = newTally();
+      compareSteps(theirs, ours, one.name, own, options);
+      if (
+        own.faults.size > 0 &&
+        tally.repeated.filter((name) => name === nameOf(one)).length < repeats
+      ) {
+        tally.repeated.push(nameOf(one));
+        alone.push(one);
+      } else compareSteps(theirs, ours, one.name, tally, options);
     }
   };
   await Promise.all(Array.from({ length: parallel }, () => work(together)));
   await work(alone);
-  tally.unplayed.push(...[...together, ...alone].map(({ name }) => `${suite} ${name}`));
+  tally.unplayed.push(...[...together, ...alone].map(nameOf));
+}
+
+function runOnBoth(peers: Peers, one: Case, options: PlayOptions): Promise<[Step[], Step[]]> {
+  const namespace = namespaceFor(options.suite, one.name);
+  return Promise.all([
+    recallOrRun(peers.kubernetes, one, namespace, options),
+    runOn(peers.balsa, one, namespace, options.selection),
+  ]);
 }
 
 /** The steps of the real Kubernetes. Only whole cases are recorded. */
