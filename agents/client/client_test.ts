@@ -8,6 +8,7 @@ import { serveHttps } from "../../tests/fakes/https_api.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
 import type { Client } from "./client.ts";
 import { createHttpsClient, pathOf } from "./https.ts";
+import { until } from "../../tests/until.ts";
 
 interface World {
   readonly api: MemoryApi;
@@ -110,7 +111,7 @@ const cases: Record<string, (world: World) => Promise<void>> = {
       got.map((event) => `${event.type} ${event.object.metadata.name}`),
       ["ADDED Grün", "ADDED b", "DELETED b"],
     );
-    while (api.watcherCount > 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    await until(() => api.watcherCount === 0);
   },
 
   "reports are written, evicted pods are deleted, and each report has a result": async (

@@ -7,6 +7,7 @@ import { writeFile } from "node:fs/promises";
 import type { KubeObject } from "../api/meta.ts";
 import { pod } from "../../tests/fakes/pod_fixtures.ts";
 import { PodMachine } from "../../tests/fakes/pod_machine.ts";
+import { until } from "../../tests/until.ts";
 
 const deleted = { metadata: { ...pod().metadata, deletionTimestamp: "x" } };
 const withLifecycle = (lifecycle: object, more: object = {}) =>
@@ -69,9 +70,7 @@ Deno.test("deleting a pod interrupts its postStart hook", async () => {
   await using machine = await PodMachine.start();
   const subject = withLifecycle({ postStart: { sleep: { seconds: 600 } } });
   const settled = machine.settle(subject);
-  while (!machine.calls.includes("startContainer")) {
-    await new Promise((resolve) => setTimeout(resolve, 1));
-  }
+  await until(() => machine.calls.includes("startContainer"));
   machine.interrupt.abort();
   await settled.catch(() => {});
   machine.interrupt = new AbortController();

@@ -2,7 +2,6 @@
  * The harness with tiny parameters, so that the bench can't rot; its arithmetic by hand.
  */
 import assert from "node:assert/strict";
-import { NotServed } from "./executor.ts";
 import { runWorkload } from "./main.ts";
 import { readPerformanceConfig } from "./performance_config.ts";
 import { medianSample } from "./samples.ts";
@@ -79,13 +78,7 @@ for (const selected of everyWorkload()) {
   const size = Object.values(selected.workload.params).reduce((sum, value) => sum + value, 0);
   if (size > TINY) continue;
   Deno.test(`${selected.name} schedules all its pods`, async () => {
-    let items;
-    try {
-      items = await runWorkload(selected, "direct");
-    } catch (error) {
-      if (!(error instanceof NotServed)) throw error;
-      return console.log(`SKIP ${error.message}`);
-    }
+    const items = await runWorkload(selected, "direct");
     const metrics = items.map(({ labels }) => labels.Metric);
     assert(metrics.includes("SchedulingThroughput"));
     assert(metrics.includes("SchedulingAttemptDuration"));

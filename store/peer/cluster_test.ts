@@ -7,43 +7,37 @@ import {
   NAMES,
   open,
   optionsOf,
-  pause,
   put,
   startMember,
-  until,
 } from "../../tests/support/store_members.ts";
 import type { OpenedMember } from "../member/open.ts";
 import type { ApplyOutcome } from "../mvcc/outcome.ts";
+import { until } from "../../tests/until.ts";
 
-Deno.test("three members: elect, write anywhere, catch up by snapshot, no quorum", async () => {
+Deno.test("[alone] three members: elect, write anywhere, catch up by snapshot, no quorum", async () => {
   const ports = freePorts(3);
   const disks = NAMES.map(() => new FakeDisk());
   const start = (i: number) => startMember(i, ports, disks[i]);
   const [a, b, c] = await Promise.all([start(0), start(1), start(2)]);
-  await until("a leader", () => [a, b, c].every(({ member }) => member.raft.leader !== 0n));
+  await until(() => [a, b, c].every(({ member }) => member.raft.leader !== 0n));
   equal(a.member.clusterId, c.member.clusterId);
   for (const [i, one] of [a, b, c].entries()) equal((await put(one, `k${i}`)).kind, "put");
-  await until("equal members", () => isCaughtUp(a, b) && isCaughtUp(b, c));
+  await until(() => isCaughtUp(a, b) && isCaughtUp(b, c));
 
   // One goes away; the others go on, and their logs forget what it has not seen.
   await c.close();
-  await until(
-    "a leader among two",
-    () =>
-      [a, b].some(({ member }) => member.isServingLeader) && b.member.raft.leader !== c.member.id,
+  await until(() =>
+    [a, b].some(({ member }) => member.isServingLeader) && b.member.raft.leader !== c.member.id
   );
   const removed = await a.cluster.change({ ask: "memberRemove", id: b.member.id.toString(16) });
   deepEqual(removed, { kind: "member", reason: "unhealthy" }, "the quorum was given away");
   for (let i = 0; i < 60; i++) equal((await put(a, `more${i % 7}`)).kind, "put");
   disks[2] = disks[2].crash();
   const again = await start(2);
-  await until("the third has caught up", () => isCaughtUp(a, again));
+  await until(() => isCaughtUp(a, again));
   equal(again.member.machine.size().keyCount, a.member.machine.size().keyCount);
   equal((await put(again, "from the third")).kind, "put");
-  await until(
-    "everyone's client URLs are known",
-    () => a.member.membership.list().every((member) => member.clientUrls.length > 0),
-  );
+  await until(() => a.member.membership.list().every((member) => member.clientUrls.length > 0));
 
   // Without a quorum nothing is acknowledged, and what is there can still be read.
   const revision = again.member.machine.revision;
@@ -69,13 +63,13 @@ async function putPatiently(one: OpenedMember, key: string): Promise<void> {
   throw new Error(`${key} was never written: ${tried.join(", ")}`);
 }
 
-Deno.test("writes on their way to a leader that goes are taken by the next, once", async () => {
+Deno.test("[alone] writes on their way to a leader that goes are taken by the next, once", async () => {
   const ports = freePorts(3);
   const members = await Promise.all(
     NAMES.map((_, i) => startMember(i, ports, new FakeDisk(), { requestTimeoutMillis: 10_000 })),
   );
   const holds = () => members.every(({ member }) => member.raft.leader !== 0n);
-  await until("a leader", holds);
+  await until(holds);
   const leader = members.find(({ member }) => member.raft.role === "leader")!;
   const [one, other] = members.filter((member) => member !== leader);
   const before = one.member.machine.revision;
@@ -91,47 +85,43 @@ Deno.test("writes on their way to a leader that goes are taken by the next, once
   await Promise.all([one.close(), other.close()]);
 });
 
-Deno.test("a member that comes back at another address is led, and gets what it missed", async () => {
+Deno.test("[alone] a member that comes back at another address is led, and gets what it missed", async () => {
   const [ports, [moved]] = [freePorts(3), freePorts(1)];
   const disks = NAMES.map(() => new FakeDisk());
   const start = (i: number) => startMember(i, ports, disks[i]);
   const [a, b, c] = await Promise.all([start(0), start(1), start(2)]);
-  await until("a leader", () => [a, b, c].every(({ member }) => member.raft.leader !== 0n));
+  await until(() => [a, b, c].every(({ member }) => member.raft.leader !== 0n));
   await c.close();
-  await until("a leader among two", () => a.member.isServingLeader || b.member.isServingLeader);
+  await until(() => a.member.isServingLeader || b.member.isServingLeader);
   equal((await put(a, "meanwhile")).kind, "put");
   const listenPeerUrls = [`http://127.0.0.1:${moved}`];
   const back = await startMember(2, ports, disks[2], { listenPeerUrls });
-  await until("it is led", () => back.member.raft.leader !== 0n);
+  await until(() => back.member.raft.leader !== 0n);
   const id = back.member.id.toString(16);
   const update = { ask: "memberUpdate", id, peerUrls: listenPeerUrls } as const;
-  await until("the others know the address", () => {
+  await until(() => {
     void back.cluster.change(update);
     return a.member.membership.get(back.member.id)?.peerUrls.join() === listenPeerUrls.join();
   });
-  await until("it has all", () => isCaughtUp(back, a));
+  await until(() => isCaughtUp(back, a));
   await Promise.all([a.close(), b.close(), back.close()]);
 });
 
-Deno.test("a member that was away follows a leader that joined meanwhile", async () => {
+Deno.test("[alone] a member that was away follows a leader that joined meanwhile", async () => {
   const ports = freePorts(4);
   const disks = NAMES.map(() => new FakeDisk());
   // The check has to reject adding a fourth member while one of three is down.
   const [a, b, c] = await Promise.all(
     disks.map((disk, i) => startMember(i, ports, disk, { strictReconfigCheck: false })),
   );
-  await until("a leader", () => [a, b, c].every(({ member }) => member.raft.leader !== 0n));
+  await until(() => [a, b, c].every(({ member }) => member.raft.leader !== 0n));
   await c.close();
-  await until("a leader without it", () => [a, b].some(({ member }) => member.isServingLeader));
+  await until(() => [a, b].some(({ member }) => member.isServingLeader));
 
   const url = `http://127.0.0.1:${ports[3]}`;
   const add = { ask: "memberAdd", peerUrls: [url], isLearner: false } as const;
   // Members still make themselves known, and one change is made at a time.
-  let outcome = await a.cluster.change(add);
-  while (outcome.kind !== "changed") {
-    await pause();
-    outcome = await a.cluster.change(add);
-  }
+  await until(async () => (await a.cluster.change(add)).kind === "changed", 5);
   const { initialCluster, ...others } = optionsOf("a", ports);
   const d = await open(
     {
@@ -145,31 +135,32 @@ Deno.test("a member that was away follows a leader that joined meanwhile", async
     new FakeDisk(),
     4,
   );
-  await until("the newcomer has caught up", () => isCaughtUp(a, d));
-  while (!d.member.isServingLeader) {
+  await until(() => isCaughtUp(a, d));
+  await until(async () => {
+    if (d.member.isServingLeader) return true;
     for (const { cluster } of [a, b]) await cluster.moveLeader(d.member.id);
-    await pause();
-  }
+    return false;
+  }, 5);
 
   // It knows no member of this name, and can only respond on the accepted connection.
   const again = await startMember(2, ports, disks[2].crash());
   for (let i = 0; i < 3; i++) await putPatiently(d, `k${i}`);
-  await until("the one who was away has caught up", () => isCaughtUp(d, again));
+  await until(() => isCaughtUp(d, again));
   await putPatiently(again, "from the third");
   await Promise.all([a, b, d, again].map((one) => one.close()));
 });
 
-Deno.test("a member that was removed while it was away ends once another member says so", async () => {
+Deno.test("[alone] a member that was removed while it was away ends once another member says so", async () => {
   const ports = freePorts(3);
   const disks = NAMES.map(() => new FakeDisk());
   const [a, b, c] = await Promise.all(
     disks.map((disk, i) => startMember(i, ports, disk, { strictReconfigCheck: false })),
   );
-  await until("a leader", () => [a, b, c].every(({ member }) => member.raft.leader !== 0n));
+  await until(() => [a, b, c].every(({ member }) => member.raft.leader !== 0n));
   await c.close();
-  await until("a leader without it", () => [a, b].some(({ member }) => member.isServingLeader));
+  await until(() => [a, b].some(({ member }) => member.isServingLeader));
   const remove = { ask: "memberRemove", id: c.member.id.toString(16) } as const;
-  while ((await a.cluster.change(remove)).kind !== "changed") await pause();
+  await until(async () => (await a.cluster.change(remove)).kind === "changed", 5);
   const again = await startMember(2, ports, disks[2]);
   const { kind, message } = await again.member.failed;
   equal(kind, "removed");

@@ -5,22 +5,19 @@ import {
   freePorts,
   isCaughtUp,
   NAMES,
-  pause,
   put,
   startMember,
-  until,
 } from "../../tests/support/store_members.ts";
 import type { OpenedMember } from "../member/open.ts";
+import { until } from "../../tests/until.ts";
 
 /** Three members that know each other's client URLs, so that all have taken part. */
 async function startGroup(ports: readonly number[], disks: readonly FakeDisk[]) {
   const members = await Promise.all(disks.map((disk, i) => startMember(i, ports, disk)));
-  await until(
-    "all members are known as started",
-    () =>
-      members.every(({ member }) =>
-        member.membership.list().every((one) => one.clientUrls.length > 0)
-      ),
+  await until(() =>
+    members.every(({ member }) =>
+      member.membership.list().every((one) => one.clientUrls.length > 0)
+    )
   );
   return members;
 }
@@ -28,7 +25,7 @@ async function startGroup(ports: readonly number[], disks: readonly FakeDisk[]) 
 const closeAll = (members: readonly OpenedMember[]) =>
   Promise.all(members.map((one) => one.close()));
 
-Deno.test("a member whose disk was replaced does not vote again, and no write is lost", async () => {
+Deno.test("[alone] a member whose disk was replaced does not vote again, and no write is lost", async () => {
   const ports = freePorts(3);
   const disks = NAMES.map(() => new FakeDisk());
   const [a, b, c] = await startGroup(ports, disks);
@@ -50,16 +47,14 @@ Deno.test("a member whose disk was replaced does not vote again, and no write is
   await rejects(startMember(1, ports, new FakeDisk()), /has already been bootstrapped/);
 
   const first = await startMember(0, ports, disks[0]);
-  await until(
-    "the two that have data agree",
-    () =>
-      behind.member.raft.leader !== 0n && isCaughtUp(first, behind) &&
-      behind.member.machine.size().keyCount === 20,
+  await until(() =>
+    behind.member.raft.leader !== 0n && isCaughtUp(first, behind) &&
+    behind.member.machine.size().keyCount === 20
   );
   await closeAll([first, behind]);
 });
 
-Deno.test("members of a new group start one after the other, also after a start that was cut off", async () => {
+Deno.test("[alone] members of a new group start one after the other, also after a start that was cut off", async () => {
   const ports = freePorts(3);
   const disks = NAMES.map(() => new FakeDisk());
   const alone = await startMember(0, ports, disks[0]);
@@ -67,46 +62,37 @@ Deno.test("members of a new group start one after the other, also after a start 
   await alone.close();
   const a = await startMember(0, ports, disks[0]);
   const b = await startMember(1, ports, disks[1]);
-  await until("two elect a leader", () => a.member.isServingLeader || b.member.isServingLeader);
+  await until(() => a.member.isServingLeader || b.member.isServingLeader);
   equal((await put(a, "k")).kind, "put");
   const c = await startMember(2, ports, disks[2]);
-  await until("the last one follows", () => isCaughtUp(a, c));
+  await until(() => isCaughtUp(a, c));
   await closeAll([a, b, c]);
 });
 
-Deno.test("a member that committed more than the leader's log holds stops, and an alarm names it", async () => {
+Deno.test("[alone] a member that committed more than the leader's log holds stops, and an alarm names it", async () => {
   const ports = freePorts(3);
   const disks = NAMES.map(() => new FakeDisk());
   const group = await startGroup(ports, disks);
-  await until(
-    "all are equal",
-    () => isCaughtUp(group[0], group[1]) && isCaughtUp(group[1], group[2]),
-  );
+  await until(() => isCaughtUp(group[0], group[1]) && isCaughtUp(group[1], group[2]));
   const old = disks.slice(1).map((disk) => disk.crash(() => true));
   for (let i = 0; i < 20; i++) equal((await put(group[0], `k${i}`)).kind, "put");
-  await until(
-    "all are equal",
-    () => isCaughtUp(group[0], group[1]) && isCaughtUp(group[1], group[2]),
-  );
+  await until(() => isCaughtUp(group[0], group[1]) && isCaughtUp(group[1], group[2]));
   await closeAll(group);
 
   const b = await startMember(1, ports, old[0]);
   const c = await startMember(2, ports, old[1]);
-  await until(
-    "the copies elect a leader",
-    () => b.member.isServingLeader || c.member.isServingLeader,
-  );
+  await until(() => b.member.isServingLeader || c.member.isServingLeader);
   const ahead = await startMember(0, ports, disks[0]);
   const error = await ahead.member.failed;
   equal(error.kind, "data");
   match(error.message, /^the cluster lost acknowledged writes that \/data holds: .*committed here/);
   const alarms = [{ memberId: ahead.member.id, alarm: "corrupt" }];
-  await until("an alarm", () => b.member.machine.alarms("none").length > 0);
+  await until(() => b.member.machine.alarms("none").length > 0);
   deepEqual(b.member.machine.alarms("none"), alarms);
   await closeAll([ahead, b, c]);
 });
 
-Deno.test("a member that once began alone does not begin again beside the members it gained", async () => {
+Deno.test("[alone] a member that once began alone does not begin again beside the members it gained", async () => {
   const ports = freePorts(3);
   const nameOf = (i: number) => ({ name: NAMES[i], peerUrls: [`http://127.0.0.1:${ports[i]}`] });
   const alone = { initialCluster: [nameOf(0)], strictReconfigCheck: false };
@@ -114,17 +100,17 @@ Deno.test("a member that once began alone does not begin again beside the member
   const joined: OpenedMember[] = [];
   for (const i of [1, 2]) {
     const add = { ask: "memberAdd", peerUrls: nameOf(i).peerUrls, isLearner: false } as const;
-    while ((await first.cluster.change(add)).kind !== "changed") await pause();
+    await until(async () => (await first.cluster.change(add)).kind === "changed", 5);
     const options = {
       initialCluster: [nameOf(0), nameOf(i)],
       initialClusterState: "existing",
     } as const;
     joined.push(await startMember(i, ports, new FakeDisk(), options));
-    await until("it follows", () => isCaughtUp(first, joined.at(-1)!));
+    await until(() => isCaughtUp(first, joined.at(-1)!));
   }
   for (let i = 0; i < 5; i++) equal((await put(joined[0], `k${i}`)).kind, "put");
   await first.close();
-  await until("a leader among two", () => joined.some(({ member }) => member.isServingLeader));
+  await until(() => joined.some(({ member }) => member.isServingLeader));
 
   const again = await startMember(0, ports, new FakeDisk(), alone);
   const { kind, message } = await again.member.failed;

@@ -11,6 +11,7 @@ import { createHttpsClient } from "../../agents/client/https.ts";
 import { createInProcessClient } from "../../agents/client/in_process.ts";
 import { Informer } from "../../agents/client/informer.ts";
 import { MemoryStore } from "../../store/memory_store.ts";
+import { until } from "../until.ts";
 
 async function withServer(test: (clients: Record<string, Client>) => Promise<void>) {
   const pkiDirectory = await Deno.makeTempDir();
@@ -72,18 +73,14 @@ Deno.test({
         }
         await client.delete(configMaps, place);
         await assert.rejects(client.get(configMaps, place), hasReason("NotFound"));
-        while (informer.lister.get(place) !== undefined) await pause();
+        await until(() => informer.lister.get(place) === undefined);
         informer.stop();
       }
     }),
 });
 
 async function reached(informer: Informer, object: KubeObject): Promise<void> {
-  while (!informer.hasReached(object.metadata.resourceVersion!)) await pause();
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, 5));
+  await until(() => informer.hasReached(object.metadata.resourceVersion!));
 }
 
 function hasReason(reason: string): (error: unknown) => boolean {

@@ -21,7 +21,8 @@ export const ADMIN: UserInfo = {
 
 /** A clock that tests advance. */
 export class HandClock {
-  readonly sliceMillis = Infinity;
+  /** Tests of time slices set a limit. */
+  sliceMillis = Infinity;
   #now: number;
   readonly #timers = new Set<{ at: number; every: number; callback: () => void }>();
 

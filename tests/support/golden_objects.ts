@@ -18,6 +18,19 @@ const MAY_BE_MISSING: readonly RegExp[] = [
   /^storagemigration\.k8s\.io\.v1\./,
 ];
 
+/** A test that needs the golden objects. Without them it is skipped, unless skips are forbidden. */
+export function goldenTest(name: string, fn: (directory: string) => void): void {
+  const ignore = GOLDEN_DIRECTORY === undefined && Deno.env.get("BALSA_FORBID_SKIPS") !== "1";
+  if (ignore) console.log(`SKIP ${name}: BALSA_K8S_TESTDATA names no directory`);
+  Deno.test({ name, ignore }, () => {
+    assert.ok(
+      GOLDEN_DIRECTORY !== undefined,
+      "BALSA_K8S_TESTDATA must name upstream's golden objects",
+    );
+    fn(GOLDEN_DIRECTORY);
+  });
+}
+
 /** The name of a row's files, without the extension. */
 export function goldenName({ group, version, kind }: Resource): string {
   return `${group === "" ? "core" : group}.${version}.${kind}`;
@@ -25,10 +38,6 @@ export function goldenName({ group, version, kind }: Resource): string {
 
 /** The rows that have golden objects. Errors: throws if one is missing without a reason. */
 export function withGoldens(rows: readonly Resource[]): readonly Resource[] {
-  assert.ok(
-    GOLDEN_DIRECTORY !== undefined,
-    "BALSA_K8S_TESTDATA must name upstream's golden objects",
-  );
   return rows.filter((row) => {
     const name = goldenName(row);
     if (existsSync(`${GOLDEN_DIRECTORY}/${name}.json`)) return true;

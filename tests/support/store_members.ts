@@ -1,5 +1,4 @@
 /** Members of a store over loopback TCP, each on a fake disk. */
-import { ok } from "node:assert/strict";
 import { denoDeps } from "../../store/deno_runtime.ts";
 import type { StoreOptions } from "../../store/member/config.ts";
 import { type OpenedMember, openMember } from "../../store/member/open.ts";
@@ -46,18 +45,6 @@ export function optionsOf(name: string, ports: readonly number[]): StoreOptions 
     snapshotCatchUpEntries: 2,
     segmentBytes: 65536,
   };
-}
-
-export function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, 5));
-}
-
-export async function until(what: string, holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + 60_000;
-  while (!holds()) {
-    ok(performance.now() < deadline, `${what} did not come true in a minute`);
-    await pause();
-  }
 }
 
 export function put(opened: OpenedMember, key: string): Promise<ApplyOutcome> {

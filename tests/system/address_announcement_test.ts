@@ -14,6 +14,7 @@ import { MemoryApi } from "../fakes/memory_api.ts";
 import { run } from "./cluster.ts";
 import { must } from "./service_network.ts";
 import { systemTest } from "./tools.ts";
+import { untilPasses } from "../until.ts";
 
 const ADDRESSES = ["192.0.2.40", "2001:db8::40"];
 const PLACES = ["link", "client", "n1", "n2"] as const;
@@ -23,7 +24,7 @@ const LONGEST_MOVE_MILLIS = 20_000;
 const nameOf = (place: typeof PLACES[number]) => `balsa${Deno.pid}${place}`;
 
 systemTest(
-  "a load balancer's address is served by one node, and by another after that one crashes",
+  "[alone] a load balancer's address is served by one node, and by another after that one crashes",
   ["root", "ip"],
   async () => {
     try {
@@ -106,16 +107,17 @@ async function answersAt(address: string, node: "n1" | "n2"): Promise<void> {
   const [{ address: hardware }] = JSON.parse(
     (await run("ip", ["-n", nameOf(node), "-json", "link", "show", "eth0"])).stdout,
   );
-  const deadline = Date.now() + LONGEST_MOVE_MILLIS;
-  for (;;) {
+  const check = async () => {
     // A datagram makes the client resolve the address, unless it is cached.
     const script = `echo x > /dev/udp/${address}/9`;
     await run("ip", ["netns", "exec", nameOf("client"), "bash", "-c", script]);
     const { stdout } = await run("ip", ["-n", nameOf("client"), "neigh", "show", address]);
-    if (stdout.includes(hardware) && await has(node, address)) return;
-    assert(Date.now() < deadline, `${address} is not at ${node}: ${stdout}`);
-    await new Promise((resolve) => setTimeout(resolve, 200));
-  }
+    assert(
+      stdout.includes(hardware) && await has(node, address),
+      `${address} is not at ${node}: ${stdout}`,
+    );
+  };
+  await untilPasses(check, 200, LONGEST_MOVE_MILLIS);
 }
 
 async function has(node: "n1" | "n2", address: string): Promise<boolean> {

@@ -6,7 +6,8 @@ import assert from "node:assert/strict";
 import { startWebhookServer } from "../fakes/webhook_server.ts";
 import { freePort } from "../free_port.ts";
 import { Kubectl, makeDataDir, startCluster } from "./cluster.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
+import { until } from "../until.ts";
 
 const POLICY = `apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -52,7 +53,7 @@ systemTest(
       await test.step("the controller counts the usage of a ResourceQuota, and pods are charged to it", async () => {
         await kubectl.ok("create quota small --hard=pods=1,count/secrets=0");
         const used = "get quota small -o jsonpath={.status.used.pods}";
-        while (await kubectl.ok(used) !== "0") await new Promise((done) => setTimeout(done, 50));
+        await until(async () => await kubectl.ok(used) === "0", 50);
         await kubectl.ok("run one --image=busybox");
         assert.equal(await kubectl.ok(used), "1");
         const pulled = "get pod one -o jsonpath={.spec.containers[0].imagePullPolicy}";
@@ -66,7 +67,7 @@ systemTest(
           /exceeded quota: small, requested: count\/secrets=1, used: count\/secrets=0, limited: count\/secrets=0/,
         );
         await kubectl.ok("delete pod one --now");
-        while (await kubectl.ok(used) !== "0") await new Promise((done) => setTimeout(done, 50));
+        await until(async () => await kubectl.ok(used) === "0", 50);
       });
 
       await test.step("a ValidatingAdmissionPolicy rejects a request with its own message", async () => {
@@ -104,7 +105,7 @@ systemTest(
       });
     } finally {
       await webhook.close();
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
       await Deno.remove(dataDir, { recursive: true });
     }
   },

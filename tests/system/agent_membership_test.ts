@@ -8,9 +8,9 @@ import { balsaInside, startBalsa } from "./cluster.ts";
 import { RUNTIME_NEEDS } from "./runtime/start.ts";
 import { systemTest } from "./tools.ts";
 import { inside, kubectlOn, withMachines } from "./two_machines.ts";
+import { until } from "../until.ts";
 
 const NEEDS = [...["root", "kubectl-1.36"] as const, ...RUNTIME_NEEDS];
-const LONGEST_RENEWAL_MILLIS = 30_000;
 
 systemTest("an agent applies a new CA and a new token", NEEDS, async (t) => {
   await withMachines(async ({ dataDir, runtime, running }) => {
@@ -45,7 +45,7 @@ systemTest("an agent applies a new CA and a new token", NEEDS, async (t) => {
     const first = await token();
     let stop = await start("one", first);
     const annotation = "{.metadata.annotations.balsa/certificate-authority}";
-    await until(async () => await kubectl(`get node one -o jsonpath=${annotation}`) !== "");
+    await until(async () => await kubectl(`get node one -o jsonpath=${annotation}`) !== "", 200);
     await stop();
 
     await t.step("the old CA can't be dropped while a stopped node needs it", async () => {
@@ -58,7 +58,7 @@ systemTest("an agent applies a new CA and a new token", NEEDS, async (t) => {
       "the started node renews its certificate, and restarts after the old CA is dropped",
       async () => {
         stop = await start("one", first);
-        await until(async () => (await drop()).code === 0);
+        await until(async () => (await drop()).code === 0, 200);
         // The kubelet trusts only the new CA now, also for the API server's client certificate.
         const pods = () => kubectl("get --raw /api/v1/nodes/one/proxy/pods");
         assert.match(await pods(), /PodList/);
@@ -87,11 +87,3 @@ systemTest("an agent applies a new CA and a new token", NEEDS, async (t) => {
     });
   });
 });
-
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + LONGEST_RENEWAL_MILLIS;
-  while (!await holds()) {
-    assert(performance.now() < deadline, "it did not happen in time");
-    await new Promise((resolve) => setTimeout(resolve, 200));
-  }
-}

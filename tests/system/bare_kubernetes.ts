@@ -8,6 +8,7 @@ import { createHttpsClient } from "../../agents/client/https.ts";
 import { formatForkKubeconfig } from "../../agents/lab/fork/fork_files.ts";
 import { freePort } from "../free_port.ts";
 import { requireTool } from "./tools.ts";
+import { untilPasses } from "../until.ts";
 
 export interface BareKubernetes {
   readonly client: Client;
@@ -85,13 +86,11 @@ export async function startBareKubernetes(
     ...[`--service-account-key-file=${signing}`, `--service-account-signing-key-file=${signing}`],
     `--audit-policy-file=${write("audit.json", JSON.stringify(AUDIT_POLICY))}`,
   ]);
-  const endMillis = Date.now() + START_MILLIS;
-  while (await client.get(namespaces, { name: "default" }).catch(() => null) === null) {
-    if (Date.now() > endMillis) {
-      throw await stop().then(() => new Error("kube-apiserver is not ready"));
-    }
-    await new Promise((resolve) => setTimeout(resolve, 300));
-  }
+  await untilPasses(() => client.get(namespaces, { name: "default" }), 300, START_MILLIS)
+    .catch(async (cause) => {
+      await stop();
+      throw new Error("kube-apiserver is not ready", { cause });
+    });
   for (const [tool, flags] of Object.entries(components)) {
     run(tool as keyof typeof components, [
       ...[`--kubeconfig=${kubeconfigs.admin}`, "--leader-elect=false", "--secure-port=0"],

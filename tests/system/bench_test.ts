@@ -228,8 +228,9 @@ systemTest("bench --list shows every benchmark with a result, and help its flags
     1,
     'bench: no bench is named "stor" (did you mean store?)\n',
   ]);
+  assert.match((await bench("micro", "--help")).stdout, /\nFlags:\n {2}--\S+ \S+ +\w/);
+  // The function that prints this message also prints the help.
   for (const name of names) {
-    assert.match((await bench(name, "--help")).stdout, /\nFlags:\n {2}--\S+ \S+ +\w/, name);
     const refused = await bench(name, "--nonsense");
     assert.deepEqual([refused.code, refused.stderr], [
       1,

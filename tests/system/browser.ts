@@ -1,7 +1,7 @@
 /** Headless Chromium, as a user of the web UI. */
-import { setTimeout } from "node:timers/promises";
 import { launch, type Page } from "puppeteer-core";
 import { requireTool } from "./tools.ts";
+import { until } from "../until.ts";
 
 const TIMEOUT_MILLIS = 60_000;
 
@@ -59,11 +59,12 @@ function clickIfReachable(element: Element): boolean {
  * Puppeteer's mouse misses an element that moves after its position was read.
  */
 export async function click(page: Page, selector: string): Promise<void> {
-  for (const deadline = Date.now() + TIMEOUT_MILLIS;; await setTimeout(100)) {
+  await until(async () => {
     const element = await page.waitForSelector(selector);
-    if (await element?.evaluate(clickIfReachable)) return;
-    if (Date.now() > deadline) throw new Error(`${selector} is disabled, hidden or covered`);
-  }
+    return await element?.evaluate(clickIfReachable) === true;
+  }, 100).catch((cause) => {
+    throw new Error(`${selector} is missing, disabled, hidden or covered`, { cause });
+  });
 }
 
 /** Clicks the button that contains this text. */

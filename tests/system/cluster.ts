@@ -9,7 +9,7 @@ import type { Client } from "../../agents/client/client.ts";
 import { createHttpsClient, type HttpsClientOptions } from "../../agents/client/https.ts";
 import { freePort } from "../free_port.ts";
 import { projectRoot } from "../source_tree.ts";
-import { until } from "../until.ts";
+import { untilPasses } from "../until.ts";
 import { unmountBelow } from "./runtime/directory.ts";
 import { requireTool, type Tool } from "./tools.ts";
 
@@ -32,6 +32,8 @@ export interface CommandResult {
 export interface BalsaProcess {
   /** Everything that it printed so far. */
   readonly printed: () => string;
+  /** Waits until its output matches. Errors: rejects with the output after a minute. */
+  readonly shows: (pattern: RegExp) => Promise<void>;
   readonly pid: number;
   /** Resolves with the exit code. */
   readonly exited: Promise<number>;
@@ -106,11 +108,15 @@ export async function withCluster(
   const cluster = await startCluster({ dataDir, port: freePort(), flags });
   try {
     await run(cluster);
+  } catch (error) {
+    console.log(`The last output of balsa up:\n${cluster.printed().slice(-4_000)}`);
+    throw error;
   } finally {
-    assert.equal(await cluster.stop(), 0);
+    await cluster.stop();
     await unmountBelow(dataDir);
     await Deno.remove(dataDir, { recursive: true });
   }
+  assert.equal(await cluster.exited, 0, cluster.printed());
 }
 
 /**
@@ -151,32 +157,33 @@ export async function startBalsa(
   try {
     await isReady.promise;
   } catch (error) {
-    try {
-      child.kill("SIGKILL");
-    } catch {
-      // It has exited already.
-    }
+    signal(child, "SIGKILL");
     throw error;
   } finally {
     clearTimeout(timer);
   }
   return {
     printed: () => text,
+    shows: (pattern) => untilPasses(() => assert.match(text, pattern), 20),
     pid: child.pid,
     exited,
     stop: () => {
-      child.kill("SIGTERM");
+      signal(child, "SIGTERM");
       return exited;
     },
     kill: async () => {
-      try {
-        child.kill("SIGKILL");
-      } catch {
-        // It has exited already.
-      }
+      signal(child, "SIGKILL");
       await exited;
     },
   };
+}
+
+function signal(child: Deno.ChildProcess, name: Deno.Signal): void {
+  try {
+    child.kill(name);
+  } catch {
+    // It has exited already.
+  }
 }
 
 function spawnBalsa(
@@ -323,8 +330,7 @@ export class Kubectl {
       for await (const chunk of child.stdout.pipeThrough(new TextDecoderStream())) text += chunk;
     })();
     return {
-      shows: (pattern) =>
-        until(() => pattern.test(text), 20).catch(() => assert.match(text, pattern)),
+      shows: (pattern) => untilPasses(() => assert.match(text, pattern), 20),
       async [Symbol.asyncDispose]() {
         await child[Symbol.asyncDispose]();
         await ended;

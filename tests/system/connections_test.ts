@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { freePort } from "../free_port.ts";
 import { makeDataDir, startCluster } from "./cluster.ts";
 import { MemberProcess, withDirectory } from "./store/member_process.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
+import { untilPasses } from "../until.ts";
 
 const HOST = "127.0.0.1";
-const RECOVERY_MILLIS = 10_000;
 /**
  * kube-apiserver closes an idle connection after 32 s; the remaining time is for a busy machine.
  */
@@ -47,11 +47,9 @@ async function responds(port: number, hello: Uint8Array): Promise<boolean> {
 }
 
 async function assertResponds(name: string, port: number, hello: Uint8Array): Promise<void> {
-  const deadline = performance.now() + RECOVERY_MILLIS;
-  while (!await responds(port, hello)) {
-    assert(performance.now() < deadline, `${name} does not accept connections any more`);
-    await pause(100);
-  }
+  await untilPasses(async () =>
+    assert(await responds(port, hello), `${name} does not accept connections any more`)
+  );
 }
 
 /** A TLS record that every server rejects with an alert. */
@@ -94,10 +92,10 @@ systemTest("the API server accepts connections after too many open files", [], a
       await exhaust(each, 300);
       await assertResponds(name, each, TLS_HELLO);
     }
-    assert.match(cluster.printed(), /warn +too many open files: .*ulimit -n/);
+    await cluster.shows(/warn +too many open files: .*ulimit -n/);
     await assertSilentClosed(ports);
   } finally {
-    assert.equal(await cluster.stop(), 0);
+    await checkStop(cluster);
     await Deno.remove(dataDir, { recursive: true });
   }
 });
@@ -121,7 +119,7 @@ systemTest(
         await assertResponds("the port for peers", ports.peers, PEER_HELLO);
         await assertSilentClosed(ports);
       } finally {
-        assert.equal(await member.stop(), 0);
+        await checkStop(member);
       }
     }),
 );

@@ -8,12 +8,12 @@ import {
   removeContainers,
   removeDirectory,
   run,
-  waitFor,
   writeNetwork,
 } from "./runtime/directory.ts";
 import { makeTestImages, PAUSE_IMAGE, type TestImage, writeImages } from "./runtime/image.ts";
 import type { RuntimeOptions, TestRuntime } from "./runtime/start.ts";
 import { requireTool, toolPath } from "./tools.ts";
+import { untilPasses } from "../until.ts";
 
 export { TEST_IMAGE } from "./runtime/image.ts";
 
@@ -44,7 +44,7 @@ export async function startContainerd(
     run(programs.ctr, ["--address", socketPath, "--namespace", "k8s.io", ...args]);
   const start = async () => {
     child = await spawn(programs, directory, inside);
-    await waitFor(() => ctr("version"));
+    await untilPasses(() => ctr("version"));
   };
   const load = async (images: readonly TestImage[]) => {
     const archive = join(directory, "images.tar");
@@ -61,7 +61,7 @@ export async function startContainerd(
     await removeDirectory(directory);
   };
   try {
-    await waitFor(() => ctr("version"));
+    await untilPasses(() => ctr("version"));
     await load(await makeTestImages(directory));
   } catch (error) {
     const said = await Deno.readTextFile(join(directory, "log"));
@@ -97,6 +97,11 @@ function programsOf(isNew: boolean): Programs {
   const runc = toolPath("runc-1.4");
   if (isNew && containerd !== null && ctr !== null && runc !== null) {
     return { containerd, ctr, path: [dirname(runc), dirname(containerd)] };
+  }
+  if (isNew) {
+    const reason = "this machine has no containerd 2.1 with runc 1.4";
+    if (Deno.env.get("BALSA_FORBID_SKIPS") === "1") throw new Error(reason);
+    console.log(`SKIP pods in user namespaces, except their rejection: ${reason}`);
   }
   return { containerd: requireTool("containerd"), ctr: requireTool("ctr"), path: [] };
 }

@@ -16,6 +16,7 @@ import { makeTestImages, type TestImage } from "./runtime/image.ts";
 import { makeTestAuthority, PATH_ANNOTATION, runSigner } from "./runtime/pod_signer.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE, type TestRuntime } from "./runtime/start.ts";
 import { requireTool, systemTest } from "./tools.ts";
+import { untilPasses } from "../until.ts";
 
 const OPENSSL_IMAGE = "localhost/balsa-test/openssl:1";
 const SIGNER = "signer.example/pods";
@@ -58,13 +59,13 @@ class Scene {
     });
   }
 
-  async until(name: string, holds: (status: KubeObject["status"]) => unknown): Promise<KubeObject> {
-    for (const deadline = performance.now() + TIMEOUT_MILLIS;;) {
+  until(name: string, holds: (status: KubeObject["status"]) => unknown): Promise<KubeObject> {
+    const check = async () => {
       const pod = await this.client.get<KubeObject>(pods, { namespace: "default", name });
-      if (holds(pod.status)) return pod;
-      assert.ok(performance.now() < deadline, JSON.stringify(pod.status));
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
+      assert.ok(holds(pod.status), JSON.stringify(pod.status));
+      return pod;
+    };
+    return untilPasses(check, 100, TIMEOUT_MILLIS);
   }
 
   /** @returns the log of a pod after it has succeeded */

@@ -10,6 +10,7 @@ import { ImageCollector } from "../../agents/kubelet/images/collect.ts";
 import { eventually } from "./eventually.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE, type TestRuntime } from "./runtime/start.ts";
 import { systemTest } from "./tools.ts";
+import { until } from "../until.ts";
 
 const shows = (name: string, spec: string, command: string) =>
   `apiVersion: v1
@@ -174,10 +175,7 @@ async function resources(kubectl: Kubectl): Promise<void> {
   const uid = await kubectl.ok("get pod resources -o jsonpath={.metadata.uid}");
   const mounted = async () => (await Deno.readTextFile("/proc/self/mountinfo")).includes(uid);
   // Memory is released when the pod has terminated, not when it is deleted.
-  for (let tries = 0; tries < 150 && await mounted(); tries++) {
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-  assert.ok(!await mounted());
+  await until(async () => !await mounted(), 100);
   const disk = "get nodes -o jsonpath={.items[0].status.capacity.ephemeral-storage}";
   assert.match(await kubectl.ok(disk), /^\d+[kMGT]?$/);
 }

@@ -77,7 +77,7 @@ systemTest(
     const execIn = (pod: string, ...command: string[]) =>
       kubectl(["exec", pod, "--", "busybox", ...command]);
     try {
-      assert.match(cluster.printed(), new RegExp(`DNS server for pods at ${ADDRESS}`));
+      await cluster.shows(new RegExp(`DNS server for pods at ${ADDRESS}`));
       assert.equal((await kubectl(["apply", "-f", "-"], OBJECTS)).code, 0);
       const ready = await kubectl([
         "wait",

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { freePort } from "../free_port.ts";
 import { Kubectl, makeDataDir, startCluster } from "./cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE, type TestRuntime } from "./runtime/start.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 
 const POD = `apiVersion: v1
 kind: ConfigMap
@@ -68,7 +68,7 @@ systemTest(
       });
       await goneAfterDelete(test, new Kubectl("kubectl-1.36", cluster), runtime);
     } finally {
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
       await runtime.stop();
       await Deno.remove(dataDir, { recursive: true });
     }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { freePort } from "../free_port.ts";
 import { Kubectl, makeDataDir, startCluster } from "./cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "./runtime/start.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 
 const POD = `apiVersion: v1
 kind: ConfigMap
@@ -100,7 +100,7 @@ systemTest(
         await assert.rejects(Deno.stat(spec.hostPath.path), Deno.errors.NotFound);
       });
     } finally {
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
       await runtime.stop();
       await Deno.remove(dataDir, { recursive: true });
     }

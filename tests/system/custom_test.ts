@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { registrationOf, startAggregatedServer } from "../fakes/aggregated_server.ts";
 import { freePort } from "../free_port.ts";
 import { Kubectl, makeDataDir, startCluster } from "./cluster.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 
 const DEFINITION = `
 apiVersion: apiextensions.k8s.io/v1
@@ -65,7 +65,7 @@ for (const version of ["kubectl-1.36", "kubectl-1.32"] as const) {
       cluster = await startCluster(options);
       await walkOn(test, new Kubectl(version, cluster));
     } finally {
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
       await Deno.remove(dataDir, { recursive: true });
     }
   });
@@ -159,7 +159,7 @@ for (const version of ["kubectl-1.36", "kubectl-1.32"] as const) {
       await aggregate(test, kubectl, wardle);
     } finally {
       await wardle.close();
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
       await Deno.remove(dataDir, { recursive: true });
     }
   });

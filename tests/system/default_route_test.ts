@@ -10,6 +10,7 @@ import { mustRun } from "../../agents/machine/program.ts";
 import { run } from "./cluster.ts";
 import { connect, inside, nameOf } from "./pod_network.ts";
 import { requireTool, systemTest } from "./tools.ts";
+import { untilPasses } from "../until.ts";
 
 const ROUTER = [0xfe, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1];
 const ALL_NODES = [0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1];
@@ -46,12 +47,10 @@ systemTest(
     try {
       await connect([["n1", "192.0.2.1"], ["router", "192.0.2.254"]]);
       // A new link ignores advertisements for a moment.
-      const deadline = Date.now() + 10_000;
-      while (!(await routes()).includes("via fe80::1") && Date.now() < deadline) {
+      await untilPasses(async () => {
         await advertise();
-        await new Promise((resolve) => setTimeout(resolve, 200));
-      }
-      assert.match(await routes(), /default via fe80::1 dev eth0 proto ra/);
+        assert.match(await routes(), /default via fe80::1 dev eth0 proto ra/);
+      }, 200);
       await networkHost("/nonexistent", inside("n1")).allowForwarding([4, 6]);
       const setting = "net.ipv6.conf.all.forwarding";
       assert.equal(await mustRun([...inside("n1"), "sysctl", "-n", setting]), "1");

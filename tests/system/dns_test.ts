@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { freePort } from "../free_port.ts";
 import { startBalsa, withCluster } from "./cluster.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
+import { until } from "../until.ts";
 
 systemTest(
   "balsa dns as its own process resolves names of the cluster",
@@ -20,9 +21,7 @@ systemTest(
           const response = await fetch(`http://127.0.0.1:${httpPort}${path}`);
           return `${response.status} ${await response.text()}`;
         };
-        while (await get("/ready") !== "200 OK") {
-          await new Promise((resolve) => setTimeout(resolve, 20));
-        }
+        await until(async () => await get("/ready") === "200 OK", 20);
         const nameServer = { ipAddr: "127.0.0.1", port };
         const name = "kubernetes.default.svc.cluster.local.";
         const [address] = await Deno.resolveDns(name, "A", { nameServer });
@@ -35,7 +34,7 @@ systemTest(
           /^coredns_dns_responses_total\{.*rcode="NOERROR".*\} 2$/m,
         );
       } finally {
-        assert.equal(await dns.stop(), 0);
+        await checkStop(dns);
       }
     }),
 );

@@ -16,7 +16,7 @@ import { projectRoot } from "../source_tree.ts";
 import { balsa, clientOf, HOLLOW, run, startCluster } from "./cluster.ts";
 import { balsaOk } from "./experiments/small_experiment.ts";
 import { withDirectory } from "./store/member_process.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 
 /** The path of a file of the release. */
 type At = (name: string) => string;
@@ -57,7 +57,7 @@ async function snapshotRestores(at: At, modes: readonly object[]): Promise<void>
     assert.deepEqual(items.map(({ spec }) => spec.disruptionMode), modes);
   } finally {
     client.close();
-    assert.equal(await cluster.stop(), 0);
+    await checkStop(cluster);
   }
 }
 

@@ -13,7 +13,7 @@ import { until } from "../until.ts";
 import { clientOf, HOLLOW, NO_NETWORK, SOURCES, startBalsa, type StartWay } from "./cluster.ts";
 import { startWayOf } from "./releases.ts";
 import { withDirectory } from "./store/member_process.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 
 const MERGE = "application/merge-patch+json";
 const metadata = { namespace: "default", name: "train" };
@@ -33,7 +33,7 @@ async function withRelease<T>(way: StartWay, dataDir: string, use: (client: Clie
     return await use(client);
   } finally {
     client.close();
-    assert.equal(await cluster.stop(), 0);
+    await checkStop(cluster);
   }
 }
 

@@ -10,7 +10,7 @@ import { parse } from "yaml";
 import { freePort } from "../free_port.ts";
 import { pause } from "./servers/load.ts";
 import { makeDataDir, startCluster, type TestCluster } from "./cluster.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 
 const OBJECTS = 200;
 /** Four times what a flow's queues hold, which is six times fifty. */
@@ -269,7 +269,7 @@ systemTest(
       await evaluateCounts(flood, people);
     } finally {
       for (const { close } of [admin, mouse, node, ...hogs]) close();
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
     }
     await evaluateOrder(auditLog);
     await Deno.remove(dataDir, { recursive: true });

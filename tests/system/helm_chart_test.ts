@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { freePort } from "../free_port.ts";
 import { Kubectl, makeDataDir, startCluster } from "./cluster.ts";
-import { systemTest, toolPath } from "./tools.ts";
+import { requireTool, systemTest } from "./tools.ts";
 import { childOf } from "../child_processes.ts";
 
 const QUIET = ["--cri", "none", "--hollow-nodes", "0"];
@@ -23,6 +23,7 @@ async function writeFiles(directory: string, files: Readonly<Record<string, stri
 
 systemTest("a HelmChart is installed if helm exists, and otherwise reports that it is missing", [
   "kubectl-1.36",
+  "helm",
 ], async () => {
   const dataDir = await makeDataDir();
   const port = freePort();
@@ -60,44 +61,38 @@ spec:
   );
   assert.equal(await without.stop(), 0);
 
-  const helm = toolPath("helm");
-  const path = `PATH=${dirname(helm ?? "/nowhere")}:/usr/bin:/bin`;
+  const path = `PATH=${dirname(requireTool("helm"))}:/usr/bin:/bin`;
   const cluster = await startCluster({
     dataDir,
     port,
     flags: QUIET,
     inside: ["choom", "-n", "17", "--", "env", path],
   });
-  if (helm === null) {
-    assert.notEqual(Deno.env.get("BALSA_FORBID_SKIPS"), "1", "helm is missing");
-    console.log("SKIP the installation of a HelmChart: no helm, and no micromamba to install it");
-  } else {
-    await kubectl.until(MESSAGE, (text) => text === "Installed:", 60_000);
-    assert.equal(await kubectl.ok("get configmap greeting -o jsonpath={.data.word}"), "moin");
-    assert.equal(await kubectl.ok("get configmap greeting -o jsonpath={.data.isOn}"), "off");
+  await kubectl.until(MESSAGE, (text) => text === "Installed:", 60_000);
+  assert.equal(await kubectl.ok("get configmap greeting -o jsonpath={.data.word}"), "moin");
+  assert.equal(await kubectl.ok("get configmap greeting -o jsonpath={.data.isOn}"), "off");
 
-    // helm is killed in the middle of an upgrade, as by the kernel when memory runs out.
-    const values = (text: string) =>
-      kubectl.ok(
-        "patch helmchart -n kube-system greeting --type merge --patch-file /dev/stdin",
-        JSON.stringify({ spec: { valuesContent: text } }),
-      );
-    await values("{isSlow: true}");
-    await kubectl.until("get pod slow -o name", (text) => text !== "");
-    const pid = await childOf(cluster.pid, "helm");
-    const score = await Deno.readTextFile(`/proc/${pid}/oom_score_adj`);
-    assert.equal(score, "0\n", "helm does not inherit the server's OOM score");
-    Deno.kill(pid, "SIGKILL");
-    await values("{word: again}");
-    await kubectl.until(
-      "get configmap greeting -o jsonpath={.data.word}",
-      (text) => text === "again",
-      90_000,
+  // helm is killed in the middle of an upgrade, as by the kernel when memory runs out.
+  const values = (text: string) =>
+    kubectl.ok(
+      "patch helmchart -n kube-system greeting --type merge --patch-file /dev/stdin",
+      JSON.stringify({ spec: { valuesContent: text } }),
     );
-    await kubectl.until(MESSAGE, (text) => text === "Installed:");
-    await kubectl.ok("delete helmchart -n kube-system greeting --timeout=60s");
-    assert.match(await kubectl.refused("get configmap greeting"), /not found/);
-  }
+  await values("{isSlow: true}");
+  await kubectl.until("get pod slow -o name", (text) => text !== "");
+  const pid = await childOf(cluster.pid, "helm");
+  const score = await Deno.readTextFile(`/proc/${pid}/oom_score_adj`);
+  assert.equal(score, "0\n", "helm does not inherit the server's OOM score");
+  Deno.kill(pid, "SIGKILL");
+  await values("{word: again}");
+  await kubectl.until(
+    "get configmap greeting -o jsonpath={.data.word}",
+    (text) => text === "again",
+    90_000,
+  );
+  await kubectl.until(MESSAGE, (text) => text === "Installed:");
+  await kubectl.ok("delete helmchart -n kube-system greeting --timeout=60s");
+  assert.match(await kubectl.refused("get configmap greeting"), /not found/);
   assert.equal(await cluster.stop(), 0);
   await Deno.remove(dataDir, { recursive: true });
 });

@@ -10,6 +10,7 @@ import { type OidcProvider, tokenOf, withProvider } from "../fakes/oidc_provider
 import { freePort } from "../free_port.ts";
 import { Kubectl, makeDataDir, run, startCluster, type TestCluster } from "./cluster.ts";
 import { requireTool, systemTest } from "./tools.ts";
+import { until } from "../until.ts";
 
 const VERSION = "apiserver.config.k8s.io/v1";
 
@@ -46,14 +47,6 @@ async function withToken(cluster: TestCluster, token: string, ...args: string[])
     ...["--token", token, ...args],
   ], { env: { HOME: join(cluster.dataDir, "home-token") } });
   return stdout + stderr;
-}
-
-async function until(holds: () => Promise<boolean>, what: string): Promise<void> {
-  for (let i = 0; i < 300; i++) {
-    if (await holds()) return;
-    await new Promise((resolve) => setTimeout(resolve, 200));
-  }
-  assert.fail(`${what} never came to hold`);
 }
 
 systemTest(
@@ -105,7 +98,7 @@ systemTest(
           let count = 0;
           const renamed = async () =>
             await who(await tokenOf(provider, { jti: String(count++) })) === "corp:ann";
-          await until(renamed, "the new prefix");
+          await until(renamed, 200);
         });
         await test.step("Secrets are encrypted with the KMS plugin's key, and with another after a change", async () => {
           await kubectl.ok("create secret generic s --from-literal=password=hunter2");
@@ -115,7 +108,7 @@ systemTest(
           await until(async () => {
             await kubectl.ok("replace -f -", await kubectl.ok("get secret s -o json"));
             return (await stored()).startsWith("k8s:enc:secretbox:v1:one:");
-          }, "the new key");
+          }, 200);
           const password = await kubectl.ok("get secret s -o jsonpath={.data.password}");
           assert.equal(atob(password), "hunter2");
           assert.match(await kubectl.ok("get --raw /readyz?verbose"), /\[\+\]kms-providers ok/);

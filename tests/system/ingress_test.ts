@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { makeDataDir, run, startBalsa, startCluster } from "./cluster.ts";
 import { startContainerd, TEST_IMAGE } from "./containerd.ts";
 import { must } from "./service_network.ts";
-import { requireTool, systemTest } from "./tools.ts";
+import { checkStop, requireTool, systemTest } from "./tools.ts";
 
 const ADDRESS = "192.0.2.1";
 
@@ -80,7 +80,7 @@ systemTest(
       return (await at([requireTool("curl"), ...options, url])).stdout;
     };
     try {
-      assert.match(cluster.printed(), /ingresses are served on ports 80 and 443/);
+      await cluster.shows(/ingresses are served on ports 80 and 443/);
       const applied = await at([...kubectl, "apply", "-f", "-"], OBJECTS);
       assert.equal(applied.code, 0, applied.stderr);
       assert.equal(await ask("http", 80), "hello\n");
@@ -95,7 +95,7 @@ systemTest(
       assert.equal(await ask("https", 8443), "hello\n");
       assert.equal(await ingress.stop(), 0);
     } finally {
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
       await containerd.stop();
       await must([ip, "netns", "delete", name]);
       await Deno.remove(dataDir, { recursive: true });

@@ -9,8 +9,7 @@ import { projectRoot } from "../source_tree.ts";
 import { makeDataDir, NO_NETWORK } from "./cluster.ts";
 import { writeCertificates } from "./store/certificates.ts";
 import { systemTest } from "./tools.ts";
-
-const START_MILLIS = 60_000;
+import { until } from "../until.ts";
 
 /** Runs a task of deno.json as users do. */
 function startTask(task: "up" | "store", args: readonly string[], output: "full" | "closed") {
@@ -34,12 +33,10 @@ function startTask(task: "up" | "store", args: readonly string[], output: "full"
 async function untilServed(child: Deno.ChildProcess, get: () => Promise<number>) {
   let exited: Deno.CommandStatus | null = null;
   void child.status.then((status) => exited = status);
-  const deadline = performance.now() + START_MILLIS;
-  while (await get().catch(() => 0) !== 200) {
+  await until(async () => {
     assert.equal(exited, null, "the server exited");
-    assert(performance.now() < deadline, "the server does not respond");
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
+    return await get().catch(() => 0) === 200;
+  }, 100);
 }
 
 /** @returns the response's status */

@@ -52,7 +52,7 @@ systemTest(
         (text) => all.every((one) => text.includes(one)),
       );
       await kubectl.until("get widgets -o name", (text) => text.includes("/w"));
-      assert.match(cluster.printed(), /manifests\/broken\.yaml: .*line 8/);
+      await cluster.shows(/manifests\/broken\.yaml: .*line 8/);
       const problem = await kubectl.ok(
         "get configmap -n kube-system -l balsa.dev/manifest -o jsonpath={.items[*].data.problem}",
       );

@@ -89,7 +89,7 @@ function podOf(name: "a" | "b"): KubeObject {
 }
 
 systemTest(
-  "packets are accepted according to NetworkPolicies, and always from the node",
+  "[alone] packets are accepted according to NetworkPolicies, and always from the node",
   ["root", "ip", "nft"],
   (t) =>
     withServiceNetwork(async ({ ask, onNode }) => {
@@ -140,7 +140,7 @@ systemTest(
 );
 
 systemTest(
-  "isolated pods of one node can use IPv6 neighbour discovery",
+  "[alone] isolated pods of one node can use IPv6 neighbour discovery",
   ["root", "ip", "nft"],
   () =>
     withServiceNetwork(async ({ ask, onNode }) => {

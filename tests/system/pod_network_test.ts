@@ -21,6 +21,7 @@ import {
 import { type Agent, must, startAgent } from "./service_network.ts";
 import { TCP_PORT } from "./service_network_agent.ts";
 import { requireTool, systemTest } from "./tools.ts";
+import { until, untilPasses } from "../until.ts";
 
 const OUTSIDE = "192.0.2.9";
 
@@ -31,7 +32,7 @@ const NODES: readonly TestNode[] = [
 
 const NEEDS = ["root", "ip", "nft", "cni-plugins"] as const;
 
-systemTest("pods of two nodes reach each other and external machines", NEEDS, async (t) => {
+systemTest("[alone] pods of two nodes reach each other and external machines", NEEDS, async (t) => {
   const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });
   const api = new MemoryApi(systemClock).client();
   const stops: (() => Promise<void>)[] = [];
@@ -69,9 +70,7 @@ systemTest("pods of two nodes reach each other and external machines", NEEDS, as
       const way = `${two.range} via ${two.address} dev eth0 proto 98`;
       assert.deepEqual(await routesOf("n1"), [way, foreign]);
       await api.delete(nodes, { name: "n2" });
-      const deadline = Date.now() + 15_000;
-      while ((await routesOf("n1")).includes(way) && Date.now() < deadline);
-      assert.deepEqual(await routesOf("n1"), [foreign]);
+      await untilPasses(async () => assert.deepEqual(await routesOf("n1"), [foreign]), 100, 15_000);
     });
   } finally {
     for (const stop of stops) await stop();
@@ -94,56 +93,59 @@ const FAR_NODES: readonly Required<Omit<TestNode, "address6">>[] = [
   },
 ];
 
-systemTest("pods reach each other across a router without routes for pods", NEEDS, async (t) => {
-  const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });
-  const api = new MemoryApi(systemClock).client();
-  const stops: (() => Promise<void>)[] = [];
-  const agents = new Map<string, Agent>();
-  const places = [...FAR_NODES.flatMap(({ name }) => [`${name}pod`, name]), "switch"];
-  try {
-    await connect(FAR_NODES.map(({ name, address }) => [name, address] as const));
-    await route(["n1", "n2"], "n3");
-    await startNodes(FAR_NODES, { directory, client: api, stops });
-    for (const place of ["n1", "n1pod", "n2pod", "n3pod"]) {
-      agents.set(place, await startAgent(inside(place), place));
-    }
-    const [one, two, three] = FAR_NODES;
-    const ask = (place: string, host: string) =>
-      agents.get(place)!.ask({ kind: "tcp", host, port: TCP_PORT });
-    await t.step("IPv4 packets use the tunnel, and keep the pod's address", async () => {
-      assert.deepEqual(await ask("n1pod", three.pod), [`n3pod ${one.pod}`]);
-      assert.deepEqual(await ask("n3pod", two.pod), [`n2pod ${three.pod}`]);
-    });
-    await t.step("IPv6 packets use the tunnel, although the nodes have only IPv4", async () => {
-      // New links accept packets after duplicate address detection.
-      const deadline = Date.now() + 20_000;
-      for (const { pod6 } of [three, two]) {
-        while ((await ask("n1pod", pod6))[0] === "silent" && Date.now() < deadline);
+systemTest(
+  "[alone] pods reach each other across a router without routes for pods",
+  NEEDS,
+  async (t) => {
+    const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });
+    const api = new MemoryApi(systemClock).client();
+    const stops: (() => Promise<void>)[] = [];
+    const agents = new Map<string, Agent>();
+    const places = [...FAR_NODES.flatMap(({ name }) => [`${name}pod`, name]), "switch"];
+    try {
+      await connect(FAR_NODES.map(({ name, address }) => [name, address] as const));
+      await route(["n1", "n2"], "n3");
+      await startNodes(FAR_NODES, { directory, client: api, stops });
+      for (const place of ["n1", "n1pod", "n2pod", "n3pod"]) {
+        agents.set(place, await startAgent(inside(place), place));
       }
-      assert.deepEqual(await ask("n1pod", three.pod6), [`n3pod ${one.pod6}`]);
-      assert.deepEqual(await ask("n1pod", two.pod6), [`n2pod ${one.pod6}`]);
-    });
-    await t.step("the node itself reaches pods with its tunnel address", async () => {
-      assert.deepEqual(await ask("n1", three.pod), ["n3pod 10.42.1.0"]);
-    });
-    await t.step("the tunnel accepts no router advertisements", async () => {
-      const [program, ...args] = [...inside("n1"), "sysctl", "-n"];
-      const { stdout } = await run(program, [...args, "net.ipv6.conf.balsa-vxlan.accept_ra"]);
-      assert.equal(stdout, "0\n");
-    });
-    await t.step("nodes of the same subnet use direct routes", async () => {
-      const routes = await routesOf("n1");
-      assert(
-        routes.includes(`${two.range} via ${two.address} dev eth0 proto 98`),
-        routes.join("\n"),
-      );
-      const way = `${three.range} via 10.42.3.0 dev balsa-vxlan proto 98 onlink`;
-      assert(routes.includes(way), routes.join("\n"));
-    });
-  } finally {
-    for (const stop of stops) await stop();
-    for (const agent of agents.values()) await agent.stop();
-    for (const place of places) await run(requireTool("ip"), ["netns", "del", nameOf(place)]);
-    await Deno.remove(directory, { recursive: true });
-  }
-});
+      const [one, two, three] = FAR_NODES;
+      const ask = (place: string, host: string) =>
+        agents.get(place)!.ask({ kind: "tcp", host, port: TCP_PORT });
+      await t.step("IPv4 packets use the tunnel, and keep the pod's address", async () => {
+        assert.deepEqual(await ask("n1pod", three.pod), [`n3pod ${one.pod}`]);
+        assert.deepEqual(await ask("n3pod", two.pod), [`n2pod ${three.pod}`]);
+      });
+      await t.step("IPv6 packets use the tunnel, although the nodes have only IPv4", async () => {
+        // New links accept packets after duplicate address detection.
+        for (const { pod6 } of [three, two]) {
+          await until(async () => (await ask("n1pod", pod6))[0] !== "silent");
+        }
+        assert.deepEqual(await ask("n1pod", three.pod6), [`n3pod ${one.pod6}`]);
+        assert.deepEqual(await ask("n1pod", two.pod6), [`n2pod ${one.pod6}`]);
+      });
+      await t.step("the node itself reaches pods with its tunnel address", async () => {
+        assert.deepEqual(await ask("n1", three.pod), ["n3pod 10.42.1.0"]);
+      });
+      await t.step("the tunnel accepts no router advertisements", async () => {
+        const [program, ...args] = [...inside("n1"), "sysctl", "-n"];
+        const { stdout } = await run(program, [...args, "net.ipv6.conf.balsa-vxlan.accept_ra"]);
+        assert.equal(stdout, "0\n");
+      });
+      await t.step("nodes of the same subnet use direct routes", async () => {
+        const routes = await routesOf("n1");
+        assert(
+          routes.includes(`${two.range} via ${two.address} dev eth0 proto 98`),
+          routes.join("\n"),
+        );
+        const way = `${three.range} via 10.42.3.0 dev balsa-vxlan proto 98 onlink`;
+        assert(routes.includes(way), routes.join("\n"));
+      });
+    } finally {
+      for (const stop of stops) await stop();
+      for (const agent of agents.values()) await agent.stop();
+      for (const place of places) await run(requireTool("ip"), ["netns", "del", nameOf(place)]);
+      await Deno.remove(directory, { recursive: true });
+    }
+  },
+);

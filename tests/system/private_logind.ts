@@ -4,8 +4,8 @@
  */
 import { join } from "node:path";
 import { run } from "./cluster.ts";
-import { waitFor } from "./runtime/directory.ts";
 import { requireTool, type Tool } from "./tools.ts";
+import { untilPasses } from "../until.ts";
 
 export const LOGIND_NEEDS = [
   "dbus-daemon",
@@ -61,15 +61,15 @@ export class PrivateLogind {
     await Deno.writeTextFile(config, busConfig(socket));
     Deno.env.set(ADDRESS, `unix:path=${socket}`);
     this.#spawn(requireTool("dbus-daemon"), "--nofork", `--config-file=${config}`);
-    await waitFor(() => Deno.stat(socket));
+    await untilPasses(() => Deno.stat(socket));
     const mock = ["-m", "dbusmock", "--system"];
     this.#spawn("/usr/bin/python3", ...mock, "--template", "logind");
     this.#spawn("/usr/bin/python3", ...mock, ...SYSTEMD, `${SYSTEMD[0]}.Manager`);
     const delay = ["InhibitDelayMaxUSec", "t", String(delaySeconds * 1_000_000)];
     const manager = `${LOGIN[0]}.Manager`;
-    await waitFor(() => this.#call(...LOGIN, MOCK, "AddProperty", "ssv", manager, ...delay));
+    await untilPasses(() => this.#call(...LOGIN, MOCK, "AddProperty", "ssv", manager, ...delay));
     const kill = ["AddMethod", "sssss", `${SYSTEMD[0]}.Manager`, "KillUnit", "ssi", "", ""];
-    await waitFor(() => this.#call(...SYSTEMD, MOCK, ...kill));
+    await untilPasses(() => this.#call(...SYSTEMD, MOCK, ...kill));
   }
 
   /** Begins a shutdown, or cancels it. */

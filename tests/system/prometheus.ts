@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { stringify } from "yaml";
 import { freePort } from "../free_port.ts";
 import { requireTool } from "./tools.ts";
+import { until } from "../until.ts";
 
 /** One endpoint that is scraped. */
 export interface Scrape {
@@ -38,8 +39,6 @@ export interface PrometheusOptions {
   readonly ruleFiles?: readonly string[];
 }
 
-const READY_MILLIS = 60_000;
-
 /** Starts it and waits until it is ready. Errors: rejects with its log if it exits. */
 export async function startPrometheus(options: PrometheusOptions): Promise<TestPrometheus> {
   const { directory } = options;
@@ -73,14 +72,10 @@ export async function startPrometheus(options: PrometheusOptions): Promise<TestP
     await child.status;
     await log;
   };
-  const deadline = performance.now() + READY_MILLIS;
-  while (!await isReady()) {
-    if (performance.now() > deadline) {
-      await stop().catch(() => {});
-      throw new Error(`Prometheus is not ready after ${READY_MILLIS} ms:\n${await log}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
+  await until(isReady, 100).catch(async (cause) => {
+    await stop().catch(() => {});
+    throw new Error(`Prometheus is not ready:\n${await log}`, { cause });
+  });
   return {
     query: async (expression) => {
       const { result, resultType } = await get(

@@ -12,7 +12,8 @@ import { Kubectl, makeDataDir, startCluster } from "./cluster.ts";
 import { type Series, startPrometheus, type TestPrometheus } from "./prometheus.ts";
 import { ABSENT, PRESENT } from "./prometheus_names.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "./runtime/start.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
+import { untilPasses } from "../until.ts";
 
 /** The service account that may read metrics, as the manifests of kube-prometheus bind it. */
 const READER = `apiVersion: v1
@@ -200,7 +201,7 @@ systemTest(
       await checkNames(prometheus);
     } finally {
       await prometheus?.stop();
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
       await runtime.stop();
       await Deno.remove(dataDir, { recursive: true });
     }
@@ -236,26 +237,20 @@ async function scrape(
   });
 }
 
-const TIMEOUT_MILLIS = 30_000;
-
 async function untilGiven(prometheus: TestPrometheus, wanted: typeof EXPRESSIONS): Promise<void> {
-  const deadline = performance.now() + TIMEOUT_MILLIS;
   let missing = wanted;
-  while (missing.length > 0) {
+  await untilPasses(async () => {
     const results = await Promise.all(missing.map(([expression]) => prometheus.query(expression)));
     const before = missing;
     missing = missing.filter(([, labels], index) =>
       !results[index].some(({ metric }) => hasLabels(metric, labels))
     );
     if (missing.length === 0) return;
-    if (performance.now() > deadline) {
-      const shown = missing.map((one) =>
-        `${one[0]}\n${JSON.stringify(results[before.indexOf(one)])}`
-      );
-      assert.fail(`no series as expected:\n${shown.join("\n\n")}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, 500));
-  }
+    const shown = missing.map((one) =>
+      `${one[0]}\n${JSON.stringify(results[before.indexOf(one)])}`
+    );
+    assert.fail(`no series as expected:\n${shown.join("\n\n")}`);
+  }, 500);
 }
 
 function hasLabels(metric: Series["metric"], labels: Readonly<Record<string, RegExp>>): boolean {
@@ -279,13 +274,12 @@ async function readNames(prometheus: TestPrometheus) {
 const LAST_SERIES_MILLIS = 90_000;
 
 async function checkNames(prometheus: TestPrometheus): Promise<void> {
-  const deadline = performance.now() + LAST_SERIES_MILLIS;
-  let { names, wrong } = await readNames(prometheus);
-  while (wrong.length > 0 && performance.now() < deadline) {
-    await new Promise((resolve) => setTimeout(resolve, 1_000));
-    ({ names, wrong } = await readNames(prometheus));
-  }
-  assert.deepEqual(wrong, []);
+  const check = async () => {
+    const { names, wrong } = await readNames(prometheus);
+    assert.deepEqual(wrong, []);
+    return names;
+  };
+  const names = await untilPasses(check, 1_000, LAST_SERIES_MILLIS);
   assert.deepEqual(ABSENT.filter((name) => names.has(name)), [], "these have series after all");
   const readme = await Deno.readTextFile(join(projectRoot(), "agents/docs/monitoring.md"));
   assert.deepEqual(ABSENT.filter((name) => !readme.includes(`\`${name}\``)), [], "not explained");

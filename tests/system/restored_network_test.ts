@@ -62,7 +62,7 @@ async function newWorld() {
 }
 
 systemTest(
-  "Services and NetworkPolicies are in force again after `nft flush ruleset`",
+  "[alone] Services and NetworkPolicies are in force again after `nft flush ruleset`",
   ["root", "ip", "nft", "conntrack"],
   () =>
     withServiceNetwork(async ({ ask, onNode }) => {
@@ -122,7 +122,7 @@ const [ONE, TWO]: readonly TestNode[] = [
 ];
 
 systemTest(
-  "pods reach others again after routes, masquerading and forwarding were reset",
+  "[alone] pods reach others again after routes, masquerading and forwarding were reset",
   ["root", "ip", "nft", "cni-plugins"],
   async (t) => {
     const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });

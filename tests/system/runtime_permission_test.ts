@@ -33,10 +33,7 @@ systemTest("balsa up reports a container runtime that only root can use", ["root
     const inside = ["unshare", "-m", "sh", "-c", AT_USUAL_SOCKET, path, ...ORDINARY];
     const cluster = await startCluster({ dataDir, port: freePort(), inside });
     assert.equal(await cluster.stop(), 0);
-    assert.match(
-      cluster.printed(),
-      /permission denied for .*containerd\.sock \(try sudo\).*simulated/,
-    );
+    await cluster.shows(/permission denied for .*containerd\.sock \(try sudo\).*simulated/);
   } finally {
     listener.close();
     await Deno.remove(dataDir, { recursive: true });

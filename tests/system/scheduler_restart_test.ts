@@ -20,6 +20,7 @@ import { createInProcessClient } from "../../agents/client/in_process.ts";
 import { runKubeScheduler } from "../../agents/kube_scheduler/run.ts";
 import { openStore, type Store } from "../../store/mod.ts";
 import { replayBindings } from "./binding_checker.ts";
+import { untilPasses } from "../until.ts";
 
 const NODES = 250;
 /** 40 pods of 100 millicores fill a node of 4 CPUs. */
@@ -98,13 +99,11 @@ async function boundPods(client: Client): Promise<number> {
 }
 
 async function untilBound(client: Client, count: number): Promise<void> {
-  const deadline = performance.now() + DEADLINE_MILLIS;
-  for (;;) {
+  const check = async () => {
     const bound = await boundPods(client);
-    if (bound >= count) return;
-    assert(performance.now() < deadline, `only ${bound} of ${count} pods were bound`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+    assert(bound >= count, `only ${bound} of ${count} pods were bound`);
+  };
+  await untilPasses(check, 20, DEADLINE_MILLIS);
 }
 
 Deno.test("the checker detects a second binding and an overcommitted node", async () => {

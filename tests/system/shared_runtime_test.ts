@@ -43,7 +43,7 @@ systemTest(
       const kept = await containerd.ctr("containers", "list", "--quiet");
 
       const careful = await start([], usual);
-      assert.match(careful.printed(), /containerd runs pods of another kubelet/);
+      await careful.shows(/containerd runs pods of another kubelet/);
       assert.match(await careful.kubectl.ok("get nodes"), /hollow-0/);
       assert.equal(await careful.stop(), 0);
 

@@ -6,7 +6,7 @@ import { ManualClock } from "../../agents/machine/manual_clock.ts";
 import { startSnapshots } from "../../agents/up/snapshots/schedule.ts";
 import { freePort } from "../free_port.ts";
 import { balsa, makeDataDir, startCluster } from "./cluster.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 
 const QUIET = ["--cri", "none", "--hollow-nodes", "0"];
 const OLD_NAME = "scheduled-20260101T000000Z.balsa";
@@ -87,7 +87,7 @@ systemTest(
       const none = await run("prune", "--keep", "0", "-d", restored, "--snapshot-dir", shared);
       assert.match(none, /^nothing to remove/);
     } finally {
-      for (const cluster of clusters) assert.equal(await cluster.stop(), 0);
+      for (const cluster of clusters) await checkStop(cluster);
       await Deno.remove(directory, { recursive: true });
     }
   },

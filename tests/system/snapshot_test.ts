@@ -5,6 +5,7 @@ import { configMaps } from "../../agents/api/resources.ts";
 import { freePort } from "../free_port.ts";
 import { balsa, clientOf, Kubectl, makeDataDir, run, startCluster } from "./cluster.ts";
 import { requireTool, systemTest } from "./tools.ts";
+import { until } from "../until.ts";
 
 const QUIET = ["--cri", "none", "--hollow-nodes", "0"];
 
@@ -30,7 +31,7 @@ systemTest(
       }
     };
     const writing = write();
-    while (acknowledged.length < 50) await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => acknowledged.length >= 50, 20);
     const before = [...acknowledged];
     const saved = await balsa("snapshot", "save", "--data-dir", dataDir);
     isWriting = false;

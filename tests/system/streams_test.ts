@@ -14,7 +14,7 @@ import {
   type TestCluster,
 } from "./cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "./runtime/start.ts";
-import { requireTool, systemTest } from "./tools.ts";
+import { checkStop, requireTool, systemTest } from "./tools.ts";
 
 const PODS = `apiVersion: v1
 kind: Pod
@@ -68,7 +68,7 @@ systemTest(
       });
       await kubectl.ok("delete pod web reader --timeout=60s");
     } finally {
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
       await runtime.stop();
       await Deno.remove(dataDir, { recursive: true });
     }

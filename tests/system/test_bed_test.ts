@@ -215,7 +215,7 @@ systemTest(
       ...["--hollow-event-nodes=0", "--hollow-kwok=false"],
     ], async (world) => {
       const { client, cluster, kubectl } = world;
-      assert.match(cluster.printed(), /controllers .*running, except replicaset/);
+      await cluster.shows(/controllers .*running, except replicaset/);
       const metadata = { name: "fake", annotations: { "kwok.x-k8s.io/node": "fake" } };
       await client.create(nodes, { metadata });
       await createPods(world, "waiting", 1);

@@ -15,7 +15,7 @@ import {
   type StartWay,
 } from "./cluster.ts";
 import { connect, MemberProcess, withDirectory } from "./store/member_process.ts";
-import { requireTool, systemTest } from "./tools.ts";
+import { checkStop, requireTool, systemTest } from "./tools.ts";
 import { childOf, readThreadFiles } from "../child_processes.ts";
 
 const withCores = (cores: string, task = "balsa"): StartWay => ({
@@ -91,7 +91,7 @@ systemTest(
         assert.equal(workerCount(member.pid), 1);
       } finally {
         await first.close();
-        assert.equal(await member.stop(), 0);
+        await checkStop(member);
       }
     }),
 );

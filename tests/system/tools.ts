@@ -20,7 +20,7 @@ const FROM_CONDA = [
     directory: "helm",
     packageName: "kubernetes-helm",
     file: HELM,
-    without: "HelmCharts are tested up to the call of helm",
+    without: "HelmCharts are not tested",
   },
   {
     directory: "runc",
@@ -225,9 +225,41 @@ export function systemTest(
     fn: async (context) => {
       if (needs.includes("root") && !has("root")) throw new Error("this test has to run as root");
       for (const need of needs) if (need !== "root") requireTool(need);
-      await run(context);
+      const failures: unknown[] = cleanupFailures = [];
+      try {
+        await run(context);
+      } catch (error) {
+        failures.unshift(error);
+      }
+      cleanupFailures = null;
+      for (const later of failures.slice(1)) console.log("Also failed:", later);
+      if (failures.length > 0) throw failures[0];
     },
   });
+}
+
+/** Failures of `checkStop` in the running system test; null outside of one. */
+let cleanupFailures: unknown[] | null = null;
+
+/**
+ * Stops a process, which must exit with 0. For `finally` blocks: a system test fails only when it
+ * ends, so that this failure does not replace an earlier one.
+ */
+export async function checkStop(
+  process: {
+    stop(): Promise<number | null>;
+    readonly printed?: () => string;
+    readonly log?: string;
+  },
+): Promise<void> {
+  try {
+    const code = await process.stop();
+    const output = process.printed?.() ?? process.log ?? "";
+    if (code !== 0) throw new Error(`exit code ${code} after:\n${output.slice(-4_000)}`);
+  } catch (error) {
+    if (cleanupFailures === null) throw error;
+    cleanupFailures.push(error);
+  }
 }
 
 /**

@@ -5,7 +5,7 @@ import { parse } from "yaml";
 import { freePort } from "../free_port.ts";
 import { balsa, balsaInside, makeDataDir, run, startCluster } from "./cluster.ts";
 import { withNetworkPair } from "./network_pair.ts";
-import { requireTool, systemTest } from "./tools.ts";
+import { checkStop, requireTool, systemTest } from "./tools.ts";
 
 const QUIET = ["--cri", "none", "--hollow-nodes", "0"];
 
@@ -25,7 +25,7 @@ systemTest("help and version", [], async () => {
 });
 
 systemTest(
-  "a port in use and a locked data directory are reported, and no data is lost",
+  "[alone] a port in use and a locked data directory are reported, and no data is lost",
   [],
   async () => {
     const dataDir = await makeDataDir();
@@ -127,7 +127,7 @@ systemTest(
       const refused = await run(requireTool("etcdctl-3.5"), plain);
       assert.notEqual(refused.code, 0, "a client without a certificate is let in");
     } finally {
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
       await Deno.remove(directory, { recursive: true });
     }
   },
@@ -155,7 +155,7 @@ systemTest(
       assert.equal(await (await startCluster(options)).stop(), 0);
       await kubectl("config", "use-context", "prod");
       const cluster = await startCluster(options);
-      assert.match(cluster.printed(), /kubectl --context kubernetes-admin@balsa get nodes/);
+      await cluster.shows(/kubectl --context kubernetes-admin@balsa get nodes/);
       assert.equal(await kubectl("config", "current-context"), "prod", "the user's choice stays");
       assert.equal(
         await kubectl("config", "get-contexts", "-o", "name"),

@@ -6,12 +6,12 @@ import { serveSignIn } from "../fakes/oidc_sign_in.ts";
 import { freePort } from "../free_port.ts";
 import { press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, makeDataDir, startCluster } from "./cluster.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 
 const LIFE_SECONDS = 10;
 
 systemTest(
-  "a user signs in at an issuer, has the permissions of their groups, and returns to the page",
+  "[alone] a user signs in at an issuer, has the permissions of their groups, and returns to the page",
   ["chromium", "kubectl-1.36"],
   () =>
     withProvider(async (provider) => {
@@ -65,7 +65,7 @@ systemTest(
           await shows(page, "This sign-in did not start in this tab.");
         });
       } finally {
-        assert.equal(await cluster.stop(), 0);
+        await checkStop(cluster);
         await Deno.remove(dataDir, { recursive: true });
       }
     }),

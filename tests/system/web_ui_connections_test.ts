@@ -6,8 +6,9 @@ import type { Page } from "puppeteer-core";
 import { freePort } from "../free_port.ts";
 import { shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, makeDataDir, startBalsa, startCluster } from "./cluster.ts";
-import { systemTest } from "./tools.ts";
-import { linkOf, startRelay, type Traffic, trafficOf, until } from "./web_ui_helpers.ts";
+import { checkStop, systemTest } from "./tools.ts";
+import { linkOf, startRelay, type Traffic, trafficOf } from "./web_ui_helpers.ts";
+import { untilPasses } from "../until.ts";
 
 const DEFINITION = `apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -24,7 +25,7 @@ const WATCHES_OF_OVERVIEW = 12;
 
 async function hasOneConnection(page: Page, { watches }: Traffic): Promise<void> {
   await shows(page, /Nodes 3\s+3 Ready/);
-  await until(() => assert.equal(watches.size, WATCHES_OF_OVERVIEW));
+  await untilPasses(() => assert.equal(watches.size, WATCHES_OF_OVERVIEW));
   assert.equal(new Set(watches.values()).size, 1);
 }
 
@@ -41,7 +42,7 @@ async function hiddenTabIsIdle(page: Page, traffic: Traffic, kubectl: Kubectl, i
   await kubectl.ok("create configmap seen --from-literal=a=b");
   await shows(page, "ConfigMap default/seen created by kubectl-create");
   const other = await page.browser().newPage();
-  await until(async () => assert.equal(await watchesAt(kubectl), idle));
+  await untilPasses(async () => assert.equal(await watchesAt(kubectl), idle));
   await kubectl.ok("create configmap unseen --from-literal=a=b");
   assert.deepEqual(traffic.requests.slice(count), [], "no polling");
   await other.close();
@@ -107,12 +108,12 @@ systemTest(
             const own = await trafficOf(tab);
             await tab.goto(linkOf(ui));
             await hasOneConnection(tab, own);
-            await until(() => assert.equal(relay.sockets.size, 1));
+            await untilPasses(() => assert.equal(relay.sockets.size, 1));
             for (const socket of relay.sockets) socket.destroy();
             await kubectl.ok("create configmap reconnected --from-literal=a=b");
             await shows(tab, "default/reconnected");
           } finally {
-            assert.equal(await ui.stop(), 0);
+            await checkStop(ui);
           }
         });
       } finally {

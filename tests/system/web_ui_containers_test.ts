@@ -5,7 +5,7 @@ import { freePort } from "../free_port.ts";
 import { click, press, shows, visit, withBrowser } from "./browser.ts";
 import { Kubectl, makeDataDir, startBalsa, startCluster } from "./cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "./runtime/start.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 import { deploymentOf, linkOf } from "./web_ui_helpers.ts";
 
 const LARGE_BYTES = 3_000_000;
@@ -101,7 +101,7 @@ systemTest(
         await test.step("escapes in a terminal", () => terminalShowsText(page, linkOf(ui), pod));
       });
     } finally {
-      assert.equal(await ui.stop(), 0);
+      await checkStop(ui);
       await cluster.stop();
       await runtime.stop();
       await Deno.remove(dataDir, { recursive: true });

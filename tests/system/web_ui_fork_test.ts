@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { Page } from "puppeteer-core";
 import { click, press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, SOURCES, startBalsa, withCluster } from "./cluster.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 import { deploymentOf, linkOf } from "./web_ui_helpers.ts";
 
 const asking = (cpu: number) => `image: x, resources: {requests: {cpu: ${cpu}}}`;
@@ -75,7 +75,7 @@ systemTest(
           await test.step("advice", () => advises(page));
           await test.step("a fork", () => forks(page));
         } finally {
-          assert.equal(await ui.stop(), 0);
+          await checkStop(ui);
         }
         assert.match(await kubectl.ok("get deployments --no-headers"), /^web +2\/2 [^\n]*\n$/);
       })),

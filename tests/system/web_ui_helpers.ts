@@ -2,7 +2,6 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { setTimeout } from "node:timers/promises";
 import type { Page } from "puppeteer-core";
 import type { BalsaProcess } from "./cluster.ts";
 
@@ -73,15 +72,4 @@ export async function startRelay(dial: () => Duplex, server = createServer()): P
       for (const socket of sockets) socket.destroy();
     },
   };
-}
-
-/** Repeats assertions until they hold. Errors: rejects with their failure after a minute. */
-export async function until(check: () => void | Promise<void>): Promise<void> {
-  for (const deadline = Date.now() + 60_000;; await setTimeout(250)) {
-    try {
-      return await check();
-    } catch (error) {
-      if (Date.now() > deadline) throw error;
-    }
-  }
 }

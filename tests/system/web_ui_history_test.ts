@@ -5,8 +5,9 @@ import type { Page } from "puppeteer-core";
 import { readEvents } from "../../agents/lab/simulation/recording/format.ts";
 import { click, press, shows, visit, withBrowser } from "./browser.ts";
 import { balsa, HOLLOW, Kubectl, SOURCES, startBalsa, withCluster } from "./cluster.ts";
-import { systemTest } from "./tools.ts";
-import { deploymentOf, linkOf, until } from "./web_ui_helpers.ts";
+import { checkStop, systemTest } from "./tools.ts";
+import { deploymentOf, linkOf } from "./web_ui_helpers.ts";
+import { untilPasses } from "../until.ts";
 
 const PICKY = JSON.stringify({ spec: { nodeSelector: { disk: "ssd" } } });
 
@@ -23,12 +24,14 @@ async function record(kubectl: Kubectl, kubeconfig: string, file: string): Promi
   const args = [...start, "record", file, "--kubeconfig", kubeconfig];
   const recorder = new Deno.Command(program, { args, stdout: "null" }).spawn();
   try {
-    await until(async () => assert.ok((await changes()).some(({ kind }) => kind === "synced")));
+    await untilPasses(async () =>
+      assert.ok((await changes()).some(({ kind }) => kind === "synced"))
+    );
     await kubectl.ok(`run picky --image=x --overrides=${PICKY}`);
     await kubectl.ok("label nodes --all disk=ssd");
     await kubectl.ok("delete deployment web");
     await kubectl.until("get pods", (text) => /Running/.test(text) && !/web-/.test(text));
-    await until(async () => {
+    await untilPasses(async () => {
       assert.equal((await changes()).filter(({ kind }) => kind === "end").length, 2);
     });
   } finally {
@@ -82,7 +85,7 @@ systemTest(
           await shows(page, /Nodes of \S+monday\.cbor[^]*hollow-\d/);
         });
       } finally {
-        assert.equal(await ui.stop(), 0);
+        await checkStop(ui);
       }
       const { code, stderr } = await balsa("ui", "--recording", cluster.kubeconfig);
       assert.equal(code, 1);

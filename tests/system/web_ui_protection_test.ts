@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { Page } from "puppeteer-core";
 import { click, press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, startBalsa, withCluster } from "./cluster.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 import { deploymentOf, linkOf } from "./web_ui_helpers.ts";
 
 const barePod = (name: string, node: string) =>
@@ -96,7 +96,7 @@ async function localUiEnds(page: Page, kubeconfig: string): Promise<void> {
     await signOutEnds(page);
     await assert.rejects(Deno.connect({ port }), Deno.errors.ConnectionRefused);
   } finally {
-    assert.equal(await ui.stop(), 0);
+    await checkStop(ui);
   }
 }
 

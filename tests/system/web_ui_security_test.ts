@@ -7,7 +7,7 @@ import { parse, stringify } from "yaml";
 import { issueCertificate, makeAuthority } from "../../agents/apiserver/auth/certificates.ts";
 import { press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, startBalsa, type TestCluster, withCluster } from "./cluster.ts";
-import { systemTest } from "./tools.ts";
+import { checkStop, systemTest } from "./tools.ts";
 import { linkOf, type Relay, startRelay } from "./web_ui_helpers.ts";
 
 const MARKUP = "<img src=x onerror=document.title=1>";
@@ -132,7 +132,7 @@ async function impersonationLimits(page: Page, cluster: TestCluster): Promise<vo
       assert.equal(await page.evaluate(async (path) => (await fetch(path)).status, path), 401);
     }
   } finally {
-    assert.equal(await ui.stop(), 0);
+    await checkStop(ui);
   }
 }
 

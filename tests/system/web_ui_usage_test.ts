@@ -6,7 +6,8 @@ import { freePort } from "../free_port.ts";
 import { press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, withCluster } from "./cluster.ts";
 import { requireTool, systemTest } from "./tools.ts";
-import { linkOf, until } from "./web_ui_helpers.ts";
+import { linkOf } from "./web_ui_helpers.ts";
+import { untilPasses } from "../until.ts";
 
 /** Simulated pods use the amounts of these annotations. */
 const podOf = (name: string, cpu: string) =>
@@ -112,7 +113,7 @@ systemTest(
           await kubectl.ok(EXPORTER + JSON.stringify({ spec: { nodeName: node } }));
           await visit(page, "#/object/pods/default/tall");
           await shows(page, /this browser[^]*CPU\s+1\.5[^]*300Mi[^]*GPU\s+60%[^]*memory\s+2Gi/);
-          await until(async () => assert.ok(await pointsOfChart(page) >= 3));
+          await untilPasses(async () => assert.ok(await pointsOfChart(page) >= 3));
           await page.reload();
           await page.waitForSelector("figure");
           assert.ok(await pointsOfChart(page) >= 3);
@@ -121,7 +122,7 @@ systemTest(
           await kubectl.ok("delete pod gpus");
           await kubectl.ok("apply -f -", PROMETHEUS);
           const query = `http://${prometheus.address}/api/v1/query?query=count_over_time(up[1m])>2`;
-          await until(async () => assert.match(await (await fetch(query)).text(), /"value"/));
+          await untilPasses(async () => assert.match(await (await fetch(query)).text(), /"value"/));
           const all = /default\/monitor[^]*700Mi[^]*in \d[^]*written \d[^]*60%[^]*memory\s+2Gi/;
           for (const object of [`nodes/-/${node}`, "pods/default/tall"]) {
             await visit(page, `#/object/${object}`);

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { nodes } from "../../agents/api/resources.ts";
-import { sleep, systemClock } from "../../agents/machine/clock.ts";
+import { systemClock } from "../../agents/machine/clock.ts";
 import { networkHost } from "../../agents/addons/network/host.ts";
 import { KEY_ANNOTATION } from "../../agents/addons/network/node_facts.ts";
 import { wireguardHost } from "../../agents/addons/network/wireguard_host.ts";
@@ -17,6 +17,7 @@ import { connect, inside, nameOf, startNodes, type TestNode } from "./pod_networ
 import { type Agent, must, startAgent } from "./service_network.ts";
 import { TCP_PORT } from "./service_network_agent.ts";
 import { requireTool, systemTest } from "./tools.ts";
+import { untilPasses } from "../until.ts";
 
 const PORT = 51_820;
 
@@ -67,7 +68,7 @@ async function alone(place: string, directory: string): Promise<readonly string[
 
 const NEEDS = ["root", "ip", "nft", "cni-plugins", "wg", "wireguard-go"] as const;
 
-systemTest("packets between pods of different nodes are encrypted", NEEDS, async (t) => {
+systemTest("[alone] packets between pods of different nodes are encrypted", NEEDS, async (t) => {
   const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });
   const client = new MemoryApi(systemClock).client();
   const stops: (() => Promise<void>)[] = [];
@@ -82,13 +83,9 @@ systemTest("packets between pods of different nodes are encrypted", NEEDS, async
     );
   const ask = (place: string, host: string) =>
     agents.get(place)!.ask({ kind: "tcp", host, port: TCP_PORT });
-  /** Until it is so, or for 15 s: changes of one node reach the others a moment later. */
-  const becomes = async (place: string, host: string, response: string) => {
-    const deadline = Date.now() + 15_000;
-    let [heard] = await ask(place, host);
-    while (heard !== response && Date.now() < deadline) [heard] = await ask(place, host);
-    assert.equal(heard, response);
-  };
+  /** Changes of one node reach the others a moment later. */
+  const becomes = (place: string, host: string, response: string) =>
+    untilPasses(async () => assert.equal((await ask(place, host))[0], response), 10, 15_000);
   const keyOf = async (name: string) =>
     (await client.get(nodes, { name })).metadata.annotations?.[KEY_ANNOTATION];
   try {
@@ -131,10 +128,10 @@ systemTest("packets between pods of different nodes are encrypted", NEEDS, async
         status: { addresses: [{ type: "InternalIP", address: two.address }] },
       });
       const show = ["ip", "route", "show", "type", "unreachable"];
-      const deadline = Date.now() + 15_000;
       const refused = async () => (await runProgram([...inside("n1"), ...show])).stdout;
-      while (await refused() === "" && Date.now() < deadline);
-      assert.match(await refused(), /^unreachable 10\.42\.4\.0\/24 proto 98/);
+      await untilPasses(async () =>
+        assert.match(await refused(), /^unreachable 10\.42\.4\.0\/24 proto 98/)
+      );
       await ask("n1pod", "10.42.4.2");
       assert.match(logged.at(-1)!, /no WireGuard key on n4; start it there with/);
       assert.equal((await countPackets()).plain, 0);
@@ -153,9 +150,7 @@ systemTest("packets between pods of different nodes are encrypted", NEEDS, async
       const old = await keyOf("n2");
       await Deno.remove(join(directory, "n2", "wireguard.key"));
       await client.delete(nodes, { name: "n4" });
-      const deadline = Date.now() + 15_000;
-      while (await keyOf("n2") === old && Date.now() < deadline) await sleep(systemClock, 10);
-      assert.notEqual(await keyOf("n2"), old);
+      await untilPasses(async () => assert.notEqual(await keyOf("n2"), old), 10, 15_000);
       await becomes("n1pod", two.pod, `n2pod ${one.pod}`);
       assert.equal((await countPackets()).plain, 0);
     });

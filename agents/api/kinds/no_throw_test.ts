@@ -3,15 +3,13 @@
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { readGolden, withGoldens } from "../../../tests/support/golden_objects.ts";
+import { goldenTest, readGolden, withGoldens } from "../../../tests/support/golden_objects.ts";
 import type { KubeObject } from "../meta.ts";
 import { optionalResources, resources } from "../resources.ts";
 import type { Resource } from "../resource.ts";
 import { checkDecoded } from "../schema/strict.ts";
 import { fillZeroValues } from "../schema/zero_values.ts";
 
-const directory = Deno.env.get("BALSA_K8S_TESTDATA");
-const forbidsSkips = Deno.env.get("BALSA_FORBID_SKIPS") === "1";
 const context = {
   nowMillis: 60_000,
   newUid: () => "uid",
@@ -102,12 +100,9 @@ Deno.test("all kinds: defaults and validation don't throw for incomplete objects
   }
 });
 
-Deno.test({
-  name: directory === undefined
-    ? "SKIP golden objects with holes: BALSA_K8S_TESTDATA names no directory"
-    : "all kinds: golden objects without one value are accepted or rejected, without an exception",
-  ignore: directory === undefined && !forbidsSkips,
-  fn: () => {
+goldenTest(
+  "all kinds: golden objects without one value are accepted or rejected, without an exception",
+  () => {
     for (const row of withGoldens([...resources, ...optionalResources])) {
       const golden = readGolden(row);
       const whole = decoded(row, structuredClone(golden));
@@ -130,4 +125,4 @@ Deno.test({
       );
     }
   },
-});
+);

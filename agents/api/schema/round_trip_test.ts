@@ -8,8 +8,8 @@ import { resources } from "../resources.ts";
 import type { Resource } from "../resource.ts";
 import {
   asServed,
-  GOLDEN_DIRECTORY as directory,
   goldenName,
+  goldenTest,
   readGolden,
   readGoldenFile,
   withGoldens,
@@ -21,8 +21,6 @@ import { decodeObject } from "./protobuf.ts";
 import { encodeObject } from "./protobuf_encode.ts";
 import { checkDecoded } from "./strict.ts";
 import { fillZeroValues } from "./zero_values.ts";
-
-const forbidsSkips = Deno.env.get("BALSA_FORBID_SKIPS") === "1";
 
 /** Kinds whose package has no golden objects. */
 const WITHOUT_GOLDEN = new Set(["CustomResourceDefinition", "APIService"]);
@@ -48,22 +46,16 @@ function checkTrips(row: Resource, object: KubeObject): void {
   assert.ok(equalJson(decoded.value, object), `${name} comes back from protobuf`);
 }
 
-Deno.test({
-  name: directory === undefined
-    ? "SKIP golden objects: BALSA_K8S_TESTDATA names no directory"
-    : "round trip: upstream's golden objects survive JSON, YAML, CBOR and protobuf",
-  ignore: directory === undefined && !forbidsSkips,
-  fn: () => {
-    for (const row of withGoldens(resources)) {
-      const object = readGolden(row);
-      const yaml = parseYaml(new TextDecoder().decode(readGoldenFile(row, "yaml"))).value;
-      assert.ok(equalJson(asServed(yaml as KubeObject), object), `${goldenName(row)} in YAML`);
-      const decoded = decodeObject(readGoldenFile(row, "pb"));
-      assert.ok(decoded.kind === "ok" && equalJson(decoded.value, object), goldenName(row));
-      // The release before has no status.
-      checkTrips(row, row.kind === "CSINode" ? { status: {}, ...object } : object);
-    }
-  },
+goldenTest("round trip: upstream's golden objects survive JSON, YAML, CBOR and protobuf", () => {
+  for (const row of withGoldens(resources)) {
+    const object = readGolden(row);
+    const yaml = parseYaml(new TextDecoder().decode(readGoldenFile(row, "yaml"))).value;
+    assert.ok(equalJson(asServed(yaml as KubeObject), object), `${goldenName(row)} in YAML`);
+    const decoded = decodeObject(readGoldenFile(row, "pb"));
+    assert.ok(decoded.kind === "ok" && equalJson(decoded.value, object), goldenName(row));
+    // The release before has no status.
+    checkTrips(row, row.kind === "CSINode" ? { status: {}, ...object } : object);
+  }
 });
 
 Deno.test("round trip: kinds without golden objects", () => {

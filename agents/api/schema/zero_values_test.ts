@@ -1,13 +1,10 @@
 /** Tests of fields that Go's server writes although no client has set them. */
 import assert from "node:assert/strict";
-import { readGolden, withGoldens } from "../../../tests/support/golden_objects.ts";
+import { goldenTest, readGolden, withGoldens } from "../../../tests/support/golden_objects.ts";
 import * as rows from "../resources.ts";
 import type { Resource } from "../resource.ts";
 import { checkDecoded } from "./strict.ts";
 import { fillZeroValues } from "./zero_values.ts";
-
-const directory = Deno.env.get("BALSA_K8S_TESTDATA");
-const forbidsSkips = Deno.env.get("BALSA_FORBID_SKIPS") === "1";
 
 function filled(row: Resource, parts: Record<string, unknown>): Record<string, unknown> {
   const object = structuredClone(parts);
@@ -145,12 +142,9 @@ Deno.test("decoding: keeps a null where Go's server writes one, and removes othe
   assert.deepEqual(checked.value, { metadata: {}, rules: null });
 });
 
-Deno.test({
-  name: directory === undefined
-    ? "SKIP zero values of golden objects: BALSA_K8S_TESTDATA names no directory"
-    : "zero values: nothing is added to upstream's golden objects, which have all fields",
-  ignore: directory === undefined && !forbidsSkips,
-  fn: () => {
+goldenTest(
+  "zero values: nothing is added to upstream's golden objects, which have all fields",
+  () => {
     for (const row of withGoldens(rows.resources)) {
       // A CSINode of the release before has no status.
       const golden = { ...(row === rows.csiNodes ? { status: {} } : {}), ...readGolden(row) };
@@ -159,4 +153,4 @@ Deno.test({
       assert.deepEqual(whole, golden, row.typeName);
     }
   },
-});
+);

@@ -1,6 +1,7 @@
 /** Tests of cluster IPs from the configured range, and from ranges added while the cluster runs. */
 import assert from "node:assert/strict";
 import { withApi } from "../../../tests/fakes/api_server.ts";
+import { untilPasses } from "../../../tests/until.ts";
 
 const CIDRS = "/apis/networking.k8s.io/v1/servicecidrs";
 
@@ -15,13 +16,13 @@ Deno.test("ServiceCIDR: an added range is used from its Ready condition until it
         spec: { clusterIP, ports: [{ port: 80 }] },
       });
     /** Retries, because the server watches the ranges asynchronously. */
-    const until = async (status: number) => {
-      for (let tries = 0; tries < 200; tries++) {
-        const response = await make(`10.20.0.${tries + 1}`);
-        if (response.status === status) return response.text;
-        await new Promise((resolve) => setTimeout(resolve, 5));
-      }
-      assert.fail(`never ${status}`);
+    const untilStatus = (status: number) => {
+      let tries = 0;
+      return untilPasses(async () => {
+        const response = await make(`10.20.${tries >> 7}.${tries++ % 128 + 1}`);
+        assert.equal(response.status, status, response.text);
+        return response.text;
+      }, 5);
     };
     const range = { metadata: { name: "more", finalizers: ["example.com/hold"] } };
     await api.ask("POST", CIDRS, { ...range, spec: { cidrs: ["10.20.0.0/16"] } });
@@ -32,9 +33,9 @@ Deno.test("ServiceCIDR: an added range is used from its Ready condition until it
     const status = { conditions: [ready] };
     const written = await api.ask("PUT", `${CIDRS}/more/status`, { ...json, status });
     assert.equal(written.status, 200, written.text);
-    await until(201);
+    await untilStatus(201);
     await api.ask("DELETE", `${CIDRS}/more`);
-    await until(422);
+    await untilStatus(422);
   }));
 
 Deno.test("service: has a cluster IP of each requested and configured IP family", () =>

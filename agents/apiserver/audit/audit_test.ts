@@ -14,6 +14,7 @@ import { AuditEvent } from "../requests/event.ts";
 import { openAuditLog } from "./log_file.ts";
 import { type AuditAttributes, type AuditPolicy, planLevel } from "../requests/plan_level.ts";
 import { parseAuditPolicy } from "./policy.ts";
+import { until } from "../../../tests/until.ts";
 
 const POLICY = `
 apiVersion: audit.k8s.io/v1
@@ -313,7 +314,7 @@ Deno.test("audit log: a disk error drops and counts events without delaying requ
     log: (_level, _message, fields) => said.push(fields),
   });
   assert.equal(sink.write(eventOf("first")), undefined);
-  while (sink.written === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+  await until(() => sink.written > 0);
   // The next file can't be created because its directory no longer exists.
   await Deno.remove(directory, { recursive: true });
   for (let i = 0; i < 60; i++) {

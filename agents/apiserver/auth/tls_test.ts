@@ -8,6 +8,7 @@ import type { FakeApi } from "../../../tests/fakes/api_server.ts";
 import { asVersion1 } from "../../../tests/support/version_1_certificate.ts";
 import { openPki } from "./ca.ts";
 import { issueCertificate, makeAuthority, type PemPair } from "./certificates.ts";
+import { until } from "../../../tests/until.ts";
 
 const HOUR = 3_600_000;
 const ADMIN = { commonName: "kubernetes-admin", organizations: ["system:masters"] };
@@ -176,7 +177,7 @@ tlsTest("client certificate: an invalid one returns 401 with a log message", asy
     }
     assert.equal(await statusOverHttp2(port, { ca, client }), 401, name);
     assert.equal((await get(port, { ca, client, token: "let-me-in" })).status, 200, name);
-    while (logged.length < 4) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => logged.length >= 4);
     for (const { message, fields } of logged) {
       assert.equal(message, "client certificate rejected");
       assert.match(String(fields?.reason), reason);

@@ -27,6 +27,7 @@ async function withMany(test: (api: FakeApi) => Promise<void>): Promise<void> {
   const store = new MemoryStore();
   for (const name of names) put(store, name, "before");
   const api = await startFakeApi({ store });
+  api.clock.sliceMillis = 4;
   try {
     await test(api);
   } finally {

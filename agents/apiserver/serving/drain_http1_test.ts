@@ -7,7 +7,7 @@ import { connect } from "node:tls";
 import { startFakeApi } from "../../../tests/fakes/api_server.ts";
 
 Deno.test({
-  name: "shutdown: a write over HTTP/1.1 gets its response although the server is stopping",
+  name: "[alone] shutdown: a write over HTTP/1.1 gets its response although the server is stopping",
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
@@ -60,7 +60,8 @@ Deno.test({
 });
 
 Deno.test({
-  name: "shutdown: the server does not wait for a client that keeps its connection after a watch",
+  name:
+    "[alone] shutdown: the server does not wait for a client that keeps its connection after a watch",
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {

@@ -8,6 +8,7 @@ import type { CertificateSigningRequest } from "../../api/types.ts";
 import { makeAuthority } from "../../apiserver/auth/certificates.ts";
 import { signCertificate } from "../../controller_manager/certificates/sign_certificate.ts";
 import { requestCertificate } from "./request_certificate.ts";
+import { until } from "../../../tests/until.ts";
 
 /** Requests a certificate, and lets `decide` write the request's status after some seconds. */
 async function ask(
@@ -26,7 +27,7 @@ async function ask(
   );
   const find = () => api.all("certificatesigningrequests")[0] as CertificateSigningRequest;
   // WebCrypto creates the key, independently of the manual clock.
-  while (find() === undefined) await new Promise((resolve) => setTimeout(resolve, 1));
+  await until(() => find() !== undefined);
   for (let half = 0; half < seconds * 2; half++) await clock.advance(500);
   const status = await decide(find());
   await client.update(certificateSigningRequests, { ...find(), status }, { subresource: "status" });

@@ -49,7 +49,7 @@ for (const kind of SERVERS) {
   );
 
   systemTest(
-    `${kind}: three members without one, then without a quorum`,
+    `[alone] ${kind}: three members without one, then without a quorum`,
     needs,
     () =>
       withDirectory(async (directory) => {

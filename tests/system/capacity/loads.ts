@@ -77,13 +77,13 @@ export async function statusOf({ dataDir }: Pick<TestCluster, "dataDir">): Promi
 
 /** Asserts that the log, `/readyz`, the metrics and `balsa status` name a limit and its cause. */
 export async function assertReported(
-  cluster: Pick<TestCluster, "dataDir" | "kubeconfig" | "printed">,
+  cluster: Pick<TestCluster, "dataDir" | "kubeconfig" | "shows">,
   limit: string,
   cause: RegExp,
 ): Promise<void> {
   const kubectl = new Kubectl("kubectl-1.36", cluster);
   assert.match(await statusOf(cluster), cause);
-  assert.match(cluster.printed(), cause);
+  await cluster.shows(cause);
   const ready = await kubectl.ok("get --raw /readyz");
   assert.ok(ready.includes(`[!]${limit} warning`) && ready.endsWith("check passed\n"), ready);
   assert.match(await kubectl.refused(`get --raw /readyz/${limit}`), cause);

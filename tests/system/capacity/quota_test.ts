@@ -49,7 +49,7 @@ systemTest(
         assert.notEqual(kind, "noSpace");
       }
       await raiseAlarm(store);
-      await until(() => /NOSPACE/.test(first.printed()), 100);
+      await first.shows(/NOSPACE/);
       await assertReported(first, "store-quota", /NOSPACE alarm: it holds .* quota of 317 MiB/);
       assert.equal(await codeOf(client.create(configMaps, configMapOf("new", 10))), 507);
       await client.get(pods, { ...DEFAULT, name: "p0" });
@@ -105,7 +105,7 @@ systemTest(
       await t.step("all alarms are disarmed, also that of a server that is down", async () => {
         const store = await connect(`unix://${one.dataDir}/store.sock`);
         await raiseAlarm(store);
-        await until(() => /NOSPACE/.test(three.printed()), 100);
+        await three.shows(/NOSPACE/);
         await group.stop(three);
         await until(async () => (await store.deleteRange(OWN_KEYS)).kind === "deleteRange", 100);
         await untilWritable(client);

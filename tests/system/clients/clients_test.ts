@@ -7,7 +7,7 @@ import { KubeConfig } from "@kubernetes/client-node";
 import { freePort } from "../../free_port.ts";
 import { makeDataDir, run, startCluster } from "../cluster.ts";
 import { startContainerd } from "../containerd.ts";
-import { systemTest } from "../tools.ts";
+import { checkStop, systemTest } from "../tools.ts";
 import { buildGo } from "./go_build.ts";
 import { startPod, useNodeClient } from "./node_client.ts";
 
@@ -51,7 +51,7 @@ systemTest(
         assertSteps(await run(await compiled, [cluster.kubeconfig, pod]));
       });
     } finally {
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
       await containerd.stop();
       await Deno.remove(dataDir, { recursive: true });
       await compiled;

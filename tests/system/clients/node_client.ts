@@ -9,9 +9,9 @@ import { PassThrough, Readable } from "node:stream";
 import * as k8s from "@kubernetes/client-node";
 import { freePort } from "../../free_port.ts";
 import { TEST_IMAGE } from "../containerd.ts";
+import { until } from "../../until.ts";
 
 const NAMESPACE = "default";
-const TIMEOUT_MILLIS = 30_000;
 
 /** @param pod a running one that serves a page on port 8080 */
 export async function useNodeClient(
@@ -29,23 +29,14 @@ export async function useNodeClient(
   await test.step("errors carry the Status", () => refuses(config));
 }
 
-/** Waits until something holds. */
-async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + TIMEOUT_MILLIS;
-  while (!await holds()) {
-    if (performance.now() > deadline) throw new Error(`never came: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
-
 export async function startPod(config: k8s.KubeConfig): Promise<string> {
   const core = config.makeApiClient(k8s.CoreV1Api);
   const script = "echo from the pod > /tmp/index.html; echo started; " +
     "exec httpd -f -p 8080 -h /tmp";
-  await until("the default service account", async () => {
+  await until(async () => {
     const accounts = await core.listNamespacedServiceAccount({ namespace: NAMESPACE });
     return accounts.items.length > 0;
-  });
+  }, 50);
   const body: k8s.V1Pod = {
     metadata: { name: "web", labels: { app: "web" } },
     spec: {
@@ -54,10 +45,10 @@ export async function startPod(config: k8s.KubeConfig): Promise<string> {
     },
   };
   await core.createNamespacedPod({ namespace: NAMESPACE, body });
-  await until("web runs", async () => {
+  await until(async () => {
     const pod = await core.readNamespacedPod({ namespace: NAMESPACE, name: "web" });
     return pod.status?.containerStatuses?.[0].ready === true;
-  });
+  }, 50);
   return "web";
 }
 
@@ -87,7 +78,7 @@ async function informs(config: k8s.KubeConfig): Promise<void> {
       body: make("after", "2"),
     });
     await core.deleteNamespacedConfigMap({ namespace: NAMESPACE, name: "before" });
-    await until("four events", () => seen.length >= 4);
+    await until(() => seen.length >= 4);
     assert.deepEqual(seen, ["add before 0", "add after 1", "update after 2", "delete before 0"]);
     assert.equal(informer.get("after", NAMESPACE)?.data?.step, "2");
     assert.equal(informer.get("before", NAMESPACE), undefined);
@@ -244,7 +235,7 @@ async function logs(config: k8s.KubeConfig, pod: string): Promise<void> {
   const said = collect(sink);
   const abort = await new k8s.Log(config).log(NAMESPACE, pod, "web", sink, { follow: true });
   try {
-    await until("the followed log", () => said() === "started\n");
+    await until(() => said() === "started\n");
   } finally {
     abort.abort();
   }
@@ -262,7 +253,7 @@ async function forwards(config: k8s.KubeConfig, pod: string): Promise<void> {
     let response = "";
     socket.on("data", (chunk) => response += String(chunk));
     socket.write("GET /index.html HTTP/1.0\r\n\r\n");
-    await until("the page", () => response.includes("from the pod"));
+    await until(() => response.includes("from the pod"));
     assert.match(response, /^HTTP\/1\.[01] 200/);
   } finally {
     socket.destroy();

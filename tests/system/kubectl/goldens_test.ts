@@ -16,6 +16,7 @@ import { featuresMissing, problemOf } from "./evaluate_exchange.ts";
 import { normalize } from "./normalize.ts";
 import { type Exchange, startRecorder } from "./recorder.ts";
 import { formatOutput, formatTranscript, parseTranscript, type Step } from "./transcript.ts";
+import { untilPasses } from "../../until.ts";
 
 const DIRECTORY = join(projectRoot(), "tests/golden/kubectl");
 const VERSIONS = ["1.32", "1.36"] as const;
@@ -154,15 +155,11 @@ async function perform(
 ) {
   const once = () => run("/bin/bash", ["-c", `${AWAIT}; cd ${home}; ${step.command}`], { env });
   if (!step.isWait) return once();
-  const deadline = performance.now() + WAIT_MILLIS;
-  for (;;) {
+  return await untilPasses(async () => {
     const result = await once();
-    if (result.code === 0) return result;
-    if (performance.now() > deadline) {
-      throw new Error(`never came: ${step.command}\n${result.stdout}${result.stderr}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, 150));
-  }
+    assert.equal(result.code, 0, `${step.command}\n${result.stdout}${result.stderr}`);
+    return result;
+  }, 150);
 }
 
 function compare(name: string, outputs: readonly string[][][]): void {

@@ -5,16 +5,10 @@
  */
 import { join } from "node:path";
 import { requireTool } from "../tools.ts";
-import {
-  endProcess,
-  removeContainers,
-  removeDirectory,
-  run,
-  waitFor,
-  writeNetwork,
-} from "./directory.ts";
+import { endProcess, removeContainers, removeDirectory, run, writeNetwork } from "./directory.ts";
 import { makeTestImages, PAUSE_IMAGE, type TestImage, writeImages } from "./image.ts";
 import type { RuntimeOptions, TestRuntime } from "./start.ts";
+import { untilPasses } from "../../until.ts";
 
 /** Errors: throws with its log if it does not respond. */
 export async function startCrio(
@@ -39,7 +33,7 @@ export async function startCrio(
   const end = () => endProcess(child, "SIGKILL");
   const start = async () => {
     child = await spawn(directory, inside);
-    await waitFor(() => answers(socketPath));
+    await untilPasses(() => answers(socketPath));
   };
   const stop = async () => {
     const running = JSON.parse(await runc("list", "--format", "json").catch(() => "[]"));
@@ -48,7 +42,7 @@ export async function startCrio(
     await removeDirectory(directory);
   };
   try {
-    await waitFor(() => answers(socketPath));
+    await untilPasses(() => answers(socketPath));
   } catch (error) {
     const said = await Deno.readTextFile(join(directory, "log"));
     await stop();

@@ -3,26 +3,11 @@ import { join } from "node:path";
 import { removeDirectories } from "../../../agents/kubelet/cgroups/cgroup_directories.ts";
 import { findHierarchy } from "../../../agents/kubelet/cgroups/hierarchy.ts";
 
-const START_TIMEOUT_MILLIS = 60_000;
-
 /** Resolves with what it printed. Errors: rejects with what it complained of. */
 export async function run(command: string, args: readonly string[]): Promise<string> {
   const output = await new Deno.Command(command, { args: [...args] }).output();
   if (!output.success) throw new Error(new TextDecoder().decode(output.stderr).trim());
   return new TextDecoder().decode(output.stdout);
-}
-
-export async function waitFor(probe: () => Promise<unknown>): Promise<void> {
-  const deadline = performance.now() + START_TIMEOUT_MILLIS;
-  for (;;) {
-    try {
-      await probe();
-      return;
-    } catch (error) {
-      if (performance.now() > deadline) throw error;
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
-  }
 }
 
 /** The bridge of a runtime in a network namespace of its own. */

@@ -22,19 +22,11 @@ import { freePort } from "../../free_port.ts";
 import { type BalsaProcess, clientOf, startBalsa } from "../cluster.ts";
 import { startAlone, withDirectory } from "../store/member_process.ts";
 import { systemTest } from "../tools.ts";
-import { pause } from "./load.ts";
+import { until } from "../../until.ts";
 
 /** Long enough for a leader on a busy machine to renew its lease in time. */
 const LEASE_SECONDS = 6;
 const PLACE = { namespace: "default", name: "web" };
-
-async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
-  const deadline = performance.now() + 30_000;
-  while (!await holds()) {
-    assert(performance.now() < deadline, `never: ${what}`);
-    await pause(50);
-  }
-}
 
 function leads(process: BalsaProcess): boolean {
   return process.printed().includes("became leader: ");
@@ -45,7 +37,7 @@ function leads(process: BalsaProcess): boolean {
  * @returns the other one
  */
 async function killLeader(pair: readonly BalsaProcess[]): Promise<BalsaProcess> {
-  await until("one of two leads", () => pair.some(leads));
+  await until(() => pair.some(leads));
   assert.equal(pair.filter(leads).length, 1);
   const leader = pair.find(leads)!;
   await leader.kill();
@@ -123,7 +115,7 @@ async function tellsOfItself(
   { client, kubeconfig }: { readonly client: Client; readonly kubeconfig: string },
 ): Promise<void> {
   for (const port of [leader, standby]) assert.equal((await ask(port, "/healthz")).text, "ok");
-  await until("the leader is ready", async () => (await ask(leader, "/readyz")).code === 200);
+  await until(async () => (await ask(leader, "/readyz")).code === 200, 50);
   assert.equal((await ask(standby, "/readyz")).code, 500);
   for (const path of ["/metrics", "/configz", "/readyz/informer-sync"]) {
     assert.equal((await ask(leader, path)).code, 403, path);
@@ -154,10 +146,7 @@ async function tellsOfItself(
     roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name },
     subjects: [{ kind: "ServiceAccount", ...account }],
   });
-  await until(
-    "the right counts",
-    async () => (await ask(leader, "/metrics", { token })).code === 200,
-  );
+  await until(async () => (await ask(leader, "/metrics", { token })).code === 200);
   assert.equal((await ask(leader, "/configz", { token })).code, 403);
 
   const admin = parseKubeconfig(await Deno.readTextFile(kubeconfig));
@@ -193,7 +182,7 @@ function schedulerConfig(kubeconfig: string): string {
 }
 
 systemTest(
-  "separate components: a second controller manager and scheduler continue after the leader is killed",
+  "[alone] separate components: a second controller manager and scheduler continue after the leader is killed",
   [],
   () =>
     withDirectory(async (directory) => {
@@ -226,12 +215,12 @@ systemTest(
           Promise.all(ports.map(scheduler)),
         ]);
         await makeWork(client);
-        await until("two pods on the node", async () => await boundPods(client) === 2);
+        await until(async () => await boundPods(client) === 2, 50);
         const [leader, standby] = leads(schedulers[0]) ? ports : ports.toReversed();
         await tellsOfItself({ leader, standby }, { client, kubeconfig });
         const heirs = [await killLeader(managers), await killLeader(schedulers)];
         await scale(client, 5);
-        await until("five pods on the node", async () => await boundPods(client) === 5);
+        await until(async () => await boundPods(client) === 5, 50);
         assert(heirs.every(leads), "the others lead now");
         // A process that stops releases the lease for the next candidate.
         assert.equal(await heirs[0].stop(), 0);

@@ -5,6 +5,7 @@ import { deployments, pods } from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
 import { systemClock } from "../../../agents/machine/clock.ts";
 import { type HollowNodes, runHollowNodes } from "../../../agents/kubelet/hollow/run.ts";
+import { untilPasses } from "../../until.ts";
 
 const NAMESPACE = "default";
 const LABELS = { app: "web" };
@@ -61,21 +62,21 @@ export class HollowWorkload {
   }
 
   /** Waits for a number of running pods. @returns UID and restarts of each */
-  async #running(count: number): Promise<readonly string[]> {
-    const deadline = performance.now() + TIMEOUT_MILLIS;
-    for (;;) {
+  #running(count: number): Promise<readonly string[]> {
+    const check = async () => {
       const { items } = await this.#client.list<KubeObject>(pods, {
         namespace: NAMESPACE,
         labelSelector: "app=web",
       });
       const running = items.filter(({ status }) => status?.phase === "Running");
-      if (running.length === count && items.length === count) {
-        return running.map(({ metadata, status }) =>
-          `${metadata.uid} ${status.containerStatuses[0].restartCount}`
-        ).sort();
-      }
-      assert(performance.now() < deadline, `${running.length} of ${count} pods run`);
-      await new Promise((resolve) => setTimeout(resolve, 200));
-    }
+      assert(
+        running.length === count && items.length === count,
+        `${running.length} of ${count} pods run`,
+      );
+      return running.map(({ metadata, status }) =>
+        `${metadata.uid} ${status.containerStatuses[0].restartCount}`
+      ).sort();
+    };
+    return untilPasses(check, 200, TIMEOUT_MILLIS);
   }
 }

@@ -5,6 +5,7 @@ import type { Client } from "../../../agents/client/client.ts";
 import { residentBytes } from "../../../bench/process_usage.ts";
 import { clientOf, HOLLOW, withCluster } from "../cluster.ts";
 import { systemTest } from "../tools.ts";
+import { untilPasses } from "../../until.ts";
 
 const WATCHES = 10_000;
 /** Opened at the same time. */
@@ -24,7 +25,7 @@ async function writeMillis(client: Client, prefix: string): Promise<number> {
 }
 
 systemTest(
-  "10,000 idle watches use little memory and do not delay writes",
+  "[alone] 10,000 idle watches use little memory and do not delay writes",
   [],
   () =>
     withCluster([...HOLLOW, "--hollow-nodes", "0"], async (cluster) => {
@@ -59,11 +60,7 @@ systemTest(
         assert(among < alone * 3 + 10, `writes take ${among} ms instead of ${alone}`);
 
         await writer.create(configMaps, { metadata: { name: "wanted", namespace: "default" } });
-        const deadline = performance.now() + 20_000;
-        while (told < WATCHES && performance.now() < deadline) {
-          await new Promise((resolve) => setTimeout(resolve, 20));
-        }
-        assert.equal(told, WATCHES);
+        await untilPasses(() => assert.equal(told, WATCHES), 20);
         watcher.close();
         await Promise.all(following);
       } finally {

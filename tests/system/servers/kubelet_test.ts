@@ -15,6 +15,7 @@ import { LOGIND_NEEDS, PrivateLogind } from "../private_logind.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../runtime/start.ts";
 import { startAlone, withDirectory } from "../store/member_process.ts";
 import { systemTest } from "../tools.ts";
+import { untilPasses } from "../../until.ts";
 
 const NODE = "far-node";
 
@@ -193,10 +194,7 @@ async function shutDown(machine: PrivateLogind, kubectl: Kubectl): Promise<void>
     "get pod late -o jsonpath={.status.reason}",
     (text) => text === "NodeShutdown",
   );
-  const deadline = performance.now() + 30_000;
-  while (!(await machine.locks()).endsWith(" 0")) {
-    assert(performance.now() < deadline, "the machine still waits");
-  }
+  await untilPasses(async () => assert.match(await machine.locks(), / 0$/));
   const told = "get events --field-selector=reason=NodeShutdown,involvedObject.kind=Node -o name";
   await kubectl.until(told, (names) => names !== "");
   await machine.shutDown(false);
@@ -220,11 +218,5 @@ async function refuseStranger(kubeconfig: string, ca: string): Promise<void> {
         resolve(response.statusCode);
       }).on("error", reject).end();
     });
-  const deadline = performance.now() + 30_000;
-  for (;;) {
-    const outcome = await ask().catch((error: Error) => error);
-    if (!(outcome instanceof Error)) return assert.equal(outcome, 401);
-    if (performance.now() > deadline) throw outcome;
-    await new Promise((resolve) => setTimeout(resolve, 200));
-  }
+  assert.equal(await untilPasses(ask, 200), 401);
 }

@@ -8,6 +8,7 @@ import { type BalsaProcess, startBalsa } from "../cluster.ts";
 import { startContainerd, TEST_IMAGE, type TestContainerd } from "../containerd.ts";
 import { requireTool, systemTest } from "../tools.ts";
 import { Machines, NETWORK } from "./machines.ts";
+import { until } from "../../until.ts";
 
 const SERVERS = ["one", "two", "three"];
 const AGENTS = ["four", "five"];
@@ -132,7 +133,7 @@ class RemoteWriter {
   /** Resolves once so many more writes were acknowledged. */
   async more(count: number): Promise<void> {
     const goal = this.acknowledged.length + count;
-    while (this.acknowledged.length < goal) await new Promise((next) => setTimeout(next, 50));
+    await until(() => this.acknowledged.length >= goal, 50);
   }
 
   async stop(): Promise<readonly string[]> {

@@ -19,6 +19,7 @@ import { HollowWorkload } from "./hollow_workload.ts";
 import { pause, Watching } from "./load.ts";
 import { SeparateServer } from "./separate_server.ts";
 import { assertHolds } from "./writer.ts";
+import { until } from "../../until.ts";
 
 const LONGEST_MILLIS = 2_000;
 const WRITERS = 3;
@@ -72,17 +73,17 @@ async function upgradeUnderWrites(
 
 /** Each object was reported once, though the watch had to resume at other servers. */
 async function checkWatched(watching: Watching, names: readonly string[]): Promise<void> {
-  const deadline = performance.now() + WATCH_MILLIS;
   const written = new Set(names);
   const told = () => watching.told.map(({ name }) => name).filter((name) => written.has(name));
-  while (told().length < names.length && performance.now() < deadline) await pause(100);
+  // The assertion below names the missing ones.
+  await until(() => told().length >= names.length, 100, WATCH_MILLIS).catch(() => {});
   await watching.stop();
   assert.deepEqual(told().sort(), [...names].sort());
   assert(watching.resumed > 0, "no server ended the watch");
 }
 
 systemTest(
-  "three servers of 381aeae3 are upgraded one by one, each while it is the leader",
+  "[alone] three servers of 381aeae3 are upgraded one by one, each while it is the leader",
   ["etcdctl-3.5"],
   () =>
     withDirectory(async (directory) => {
@@ -128,7 +129,7 @@ async function letLead(group: ServerGroup, next: TestServer): Promise<void> {
 }
 
 systemTest(
-  "three servers of 9669e59 are upgraded, the store's leader last",
+  "[alone] three servers of 9669e59 are upgraded, the store's leader last",
   ["etcdctl-3.5"],
   () =>
     withDirectory(async (directory) => {

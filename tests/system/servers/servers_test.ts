@@ -17,6 +17,7 @@ import { systemTest } from "../tools.ts";
 import { Balancer } from "./balancer.ts";
 import { checkWatch, checkWrites, readHistory, stateOf } from "./history.ts";
 import { isOutage, type MakeClient, pause, Watching, Writer } from "./load.ts";
+import { untilPasses } from "../../until.ts";
 
 const NAMESPACE = "load";
 const WRITERS = 6;
@@ -121,10 +122,10 @@ systemTest(
           await store.close();
           assert(history.length > 200, `only ${history.length} changes`);
           const seen = history.filter(({ revision }) => revision > Math.max(...begun)).length;
-          const deadline = performance.now() + MAX_OUTAGE_MILLIS;
-          while (watchers.some(({ told }) => told.length < seen) && performance.now() < deadline) {
-            await pause(20);
-          }
+          await untilPasses(
+            () => assert(watchers.every(({ told }) => told.length >= seen), "a watch is behind"),
+            20,
+          );
           await Promise.all(watchers.map((watch) => watch.stop()));
           watchers.forEach(({ told }, i) => checkWatch(history, { from: begun[i], told }));
           for (const { written } of writers) checkWrites(history, written);

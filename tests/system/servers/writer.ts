@@ -6,6 +6,7 @@ import { configMaps } from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
 import type { HttpsClientOptions } from "../../../agents/client/https.ts";
 import { clientOf } from "../cluster.ts";
+import { until } from "../../until.ts";
 
 const REST_MILLIS = 20;
 const NAMESPACE = "default";
@@ -62,7 +63,7 @@ export class Writer {
   /** Resolves once so many more writes were acknowledged. */
   async more(count: number): Promise<void> {
     const goal = this.acknowledged.length + count;
-    while (this.acknowledged.length < goal) await new Promise((next) => setTimeout(next, 20));
+    await until(() => this.acknowledged.length >= goal, 20);
   }
 
   async stop(): Promise<readonly string[]> {

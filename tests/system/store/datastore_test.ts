@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { freePort } from "../../free_port.ts";
 import { balsa, HOLLOW, Kubectl, startCluster } from "../cluster.ts";
 import { walk } from "../kubectl_walk.ts";
-import { systemTest } from "../tools.ts";
+import { checkStop, systemTest } from "../tools.ts";
 import { Etcdctl, startAlone, withDirectory } from "./member_process.ts";
 
 systemTest(
@@ -20,7 +20,7 @@ systemTest(
       };
       try {
         let cluster = await startCluster(options);
-        assert.match(cluster.printed(), /store +etcd at http:/);
+        await cluster.shows(/store +etcd at http:/);
         const kubectl = new Kubectl("kubectl-1.36", cluster);
         await walk(test, kubectl, cluster);
         await kubectl.ok("create configmap kept --from-literal=a=b");
@@ -81,7 +81,7 @@ systemTest(
       });
       try {
         const url = `http://127.0.0.1:${etcdPort}`;
-        assert(cluster.printed().includes(`etcd API at ${url}`), cluster.printed());
+        await cluster.shows(new RegExp(RegExp.escape(`etcd API at ${url}`)));
         const etcdctl = new Etcdctl("3.5", url);
         const kubectl = new Kubectl("kubectl-1.36", cluster);
         await kubectl.ok("create configmap shown --from-literal=a=b");
@@ -90,7 +90,7 @@ systemTest(
         assert.match(await etcdctl.ok(prefix), /default\/shown/);
         await etcdctl.ok(["snapshot", "save", join(directory, "snapshot.db")]);
       } finally {
-        assert.equal(await cluster.stop(), 0);
+        await checkStop(cluster);
       }
       const taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
       const port = String(taken.addr.port);

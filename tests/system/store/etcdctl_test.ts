@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { systemTest } from "../tools.ts";
+import { checkStop, systemTest } from "../tools.ts";
 import {
   Etcdctl,
   LONG_TIMEOUTS,
@@ -204,7 +204,7 @@ for (const version of ["3.4", "3.5"] as const) {
           await test.step("lock and elect", () => lockAndElect(version, { ours, etcd }));
           await test.step("make-mirror in both directions", () => mirror(version, { ours, etcd }));
         } finally {
-          assert.equal(await ours.stop(), 0);
+          await checkStop(ours);
           await etcd.stop();
         }
         assert.doesNotMatch(ours.log, /"level":"(warn|error)"/);

@@ -9,7 +9,7 @@ import { resources } from "../../../agents/api/resources.ts";
 import { storageKey, storagePrefix } from "../../../agents/apiserver/registry.ts";
 import { freePort } from "../../free_port.ts";
 import { HOLLOW, Kubectl, startCluster } from "../cluster.ts";
-import { systemTest } from "../tools.ts";
+import { checkStop, systemTest } from "../tools.ts";
 import { Etcdctl, withDirectory } from "./member_process.ts";
 
 const stored = resources.filter(({ storedAs }) => storedAs === undefined);
@@ -91,12 +91,12 @@ systemTest(
           await Promise.race([reported.promise, starting]);
           await deletions();
           cluster = await starting;
-          assert.match(cluster.printed(), told);
+          await cluster.shows(told);
           kubectl = new Kubectl("kubectl-1.36", cluster);
           await assertWorks();
         });
       } finally {
-        assert.equal(await cluster.stop(), 0);
+        await checkStop(cluster);
       }
     }),
 );

@@ -7,7 +7,7 @@ import { parse } from "yaml";
 import { configMaps } from "../../../agents/api/resources.ts";
 import { freePort } from "../../free_port.ts";
 import { clientOf, HOLLOW, makeDataDir, startCluster } from "../cluster.ts";
-import { systemTest } from "../tools.ts";
+import { checkStop, systemTest } from "../tools.ts";
 
 const DISK_MIB = 40;
 const VALUE_BYTES = 500_000;
@@ -60,14 +60,10 @@ systemTest(
       await assert.rejects(client.get(configMaps, nameOf(0)), /not found/);
       const reported = /the disk is full: only deletes.*directory=\S+store/;
       // The store checks its space with each tick.
-      const deadline = Date.now() + 60_000;
-      while (!reported.test(cluster.printed()) && Date.now() < deadline) {
-        await new Promise((resolve) => setTimeout(resolve, 50));
-      }
-      assert.match(cluster.printed(), reported);
+      await cluster.shows(reported);
     } finally {
       client.close();
-      assert.equal(await cluster.stop(), 0);
+      await checkStop(cluster);
       await Deno.remove(dataDir, { recursive: true });
       await Deno.remove(outside);
     }

@@ -11,6 +11,7 @@ import {
   pause,
   type ServerKind,
 } from "./member_process.ts";
+import { untilPasses } from "../../until.ts";
 
 export const ELECTION_MILLIS = 1_000;
 const WRITERS_PER_MEMBER = 2;
@@ -76,9 +77,8 @@ export class Group {
   }
 
   /** The leader, as reported by a reachable member. */
-  async leader(except = -1): Promise<number> {
-    const deadline = performance.now() + 60_000;
-    while (performance.now() < deadline) {
+  leader(except = -1): Promise<number> {
+    return untilPasses(async () => {
       for (let i = 0; i < this.members.length; i++) {
         if (i === except) continue;
         const asked = await this.etcdctl(i).try([
@@ -89,9 +89,8 @@ export class Group {
         const id = /"member_id":(\d+)/.exec(asked.stdout)?.[1];
         if (id !== undefined && id === /"leader":(\d+)/.exec(asked.stdout)?.[1]) return i;
       }
-      await pause(50);
-    }
-    throw new Error(`no leader:\n${this.members.map(({ log }) => log).join("\n---\n")}`);
+      throw new Error(`no leader:\n${this.members.map(({ log }) => log).join("\n---\n")}`);
+    }, 50);
   }
 
   /** Starts a member that was killed again, on its own data. */
@@ -99,15 +98,14 @@ export class Group {
     return this.members[index] = new MemberProcess(this.memberOptions[index]);
   }
 
-  async connect(url: string): Promise<Store> {
+  connect(url: string): Promise<Store> {
     const config = { endpoints: [url], requestTimeoutMillis: 1_000, tls: this.options.tls };
     const ports = { timer: denoPorts().timer, log: () => {} };
-    const deadline = performance.now() + 60_000;
-    while (true) {
+    return untilPasses(async () => {
       const store = await openRemoteStore(config, ports);
       if ("put" in store) return store;
-      assert(performance.now() < deadline, `${url}: ${JSON.stringify(store)}`);
-    }
+      assert.fail(`${url}: ${JSON.stringify(store)}`);
+    }, 0);
   }
 
   async stop(): Promise<void> {

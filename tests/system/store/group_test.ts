@@ -18,7 +18,7 @@ async function checkedFault(load: Load, name: string, fault: () => void | Promis
 }
 
 systemTest(
-  "three members: leaders and followers are killed and suspended under load",
+  "[alone] three members: leaders and followers are killed and suspended under load",
   ["etcdctl-3.5"],
   (test) =>
     withDirectory(async (directory) => {
@@ -52,7 +52,7 @@ systemTest(
 );
 
 systemTest(
-  "three members use TLS with client certificates on both ports",
+  "[alone] three members use TLS with client certificates on both ports",
   ["etcdctl-3.5"],
   () =>
     withDirectory(async (directory) => {
@@ -167,7 +167,7 @@ async function idOf(group: Group, index: number): Promise<string> {
 }
 
 systemTest(
-  "three members in separate networks are disconnected under load",
+  "[alone] three members in separate networks are disconnected under load",
   ["etcdctl-3.5", "ip", "root"],
   () =>
     withDirectory(async (directory) => {

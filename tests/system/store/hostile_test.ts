@@ -8,7 +8,7 @@ import { denoPorts } from "../../../store/mod.ts";
 import { GrpcChannel } from "../../../store/base/grpc/client.ts";
 import { CLIENT_PREFACE, FrameType } from "../../../store/base/http2/frames.ts";
 import { encodeFields } from "../../conformance/store/refusals.ts";
-import { systemTest } from "../tools.ts";
+import { checkStop, systemTest } from "../tools.ts";
 import {
   Bystander,
   concat,
@@ -27,7 +27,7 @@ import { connect, type MemberProcess, pause, startAlone, withDirectory } from ".
 const IDLE_CONNECTIONS = 10_000;
 const MAX_GROWTH_BYTES = 256 * 1024 * 1024;
 systemTest(
-  "hostile clients are rejected while others are served",
+  "[alone] hostile clients are rejected while others are served",
   [],
   (test) =>
     withDirectory(async (directory) => {
@@ -55,7 +55,7 @@ systemTest(
         }
       } finally {
         await bystander.stop();
-        assert.equal(await member.stop(), 0, member.log.slice(-2_000));
+        await checkStop(member);
       }
     }),
 );

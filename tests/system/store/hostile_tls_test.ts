@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { openRemoteStore } from "../../../store/client.ts";
 import { denoPorts } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
-import { systemTest } from "../tools.ts";
+import { checkStop, systemTest } from "../tools.ts";
 import { type CertificateFiles, writeCertificates } from "./certificates.ts";
 import {
   Bystander,
@@ -157,7 +157,7 @@ const ATTACKS: Readonly<Record<string, Attack>> = {
 };
 
 systemTest(
-  "hostile clients and peers on TLS ports are rejected, and each attack is logged once",
+  "[alone] hostile clients and peers on TLS ports are rejected, and each attack is logged once",
   ["etcdctl-3.5"],
   (test) =>
     withDirectory(async (directory) => {
@@ -194,7 +194,7 @@ systemTest(
         assert.doesNotMatch(member.log, /uncaught|assert|panic/i);
       } finally {
         await bystander.stop();
-        assert.equal(await member.stop(), 0, member.log.slice(-2_000));
+        await checkStop(member);
       }
     }),
 );
@@ -268,7 +268,7 @@ systemTest(
         peer.close();
       } finally {
         await before.close();
-        assert.equal(await member.stop(), 0, member.log.slice(-2_000));
+        await checkStop(member);
       }
     }),
 );

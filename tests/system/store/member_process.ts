@@ -10,10 +10,10 @@ import { freePort } from "../../free_port.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { type CommandResult, run } from "../cluster.ts";
 import { requireTool, type Tool } from "../tools.ts";
+import { until } from "../../until.ts";
 
 export type ServerKind = "balsa" | "etcd-3.5" | "etcd-3.4";
 
-const START_TIMEOUT_MILLIS = 60_000;
 const POLL_MILLIS = 20;
 
 export interface MemberOptions {
@@ -106,12 +106,14 @@ export class MemberProcess {
 
   /** Waits until `holds`, looking every 20 ms. Errors: throws with the log when it exits first. */
   async until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-    const deadline = performance.now() + START_TIMEOUT_MILLIS;
-    while (!await holds()) {
-      if (this.#isOver) throw new Error(`exited before ${what}:\n${this.#log}`);
-      if (performance.now() > deadline) throw new Error(`no ${what} in time:\n${this.#log}`);
-      await pause(POLL_MILLIS);
-    }
+    const check = async () => {
+      if (await holds()) return true;
+      if (this.#isOver) throw new Error("the member has exited");
+      return false;
+    };
+    await until(check, POLL_MILLIS).catch((cause) => {
+      throw new Error(`no ${what}: ${cause}\n${this.#log}`, { cause });
+    });
   }
 
   /** Waits until it has a leader and serves clients over plain HTTP. */

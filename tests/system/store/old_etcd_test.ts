@@ -33,6 +33,7 @@ systemTest(
           await etcdctl.ok(["put", "/other", String(n)]);
           assert.equal(await kubectl.ok("get configmap a -o jsonpath={.data.n}"), String(n));
         }
+        await cluster.shows(/progress notices of this version of etcd/);
         const lines = cluster.printed().match(
           /progress notices of this version of etcd.*3\.4\.\d+/g,
         );

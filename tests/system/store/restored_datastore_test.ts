@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { freePort } from "../../free_port.ts";
 import { HOLLOW, Kubectl, makeDataDir, run, startCluster } from "../cluster.ts";
-import { requireTool, systemTest } from "../tools.ts";
+import { checkStop, requireTool, systemTest } from "../tools.ts";
 import { Etcdctl, startAlone, withDirectory } from "./member_process.ts";
 
 const map = (text: string) =>
@@ -64,7 +64,7 @@ systemTest(
           assert.match(await kubectl.ok("get nodes"), /hollow-0 +Ready/);
         });
       } finally {
-        assert.equal(await cluster.stop(), 0);
+        await checkStop(cluster);
         await etcd.stop();
         await Deno.remove(dataDir, { recursive: true });
       }

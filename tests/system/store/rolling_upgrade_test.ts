@@ -93,7 +93,7 @@ async function checkAllThere(url: string, writes: readonly Write[]): Promise<voi
 
 for (const release of RELEASES) {
   systemTest(
-    `a rolling upgrade from ${release} delays no write for long`,
+    `[alone] a rolling upgrade from ${release} delays no write for long`,
     ["etcdctl-3.5"],
     () =>
       withDirectory(async (directory) => {

@@ -13,6 +13,7 @@ import {
   startWebhookServer,
   type WebhookServer,
 } from "../../../../tests/fakes/webhook_server.ts";
+import { until } from "../../../../tests/until.ts";
 
 const GROUP = "/apis/admissionregistration.k8s.io/v1";
 const MAPS = "/api/v1/namespaces/default/configmaps";
@@ -353,7 +354,7 @@ hookTest(
   async (api, hook) => {
     await configure(api, hook, { kind: "validating", hooks: [{ timeoutSeconds: 2 }] });
     const slow = create(api, "m");
-    while (hook.seen.length === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    await until(() => hook.seen.length > 0);
     api.clock.advance(2000);
     const late = await slow;
     assert.equal(late.status, 500);

@@ -14,6 +14,7 @@ import { ClaimReader, type Claims } from "./claims.ts";
 import { type AuthenticationConfig, parseAuthentication } from "./config_file.ts";
 import type { JwtIssuer } from "./issuer.ts";
 import { JwtSource } from "./token_source.ts";
+import { until } from "../../../../tests/until.ts";
 
 const OWN = "https://kubernetes.default.svc";
 const ISSUER = { url: "https://id.example", audiences: ["balsa"] };
@@ -242,10 +243,10 @@ providerTest(
         const late = Promise.resolve(apply(issuers(two))).then(() => "taken", () => "refused");
         let outcome = "";
         void late.then((word) => outcome = word);
-        for (let i = 0; i < 500 && outcome === ""; i++) {
+        await until(() => {
           api.clock.advance(1000);
-          await new Promise((resolve) => setTimeout(resolve, 5));
-        }
+          return outcome !== "";
+        }, 5);
         assert.equal(outcome, "refused", "an issuer that does not answer changes nothing");
       } finally {
         await api.close();

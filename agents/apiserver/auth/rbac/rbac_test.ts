@@ -10,6 +10,7 @@ import { defaultClusterRoles } from "../../bootstrap/bootstrap_roles.ts";
 import { parseBindings } from "./parse_policy.ts";
 import { CLUSTER_BINDINGS } from "./policy/bindings.ts";
 import { compactRules, formatRule, missingRights } from "./rules.ts";
+import { untilPasses } from "../../../../tests/until.ts";
 
 const RBAC = "/apis/rbac.authorization.k8s.io/v1";
 const POD = "/api/v1/namespaces/default/pods";
@@ -159,8 +160,7 @@ apiTest("RBAC: an aggregated ClusterRole follows its source roles", async (api) 
     return json.rules.some((one: PolicyRule) => one.resources?.includes("widgets"));
   };
   for (const name of ["view", "edit", "admin"]) {
-    for (let i = 0; i < 100 && !await has(name); i++) await new Promise((r) => setTimeout(r, 1));
-    assert.ok(await has(name), name);
+    await untilPasses(async () => assert.ok(await has(name), name), 2);
   }
 });
 

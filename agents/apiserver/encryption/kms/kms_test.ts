@@ -11,6 +11,7 @@ import { MemoryStore } from "../../../../store/memory_store.ts";
 import { aesGcm, derivedAesGcm } from "../ciphers.ts";
 import type { EncryptionRule } from "../config.ts";
 import { decodeEnvelope, encodeEnvelope, encodeKey } from "./envelope.ts";
+import { until } from "../../../../tests/until.ts";
 
 const SECRETS = "/api/v1/namespaces/default/secrets";
 const KEY = "/registry/secrets/default/s";
@@ -63,13 +64,12 @@ async function withPlugin(
 }
 
 /** Advances the clock until a condition holds, because the plugin responds in real time. */
-async function until(api: FakeApi, stepMillis: number, holds: () => Promise<boolean>) {
-  for (let i = 0; i < 400; i++) {
-    if (await holds()) return;
+function advanceUntil(api: FakeApi, stepMillis: number, holds: () => Promise<boolean>) {
+  return until(async () => {
+    if (await holds()) return true;
     api.clock.advance(stepMillis);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-  assert.fail("it never came to hold");
+    return false;
+  }, 10);
 }
 
 const passwordOf = async (api: FakeApi) => {
@@ -109,9 +109,9 @@ Deno.test("KMS: after a rotation, new writes use the new key, and old values sta
     await withApi(async (api) => {
       await api.ask("POST", SECRETS, secretNamed("s"));
       plugin.keyId = "key-2";
-      await until(api, MINUTE / 4, () => Promise.resolve(plugin.calls.Encrypt === 2));
+      await advanceUntil(api, MINUTE / 4, () => Promise.resolve(plugin.calls.Encrypt === 2));
       assert.equal((await envelopeOf(store)).keyID, "key-1");
-      await until(api, 0, async () => {
+      await advanceUntil(api, 0, async () => {
         const { json } = await api.ask("GET", `${SECRETS}/s`);
         assert.equal((await api.ask("PUT", `${SECRETS}/s`, json)).status, 200);
         return (await envelopeOf(store)).keyID === "key-2";
@@ -132,7 +132,7 @@ Deno.test("KMS: without the plugin, reads work, writes soon fail, and the server
       await api.ask("POST", SECRETS, secretNamed("s"));
       assert.equal((await api.ask("GET", "/readyz/kms-providers")).text, "ok");
       plugin.healthz = "the vault is sealed";
-      await until(api, MINUTE / 4, async () => {
+      await advanceUntil(api, MINUTE / 4, async () => {
         const { status, text } = await api.ask("GET", "/readyz/kms-providers");
         return status === 500 && text.includes("the vault is sealed");
       });
@@ -147,7 +147,7 @@ Deno.test("KMS: without the plugin, reads work, writes soon fail, and the server
       assert.equal((await api.ask("GET", "/livez")).status, 200);
       assert.equal((await api.ask("GET", "/readyz")).status, 500);
       plugin.healthz = "ok";
-      await until(api, 1000, async () => (await other("u")).status === 201);
+      await advanceUntil(api, 1000, async () => (await other("u")).status === 201);
       assert.equal((await api.ask("GET", "/readyz")).status, 200);
     }, { encryption });
   }));
@@ -164,7 +164,7 @@ Deno.test("KMS: a plugin that starts after the server decrypts existing values",
     await withApi(async (api) => {
       assert.equal(await passwordOf(api), "500");
       await plugin.start();
-      await until(api, 1000, async () => await passwordOf(api) === "hunter2");
+      await advanceUntil(api, 1000, async () => await passwordOf(api) === "hunter2");
       assert.equal((await api.ask("GET", SECRETS)).status, 200);
     }, { store, encryption: rulesOf(plugin, 300) });
   }));
@@ -181,7 +181,7 @@ Deno.test("KMS: a value is readable again soon after a failed call", () =>
     await withApi(async (api) => {
       assert.equal(await passwordOf(api), "500");
       assert.equal((await api.ask("GET", "/readyz/kms-providers")).text, "ok");
-      await until(api, 1000, async () => await passwordOf(api) === "hunter2");
+      await advanceUntil(api, 1000, async () => await passwordOf(api) === "hunter2");
     }, { store, encryption });
   }));
 
@@ -200,7 +200,7 @@ Deno.test("KMS: a value is readable while the plugin for new writes is unavailab
       await withApi(async (api) => {
         assert.equal(await passwordOf(api), "500");
         await plugin.start();
-        await until(api, 1000, async () => await passwordOf(api) === "hunter2");
+        await advanceUntil(api, 1000, async () => await passwordOf(api) === "hunter2");
         assert.equal((await envelopeOf(store)).keyID, "key-1");
       }, { store, encryption: [{ resources: ["secrets"], providers: [away, mine, identity] }] });
     })
