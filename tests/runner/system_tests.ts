@@ -4,17 +4,12 @@
  */
 import { join } from "node:path";
 import { projectRoot, type SourceFile } from "../source_tree.ts";
+import { FILTERS, hasPart, type Part } from "./alone.ts";
 import { ownDirectories } from "./own_directories.ts";
 import { ownNetwork, usesBrowser } from "./own_network.ts";
-import { runTests, type TestRun } from "./test_run.ts";
+import { inLanes, type OnRun, runTests, type TimedRun } from "./test_run.ts";
 
-/** Files that run at a time. With more, the timeouts of tests expire on two cores. */
-const LANES = 4;
-
-/**
- * Its emulated machine keeps a processor busy for ten minutes, so it runs beside the unit tests and
- * before the other system tests, whose timeouts are shorter.
- */
+/** Its emulated machine keeps a processor busy for ten minutes, so it starts before all others. */
 export const EMULATED = "tests/system/debian_machine_test.ts";
 
 /** Other files that take longest, in this order; the table after the tests has the durations. */
@@ -28,49 +23,22 @@ export const LONGEST: readonly string[] = [
   "package_test.ts",
   "ipvs_services_test.ts",
   "servers/lost_store_test.ts",
-  "servers/rolling_upgrade_test.ts",
   "kubernetes_comparison_test.ts",
   "clients/clients_test.ts",
+  "store/etcdctl_test.ts",
+  "store/snapshot_test.ts",
+  "store/kill_test.ts",
+  "web_ui_test.ts",
 ].map((path) => `tests/system/${path}`);
 
-/**
- * Files that assert how fast the product responds, or take a short silence for a dropped packet.
- * They get the processors before the other files do.
- */
-export const TIME_CRITICAL: readonly string[] = [
-  ...[
-    "address_announcement_test.ts",
-    "kube_proxy_test.ts",
-    "network_policy_test.ts",
-    "node_links_test.ts",
-    "pod_network_test.ts",
-    "restored_network_test.ts",
-    "servers/components_test.ts",
-    "servers/failover_test.ts",
-    "servers/idle_watches_test.ts",
-    "servers/rolling_upgrade_test.ts",
-    "store/group_test.ts",
-    "store/hostile_test.ts",
-    "store/hostile_tls_test.ts",
-    "store/rolling_upgrade_test.ts",
-    "web_sign_in_test.ts",
-    "wireguard_test.ts",
-  ].map((path) => `tests/system/${path}`),
-  "tests/conformance/store/quorum_test.ts",
-];
-
-/** Between that of time-critical files and that of unit tests. */
+/** Between that of the emulated machine and that of unit tests. */
 const NORMAL_PRIORITY = ["nice", "-n", "4"];
 
-/** PURE. True for a test file that starts real programs, whose timeouts need a high priority. */
-export function isSystemTest({ path, code }: Pick<SourceFile, "path" | "code">): boolean {
-  return path.startsWith("tests/system/") ||
+/** PURE. True for a test file that starts real programs or has time limits. */
+export function isSystemTest(file: Pick<SourceFile, "path" | "code" | "text">): boolean {
+  const { path, code } = file;
+  return path.startsWith("tests/system/") || hasPart(file, "alone") ||
     path.startsWith("tests/") && /\bsystemTest\(/.test(code);
-}
-
-export interface TimedRun extends TestRun {
-  readonly path: string;
-  readonly seconds: number;
 }
 
 /** PURE. Puts the longest files first. */
@@ -79,23 +47,31 @@ export function orderFiles(files: readonly string[]): readonly string[] {
   return [...first, ...files.filter((path) => !first.includes(path))];
 }
 
+interface SystemOptions {
+  /** Default: all tests of the files. */
+  readonly part?: Part;
+  /** As for `inLanes`; default: one. */
+  readonly lanes?: readonly unknown[];
+  readonly onRun?: OnRun;
+}
+
 /** Runs each file in a process of its own. */
-export async function runSystemTests(files: readonly string[]): Promise<readonly TimedRun[]> {
+export async function runSystemTests(
+  files: readonly string[],
+  { part, lanes = [null], onRun }: SystemOptions = {},
+): Promise<readonly TimedRun[]> {
   const [directories, network] = [await ownDirectories(), await ownNetwork()];
-  const runs: TimedRun[] = [];
-  const waiting = [...orderFiles(files)];
-  const runLane = async () => {
-    for (let path = waiting.shift(); path !== undefined; path = waiting.shift()) {
-      const start = performance.now();
-      const isAlone = usesBrowser(await Deno.readTextFile(join(projectRoot(), path)));
-      const priority = path === EMULATED || TIME_CRITICAL.includes(path) ? [] : NORMAL_PRIORITY;
-      const inside = [...priority, ...isAlone ? network : [], ...directories];
-      const run = await runTests(["--no-check", path], inside);
-      runs.push({ ...run, path, seconds: (performance.now() - start) / 1000 });
-    }
-  };
-  await Promise.all(Array.from({ length: LANES }, runLane));
-  return runs;
+  const chosen = orderFiles(files)
+    .map((path) => ({ path, text: Deno.readTextFileSync(join(projectRoot(), path)) }))
+    .filter((file) => part === undefined || hasPart(file, part));
+  return await inLanes(chosen, lanes, ({ path, text }) => {
+    const priority = path === EMULATED || part === "alone" ? [] : NORMAL_PRIORITY;
+    const inside = [...priority, ...usesBrowser(text) ? network : [], ...directories];
+    const filter = part !== undefined && hasPart({ text }, "alone")
+      ? ["--filter", FILTERS[part]]
+      : [];
+    return runTests(path, [...filter, path], inside);
+  }, onRun);
 }
 
 type Duration = Pick<TimedRun, "path" | "seconds" | "cpuSeconds">;
@@ -105,7 +81,7 @@ export function formatDurations(runs: readonly Duration[], shown = 30): readonly
   const format = (seconds: number) => `${seconds.toFixed(0).padStart(6)} s`;
   const sum = (key: "seconds" | "cpuSeconds") => runs.reduce((all, run) => all + run[key], 0);
   const all = {
-    path: `all ${runs.length} files`,
+    path: `all ${runs.length} runs`,
     seconds: sum("seconds"),
     cpuSeconds: sum("cpuSeconds"),
   };

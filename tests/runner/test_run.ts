@@ -7,7 +7,7 @@ import { toolPath } from "../system/tools.ts";
 export const LOCKED = ["--lock=deno.lock", "--frozen"];
 
 /** For what runs beside the system tests, whose timeouts are shorter. */
-export const LOW_PRIORITY = ["nice", "-n", "12"];
+export const LOW_PRIORITY: readonly string[] = ["nice", "-n", "12"];
 
 /** Runs a command, and then prints the processor time of the shell and of its children. */
 const TIMED = ["sh", "-c", '"$@"; code=$?; times; exit $code', "sh"];
@@ -26,7 +26,37 @@ export interface Run {
   readonly cpuSeconds: number;
 }
 
-export interface TestRun extends Counts, Run {}
+export interface TimedRun extends Counts, Run {
+  /** Of the file or directory. */
+  readonly path: string;
+  readonly seconds: number;
+}
+
+export type OnRun = (run: TimedRun) => void;
+
+/**
+ * Runs jobs in their order, one at a time in each lane.
+ * @param lanes a lane that is a promise opens when it resolves
+ * @param onEnd called as soon as a job has ended
+ */
+export async function inLanes<Job, Result>(
+  jobs: readonly Job[],
+  lanes: readonly unknown[],
+  run: (job: Job) => Promise<Result>,
+  onEnd: (result: Result) => void = () => {},
+): Promise<Result[]> {
+  const waiting = [...jobs];
+  const results: Result[] = [];
+  await Promise.all(lanes.map(async (opened) => {
+    await opened;
+    while (waiting.length > 0) {
+      const result = await run(waiting.shift()!);
+      results.push(result);
+      onEnd(result);
+    }
+  }));
+  return results;
+}
 
 /**
  * Runs deno itself.
@@ -67,26 +97,30 @@ export function splitTimes(output: string): Pick<Run, "text" | "cpuSeconds"> {
 
 /**
  * Runs `deno test` once.
+ * @param path names the run
  * @param options files and flags
  * @param inside runs it inside this command
  */
 export async function runTests(
+  path: string,
   options: readonly string[],
   inside: readonly string[] = [],
-): Promise<TestRun> {
-  const args = ["test", "-A", ...LOCKED, ...options];
+): Promise<TimedRun> {
+  const start = performance.now();
+  const args = ["test", "-A", ...LOCKED, "--no-check", ...options];
   const run = await runDeno(args, { env: goldenObjects(), inside });
-  return { ...run, ...countTests(run.success, run.text) };
+  const seconds = (performance.now() - start) / 1000;
+  return { ...run, ...countTests(run.success, run.text), path, seconds };
 }
 
 /**
  * Runs `deno test` with its output on the terminal.
  * @returns its exit code
  */
-export async function showTests(files: readonly string[]): Promise<number> {
-  const args = ["test", "-A", ...LOCKED, "--no-check", ...files];
-  const options = { args, cwd: projectRoot(), env: goldenObjects() };
-  return (await new Deno.Command(Deno.execPath(), options).spawn().status).code;
+export async function showTests(options: readonly string[]): Promise<number> {
+  const args = ["test", "-A", ...LOCKED, "--no-check", ...options];
+  const command = { args, cwd: projectRoot(), env: goldenObjects() };
+  return (await new Deno.Command(Deno.execPath(), command).spawn().status).code;
 }
 
 /** PURE. A run without a closing line counts as a failure. */

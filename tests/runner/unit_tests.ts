@@ -1,28 +1,60 @@
 /**
- * Runs the files of unit tests in groups. The files of a group share one isolate, which loads and
- * compiles the modules that they import once, instead of once per file.
+ * Runs the files of unit tests in groups, by directory. The files of a group share one isolate,
+ * which loads and compiles the modules that they import once, instead of once per file.
  */
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { projectRoot } from "../source_tree.ts";
-import { LOW_PRIORITY, runTests, type TestRun } from "./test_run.ts";
+import { sanitizerFlags } from "./leaks.ts";
+import { inLanes, LOW_PRIORITY, type OnRun, runTests, type TimedRun } from "./test_run.ts";
 
-/** With larger groups, one processor is idle while the last group runs. */
-const GROUP_SIZE = 25;
+export interface Group {
+  readonly name: string;
+  readonly files: readonly string[];
+}
 
-/** @param files sorted by path, because files of one directory import much the same modules */
-export async function runUnitTests(files: readonly string[]): Promise<TestRun> {
-  const directory = await Deno.makeTempDir({ prefix: "balsa-unit-tests-" });
+/** PURE. The name of a file's group depends only on its path. */
+function groupOf(path: string): string {
+  const parts = path.split("/").slice(0, -1);
+  const directory = parts.slice(0, ["agents", "tests"].includes(parts[0]) ? 2 : 1);
+  return directory.join("/") + (sanitizerFlags([path]).length > 0 ? "" : " (no leak check)");
+}
+
+/** PURE. @returns the groups, the largest first, so that none is left over at the end */
+export function groupFiles(files: readonly string[]): readonly Group[] {
+  return Array.from(Map.groupBy(files, groupOf), ([name, files]) => ({ name, files }))
+    .sort((a, b) => b.files.length - a.files.length);
+}
+
+/** Runs a group in a process of its own. */
+export async function runGroup({ name, files }: Group, inside = LOW_PRIORITY): Promise<TimedRun> {
+  const path = await Deno.makeTempFile({ prefix: "balsa-unit-tests-", suffix: ".ts" });
   try {
-    const groups: string[] = [];
-    for (let at = 0; at < files.length; at += GROUP_SIZE) {
-      const imports = files.slice(at, at + GROUP_SIZE)
-        .map((path) => `import "${pathToFileURL(join(projectRoot(), path))}";\n`);
-      groups.push(join(directory, `group_${groups.length}.ts`));
-      await Deno.writeTextFile(groups.at(-1)!, imports.join(""));
-    }
-    return await runTests(["--parallel", "--no-check", ...groups], LOW_PRIORITY);
+    const imports = files.map((file) => `import "${pathToFileURL(join(projectRoot(), file))}";\n`);
+    await Deno.writeTextFile(path, imports.join(""));
+    return await runTests(name, [...sanitizerFlags(files), path], inside);
   } finally {
-    await Deno.remove(directory, { recursive: true });
+    await Deno.remove(path);
   }
+}
+
+export function runUnitTests(files: readonly string[], onRun: OnRun): Promise<TimedRun[]> {
+  const lanes = Array.from({ length: availableParallelism() });
+  return inLanes(groupFiles(files), lanes, (group) => runGroup(group), onRun);
+}
+
+/** PURE. True for tests in virtual time that take minutes of CPU time and have no real timeout. */
+export function isSimulation(path: string): boolean {
+  return /^tests\/(control_plane\/)?sim\//.test(path);
+}
+
+/** Runs simulations in the time that all other tests leave unused. */
+export function runSimulations(files: readonly string[], onRun: OnRun): Promise<TimedRun[]> {
+  return inLanes(
+    groupFiles(files),
+    [null],
+    (group) => runGroup(group, ["nice", "-n", "19"]),
+    onRun,
+  );
 }

@@ -1,0 +1,20 @@
+/**
+ * A unit test fails if it leaves a timer, a pending operation or an open resource. Deno checks that
+ * only on request; a test opts out with `sanitizeOps` and `sanitizeResources`.
+ */
+
+/** Files and directories with known leaks. */
+export const UNCHECKED: readonly string[] = [
+  // Commands add signal listeners for the life of their process.
+  "agents/commands/mistakes_test.ts",
+  // Tests end before their connections to device plugins are closed.
+  "agents/kubelet/devices/devices_test.ts",
+  // The cipher that generates the random numbers of a fork.
+  "agents/lab/",
+];
+
+/** PURE. @returns the flags of `deno test` for these files */
+export function sanitizerFlags(files: readonly string[]): readonly string[] {
+  const isChecked = !files.some((path) => UNCHECKED.some((prefix) => path.startsWith(prefix)));
+  return isChecked ? ["--sanitize-ops", "--sanitize-resources"] : [];
+}
