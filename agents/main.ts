@@ -66,7 +66,7 @@ function refuseCommand(word: string, next?: string): ExitCode {
   if (members.length > 0) {
     const close = next === undefined ? null : closest(next, members);
     const hint = close === null ? "" : ` (did you mean ${close}?)`;
-    const problem = next === undefined ? "say what to do" : `unknown command "${next}"${hint}`;
+    const problem = next === undefined ? "missing command" : `unknown command "${next}"${hint}`;
     console.error(`balsa ${word}: ${problem}: ${members.join(", ")}`);
     return 1;
   }

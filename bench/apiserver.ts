@@ -55,7 +55,7 @@ export interface ApiBenchOptions {
   readonly say: (line: string) => void;
 }
 
-/** Runs the rows asked for, all without `only`. */
+/** Runs the rows selected by `only`, or all of them. */
 export async function benchApiserver(options: ApiBenchOptions): Promise<DataItem[]> {
   const rows = API_ROWS.filter(({ id }) => options.only.length === 0 || options.only.includes(id));
   if (rows.length === 0) {

@@ -17,7 +17,7 @@ export interface DnsBenchOptions {
   readonly seconds: number;
 }
 
-/** Far from what the server can do, so that the time is its own and not a queue's. */
+/** Far below the server's capacity, so that latencies don't include queueing. */
 const PACED_PER_SECOND = 2_000;
 const BATCH = 100;
 

@@ -1,7 +1,7 @@
 /**
- * Claim: a fork of 1,000 nodes and 10,000 pods answers within a second, a fork of it costs 50 ms and
- * 10 MB, forks stay identical; 1,000 removals take a second and agree with kube-scheduler; ranges of
- * start times hold 90 % of the real ones.
+ * Claim: a fork of 1,000 nodes and 10,000 pods serves requests within a second, a fork of it costs
+ * 50 ms and 10 MB, forks stay identical; 1,000 removals take a second and agree with
+ * kube-scheduler; ranges of start times hold 90 % of the real ones.
  */
 import { Buffer } from "node:buffer";
 import { cpuUsage } from "node:process";

@@ -1,5 +1,5 @@
 /**
- * Runs h2load and reads what it found. A run with a failed request throws.
+ * Runs h2load and parses its output. A run with a failed request throws.
  * Source: h2load(1) of nghttp2.
  */
 import { requireTool } from "../tests/system/tools.ts";
@@ -16,7 +16,7 @@ export interface LoadOptions {
   /** Path of a file that is sent as body. */
   readonly bodyFile?: string;
   readonly http1?: boolean;
-  /** Streams that never end count as failed; for watches that is as it should be. */
+  /** Streams that don't end count as failed, which is expected for watches. */
   readonly allowFailures?: boolean;
 }
 

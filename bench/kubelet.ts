@@ -50,7 +50,7 @@ export async function benchKubelet(options: KubeletBenchOptions): Promise<DataIt
         join(directory, "node"),
       ];
       const alone = ["--port", "0", "--service-proxy", "none", "--pod-network", "none"];
-      // Those that are measured one by one are there as well.
+      // Includes those that are measured individually.
       const room = ["--max-pods", String(options.pods + SINGLE_PODS + FIRST_PODS)];
       const access = ["--kubeconfig", cluster.kubeconfig];
       const client = await clientOf(cluster);
@@ -249,7 +249,7 @@ if (import.meta.main) {
   const { json, ...options } = readFlags("kubelet", {
     "pods": [integer(1, 100), "100", "pods that the node runs"],
     "rounds": [integer(1), "3", "how often all pods are started at once"],
-    "idle-seconds": [integer(1), "20", "how long the node is watched at rest"],
+    "idle-seconds": [integer(1), "20", "how long the idle node is measured"],
     "json": jsonFlag("kubelet"),
   });
   await ensureTools(console.log);

@@ -57,7 +57,7 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
   {
     id: "kubelet",
     file: "kubelet.ts",
-    name: "the kubelet beside the container runtime alone: pods started, CPU and memory at rest",
+    name: "the kubelet compared with the container runtime alone: pod starts, idle CPU and memory",
   },
   {
     id: "dns",

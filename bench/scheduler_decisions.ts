@@ -176,7 +176,7 @@ function itemOf(
   return { data: summarize(samples), unit, labels: { Name: kind, Metric: metric, ...labels } };
 }
 
-/** Runs every workload. @returns what was measured. */
+/** Runs every workload. @returns the measurements. */
 export function runDecisions(options: DecisionsOptions): DataItem[] {
   const kinds = Object.keys(WORKLOADS).filter((kind) => kind.includes(options.only ?? ""));
   const rounds = new Map<string, Round[]>(kinds.map((kind) => [kind, []]));
@@ -209,7 +209,7 @@ export function runDecisions(options: DecisionsOptions): DataItem[] {
   return items;
 }
 
-/** Builds one large table and passes over it. @returns what was measured. */
+/** Builds one large table and scans it. @returns the measurements. */
 export function runBigTable(nodes: number): DataItem[] {
   const table = new NodeTable();
   const before = heapBytes();

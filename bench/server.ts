@@ -44,7 +44,7 @@ const WRITES_IN_FLIGHT = 64;
 const LEASE_SECONDS = 86_400;
 /** Pause between two checks of a starting server. */
 const RETRY_MILLIS = 5;
-/** One that takes no pod for so long never will. */
+/** Timeout for a server to accept a pod. */
 const TIMEOUT_MILLIS = 300_000;
 
 /** Runs the selected parts, all without `only`. */
@@ -92,7 +92,7 @@ function restart({ pods, runs }: ServerBenchOptions): Promise<DataItem[]> {
       await group.stop(server);
       const started = performance.now();
       const starting = group.start("one");
-      // The kubeconfig is that of before; the server takes requests before it says that it is ready.
+      // The kubeconfig is unchanged, and the server accepts requests before it reports readiness.
       const client = await clientOf(first);
       await bindOne(client, `new-${run}`);
       client.close();
@@ -163,8 +163,8 @@ function nodeOf(name: string): KubeObject {
 }
 
 /**
- * One running pod goes through the API; all others are the bytes that it left in the store, under
- * names of their own.
+ * One running pod is created through the API; the others are copies of its stored bytes with other
+ * names.
  */
 async function fill(server: TestServer, count: number): Promise<void> {
   const client = await clientOf(server);
@@ -286,7 +286,7 @@ async function joinNode(
   }
 }
 
-/** Reads what `kubectl get nodes --watch` prints. */
+/** Parses the output of `kubectl get nodes --watch`. */
 async function untilReady(
   stdout: ReadableStream<Uint8Array<ArrayBuffer>>,
   name: string,
@@ -304,7 +304,7 @@ async function untilReady(
 if (import.meta.main) {
   const { json, ...options } = readFlags("server", {
     "only": onlyFlag(ROWS),
-    "idle-seconds": [integer(1), "30", "seconds over which processor time at rest counts"],
+    "idle-seconds": [integer(1), "30", "seconds over which idle CPU time is measured"],
     "pods": [integer(1), "140000", "pods stored when the server starts again"],
     "json": jsonFlag("server"),
   }, ROWS);

@@ -26,7 +26,7 @@ const DEMANDS = [100, 130];
 /** The directory of a clone of the publication's repository. */
 const DIRECTORIES = ["", "data/csv", "experiments/analysis/expected_results"];
 
-/** @param names of which one is there. Errors: throws SyntaxError if none is. */
+/** @param names candidates, of which one exists. Errors: throws SyntaxError if none is. */
 function findFile(directory: string, ...names: readonly string[]): string {
   const paths = DIRECTORIES.flatMap((part) => names.map((name) => join(directory, part, name)));
   const found = paths.find((path) => existsSync(path));

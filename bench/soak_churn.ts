@@ -23,7 +23,7 @@ const LABELS = { made: "soak" };
 /** ConfigMaps that exist at a time. */
 const CONFIG_MAPS = 100;
 const POLL_MILLIS = 500;
-/** A Deployment that is not complete after this time never will be. */
+/** Timeout for a Deployment's rollout. */
 const TIMEOUT_MILLIS = 600_000;
 
 export class Churn {

@@ -97,7 +97,7 @@ export async function benchStore(options: StoreBenchOptions): Promise<DataItem[]
   return items;
 }
 
-/** A name says when it is not the full measurement, for a file may outlive its command line. */
+/** The name marks a partial measurement, because the file doesn't record the command line. */
 function nameOf(
   { name }: Figure,
   { row, scale, samples }: { readonly row: Row; readonly scale: Scale; readonly samples: number },

@@ -21,7 +21,7 @@ export interface Requests {
   accept(response: ProtoReader, number: number): boolean;
 }
 
-/** Either a number of calls in progress per connection, or a rate whatever the server does. */
+/** Either a number of concurrent calls per connection, or a fixed rate (open loop). */
 export type Pace =
   | { readonly connections: number; readonly inProgress: number }
   | { readonly perSecond: number };

@@ -31,7 +31,7 @@ export interface LogCounts {
   readonly syncs: number;
 }
 
-/** @returns what both sides count under the same names */
+/** @returns the counters that both servers export under the same names */
 export async function readLogCounts(port: number): Promise<LogCounts> {
   const metrics = await readMetrics(port);
   return {

@@ -165,7 +165,7 @@ class MvccBench {
     );
   }
 
-  /** Where the memory of a key goes beside its key and value. */
+  /** Breaks down the memory overhead of a key. */
   overhead(): void {
     const { kv } = this.machine.state;
     const { keys, valueBytes } = this.#options;
@@ -192,7 +192,7 @@ class MvccBench {
 /**
  * Runs the workload.
  * @param options size and shape.
- * @returns what was measured, in order.
+ * @returns the measurements, in order.
  */
 export function benchMvcc(options: MvccBenchOptions): readonly MvccBenchRow[] {
   const { keys } = options;

@@ -1,12 +1,12 @@
 /**
- * Calls at a fixed rate, whatever the server does: the latency that clients of their own pace see.
+ * Open-loop load: calls at a fixed rate, which gives the latency that independent clients see.
  * Latencies include the time that a call waits to be sent, so stalls count. Responses are not
  * decoded.
  */
 import { RawClient } from "./store_raw.ts";
 import { pause } from "./store_requests.ts";
 
-/** Calls that came due are sent this often. */
+/** Due calls are sent at this interval. */
 const TICK_MILLIS = 1;
 /** Per connection; the store rejects more than 1,000. */
 const MAX_STREAMS = 900;
@@ -67,7 +67,7 @@ class Lane {
 
 /**
  * Runs the calls.
- * @returns milliseconds a call; one that failed or never came back counts as the whole run
+ * @returns milliseconds per call; a call that failed or didn't return counts as the whole run
  */
 export async function openLoop(loop: OpenLoop): Promise<number[]> {
   const { perSecond, millis, messageOf, onTick } = loop;

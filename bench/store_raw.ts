@@ -55,9 +55,9 @@ export class RawClient {
   #flushing = false;
   /** Bytes of messages that the server takes on this connection before it grants more. */
   window = DEFAULT_WINDOW;
-  /** A stream's last frame came, or its reset. */
+  /** A stream received its last frame or a reset. */
   onEnd: (streamId: number) => void = () => {};
-  /** The frames of a read were handled; what is sent now is flushed. */
+  /** All frames of a read have been handled; pending output is flushed. */
   onRead: () => void = () => {};
   /** The connection ended. */
   onLost: () => void = () => {};
@@ -120,7 +120,7 @@ export class RawClient {
     this.#out.append(message);
   }
 
-  /** Writes what was gathered, once for all that a read brought. */
+  /** Flushes the collected output, once per read. */
   flush(): void {
     if (this.#flushing || this.#out.length === 0) return;
     this.#flushing = true;

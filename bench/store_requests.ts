@@ -67,8 +67,8 @@ export function listMessage(first: number, end: number): Uint8Array {
 }
 
 /**
- * The shape of a Kubernetes update: compare the key's revision, put, or else read what is there.
- * h2load repeats one message, so the comparison is one that each repetition passes.
+ * Like a Kubernetes update: compare the key's revision, then put, or else get. h2load repeats one
+ * message, so the comparison is one that always succeeds.
  */
 export function updateMessage(number: number): Uint8Array {
   const key = keyOf(number);

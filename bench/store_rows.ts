@@ -38,7 +38,7 @@ export interface Row {
 
 /** How long and how much. */
 export interface Scale {
-  /** Too little to be a result; such a run's names say so. */
+  /** Too short for a valid result; the names of such a run are marked. */
   readonly isQuick: boolean;
   readonly seconds: number;
   readonly warmUpSeconds: number;
@@ -49,7 +49,7 @@ export interface Scale {
   readonly keys: number;
   readonly watchers: number;
   readonly leases: number;
-  /** Puts a second of the row about latency: half of what the peer can do. */
+  /** Puts per second in the latency row: half of the peer's maximum. */
   readonly rate: number;
 }
 

@@ -25,11 +25,11 @@ export interface UpBenchOptions {
   readonly idleSeconds: number;
   readonly replicas: number;
   readonly readyRuns: number;
-  /** Cluster sizes to measure at rest. */
+  /** Cluster sizes to measure when idle. */
   readonly idleNodes: readonly number[];
 }
 
-/** Runs every part and returns what was measured. */
+/** Runs every part and returns the measurements. */
 export async function benchUp(options: UpBenchOptions): Promise<DataItem[]> {
   const items = [await timeToReady(options.readyRuns), await applyReplicas(options.replicas)];
   for (const nodes of options.idleNodes) items.push(...await idle(nodes, options.idleSeconds));

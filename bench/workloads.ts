@@ -36,7 +36,7 @@ export interface WorkloadsBenchOptions {
 const SETTLE_SHARE = 1 / 3;
 const CREATES_IN_FLIGHT = 256;
 
-/** Runs every part and returns what was measured. */
+/** Runs every part and returns the measurements. */
 export async function benchWorkloads(options: WorkloadsBenchOptions): Promise<DataItem[]> {
   const items: DataItem[] = [];
   const wants = (id: string) => options.only.length === 0 || options.only.includes(id);
@@ -174,7 +174,7 @@ if (import.meta.main) {
     "replicas": [integer(1), "10000", "pods of the Deployment"],
     "completions": [integer(1), "10000", "pods of the Job"],
     "objects": [integer(1), "50000", "objects in the namespace that is deleted"],
-    "idle-seconds": [integer(1), "30", "seconds over which processor time at rest counts"],
+    "idle-seconds": [integer(1), "30", "seconds over which idle CPU time is measured"],
     "json": jsonFlag("workloads"),
   }, ROWS);
   const items = await benchWorkloads(values);

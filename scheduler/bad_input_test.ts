@@ -49,7 +49,7 @@ Deno.test("a pod with impossibly large requests is rejected and doesn't affect o
   assert.deepEqual(bound.map(({ entry }) => entry.pod.uid).sort(), ["small"]);
 });
 
-Deno.test("sums are whole again once a pod beyond measure is gone", () => {
+Deno.test("totals are exact again after a pod with huge requests is deleted", () => {
   const scheduler = machine(1);
   scheduler.setAssigned(pod(scheduler, "odd", asking(333, 12_345_677)), "n0", 0);
   for (let i = 0; i < 8; i++) {
@@ -60,7 +60,7 @@ Deno.test("sums are whole again once a pod beyond measure is gone", () => {
   assert.equal(scheduler.table.memoryNonzero[0], 12_345_677);
 });
 
-Deno.test("selectors over ever new keys and resources of ever new names leave nothing behind", () => {
+Deno.test("selectors with unique keys and resources with unique names don't leak memory", () => {
   const scheduler = machine(4);
   const equal = (uid: string) => pod(scheduler, uid, { labels: { app: "a" }, ...asking(1, 1) });
   for (let i = 0; i < 2000; i++) {
@@ -91,7 +91,7 @@ Deno.test("a pod whose node is deleted before the binding is scheduled elsewhere
   assert.notEqual(again.nodeName, action.nodeName);
 });
 
-Deno.test("ten thousand pods that fit nowhere cost an event one question, not ten thousand", () => {
+Deno.test("an event evaluates one hint for 10,000 unschedulable pods", () => {
   const scheduler = machine(20);
   const hopeless = asking(64_000, GIGABYTE);
   for (let i = 0; i < 10_000; i++) {
@@ -121,7 +121,7 @@ Deno.test("ten thousand pods that fit nowhere cost an event one question, not te
   assert.ok(asked > 0 && asked <= 200, `${asked} questions for 100 nodes`);
 });
 
-Deno.test("a large table in lanes and a small one in plain numbers hold the same", () => {
+Deno.test("a large SIMD table and a small scalar one store the same values", () => {
   const tables = [new NodeTable(), new NodeTable(false)];
   for (const table of tables) {
     for (let i = 0; i < 3000; i++) {

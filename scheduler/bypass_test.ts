@@ -22,7 +22,7 @@ const PROFILE = "default-scheduler";
 class Pair {
   readonly both: readonly Scheduler[];
   readonly #templates: PodSpecRow[];
-  /** Uid -> node of what the world believes to be bound. */
+  /** UID -> node, for the pods that the simulated cluster considers bound. */
   readonly bound = new Map<string, string>();
   readonly #rows = new Map<string, PodRow>();
   #uids = 0;
@@ -140,7 +140,7 @@ function run(seed: number): number {
   return preemptions;
 }
 
-Deno.test("what is remembered changes no action", () => {
+Deno.test("caching doesn't change any action", () => {
   const only = Deno.env.get("SEED");
   const seeds = only === undefined ? Array.from({ length: 150 }, (_, i) => i + 1) : [Number(only)];
   let preemptions = 0;

@@ -1,6 +1,6 @@
 /**
- * Decisions in 128-bit lanes against decisions in plain numbers: a hundred thousand of them, over
- * tables large enough for the lanes that fill, empty and change. Run one case with `SEED=n`.
+ * Compares 100,000 SIMD decisions with scalar ones, on large tables that fill, empty and change.
+ * Run one case with `SEED=n`.
  */
 
 import assert from "node:assert/strict";
@@ -87,7 +87,7 @@ function run(seed: number, decisions: number): number {
   return found;
 }
 
-Deno.test("a hundred thousand decisions in lanes are those in plain numbers", () => {
+Deno.test("100,000 SIMD decisions equal the scalar ones", () => {
   const only = Deno.env.get("SEED");
   const seeds = only === undefined ? Array.from({ length: 20 }, (_, i) => i + 1) : [Number(only)];
   let found = 0;

@@ -1,6 +1,6 @@
 /**
- * The only door into the scheduler: rows in, actions out, nothing of Kubernetes' wire forms. No
- * I/O, clocks or randomness of its own.
+ * The scheduler's public interface: it takes rows and returns actions, independent of Kubernetes'
+ * wire formats. No I/O, clocks or randomness of its own.
  */
 
 export { account } from "./explain/account.ts";

@@ -1,7 +1,7 @@
 /**
- * The column scheduler against the obviously correct one: the same feasible nodes, the same
- * reasons, the same total of every node, over random clusters; and shared columns against full
- * decisions. A failure names the seed: run with `SEED=n`.
+ * Compares the scheduler with a naive model on random clusters: feasible nodes, reasons and every
+ * node's total must be equal. Also compares shared columns with full decisions. A failure names the
+ * seed: run with `SEED=n`.
  */
 
 import assert from "node:assert/strict";
@@ -123,7 +123,7 @@ function replaying(seed: number, run: () => void): void {
   }
 }
 
-Deno.test("a hundred thousand decisions are those of the naive model", () => {
+Deno.test("100,000 decisions equal those of the naive model", () => {
   const scratch = new Scratch();
   let decisions = 0;
   for (const seed of seeds(2_600)) {
@@ -142,7 +142,7 @@ Deno.test("a hundred thousand decisions are those of the naive model", () => {
   assert.ok(decisions >= 100_000 || Deno.env.get("SEED") !== undefined);
 });
 
-Deno.test("shared columns decide as full decisions do", () => {
+Deno.test("shared columns give the same results as full decisions", () => {
   const scratch = new Scratch();
   let shared = 0;
   let decisions = 0;

@@ -68,7 +68,7 @@ export class Placer {
     return pickRank(this.#seed, count);
   }
 
-  /** Puts a pod on a node, with what its plugins reserve there. @returns the pod as it is placed */
+  /** Assigns a pod to a node, with its plugins' reservations. @returns the pod as placed */
   reserve({ pod, profile }: QueuedPod, nodeName: string): PodRow {
     const { reserves } = profile;
     let placed = pod;

@@ -76,7 +76,7 @@ export class Scheduler {
 
   // ---- state of the cluster
 
-  /** @returns what the change was taken for. */
+  /** @returns how the change was interpreted. */
   setNode(node: NodeRow, nowMs: number): readonly ClusterEvent[] {
     this.#cycles.interrupt(nowMs);
     const row = this.table.rowOf(node.name);
@@ -118,9 +118,9 @@ export class Scheduler {
   }
 
   /**
-   * A pod without a node that names one of our profiles.
+   * A pod without a node that names one of this scheduler's profiles.
    *
-   * @param wasNominated whether the API said until now that it has a nominated node
+   * @param wasNominated whether the API showed a nominated node until now
    */
   setPending(pod: PodRow, schedulerName: string, nowMs: number, wasNominated = false): void {
     const profile = this.profiles.get(schedulerName);
@@ -147,7 +147,7 @@ export class Scheduler {
     this.#placer.nominated.set(row, row.nominatedNode);
   }
 
-  /** A pod on its way out gives its place back, whether or not its binding still comes through. */
+  /** A terminating pod frees its node, whether or not its binding still succeeds. */
   #recall(placed: QueuedPod, pod: PodRow, nowMs: number): void {
     if (!pod.terminating || placed.pod.terminating) return;
     this.#cycles.interrupt(nowMs);
@@ -250,7 +250,7 @@ export class Scheduler {
 
   // ---- what to do
 
-  /** True if a group is being tried: `plan` has more to do, whatever waits. */
+  /** True if a group is being tried: `plan` has more work even if the queue is empty. */
   get isTryingGroup(): boolean {
     return this.#cycles.isRunning;
   }

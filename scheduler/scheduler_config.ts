@@ -4,7 +4,7 @@ import type { DeviceMatcher } from "./devices/device_row.ts";
 import type { ProfileConfig } from "./plugins/profile.ts";
 import type { QueueConfig } from "./queue/queue.ts";
 
-/** Times what a scheduler does now and then; the scheduler itself reads no clock. */
+/** Times a sample of the scheduler's work; the scheduler itself reads no clock. */
 export interface SchedulerWatch {
   /** Milliseconds with fractions; only differences are used. */
   now(): number;

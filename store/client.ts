@@ -1,7 +1,7 @@
 /**
- * The Store over the wire: a Balsa member or a real etcd, plain or TLS, one or several endpoints.
- * Reads move to another endpoint freely; a write is repeated only when the server has certainly not
- * seen it. Watches resume without a gap.
+ * A remote Store: a Balsa member or etcd, plain or TLS, with one or several endpoints. Reads fail
+ * over to another endpoint; a write is retried only if the server has certainly not received it.
+ * Watches resume without a gap.
  */
 import { type ClientDeps, Endpoints, type RemoteStoreConfig } from "./client/endpoints.ts";
 import { readCompaction } from "./client/compaction.ts";
@@ -252,7 +252,7 @@ class RemoteStore implements Store {
     return readCompaction(this, key, this.#deps.timer);
   }
 
-  /** Another store than before has none of the history that watches would go on from. */
+  /** A different store lacks the history that watches would resume from. */
   #saw(message: Uint8Array, floor = 0): void {
     if (!this.#timeline.takes(message, floor)) return;
     const { revision } = this.#timeline;

@@ -22,7 +22,7 @@ function buildTables(): Int32Array {
   return tables;
 }
 
-/** Shorter runs are not worth a view of their words. */
+/** For shorter inputs, a 32-bit view costs more than it saves. */
 const WORDS_FROM_BYTES = 64;
 const IS_LITTLE_ENDIAN = new Uint8Array(Uint16Array.of(1).buffer)[0] === 1;
 
@@ -31,7 +31,7 @@ const IS_LITTLE_ENDIAN = new Uint8Array(Uint16Array.of(1).buffer)[0] === 1;
  * @param bytes the buffer, any length
  * @param from first byte
  * @param to one past the last byte
- * @param seed the CRC of what came before, or a salt; 0 to start
+ * @param seed the CRC of the preceding bytes, or a salt; 0 to start
  * @returns an unsigned 32-bit integer
  */
 export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, seed = 0): number {

@@ -17,7 +17,7 @@ Deno.test("crc32c continues where the first part ended, at any split", () => {
   }));
 });
 
-Deno.test("crc32c is the same wherever the bytes lie", () => {
+Deno.test("crc32c is independent of the alignment of its input", () => {
   const bytes = Uint8Array.from({ length: 1000 }, (_, i) => i * 37 + (i >> 3));
   for (const length of [0, 1, 63, 64, 65, 79, 80, 999, 1000]) {
     const expected = crc32c(bytes, 0, length, 7);

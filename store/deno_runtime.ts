@@ -1,4 +1,4 @@
-/** The store's ports on Deno: clock, randomness, log and disk of this machine. */
+/** The store's dependencies on Deno: clock, randomness, log and disk. */
 import { setImmediate } from "node:timers";
 import { createDenoDisk } from "./disk/deno_disk.ts";
 import { hexJson } from "./hex_json.ts";

@@ -3,7 +3,7 @@ import { MemoryStore } from "./memory_store.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-Deno.test("a compaction forgets what was replaced or deleted, and no more", async () => {
+Deno.test("a compaction removes only replaced and deleted versions", async () => {
   const store = new MemoryStore();
   const put = (key: string, value: string) =>
     store.put({ kind: "put", key: bytes(key), value: bytes(value) });

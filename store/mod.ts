@@ -1,4 +1,4 @@
-/** The only door into the store: the Store interface and `openStore`. */
+/** The store's public interface: `Store` and `openStore`. */
 import { denoDeps, type StoreDeps } from "./deno_runtime.ts";
 import { EtcdApi } from "./member/etcd/etcd_api.ts";
 import { openMember } from "./member/open.ts";

@@ -45,7 +45,7 @@ export async function runRestore(
   args: readonly string[],
   environment: Environment,
 ): Promise<number> {
-  // The server's other flags may come along, as a start script has them all in one place.
+  // The server's other flags are accepted too, because a start script often has them in one place.
   const sections = { ...SERVER_SECTIONS, "Restore": RESTORE_FLAGS } as const;
   const options = { operands: ["FILE"], environment: variablesOf(environment) };
   const parsed = parseFlags(sections, args, options);

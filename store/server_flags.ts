@@ -1,6 +1,6 @@
 /**
- * Command line and environment of one member, under etcd's names: settings, or every problem at
- * once. Source: etcd's flags (server/etcdmain/help.go); a flag wins over its variable.
+ * Parses a member's command line and environment, under etcd's names, and reports all problems
+ * together. Source: etcd's flags (server/etcdmain/help.go); a flag wins over its variable.
  */
 import {
   closest,
@@ -48,7 +48,7 @@ const listenUrl = single<string>("URL", (value) => {
   return { problem: "must be http://HOST:PORT, https://HOST:PORT or unix://PATH" };
 });
 
-/** Where to find other members; `validateConfig` says what is wrong with one. */
+/** Addresses of the other members; `validateConfig` validates them. */
 const url = single<string>("URL", (value) => ({ value }));
 
 const initialMember = single<readonly [name: string, url: string]>("NAME=URL", (given) => {
@@ -214,7 +214,7 @@ export function settingsOf(flags: ServerFlags): ServerSettings {
   };
 }
 
-/** @returns what is wrong with flags that don't go together */
+/** @returns the problems with conflicting flags */
 export function serverProblems(flags: ServerFlags, settings: ServerSettings): readonly string[] {
   const isTime = !/^\d+$/.test(flags.autoCompactionRetention);
   const { certFile, keyFile, trustedCaFile, clientCertAuth, listenClientUrls } = flags;

@@ -1,4 +1,4 @@
-/** The command line: arguments and variables in, settings or every problem at once out. */
+/** Tests of the parsing of arguments and environment variables. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { withDefaults } from "./member/config.ts";
 import { findStrayVariables, formatHelp, parseServerFlags } from "./server_flags.ts";
@@ -9,7 +9,7 @@ function settingsOf(args: readonly string[], environment: Record<string, string>
   return parsed.settings;
 }
 
-Deno.test("without flags a member alone listens where etcd does", () => {
+Deno.test("without flags, a single member listens on etcd's default URLs", () => {
   const { store, listenClientUrls, clientTls } = settingsOf([]);
   equal(store.dataDirectory, "default.etcd");
   deepEqual(listenClientUrls, ["http://localhost:2379"]);
@@ -18,7 +18,7 @@ Deno.test("without flags a member alone listens where etcd does", () => {
   equal(withDefaults(store).quotaBytes, 2 * 1024 ** 3);
 });
 
-Deno.test("a flag may carry its value either way, and wins over its variable", () => {
+Deno.test("accepts both value syntaxes, and a flag overrides its variable", () => {
   const environment = { ETCD_NAME: "env", ETCD_DATA_DIR: "/env", ETCD_SNAPSHOT_COUNT: "7" };
   const { store } = settingsOf(["--name", "x", "-data-dir=/y"], environment);
   deepEqual([store.name, store.dataDirectory, store.snapshotCount], ["x", "/y", 7]);
@@ -76,7 +76,7 @@ Deno.test("suggests the intended name for a mistyped flag, variable or command",
   ]);
 });
 
-Deno.test("where to listen is checked before anything starts", () => {
+Deno.test("listen URLs are validated before anything starts", () => {
   const table: readonly (readonly [args: string, problem: string])[] = [
     [
       "--listen-client-urls=foo",
@@ -105,7 +105,7 @@ Deno.test("retention counts hours, durations, or revisions by mode", () => {
   );
 });
 
-Deno.test("every problem is named at once", () => {
+Deno.test("reports all problems together", () => {
   const parsed = parseServerFlags(
     ["--no-such-flag=1", "stray", "--snapshot-count=x", "--log-level=loud", "--name"],
     {},

@@ -24,16 +24,16 @@ export interface WatchHandle {
 
 /**
  * A linearizable key-value store with history and watches. The same interface over an in-process
- * member (`openStore`) and over the wire (`store/client.ts`).
- * Expected failures resolve as `StoreFailure`; a `Promise` rejects only for our own bugs.
+ * member (`openStore`) and over the wire (`store/client.ts`). Expected failures resolve as
+ * `StoreFailure`; a `Promise` rejects only for bugs.
  */
 export interface Store {
   range(request: RangeRequest): Promise<RangeResponse | StoreFailure>;
   /**
    * As `range`, for a range of any size in one call: etcd's RangeStream. Only a store over the wire
    * has it.
-   * @returns null if the store did not deliver the range this way, whatever the cause (etcd before
-   * 3.7, a sort order or revision filter, a lost connection, a compaction): read it with `range`
+   * @returns null if the store did not deliver the range this way, for any reason (etcd before 3.7,
+   *   a sort order or revision filter, a lost connection, a compaction): read it with `range`
    */
   rangeStream?(request: RangeRequest): Promise<RangeResponse | null>;
   put(request: PutRequest): Promise<PutResponse | StoreFailure>;
@@ -64,7 +64,7 @@ export interface Store {
   >;
   /** Highest revision applied here. */
   readonly revision: number;
-  /** Whether a leader is known, what this member is, how large its data is. */
+  /** The member's status: leader, role and data size. */
   status(): StoreStatus;
   /** Stops cleanly: nothing acknowledged is lost whether or not this is called. */
   close(): Promise<void>;

@@ -2,7 +2,7 @@
  * Certificate files that are rotated while the process runs. A key that doesn't match the
  * certificate, as between the two writes of a rotation, is not used: the last valid pair stays in
  * use.
- * Source: etcd reads its files at each handshake; looking once a second comes to the same.
+ * Source: etcd reads its files at each handshake; polling once per second has the same effect.
  */
 import { readFileSync, statSync } from "node:fs";
 import type { TlsFiles } from "./member/config.ts";
@@ -19,7 +19,7 @@ export interface TlsContents {
   readonly ca?: string;
 }
 
-/** Errors: throws an error that names the file and what is wrong with it. */
+/** Errors: throws an error that names the file and its problem. */
 export function readTlsFiles(files: TlsFiles): TlsContents {
   const { certFile, keyFile, trustedCaFile } = files;
   const contents = {
@@ -60,7 +60,7 @@ function parse<T>(path: string, what: string, read: () => T): T {
 
 /**
  * Calls `use` whenever the files hold something new that is good.
- * @returns what ends that
+ * @returns a function that stops it
  */
 export function watchTlsFiles(
   files: TlsFiles,
@@ -82,7 +82,7 @@ export function watchTlsFiles(
       failed = "";
       deps.log("info", "reloaded certificate files", { file: files.certFile });
     } catch (error) {
-      // A rotation writes one file after the other; once each is there, the marks change again.
+      // A rotation writes the files one after another; the marks change again after each.
       const detail = String(error);
       if (detail !== failed) {
         deps.log("warn", "can't reload certificate files; the previous ones stay in use", {

@@ -1,4 +1,7 @@
-/** Tests of what clients without credentials can hold on the ports other than the API server's. */
+/**
+ * Tests of the resources that unauthenticated clients can hold on ports other than the API
+ * server's.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, type Socket } from "node:net";

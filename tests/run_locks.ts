@@ -82,7 +82,7 @@ function withShortNames(value: LockedPackage, keys: readonly string[]): LockedPa
   };
 }
 
-/** @returns the npm specifiers of all packages that the entries and what they import need, sorted. */
+/** @returns the sorted npm specifiers of all packages that the entries need, transitively. */
 function packagesOf(entries: readonly string[]): string[] {
   const config = JSON.parse(Deno.readTextFileSync(join(projectRoot(), "deno.json")));
   const pinned = Object.entries<string>(config.scopes["./"]).filter(([name]) =>

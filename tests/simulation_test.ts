@@ -37,7 +37,7 @@ const PODS = Array.from({ length: 60 }, (_, at) => {
     metadata: { name: `p${at}`, namespace: "default", annotations },
     spec: {
       containers: [{ name: "main", image: "work", resources: { requests } }],
-      // No kubelet says that the nodes are ready.
+      // No kubelet reports the nodes as ready.
       tolerations: [{ operator: "Exists" }],
     },
   };

@@ -1,7 +1,6 @@
 /**
- * A request to the API after decoding and before encoding: what HTTP and in-process clients share.
- * HTTP decodes into an ApiCall; the in-process client makes one directly and hands over objects
- * without encoding.
+ * A decoded API request, shared by HTTP and in-process clients. HTTP decodes into an ApiCall; the
+ * in-process client makes one directly and hands over objects without encoding.
  */
 import type { Condition, KubeObject, ListMeta, UserInfo, WatchEvent } from "./meta.ts";
 import type { Resource } from "./resource.ts";

@@ -16,7 +16,7 @@ export interface FieldTerm {
 export type ParsedFieldSelector = readonly FieldTerm[];
 
 /**
- * Parses a selector's text without looking at what a kind supports.
+ * Parses a selector without checking which fields a kind supports.
  * @param text terms joined by commas; `\` escapes `\`, `,` and `=` in values.
  */
 export function parseFieldSelector(text: string): SelectorResult<ParsedFieldSelector> {

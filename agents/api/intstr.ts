@@ -7,7 +7,7 @@
 /**
  * Resolves a number or percentage.
  * @param value a count, or text such as `25%`.
- * @param of.total what a percentage refers to.
+ * @param of.total the base of a percentage.
  * @param of.round rounding of fractions: maxSurge rounds up, maxUnavailable down.
  * @returns the count, or null for an invalid percentage.
  */

@@ -107,7 +107,7 @@ export function formatHostPort(host: string, port: number): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
-/** @returns the block, its low bits as written; null for text that is none. */
+/** @returns the block, with its host bits as written; null for invalid text. */
 export function parseBlock(text: string): Block | null {
   const match = /^([^/]+)\/(0|[1-9]\d{0,2})$/.exec(text);
   const address = match === null ? null : parseAddress(match[1]);

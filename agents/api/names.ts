@@ -1,5 +1,5 @@
 /**
- * The syntax checks of names, label keys and the like, worded as Kubernetes words them.
+ * Syntax checks of names, label keys and the like, with Kubernetes' messages.
  * Source: apimachinery api/validate/content and util/validation.
  */
 
@@ -37,7 +37,7 @@ const LABEL_KEY_RULE = `must consist of alphanumeric characters, '-', '_' or '.'
 const LABEL_VALUE_RULE = "a valid label must be an empty string or consist of alphanumeric " +
   `characters, '-', '_' or '.', ${ALPHANUMERIC_ENDS}`;
 
-/** A check: what is wrong with the value, or an empty list. */
+/** A check returns the problems with a value, or an empty list. */
 export type NameCheck = (value: string) => string[];
 
 /** Upstream counts bytes too, but its message mentions them only for labels. */

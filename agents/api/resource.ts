@@ -51,7 +51,7 @@ export interface RuleContext {
 
 /** Rules of a subresource that writes a part of the object. */
 export interface SubresourceRules {
-  /** Puts everything back but what the subresource is for. */
+  /** Restores all fields that the subresource doesn't write. */
   readonly prepare: (draft: KubeObject, old: KubeObject, context?: RuleContext) => void;
   /** Runs after the kind's `validate`, instead of its `validateUpdate`. */
   readonly validateUpdate?: (draft: KubeObject, old: KubeObject) => FieldError[];
@@ -93,7 +93,7 @@ export interface Rules {
   readonly hasFreePrefix?: boolean;
   /** Runs on create instead of `validate`. */
   readonly validateCreate?: (draft: KubeObject) => FieldError[];
-  /** Only what the change itself breaks; `validate` runs on every update as well. */
+  /** Only errors of the transition itself; `validate` also runs on every update. */
   readonly validateUpdate?: (draft: KubeObject, old: KubeObject) => FieldError[];
   readonly validateStatusUpdate?: (
     draft: KubeObject,

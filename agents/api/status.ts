@@ -56,7 +56,7 @@ export interface Status {
 /** An expected failure that is returned to the client. */
 export class ApiError extends Error {
   override readonly name = "ApiError";
-  /** @param status what the client is to read; its message becomes the error's. */
+  /** @param status sent to the client; its message becomes the error's. */
   constructor(readonly status: Status) {
     super(status.message ?? status.reason ?? "unknown failure");
   }
@@ -154,7 +154,7 @@ export function done(): Status {
   return { kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", code: 201 };
 }
 
-/** 404: the object is not there. */
+/** 404: the object does not exist. */
 export function notFound(of: GroupResource, name: string): ApiError {
   const message = `${qualified(of)} ${JSON.stringify(name)} not found`;
   return failure({ code: 404, reason: "NotFound", message, details: about(of, name) });

@@ -12,7 +12,7 @@ const QUOTA = [CONFIG, "ResourceQuotaConfiguration"] as const;
 
 /**
  * Versions and kinds that documents have had, with those of today; their fields are the same.
- * Source: what the schemes of Kubernetes v1.36 register for each file that an API server reads.
+ * Source: the types that Kubernetes v1.36 registers for each file that an API server reads.
  */
 const FORMER_NAMES: Readonly<Record<string, readonly [apiVersion: string, kind: string]>> = {
   "v1 EncryptionConfig": [CONFIG, "EncryptionConfiguration"],

@@ -8,7 +8,7 @@ import { isPublishable, publishApiService } from "./bootstrap/bootstrap.ts";
 import { decodeKey, encodeKey, encodePrefixEnd } from "./registry.ts";
 import type { WriteDependencies } from "./dependencies.ts";
 
-/** Outside of what the caches follow. */
+/** Outside the prefix that the caches watch. */
 const ROOT = "/balsa/apiservers/";
 const RECORD_SECONDS = 15;
 const RENEW_MILLIS = 10_000;

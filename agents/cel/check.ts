@@ -1,7 +1,6 @@
 /**
  * Type-checks an expression: assigns each node its type, and each call its candidate overloads.
- * Source: the CEL language definition, section Gradual Type Checking; messages worded as cel-go
- * words them.
+ * Source: the CEL language definition, section Gradual Type Checking; cel-go's messages.
  */
 import type { FunctionTable } from "./functions.ts";
 import type { Call, Loop, MapNode, Node, Select, Struct } from "./syntax/ast.ts";
@@ -78,7 +77,7 @@ class Checker {
 
   constructor(readonly names: Names) {}
 
-  /** Puts in what became known of type parameters; what never did is dyn. */
+  /** Substitutes the inferred type parameters; unresolved ones become dyn. */
   settle(): void {
     for (const node of this.#nodes) node.type = substitute(node.type!, this.#bindings, DYN);
   }

@@ -22,7 +22,7 @@ const DEVICE = objectOf("kubernetes.DRADevice", {
 });
 const NAMES = environment({ device: DEVICE }, { binds: true });
 
-/** @returns the program, or in upstream's words why the selector is none. */
+/** @returns the program, or upstream's message for an invalid selector. */
 export function compileDeviceSelector(source: string): Program | string {
   const outcome = compile(source, NAMES);
   if (outcome.kind === "refused") {

@@ -80,7 +80,7 @@ export const readsFirst = reads(0);
 export const runsPattern: Cost = ([text, pattern]) =>
   Math.ceil((text + 1) * READING) * Math.ceil(pattern * PATTERN);
 
-/** Comparing two values as far as the shorter one goes; opaque ones are small. */
+/** The cost of comparing two values, up to the length of the shorter; opaque ones are small. */
 export const compares: Cost = ([a, b], [value]) =>
   value instanceof Opaque ? 1 : Math.ceil(Math.min(a, b) * READING);
 

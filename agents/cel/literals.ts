@@ -24,7 +24,7 @@ export const CONVERSIONS: ReadonlySet<string> = new Set([
 ]);
 const PATTERNS = new Set(["matches", "find", "findAll"]);
 
-/** @returns what is wrong with the constants of a tree, and where. */
+/** @returns the problems with the constants of a tree, and their positions. */
 export function checkLiterals(tree: Node, functions: FunctionTable): readonly SyntaxProblem[] {
   const checker = new LiteralChecker(functions);
   checker.visit(tree, false);
@@ -36,7 +36,7 @@ class LiteralChecker {
 
   constructor(readonly functions: FunctionTable) {}
 
-  /** @param isFormatted whether it is part of what a format prints, where types may be mixed. */
+  /** @param isFormatted whether it is part of a format's arguments, in which types can be mixed. */
   visit(node: Node, isFormatted: boolean): void {
     switch (node.kind) {
       case "list":

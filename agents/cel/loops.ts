@@ -202,7 +202,7 @@ function sorted(frame: Frame, parts: Parts): Value {
   return new ArrayList(keyed.map(({ item }) => item));
 }
 
-/** @returns what the body makes of the value; undefined if there is none. */
+/** @returns the body's result for the value; undefined if there is none. */
 function optional(frame: Frame, parts: Parts): Value | undefined {
   const before = frame.cost;
   const container = parts.range(frame);

@@ -99,7 +99,7 @@ const library = functionTable(
 );
 
 /**
- * @param variables name to type; DYN for what no schema describes.
+ * @param variables name to type; DYN for values without a schema.
  * @param more functions besides the library's, and types that `Name{…}` may make.
  */
 export function environment(

@@ -169,7 +169,7 @@ export class LiteralMap extends MapValue {
   *keys(): Iterable<Value> {
     for (const [key] of this.#entries.values()) yield key;
   }
-  /** Errors: a CelError for a key that is there already, or that can be none. */
+  /** Errors: a CelError for a duplicate key, or one of an invalid type. */
   add(key: Value, value: Value): void {
     const text = keyText(key);
     if (text === null || typeof key === "number") throw new CelError("unsupported key type");

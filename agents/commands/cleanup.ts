@@ -1,4 +1,4 @@
-/** `balsa cleanup`: removes what a stopped node left on its machine. */
+/** `balsa cleanup`: removes the leftovers of a stopped node from its machine. */
 import { defineCommand } from "./command.ts";
 import { CLEANUP_FLAGS } from "../flags/server_flags.ts";
 

@@ -103,7 +103,7 @@ const MISTAKES: readonly (readonly [args: string, line: RegExp])[] = [
   ["explain node web", /"node" can't be explained, only pods: balsa explain pod NAME$/],
   ["explain pod", /^balsa explain: NAME is missing$/],
   ["completion tcsh", /shell "tcsh" is not supported; choose from bash, zsh, fish$/],
-  ["snapshot", /^balsa snapshot: say what to do: save, list, prune, restore, extract$/],
+  ["snapshot", /^balsa snapshot: missing command: save, list, prune, restore, extract$/],
   ["snapshot sve", /^balsa snapshot: unknown command "sve" \(did you mean save\?\): save, /],
   ["snapshot save -d @none", /save: \S+none contains no cluster's data; set --data-dir to/],
   [

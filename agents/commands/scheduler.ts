@@ -33,7 +33,7 @@ export const command = defineCommand({
     "Health and metrics": SERVING_FLAGS,
   },
   check: (flags) => [
-    // If there is a configuration file, it can set what the flags leave open.
+    // A configuration file, if any, provides the settings that the flags omit.
     ...(flags.schedulerConfig === null ? electionProblems(flags) : []),
     ...unpaired({
       "--tls-cert-file": flags.tlsCertFile,

@@ -28,7 +28,7 @@ export function apiVersionOf(resource: Resource): string {
   return resource.group === "" ? resource.version : `${resource.group}/${resource.version}`;
 }
 
-/** The reference a controller puts into what it makes. */
+/** The ownerReference that a controller sets on the objects that it creates. */
 export function controllerReference(resource: Resource, owner: KubeObject): OwnerReference {
   return {
     apiVersion: apiVersionOf(resource),
@@ -90,7 +90,7 @@ export interface ClaimOptions<T extends KubeObject> {
 }
 
 /**
- * Finds what an owner has, adopting orphans that match and releasing what no longer does.
+ * Finds an owner's objects, adopting orphans that match and releasing those that no longer do.
  * @returns the objects that are owned already or will be, and the writes to perform.
  */
 export function claim<T extends KubeObject>(

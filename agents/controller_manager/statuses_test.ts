@@ -1,4 +1,6 @@
-/** Tests that the API server accepts and retains what controllers write to statuses and finalizers. */
+/**
+ * Tests that the API server accepts and retains the statuses and finalizers that controllers write.
+ */
 import assert from "node:assert/strict";
 import { openApi } from "../../tests/control_plane/api_in_memory.ts";
 import type { KubeObject } from "../api/meta.ts";

@@ -185,7 +185,7 @@ export const taint = single<Taint>("KEY=VALUE:EFFECT", (given) => {
   return { value: { key, ...(value === undefined ? {} : { value }), effect } };
 });
 
-/** As `type`, with other words for some of its values; the help does not show them. */
+/** Like `type`, with aliases for some of its values; the help does not show them. */
 export function withAliases<T>(
   type: FlagType<T>,
   aliases: Readonly<Record<string, string>>,

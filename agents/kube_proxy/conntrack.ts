@@ -11,8 +11,9 @@ export interface FlowTable {
   /** Forgets a flow of all its clients. @returns how many there were */
   forget(flow: Flow): Promise<number>;
   /**
-   * Keeps TCP connections from breaking: what the kernel counts to none gets no service's address.
-   * Errors: rejects where this process may not change the machine's settings.
+   * Keeps TCP connections from breaking: packets that conntrack considers invalid are not NATed
+   * back to the Service's address.
+   * Errors: rejects if this process lacks permission to change sysctls.
    */
   protectTcp(): Promise<void>;
   /**
@@ -37,7 +38,7 @@ const TCP_SETTINGS = [
 
 const FAMILY_NAMES = { 4: "ipv4", 6: "ipv6" } as const;
 
-/** @param prefix words before `conntrack`, such as `ip netns exec NAME` */
+/** @param prefix a command prefix for `conntrack`, such as `ip netns exec NAME` */
 export function conntrackTable(prefix: readonly string[] = []): FlowTable {
   const run = (args: readonly string[]) => runProgram([...prefix, "conntrack", ...args]);
   const flags = (family: Family) => ["--family", FAMILY_NAMES[family], "--proto", "udp"];

@@ -12,7 +12,7 @@ export interface Target {
   readonly port: number;
 }
 
-/** An address and a port at which clients find a service, and what becomes of their connections. */
+/** An address and port of a Service, and the handling of connections to it. */
 export interface Frontend {
   readonly family: Family;
   /** Null = a node port: each address of the node at which it serves node ports. */
@@ -77,11 +77,11 @@ export interface DataPlane {
    */
   change(services: ServiceChanges): Promise<void>;
   /**
-   * Checks that the kernel still has what `replace` wrote.
-   * @returns what another program removed, such as `table ip balsa-proxy`; then only `replace` may
-   * follow
+   * Checks that the kernel still has the rules that `replace` wrote.
+   * @returns the item that another program removed, such as `table ip balsa-proxy`; then `replace`
+   *   must be next
    */
   lost?(): Promise<readonly string[]>;
-  /** Gives back what it holds of this process; the rules stay. */
+  /** Releases its resources in this process; the rules stay. */
   close?(): Promise<void>;
 }

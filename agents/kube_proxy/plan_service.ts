@@ -133,7 +133,7 @@ function portFrontends(
     address: clusterAddress,
     targets: wantsLocal.internal ? local : cluster,
     outsideTargets: null,
-    // Endpoints on other nodes may not be used, but they are there.
+    // Endpoints on other nodes exist, but must not be used.
     whenEmpty: cluster.length > 0 ? "drop" : "reject",
     masquerade: false,
   };

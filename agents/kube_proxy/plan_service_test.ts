@@ -47,7 +47,7 @@ function planOf(spec: Partial<ServiceSpec>, rows: readonly Row[], status?: Servi
   return planService(service, [sliceOf(rows)], NODE);
 }
 
-/** `10.96.0.1:80 -> 1 2`, and what is special about it. */
+/** `10.96.0.1:80 -> 1 2`, followed by its options. */
 function format(frontend: Frontend): string {
   const { address, port, targets, outsideTargets, masquerade, whenEmpty, sources } = frontend;
   const ends = (all: Frontend["targets"]) => all.map((one) => one.address.slice(7)).join(" ");

@@ -25,7 +25,7 @@ const PROGRAMMING_SECONDS = [
 export class ProxyMetrics {
   readonly #syncs = histogram("sync_proxy_rules", "a sync of proxy rules");
   readonly #fullSyncs = histogram("sync_full_proxy_rules", "a sync that rebuilds all rules");
-  readonly #partialSyncs = histogram("sync_partial_proxy_rules", "a sync of what changed");
+  readonly #partialSyncs = histogram("sync_partial_proxy_rules", "an incremental sync");
   readonly #reconciles = histogram("conntrack_reconciler_sync", "a search for stale UDP flows");
   readonly #programming = new Histogram(
     `${PREFIX}network_programming_duration_seconds`,
@@ -92,10 +92,10 @@ export class ProxyMetrics {
       ...[this.#failures, this.#forgotten, this.#serviceChanges, this.#sliceChanges],
       ...[this.#health, this.#liveness],
     ].flatMap((metric) => metric.lines()).concat(
-      gauge("service_changes_pending", "Changes of services to come", [
+      gauge("service_changes_pending", "Pending changes of Services", [
         ["", this.#pending.services],
       ]),
-      gauge("endpoint_changes_pending", "Changes of endpoints to come", [
+      gauge("endpoint_changes_pending", "Pending changes of endpoints", [
         ["", this.#pending.endpoints],
       ]),
       gauge("last_queued_timestamp_seconds", "Last change seen", eachFamily(this.#queuedSeconds)),

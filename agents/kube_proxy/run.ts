@@ -29,7 +29,9 @@ const SELECTOR = "!service.kubernetes.io/service-proxy-name,!service.kubernetes.
 const SERVICE_LABEL = "kubernetes.io/service-name";
 const CHANGED_ANNOTATION = "endpoints.kubernetes.io/last-change-trigger-time";
 const BY_SERVICE = "service";
-/** Rules that are older than what was seen for so long are unhealthy: two of upstream's periods. */
+/**
+ * Rules that lag the observed state for this long are unhealthy: two of upstream's sync periods.
+ */
 const HEALTHY_MILLIS = 60_000;
 const FIRST_RETRY_MILLIS = 1_000;
 const LONGEST_RETRY_MILLIS = 30_000;
@@ -167,7 +169,7 @@ class KubeProxy implements RunningKubeProxy {
     );
   }
 
-  /** Errors: rejects with what another program removed, once it is restored. */
+  /** Errors: after restoring rules that another program removed, rejects with their description. */
   async #restoreRules(): Promise<void> {
     const { dataPlane } = this.#config;
     // A sync that runs or waits for its next attempt reports its own failure.

@@ -215,7 +215,7 @@ export function encodeGroup(group: PodGroup): GroupPolicy {
   return {
     minCount: schedulingPolicy?.gang?.minCount ?? 0,
     topologyKey: schedulingConstraints?.topology?.[0]?.key ?? "",
-    // Groups of Kubernetes 1.36 have no priority, whatever that of their pods is.
+    // Groups of Kubernetes 1.36 have no priority, regardless of their pods'.
     ...((priorityClassName || priority) && priority !== undefined ? { priority } : {}),
     ...(disruptionMode?.all && { isEvictedTogether: true }),
   };

@@ -205,7 +205,7 @@ function zoneChosen(world: World, args = ""): string {
   return [...new Set(scheduler.plan(0, 10).map((it) => it.kind === "bind" && it.nodeName))].join();
 }
 
-Deno.test("VolumeBinding prefers the node with the most free storage, or as its shape says", () => {
+Deno.test("VolumeBinding prefers the node with the most free storage, or follows its shape", () => {
   const late = { volumeBindingMode: "WaitForFirstConsumer" } as const;
   const capacities = Object.entries({ a: "6Gi", b: "100Gi", c: "1Gi" }).map(([zone, capacity]) => ({
     metadata: {},

@@ -1,7 +1,7 @@
 /**
- * Rows of pods as they come and change, made from scratch only where something new is to be read.
- * Objects are compared before they count as equal; they are frozen, so identical parts have equal
- * content.
+ * Converts pods to rows as they are added and changed, re-encoding only those with relevant
+ * changes. Objects are compared before they count as equal; they are frozen, so identical parts
+ * have equal content.
  */
 import { NO_SURROUNDINGS } from "../../scheduler/mod.ts";
 import type { PodRow, PodTemplate, TemplateTable, VolumeNeeds } from "../../scheduler/mod.ts";

@@ -1,6 +1,4 @@
-/**
- * Rows made from what is known already are the rows that reading everything would give.
- */
+/** Tests that incrementally encoded rows equal fully encoded ones. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { NO_SURROUNDINGS, NO_VOLUMES, TemplateTable } from "../../scheduler/mod.ts";
@@ -86,7 +84,7 @@ Deno.test("the encoding of a pod does not depend on the pods before it", () => {
   }));
 });
 
-Deno.test("each of 200 interleaved workloads is encoded once, whatever else its pods have", () => {
+Deno.test("each of 200 interleaved workloads is encoded once, regardless of its pods' other fields", () => {
   const { encoder, templates } = make();
   const intern = templates.intern.bind(templates);
   let encodings = 0;

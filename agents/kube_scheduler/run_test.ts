@@ -281,7 +281,7 @@ Deno.test("a pod with a higher priority preempts another, is nominated for the n
   });
 });
 
-Deno.test("a pod whose nominated node goes to one of higher priority loses the nomination", async () => {
+Deno.test("a pod loses its nomination if a pod of higher priority takes the node", async () => {
   await withScheduler({}, async ({ cluster, clock }) => {
     cluster.isGraceful = true;
     cluster.put("nodes", node("n1", "2"));

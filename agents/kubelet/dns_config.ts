@@ -63,7 +63,7 @@ function distinct(list: readonly string[]): string[] {
   return [...new Set(list)];
 }
 
-/** Resolvers give up on a longer line. */
+/** Resolvers can't parse a longer line. */
 function withinLimits(searches: readonly string[]): string[] {
   const kept = searches.filter((one) => one.length <= 253).slice(0, MAX_SEARCHES);
   while (kept.join(" ").length > MAX_SEARCH_CHARS) kept.pop();

@@ -1,6 +1,6 @@
 /**
  * Variables from a file that a container has written into one of its pod's volumes.
- * Source: pkg/kubelet/util/env (v1.36): what a shell reads, with all values in single quotes.
+ * Source: pkg/kubelet/util/env (v1.36): shell syntax, with all values in single quotes.
  */
 import { closeSync, fstatSync } from "node:fs";
 import { readFile } from "node:fs/promises";

@@ -120,7 +120,7 @@ async function valueInFile(
     const value = text === null ? "" : variableIn(text, key);
     if (value !== "") return value;
     if (optional) return null;
-    throw new Error(text === null ? "it is not there" : `it has no value for ${key}`);
+    throw new Error(text === null ? "it does not exist" : `it has no value for ${key}`);
   } catch (error) {
     throw new Error(`${place}: ${(error as Error).message}`);
   }

@@ -117,5 +117,5 @@ Deno.test("fileKeyRef reads a variable from a file that an init container wrote"
   assert.deepEqual(await env("A"), [{ name: "X", value: "1" }]);
   assert.deepEqual([...await env("B", "a", true), ...await env("A", "b", true)], []);
   await assert.rejects(env("B"), /file a of volume "v": it has no value for B/);
-  await assert.rejects(env("A", "b"), /file b of volume "v": it is not there/);
+  await assert.rejects(env("A", "b"), /file b of volume "v": it does not exist/);
 });

@@ -130,8 +130,8 @@ class PodLife {
   }
 
   /**
-   * Plans, and carries out what was planned.
-   * @param fate says which calls fail; 1000 = none
+   * Plans, and performs the planned actions.
+   * @param fate selects the calls that fail; 1000 = none
    * @param calls so many of them, then the kubelet is killed
    * @returns how many actions there were
    */

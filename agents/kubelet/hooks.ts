@@ -34,7 +34,7 @@ export function recordFallback(
     events.record({ about: pod, type: "Warning", reason: "LifecycleHTTPFallback", message });
 }
 
-/** @param hook `postStart` or `preStop`. Errors: rejects when it fails, or was given up. */
+/** @param hook `postStart` or `preStop`. Errors: rejects if it fails or is aborted. */
 export async function runHook(hook: Spec, target: HookTarget): Promise<void> {
   await orAborted(run(hook, target), target.signal);
 }
@@ -53,7 +53,7 @@ async function run(hook: Spec, target: HookTarget) {
       signal.addEventListener("abort", () => clearTimeout(timer), { once: true });
     });
   } else {
-    throw new Error("a hook must say exec, httpGet or sleep");
+    throw new Error("a hook must specify exec, httpGet or sleep");
   }
 }
 

@@ -27,7 +27,7 @@ function isKeyed(item: unknown): item is { type?: string; name?: string } {
   return typeof item === "object" && item !== null && ("type" in item || "name" in item);
 }
 
-/** A container's state went from one form to another. */
+/** A container's state changed from one type to another. */
 function hasStaleState(part: object, whole: Record<string, unknown>): boolean {
   if (!("waiting" in part || "running" in part || "terminated" in part)) return false;
   return Object.keys(whole).some((key) => !(key in part));

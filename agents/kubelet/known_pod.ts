@@ -9,7 +9,7 @@ export interface KnownPod {
   pod: KubeObject;
   readonly memory: PodMemory;
   readonly seenAtMillis: number;
-  /** Ends what is being done for it. */
+  /** Cancels the work in progress for it. */
   interrupt: AbortController;
 }
 

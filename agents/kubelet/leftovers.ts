@@ -38,7 +38,9 @@ export interface LeftoversOptions {
 
 export class Leftovers {
   readonly #options: LeftoversOptions;
-  /** Pods that the API server forgot, by uid; what they left here goes with their sandboxes. */
+  /**
+   * Pods that the API server no longer has, by UID; their files are removed with their sandboxes.
+   */
   readonly #gone = new Map<string, KubeObject>();
   /** Uids of ended pods whose things others can have already. */
   readonly #cleared = new Set<string>();
@@ -87,7 +89,7 @@ export class Leftovers {
     });
   }
 
-  /** Pods that went while no kubelet ran. */
+  /** Pods that were deleted while no kubelet ran. */
   async #sweep(known: ReadonlySet<string>): Promise<void> {
     const { cgroups, csi, isRunning, removeLogs, root } = this.#options;
     const gone = new Set(this.#gone.keys());

@@ -337,7 +337,7 @@ function comparedPart(status: KubeObject["status"]): KubeObject["status"] {
   return { ...status, conditions, nodeInfo };
 }
 
-/** Renews the node's lease, making it first if there is none. */
+/** Renews the node's Lease, or creates it if it is missing. */
 export async function renewLease(client: Client, node: KubeObject, nowMillis: number) {
   const name = node.metadata.name!;
   const renewTime = formatMicroTime(nowMillis);

@@ -67,7 +67,7 @@ async function performOne(
   }
 }
 
-/** The container with what it wrote: its log and its last words. */
+/** The container and its output: its log and its termination message. */
 async function removeContainer(id: string, { observed, pod }: PodWork, context: PerformContext) {
   await context.runtime.removeContainer(id);
   const run = observed.containers.find((one) => one.id === id);
@@ -76,7 +76,7 @@ async function removeContainer(id: string, { observed, pod }: PodWork, context: 
   await unlinkLogs(context.logRoot, log);
   const siblings = await Array.fromAsync(Deno.readDir(dirname(log))).catch(() => []);
   for (const { name } of siblings) {
-    // With what was set aside of it.
+    // Including its rotated files.
     if (`${name}.`.startsWith(`${basename(log)}.`)) await removeTree(join(dirname(log), name));
   }
   await removeTree(messagePath(context.root, pod, run.name, run.attempt));

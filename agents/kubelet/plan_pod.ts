@@ -57,7 +57,7 @@ export type PodAction =
   /** The API server may forget the pod: nothing of it is left on this machine. */
   | { readonly kind: "deletePod" };
 
-/** podEnds: the whole pod goes, by deletion, by its deadline, or because it has run its course. */
+/** podEnds: the whole pod terminates, by deletion, by its deadline, or because it has completed. */
 export type StopReason =
   | "podEnds"
   | "liveness"

@@ -60,13 +60,13 @@ export interface PodMemory {
   readonly stopping: Set<string>;
   /** When the first container was stopped because the whole pod ends, milliseconds since 1970. */
   endingSinceMillis: number | null;
-  /** Why this machine must be rid of the pod, or never took it. */
+  /** Why the pod was evicted from this node or not admitted. */
   eviction: PodEnding | null;
   /** Allocated resources; null = not determined yet. */
   allocation: Allocation | null;
   /** Resources of its control group. */
   sized: Allocation | null;
-  /** By container id, what each runs with. */
+  /** The settings that each container runs with, by container ID. */
   readonly actual: Map<string, Requirements>;
   pendingResize: PendingResize | null;
   resizeFailure: StartFailure | null;

@@ -267,7 +267,7 @@ export class PodSync {
 
   #relistSoon(): void {
     const look = () => this.#relist();
-    this.#parts.tasks.soon("failed to look at containers that ended", ENDED_MILLIS, look);
+    this.#parts.tasks.soon("failed to check exited containers", ENDED_MILLIS, look);
   }
 
   #forgetEnded(): void {
@@ -491,7 +491,7 @@ export class PodSync {
     return observed.sandboxes.find((one) => one.ready)?.ips ?? [];
   }
 
-  /** Posts the pod's status where it differs from what the API server has. */
+  /** Posts the pod's status if it differs from what the API server has. */
   async #report(known: KnownPod, observed: Observed): Promise<void> {
     const { clock, facts, identity } = this.#config;
     const { memory, pod } = known;

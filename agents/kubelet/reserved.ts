@@ -35,7 +35,7 @@ export function sumReserved(...all: readonly ReservedAmounts[]): Reserved {
   };
 }
 
-/** @returns what is wrong, or null */
+/** @returns the problem, or null */
 export function reservationProblem(
   { cpuMilli, memoryBytes }: Reserved,
   machine: { readonly cpus: number; readonly memoryBytes: number },

@@ -207,7 +207,7 @@ class Kubelet implements RunningKubelet {
       tasks.repeat(`failed to ${failure}`, millis, work);
     repeat("list the containers of this node", RELIST_MILLIS, () => this.#sync.relistIfDue());
     repeat("remove the files of deleted pods", CLEAN_MILLIS, () => this.#sync.removeLeftovers());
-    repeat("look after memory and disk", PRESSURE_MILLIS, () => this.#pressure.look());
+    repeat("check memory and disk pressure", PRESSURE_MILLIS, () => this.#pressure.look());
     repeat("make room", COLLECT_MILLIS, () => this.#pressure.collectImages());
     repeat("rotate a log", ROTATE_MILLIS, () => this.#sync.rotateLogs());
     repeat("renew the node lease", LEASE_MILLIS, () => this.#node.renewLease());
@@ -222,7 +222,7 @@ class Kubelet implements RunningKubelet {
     if (staticPods === undefined) return;
     const ports = { client, log, node: () => this.#node.object, present: this.pods };
     const directory = new StaticPods(staticPods, ports);
-    this.#parts.tasks.repeat("failed to look after static pods", STATIC_PODS_MILLIS, async () => {
+    this.#parts.tasks.repeat("failed to sync static pods", STATIC_PODS_MILLIS, async () => {
       if (this.#sync.hasSynced && !this.#shutdown.isUnderWay) await directory.look();
     });
   }

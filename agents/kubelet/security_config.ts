@@ -45,7 +45,7 @@ export function sandboxSecurity(spec: Spec, ids: IdRange | null): object {
     ...(security.runAsUser === undefined ? {} : userOf(security)),
     ...groupsOf(security),
     privileged: (spec.containers ?? []).some((one: Spec) => one.securityContext?.privileged),
-    // The sandbox needs no more permissions, whatever its containers need.
+    // The sandbox needs no further permissions, regardless of its containers.
     seccomp: { profileType: PROFILE_TYPES.indexOf("RuntimeDefault") },
   };
 }

@@ -1,6 +1,6 @@
 /** The clock and the random numbers of all components; tests use a manual one. */
 
-/** Cancels what it was returned for; calling it twice does nothing. */
+/** Cancels the timer that returned it; calling it twice does nothing. */
 export type Cancel = () => void;
 
 export interface Clock {

@@ -1,4 +1,4 @@
-/** The log of every component. Values must never hold a secret. */
+/** The log of every component. Values must not contain secrets. */
 import { escapeControls, lineWriter } from "../../store/base/process_output.ts";
 
 export { droppedLines, escapeControls, guardConsole } from "../../store/base/process_output.ts";

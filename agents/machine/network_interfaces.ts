@@ -1,4 +1,4 @@
-/** The machine's network interfaces, from what `ip -json address` prints. */
+/** The machine's network interfaces, from the output of `ip -json address`. */
 import { type Block, contains, parseAddress, parseBlock } from "../api/ip.ts";
 
 /** An Ethernet-like interface: one that can announce addresses to its neighbours. */

@@ -25,7 +25,7 @@ export interface Finished {
 /**
  * @param words the program and its arguments, visible to every user of the machine
  * @param stdin input of the program, not visible to other users
- * Errors: rejects if this machine has no such program, or this process may not run it.
+ * Errors: rejects if this machine has no such program, or this process lacks permission to run it.
  */
 export async function runProgram(words: readonly string[], stdin = ""): Promise<Finished> {
   const [program, ...args] = words;
@@ -64,7 +64,7 @@ function spawn(program: string, args: string[]): Deno.ChildProcess {
     }).spawn();
   } catch (error) {
     if (error instanceof Deno.errors.NotCapable) {
-      throw new Error(`this process may not run ${program}: give Deno the permission --allow-run`);
+      throw new Error(`this process can't run ${program}: give Deno the permission --allow-run`);
     }
     if (!(error instanceof Deno.errors.NotFound)) throw error;
     const packageName = PACKAGES[program] ?? program;

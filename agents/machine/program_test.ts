@@ -29,7 +29,7 @@ Deno.test("the error for a missing program names its package, for a forbidden on
     }).output();
     assert.deepEqual(JSON.parse(new TextDecoder().decode(stdout)), [
       "no wg program: install the package wireguard-tools",
-      `this process may not run ${Deno.execPath()}: give Deno the permission --allow-run`,
+      `this process can't run ${Deno.execPath()}: give Deno the permission --allow-run`,
     ]);
   } finally {
     await Deno.remove(file);

@@ -87,7 +87,7 @@ Deno.test("a changed object queues the keys of its old and its new state", async
   }
 });
 
-Deno.test("a key is planned again only when the informers show what was written for it", async () => {
+Deno.test("a key is planned again only when the informers show its writes", async () => {
   const clock = new ManualClock();
   const api = new MemoryApi(clock);
   const client = api.client();

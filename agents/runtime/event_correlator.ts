@@ -1,5 +1,5 @@
 /**
- * Decides what a new event becomes: a new object, a higher count on an old one, or nothing.
+ * Decides whether a new event creates an object, increments an existing one, or is dropped.
  * Source: client-go's EventCorrelator (10 similar in 600 s; 25 at once, one more each 300 s).
  */
 import type { KubeObject } from "../api/meta.ts";

@@ -22,7 +22,7 @@ const ZLIB_HEAD = Uint8Array.of(0x78, 0xbb, 0xe3, 0xc6, 0xa7, 0xc2);
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** An empty stored block: Go's reader hands out what it has when it meets one. */
+/** An empty stored block, which makes Go's reader flush its output. */
 const FLUSH = Uint8Array.of(0, 0, 0, 0xff, 0xff);
 
 /** Writes the header blocks of one direction. */
@@ -50,7 +50,7 @@ function formatPairs(headers: Headers): Uint8Array {
     [encoder.encode(name.toLowerCase()), encoder.encode(value)] as const
   );
   const size = pairs.reduce((sum, [name, value]) => sum + 8 + name.length + value.length, 4);
-  if (size > MAX_STORED_BYTES) throw new Error("assertion: a header block of our own is too large");
+  if (size > MAX_STORED_BYTES) throw new Error("assertion: an outgoing header block is too large");
   const out = new Uint8Array(size);
   const view = new DataView(out.buffer);
   view.setUint32(0, pairs.length);

@@ -8,7 +8,7 @@ import type { Duplex } from "node:stream";
 import type { WebSocket } from "ws";
 import type { Link } from "./session.ts";
 
-/** @param head what was read behind the request already */
+/** @param head bytes already read after the request */
 export function socketLink(socket: Duplex, head: Uint8Array): Link {
   socket.on("error", () => socket.destroy());
   return {

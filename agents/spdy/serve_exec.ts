@@ -25,7 +25,7 @@ export interface ExecSpdyOptions {
   readonly after: (delayMillis: number, callback: () => void) => () => void;
 }
 
-/** Errors: rejects when the client goes, or does not open its streams in time. */
+/** Errors: rejects if the client disconnects, or does not open its streams in time. */
 export async function openSpdyExec(options: ExecSpdyOptions): Promise<ExecSession> {
   const { wanted, link } = options;
   const names = expectedStreams(wanted);
@@ -45,7 +45,7 @@ export async function openSpdyExec(options: ExecSpdyOptions): Promise<ExecSessio
   const stopTimer = options.after(OPEN_TIMEOUT_MILLIS, () => {
     all.reject(new Error("timed out waiting for client to create streams"));
   });
-  void session.done.then(() => all.reject(new Error("the client went away")));
+  void session.done.then(() => all.reject(new Error("the client disconnected")));
   try {
     await all.promise;
   } catch (error) {

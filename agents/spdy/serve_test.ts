@@ -88,5 +88,5 @@ Deno.test("an exec fails if the client disconnects before all streams are open",
   const wanted = { stdin: true, stdout: true, stderr: false, tty: false };
   const opened = openSpdyExec({ link: left, wanted, after: noTimer });
   right.close();
-  await assert.rejects(opened, /went away/);
+  await assert.rejects(opened, /disconnected/);
 });

@@ -31,7 +31,7 @@ import { Incoming } from "./incoming.ts";
 
 /** The transport of the session. */
 export interface Link {
-  /** Ends when the peer goes. */
+  /** Ends when the peer disconnects. */
   readonly incoming: AsyncIterable<Uint8Array>;
   /** Resolves when there is room for more. */
   write(bytes: Uint8Array): Promise<void>;

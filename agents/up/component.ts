@@ -37,7 +37,7 @@ export interface Component {
   readonly probe: Omit<Probe, "clock" | "print"> | null;
   /** @returns a text for the user */
   readonly start: (context: ComponentContext) => Promise<string>;
-  /** How to stop it, and what remains. */
+  /** How to stop it, and its leftovers. */
   readonly stop: string;
 }
 

@@ -24,7 +24,7 @@ const COMPONENTS: readonly NodeComponent[] = [
   ...ADDONS_AFTER_KUBELET,
 ];
 
-/** Errors: rejects with StartupError if a component can't do what its flags require. */
+/** Errors: rejects with StartupError if a component can't honour its flags. */
 export async function startNode(settings: NodeSettings, node: StartingNode): Promise<void> {
   setOwnOomScoreAdj(settings.oomScoreAdj, node.log);
   for (const { isWanted = () => true, name, start } of COMPONENTS) {

@@ -8,7 +8,7 @@ export interface RunningCluster {
   readonly failed: Promise<Error>;
   /** Stops everything, newest part first. */
   stop(): Promise<void>;
-  /** Text about what stays on the machine; absent = nothing. */
+  /** Describes the leftovers on the machine; absent = none. */
   readonly remains?: string;
 }
 

@@ -7,7 +7,7 @@ import type { NodeContext } from "./component.ts";
 import type { CgroupChoice } from "./pod_cgroups.ts";
 import type { Part } from "./progress.ts";
 
-/** A machine while its components start; some change what the next ones use. */
+/** A machine while its components start; some change the settings of later ones. */
 export interface StartingNode extends
   Omit<
     KubeletConfig,

@@ -73,7 +73,7 @@ Deno.test("keys that are missing are named, and are replaced only on request", a
   equal(await begin(), "open");
   await Deno.writeTextFile(join(dataDir, "pki/ca.crt"), "half");
   const options = { directory: join(dataDir, "pki"), nowMillis: 0, serverNames: [] };
-  await rejects(openPki(options), /pki\/ca\.key is missing, and ca\.crt is there/);
+  await rejects(openPki(options), /pki\/ca\.key is missing, but ca\.crt exists/);
   await rejects(sealValue("text", options.directory), /pki\/sa\.key is missing/);
   await Deno.remove(dataDir, { recursive: true });
 });

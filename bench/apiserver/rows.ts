@@ -190,7 +190,7 @@ export async function prepare(side: Side): Promise<void> {
   await createOnce(side, accounts, { metadata: { name: "default" } });
 }
 
-/** Removes what rows have made, so that each sample finds the same. */
+/** Removes the objects that rows created, so that each sample starts from the same state. */
 export async function clean(side: Side): Promise<void> {
   const body = { kind: "DeleteOptions", apiVersion: "v1", gracePeriodSeconds: 0 };
   const mine = `${NODES}?labelSelector=${Object.keys(MINE)[0]}`;
@@ -256,7 +256,7 @@ async function changeEachPod(
 }
 
 const CROWD_LISTS = 4;
-/** Between two small requests that look for delays. */
+/** Interval between two small requests that probe for delays. */
 const PROBE_MILLIS = 2;
 
 /**

@@ -8,7 +8,7 @@ import { NotServed } from "./executor.ts";
 import { StallMeter } from "./meters.ts";
 import type { Selected } from "./workload.ts";
 
-/** Errors: rejects with NotServed, or with what ended the run. */
+/** Errors: rejects with NotServed, or with the error that ended the run. */
 export async function runClientsThread(
   selected: Selected,
   { api, port }: { readonly api: ApiServer; readonly port: number },

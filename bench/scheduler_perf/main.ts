@@ -58,7 +58,7 @@ interface Run {
 /** The source of the workloads. */
 interface Source {
   readonly testCases: readonly TestCase[];
-  /** Path of upstream's file; null = ours. */
+  /** Path of upstream's file; null = the built-in workloads. */
   readonly config: string | null;
 }
 
@@ -225,7 +225,7 @@ async function runAll(
       const items = await runApart(run, config);
       if (items === null) continue;
       taken[index].push(items);
-      // A run of all takes minutes; one that is cut short keeps what it has measured.
+      // A full run takes minutes; an interrupted one keeps its results so far.
       await writeResult("scheduler", medians(), json);
     }
   }

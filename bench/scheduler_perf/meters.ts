@@ -5,7 +5,7 @@ import { type DataItem, summarize } from "../result.ts";
 import { cpuSeconds } from "../process_usage.ts";
 
 const TICK_MILLIS = 2;
-/** An attempt that is not reported by then never will be. */
+/** An attempt that is not reported by then counts as lost. */
 const TIMEOUT_MILLIS = 1000;
 
 export interface MeterReading {

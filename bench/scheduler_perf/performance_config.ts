@@ -20,7 +20,7 @@ export interface PerformanceConfig {
 // deno-lint-ignore no-explicit-any -- every field is checked before it is used
 type Draft = any;
 
-/** Errors: rejects with TextFileError, and with SyntaxError for what is no such file. */
+/** Errors: rejects with TextFileError, and with SyntaxError for a malformed file. */
 export async function readPerformanceConfig(path: string): Promise<PerformanceConfig> {
   const drafts = await readYaml(path);
   if (!Array.isArray(drafts)) throw new SyntaxError(`${path}: it is no list of test cases`);
@@ -160,7 +160,7 @@ function countOf({ count, countParam }: Draft): Count {
   return count ?? countParam;
 }
 
-/** The fields that are there. */
+/** The fields that are set. */
 function pick(draft: Draft, ...names: readonly string[]): Draft {
   return Object.fromEntries(
     names.flatMap((name) => draft[name] === undefined ? [] : [[name, draft[name]]]),

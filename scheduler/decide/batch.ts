@@ -1,8 +1,8 @@
 /**
- * Equal pods share one column of verdicts and scores, made once and then repaired row by row. A pod
- * that fits nowhere gets the same object until something changes, so that what follows from it can
- * be remembered too. Results are shared only if they are exactly equal; otherwise the pod gets a
- * full decision.
+ * Equal pods share one column of verdicts and scores, which is built once and then updated row by
+ * row. An unschedulable pod gets the same result object until something changes, so that derived
+ * results can be cached too. Results are shared only if they are exactly equal; otherwise the pod
+ * gets a full decision.
  */
 
 import { decide, Scratch } from "./decide.ts";
@@ -38,7 +38,7 @@ export class BatchDecider {
     return this.#scratch;
   }
 
-  /** @returns the outcome; its verdicts are good until the next decision. */
+  /** @returns the outcome; its verdicts are valid until the next decision. */
   decide(original: DecideInput): Outcome {
     const input = this.#withTwin(original);
     const { pod: { nominatedNode }, table } = input;
@@ -165,7 +165,7 @@ export class BatchDecider {
   }
 }
 
-/** @returns whether some node has a nominated pod that this one may not displace. */
+/** @returns whether some node has a nominated pod that this one must not displace. */
 function hasNominatedRivals({ nominations, pod }: DecideInput): boolean {
   const { priority } = pod.template.spec;
   for (const nominatedPods of nominations.values()) {

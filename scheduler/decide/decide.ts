@@ -54,7 +54,7 @@ export type Decision =
   | { readonly kind: "unschedulable"; readonly diagnosis: Diagnosis }
   | { readonly kind: "noNodes" };
 
-/** Without nodes no plugin rejects a pod, but only a new node helps it, as NodeName's hint says. */
+/** Without nodes no plugin rejects a pod, but only a new node helps it, as in NodeName's hint. */
 const WAITS_FOR_NODES: ReadonlySet<string> = new Set(["NodeName"]);
 const NO_PLUGINS: ReadonlySet<string> = new Set();
 
@@ -420,11 +420,13 @@ export interface DecideInput {
   readonly nominations: Nominations;
   /** 32-bit number that breaks ties. */
   readonly seed: number;
-  /** True if the scratch is to hold every verdict and total, whatever could be left out. */
+  /**
+   * True if the scratch must hold every verdict and total, including those that could be skipped.
+   */
   readonly inFull?: boolean;
 }
 
-/** A decision together with the prepared filters behind it, which a preemption goes on with. */
+/** A decision with its prepared filters, which a preemption reuses. */
 export interface Outcome {
   readonly decision: Decision;
   readonly filtering: Filtering;
@@ -438,7 +440,7 @@ export interface Outcome {
 }
 
 /**
- * Decides where a pod goes.
+ * Selects a node for a pod.
  *
  * @param scratch overwritten; holds the verdicts and, if several nodes are feasible, the totals.
  */
@@ -517,7 +519,7 @@ const MAX_WEIGHT = 2 ** 20;
 
 const NOWHERE: Feasible = { rows: new Int32Array(0), count: 0 };
 
-/** @returns what one pass over the table needs, null when some plugin wants more than that. */
+/** @returns the inputs of the single-pass kernel, or null if some plugin needs more. */
 function plainAsk(input: DecideInput, cycle: Cycle, filtering: Filtering): PlainAsk | null {
   const { table, profile, pod, nominations } = input;
   if (input.inFull === true || nominations.size > 0) return null;

@@ -1,7 +1,7 @@
 /**
- * Which pods get a column to share: those whose equals came a little while ago. One that comes back
- * late is decided in full, as its column would be dropped before the next; every decision is the
- * same either way.
+ * Tests that a pod shares a column if an equal pod was scheduled recently. A later one gets a full
+ * decision, because its column would be dropped before the next use; the decisions are the same
+ * either way.
  */
 
 import assert from "node:assert/strict";
@@ -62,7 +62,7 @@ Deno.test("equal pods share a column from the second on, also among others", () 
   }
 });
 
-Deno.test("a pod whose equal came long ago is new again", () => {
+Deno.test("shares no column with an old equal pod", () => {
   const stream = new Stream();
   stream.next("a");
   for (let i = 0; i < 400; i++) stream.next(`other ${i}`);

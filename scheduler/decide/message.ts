@@ -1,5 +1,5 @@
 /**
- * Messages for a pod that fits nowhere, with kube-scheduler's text and order.
+ * Messages for an unschedulable pod, with kube-scheduler's text and order.
  * Source: FitError of the Kubernetes v1.36 scheduler framework.
  */
 
@@ -19,7 +19,7 @@ export function formatReasons(reasons: ReadonlyMap<string, number>): string {
 /**
  * Formats a diagnosis.
  *
- * @param postFilterMessage what preemption said, "" when it was not tried.
+ * @param postFilterMessage the message of preemption, "" if it was not tried.
  */
 export function explain(diagnosis: Diagnosis, postFilterMessage = ""): string {
   let message = `0/${diagnosis.nodeCount} nodes are available:`;
@@ -28,7 +28,7 @@ export function explain(diagnosis: Diagnosis, postFilterMessage = ""): string {
   return postFilterMessage === "" ? message : `${message} ${postFilterMessage}`;
 }
 
-/** @returns the message cut to what an event note may hold. */
+/** @returns the message, truncated to the limit of an event note. */
 export function truncateNote(message: string): string {
   if (message.length <= NOTE_LIMIT) return message;
   const suffix = " ...";

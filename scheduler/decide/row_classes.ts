@@ -79,7 +79,8 @@ export class RowClasses {
   /**
    * Picks the best of the rows that some verdicts leave feasible, where there is one class only.
    *
-   * @param rankOf given how many rows share the best total, says which of them, from 0
+   * @param rankOf given the number of rows with the best total, returns the index of the one to
+   *   pick
    */
   pickAmong(verdicts: Uint32Array, rankOf: (ties: number) => number) {
     const totals = this.#totalOf;

@@ -49,7 +49,7 @@ function labelsOf(table: NodeTable, spec: PodSpecRow) {
   return table.namespaceLabels.get(spec.namespace) ?? {};
 }
 
-/** Sorts what was prepared by how it can be shared. @returns null when some of it can't. */
+/** Groups the prepared plugins by how they can be shared. @returns null if one can't be. */
 function partsOf(table: NodeTable, filtering: Filtering, scores: readonly PreparedScore[]) {
   const at = filtering.filters.findIndex(({ run }) => !run.local);
   const local = at < 0 ? filtering.filters : filtering.filters.slice(0, at);
@@ -207,7 +207,7 @@ export class SharedColumn {
     return nthRow(sets, pickRank(seed, ties));
   }
 
-  /** True if every total is the sum of what each row is worth by itself. */
+  /** True if every total depends only on its own row. */
   get isFlat(): boolean {
     return this.#parts.beyond.length === 0 && this.#parts.byClass.length === 0;
   }
@@ -216,7 +216,7 @@ export class SharedColumn {
    * Picks among some of the rows, where `isFlat`.
    *
    * @param verdicts `Uint32Array[rows]` that are those of this column or stricter
-   * @returns the row to take, -1 when there is none, and how many there were to choose from
+   * @returns the chosen row, or -1, and the number of candidates
    */
   pickAmong(verdicts: Uint32Array, seed: number) {
     return this.#classes.pickAmong(verdicts, (ties) => pickRank(seed, ties));
@@ -286,7 +286,7 @@ export class SharedColumn {
     this.#place(row, verdict, total);
   }
 
-  /** Takes down a row's verdict, and its total and class if it is feasible as far as it goes. */
+  /** Records a row's verdict, and its total and class if it is feasible so far. */
   #place(row: number, verdict: number, total: number): void {
     const known = this.#verdicts[row];
     if (known !== verdict) {
@@ -366,7 +366,7 @@ export class SharedColumn {
     this.#feasible = { rows, sizes, count };
   }
 
-  /** Works out what each feasible class adds to the totals of its rows. */
+  /** Computes each feasible class's contribution to the totals of its rows. */
   #scoreClasses(): void {
     const { rows, count } = this.#feasible;
     const out = this.#out;

@@ -1,4 +1,4 @@
-/** Equal specs share one template and others don't, by any way of creating them. */
+/** Tests that equal specs share one template and others don't, however they are created. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { TemplateTable } from "../rows/intern.ts";
@@ -30,7 +30,7 @@ const surroundings: fc.Arbitrary<Surroundings> = fc.record({
   })),
 });
 
-Deno.test("surroundings that differ in anything make a template of their own", () => {
+Deno.test("any difference in the surroundings yields a separate template", () => {
   const templates = new TemplateTable();
   const plain = templates.intern(EMPTY_SPEC);
   const byText = new Map<string, number>();

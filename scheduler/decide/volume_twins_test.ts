@@ -1,6 +1,6 @@
 /**
- * Pods with volumes of their own decide by shared columns, and as full decisions do: attach limits,
- * volumes that each lie on one node or in one zone, volumes and claims that come into use.
+ * Tests that pods with their own volumes share columns and get the same results as full decisions:
+ * attach limits, node-local and zonal volumes, and volumes and claims that become used.
  */
 
 import assert from "node:assert/strict";
@@ -87,7 +87,7 @@ Deno.test("pods with a volume of their own share one column, within the nodes' l
   assert.ok(runSide(attach) > 190);
 });
 
-Deno.test("volumes that lie on a node or in a zone each share the column of the rest", () => {
+Deno.test("pods with node-local or zonal volumes share the column of the other filters", () => {
   assert.ok(runSide((_, dice) => ({ boundTerms: [[onNode(dice.roll(50))]] })) > 100);
   const inZones = (_: number, dice: Dice) => ({
     zones: [{ key: ZONE, values: [`z${dice.roll(3)}`] }],
@@ -101,7 +101,7 @@ Deno.test("pods with a disk of their own share one column", () => {
   assert.ok(runSide(disk) > 190);
 });
 
-Deno.test("a volume, claim or disk in use sets its pod apart", () => {
+Deno.test("a pod whose volume, claim or disk is in use gets a separate decision", () => {
   const sharing = (_: number, dice: Dice) => ({
     attachments: [{ driver: "ebs", handle: `v${dice.roll(60)}` }, { driver: "ebs", handle: "all" }],
     exclusiveClaims: dice.chance(30) ? [`default/c${dice.roll(30)}`] : [],

@@ -77,7 +77,7 @@ function randomWorld(dice: Dice): World {
   return { devices, taken, parts, counter: BigInt(dice.roll(6)), claims };
 }
 
-/** What an alternative takes of a device's memory; undefined if there is too little. */
+/** The device memory that an alternative consumes; undefined if there is too little. */
 function partOf({ capacities: asked }: Alternative, { capacities }: DeviceRow) {
   if (capacities.length === 0) return asked.size === 0 ? 0n : undefined;
   const part = asked.get("memory") ?? capacities[0].amount;
@@ -263,7 +263,7 @@ function checkSolution(world: World, found: readonly Allocation[], note: string)
   assert(isValid(world, chosen, choice), `${note}: what was found breaks a rule`);
 }
 
-Deno.test("a solution is found exactly where brute force finds one, and it breaks no rule", () => {
+Deno.test("finds a valid solution if and only if brute force finds one", () => {
   const only = Number(Deno.env.get("SEED") ?? "");
   for (let seed = only || 1; seed <= (only || CASES); seed++) run(seed);
 });

@@ -88,7 +88,7 @@ Deno.test("requests get devices of their class and selectors, one each, in order
   assert.equal(tell(ledger, cases[0][0], nodeNamed("n2")), "none");
 });
 
-Deno.test("a list gives its first alternative that fits, whatever that costs later ones", () => {
+Deno.test("firstAvailable picks the first alternative that fits, regardless of later requests", () => {
   const ledger = ledgerOf([slice(mixed)]);
   const list = [
     ask("r/huge", { selectors: ["size=huge"] }),
@@ -100,7 +100,7 @@ Deno.test("a list gives its first alternative that fits, whatever that costs lat
   assert.equal(tell(ledger, [claim("a", [list, rest])]), "r/any:g0 q:g1");
 });
 
-Deno.test("matchAttribute makes the devices of its requests agree", () => {
+Deno.test("matchAttribute requires equal values on the devices of its requests", () => {
   const ledger = ledgerOf([slice(mixed)]);
   const attribute = "gpu.example.com/root";
   const pair = [ask("r", { className: "big" }), ask("q")];
@@ -124,7 +124,7 @@ Deno.test("matchAttribute makes the devices of its requests agree", () => {
   );
 });
 
-Deno.test("distinctAttribute keeps devices of its requests apart", () => {
+Deno.test("distinctAttribute requires different values on the devices of its requests", () => {
   const ledger = ledgerOf([slice(mixed)]);
   const attribute = "gpu.example.com/root";
   const apart = (
@@ -167,7 +167,7 @@ Deno.test("a device that allows it is shared until its capacity is used up", () 
   assert.equal(tell(ledger, [claim("a", [all])]), "r:s0");
 });
 
-Deno.test("shares of a partition take its counters once", () => {
+Deno.test("shares of a partition consume its counters once", () => {
   const consumes = [{ set: "mem", counter: "gb", amount: 30n }];
   const parted = (name: string) =>
     device(name, { consumes, isShareable: true, capacities: [capacity("links", 2n)] });
@@ -181,7 +181,7 @@ Deno.test("shares of a partition take its counters once", () => {
   assert.equal(tell(ledger, [claim("a", [link("r"), link("q"), link("p")])]), "none");
 });
 
-Deno.test("devices that must be waited for come last, and may bind their claim to the node", () => {
+Deno.test("devices with binding conditions are tried last, and can bind their claim to the node", () => {
   const conditions = { awaited: ["Attached"], failing: [] };
   const fabric = device("f", { pool: "a", conditions, bindsToNode: true });
   const slices = [
@@ -198,7 +198,7 @@ Deno.test("devices that must be waited for come last, and may bind their claim t
   assert.deepEqual(terms, [{ expressions: [], fields: [name] }]);
 });
 
-Deno.test("a name that a node reaches twice spoils the pool there, and there alone", () => {
+Deno.test("a duplicate device name invalidates the pool only on the nodes that see both", () => {
   const ledger = ledgerOf([
     slice([device("g")], { name: "one", sliceCount: 3 }),
     slice([device("g")], { name: "two", sliceCount: 3 }),
@@ -209,7 +209,7 @@ Deno.test("a name that a node reaches twice spoils the pool there, and there alo
   assert.equal(tell(ledger, one, nodeNamed("n2")), "r:g");
 });
 
-Deno.test("what others hold is taken, but may be watched with admin access", () => {
+Deno.test("allocated devices are unavailable, except with admin access", () => {
   const held = holding("g0");
   const ledger = ledgerOf([slice(mixed.slice(0, 2))], [held]);
   assert.equal(tell(ledger, [claim("a", [ask("r")])]), "r:g1");
@@ -220,7 +220,7 @@ Deno.test("what others hold is taken, but may be watched with admin access", () 
   assert.equal(tell(ledger, [claim("a", [ask("r", { count: 2 })])]), "r:g0 r:g1");
 });
 
-Deno.test("tainted devices are for those that tolerate them", () => {
+Deno.test("tainted devices require a toleration", () => {
   const taint = { key: "broken", value: "yes", effect: "NoSchedule" };
   const devices = [
     device("g0", { taints: [taint] }),
@@ -261,7 +261,7 @@ Deno.test("partitions share the counters of their pool", () => {
   );
 });
 
-Deno.test("devices are reached from one node, from nodes that match, from all, or each its own", () => {
+Deno.test("supports nodeName, nodeSelector, allNodes and per-device node selection", () => {
   const term = {
     expressions: [{ key: "rack", operator: "In", values: ["r1"] }],
     fields: [],
@@ -296,7 +296,7 @@ Deno.test("devices are reached from one node, from nodes that match, from all, o
   assert.deepEqual(termsOn(nodeNamed("n1")), [{ expressions: [], fields: [name] }]);
 });
 
-Deno.test("only the newest generation of a pool counts, and only once it is whole", () => {
+Deno.test("uses only the newest generation of a pool, and only when it is complete", () => {
   const old = slice([device("old")], { name: "s0", generation: 1 });
   const first = slice([device("new0")], { name: "s1", generation: 2, sliceCount: 2 });
   const second = slice([device("new1")], { name: "s2", generation: 2, sliceCount: 2 });
@@ -317,7 +317,7 @@ Deno.test("only the newest generation of a pool counts, and only once it is whol
   assert.equal(tell(ledger, all), "r:new0 r:new1");
 });
 
-Deno.test("a claim holds 32 devices at most, and a hopeless search ends", () => {
+Deno.test("limits a claim to 32 devices, and bounds a search without a solution", () => {
   const devices = Array.from({ length: 40 }, (_, i) => device(`g${String(i).padStart(2, "0")}`));
   const ledger = ledgerOf([slice(devices)]);
   const tooMany = (count: number) =>

@@ -1,6 +1,6 @@
 /**
- * Parts of devices: how much of a device's capacities a request consumes, and what is left of them.
- * Two parts of one device may go to the same claim.
+ * Consumable capacity: how much of a device a request consumes, and how much remains. Two parts of
+ * one device may go to the same claim.
  * Source: consumable capacity of Kubernetes v1.37 (KEP-5075), DeviceCapacity.requestPolicy.
  */
 
@@ -54,7 +54,7 @@ function isAllowed(taken: bigint, { usual, values, range }: CapacityRow): boolea
 
 /**
  * @param asked capacity -> requested minimum, billionths
- * @returns what such a request consumes of a device, null if it requests more than the device has
+ * @returns the capacity that such a request consumes; null if it exceeds the device's
  */
 export function consumptionOf(
   requested: ReadonlyMap<string, bigint>,
@@ -86,7 +86,7 @@ export class Shares {
     return this.#byDevice.has(id);
   }
 
-  /** @returns what is taken of a capacity, billionths */
+  /** @returns the consumed amount of a capacity, billionths */
   taken(id: string, capacity: string): bigint {
     return this.#byDevice.get(id)?.taken.get(capacity) ?? 0n;
   }

@@ -32,7 +32,7 @@ function memory(
   });
 }
 
-Deno.test("a request takes what it asks for, rounded up as the policy says", () => {
+Deno.test("a request consumes its amount, rounded up by the policy", () => {
   const steps = { range: { min: 4, max: 16, step: 4 }, usual: 8 };
   const cases: readonly [CapacityRow, number | undefined, number | null][] = [
     [memory(), undefined, 40],
@@ -61,13 +61,13 @@ Deno.test("a request takes what it asks for, rounded up as the policy says", () 
   }
 });
 
-Deno.test("a step counts whole units, however small the amounts that are asked for", () => {
+Deno.test("a step counts whole units, even for very small requests", () => {
   const row = memory({ range: { min: 1, step: 2 } });
   const taken = consumptionOf(new Map([["memory", UNIT + 1n]]), [row]);
   assert.equal(taken?.get("memory"), 3n * UNIT);
 });
 
-Deno.test("what the device has not can't be asked of it; what isn't asked for is taken whole", () => {
+Deno.test("a missing capacity can't be requested; an unrequested one is consumed in full", () => {
   const rows = [memory(), capacity("cores", 8n)];
   assert.equal(consumptionOf(new Map([["links", 1n]]), rows), null);
   assert.equal(consumptionOf(new Map([["links", 1n]]), []), null);
@@ -76,7 +76,7 @@ Deno.test("what the device has not can't be asked of it; what isn't asked for is
   assert.deepEqual(taken, new Map([["memory", units(40)], ["cores", 2n]]));
 });
 
-Deno.test("parts add up, and a device without parts is forgotten", () => {
+Deno.test("shares add up, and a device without shares is removed", () => {
   const shares = new Shares();
   shares.add("d", new Map([["memory", 3n]]));
   shares.add("d", new Map());

@@ -1,6 +1,6 @@
 /**
- * Constraints of a claim: which devices may be had together. A device that lacks the attribute
- * doesn't match.
+ * Constraints of a claim: which devices can be allocated together. A device that lacks the
+ * attribute doesn't match.
  * Source: matchAttribute and distinctAttribute of resource.k8s.io/v1 DeviceConstraint (v1.36).
  */
 
@@ -52,7 +52,7 @@ export class AttributeRules {
     this.#rules = constraints.map((constraint) => new AttributeRule(constraint));
   }
 
-  /** @returns false, and nothing changes, when the device may not be had with the others. */
+  /** @returns false, without a change, if the device can't be combined with the others. */
   add(request: string, device: DeviceRow): boolean {
     if (!this.#rules.every((rule) => rule.allows(request, device))) return false;
     for (const rule of this.#rules) rule.add(request, device);

@@ -21,7 +21,7 @@ export interface DeviceTaint {
   readonly effect: string;
 }
 
-/** One counter of a pool, or what a device takes of it. */
+/** One counter of a pool, or a device's consumption of it. */
 export interface CounterAmount {
   /** Names of the counter set and the counter. */
   readonly set: string;
@@ -87,7 +87,7 @@ export interface SliceRow {
   readonly generation: number;
   /** Slices of the pool in this generation. */
   readonly sliceCount: number;
-  /** null = each device says it for itself. */
+  /** null = set per device. */
   readonly reach: NodeReach | null;
   readonly devices: readonly DeviceRow[];
   readonly counters: readonly CounterAmount[];
@@ -118,7 +118,7 @@ export interface Alternative {
   readonly count: number;
   readonly adminAccess: boolean;
   readonly tolerations: readonly DeviceToleration[];
-  /** Capacity -> what each device has to give of it at least, billionths. */
+  /** Capacity -> minimum that each device must provide, billionths. */
   readonly capacities: ReadonlyMap<string, bigint>;
 }
 
@@ -137,7 +137,7 @@ export interface AttributeConstraint {
   readonly isDistinct: boolean;
 }
 
-/** Capacity -> what was taken of it, billionths. */
+/** Capacity -> consumed amount, billionths. */
 export type Consumption = ReadonlyMap<string, bigint>;
 
 export interface AllocatedDevice {
@@ -170,7 +170,7 @@ export interface ClaimRow {
   /** Uids of those it is reserved for. */
   readonly reservedFor: readonly string[];
   readonly readiness: ClaimReadiness;
-  /** Uid of the pod for whose extended resources it was made, "" = it is none of those. */
+  /** UID of the pod for whose extended resources it was created; "" = another kind of claim. */
   readonly extendedFor: string;
 }
 
@@ -178,7 +178,7 @@ export interface ClaimRow {
 export interface ClaimReadiness {
   /** True if every condition that is awaited is true. */
   readonly isReady: boolean;
-  /** Why the devices will never be ready, "" = they may be. */
+  /** Why the devices failed permanently; "" = they can still become ready. */
   readonly failure: string;
   /** When the wait began, milliseconds; null = nothing is waited for, or it is not known. */
   readonly allocatedMs: number | null;

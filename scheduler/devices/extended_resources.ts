@@ -38,7 +38,8 @@ interface Ask {
 }
 
 /**
- * One resource of one container: what it can reuse of other containers, and what it must request.
+ * One resource of one container: the amounts that it reuses from other containers and that it
+ * requests.
  */
 function askFor(
   container: ContainerDemand,

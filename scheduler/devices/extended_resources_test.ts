@@ -52,7 +52,7 @@ function tell(sketches: readonly Sketch[], classes = CLASSES): string {
   return `${asks.join(" ")}; ${maps.join(" ")}`;
 }
 
-Deno.test("each container asks for itself; those that end early use what lasts, and one another's", () => {
+Deno.test("each container has its own requests; init containers reuse the other containers' devices", () => {
   const cases: readonly [readonly Sketch[], string][] = [
     [[["app", { [GPU]: 1 }]], "0.0=gpu×1; app0/gpu→0.0"],
     [[["app", { [GPU]: 1, [NIC]: 2 }]], "0.0=gpu×1 0.1=nic×2; app0/gpu→0.0 app0/nic→0.1"],
@@ -86,7 +86,7 @@ Deno.test("each container asks for itself; those that end early use what lasts, 
   );
 });
 
-Deno.test("of two classes for one resource the younger has it, then the lesser name", () => {
+Deno.test("of two classes for one resource, the newer wins, then the first by name", () => {
   const classes = new DeviceClasses();
   const named = (name: string, createdMs: number) =>
     classes.set(name, deviceClass(name, { extendedResource: GPU, createdMs }));
@@ -177,7 +177,7 @@ Deno.test("pods take devices for their extended resources until none is left", (
   assert.equal(place("h"), without);
 });
 
-Deno.test("an earlier try's claim goes before the pod is tried again", () => {
+Deno.test("the claim of an earlier attempt is deleted before the pod is retried", () => {
   const scheduler = new Scheduler({ matchDevice: () => true });
   const { devices } = scheduler;
   scheduler.setNode(nodeWith("n1", {}), 0);

@@ -61,7 +61,7 @@ export class DeviceLedger {
   /** Uid of a pod -> claims in whose pending allocations it has a part. */
   readonly #usedBy = new Map<string, string[]>();
   readonly #bindings = new Map<string, readonly ClaimBinding[]>();
-  /** Device id -> how many claims hold it alone; what they hold parts of. */
+  /** Device ID -> number of claims with exclusive use; and the shares that claims hold. */
   readonly #taken = new Map<string, number>();
   readonly #shares = new Shares();
   /** Group whose attempt is under way, "" = none. */
@@ -119,7 +119,7 @@ export class DeviceLedger {
   }
 
   /**
-   * @param idleClaim what `idleClaim` found
+   * @param idleClaim the result of `idleClaim`
    * @returns the part of the pod's rejection message about deallocated claims
    */
   wordsOn(pod: PodRow, idleClaim: string): string {
@@ -252,7 +252,7 @@ export class DeviceLedger {
     return true;
   }
 
-  /** @returns what is to be written for a placed pod, in the order of its claims. */
+  /** @returns the claim updates for a placed pod, in the order of its claims. */
   bindingsOf(uid: string): readonly ClaimBinding[] {
     return this.#bindings.get(uid) ?? [];
   }

@@ -232,7 +232,7 @@ function run(seed: number): void {
   }
 }
 
-Deno.test("no device is held twice, and none is lost", () => {
+Deno.test("no device is allocated twice or leaked", () => {
   const only = Number(Deno.env.get("SEED") ?? "");
   for (let seed = only || 1; seed <= (only || CASES); seed++) run(seed);
 });

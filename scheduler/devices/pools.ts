@@ -1,5 +1,5 @@
 /**
- * Pools of devices, put together from the slices that drivers publish. Only the newest generation
+ * Device pools, assembled from the ResourceSlices that drivers publish. Only the newest generation
  * of a pool counts, and only when all its slices exist.
  * Source: the documentation of ResourceSlice and pool information of Kubernetes v1.36.
  */
@@ -17,7 +17,7 @@ export interface Pool {
   readonly driver: string;
   readonly name: string;
   readonly slices: readonly SliceRow[];
-  /** "set/counter" -> what there is of it, billionths. */
+  /** "set/counter" -> its total amount, billionths. */
   readonly counters: ReadonlyMap<string, bigint>;
 }
 
@@ -25,9 +25,9 @@ export interface Pool {
 export interface PoolView {
   readonly pool: Pool;
   readonly devices: readonly DeviceRow[];
-  /** True if the pool, or what the node reaches of it, contradicts itself. */
+  /** True if the pool, or the part that the node can use, is inconsistent. */
   readonly isInvalid: boolean;
-  /** Pools with devices that have to be waited for come after all others. */
+  /** Pools whose devices have binding conditions are tried last. */
   readonly isLast: boolean;
 }
 
@@ -58,7 +58,7 @@ export function buildPool(id: string, slices: Iterable<SliceRow>): Pool {
   return { id, driver, name, isIncomplete, isInvalid, slices: newest, counters };
 }
 
-/** @returns what a node can use of a pool, null = nothing of it is meant for the node. */
+/** @returns the part of a pool that a node can use; null = none. */
 export function viewOf(pool: Pool, node: NodeRow): PoolView | null {
   const reached: SliceRow[] = [];
   const devices: DeviceRow[] = [];
@@ -141,7 +141,7 @@ export class Pools {
     neighbours.set(id, pool);
   }
 
-  /** @returns what a node reaches, in the order in which it is tried. */
+  /** @returns the devices available to a node, in the order in which they are tried. */
   on(node: NodeRow): readonly PoolView[] {
     let views = this.#views.get(node);
     if (views === undefined) {

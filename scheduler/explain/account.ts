@@ -36,7 +36,7 @@ export interface NodeAccount {
   /** Filters that apply to this pod, in their order. */
   readonly filters: readonly FilterAccount[];
   readonly scores: readonly ScoreAccount[];
-  /** Sum of the weighted scores; null where the pod may not go. */
+  /** Sum of the weighted scores; null if the node is infeasible. */
   readonly total: number | null;
 }
 
@@ -44,7 +44,10 @@ export interface Account {
   /** "" when there is none. */
   readonly winner: string;
   readonly feasibleCount: number;
-  /** The winner, feasible nodes by falling total, others by what they object to; then by name. */
+  /**
+   * The chosen node, feasible nodes by descending total, the others by their rejections; then by
+   * name.
+   */
   readonly nodes: readonly NodeAccount[];
   /** How many nodes have the highest total; above 1 the seed decides. */
   readonly tied: number;

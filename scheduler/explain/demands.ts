@@ -1,4 +1,4 @@
-/** Everything that a pod demands of its node, one by one, and the pod without each. */
+/** Lists a pod's constraints on its node, each with a copy of the pod without it. */
 
 import type { Taint } from "../rows/node_row.ts";
 import { toleratesTaint } from "../plugins/tolerations.ts";
@@ -44,7 +44,9 @@ function selectorDemands(spec: PodSpecRow): Demand[] {
   });
 }
 
-/** The parts of a single term can be given up one by one; of several terms any one is enough. */
+/**
+ * The requirements of a single term can be removed one by one; of several terms, any one suffices.
+ */
 function affinityDemands(spec: PodSpecRow): Demand[] {
   const terms = spec.requiredNodeTerms ?? [];
   const plugin = "NodeAffinity";

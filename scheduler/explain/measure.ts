@@ -14,7 +14,7 @@ import type { Scheduler } from "../scheduler.ts";
 export type MeasuredPoint = "PreEnqueue" | "PreFilter" | "Filter" | "PreScore" | "Score";
 export type MeasuredStatus = "Success" | "Skip" | "Unschedulable";
 
-/** Where times go, and where they come from. */
+/** The clock for measurements, and their recipient. */
 export interface Stopwatch {
   /** Milliseconds with fractions; only differences are used. */
   now(): number;
@@ -32,8 +32,8 @@ export interface Stopwatch {
 const MAX_ROWS = 8192;
 
 /**
- * Puts the pod that is next in turn through its plugins. One with claims to devices is left alone:
- * a search on each node, made twice, would be felt.
+ * Runs the next pod in the queue through its plugins. One with claims to devices is left alone: a
+ * search on each node, made twice, would be felt.
  *
  * @returns whether there was one
  */

@@ -37,7 +37,7 @@ function cpu(cpuMilli: number) {
   return { cpuMilli, memoryBytes: 0, ephemeralBytes: 0, scalars: [] };
 }
 
-Deno.test("a plugin's runs are counted by node, and what has no say is skipped", () => {
+Deno.test("counts a plugin's runs per node, and skips plugins that don't apply", () => {
   const scheduler = new Scheduler();
   for (const [i, cpuMilli] of [1000, 1000, 100, 1000].entries()) {
     const node = { ...EMPTY_NODE, name: `n${i}`, allocatable: cpu(cpuMilli), allowedPods: 9 };

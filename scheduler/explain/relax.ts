@@ -1,6 +1,6 @@
 /**
- * Which single demand of a pod keeps it from nodes, and from how many. Each demand is removed in
- * turn, and all filters run again.
+ * Finds the constraints that exclude a pod from nodes, and how many nodes each one excludes. Each
+ * constraint is removed in turn, and all filters run again.
  */
 
 import { filterRows, prepareFilters } from "../decide/decide.ts";
@@ -74,7 +74,7 @@ function objectionsOf({ filters }: EvaluatedNode): Objection[] {
   return filters.flatMap(({ plugin, reasons }) => reasons.map((reason) => ({ plugin, reason })));
 }
 
-/** Nodes by what they object to, for those that object to as few things as any. */
+/** The nodes with the fewest rejections, grouped by those rejections. */
 function byObjections(nodes: readonly EvaluatedNode[]): Relaxation[] {
   const groups = new Map<string, { readonly objections: Objection[]; nodes: number }>();
   for (const node of nodes) {
@@ -103,8 +103,8 @@ function byNodes(a: Relaxation, b: Relaxation): number {
  * Removes one demand after the other.
  *
  * @param nodes the objections of each node; empty if the pod itself was rejected
- * @returns demands whose removal alone makes nodes feasible; if there are none, the combination
- * that keeps the pod from most nodes
+ * @returns constraints whose removal alone makes nodes feasible; if there are none, the combination
+ *   that excludes the most nodes
  */
 export function relax(input: DecideInput, nodes: readonly EvaluatedNode[]): Relaxation[] {
   const { table, pod } = input;

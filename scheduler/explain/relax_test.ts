@@ -60,7 +60,7 @@ const term = {
   selector: red,
 };
 
-Deno.test("each demand is named with the nodes that it alone keeps the pod from", () => {
+Deno.test("reports each constraint with the nodes that it alone excludes", () => {
   const plain = { nodes: [node("a", named("a")), node("b", named("b"))] };
   const cases: readonly [string, World, Partial<PodSpecRow>, readonly string[]][] = [
     ["selector", plain, { nodeSelector: { disk: "ssd" } }, [
@@ -136,7 +136,7 @@ Deno.test("if no single constraint is the cause, reports the combinations that a
   ]);
 });
 
-Deno.test("the winner comes first, and of the others those that object to least", () => {
+Deno.test("lists the chosen node first, then the nodes with the fewest rejections", () => {
   const taints = [{ key: "db", value: "", effect: "NoSchedule" }];
   const nodes = [
     node("a", { taints, unschedulable: true }),
@@ -150,7 +150,7 @@ Deno.test("the winner comes first, and of the others those that object to least"
   }
 });
 
-Deno.test("no random pod or cluster is beyond explanation", () => {
+Deno.test("explains any random pod and cluster", () => {
   for (let seed = 1; seed <= 60; seed++) {
     const dice = new Dice(seed);
     const nodes = Array.from({ length: 6 }, (_, i) => randomNode(dice, `n${i}`));

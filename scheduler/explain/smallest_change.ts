@@ -1,6 +1,6 @@
 /**
- * The smallest set of demands whose removal lets a pod onto a node. Each set is tried with all
- * filters.
+ * The smallest set of constraints whose removal makes a pod fit on a node. Each set is tried with
+ * all filters.
  */
 
 import type { DecideInput } from "../decide/decide.ts";
@@ -10,7 +10,7 @@ import type { Resources } from "../rows/pod_row.ts";
 import { type Demand, demandsOf } from "./demands.ts";
 import { rowsThatTake } from "./relax.ts";
 
-/** A demand to give up. */
+/** A constraint to remove. */
 export interface Change {
   readonly plugin: string;
   readonly demand: string;

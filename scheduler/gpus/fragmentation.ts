@@ -1,5 +1,6 @@
 /**
- * How much of a node's free GPUs the usual pods couldn't use, and what a placement does to that.
+ * GPU fragmentation: the free capacity of a node that typical pods can't use, and the effect of a
+ * placement on it.
  * Source: Weng et al., "Beware of Fragmentation: Scheduling GPU-Sharing Workloads with Fragmentation
  * Gradient Descent", USENIX ATC 2023, section 3.
  */

@@ -1,4 +1,4 @@
-/** The quick measure of fragmentation against the definition, pod by pod. */
+/** Compares the fast computation of fragmentation with its definition, pod by pod. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { Fragmentation, type TypicalPod, typicalPodsOf } from "./fragmentation.ts";
@@ -24,7 +24,7 @@ const pod = fc.record({
   gpu: fc.option(gpu, { nil: null }),
 });
 
-Deno.test("fragmentation is what typical pods can't use, on average", () => {
+Deno.test("fragmentation is the mean capacity that typical pods can't use", () => {
   fc.assert(
     fc.property(
       fc.array(pod, { minLength: 1, maxLength: 20 }),
@@ -42,7 +42,7 @@ Deno.test("fragmentation is what typical pods can't use, on average", () => {
   );
 });
 
-Deno.test("typical pods are the most common ones, and make up the whole", () => {
+Deno.test("typical pods are the most common ones, and their shares sum to one", () => {
   const common = { cpuMilli: 100, gpu: null };
   const half = { cpuMilli: 200, gpu: { count: 1, milli: 500, models: [] } };
   const rare = { cpuMilli: 300, gpu: null };

@@ -58,7 +58,7 @@ Deno.test("shares go to GPUs in use, whole ones to free GPUs of the right model"
   assert(action.kind === "bind" && action.gpus?.[0] === 0);
 });
 
-Deno.test("a partitioned GPU gives slices only, and only where an instance may begin", () => {
+Deno.test("a partitioned GPU provides only slices, at valid instance offsets", () => {
   const small = {
     count: 1,
     milli: 125,

@@ -61,7 +61,7 @@ export class GpuTable {
     this.kinds = grown(this.kinds, capacity * (this.width + 1));
   }
 
-  /** Sets what a node offers, or takes it back (undefined). The pods' allocations stay counted. */
+  /** Sets a node's GPUs, or removes them (undefined). The pods' allocations stay counted. */
   setNode(row: number, offer: GpuOffer | undefined): void {
     const count = offer?.count ?? 0;
     if (count === 0 && this.width === 0) return;
@@ -76,7 +76,7 @@ export class GpuTable {
     this.model[row] = offer === undefined ? NO_MODEL : this.#modelId(offer.model);
   }
 
-  /** Counts a pod that came to a row (1) or left it (-1). */
+  /** Counts a pod that was added to a row (1) or removed from it (-1). */
   change(pod: GpuHolder, demand: GpuDemand, row: number, sign: 1 | -1): void {
     if (this.width === 0) this.#widen(Math.max(1, demand.count));
     const given = sign < 0 ? this.#given.get(pod)! : this.#placesFor(pod, demand, row);
@@ -144,7 +144,7 @@ export class GpuTable {
   }
 
   /**
-   * Chooses GPUs of a row for a pod: whole ones in order; shares as `selection` says.
+   * Chooses GPUs of a row for a pod: whole ones in order, shares according to `selection`.
    *
    * @param seed decides for "random"
    * @returns their places, null when there is no room
@@ -192,7 +192,7 @@ export class GpuTable {
       const same = before?.[at] ?? 0;
       return sign < 0 || same !== 0 && (same & taken) === 0 ? same : sliceBits(slices, taken);
     });
-    // A pod that comes finds its slices clear, one that goes leaves them so.
+    // An added pod's slices must be clear, and a removed pod clears them.
     places.forEach((place, at) => this.slices[row * this.width + place] ^= bits[at]);
     this.#sliced.set(pod, bits);
   }

@@ -26,7 +26,7 @@ const GPUS: Readonly<Record<string, Watts>> = {
 };
 const OTHER_GPU: Watts = { idle: 25, full: 250 };
 
-/** @returns watts of a row, with so much more CPU taken and GPUs that were idle come into use */
+/** @returns a row's watts with the given additional CPU and newly used GPUs */
 export function powerOf(table: NodeTable, row: number, cpuMilli = 0, wokenGpus = 0): number {
   const { cpuAllocatable, cpuRequested, gpus } = table;
   const processors = Math.ceil(cpuAllocatable[row] / PROCESSOR_MILLI);

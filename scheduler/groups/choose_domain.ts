@@ -57,7 +57,7 @@ export function* tryGroup(
   }
   const domains = required.domain === null ? domainsOf(placer.table, key) : [required.domain];
   if (domains.length === 0) {
-    // Only a new node or a new label helps, which is what these two wait for.
+    // Only a new node or a new label helps, and these two plugins wait for those events.
     const rejectedBy = ["NodeAffinity", "NodeName"];
     return unplaced("fails", "no feasible placements found", entries, rejectedBy);
   }

@@ -57,7 +57,7 @@ function racksOf(actions: readonly Action[]): string {
 
 const verdictOf = (scheduler: Scheduler) => scheduler.takeGroupVerdicts().get(GROUP);
 
-Deno.test("a group goes where enough of it fits, and where most of it does", () => {
+Deno.test("picks the domain that fits most of the group, if that reaches minCount", () => {
   const cases: readonly [Record<string, number>, number, string, string][] = [
     [{ a: 2, b: 3 }, 3, "xyz", "bbb"],
     [{ a: 2, b: 3, c: 1 }, 2, "xyz", "bbb"],
@@ -75,7 +75,7 @@ Deno.test("a group goes where enough of it fits, and where most of it does", () 
   }
 });
 
-Deno.test("whatever the racks, a group starts where most of it fits, if enough of it does", () => {
+Deno.test("with random racks, picks the domain that fits most of the group", () => {
   for (let seed = 1; seed <= 150; seed++) {
     const dice = new Dice(seed);
     const sizes = Array.from({ length: 1 + dice.roll(4) }, () => dice.roll(5));
@@ -123,7 +123,7 @@ Deno.test("without a node that has the label there is no placement", () => {
   assert.equal(scheduler.plan(180_000, 100).filter(({ kind }) => kind === "bind").length, 2);
 });
 
-Deno.test("who comes later follows those that have a node, or waits", () => {
+Deno.test("later pods follow the placed ones, or wait", () => {
   const scheduler = machine({ a: 2, b: 3 });
   ask(scheduler, 1);
   wait(scheduler, "x", { nodeSelector: { rack: "a" } });
@@ -136,7 +136,7 @@ Deno.test("who comes later follows those that have a node, or waits", () => {
   assert.equal(racksOf(scheduler.plan(60_000, 100)), "a");
 });
 
-Deno.test("a group that is in two domains already has no place to go", () => {
+Deno.test("a group that already spans two domains is unschedulable", () => {
   const scheduler = machine({ a: 2, b: 2 });
   ask(scheduler, 1);
   scheduler.setAssigned(pod(scheduler, "v"), "a0", 0);
@@ -153,7 +153,7 @@ Deno.test("a group that is in two domains already has no place to go", () => {
   assert.equal(scheduler.queue.find("x")?.place, "backoff");
 });
 
-Deno.test("what its pods demand of nodes themselves still counts", () => {
+Deno.test("the pods' own node constraints still apply", () => {
   const scheduler = machine({ a: 3, b: 2 });
   ask(scheduler, 2);
   wait(scheduler, "x");
@@ -166,7 +166,7 @@ Deno.test("what its pods demand of nodes themselves still counts", () => {
   assert.equal(racksOf(never.plan(0, 100)), "");
 });
 
-Deno.test("a domain that needs no eviction is preferred, and one that does is cleared whole", () => {
+Deno.test("prefers a domain without evictions, otherwise preempts within one domain", () => {
   for (const seed of [1, 2, 3, 4]) {
     const scheduler = machine({ a: 2, b: 2 }, seed);
     for (const node of ["a0", "a1"]) {
@@ -192,7 +192,7 @@ Deno.test("a domain that needs no eviction is preferred, and one that does is cl
   assert.equal(racksOf(full.plan(60_000, 100)), "bb");
 });
 
-Deno.test("a try that is cut into slices, or cut short, holds nothing of the domains it left", () => {
+Deno.test("a sliced or aborted attempt reserves nothing in the domains that it left", () => {
   const scheduler = machine({ a: 2, b: 3 });
   ask(scheduler, 3);
   wait(scheduler, "xyz");

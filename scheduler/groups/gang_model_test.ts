@@ -94,7 +94,7 @@ class World {
     this.scheduler.removePod(uid, this.nowMs);
   }
 
-  /** Performs what was planned. @param keeps how many bindings are made before a crash */
+  /** Performs the planned actions. @param keeps how many bindings are made before a crash */
   perform(actions: readonly Action[], keeps = Infinity): void {
     let made = 0;
     for (const action of actions) {
@@ -173,7 +173,7 @@ function crashAndRecover(world: World, actions: readonly Action[], note: string)
   check(world, `${note} after a restart`);
 }
 
-Deno.test("groups start whole or not at all, leave no trace, and survive a restart", () => {
+Deno.test("groups start completely or not at all, leak nothing, and survive a restart", () => {
   const only = Number(Deno.env.get("SEED") ?? "");
   for (let seed = only || 1; seed <= (only || CASES); seed++) run(seed);
 });

@@ -1,7 +1,7 @@
 /**
- * Places the pods of a group: all that it lacks get a node, or none keeps one. If the group can't
- * start, all its pods are removed from the table. Proposes victims only if the group would start
- * without them.
+ * Places the pods of a group: either all the pods that it needs get a node, or none does. If the
+ * group can't start, all its pods are removed from the table. Proposes victims only if the group
+ * would start without them.
  * Source: schedule_one_podgroup.go of Kubernetes v1.37 (default algorithm).
  */
 
@@ -18,7 +18,7 @@ const WAITS_FOR_QUORUM =
 export const WAITS_FOR_PREEMPTION =
   `${GROUP_UNSCHEDULABLE}, pod group is waiting for preemption to complete`;
 
-/** One pod of the group and what was found for it. */
+/** One pod of the group and its placement. */
 export interface TriedPod {
   readonly entry: QueuedPod;
   /** Its node, or the one that it would get without its victims; "" = none. */

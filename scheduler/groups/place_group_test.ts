@@ -1,6 +1,6 @@
 /**
- * Groups of pods start whole or not at all: held back until enough are there, placed together,
- * left alone when too few fit, tried again when something changes.
+ * Tests that pod groups start completely or not at all: they are gated until enough pods exist,
+ * placed together, left pending if too few fit, and retried after a change.
  */
 
 import assert from "node:assert/strict";
@@ -38,7 +38,7 @@ function bound(actions: readonly Action[]): string[] {
   return actions.filter(({ kind }) => kind === "bind").map(({ entry }) => entry.pod.uid).sort();
 }
 
-Deno.test("a group waits for its policy and for enough pods, then starts as one", () => {
+Deno.test("a group waits for its policy and for enough pods, then starts together", () => {
   const scheduler = machine(3);
   wait(scheduler, "a", "b");
   assert.equal(scheduler.queue.sizes.gated, 2);
@@ -51,7 +51,7 @@ Deno.test("a group waits for its policy and for enough pods, then starts as one"
   assert.equal(new Set(actions.map((it) => it.kind === "bind" && it.nodeName)).size, 3);
 });
 
-Deno.test("a group of which too few fit leaves no trace and starts once there is room", () => {
+Deno.test("a group that doesn't fit reserves nothing, and starts once there is room", () => {
   const scheduler = machine(2);
   scheduler.setGroup(GROUP, { minCount: 3 }, 0);
   wait(scheduler, "a", "b", "c");
@@ -78,7 +78,7 @@ Deno.test("after a group has started, later and rejected members are placed one 
   assert.deepEqual(bound(scheduler.plan(60_000, 10)), ["a"]);
 });
 
-Deno.test("pods beyond what the group needs wait for themselves", () => {
+Deno.test("pods beyond minCount wait individually", () => {
   const scheduler = machine(2);
   scheduler.setGroup(GROUP, { minCount: 2 }, 0);
   wait(scheduler, "a", "b", "c");
@@ -145,7 +145,7 @@ Deno.test("a change during an attempt releases its nodes, and the group is tried
   }
 });
 
-Deno.test("no news of its pods, and none that changes nothing, holds a try up", () => {
+Deno.test("updates of its pods and no-op events don't delay an attempt", () => {
   const scheduler = large(7);
   scheduler.plan(0, 3);
   wait(scheduler, "a", "e");
@@ -162,7 +162,7 @@ Deno.test("an event during a failed attempt repeats the attempt", () => {
   assert.equal(scheduler.plan(1, 100).length, 5);
 });
 
-Deno.test("changes that never end can't keep a group from being tried", () => {
+Deno.test("continuous changes can't starve a group", () => {
   const scheduler = large(7);
   for (let i = 0; i < 10; i++) {
     if (bound(scheduler.plan(i, 1)).length === 5) return;

@@ -1,8 +1,8 @@
 /**
  * Fit, LeastAllocated and BalancedAllocation over cpu and memory in one pass over all nodes. It
- * must pick the same row as the general loops of `plugins/`. Tables of `SIMD_ROWS` rows and more
- * live in the memory of a WebAssembly instance and are passed over in 128-bit lanes; smaller ones
- * by the scalar twin below.
+ * must pick the same row as the general loops of `plugins/`. Tables with at least `SIMD_ROWS` rows
+ * are in the memory of a WebAssembly instance and are scanned in 128-bit lanes; smaller ones use
+ * the scalar version below.
  */
 
 import type { PodSpecRow } from "../rows/pod_row.ts";
@@ -51,10 +51,10 @@ export interface PodAsk {
   /** Must be free; -Infinity = not requested. */
   readonly cpuFit: number;
   readonly memoryFit: number;
-  /** Added to what is counted for LeastAllocated. */
+  /** Added to the usage for LeastAllocated. */
   readonly cpuScored: number;
   readonly memoryScored: number;
-  /** Added to what is requested for BalancedAllocation. */
+  /** Added to the requests for BalancedAllocation. */
   readonly cpuExact: number;
   readonly memoryExact: number;
   readonly leastWeight: number;
@@ -110,7 +110,7 @@ export class HotColumns {
   readonly #narrowWorths: Int16Array;
   readonly #kernels: Kernels | null;
 
-  /** @param simd false keeps to the scalar twin whatever the size. */
+  /** @param simd false forces the scalar version for any size. */
   constructor(capacity: number, simd = true) {
     this.capacity = capacity;
     const blocks = capacity / BLOCK_ROWS;
@@ -170,7 +170,7 @@ export class HotColumns {
     for (let row = 0; row < from.capacity; row += BLOCK_ROWS) this.#measure(row / BLOCK_ROWS);
   }
 
-  /** Sets what a node offers. */
+  /** Sets a node's allocatable resources. */
   offer(row: number, cpu: number, memory: number): void {
     const block = Math.floor(row / BLOCK_ROWS);
     const smallestCpu = this.#smallest[HEAD_DOUBLES * block];
@@ -211,14 +211,14 @@ export class HotColumns {
     for (let row = from; row < from + BLOCK_ROWS; row++) this.weigh(row);
   }
 
-  /** @returns whether the quick pass can count what a node offers */
+  /** @returns whether the quick pass can represent a node's allocatable resources */
   #isCountable(row: number): boolean {
     const cpu = this.cpuAllocatable[row];
     const memory = this.memoryAllocatable[row];
     return cpu > 0 && memory > 0 && cpu <= MAX_CPU_MILLI && memory <= MAX_MEMORY_BYTES;
   }
 
-  /** Brings what is made from the other columns up to date with a row. */
+  /** Updates a row's derived columns. */
   weigh(row: number): void {
     const cpu = this.cpuAllocatable[row];
     const memory = this.memoryAllocatable[row];
@@ -308,7 +308,7 @@ export class HotColumns {
   /**
    * Finds a row of a block after `place`.
    *
-   * @param ask that of `place`
+   * @param ask as for `place`
    * @param best the best total of any block, and of this one
    * @returns the row of the given rank, from 0, among those with that total
    */
@@ -387,7 +387,7 @@ function setAsk(kernels: Kernels, ask: PodAsk): void {
 function isQuick(ask: PodAsk): boolean {
   const { cpuFit, memoryFit, cpuExact, memoryExact, leastWeight, balanceWeight } = ask;
   if (leastWeight + balanceWeight > MAX_QUICK_WEIGHT) return false;
-  // It takes one amount for what must be free and for what balance adds.
+  // It uses a single amount for both the fit check and the balance score.
   return balanceWeight === 0 ||
     (cpuExact === Math.max(0, cpuFit) && memoryExact === Math.max(0, memoryFit));
 }
@@ -418,7 +418,7 @@ export function evennessOf(
 /**
  * Finds the best row after `place`.
  *
- * @param ask that of `place`
+ * @param ask as for `place`
  * @param rankOf returns which of the rows with the best total to take, from 0, given their number
  */
 export function pickPlaced(

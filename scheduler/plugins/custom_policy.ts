@@ -1,7 +1,7 @@
 /**
- * A scheduling policy of one's own: plain functions over plain objects, run as a plugin of the
- * scheduler. Results are cached for equal pods until the node changes, so they must depend only on
- * the pod and that node.
+ * Runs a custom scheduling policy, which consists of plain functions over plain objects, as a
+ * plugin. Results are cached for equal pods until the node changes, so they must depend only on the
+ * pod and that node.
  */
 import type { GpuDemand } from "../gpus/gpu_row.ts";
 import type { NodeTable } from "../rows/node_table.ts";
@@ -34,7 +34,10 @@ export interface PolicyNode {
   readonly podCount: number;
 }
 
-/** The same of all nodes, one number a node: for policies that are to be as quick as ours. */
+/**
+ * The same for all nodes, one number per node, for policies that need the speed of built-in
+ * plugins.
+ */
 export interface PolicyColumns {
   readonly cpuMilli: Float64Array;
   readonly memoryBytes: Float64Array;

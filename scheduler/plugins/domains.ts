@@ -1,6 +1,6 @@
 /**
- * Sums over topology domains: a count by row becomes a count by label value. Nodes without the
- * label are not counted.
+ * Aggregates counts per row into counts per topology domain. Nodes without the label are not
+ * counted.
  */
 
 import type { NodeTable } from "../rows/node_table.ts";
@@ -20,7 +20,7 @@ export function isSingular(table: NodeTable, key: string): boolean {
 
 const EMPTY = new Int32Array(0);
 
-/** A live column of counts that was summed, and what was seen of it. */
+/** A live column of counts that was summed, with its last seen values. */
 interface Source {
   readonly key: string;
   /** The holder, because the column itself may be replaced by a longer one. */
@@ -46,7 +46,7 @@ export class DomainSums {
     return this.#sums.keys();
   }
 
-  /** @returns sums by label value id; all 0 for a key never added to. */
+  /** @returns sums by label value ID; all 0 for a key without additions. */
   of(key: string): Int32Array {
     let sums = this.#sums.get(key);
     if (sums === undefined) {
@@ -79,7 +79,7 @@ export class DomainSums {
     }
   }
 
-  /** Adds what changed on a row of the added columns. */
+  /** Adds the changes of one row of the added columns. */
   refresh(row: number): void {
     for (const { key, counted, factor, seen } of this.#sources) {
       const delta = counted.counts[row] - seen[row];

@@ -165,7 +165,7 @@ function filterOf(answers: NodeResults): FilterRun {
 }
 
 /**
- * @param ledger shared by all profiles; it also knows what was reserved a moment ago
+ * @param ledger shared by all profiles; it includes recent reservations
  * @param timeoutMs how long the devices of a claim may take to be ready
  */
 export function createDynamicResources(ledger: DeviceLedger, timeoutMs: number): Plugin {
@@ -234,7 +234,7 @@ function isHelpful({ uid, template: { spec } }: PodRow, event: ClusterEvent): bo
     case "devices":
       return true;
     case "claim":
-      // A pod that lacks a claim is not helped by what another claim gives back.
+      // Devices freed by another claim don't help a pod whose claim is missing.
       return spec.devices.rejection === "" &&
         (event.freed || (!event.isUntouched && spec.devices.claims.includes(event.key)));
     case "pod":

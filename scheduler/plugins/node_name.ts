@@ -1,5 +1,5 @@
 /**
- * NodeName: a pod that names its node goes there or nowhere.
+ * NodeName: a pod with `spec.nodeName` fits only on that node.
  * Source: Kubernetes v1.36 scheduler plugin NodeName.
  */
 

@@ -1,5 +1,5 @@
 /**
- * NodePorts: a host port can be taken once on a node, per address and protocol.
+ * NodePorts: a host port can be used once per node, address and protocol.
  * Source: Kubernetes v1.36 scheduler plugin NodePorts.
  */
 

@@ -1,6 +1,6 @@
 /**
- * NodeResourcesFit: the pod's requests must fit beside those already on the node; scores prefer
- * emptier (LeastAllocated), fuller (MostAllocated) nodes or follow a curve.
+ * NodeResourcesFit: the pod's requests must fit into the node's free resources. Scores prefer
+ * emptier nodes (LeastAllocated) or fuller ones (MostAllocated), or follow a curve.
  * Source: Kubernetes v1.36 scheduler plugin NodeResourcesFit.
  */
 

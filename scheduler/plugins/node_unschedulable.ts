@@ -1,5 +1,5 @@
 /**
- * NodeUnschedulable: a cordoned node takes only pods that tolerate being cordoned. Only
+ * NodeUnschedulable: a cordoned node accepts only pods that tolerate the unschedulable taint. Only
  * `spec.unschedulable` counts here, not the node's taints.
  * Source: Kubernetes v1.36 scheduler plugin NodeUnschedulable.
  */

@@ -1,7 +1,7 @@
 /**
  * The interface of scheduler plugins. A filter writes a verdict for each row it rejects; a score
- * fills a column. Never a per-node object; a run works on ranges of rows, so that the same code
- * serves the whole table, the repair of one row in a batch, and the trial of one node in a
+ * fills a column. There are no per-node objects: a run works on ranges of rows, so the same code
+ * serves the whole table, the update of one row in a batch, and the trial of one node in a
  * preemption.
  * Source: the extension points of the Kubernetes v1.36 scheduling framework.
  */
@@ -68,7 +68,7 @@ export interface Cycle {
 export interface Classing {
   /** Rows with equal numbers in all of these have equal results. `Int32Array[rows]` each. */
   readonly columns: readonly Int32Array[];
-  /** Takes in that pods came to a row or left it: sums and columns follow. */
+  /** Updates sums and columns after pods were added to a row or removed from it. */
   refresh(row: number): void;
   /** @returns false if the run must be prepared again */
   isCurrent(): boolean;
@@ -100,7 +100,7 @@ export interface FilterRun {
   filter(verdicts: Uint32Array, range: RowRange, mark: number): void;
   /** @returns the reasons behind the detail bits, in the order Kubernetes gives them. */
   reasons(detail: number): readonly string[];
-  /** @returns what exactly a row that it rejects has or lacks, for people. */
+  /** @returns a readable explanation of why it rejects a row. */
   explain?(row: number): string;
   /** Set if the run checks only free cpu, memory and the number of pods. */
   readonly fits?: TwoAmounts;
@@ -136,7 +136,7 @@ export interface ScoreRun {
   readonly least?: TwoAmounts;
   /** Set when the run is BalancedAllocation over cpu and memory. */
   readonly balance?: TwoAmounts;
-  /** The final score, when it is the same for every row; then `score` is never called. */
+  /** The final score if it is equal for all rows; `score` is then not called. */
   readonly uniform?: number;
   /** Writes the raw score of each row whose verdict is 0. @param out `Float64Array[rows]`. */
   score(out: Float64Array, verdicts: Uint32Array, range: RowRange): void;
@@ -159,13 +159,13 @@ export interface Plugin {
   /** True if the event may help a pod that this plugin rejected; absent = no event does. */
   hint?(pod: PodRow, event: ClusterEvent, table: NodeTable): boolean;
   /**
-   * Reserves what a pod needs beyond the columns of its node; runs for every pod that is placed,
-   * also if the profile lists none of the plugin's other points.
+   * Reserves a pod's resources beyond the columns of its node. It runs for every placed pod, even
+   * if the profile enables none of the plugin's other extension points.
    * @param seed 32-bit number that breaks ties
    * @returns the pod as it is placed
    */
   reserve?(pod: PodRow, nodeName: string, table: NodeTable, seed: number): PodRow;
-  /** Gives back what was reserved. @returns whether claims became free that pods may wait for */
+  /** Releases the reservation. @returns whether it freed claims that pods may be waiting for */
   unreserve?(uid: string): boolean;
   /** Runs for a pod that fits nowhere. @param isRejector whether this plugin rejected a node */
   postFilter?(pod: PodRow, table: NodeTable, isRejector: boolean): PostFilterResult;

@@ -91,7 +91,7 @@ Deno.test("NodeResourcesFit: strategies", () => {
   assert.equal(run({ NodeResourcesFit: { strategy: curve } }), 40);
 });
 
-Deno.test("NodeResourcesFit: ignored resources are not asked for", () => {
+Deno.test("NodeResourcesFit: ignored resources are not checked", () => {
   const scalars = [{ name: "example.com/fpga", amount: 1 }];
   const requests = { cpuMilli: 0, memoryBytes: 0, ephemeralBytes: 0, scalars };
   const nodes = [node("n")];
@@ -103,7 +103,7 @@ Deno.test("NodeResourcesFit: ignored resources are not asked for", () => {
   assert.deepEqual(Object.keys(totals({ nodes, pod: { requests }, profile: { args } })), ["n"]);
 });
 
-Deno.test("allocation: exact percents beyond 2^53, lines that fall", () => {
+Deno.test("allocation: exact percentages beyond 2^53, and descending curves", () => {
   const whole = 2 ** 53 - 1;
   assert.equal(percentOf(whole - 1, whole), 99);
   assert.equal(percentOf(whole, whole), 100);
@@ -123,7 +123,7 @@ Deno.test("NodeAffinity: affinity added by the profile", () => {
   );
 });
 
-Deno.test("NodeAffinity: a pod pinned by name looks at that node only", () => {
+Deno.test("NodeAffinity: a pod pinned by name is evaluated only on that node", () => {
   const pinned = (...names: string[]): NodeTerm[] => [{
     expressions: [],
     fields: names.map((name) => ({ key: "metadata.name", operator: "In", values: [name] })),
@@ -165,7 +165,7 @@ Deno.test("ImageLocality: large images that many nodes hold count most", () => {
   assert.equal(totals({ nodes, pod: { images: ["rare:1"] }, profile }).c, 32);
 });
 
-Deno.test("NodeResourcesAllocatable: small nodes first, and only where a profile enables it", () => {
+Deno.test("NodeResourcesAllocatable: prefers small nodes, only if a profile enables it", () => {
   const sized = (name: string, cpuMilli: number) =>
     node(name, { allocatable: { cpuMilli, memoryBytes: 1000, ephemeralBytes: 0, scalars: [] } });
   const nodes = [sized("small", 1000), sized("medium", 2000), sized("large", 5000)];
@@ -220,7 +220,7 @@ Deno.test("a profile selects plugins by name and rejects unknown names", () => {
   assert.throws(() => buildProfile({ scores: [{ name: "NodeName", weight: 1 }] }), /NodeName/);
 });
 
-Deno.test("pods of a node not known yet count once it appears", () => {
+Deno.test("pods on an unknown node are counted once the node is added", () => {
   const table = new NodeTable();
   table.addPod(pod(asks(400, 0), "early"), "late");
   table.setNode(node("late"));
@@ -234,7 +234,7 @@ Deno.test("pods of a node not known yet count once it appears", () => {
   assert.equal(table.podCount[table.rowOf("late")], 0);
 });
 
-Deno.test("NodeDeclaredFeatures: what a pod needs of its kubelet is declared by the node", () => {
+Deno.test("NodeDeclaredFeatures: the node must declare the features that the pod needs", () => {
   const requiredFeatures = ["UserNamespacesHostNetworkSupport"];
   const nodes = [node("old"), node("new", { declaredFeatures: ["x", ...requiredFeatures] })];
   assert.deepEqual(Object.keys(totals({ nodes, pod: { requiredFeatures } })), ["new"]);
@@ -244,7 +244,7 @@ Deno.test("NodeDeclaredFeatures: what a pod needs of its kubelet is declared by 
   );
 });
 
-Deno.test("VolumeBinding: nodes without room for a new volume say so", () => {
+Deno.test("VolumeBinding: reports nodes without capacity for a new volume", () => {
   const zone = (value: string): NodeTerm => ({
     expressions: [{ key: "zone", operator: "In", values: [value] }],
     fields: [],

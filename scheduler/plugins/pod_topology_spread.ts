@@ -1,7 +1,7 @@
 /**
- * PodTopologySpread: keeps matching pods evenly spread over topology domains, as a demand
- * (DoNotSchedule) or as a wish (ScheduleAnyway), with the system's wishes for pods that state none.
- * It doesn't iterate over pods. Domains of excluded nodes don't count.
+ * PodTopologySpread: spreads matching pods evenly over topology domains, as a requirement
+ * (DoNotSchedule) or a preference (ScheduleAnyway). Pods without constraints get the system
+ * defaults. It doesn't iterate over pods. Domains of excluded nodes don't count.
  * Source: Kubernetes v1.36 scheduler plugin PodTopologySpread.
  */
 
@@ -19,7 +19,10 @@ import { havingKeys, Inclusion, SpreadDomains } from "./spread_domains.ts";
 const HOSTNAME = "kubernetes.io/hostname";
 
 export interface SpreadArgs {
-  /** Constraints of pods that state none; absent = the system's: hostname 3, zone 5, as wishes. */
+  /**
+   * Constraints for pods without any; absent = the system defaults: hostname 3, zone 5,
+   * ScheduleAnyway.
+   */
   readonly defaultConstraints?: readonly SpreadConstraint[];
 }
 

@@ -16,7 +16,7 @@ import type { Plugin } from "./plugin.ts";
 
 /** Results in the order of the nodes; null = the policy is ignored. */
 export interface PolicyElsewhere {
-  /** For each node true, or a text that says why not. */
+  /** For each node, true or the reason for rejection. */
   readonly filter: (pod: PolicyPod, nodes: readonly PolicyNode[]) => readonly unknown[] | null;
   /** For each node 0..100. */
   readonly score: (pod: PolicyPod, nodes: readonly PolicyNode[]) => readonly unknown[] | null;

@@ -1,5 +1,5 @@
 /**
- * PowerAware: a pod goes where it adds least to what the cluster draws.
+ * PowerAware: prefers the node where the pod adds least to the cluster's power consumption.
  * Source: the policy PWR of Lettich et al., CCGrid 2025.
  */
 import { addedPower } from "../gpus/power.ts";

@@ -1,5 +1,6 @@
 /**
- * THE list of plugins: order, default weight, how to make one. A plugin exists once it has a row.
+ * The registry of plugins: order, default weight and factory. A plugin is registered by adding a
+ * row.
  * Source: the default MultiPoint plugins of Kubernetes v1.37.
  */
 
@@ -153,7 +154,7 @@ export const PLUGINS: readonly PluginEntry[] = [
   },
 ];
 
-/** Those that run in a profile which says nothing of plugins. */
+/** The plugins of a profile that configures none. */
 export const DEFAULT_PLUGINS: readonly PluginEntry[] = PLUGINS.filter((it) => !it.isOptional);
 
 /** One profile as configured. Absent fields mean the defaults. */
@@ -170,7 +171,7 @@ export interface ProfileConfig {
   readonly preemption?: boolean;
   /** True if a pod group that does not fit may evict other pods. Default: as `preemption`. */
   readonly groupPreemption?: boolean;
-  /** True if a claim that idles in a pod's way is given up. Default true. */
+  /** True if an unused claim that blocks a pod is deallocated. Default true. */
   readonly deallocation?: boolean;
   readonly args?: PluginArgs;
   /** Plugins beside those of the list, named in `filters` and `scores` like them. */
@@ -202,7 +203,7 @@ export interface Profile {
   readonly ties: "random" | "first";
   /** False if an optional or custom plugin filters or scores. */
   readonly hasOnlyDefaultPlugins: boolean;
-  /** Every plugin with a `reserve`: what placed pods hold is counted whatever a profile filters by. */
+  /** Every plugin with a `reserve`: reservations are counted regardless of a profile's filters. */
   readonly reserves: readonly Plugin[];
   /** The PostFilter plugin that precedes preemption. */
   readonly postFilter: Plugin | undefined;

@@ -1,5 +1,5 @@
 /**
- * SchedulingGates: a pod with gates is not even queued.
+ * SchedulingGates: a pod with gates doesn't enter the active queue.
  * Source: Kubernetes v1.36 scheduler plugin SchedulingGates.
  */
 

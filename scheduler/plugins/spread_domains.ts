@@ -149,7 +149,7 @@ export class SpreadDomains {
     return this.#domains = domains;
   }
 
-  /** Matching pods by row, of whatever row; empty when the selector counts none. */
+  /** Matching pods per row, for all rows; empty if the selector matches none. */
   get pods(): Int32Array {
     return this.#pods === null ? NO_COUNTS : this.#pods.counts;
   }
@@ -161,7 +161,7 @@ export class SpreadDomains {
     return this.#fewest;
   }
 
-  /** Takes in a pod that came (1) or left (-1). */
+  /** Counts a pod that was added (1) or removed (-1). */
   change(other: PodSpecRow, row: number, sign: 1 | -1): void {
     if (other.namespace !== this.#spec.namespace || !this.#eligible?.[row]) return;
     if (matchesLabels(this.constraint.selector, other.labels)) this.#add(this.ids[row], sign);
@@ -177,7 +177,7 @@ export class SpreadDomains {
     this.#seen = this.pods.slice(0, this.#table.rows);
   }
 
-  /** @returns whether the row's count of pods differs from what was known. */
+  /** @returns whether the row's pod count has changed. */
   refresh(row: number): boolean {
     if (this.#pods === null) return false;
     const now = this.#pods.counts[row];

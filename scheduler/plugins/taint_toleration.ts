@@ -1,6 +1,6 @@
 /**
- * TaintToleration: NoSchedule and NoExecute taints repel, PreferNoSchedule taints cost score. Nodes
- * share taint lists, and each distinct list is evaluated once.
+ * TaintToleration: NoSchedule and NoExecute taints filter nodes out; PreferNoSchedule taints lower
+ * the score. Nodes share taint lists, and each distinct list is evaluated once.
  * Source: Kubernetes v1.36 scheduler plugin TaintToleration.
  */
 

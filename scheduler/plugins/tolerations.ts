@@ -1,6 +1,6 @@
 /**
- * Does a pod tolerate a taint? The operators Lt and Gt are disabled by default in v1.36 and match
- * nothing.
+ * Matches tolerations against taints. The operators Lt and Gt are disabled by default in v1.36 and
+ * match nothing.
  * Source: Kubernetes v1.36 core/v1 Toleration.
  */
 

@@ -39,7 +39,7 @@ function sharedClaims(pod: PodRow, claims: readonly string[]): number {
   return count;
 }
 
-/** True if a node came or may be somewhere else now. */
+/** True if a node was added or its topology may have changed. */
 function isNodePlaced(event: ClusterEvent): boolean {
   return event.resource === "node" && (event.change === "add" || event.change === "labels");
 }
@@ -261,7 +261,7 @@ function rowsThatFind(
   return found;
 }
 
-/** @param withRoom what would be found if every pool of storage had room */
+/** @param withRoom the result if every storage pool had enough capacity */
 function bindingRun(
   reachable: Uint8Array,
   findable: Uint8Array,

@@ -1,6 +1,6 @@
 /**
- * Preemptions whose evictions have not all been requested yet. Until then the preempting pod is
- * held back: tried in between, it might choose more victims elsewhere.
+ * Preemptions whose evictions have not all been requested yet. Until then the preemptor is gated,
+ * because another attempt could choose more victims elsewhere.
  * Source: the asynchronous preemption of Kubernetes v1.36 (preemption/executor.go).
  */
 

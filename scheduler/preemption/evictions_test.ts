@@ -1,6 +1,6 @@
 /**
- * A pod that others make room for is left alone until they leave: no second choice of victims while
- * the first ones are being evicted, and no waiting for ever when an eviction fails.
+ * Tests that a preemptor is not retried while its victims are being evicted, and doesn't wait
+ * forever if an eviction fails.
  */
 
 import assert from "node:assert/strict";
@@ -34,7 +34,7 @@ function machine() {
   return { scheduler, pod };
 }
 
-Deno.test("an event in between does not make it choose again", () => {
+Deno.test("an event during the evictions doesn't cause a second preemption", () => {
   const { scheduler, pod } = machine();
   assert.equal(scheduler.queue.find("high")!.entry.gate, WAITING_FOR_EVICTIONS);
   assert.equal(scheduler.queue.sizes.gated, 1);
@@ -46,7 +46,7 @@ Deno.test("an event in between does not make it choose again", () => {
   assert.equal(action.kind === "bind" && action.nodeName, "n1");
 });
 
-Deno.test("once its victims terminate, it listens to events again", () => {
+Deno.test("the preemptor reacts to events again once its victims are terminating", () => {
   const { scheduler, pod } = machine();
   scheduler.setAssigned({ ...pod("a", 0), terminating: true, evicted: true }, "n1", 100);
   assert.equal(scheduler.queue.sizes.gated, 0);
@@ -56,7 +56,7 @@ Deno.test("once its victims terminate, it listens to events again", () => {
   assert.equal(action.kind === "bind" && action.nodeName, "n1");
 });
 
-Deno.test("an eviction that fails has it tried at once", () => {
+Deno.test("the preemptor is retried immediately after a failed eviction", () => {
   const { scheduler } = machine();
   scheduler.evicted("high", false);
   const [action] = scheduler.plan(1, 10);
@@ -64,7 +64,7 @@ Deno.test("an eviction that fails has it tried at once", () => {
   assert.deepEqual(action.victims.map(({ uid }) => uid), ["a"]);
 });
 
-Deno.test("a pod that goes while others are evicted for it leaves nothing behind", () => {
+Deno.test("a preemptor that is deleted during the evictions leaves no state", () => {
   const { scheduler } = machine();
   scheduler.removePod("high", 100);
   scheduler.removePod("a", 200);
@@ -72,7 +72,7 @@ Deno.test("a pod that goes while others are evicted for it leaves nothing behind
   assert.equal(scheduler.nominations.size, 0);
 });
 
-Deno.test("a less important pod loses its nominated node, and its status says so", () => {
+Deno.test("a pod with lower priority loses its nomination, also in its status", () => {
   const { scheduler, pod } = machine();
   scheduler.setPending(pod("vip", 15), PROFILE, 100);
   const [action] = scheduler.plan(100, 10);
@@ -92,7 +92,7 @@ Deno.test("a less important pod loses its nominated node, and its status says so
   assert.deepEqual(nodes, ["n1", "n2"], "the other one's node is cleared next");
 });
 
-Deno.test("a promise to an equal stands", () => {
+Deno.test("keeps the nomination of a pod with equal priority", () => {
   const { scheduler, pod } = machine();
   scheduler.setPending(pod("equal", 10), PROFILE, 100);
   const [action] = scheduler.plan(100, 10);

@@ -1,6 +1,6 @@
 /**
- * Which pods to evict, and where, so that a pod that fits nowhere gets a node. Trying changes the
- * table and puts it back exactly.
+ * Selects the node and the victims that make room for an unschedulable pod. Trials modify the table
+ * and restore it exactly.
  * Source: Kubernetes v1.37 scheduler plugin DefaultPreemption.
  */
 
@@ -51,7 +51,7 @@ const LEAST_CANDIDATE_PERCENT = 10;
 const NO_VICTIMS = "No preemption victims found for incoming pod";
 const NOT_HELPFUL = "Preemption is not helpful for scheduling";
 
-/** @returns why the pod may not evict, "" when it may. */
+/** @returns why the pod can't preempt; "" if it can. */
 function ineligibility(input: PreemptInput): string {
   const { table, pod, verdicts } = input;
   if (!pod.template.spec.mayPreempt) return "not eligible due to preemptionPolicy=Never.";

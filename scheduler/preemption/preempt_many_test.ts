@@ -22,7 +22,7 @@ function podOf(scheduler: Scheduler, uid: string, cpuMilli: number, priority: nu
   return { uid, name: uid, template, terminating: false, nominatedNode: "", startMs: 1, group: "" };
 }
 
-/** @returns what was decided, round by round; victims leave by the dice. */
+/** @returns the decisions, round by round; victims terminate at random. */
 function run(seed: number, shareColumns: boolean): readonly unknown[] {
   const dice = new Dice(seed);
   const scheduler = new Scheduler({ seed, shareColumns });
@@ -59,7 +59,7 @@ function run(seed: number, shareColumns: boolean): readonly unknown[] {
   return said;
 }
 
-Deno.test("on many nodes, preemptions are those of a scheduler that remembers nothing", () => {
+Deno.test("on many nodes, preemptions equal those of a scheduler without caches", () => {
   for (const seed of [1, 2]) {
     const said = run(seed, true);
     assert.deepEqual(said, run(seed, false), `seed ${seed}`);

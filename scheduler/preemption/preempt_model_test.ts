@@ -124,7 +124,7 @@ function checkOne(seed: number): boolean {
   return true;
 }
 
-Deno.test("the node that costs least by the documented criteria is cleared", () => {
+Deno.test("picks the node with the lowest cost by the documented criteria", () => {
   const only = Deno.env.get("SEED");
   const seeds = only === undefined ? Array.from({ length: 3000 }, (_, i) => i + 1) : [Number(only)];
   let cleared = 0;

@@ -72,7 +72,7 @@ function uids({ victims }: Preemption): string[] {
 
 const HIGH = pod("high", { priority: 100, cpu: 2000 });
 
-Deno.test("only less important pods are evicted, and no more than needed", () => {
+Deno.test("evicts only pods with lower priority, and no more than needed", () => {
   const outcome = tryPreempt(
     { n1: [pod("a", { cpu: 500 }), pod("b", { cpu: 1000 }), pod("c", { cpu: 500, priority: 5 })] },
     pod("mid", { priority: 10, cpu: 1000 }),
@@ -107,7 +107,7 @@ Deno.test("the node is chosen by budgets, then priorities, then counts, then sta
   assert.equal(spared.nodeName, "n2");
 });
 
-Deno.test("when eviction can't help, the message counts why", () => {
+Deno.test("if preemption can't help, the message counts the reasons", () => {
   const outcome = tryPreempt(
     { n1: [pod("a", { priority: 200, cpu: 2000 })], n2: [pod("b", { priority: 100, cpu: 500 })] },
     HIGH,
@@ -123,7 +123,7 @@ Deno.test("when eviction can't help, the message counts why", () => {
   );
 });
 
-Deno.test("a pod whose policy is Never, or whose promise is being kept, evicts no one", () => {
+Deno.test("a pod doesn't preempt if its policy is Never or its victims are terminating", () => {
   const polite = pod("polite", { priority: 9, cpu: 2000, spec: { mayPreempt: false } });
   const never = tryPreempt({ n1: [pod("a")] }, polite);
   assert.equal(never.message, "preemption: not eligible due to preemptionPolicy=Never.");
@@ -138,7 +138,7 @@ Deno.test("a pod whose policy is Never, or whose promise is being kept, evicts n
   assert.deepEqual(uids(leaving), ["a"]);
 });
 
-Deno.test("anti-affinity of a victim leaves with it", () => {
+Deno.test("a victim's anti-affinity no longer applies after its removal", () => {
   const term = {
     topologyKey: "zone",
     namespaces: ["default"],
@@ -151,7 +151,7 @@ Deno.test("anti-affinity of a victim leaves with it", () => {
   assert.deepEqual(uids(outcome), ["hostile"]);
 });
 
-Deno.test("room for a nominated pod is kept from pods of its priority and below, not from those above", () => {
+Deno.test("a nomination reserves room against pods of equal or lower priority only", () => {
   const nominated = pod("nominated", { priority: 10, cpu: 2000, nominatedNode: "n1" });
   const nominations = new Map([["n1", [nominated]]]);
   const tryPlace = (incoming: PodRow) => {

@@ -1,7 +1,7 @@
 /**
- * Preemption for pods that fit nowhere, with the results that later attempts reuse. An attempt that
- * did not help is not repeated for equal pods while nothing changes. Evictions and nominations are
- * left to the caller.
+ * Preemption for unschedulable pods, with cached results for later attempts. An attempt that did
+ * not help is not repeated for equal pods while nothing changes. Evictions and nominations are left
+ * to the caller.
  * Source: RunPostFilterPlugins of the Kubernetes v1.36 scheduling framework.
  */
 

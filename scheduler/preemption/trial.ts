@@ -41,7 +41,7 @@ export interface TrialInput {
   readonly groups?: WholeGroups;
 }
 
-/** A row that evictions would make feasible, and what they cost. */
+/** A row that evictions would make feasible, with their cost. */
 export interface Candidate {
   readonly row: number;
   /** Most important first; empty when the pod fits beside them all. */

@@ -83,7 +83,7 @@ export class TriedRows {
     return rows;
   }
 
-  /** @returns the number of what clearing a row costs, `NO_CANDIDATE` when it can't be cleared. */
+  /** @returns the ID of the cost of clearing a row, or `NO_CANDIDATE` if it can't be cleared. */
   costOf(input: TrialInput, row: number): number {
     const known = this.#costs[row];
     return known === UNTRIED ? this.#try(input, row) : known;
@@ -122,7 +122,7 @@ export class TriedRows {
   #refresh(input: TriedInput): boolean {
     const { table, budgets } = input;
     if (budgets !== this.#budgets || table.rows > this.#costs.length) return false;
-    // Costs come and go; what they were numbered with must not pile up.
+    // Costs change over time, so the IDs of old ones must not accumulate.
     if (this.#costNumbers.size > this.#costs.length + MAX_COSTS) return false;
     const known = table.eachChange(this.#seen, (row) => this.#reopen(input, row));
     this.#seen = table.generation;
@@ -141,7 +141,7 @@ export class TriedRows {
     this.open.put(row, isOpen);
   }
 
-  /** True if only those came or went that were taken off in vain. */
+  /** True if the only pods added or removed were ones whose removal didn't help. */
   #isHopelessStill(input: TriedInput, row: number): boolean {
     const before = this.#standing[row];
     if (before === undefined) return false;

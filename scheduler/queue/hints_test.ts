@@ -1,7 +1,7 @@
 /**
- * Each plugin's hints as tables: the pod that it rejected, what happened, whether to try again. The
- * cases are those that upstream documents for its queueing hints; a case that differs here states
- * why.
+ * Table tests of each plugin's queueing hints: the rejected pod, the event, and whether to retry.
+ * The cases are those that upstream documents for its queueing hints; a case that differs here
+ * states why.
  * Source: EventsToRegister and the hint functions of the Kubernetes v1.36 plugins.
  */
 
@@ -175,7 +175,7 @@ Deno.test("NodeAffinity: a node that matches now and did not before", () => {
   ], { args });
 });
 
-Deno.test("NodeResourcesFit: room that is given back or comes", () => {
+Deno.test("NodeResourcesFit: freed or added resources", () => {
   const wants = { requests: resources(500) };
   const gpu = { name: "example.com/gpu", amount: 1 };
   const wantsGpu = { requests: resources(0, { scalars: [gpu] }) };
@@ -247,7 +247,7 @@ function term(topologyKey: string, app: string): PodTerm {
 
 const app = (name: string): Partial<PodSpecRow> => ({ labels: { app: name } });
 
-Deno.test("InterPodAffinity: pods that it likes, or that keep it away", () => {
+Deno.test("InterPodAffinity: pods that match its affinity or anti-affinity", () => {
   const likes = { requiredAffinity: [term("zone", "db")] };
   const likesBoth = {
     requiredAffinity: [term("zone", "db"), {
@@ -281,7 +281,7 @@ Deno.test("InterPodAffinity: pods that it likes, or that keep it away", () => {
   ]);
 });
 
-Deno.test("InterPodAffinity: nodes that come or move to another domain", () => {
+Deno.test("InterPodAffinity: nodes that are added or move to another domain", () => {
   const likes = { requiredAffinity: [term("zone", "db")] };
   const likesTwo = { requiredAffinity: [term("rack", "db"), term("zone", "db")] };
   const avoids = { requiredAntiAffinity: [term("zone", "db")] };
@@ -376,7 +376,7 @@ Deno.test("PodTopologySpread: pods that are counted, nodes that are domains", ()
   ]);
 });
 
-Deno.test("volumes: claims, volumes, classes, room, limits", () => {
+Deno.test("volumes: claims, volumes, classes, capacity, limits", () => {
   const claim = (change: "add" | "update"): ClusterEvent => ({
     resource: "persistentVolumeClaim",
     change,
@@ -486,7 +486,7 @@ Deno.test("DynamicResources: claims, devices, nodes", () => {
   );
 });
 
-Deno.test("what changed on a node or pod is named, one event a property", () => {
+Deno.test("a node or pod update yields one event per changed property", () => {
   const changes = (events: readonly ClusterEvent[]) =>
     events.map((it) => "change" in it && it.change);
   const before = node({ unschedulable: true });

@@ -31,7 +31,7 @@ export class ParkedPods {
     return this.#waiting.get(uid) ?? this.#gated.get(uid);
   }
 
-  /** Takes in an entry as the one that came last. */
+  /** Adds an entry as the newest. */
   park(entry: QueuedPod): void {
     this.take(entry.pod.uid);
     this.replace(entry);

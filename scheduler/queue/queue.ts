@@ -18,7 +18,7 @@ import { KeyedHeap } from "../rows/heap.ts";
 import { ParkedPods } from "./parked_pods.ts";
 import type { QueuedPod } from "./queued_pod.ts";
 
-/** Backoffs end at whole windows, so that pods of one window come out by priority. */
+/** Backoffs end at window boundaries, so that pods of one window are popped by priority. */
 const WINDOW_MS = 1000;
 
 /** Reasons other than cluster events for which a pod enters a queue. */
@@ -65,7 +65,7 @@ export class SchedulingQueue {
   readonly #parked = new ParkedPods();
   readonly #counts: QueueCounts;
   readonly #groups: QueuedGroups;
-  /** Held back by name, whatever happens. */
+  /** Held back by name, regardless of events. */
   readonly #held = new Map<string, QueuedPod>();
 
   constructor(
@@ -97,7 +97,7 @@ export class SchedulingQueue {
     };
   }
 
-  /** Pods that came into each queue so far, by the label of what brought them. */
+  /** Total pods added to each queue, by event label. */
   get arrivals(): QueueCounts["arrivals"] {
     return this.#counts.arrivals;
   }
@@ -139,7 +139,7 @@ export class SchedulingQueue {
     return entry === undefined ? undefined : { place: "unschedulable", entry };
   }
 
-  /** Takes in a pod that was never tried. */
+  /** Adds a pod that has not been tried yet. */
   add(pod: PodRow, profile: Profile, nowMs: number): void {
     this.remove(pod.uid);
     const entry = {
@@ -161,7 +161,7 @@ export class SchedulingQueue {
     this.#activate(entry, nowMs, ARRIVALS.added);
   }
 
-  /** Replaces what is known of a waiting pod. @returns false when it does not wait here. */
+  /** Updates a waiting pod. @returns false if it is not in the queue. */
   update(pod: PodRow, nowMs: number): boolean {
     const found = this.find(pod.uid);
     if (found === undefined) return false;
@@ -201,7 +201,7 @@ export class SchedulingQueue {
     else this.#parked.park(free);
   }
 
-  /** @returns the waiting pod, taken out to be tried; undefined when it may not be tried. */
+  /** @returns the waiting pod, removed for an attempt; undefined if it can't be tried. */
   take(uid: string): QueuedPod | undefined {
     const entry = this.find(uid)?.entry;
     if (entry === undefined || this.#held.has(uid)) return undefined;
@@ -316,7 +316,7 @@ export class SchedulingQueue {
     return next;
   }
 
-  /** @returns the end of a pod's backoff, milliseconds; 0 = it never failed. */
+  /** @returns the end of a pod's backoff, milliseconds; 0 = it has not failed. */
   backoffUntilMs({ errorCount, unschedulableCount, sinceMs }: QueuedPod): number {
     const count = errorCount > 0 ? errorCount : unschedulableCount;
     if (count === 0 || this.#longestBackoffMs === 0) return 0;

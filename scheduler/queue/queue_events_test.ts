@@ -33,7 +33,7 @@ function oneNode(name = "n1"): Scheduler {
 
 const placeOf = (scheduler: Scheduler, uid: string) => scheduler.queue.find(uid)?.place;
 
-Deno.test("a pod that goes without ever having had a node frees nothing", () => {
+Deno.test("deleting an unscheduled pod frees nothing", () => {
   const scheduler = oneNode();
   scheduler.setAssigned(pod("runs"), "n1", 0);
   scheduler.setPending(pod("waits"), NAME, 0);
@@ -45,7 +45,7 @@ Deno.test("a pod that goes without ever having had a node frees nothing", () => 
   assert.notEqual(placeOf(scheduler, "waits"), "unschedulable");
 });
 
-Deno.test("a promise that ends is news for equals and those below, not for those above", () => {
+Deno.test("an ended nomination requeues only pods of equal or lower priority", () => {
   const nominated = (priority: number) => pod("nominated", { priority }, { nominatedNode: "n1" });
   for (const end of ["deleted", "elsewhere"]) {
     const scheduler = oneNode();
@@ -62,7 +62,7 @@ Deno.test("a promise that ends is news for equals and those below, not for those
   }
 });
 
-Deno.test("a promise that was given up does not come back with the next update", () => {
+Deno.test("a cleared nomination is not restored by the next update", () => {
   const scheduler = oneNode();
   scheduler.setAssigned(pod("runs", { priority: 100 }), "n1", 0);
   const nominated = pod("nominated", { priority: 5 }, { nominatedNode: "n1" });
@@ -74,7 +74,7 @@ Deno.test("a promise that was given up does not come back with the next update",
   assert.equal(scheduler.nominations.size, 0);
 });
 
-Deno.test("a placed pod on its way out gives its place back before its binding ends", () => {
+Deno.test("a terminating assumed pod frees its node before its binding ends", () => {
   const scheduler = oneNode();
   scheduler.setPending(pod("placed"), NAME, 0);
   assert.equal(scheduler.plan(0, 10)[0].kind, "bind");
@@ -100,7 +100,7 @@ Deno.test("a claim's change is checked only for the pods that refer to it", () =
   assert.deepEqual(["a", "b"].map((uid) => queue.find(uid)?.place), ["unschedulable", "backoff"]);
 });
 
-Deno.test("behind a gate only what opens the gate counts, and waiting there is not counted", () => {
+Deno.test("a gated pod reacts only to its gate's events, and its wait is not counted", () => {
   const queue = new SchedulingQueue(new NodeTable());
   queue.add(pod("a", { schedulingGates: ["g"] }), PROFILE, 0);
   const node = { ...EMPTY_NODE, name: "n", allocatable: cpu(1000), allowedPods: 1 };
@@ -110,7 +110,7 @@ Deno.test("behind a gate only what opens the gate counts, and waiting there is n
   assert.deepEqual([queue.find("a")?.place, queue.find("a")?.entry.triableMs], ["active", 7000]);
 });
 
-Deno.test("no pod waits for ever, whatever it was rejected by and however often", () => {
+Deno.test("no pod waits forever, regardless of its rejections", () => {
   const queue = new SchedulingQueue(new NodeTable(), { patienceMs: 1000 });
   const [often, once] = [pod("often", { priority: 9 }), pod("once")];
   queue.add(often, PROFILE, 0);

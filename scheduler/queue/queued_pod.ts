@@ -1,7 +1,7 @@
 import type { Profile } from "../plugins/profile.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 
-/** A pod in the queue and what was learned about it. */
+/** A pod in the queue, with the results of its attempts. */
 export interface QueuedPod {
   readonly pod: PodRow;
   readonly profile: Profile;
@@ -9,7 +9,7 @@ export interface QueuedPod {
   readonly sequence: number;
   /** When it first could be tried, milliseconds; null = a gate has held it back ever since. */
   readonly triableMs: number | null;
-  /** When it came in or last failed, milliseconds. */
+  /** When it was added or last failed, milliseconds. */
   readonly sinceMs: number;
   /** Times it was taken out to be tried. */
   readonly attempts: number;

@@ -21,7 +21,7 @@ export function amountName(key: AmountKey): string {
   return typeof key === "object" ? key.scalar : key;
 }
 
-/** @returns an amount as people write it, never more than it is. */
+/** @returns a readable amount, rounded down. */
 export function formatAmount(key: AmountKey, amount: number): string {
   if (key === "cpu") return amount >= 1000 ? `${amount / 1000}` : `${Math.floor(amount)}m`;
   if (typeof key === "object" || amount < MEBI) return `${Math.floor(amount)}`;
@@ -40,9 +40,7 @@ export function amountsOf(requests: Resources): Amount[] {
   return amounts.filter(({ amount }) => amount > 0);
 }
 
-/**
- * @returns the amount of a resource that a row offers, and what its pods have not requested of it
- */
+/** @returns a row's allocatable and unrequested amounts of a resource */
 export function offeredAt(
   table: NodeTable,
   key: AmountKey,

@@ -1,4 +1,4 @@
-/** Which volumes are attached where, driver by driver, kept up to date as pods come and go. */
+/** The attached volumes per node and driver, updated as pods are added and removed. */
 
 import type { NodeRow } from "./node_row.ts";
 import type { DriverVolume, PodSpecRow, VolumeNeeds } from "./pod_row.ts";
@@ -13,13 +13,16 @@ export const NO_LIMIT = 2 ** 31 - 1;
 export interface DriverColumns {
   /** `Int32Array[rows]`: how many volumes the node may attach, `NO_LIMIT` = any. */
   limits: Int32Array;
-  /** `Int32Array[rows]`: distinct volumes that the node's pods use or that it says it has. */
+  /**
+   * `Int32Array[rows]`: distinct volumes that the node's pods use or that the node reports as
+   * attached.
+   */
   attached: Int32Array;
   /** Volume -> its rows and how many pods use it there: row, count, row, count… */
   readonly users: Map<string, number[]>;
-  /** Volume -> rows of the nodes that say they have it. */
+  /** Volume -> rows of the nodes that report it as attached. */
   readonly held: Map<string, number[]>;
-  /** Nodes that limit it; with no user and no holder left either, the driver goes. */
+  /** Nodes with a limit for it; the driver is removed when it has no limits, users or holders. */
   limiting: number;
 }
 
@@ -48,7 +51,7 @@ export class AttachmentIndex {
     }
   }
 
-  /** Sets or (-1) takes back what a node may attach, and what it has. */
+  /** Sets or clears (-1) a node's attach limit and its attached volumes. */
   node(
     row: number,
     { attachLimits, attached }: NodeRow,

@@ -33,7 +33,7 @@ const POD_LABELS = {
 export type NodeChange = keyof typeof NODE_LABELS;
 export type PodChange = keyof typeof POD_LABELS;
 
-/** A change of what volumes are made of, with what the hints want to know of it. */
+/** A change of a storage object, with the details that hints need. */
 export type StorageEvent =
   | {
     readonly resource: "persistentVolumeClaim";
@@ -78,9 +78,9 @@ export type ClusterEvent =
     readonly upToPriority?: number;
   }
   | StorageEvent
-  /** A group came or changed, or one more of its pods did. */
+  /** A group or one of its pods was added or changed. */
   | { readonly resource: "podGroup"; readonly group: string }
-  /** A claim to devices came or changed; `freed` = it gave its devices back. */
+  /** A ResourceClaim was added or changed; `freed` = its devices were deallocated. */
   | {
     readonly resource: "claim";
     readonly key: string;
@@ -88,9 +88,9 @@ export type ClusterEvent =
     /** Set where its status is as it was. */
     readonly isUntouched?: boolean;
   }
-  /** Devices or their classes came or changed. */
+  /** Devices or their classes were added or changed. */
   | { readonly resource: "devices" }
-  /** Tries everything. */
+  /** Retries all pods. */
   | { readonly resource: "any"; readonly label: string };
 
 const STORAGE_KINDS: Readonly<Record<StorageEvent["resource"], string>> = {

@@ -15,7 +15,7 @@ export class KeyedHeap<T> {
   readonly #slots: Slot<T>[] = [];
   readonly #byKey = new Map<string, Slot<T>>();
 
-  /** @param before whether `a` comes out earlier than `b`. */
+  /** @param before whether `a` is popped before `b`. */
   constructor(keyOf: (item: T) => string, before: (a: T, b: T) => boolean) {
     this.#keyOf = keyOf;
     this.#before = before;
@@ -30,7 +30,7 @@ export class KeyedHeap<T> {
     for (const { item } of this.#slots) yield item;
   }
 
-  /** @returns the item that comes out next, undefined when empty. */
+  /** @returns the next item, or undefined if empty. */
   peek(): T | undefined {
     return this.#slots[0]?.item;
   }

@@ -1,5 +1,5 @@
 /**
- * Things of a node that pods hold in one way or another: ports by address, disks to read or write.
+ * Node resources that pods hold in some mode: ports by address, and disks read-only or read-write.
  */
 
 /** Thing -> row -> way -> pods. */

@@ -1,8 +1,7 @@
 /**
- * Strings and small structures become small integers, so that hot loops compare numbers. The
- * table's size is bounded. Values and lists are counted and their ids are used again once nothing
- * refers to them; the template table forgets what it knew when it is full, which costs sharing
- * only.
+ * Interns strings and small structures as integers, so that hot loops compare numbers. The table's
+ * size is bounded. Values and lists are reference-counted, and their IDs are reused. The template
+ * table is cleared when it is full, which only reduces sharing.
  */
 
 import { NO_DEVICES, NO_SURROUNDINGS, NO_VOLUMES } from "./pod_row.ts";
@@ -12,7 +11,7 @@ import type { PodSpecRow, PodTemplate, Surroundings, VolumeNeeds } from "./pod_r
 export const ABSENT = 0;
 
 /**
- * A counted set of keys with dense ids from 1 up; 0 is never given out.
+ * A reference-counted set of keys with dense IDs from 1; 0 is not used.
  *
  * @example
  * ```ts
@@ -149,7 +148,7 @@ function keyOf({ defaultSpreadSelector, volumes, devices }: Surroundings): strin
   return defaultSpreadSelector.length === 0 ? key : key + JSON.stringify(defaultSpreadSelector);
 }
 
-/** Names come with their lengths, so that no two lists read alike. */
+/** Names are prefixed with their lengths, so that different lists have different texts. */
 function keyOfVolumes(volumes: VolumeNeeds): string {
   const { attachments, exclusiveClaims, disks } = volumes;
   const { boundTerms, waitingTerms, roomTerms, zones, rejection, supplies } = volumes;

@@ -1,7 +1,7 @@
 /**
- * The cluster as columns: one typed array an attribute, one row a node, and the pods on each row.
- * Rows of removed nodes are used again; a pod whose node is unknown waits aside and counts as soon
- * as the node appears. Every change moves a generation, so caches can be exact.
+ * The cluster as columns: one typed array per attribute, one row per node, and the pods on each
+ * row. Rows of removed nodes are reused. A pod on an unknown node is set aside and counted when the
+ * node is added. Every change increments a generation, so caches can be exact.
  */
 
 import { AttachmentIndex } from "./attachment_index.ts";
@@ -25,7 +25,7 @@ import type { LabelColumns } from "./selector.ts";
 export interface ScalarColumn {
   allocatable: Float64Array;
   requested: Float64Array;
-  /** Nodes that offer it plus pods that hold it; at 0 the column goes. */
+  /** Nodes that offer it plus pods that hold it; the column is removed at 0. */
   users: number;
 }
 
@@ -46,7 +46,9 @@ export class NodeTable implements LabelColumns {
   /** One more than the highest row ever used; holes have `alive[row]` 0. */
   rows = 0;
   nodeCount = 0;
-  /** Moves when a node comes, goes or changes, or what it offers means something else. */
+  /**
+   * Incremented when a node is added, removed or changed, or the meaning of its resources changes.
+   */
   structureGeneration = 0;
   /** Moves when a namespace's labels change. */
   namespaceGeneration = 0;
@@ -137,7 +139,7 @@ export class NodeTable implements LabelColumns {
 
   // ---- nodes
 
-  /** Adds a node or replaces what is known of it. @returns its row. */
+  /** Adds or updates a node. @returns its row. */
   setNode(node: NodeRow): number {
     const known = this.#rowByName.get(node.name);
     const row = known ?? this.#takeRow(node.name);
@@ -209,7 +211,7 @@ export class NodeTable implements LabelColumns {
 
   // ---- pods
 
-  /** Puts a pod on a node: an assumption of ours or a fact from the API. Replaces its older row. */
+  /** Adds a pod to a node, either assumed or as reported by the API. Replaces its older row. */
   addPod(pod: PodRow, nodeName: string): void {
     this.removePod(pod.uid);
     const row = this.rowOf(nodeName);
@@ -291,8 +293,8 @@ export class NodeTable implements LabelColumns {
   }
 
   /**
-   * Runs a trial that puts back whatever it takes off or adds. No change is recorded: the rows are
-   * as they were, so what was derived from them still holds.
+   * Runs a trial that undoes all its changes. No change is recorded: the rows are restored, so
+   * derived results stay valid.
    */
   trial<T>(run: () => T): T {
     const outer = this.#onTrial;

@@ -61,7 +61,7 @@ export class NominatedPods {
   }
 }
 
-/** @returns the pods nominated to a node that a pod may not displace. */
+/** @returns the pods nominated to a node that a pod must not displace. */
 export function nominatedPodsOf(
   nominated: readonly PodRow[],
   pod: { readonly uid: string; readonly template: PodRow["template"] },

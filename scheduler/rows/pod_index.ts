@@ -105,7 +105,7 @@ function hasOwnTerms(spec: PodSpecRow): boolean {
 
 /** Selector counters and term columns over the rows of one table. */
 export class PodIndex {
-  /** Moves when a term column comes or goes. */
+  /** Incremented when a term column is added or removed. */
   termSetGeneration = 0;
   readonly #source: PodSource;
   /** In order of last use, oldest first. */
@@ -164,7 +164,7 @@ export class PodIndex {
     return this.#terms.size > 0;
   }
 
-  /** @returns the columns of terms that mean pods of this spec, in the order they came. */
+  /** @returns the columns of terms that match pods of this spec, oldest first. */
   termsMeaning(spec: PodSpecRow, namespaceLabels: Labels): TermColumn[] {
     if (this.#terms.size === 0) return [];
     return this.#termsByLabel.of(labelNames(spec.labels)).filter(({ term }) =>

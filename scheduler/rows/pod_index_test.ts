@@ -5,7 +5,7 @@ import { EMPTY_POD, EMPTY_SPEC, type PodRow, type Requirement } from "./pod_row.
 
 const ROWS = 8;
 
-Deno.test("more selectors than counters: every count and term is that of the pods", () => {
+Deno.test("counts and terms stay correct with more selectors than counters", () => {
   let seed = 1;
   const below = (
     count: number,

@@ -102,7 +102,7 @@ export interface DriverVolume {
 export interface VolumeNeeds {
   /** Claims with ReadWriteOncePod, "namespace/name". */
   readonly exclusiveClaims: readonly string[];
-  /** Disks named without a claim; one that goes by several names is there under each. */
+  /** Inline disks; one with several names is listed under each. */
   readonly disks: readonly NamedDisk[];
   /** Required node terms of each bound volume; a node must match every one. */
   readonly boundTerms: readonly (readonly NodeTerm[])[];

@@ -13,7 +13,7 @@ export class RowSet implements RankedRows {
   readonly groups: Int32Array;
   size = 0;
 
-  /** @param rows none that is higher comes in */
+  /** @param rows upper bound of the rows in the set */
   constructor(rows: number) {
     const words = (rows + 31) >> 5;
     this.bits = new Int32Array(words);

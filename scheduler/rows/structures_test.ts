@@ -60,7 +60,7 @@ Deno.test("a set of rows agrees with a sorted list after every change", () => {
   }));
 });
 
-Deno.test("changes of one row in a row are visited once, and none is lost", () => {
+Deno.test("consecutive changes of one row are visited once, and none is lost", () => {
   const changes = fc.array(fc.integer({ min: NO_ROW, max: 2 }), { maxLength: 40 });
   fc.assert(fc.property(changes, fc.nat(40), (rows, since) => {
     const log = new ChangeLog();

@@ -12,7 +12,7 @@ const LOW_SHARE = 7 / 8;
 export interface CountedConnection {
   /** Estimates the bytes that it holds now. */
   weigh(): number;
-  /** Frees what it can without harm. */
+  /** Frees memory that is safe to drop. */
   trim?(): void;
   close(): void;
 }

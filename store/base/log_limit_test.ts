@@ -12,7 +12,7 @@ function bench() {
   return { lines, log, wait: (millis: number) => now += millis };
 }
 
-Deno.test("one kind is logged once a minute, with how often it came", () => {
+Deno.test("logs one kind once a minute, with the number of occurrences", () => {
   const { lines, log, wait } = bench();
   for (let i = 0; i < 1_000; i++) log("warn", "refused", { detail: "garbage", address: `a:${i}` });
   log("warn", "refused", { detail: "no certificate" });
@@ -25,7 +25,7 @@ Deno.test("one kind is logged once a minute, with how often it came", () => {
   ]);
 });
 
-Deno.test("made-up kinds end at a bound, and come back with time", () => {
+Deno.test("the number of kinds is bounded, and expired kinds free their slots", () => {
   const { lines, log, wait } = bench();
   for (let i = 0; i < 1_000; i++) log("warn", "refused", { detail: `${i} ${"x".repeat(5_000)}` });
   equal(lines.length, 64);

@@ -48,7 +48,7 @@ export function lineWriter(
 
 const CONSOLE_METHODS = ["debug", "error", "info", "log", "warn"] as const;
 
-/** Makes `console` drop and count what cannot be written, also for libraries that use it. */
+/** Makes `console` drop and count lines that can't be written, also for libraries that use it. */
 export function guardConsole(target: Pick<Console, typeof CONSOLE_METHODS[number]> = console) {
   for (const name of CONSOLE_METHODS) {
     const write = target[name].bind(target);

@@ -57,7 +57,7 @@ const pairs = (count: number, valueLength: (i: number) => number): Pair[] =>
     new Uint8Array(valueLength(i)).fill(i),
   ]);
 
-Deno.test("buckets of every size come back whole and in order", () => {
+Deno.test("buckets of every size are read back completely and in order", () => {
   for (const count of [0, 1, 2, 100, 5_000]) {
     const held = pairs(count, (i) => i % 50 === 7 ? 9_000 : i % 40);
     const file = writeFile([bucketOf("some", held), bucketOf("empty", [])], 10_000);
@@ -74,7 +74,7 @@ Deno.test("buckets of every size come back whole and in order", () => {
   }
 });
 
-Deno.test("a torn meta page leaves the other one in charge", () => {
+Deno.test("falls back to the other meta page if one is torn", () => {
   const file = writeFile([bucketOf("b", pairs(10, () => 3))], 1 << 20);
   file.fill(0xff, PAGE_BYTES, 2 * PAGE_BYTES);
   assert.equal([...open(file).entries("b")].length, 10);
@@ -82,7 +82,7 @@ Deno.test("a torn meta page leaves the other one in charge", () => {
   assert.throws(() => open(file), BoltDamage);
 });
 
-Deno.test("changed bytes give other entries or BoltDamage, never a hang or another error", () => {
+Deno.test("corrupted bytes yield other entries or BoltDamage, not a hang or another error", () => {
   const intact = writeFile([bucketOf("b", pairs(600, () => 30))], 1 << 20);
   fc.assert(fc.property(
     fc.array(fc.tuple(fc.nat(intact.length - 1), fc.nat(255)), { minLength: 1, maxLength: 20 }),
@@ -100,7 +100,7 @@ Deno.test("changed bytes give other entries or BoltDamage, never a hang or anoth
   ));
 });
 
-Deno.test("revisions as keys sort by number and come back", () => {
+Deno.test("revision keys sort numerically and round-trip", () => {
   const revision = fc.record({ main: fc.maxSafeNat(), sub: fc.nat(), isDeleted: fc.boolean() });
   fc.assert(fc.property(revision, (one) => {
     const encoded = encodeRevision(one.main, one.sub, one.isDeleted);

@@ -53,7 +53,7 @@ const member = (name: string, url: string) =>
     writer.bytesField(4, text(JSON.stringify({ id: 7, peerURLs: [url], name })));
   });
 
-Deno.test("a log that only a restore wrote names its members and no command", () => {
+Deno.test("a log written only by a restore has members and no command", () => {
   const log = readEtcdLog([segment([
     { type: 1, index: 1, data: member("a", "http://a:1") },
     { type: 1, index: 2, data: member("b", "http://b:1") },
@@ -74,7 +74,7 @@ const entries = fc.array(
   { maxLength: 20 },
 ).map((list) => list.map((entry, i) => ({ ...entry, index: i + 1 })));
 
-Deno.test("the last command is found in any file, and a cut is noticed or harmless", () => {
+Deno.test("finds the last command in any file; truncation is detected or harmless", () => {
   fc.assert(
     fc.property(entries, fc.nat(20), fc.nat(), (list, split, cut) => {
       const files = [segment(list.slice(0, split)), segment(list.slice(split))];
@@ -89,7 +89,7 @@ Deno.test("the last command is found in any file, and a cut is noticed or harmle
   );
 });
 
-Deno.test("any bytes are read to an end", () => {
+Deno.test("reading arbitrary bytes terminates", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => void readEtcdLog([bytes])),
     { seed: 1, numRuns: 500 },

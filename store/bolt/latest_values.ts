@@ -17,12 +17,12 @@ export interface LatestValues {
 }
 
 /**
- * Reads the keys that are there at the end, in the order of their last change.
+ * Reads the keys that exist at the newest revision, in the order of their last change.
  *
  * @param path a file of `etcdctl snapshot save`, or `member/snap/db` of a member that is stopped
- * @param isWanted says which keys to read; the values of others are passed over
- * Errors: throws what the system says of a file that can't be opened, and an Error that says what
- * is wrong with one that is no snapshot, or a damaged one.
+ * @param isWanted selects the keys to read; the values of others are skipped
+ * Errors: throws the system's error if the file can't be opened, and a descriptive Error if it is
+ * damaged or not a snapshot.
  */
 export function readLatestValues(path: string, isWanted: (key: string) => boolean): LatestValues {
   using file = Deno.openSync(path);

@@ -97,7 +97,7 @@ export class BoltReader {
     if (bytes.length < length) throw new BoltDamage(`page ${id} is cut off`);
     const page = asPage(bytes, id);
     if (Number(page.view.getBigUint64(0, true)) !== id) {
-      throw new BoltDamage(`page ${id} says it is another`);
+      throw new BoltDamage(`page ${id} has another page's ID`);
     }
     return page;
   }

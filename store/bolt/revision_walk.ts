@@ -39,7 +39,7 @@ function writeBigEndian(into: Uint8Array, at: number, value: number): void {
   }
 }
 
-/** @returns a revision, or null when the bytes are none */
+/** @returns a revision, or null for malformed bytes */
 export function decodeRevision(
   bytes: Uint8Array,
 ): { readonly main: number; readonly sub: number; readonly isDeleted: boolean } | null {

@@ -117,7 +117,7 @@ export class BoltWriter {
       for (let from = 0, to = 0; from < ids.length; from = to) {
         for (let bytes = PAGE_HEADER_BYTES; to < ids.length; to++) {
           bytes += ELEMENT_BYTES + keys[to].length;
-          // Two keys a page at least, or a tree of long keys would never narrow.
+          // At least two keys per page, or a tree of long keys would not converge to a root.
           if (bytes > PAGE_BYTES && to - from >= 2) break;
         }
         const page = encodeBranch(this.#nextPage, ids.slice(from, to), keys.slice(from, to));
@@ -184,7 +184,7 @@ class PageBuffer {
   bytes = new Uint8Array(32 * PAGE_BYTES);
   length = 0;
 
-  /** @returns what was appended since the length was set to 0 */
+  /** @returns the bytes appended since the length was set to 0 */
   taken(): Uint8Array {
     return this.bytes.subarray(0, this.length);
   }

@@ -1,6 +1,6 @@
 /**
- * Sends calls to any available endpoint of a cluster. A call moves to the next endpoint when its
- * own is gone; a write that may have been processed is never sent twice.
+ * Sends calls to any available endpoint of a cluster. A call fails over if its endpoint is down,
+ * but a write that may have been processed is not sent again.
  */
 import { ProtoWriter } from "../base/protobuf.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
@@ -59,7 +59,7 @@ interface Endpoint {
   readonly secure: boolean;
 }
 
-/** Errors: throws an `Error` naming a URL that is none. */
+/** Errors: throws an `Error` that names an invalid URL. */
 export function parseEndpoint(url: string): Endpoint {
   const unix = /^unix:(?:\/\/)?(.+)$/.exec(url);
   if (unix !== null) return { address: `unix:${unix[1]}`, secure: false };

@@ -1,9 +1,9 @@
 /**
- * Ends the wait for writes that were lost with their leader. A member of an etcd waits about seven
- * seconds for such a write before it responds; the client waits only until the member proves the
- * loss. After a change of leader the client sends the member two commands that change nothing, one
- * after the other. Commands of one member reach the log in order, so a write that is still
- * unanswered after both is not in the log. A slow member delays these commands as much as the write.
+ * Ends the wait for writes that were lost with their leader. An etcd member waits about seven
+ * seconds for such a write before it responds; the client waits only until the loss is proven.
+ * After a change of leader the client sends the member two commands that change nothing, one after
+ * the other. A member's commands reach the log in order, so a write that has no response after both
+ * is not in the log. A slow member delays these commands as much as the write.
  */
 import type { Timer } from "../interfaces.ts";
 import { encodeLeaseRevoke } from "../mvcc/admin_codec.ts";

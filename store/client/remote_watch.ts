@@ -1,5 +1,5 @@
 /**
- * A watch over the wire that survives its connection. It ends only with the store, or when the
+ * A remote watch that resumes after a lost connection. It ends only with the store, or when the
  * server reports that the history was compacted.
  */
 import { ProtoWriter } from "../base/protobuf.ts";

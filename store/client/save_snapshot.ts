@@ -1,6 +1,6 @@
 /**
- * The whole data of a store as a database file of etcd, as `etcdctl snapshot save` gets it. There
- * is no retry, because two attempts can't be combined into one valid file.
+ * Streams a store's data as an etcd database file, like `etcdctl snapshot save`. There is no retry,
+ * because two attempts can't be combined into one valid file.
  */
 import { ProtoReader } from "../base/protobuf.ts";
 import { decodeRevision } from "../wire/etcd/decode.ts";

@@ -1,6 +1,6 @@
 /**
- * How far the store behind the endpoints is, and whether it is still the same one. A store that was
- * restored from a snapshot shows another cluster id, or a revision behind what was acknowledged.
+ * Tracks a remote store's revision and identity. A store that was restored from a snapshot has
+ * another cluster ID, or a revision below an acknowledged one.
  */
 import { decodeRevision } from "../wire/etcd/decode.ts";
 

@@ -1,11 +1,9 @@
 /**
- * The Disk port on Deno: positioned reads and writes on the thread, syncs where they cost least.
- * Files have mode 0600, directories 0700. It has no cache or retries, and passes Deno's errors on.
- * Measured: write and fdatasync of 4 KiB 240 µs, onto blocks that already exist 117 µs; hence
- * `allocate` writes zeros, where a reservation alone would leave metadata for the sync to write.
- * With both cores busy a sync of 240 µs took 600 to 2,000 µs when another thread made it, for that
- * thread and then this one wait for a core; hence `SyncPace`, and `syncsInBackground` only with
- * spare cores.
+ * Implements `Disk` on Deno: positioned reads and writes on this thread, and syncs on the thread
+ * where they are cheapest. Files have mode 0600, directories 0700. It has no cache or retries, and
+ * passes Deno's errors on. `allocate` writes zeros, because a sync of existing blocks has no
+ * metadata to write and is faster. On busy cores a sync in another thread is slower, because both
+ * threads wait for a core; hence `SyncPace`, and `syncsInBackground` only with spare cores.
  */
 import { statfsSync } from "node:fs";
 import type { Disk, DiskFile } from "../interfaces.ts";

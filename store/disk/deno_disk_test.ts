@@ -1,4 +1,4 @@
-/** The real disk. */
+/** Tests on the real disk. */
 import { deepEqual, equal } from "node:assert/strict";
 import { createDenoDisk, SyncPace } from "./deno_disk.ts";
 import { createWal } from "./wal.ts";
@@ -32,7 +32,7 @@ Deno.test("the log works on this machine's disk, with private files", async () =
   }
 });
 
-Deno.test("a directory that a living process holds can't be locked, a dead one's can", async () => {
+Deno.test("a directory can't be locked while its owner runs, but can after it has exited", async () => {
   const directory = Deno.makeTempDirSync();
   try {
     const script = `import { createDenoDisk, SyncPace } from "${
@@ -60,7 +60,7 @@ Deno.test("a directory that a living process holds can't be locked, a dead one's
   }
 });
 
-Deno.test("the log goes on in new segments while the process has too many open files", async () => {
+Deno.test("the log opens new segments while the process has too many open files", async () => {
   const directory = Deno.makeTempDirSync();
   try {
     const script = `
@@ -99,7 +99,7 @@ Deno.test("the log goes on in new segments while the process has too many open f
   }
 });
 
-Deno.test("syncs leave the thread while the disk is slow, and only then", () => {
+Deno.test("syncs move to another thread only while the disk is slow", () => {
   let now = 0;
   const pace = new SyncPace(() => now);
   const syncs = (count: number, millis: number) => {

@@ -7,7 +7,7 @@
 const FULL_CODES: readonly string[] = ["ENOSPC", "EDQUOT"];
 
 /**
- * @param error what a write, an allocation or a creation threw
+ * @param error thrown by a write, an allocation or a creation
  * @returns whether freeing space makes the same call succeed
  */
 export function isDiskFull(error: unknown): boolean {

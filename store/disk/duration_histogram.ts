@@ -1,5 +1,5 @@
 /**
- * How long something took, counted by size, as Prometheus wants it.
+ * A Prometheus histogram of durations.
  * Source: the buckets of etcd's disk histograms (1 ms doubled thirteen times).
  */
 

@@ -53,8 +53,8 @@ export type FrameRead =
   /** Zeros, or the end of the file: nothing was ever written here. */
   | { readonly kind: "empty" }
   /**
-   * A write that was cut short: some sector of it never reached the disk.
-   * `end`: where it would end, if that is beyond the file.
+   * A torn write: one of its sectors didn't reach the disk. `end`: where it would end, if that is
+   * beyond the file.
    */
   | { readonly kind: "torn"; readonly end?: number }
   | { readonly kind: "damaged"; readonly detail: string };
@@ -134,7 +134,7 @@ export function writeSafeInteger(view: DataView, offset: number, value: number):
   view.setUint32(offset + 4, Math.floor(value / 0x100000000), true);
 }
 
-/** Reads what `writeSafeInteger` wrote. */
+/** The inverse of `writeSafeInteger`. */
 export function readSafeInteger(view: DataView, offset: number): number {
   return view.getUint32(offset + 4, true) * 0x100000000 + view.getUint32(offset, true);
 }

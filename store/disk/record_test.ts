@@ -26,7 +26,7 @@ Deno.test("frames are read back in order, then the log is empty", () => {
   deepEqual(readFrame(bytes, starts[4], { sequence: 4, salt: 77 }), { kind: "empty" });
 });
 
-Deno.test("a frame is distinguished from damage, from another salt, and from another place", () => {
+Deno.test("detects a damaged frame, and a frame with another salt or position", () => {
   const { bytes, starts } = fileOf([600, 600], 5);
   const expect = { sequence: 1, salt: 5 };
   equal(readFrame(bytes, starts[1], { sequence: 1, salt: 6 }).kind, "damaged");
@@ -39,7 +39,7 @@ Deno.test("a frame is distinguished from damage, from another salt, and from ano
   equal(readFrame(flipped, starts[1], expect).kind, "damaged");
 });
 
-Deno.test("a frame with a sector that never arrived is torn", () => {
+Deno.test("a frame with an unwritten sector is torn", () => {
   const { bytes, starts } = fileOf([2000, 2000], 5);
   for (let sector = Math.ceil(starts[1] / 512); sector * 512 < starts[2]; sector++) {
     const torn = bytes.slice();
@@ -50,7 +50,7 @@ Deno.test("a frame with a sector that never arrived is torn", () => {
   equal(readFrame(short, starts[1], { sequence: 1, salt: 5 }).kind, "torn");
 });
 
-Deno.test("a later whole frame is found, an older or foreign one is not", () => {
+Deno.test("finds a later complete frame, but not an older or foreign one", () => {
   const { bytes, starts } = fileOf([100, 100, 100], 5);
   equal(findLaterFrame(bytes, 1, { afterSequence: 0, salt: 5 }), starts[1]);
   equal(findLaterFrame(bytes, 1, { afterSequence: 1, salt: 5 }), starts[2]);

@@ -47,8 +47,8 @@ export function listSnapshots(disk: Disk, directory: string): SnapshotMarker[] {
 }
 
 /**
- * Removes what newer snapshots replace: finished files that are not kept, and unfinished ones.
- * A finished file newer than all of `keep` stays: it was received and is about to be named.
+ * Removes obsolete files: finished ones that are not retained, and unfinished ones. A finished file
+ * newer than all of `keep` stays: it was received and is about to be named.
  * @param keep markers whose files stay, newest first
  * @param unfinished one that is being written now, null = none
  * Errors: rejects with Deno's error.
@@ -117,8 +117,8 @@ export class SnapshotWriter {
   }
 
   /**
-   * Has the disk take what was written so far, so that `finish` need not wait for all of it, nor
-   * the log behind it.
+   * Syncs the data written so far, so that `finish`, and the log behind it, don't wait for all of
+   * it.
    * Errors: rejects when the sync fails; call `discard` then.
    */
   flush(): Promise<void> {
@@ -245,7 +245,7 @@ export function openSnapshotFile(
   }
   if (head.index !== marker.index || head.term !== marker.term) {
     reader.close();
-    return { kind: "damaged", path, detail: `the file says index ${head.index}` };
+    return { kind: "damaged", path, detail: `the file has index ${head.index}` };
   }
   return { kind: "opened", head, reader };
 }

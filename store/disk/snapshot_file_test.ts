@@ -1,4 +1,4 @@
-/** Snapshot files. */
+/** Tests of snapshot files. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { FakeDisk } from "../../tests/fakes/disk.ts";
 import {
@@ -42,7 +42,7 @@ Deno.test("a finished snapshot survives a crash and reads back whole", async () 
   deepEqual(readBack(after), { chunks, outcome: "end" });
 });
 
-Deno.test("an unfinished snapshot has no final name and is swept", async () => {
+Deno.test("an unfinished snapshot has no final name and is removed", async () => {
   const disk = new FakeDisk();
   const writer = new SnapshotWriter(disk, "/snap", head);
   writer.write(chunks[0]);
@@ -53,7 +53,7 @@ Deno.test("an unfinished snapshot has no final name and is swept", async () => {
   deepEqual(disk.paths(), []);
 });
 
-Deno.test("any flipped byte and any shortening is noticed", async () => {
+Deno.test("detects any flipped byte and any truncation", async () => {
   const disk = new FakeDisk();
   await written(disk);
   const path = `/snap/${snapshotName(head)}`;
@@ -75,7 +75,7 @@ Deno.test("any flipped byte and any shortening is noticed", async () => {
   }
 });
 
-Deno.test("only the snapshots to keep are kept", async () => {
+Deno.test("cleanup removes all but the retained snapshots", async () => {
   const disk = new FakeDisk();
   for (const index of [10, 20, 30]) await written(disk, index);
   await removeOtherSnapshots(disk, "/snap", listSnapshots(disk, "/snap").slice(0, 2));

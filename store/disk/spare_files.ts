@@ -23,7 +23,7 @@ export class SpareFiles {
     for (const file of this.#held.splice(0)) file.close();
   }
 
-  /** Takes back what `open` used. Call it after each file that is closed. */
+  /** Reopens the spare descriptors that `open` used. Call it after each file that is closed. */
   refill(): void {
     try {
       while (this.#held.length < this.#wanted) this.#held.push(Deno.openSync("/dev/null"));
@@ -34,7 +34,8 @@ export class SpareFiles {
 
   /**
    * @param open needs one descriptor
-   * Errors: throws what `open` throws; "too many open files" only after all spare ones are in use.
+   * Errors: throws the errors of `open`; "too many open files" only after all spare descriptors are
+   * in use.
    */
   open<T>(open: () => T): T {
     for (;;) {

@@ -46,7 +46,7 @@ export interface WalIdentity {
 export interface WalWrite {
   readonly hardState: HardState | null;
   readonly entries: readonly Entry[];
-  /** Names a snapshot whose file is durable already; a received one may come with what follows. */
+  /** Names a snapshot whose file is already durable; a received one can be followed by entries. */
   readonly marker: SnapshotMarker | null;
 }
 
@@ -63,7 +63,7 @@ export interface ClosedSegment {
 export interface OpenSegment {
   readonly file: DiskFile;
   readonly head: SegmentHead;
-  /** Bytes used, where the next frame goes. */
+  /** Bytes used, which is the offset of the next frame. */
   readonly position: number;
   /** Sequence of the next frame. */
   readonly sequence: number;
@@ -162,7 +162,7 @@ export class Wal {
   }
 
   /**
-   * Removes segments that hold nothing but entries before `index`, and never the marker of `index`.
+   * Removes segments that hold only entries before `index`; the marker of `index` is retained.
    * @param index of the oldest snapshot that is kept
    */
   async release(index: number): Promise<void> {
@@ -302,7 +302,9 @@ async function createSegment(
   return { file, head, position: frame.length, sequence: 1, lastIndex: 0 };
 }
 
-/** A failed sync loses its platform code on purpose: it must never pass for a full disk. */
+/**
+ * A failed sync deliberately loses its error code, so that it can't be mistaken for a full disk.
+ */
 async function syncOrFail(file: DiskFile): Promise<void> {
   try {
     await file.sync();

@@ -140,7 +140,7 @@ function readAll(file: DiskFile, bytes: Uint8Array): void {
 /** How far one segment could be read. */
 interface SegmentScan {
   readonly head: SegmentHead | null;
-  /** Where the next frame goes, or where the damage lies. */
+  /** The offset of the next frame, or of the damage. */
   readonly position: number;
   readonly sequence: number;
   /** Length of the last intact frame. */
@@ -189,7 +189,7 @@ function disagreement(
 ): string | null {
   if (!place.isLast && scan.leftoverEnd > 0) return "a torn write in a segment that others follow";
   if (scan.head !== null && segmentName(scan.head.segment) !== place.name) {
-    return `the file says that it is segment ${scan.head.segment}`;
+    return `the file's header has segment number ${scan.head.segment}`;
   }
   return place.replay.problem;
 }
@@ -292,7 +292,8 @@ class Replay {
     this.#markers.push(marker);
     const first = this.#entries[0]?.index ?? marker.index;
     const held = this.#entries[marker.index - first];
-    // A leader's snapshot replaces a log that does not reach it; our own leaves the log alone.
+    // A leader's snapshot replaces a log that does not reach it; a local one leaves the log
+    // unchanged.
     if (held?.term === marker.term) return;
     if (this.lastIndex < marker.index || held !== undefined) {
       this.#entries.length = 0;

@@ -1,6 +1,6 @@
 /**
- * A note beside the log: whether every write leaves zeros ahead of it. If so, a log that ends inside
- * a write was cut off, as by a copy that broke off; otherwise the disk may have been full.
+ * A note beside the log: whether every write leaves zeros ahead of it. If so, a log that ends
+ * inside a write was truncated, as by an interrupted copy; otherwise the disk may have been full.
  */
 import type { Disk } from "../interfaces.ts";
 import { isDiskFull } from "./disk_full.ts";

@@ -1,6 +1,6 @@
 /**
- * Carries committed entries into the state machine and the membership, in order, in slices. Each
- * entry is applied once, and applying pauses while a snapshot is installed.
+ * Applies committed entries to the state machine and the membership, in order and in time slices.
+ * Each entry is applied once, and applying pauses while a snapshot is installed.
  */
 import type { StateMachine } from "../mvcc/state_machine.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
@@ -156,7 +156,8 @@ export class Applier {
       this.#commands++;
       dones?.[requestId]?.(outcome);
     });
-    // The batch may be old by now, to the collector; what it waited for need not grow old with it.
+    // The batch may be in V8's old generation by now; clearing it keeps its waiters from being
+    // promoted too.
     if (dones !== undefined) dones.length = 0;
     // Every member stops at the same command of such a batch, so their states stay equal.
     if (failure !== undefined) {

@@ -270,7 +270,7 @@ async function resume(
   return refuse(parts.config, `${snapshotDirectory}: ${detail};`);
 }
 
-/** @param problem ends where what to do about it follows */
+/** @param problem is followed by the advice */
 function refuse(config: StoreConfig, problem: string): BootstrapOutcome {
   return { kind: "refused", problem: `${problem} ${recoveryAdvice(config.dataDirectory)}` };
 }

@@ -269,7 +269,7 @@ function isPeerUrl(text: string): boolean {
   return protocol === "http:" || protocol === "https:";
 }
 
-/** Reads a request that came from another member. */
+/** Parses a request from another member. */
 function parseRequest(request: Record<string, unknown>): ClusterRequest | null {
   const texts = (value: unknown): string[] =>
     Array.isArray(value) ? value.filter((text) => typeof text === "string") : [];

@@ -45,7 +45,7 @@ export function describeMember(member: Member, startedBefore: ReadonlySet<bigint
   });
 }
 
-/** Reads what `describeMember` wrote, or null for anything else. */
+/** Parses the output of `describeMember`; null for anything else. */
 export function parseDescription(bytes: Uint8Array): Description | null {
   const value = decodeObject(bytes);
   const isId = (id: unknown) => /^[0-9a-f]{1,16}$/.test(String(id));

@@ -18,7 +18,7 @@ export function findEtcdDatabase(disk: Disk, directory: string): string | null {
 
 /**
  * Fills a state machine with the data that etcd left in the new member's directory.
- * Errors: throws with the reason and what to do where that could lose data or split a cluster.
+ * Errors: throws with the reason and advice if that could lose data or split a cluster.
  */
 export function loadEtcdDirectory(config: StoreConfig, disk: Disk, machine: StateMachine): void {
   const path = findEtcdDatabase(disk, config.dataDirectory);
@@ -56,7 +56,7 @@ function findProblem(config: StoreConfig, disk: Disk, file: DiskFile): string | 
     "deno task store restore FILE --data-dir NEW_DIRECTORY --name … --initial-cluster …";
 }
 
-/** @returns why a database lacks what its etcd acknowledged, and what to do; null when it doesn't */
+/** @returns why a database lacks acknowledged writes, with advice; null if it is complete */
 export function findMissingWrites(
   disk: Disk,
   directory: string,
@@ -110,7 +110,9 @@ function readBolt<T>(source: DiskFile, use: (file: BoltReader) => T): T {
   }
 }
 
-/** The last two files hold whatever the database may lack: a new one begins with nothing in it. */
+/**
+ * The last two files hold everything that the database can lack, because a new file starts empty.
+ */
 function readLog(disk: Disk, directory: string): EtcdLog | null {
   const subdirectory = `${directory}/member/wal`;
   const names = listOrNone(disk, subdirectory).filter((name) => name.endsWith(".wal"));

@@ -1,7 +1,7 @@
 /**
  * The first start of a member of a group. An empty data directory may belong to a new member, or to
- * one whose disk was replaced. The latter has forgotten its votes and what it acknowledged, so it
- * must not take part again. The other members know the difference; until they have responded, this
+ * one whose disk was replaced. The latter has lost its votes and acknowledged entries, so it must
+ * not participate again. The other members know the difference; until they have responded, this
  * member neither votes nor stores entries.
  * Source: etcd server/etcdserver/bootstrap.go (`isMemberBootstrapped`).
  */
@@ -52,7 +52,7 @@ export function planFirstStart(
     if (!response.isEmpty) {
       const problem = findProblem(start, other, response);
       if (problem !== null) return { kind: "refuse", problem };
-      // Members of earlier releases can't say whether a member that joins took part before.
+      // Members of earlier releases don't report whether a joining member participated before.
       isConfirmed ||= response.isLeading || response.version === 0;
     } else if (response.clusterId !== clusterId || response.id !== other.id) {
       // Another new member uses this address.

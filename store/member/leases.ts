@@ -1,7 +1,7 @@
 /**
- * The time of leases. The leader revokes expired ones; followers forward renewals to it. A lease
- * ends only by a command in the log. A former leader neither renews nor revokes: renewals wait
- * until a quorum confirms the leader, and revocations go into its own log only.
+ * Lease expiry and renewal. The leader revokes expired ones; followers forward renewals to it. A
+ * lease ends only by a command in the log. A former leader neither renews nor revokes: renewals
+ * wait until a quorum confirms the leader, and revocations go into its own log only.
  */
 import { encodeLeaseCheckpoints, encodeLeaseRevoke } from "../mvcc/admin_codec.ts";
 import { COMMAND } from "../mvcc/command.ts";
@@ -105,14 +105,14 @@ export class Leases {
     const renewed = this.#clock.renew(id, this.#timer.now());
     if (renewed.kind !== "lease") return renewed;
     if (renewed.wasCheckpointed) {
-      // Until the log forgets what was left, a new leader would give no more than that.
+      // Until the log clears the checkpoint, a new leader would grant only the remaining TTL.
       const checkpoint = this.#clock.checkpointOf(id);
       const body = encodeLeaseCheckpoints([{ id, remainingTtlSeconds: 0 }]);
       const outcome = await new Promise<ApplyOutcome>((resolve) => {
         this.#member.submit(COMMAND.leaseCheckpoint, body, undefined, resolve);
       });
       if (isFailure(outcome)) return outcome;
-      // Another leader may have begun with what was left before the log forgot it.
+      // Another leader may have started from the checkpoint before the log cleared it.
       if (this.#member.raft.term !== term) return { kind: "notLeader" };
       this.#clock.cleared(id, checkpoint);
     }

@@ -145,7 +145,7 @@ export class LocalStore implements Store {
   }
 }
 
-/** @returns what a member says of itself */
+/** @returns a member's status */
 export function memberStatus(member: Member): StoreStatus {
   const { raft, machine } = member;
   const { dbSizeBytes, dbSizeInUseBytes } = machine.size();

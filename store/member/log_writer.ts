@@ -1,6 +1,6 @@
 /**
- * Makes Readys durable, one at a time. One write is in flight at a time. On a full disk it waits
- * for space; a failed sync is fatal.
+ * Writes and syncs each Ready. One write is in flight at a time. On a full disk it waits for space;
+ * a failed sync is fatal.
  */
 import type { Wal } from "../disk/wal.ts";
 import type { SnapshotMarker } from "../disk/wal_record.ts";
@@ -13,7 +13,7 @@ export class LogWriter {
   #hardState: HardState | null = null;
   #marker: SnapshotMarker | null = null;
   #spaceWaiter: (() => void) | null = null;
-  /** Resolves, never rejects, once the current write has ended. */
+  /** Resolves once the current write has ended; doesn't reject. */
   #ended: Promise<void> = Promise.resolve();
 
   constructor(wal: Wal) {
@@ -41,8 +41,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes and syncs what is held, `entries`, and the marker of a received snapshot. Waits for a
-   * write under way: Raft knows of its own, but not of one that carries nothing but a marker.
+   * Writes and syncs the held records, `entries`, and the marker of a received snapshot. Waits for
+   * a write under way: Raft knows of its own, but not of one that carries nothing but a marker.
    * @param prepare runs before the log is written: installs the received snapshot
    * @returns the marker that became durable, null when there was none; "stopped" when the writer
    * was stopped while it waited for space
@@ -88,7 +88,7 @@ export class LogWriter {
     else if (this.#wal.spaceLow && !this.#busy) this.#wal.probeSpace();
   }
 
-  /** No further write is wanted; one that waits for space is given up. */
+  /** Stops further writes; one that waits for space is abandoned. */
   stop(): void {
     this.#stopped = true;
     this.#resumeWaiting();

@@ -1,5 +1,5 @@
 /**
- * The runner of one member: proposals and messages in, Ready after Ready carried out. A write is
+ * The main loop of a member: takes proposals and messages, and processes each Ready. A write is
  * acknowledged only when it is durable on a quorum and applied. A failed sync is fatal. The member
  * yields the thread after about 10 ms of work. While one batch is being synced, the next one
  * gathers and the last one is applied.
@@ -39,7 +39,7 @@ const CATCH_UP_RECORDS = 8_000;
 /** Keys per slice of reclaiming: about 2 ms; a quarter while writes are pending. */
 const COMPACT_KEYS = { idle: 2_000, busy: 500 } as const;
 
-/** A former leader that takes longer may be cut off, and still hold what it was sent. */
+/** A former leader that takes longer may be partitioned, and still hold its proposals. */
 const FORMER_LEADER_MILLIS = 2_000;
 /** Members respond to it with "not understood". */
 const EMPTY_REQUEST = encodeObject({});
@@ -211,7 +211,7 @@ export class Member {
     this.#tickers.push(ticker);
   }
 
-  /** Resolves once this member knows a leader and has applied what was committed by then. */
+  /** Resolves once this member knows a leader and has applied all entries committed by then. */
   get serving(): Promise<void> {
     return this.#serving.promise;
   }
@@ -221,7 +221,7 @@ export class Member {
    * @param kind from `COMMAND`
    * @param body the etcd request message's bytes; copied
    * @param identity the authenticated user, if any
-   * @param done called once, never before this returns
+   * @param done called once, asynchronously
    */
   submit(
     kind: CommandKind,
@@ -235,7 +235,7 @@ export class Member {
     else if (!this.#writer.busy) this.#wake();
   }
 
-  /** As `submit`, with no caller that waits, and never through another leader. */
+  /** Like `submit`, but without a waiting caller and without forwarding to another leader. */
   submitAsLeader(kind: CommandKind, body: Uint8Array, identity?: Identity): void {
     this.#raft.propose(encodeAlone(kind, body, identity));
     this.#wake();
@@ -340,7 +340,7 @@ export class Member {
     this.#wake();
   }
 
-  /** Stops; what was acknowledged is durable already. */
+  /** Stops; acknowledged writes are already durable. */
   close(): Promise<void> {
     this.#stop({ kind: "stopped" });
     return this.#closed ??= this.#release();
@@ -430,7 +430,7 @@ export class Member {
    * the leader's response to a later message, or after its connection has closed.
    */
   async #queryFormerLeaders(term: number): Promise<void> {
-    // The new leader rejects what names an earlier term.
+    // The new leader rejects proposals for an earlier term.
     const isCurrent = () => this.#failure === null && this.#raft.proposalTerm === term;
     if (!isCurrent()) return;
     for (const id of this.#proposals.formerLeaders(term)) {
@@ -456,7 +456,7 @@ export class Member {
     if (this.#writer.hasMarker && !this.#writer.busy) void this.#write(null);
   }
 
-  /** Writes one Ready (or only a snapshot's marker) and goes on once it is durable. */
+  /** Writes one Ready, or only a snapshot's marker, and continues once it is durable. */
   async #write(ready: Ready | null): Promise<void> {
     const received = ready?.snapshot ?? null;
     const entries = ready?.entries ?? [];
@@ -599,7 +599,7 @@ export class Member {
     this.#log("error", message, { directory });
   }
 
-  /** Ends this member for good: after an error nothing may be acknowledged any more. */
+  /** Stops this member permanently: nothing must be acknowledged after an error. */
   fail(error: unknown): void {
     if (this.#failure !== null) return;
     const failed = memberErrorOf(this.#blame(error), this.config.dataDirectory);

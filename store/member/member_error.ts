@@ -11,7 +11,7 @@ export type MemberErrorKind =
   | "configuration"
   /** The disk returned an error. */
   | "disk"
-  /** Data of this member is missing, damaged or older than what it acknowledged. */
+  /** This member's data is missing, damaged or older than its acknowledged writes. */
   | "data"
   /** The cluster removed this member. */
   | "removed"
@@ -31,13 +31,13 @@ export class MemberError extends Error {
   }
 }
 
-/** @returns what to do about data of a member that can't be used */
+/** @returns advice for a member whose data is unusable */
 export function recoveryAdvice(dataDirectory: string): string {
   return "restore a snapshot of the cluster or, if its other members have the data, remove this " +
     `member from the cluster, delete ${dataDirectory} and add the member again`;
 }
 
-/** @returns an error of the member in `dataDirectory` as one that says what to do */
+/** @returns an error of the member in `dataDirectory`, with advice added */
 export function memberErrorOf(error: unknown, dataDirectory: string): MemberError {
   if (error instanceof MemberError) return error;
   const detail = error instanceof Error ? error.message : String(error);

@@ -1,4 +1,7 @@
-/** One member from its door: durable, restartable, honest about a failing or full disk. */
+/**
+ * Tests of one member through its public interface: durability, restarts, and a failing or full
+ * disk.
+ */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
@@ -37,7 +40,7 @@ async function keysOf(store: Store, serializable = false): Promise<string[]> {
   return response.kvs.map((kv) => text(kv.key));
 }
 
-Deno.test("what was acknowledged is there after power was lost", async () => {
+Deno.test("acknowledged writes survive a power loss", async () => {
   const disk = new FakeDisk();
   const { store } = await open(disk);
   for (let i = 10; i < 30; i++) equal((await put(store, `k${i}`)).kind, "put");
@@ -65,7 +68,7 @@ async function writeUntilPowerFails(disk: FakeDisk): Promise<string[]> {
   return acknowledged;
 }
 
-Deno.test("power lost at any operation: nothing acknowledged is lost, snapshots included", async () => {
+Deno.test("no acknowledged write is lost in a power loss at any operation, snapshots included", async () => {
   const quiet = new FakeDisk();
   equal((await writeUntilPowerFails(quiet)).length, 12);
   ok(quiet.paths().some((path) => path.endsWith(".snap") && !path.includes("0001-")));
@@ -100,7 +103,7 @@ Deno.test("snapshots replace the log, and a restart starts from one", async () =
   await again.close();
 });
 
-Deno.test("a damaged newest snapshot is passed over for the one before", async () => {
+Deno.test("falls back to the previous snapshot if the newest is damaged", async () => {
   const disk = new FakeDisk();
   const { store } = await open(disk, { snapshotCount: 5, snapshotCatchUpEntries: 2 });
   for (let i = 0; i < 60; i++) await put(store, `k${10 + i % 20}`, "z".repeat(1500));
@@ -139,7 +142,7 @@ Deno.test("rejects a damaged snapshot from a leader, because no other file holds
   await rejects(open(disk), /the log ends at 1, yet it names a snapshot of 90/);
 });
 
-Deno.test("a directory that lost its log, or the log's first segment, is not taken for a new one", async () => {
+Deno.test("a directory without its log, or its first segment, is not treated as new", async () => {
   const disk = new FakeDisk();
   const { store } = await open(disk, { snapshotCount: 5, snapshotCatchUpEntries: 2 });
   for (let i = 0; i < 60; i++) await put(store, `k${10 + i % 20}`, "z".repeat(1500));
@@ -233,7 +236,7 @@ Deno.test("a full disk accepts deletes, also in transactions, and lease renewals
   await store.close();
 });
 
-Deno.test("a snapshot that finds the disk full rests a second, though a follower waits", async () => {
+Deno.test("a snapshot backs off for a second on a full disk, even if a follower waits", async () => {
   const disk = new FakeDisk();
   const timer = new FakeTimer();
   const policy = { snapshotCount: 1_000, snapshotLogBytes: 1_000_000 };
@@ -327,7 +330,7 @@ Deno.test("a data directory has one member at a time", async () => {
   await (await open(disk)).store.close();
 });
 
-Deno.test("every problem of a configuration is named at once", async () => {
+Deno.test("reports all problems of a configuration together", async () => {
   const options = { name: "", electionTimeoutMillis: 100, advertisePeerUrls: ["ftp://x"] };
   await rejects(
     open(new FakeDisk(), options),
@@ -351,7 +354,7 @@ Deno.test("an expired lease deletes its keys", async () => {
   await store.close();
 });
 
-Deno.test("a lease that asks for no ID gets one of its own", async () => {
+Deno.test("a lease without a requested ID gets a generated one", async () => {
   const { store } = await open(new FakeDisk());
   const ids = new Set<bigint>();
   for (let i = 0; i < 3; i++) {
@@ -366,7 +369,7 @@ Deno.test("a lease that asks for no ID gets one of its own", async () => {
   await store.close();
 });
 
-Deno.test("watchers hear each revision once, in order, from any start", async () => {
+Deno.test("watchers receive each revision once, in order, from any start", async () => {
   const { store } = await open(new FakeDisk());
   const live: number[] = [];
   store.watch({ key: bytes("k"), rangeEnd: bytes("l") }, (notice) => {

@@ -27,7 +27,7 @@ export function confOf(voters: readonly bigint[]): ConfState {
 
 export class Membership {
   readonly #members = new Map<bigint, MemberRecord>();
-  /** Ids are never used again, so that a removed member can't come back with its old log. */
+  /** IDs are not reused, so that a removed member can't rejoin with its old log. */
   readonly #removed = new Set<bigint>();
 
   constructor(members: readonly MemberRecord[] = []) {
@@ -90,7 +90,7 @@ export class Membership {
     });
   }
 
-  /** @returns the list and configuration in a snapshot's head, or null when the bytes are none */
+  /** @returns the list and configuration in a snapshot's header, or null for malformed bytes */
   static decode(bytes: Uint8Array): { membership: Membership; conf: ConfState } | null {
     const value = decodeJson(bytes);
     if (!isRecord(value) || !isRecord(value.conf) || !Array.isArray(value.members)) return null;
@@ -114,7 +114,7 @@ export function encodeMember(member: MemberRecord): Uint8Array {
   return encodeJson(member);
 }
 
-/** @returns the member in a change's context, or null when the bytes are none */
+/** @returns the member in a change's context, or null for malformed bytes */
 export function decodeMember(bytes: Uint8Array): MemberRecord | null {
   return toMember(decodeJson(bytes));
 }

@@ -1,6 +1,6 @@
 /**
- * Puts a member together: lock, recovery, runner, leases, upkeep, peers. Only one member at a time
- * can open a data directory.
+ * Assembles a member: lock, recovery, main loop, leases, periodic tasks, peers. Only one member at
+ * a time can open a data directory.
  */
 import type { StoreDeps } from "../deno_runtime.ts";
 import type { WalIdentity } from "../disk/wal.ts";
@@ -21,7 +21,7 @@ import { type FirstStart, runFirstStart, startsEmpty } from "./first_start.ts";
 import { decodeObject, encodeObject, type PeerResponse } from "./peer_calls.ts";
 import { startUpkeep } from "./upkeep.ts";
 
-/** A started member and what hangs on it. */
+/** A started member and its components. */
 export interface OpenedMember {
   readonly member: Member;
   readonly leases: Leases;
@@ -57,13 +57,13 @@ export async function openMember(options: StoreOptions, deps: StoreDeps): Promis
   }
 }
 
-/** Errors of the disk are given a way out; the rest say what to do already. */
+/** Adds advice to disk errors; the others already have it. */
 function openError(error: unknown, dataDirectory: string): unknown {
   const found = memberErrorOf(error, dataDirectory);
   return found.kind === "disk" ? found : error;
 }
 
-/** @returns what gives the directory back, or null while another process holds it */
+/** @returns a function that unlocks the directory, or null while another process holds it */
 function claimDirectory(directory: string, disk: Disk): (() => void) | null {
   try {
     disk.makeDirectory(directory);

@@ -1,5 +1,5 @@
 /**
- * Commands on their way through the log: gathered into batches, then waited for.
+ * Pending commands: collects them into batches and waits for their outcomes.
  *
  *   entry data := proposer's member id u64, batch id u64, batch of store/mvcc/command.ts
  */
@@ -51,7 +51,7 @@ export interface Batch {
 
 interface ProposedBatch {
   readonly batch: Batch;
-  /** Of the leader that it went to; 0 when it may have arrived in a snapshot. */
+  /** Of the leader that it was sent to; 0 if a snapshot may include it. */
   readonly term: number;
   /** That leader, if it might pass the batch on after its term; 0n for all later releases. */
   readonly mayPassOn: bigint;
@@ -141,7 +141,7 @@ export class Proposals {
     this.#waiting.set(batch.id, { batch, term, mayPassOn });
   }
 
-  /** @returns leaders of terms before `term` that might still pass on what they were sent */
+  /** @returns leaders of terms before `term` that might still forward proposals */
   formerLeaders(term: number): ReadonlySet<bigint> {
     const leaders = new Set<bigint>();
     for (const one of this.#waiting.values()) {
@@ -150,7 +150,7 @@ export class Proposals {
     return leaders;
   }
 
-  /** A former leader has handled, or will never see, what it was sent before `term`. */
+  /** A former leader has handled, or will not receive, the proposals sent before `term`. */
   forgetLeader(id: bigint, term: number): void {
     for (const one of this.#waiting.values()) {
       if (one.mayPassOn !== id || one.term >= term) continue;
@@ -171,7 +171,9 @@ export class Proposals {
     for (const batch of lost.reverse()) this.putBack(batch);
   }
 
-  /** A snapshot took the place of entries: what waits may be in it, so it is not queued again. */
+  /**
+   * A snapshot replaced entries and may include waiting proposals, so they are not queued again.
+   */
   forgetTerms(): void {
     for (const one of this.#waiting.values()) {
       this.#waiting.set(one.batch.id, { ...one, term: 0 });
@@ -190,7 +192,7 @@ export class Proposals {
     return batch;
   }
 
-  /** Fails whatever has waited past its deadline, queued or proposed. */
+  /** Fails all queued and proposed commands that are past their deadline. */
   expire(now: number, failure: StoreFailure): void {
     for (const { batch } of this.#waiting.values()) {
       if (batch.deadline > now) break;

@@ -11,7 +11,7 @@ export type ReadDone = (failure: StoreFailure | null) => void;
 
 interface Round {
   readonly requestId: bigint;
-  /** Number of the first read that came too late for it. */
+  /** Number of the first read that arrived too late for it. */
   readonly end: number;
   /** When the request is repeated, as it may be lost. */
   retryAt: number;

@@ -28,7 +28,7 @@ export function refuseAdd(
   return voters.length > 1 && count(voters, "isStable") < needed ? "unhealthy" : null;
 }
 
-/** @returns why a voting member may not be removed now, or null */
+/** @returns why a voting member can't be removed now, or null */
 export function refuseRemove(
   voters: readonly VoterHealth[],
   id: bigint,
@@ -40,7 +40,7 @@ export function refuseRemove(
   return count(voters, "isStable") - 1 < quorumOf(voters.length - 1) ? "unhealthy" : null;
 }
 
-/** @returns why a learner that has caught up may not vote yet, or null */
+/** @returns why a learner that has caught up can't be promoted yet, or null */
 export function refusePromote(voters: readonly VoterHealth[]): ReconfigurationRefusal | null {
   const started = count(voters, "isStarted") + 1;
   return started < quorumOf(voters.length + 1) ? "notEnoughStarted" : null;

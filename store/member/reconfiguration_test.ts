@@ -16,7 +16,7 @@ function voters(states: string): VoterHealth[] {
   }));
 }
 
-Deno.test("a member is added only where a quorum stays without it", () => {
+Deno.test("a member is added only if there is a quorum without it", () => {
   const rows = [
     ["S", null, null],
     ["SS", null, null],
@@ -35,7 +35,7 @@ Deno.test("a member is added only where a quorum stays without it", () => {
   }
 });
 
-Deno.test("a member is removed only where the others keep a quorum", () => {
+Deno.test("a member is removed only if the others keep a quorum", () => {
   const rows = [
     ["S", 1n, "notEnoughStarted"],
     ["SS", 2n, null],
@@ -57,7 +57,7 @@ Deno.test("a member is removed only where the others keep a quorum", () => {
   }
 });
 
-Deno.test("a learner votes only where that leaves enough started members", () => {
+Deno.test("a learner is promoted only if enough members have started", () => {
   equal(refusePromote(voters("S")), null);
   equal(refusePromote(voters("SN")), null);
   equal(refusePromote(voters("SNN")), "notEnoughStarted");

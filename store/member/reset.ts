@@ -1,7 +1,7 @@
 /**
- * Makes the member of a data directory the only one of a new cluster: the way out when most of the
- * other members are lost for good. All log entries are kept, committed or not, because the last
- * ones may have been acknowledged.
+ * Turns the member of a data directory into a new single-member cluster, to recover from the
+ * permanent loss of a quorum. All log entries are kept, committed or not, because the last ones may
+ * have been acknowledged.
  */
 import type { StoreDeps } from "../deno_runtime.ts";
 import { StateMachine } from "../mvcc/state_machine.ts";

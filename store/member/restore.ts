@@ -1,6 +1,6 @@
 /**
- * A data directory from an etcd database file, as `etcdutl snapshot restore` makes one.
- * It starts as a new cluster that holds the file's data and knows nothing of the old members.
+ * A data directory from an etcd database file, as `etcdutl snapshot restore` makes one. It starts
+ * as a new cluster with the file's data and without the old members.
  */
 import { createHash } from "node:crypto";
 import type { StoreDeps } from "../deno_runtime.ts";

@@ -1,6 +1,6 @@
 /**
- * Decides when the log has grown enough, writes a snapshot a slice at a time, and forgets what it
- * replaces. It works in time slices, and retains everything that the oldest kept snapshot needs.
+ * Writes a snapshot in time slices when the log has grown enough, and removes the data that it
+ * replaces. Everything that the oldest kept snapshot needs is retained.
  */
 import { isDiskFull } from "../disk/disk_full.ts";
 import {
@@ -89,16 +89,16 @@ export class Snapshotter {
     return (this.#running?.head ?? this.#adopting)?.index ?? null;
   }
 
-  /** Counts what was applied since the last snapshot. */
+  /** Counts the entries applied since the last snapshot. */
   count(entries: number, bytes: number): void {
     this.#entries += entries;
     this.#bytes += bytes;
   }
 
   /**
-   * True if a snapshot should start. A snapshot as large as the log it replaces is not worth
-   * writing yet, so the disk never writes more for snapshots than for the log.
-   * @param isWanted a follower waits for one, whatever it costs
+   * True if a snapshot should start. A snapshot waits until the log is larger than it, so snapshots
+   * write no more bytes than the log.
+   * @param isWanted a follower needs one, so it is written regardless of cost
    * @param largeBytes the size of the large values in all retained versions
    */
   isDue(isWanted: boolean, largeBytes = 0): boolean {
@@ -128,8 +128,8 @@ export class Snapshotter {
   /**
    * Writes one slice.
    * @param isBusy whether other work waits for the thread
-   * @returns null when the next slice may follow; a `Promise` when a sync comes first: of null, or
-   * of the marker of the finished snapshot
+   * @returns null if the next slice can follow; a `Promise` if a sync is needed first, which
+   *   resolves to null or to the marker of the finished snapshot
    * Errors: rejects when a write or sync fails, except on a full disk: then it is tried again
    * later.
    */

@@ -1,4 +1,4 @@
-/** Callers that wait in a row for outcomes; all wait for the same time at most. */
+/** A queue of callers that wait for outcomes, all with the same timeout. */
 
 interface Waiter<Outcome> {
   readonly done: (outcome: Outcome) => void;
@@ -21,7 +21,7 @@ export class Waiters<Outcome> {
 
   /**
    * @param done called once
-   * @param deadline milliseconds, never before that of an earlier caller
+   * @param deadline milliseconds; not before that of an earlier caller
    */
   add(done: (outcome: Outcome) => void, deadline: number): void {
     this.#waiters.push({ done, deadline });

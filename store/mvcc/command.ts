@@ -12,7 +12,7 @@ import { EMPTY_BYTES, ProtoWriter, putVarint, varintSize } from "../base/protobu
 import type { Identity } from "./outcome.ts";
 import type { StoreFailure } from "./types.ts";
 
-/** Kind bytes; they are stored in logs, so a number is never given a second meaning. */
+/** Kind bytes; they are stored in logs, so numbers must not be reused. */
 export const COMMAND = {
   put: 1, // PutRequest
   deleteRange: 2, // DeleteRangeRequest
@@ -147,7 +147,7 @@ export class BatchReader {
   }
 }
 
-/** A parsed header that one apply loop reuses; `failed` says the bytes were malformed. */
+/** A parsed header that one apply loop reuses; `failed` is set for malformed bytes. */
 export class CommandView {
   kind = 0;
   requestId = 0;
@@ -199,7 +199,7 @@ export class CommandView {
 }
 
 /**
- * Names what is wrong with bytes that should have been a request.
+ * Describes the problem with a malformed request.
  * @param what the message's name.
  * @returns the failure the client sees.
  */

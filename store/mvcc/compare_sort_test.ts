@@ -1,4 +1,4 @@
-/** Tables of what a compare means for each target and of the order each sort gives. */
+/** Table tests of compare targets and sort orders. */
 import assert from "node:assert/strict";
 import { bytes, Drive, text } from "../../tests/support/mvcc/drive.ts";
 import type { Compare, CompareResult, SortTarget } from "./types.ts";
@@ -98,7 +98,7 @@ Deno.test("compare: a range holds when every key of it does", () => {
   }
 });
 
-/** Equal values stay in key order, whichever way the sort goes. */
+/** Equal values stay in key order in both sort directions. */
 const SORTS: readonly [SortTarget, string, string][] = [
   ["key", "a b c", "c b a"],
   ["version", "c b a", "a b c"],

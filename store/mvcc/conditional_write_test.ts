@@ -97,7 +97,7 @@ function run(drive: Drive, step: Step, isLong: boolean): unknown {
   }
 }
 
-Deno.test("a conditional write does what the same transaction as objects does", () => {
+Deno.test("a conditional write has the same effect as the fully decoded transaction", () => {
   fc.assert(
     fc.property(fc.array(STEP, { maxLength: 40 }), (steps) => {
       const [short, long] = [new Drive(), new Drive()];
@@ -111,7 +111,7 @@ Deno.test("a conditional write does what the same transaction as objects does", 
   );
 });
 
-Deno.test("one compare of a key's revision and one write of it are read the short way, nothing else", () => {
+Deno.test("only a compare of one key's revision with one write of that key takes the fast path", () => {
   const key = bytes("key");
   const put = { kind: "put", key, value: bytes("value") } as const;
   const compare = { key, target: "mod", result: "equal", value: 5 } as const;

@@ -1,5 +1,5 @@
 /**
- * Executes data requests on the map: what a put, a delete, a range and a transaction mean.
+ * Executes put, delete, range and transaction requests on the map.
  * Source: etcd's apply: compare, then check the chosen branch, then execute it.
  */
 import type { LeaseTable } from "./lease/lease_table.ts";
@@ -111,7 +111,7 @@ export class Executor {
     return response;
   }
 
-  /** Deletes keys by id in one revision, in the order given; what the end of a lease does. */
+  /** Deletes keys by ID in one revision, in the given order; used when a lease ends. */
   deleteKeys(ids: readonly number[]): void {
     this.#kv.begin();
     for (const id of ids) this.#delete(id);
@@ -193,7 +193,7 @@ export class Executor {
     }
   }
 
-  /** Finds what would fail in the chosen branch, before anything is written. */
+  /** Finds errors in the chosen branch before anything is written. */
   #checkBranch(
     request: TxnRequest,
     path: readonly boolean[],

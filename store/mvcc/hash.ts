@@ -1,6 +1,6 @@
 /**
- * One number for the whole data at a revision, equal on members that hold equal data. The hash is
- * independent of a member's segments and of the progress of its background compaction.
+ * A hash of all data at a revision, equal on members with equal data. The hash is independent of a
+ * member's segments and of the progress of its background compaction.
  * Source: the idea of etcd's HashKV; the number itself is our own.
  */
 import type { HashOutcome, HashReader } from "./api.ts";

@@ -223,7 +223,7 @@ class Comparison {
     } else assert.equal(point.length, 0);
   }
 
-  /** Puts the state into the same machine again from its snapshot: hash equal, watches go on. */
+  /** Restores the machine from its own snapshot: the hash stays equal, and watches continue. */
   #restore(): void {
     const { drive } = this;
     const hash = drive.hash();
@@ -274,7 +274,7 @@ class Comparison {
     this.#compareWatches();
   }
 
-  /** Delivers all events, then compares what each watcher received. */
+  /** Delivers all events, then compares each watcher's events. */
   #compareWatches(): void {
     runOut("delivery", () => {
       for (const watcher of this.slow.splice(0)) if ("resume" in watcher) watcher.resume();

@@ -42,7 +42,7 @@ export function checkWatchRange({ key, rangeEnd }: WatchRequest): StoreFailure |
 /**
  * Checks a transaction and everything in it.
  * @param request decoded transaction.
- * @param maxTxnOps operations allowed in one branch; nested ones share what is left.
+ * @param maxTxnOps operations allowed in one branch; nested ones share the remainder.
  * @returns the first failure.
  */
 export function checkTxn(request: TxnRequest, maxTxnOps: number): StoreFailure | undefined {

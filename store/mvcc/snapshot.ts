@@ -1,5 +1,5 @@
 /**
- * The whole state as a stream of bytes at one revision, and the way back.
+ * Serialises the whole state at one revision, and restores it.
  *
  *   stream := "BALSAKV1", { type byte, u32 length little endian, payload }*
  *   1 meta   { revision 1, compact 2, finished compaction 3, auth enabled 4, auth revision 5 }
@@ -113,8 +113,8 @@ export interface SnapshotParts extends Pick<MachineState, "auth" | "alarms"> {
 }
 
 /**
- * Puts the stream together: `begin`, leases, records with the base first, `end`; `take` what is
- * there.
+ * Assembles the stream: `begin`, leases, records with the base first, `end`; `take` returns the
+ * pending bytes.
  */
 export class SnapshotEncoder {
   readonly #writer = new ProtoWriter(1 << 16);

@@ -1,4 +1,4 @@
-/** Snapshots: equal after a round trip, consistent while writes and compactions go on. */
+/** Tests that snapshots round-trip, and stay consistent during writes and compactions. */
 import assert from "node:assert/strict";
 import { encodeAlarm, encodeName, encodeUserAdd } from "./admin_codec.ts";
 import { bytes, Drive } from "../../tests/support/mvcc/drive.ts";
@@ -11,7 +11,7 @@ function restored(from: Uint8Array): Drive {
   return drive;
 }
 
-Deno.test("a snapshot shows one revision while writes go on", () => {
+Deno.test("a snapshot has one revision despite concurrent writes", () => {
   const drive = new Drive();
   for (let i = 0; i < 100; i++) drive.put(`k${i % 30}`, `${i}`);
   drive.compact(60);
@@ -35,7 +35,7 @@ Deno.test("a snapshot shows one revision while writes go on", () => {
   assert.equal(copy.machine.size().keyCount, 30);
 });
 
-Deno.test("leases, users, roles and alarms travel too", () => {
+Deno.test("a snapshot includes leases, users, roles and alarms", () => {
   const drive = new Drive();
   drive.grant(-3n, 30);
   drive.put("k", "", { lease: -3n });

@@ -110,7 +110,7 @@ export class StateMachine {
     return this.#state.leases;
   }
 
-  /** Users and roles, to read; changes come as commands. */
+  /** Users and roles, read-only; changes are commands. */
   get auth(): Auth {
     return this.#state.auth;
   }
@@ -168,7 +168,7 @@ export class StateMachine {
     return reader.failed ? malformed("batch") : undefined;
   }
 
-  /** Watchers come first, so that they get previous values without a copy. */
+  /** Watchers are notified first, so that they get previous values without a copy. */
   #finishEntry(): void {
     this.#hub.publish();
     this.#state.kv.history.large.shrinkReplaced();
@@ -292,7 +292,7 @@ export class StateMachine {
       openRangeCursor(this.#state.kv, request);
   }
 
-  /** Errors: `auth` when the identity may not read the range. */
+  /** Errors: `auth` if the identity lacks permission to read the range. */
   watch(
     request: WatchRequest,
     onNotice: NoticeListener,

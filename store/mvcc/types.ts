@@ -84,7 +84,7 @@ export interface RangeResponse {
   readonly revision: number;
   readonly kvs: readonly KeyValue[];
   readonly more: boolean;
-  /** Keys in the range, whatever the limit. */
+  /** Keys in the range, regardless of the limit. */
   readonly count: number;
 }
 

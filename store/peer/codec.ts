@@ -26,13 +26,13 @@ export const FRAME = {
 
 /** Larger frames are a protocol error. */
 export const MAX_FRAME_BYTES = 128 * 1024 * 1024;
-/** A peer that is further behind loses messages instead of filling our memory. */
+/** A peer that is further behind loses messages, which bounds this member's memory. */
 export const MAX_BUFFERED_BYTES = 64 * 1024 * 1024;
 const PREFIX_BYTES = 5;
 const MESSAGE_BYTES = 76;
 const ENTRY_BYTES = 21;
 
-/** Numbers on the wire; a number is never given a second meaning. */
+/** Numbers on the wire; they must not be reused. */
 const TYPES: readonly MessageType[] = [
   "append",
   "appendResponse",

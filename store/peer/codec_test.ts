@@ -1,4 +1,4 @@
-/** The peer protocol. */
+/** Tests of the peer protocol. */
 import { deepEqual, equal } from "node:assert/strict";
 import fc from "fast-check";
 import type { Message } from "../raft/types.ts";
@@ -67,7 +67,7 @@ Deno.test("rejects a truncated or extended body", () => {
   }));
 });
 
-Deno.test("any bytes are read without an exception", () => {
+Deno.test("decoding arbitrary bytes doesn't throw", () => {
   fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
     decodeMessages(bytes);
     decodeHello(bytes);
@@ -94,7 +94,7 @@ Deno.test("a frame of length zero or beyond the limit ends the stream", () => {
   }
 });
 
-Deno.test("a greeting of another version is not understood", () => {
+Deno.test("rejects a greeting of another version", () => {
   const hello = { clusterId: 1n, from: 2n, to: 3n };
   const bytes = encodeHello(hello);
   deepEqual(decodeHello(bytes), hello);

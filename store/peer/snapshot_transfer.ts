@@ -1,6 +1,6 @@
 /**
- * Both ends of a snapshot's way from the leader's disk to a follower's. A transfer resumes after a
- * broken connection, and the file is verified before use.
+ * Sender and receiver of a snapshot transfer from the leader to a follower. A transfer resumes
+ * after a broken connection, and the file is verified before use.
  */
 import { openSnapshotFile, snapshotName } from "../disk/snapshot_file.ts";
 import type { Disk, DiskFile, Timer } from "../interfaces.ts";
@@ -114,7 +114,7 @@ export class IncomingSnapshot {
     return null;
   }
 
-  /** The connection broke; what arrived stays for the next attempt. */
+  /** The connection broke; the received part is kept for the next attempt. */
   suspend(): void {
     this.#file.close();
   }

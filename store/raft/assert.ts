@@ -5,7 +5,7 @@
 
 /**
  * Crashes the process's Raft core when one of its own invariants is broken.
- * @param condition what must hold
+ * @param condition the invariant
  * @param invariant the sentence to print when it does not
  * Errors: throws when `condition` is false.
  */

@@ -38,9 +38,7 @@ export function encodeConfChange(change: ConfChange): Uint8Array {
   return bytes;
 }
 
-/**
- * Reads bytes that came from a peer or a disk. @returns null when they are no membership change.
- */
+/** Parses bytes from a peer or a disk. @returns null if they are not a membership change. */
 export function parseConfChange(bytes: Uint8Array): ConfChange | null {
   if (bytes.length < headerBytes || bytes[0] !== version) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -1,6 +1,6 @@
 /**
- * Two members hold logs that no run of Raft produces: one of them lost entries that were durable,
- * as when its disk was replaced or restored from an old copy.
+ * Detects logs that Raft can't produce: one of two members lost durable entries, as when its disk
+ * was replaced or restored from an old copy.
  */
 export class LogContradiction extends Error {
   /** Whose log lacks entries: the leader's, and a majority's with it, or this member's. */

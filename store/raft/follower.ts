@@ -93,7 +93,7 @@ function stepAppend(r: RaftState, message: Message): void {
 }
 
 /**
- * Every leader holds what was committed before its term (Leader Completeness).
+ * Every leader has all entries committed before its term (Leader Completeness).
  * Errors: throws LogContradiction when this one does not.
  */
 function checkCommitted({ log }: RaftState, { entries, index, logTerm }: Message): void {
@@ -111,7 +111,7 @@ function checkCommitted({ log }: RaftState, { entries, index, logTerm }: Message
   for (const entry of entries) check(entry.index, entry.term);
 }
 
-/** A leader's entries have no gap, terms that never fall, and readable membership changes. */
+/** A leader's entries have no gaps, non-decreasing terms, and valid membership changes. */
 function isWellFormed(message: Message): boolean {
   let term = message.logTerm;
   for (let i = 0; i < message.entries.length; i++) {
@@ -132,7 +132,7 @@ function stepHeartbeat(r: RaftState, message: Message): void {
         `${message.index}`,
     );
   }
-  // And never more of the commit index than this member acknowledged.
+  // The commit index is also capped at this member's acknowledged index.
   if (message.commit > r.log.lastIndex) {
     throw new LogContradiction(
       "member",

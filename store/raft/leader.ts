@@ -1,8 +1,8 @@
 /**
  * The leader's part of Raft: proposals, replication, commits, read confirmation and leadership
  * transfer. The leader counts itself only after its own write is durable, and commits by counting
- * only entries of its own term. Handlers only note that appends are due; `sendAppends` runs once
- * per Ready, so that whatever gathered meanwhile leaves in one message per follower.
+ * only entries of its own term. Handlers only mark appends as due; `sendAppends` runs once per
+ * Ready, so that all new entries are sent in one message per follower.
  * Source: Ongaro's thesis, sections 3.5, 3.6, 3.10, 6.2 and 10.2.
  */
 import {
@@ -28,7 +28,7 @@ import {
 
 const noData = new Uint8Array(0);
 
-/** Takes office: the term's first entry is what lets earlier ones commit. */
+/** Becomes leader; the term's first entry allows earlier ones to commit. */
 export function lead(r: RaftState): void {
   r.becomeLeader();
   r.log.append(r.term, "normal", noData);
@@ -85,7 +85,7 @@ export function proposeConfChange(r: RaftState, change: ConfChange): ProposeOutc
   return outcome;
 }
 
-/** Leaves a joint configuration that says it is to be left as soon as it is in force. */
+/** Leaves a joint configuration with auto-leave as soon as it is in effect. */
 export function leaveJointIfDue(r: RaftState): void {
   if (r.role !== "leader" || !r.conf.autoLeave || r.log.applied < r.pendingConfIndex) return;
   proposeConfChange(r, leaveJoint);
@@ -150,7 +150,7 @@ function stepAppendResponse(r: RaftState, peer: Progress, message: Message): voi
   if (peer.id === r.transferee && peer.match === r.log.lastIndex) sendTimeoutNow(r, peer.id);
 }
 
-/** A follower has committed more than this log holds: it must not follow, and says so. */
+/** A follower has committed more than this log holds, so it must not follow, and reports that. */
 function sendLastIndex(r: RaftState, { id }: Progress): void {
   const message = draftAsLeader(r, "heartbeat", id);
   message.index = r.log.lastIndex;
@@ -170,7 +170,7 @@ function stepHeartbeatResponse(r: RaftState, peer: Progress, message: Message): 
   for (const read of r.reads.takeConfirmed(confirmedRound(r))) respondToRead(r, read);
 }
 
-/** Commits what a quorum holds durably, if it ends in an entry of this leader's own term. */
+/** Commits the entries that are durable on a quorum, if the last one is of this leader's term. */
 export function advanceCommit(r: RaftState): void {
   const before = r.log.commit;
   const index = r.quorumOf(matchOf);
@@ -214,7 +214,7 @@ function handOver(r: RaftState): void {
   if (best !== null && best.match === r.log.lastIndex) sendTimeoutNow(r, best.id);
 }
 
-/** Sends every follower what it lacks, as far as its flow control allows. */
+/** Sends every follower its missing entries, as far as flow control allows. */
 export function sendAppends(r: RaftState): void {
   r.appendsDue = false;
   for (const peer of r.peers) {
@@ -261,7 +261,7 @@ function sendAppend(r: RaftState, peer: Progress, empty: boolean): boolean {
 }
 
 function sendSnapshot(r: RaftState, peer: Progress): void {
-  // An unresponsive member may be lost for good; its snapshot waits until it responds to a
+  // An unresponsive member may be permanently lost; its snapshot waits until it responds to a
   // heartbeat.
   if (!peer.recentActive) return;
   const meta = r.log.snapshot;
@@ -278,7 +278,7 @@ function sendSnapshot(r: RaftState, peer: Progress): void {
   r.messages.push(message);
 }
 
-/** A newer snapshot is there; whether it is new enough shows when it is about to be sent. */
+/** A newer snapshot exists; whether it is new enough is checked before it is sent. */
 export function snapshotTaken(r: RaftState): void {
   if (!r.snapshotWanted) return;
   r.snapshotWanted = false;
@@ -309,14 +309,14 @@ function sendHeartbeats(r: RaftState): void {
   const context = BigInt(r.reads.beginRound(r.ticks));
   for (const peer of r.peers) {
     const message = draftAsLeader(r, "heartbeat", peer.id);
-    // Never above what the follower is known to hold: its own entries there may be others.
+    // Capped at the follower's match index, because its later entries may differ.
     message.commit = Math.min(peer.match, r.log.commit);
     message.context = context;
     r.messages.push(message);
   }
 }
 
-/** Begins one heartbeat round for all reads that came since the last Ready. */
+/** Starts one heartbeat round for all reads since the last Ready. */
 export function sendReadRound(r: RaftState): void {
   if (r.reads.needsRound) sendHeartbeats(r);
 }
@@ -382,7 +382,7 @@ function abortTransfer(r: RaftState): void {
   leaveJointIfDue(r);
 }
 
-/** The transport lost messages to a peer: stop assuming that what was sent arrived. */
+/** The transport lost messages to a peer, so sent entries can't be assumed to have arrived. */
 export function peerUnreachable(r: RaftState, id: bigint): void {
   const peer = r.members.get(id);
   if (peer === undefined || peer.state !== "replicate") return;

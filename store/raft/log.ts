@@ -1,8 +1,8 @@
 /**
- * The replicated log in memory: entries not forgotten yet, and five marks on them. Entries are
- * immutable once appended. Committing and writing to disk happen elsewhere. Marks, each at most the
- * next one where the runner keeps its order: applied ≤ applying ≤ min(commit, stable); stable ≤
- * handed ≤ lastIndex.
+ * The replicated log in memory: the retained entries, and five indexes into them. Entries are
+ * immutable once appended. Committing and writing to disk happen elsewhere. The indexes are
+ * ordered, provided that the runner follows the protocol: applied ≤ applying ≤ min(commit, stable);
+ * stable ≤ handed ≤ lastIndex.
  * Source: Ongaro's thesis, sections 3.5, 3.6 and 5.
  */
 import { assert } from "./assert.ts";
@@ -104,7 +104,7 @@ export class RaftLog {
   }
 
   /**
-   * A follower's append: keeps what matches, replaces what conflicts.
+   * A follower's append: keeps matching entries and replaces conflicting ones.
    * @param prevIndex index of the entry before `entries`
    * @param prevTerm its term at the leader
    * @param entries contiguous from `prevIndex + 1`

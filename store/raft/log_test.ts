@@ -112,7 +112,7 @@ Deno.test("a committed entry is never replaced", () => {
   assert.throws(() => log.tryAppend(0, 0, entriesOf(1, [2])), /never replaced/);
 });
 
-Deno.test("only what was handed out becomes durable, also when it is replaced meanwhile", () => {
+Deno.test("only entries that were handed out become durable, even if replaced meanwhile", () => {
   const log = logOf([1]);
   log.append(1, "normal", noData);
   log.append(1, "normal", noData);
@@ -189,7 +189,7 @@ Deno.test("rejects inconsistent data from the disk", () => {
   assert.throws(() => new RaftLog({ ...found, commit: 2, applied: 3 }), /applied/);
 });
 
-Deno.test("a trimmed log holds what is needed, what is not applied, and a tail", () => {
+Deno.test("a trimmed log retains needed entries, unapplied entries and a tail", () => {
   const cases = [
     { name: "nothing is applied", applied: 0, needed: 9, entries: 0, bytes: 0, first: 1 },
     { name: "alone", applied: 4, needed: 9, entries: 0, bytes: 0, first: 5 },

@@ -115,7 +115,7 @@ export class Progress {
     this.sentCommit = index;
   }
 
-  /** The snapshot never arrived: probe from what is known instead of from its index. */
+  /** The snapshot didn't arrive: probe from the match index instead of the snapshot's. */
   snapshotFailed(): void {
     this.#enter("probe");
     this.next = this.match + 1;

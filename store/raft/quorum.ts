@@ -1,6 +1,6 @@
 /**
- * Majorities, plain and joint: what a set of voters agrees on. It works without member IDs; a joint
- * configuration takes two calls and the stricter result.
+ * Simple and joint majorities of voters. It works without member IDs; a joint configuration takes
+ * two calls and the stricter result.
  * Source: Ongaro's thesis, sections 3.6 and 4.3.
  */
 

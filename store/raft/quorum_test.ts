@@ -1,4 +1,4 @@
-/** Majorities, joint and simple, against counting. */
+/** Compares simple and joint majorities with naive counting. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { jointVote, majorityIndex, majorityVote } from "./quorum.ts";

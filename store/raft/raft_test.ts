@@ -1,4 +1,4 @@
-/** The contract of Ready: what waits for the disk and what does not. */
+/** Tests of the Ready contract: which outputs wait for the disk. */
 import assert from "node:assert/strict";
 import { encodeConfChange } from "./conf_change.ts";
 import { createRaft } from "./raft.ts";
@@ -96,7 +96,7 @@ Deno.test("while a write is outstanding, later responses and entries wait for th
   assert.deepEqual(next.committed.map((entry) => entry.index), [1]);
 });
 
-Deno.test("a follower commits no further than what an append proves equal", () => {
+Deno.test("a follower commits only as far as an append proves the logs equal", () => {
   const core = coreOf({ entries: [entryOf(1, 1), entryOf(2, 1), entryOf(3, 1)] });
   core.step(
     messageOf("append", { term: 2, index: 1, logTerm: 1, entries: [entryOf(2, 1)], commit: 3 }),
@@ -144,7 +144,7 @@ Deno.test("a commit index alone needs neither sync nor an acknowledgement", () =
   assert.equal(readies[1].hardState?.commit, 2);
 });
 
-Deno.test("proposals that come together leave in one message per follower", () => {
+Deno.test("concurrent proposals are sent in one message per follower", () => {
   const core = coreOf({});
   core.campaign();
   settle(core);
@@ -192,7 +192,7 @@ Deno.test("a proposal that names a term is accepted only by that term's leader",
   assert(follower.ready().messages.every(({ type }) => type !== "propose"));
 });
 
-Deno.test("a leader whose connection broke is replaced at once, one follower after the other", () => {
+Deno.test("a disconnected leader is replaced immediately, with followers campaigning in turn", () => {
   const ticksUntilElection = (id: bigint, heardAt: number | null) => {
     const core = coreOf({}, { id, preVote: true, checkQuorum: true });
     core.step(messageOf("heartbeat", { to: id }));

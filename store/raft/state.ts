@@ -45,8 +45,8 @@ export class RaftState {
   readonly votes = new Map<bigint, boolean>();
   /**
    * A member that does not know yet of this one's removal or demotion requested its vote, and this
-   * one's longer log forbade it. If this one led then, its unknown tail could keep all others from
-   * winning for good, so it may be a candidate until it receives messages of a leader.
+   * one's longer log forbade it. If this member was the leader then, its unknown tail could prevent
+   * all others from ever winning, so it can campaign until it receives a leader's messages.
    */
   blocksElection = false;
   /** Whether the leader keeps to `KEEPS_TO_TERM`. */

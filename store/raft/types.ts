@@ -1,5 +1,5 @@
 /**
- * The vocabulary of consensus: entries, messages, Ready, and what a Raft core offers its runner.
+ * The types of Raft: entries, messages, Ready, and the core's interface to its runner.
  * Source: Ongaro's thesis (2014) and the field names of etcd-io/raft's raftpb.
  */
 
@@ -79,11 +79,11 @@ export interface Message {
   readonly entries: readonly Entry[];
   readonly reject: boolean;
   /**
-   * On a rejected append: the follower's guess where logs may match. On what only leaders
+   * On a rejected append: the follower's guess where logs may match. On messages that only leaders
    * send: `KEEPS_TO_TERM`, which members of the first version leave 0.
    */
   readonly rejectHint: number;
-  /** `snapshot` only: what the receiver must install; its bytes travel by the peer transport. */
+  /** `snapshot` only: the snapshot to install; the peer transport sends its bytes. */
   readonly snapshot: SnapshotMeta | null;
   /** Heartbeat round or read request id. */
   readonly context: bigint;
@@ -190,12 +190,12 @@ export interface RaftStatus {
   readonly leader: bigint;
   /**
    * Term that a proposal to the leader names. It is in the log before any entry of a later term, or
-   * never will be. 0 = the leader does not guarantee that.
+   * not at all. 0 = the leader does not guarantee that.
    */
   readonly proposalTerm: number;
   readonly commit: number;
   readonly applied: number;
-  /** First index the log still holds; what lies before is applied. */
+  /** The first index still in the log; all earlier entries are applied. */
   readonly firstIndex: number;
   readonly lastIndex: number;
   readonly conf: ConfState;

@@ -1,10 +1,10 @@
-/** Where a URL of `--listen-client-urls` points. */
+/** Parses a URL of `--listen-client-urls`. */
 
 export type ListenAddress =
   | { readonly kind: "http" | "https"; readonly hostname: string; readonly port: number }
   | { readonly kind: "unix"; readonly path: string };
 
-/** @returns null for what is no such URL */
+/** @returns null for an invalid URL */
 export function parseListenUrl(url: string): ListenAddress | null {
   const unix = /^unixs?:\/\/(.+)$/.exec(url);
   if (unix !== null) return { kind: "unix", path: unix[1] };

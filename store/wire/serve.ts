@@ -196,7 +196,7 @@ function refuseCertificate(exchange: HttpExchange): void {
 
 interface PortOptions {
   readonly tls: TlsServerConfig | undefined;
-  /** True if the port takes plain connections and TLS, whatever the URL says. */
+  /** True if the port accepts both plain and TLS connections, regardless of the URL's scheme. */
   readonly isBoth?: boolean;
   readonly socketThreads?: number;
 }

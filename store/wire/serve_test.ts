@@ -130,7 +130,7 @@ Deno.test("a malformed HTTP/1.1 request gets a 400 and its connection is closed"
   await serving.close(0);
 });
 
-Deno.test("a remote store over a unix socket does what the interface says", async () => {
+Deno.test("a remote store over a unix socket implements the interface", async () => {
   const directory = await Deno.makeTempDir();
   const url = `unix://${directory}/etcd.sock`;
   const serving = await serve(new FakeMember(), url);
@@ -250,7 +250,7 @@ Deno.test("a watch that is rejected for an old token reopens with a new one", as
   }
 });
 
-Deno.test("a write that its leader took along is given up once another leads", async () => {
+Deno.test("a write that was lost with its leader fails once another leader is elected", async () => {
   const member = new FakeMember();
   const serving = await serve(member);
   const endpoints = [`http://127.0.0.1:${serving.ports[0]}`];
@@ -291,7 +291,7 @@ Deno.test("a slow member's response to a write counts after a change of leader",
   }
 });
 
-Deno.test("more calls than the server takes at once wait their turn", async () => {
+Deno.test("calls beyond the server's stream limit are queued", async () => {
   const serving = await serveEtcd(
     { listenClientUrls: ["http://127.0.0.1:0"], maxConcurrentStreams: 3 },
     new FakeMember(),
@@ -307,7 +307,7 @@ Deno.test("more calls than the server takes at once wait their turn", async () =
   await serving.close(0);
 });
 
-Deno.test("an endpoint that is not there fails within the request timeout", async () => {
+Deno.test("an unreachable endpoint fails within the request timeout", async () => {
   const store = await openRemoteStore(
     { endpoints: ["http://127.0.0.1:1"], requestTimeoutMillis: 200 },
     ports,

@@ -1,4 +1,4 @@
-/** TLS: whose certificate is believed and whose is not. */
+/** Tests of which TLS certificates are trusted. */
 import "reflect-metadata";
 import assert from "node:assert/strict";
 import * as x509 from "@peculiar/x509";
@@ -108,7 +108,8 @@ async function identify(port: number, ca: string, client: Pem | null): Promise<v
   });
 }
 
-Deno.test("a client is named by its certificate only when that verifies", () => checkNames(0));
+Deno.test("a client's identity comes from its certificate only if that verifies", () =>
+  checkNames(0));
 
 Deno.test("a socket thread names a client only by a verified certificate", () => checkNames(1));
 
@@ -183,7 +184,7 @@ Deno.test("client-cert-auth admits a remote store with a certificate and no othe
   }
 });
 
-Deno.test("each connection of a remote store uses the certificate as it is by then", async () => {
+Deno.test("each connection of a remote store uses the current certificate", async () => {
   const [old, next] = [await authority("old"), await authority("next")];
   const serve = async (by: Authority, port: number) => {
     const tls = { ...await issue(by, "localhost", { server: true }), requireCert: true };
@@ -211,7 +212,7 @@ Deno.test("each connection of a remote store uses the certificate as it is by th
     serving = await serve(next, port);
     files = await pairOf(next);
     await assertResponds();
-    // Files that can't be read at the moment are no reason to forget what they held.
+    // If the files are temporarily unreadable, their last contents stay in use.
     files = null;
     await serving.close(0);
     serving = await serve(next, port);
@@ -222,7 +223,7 @@ Deno.test("each connection of a remote store uses the certificate as it is by th
   }
 });
 
-Deno.test("one port takes plain connections and TLS where both URLs name it, as in etcd", async () => {
+Deno.test("one port accepts plain and TLS connections if both URLs name it, as in etcd", async () => {
   const ours = await authority("ours");
   const ca = ours.cert.toString("pem");
   const own = await issue(ours, "localhost", { server: true });
@@ -238,7 +239,7 @@ Deno.test("one port takes plain connections and TLS where both URLs name it, as 
   const [port, same] = serving.ports;
   assert.equal(port, same);
   const key = new TextEncoder().encode("k");
-  // Larger than a read, so that it comes in parts.
+  // Larger than a read, so that it arrives in parts.
   const value = new Uint8Array(300_000).fill(7);
   const client = await issue(ours, "alice");
   try {

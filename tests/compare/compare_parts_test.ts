@@ -1,4 +1,6 @@
-/** The pure parts of the comparison: what counts as a difference, and which fields are tried. */
+/**
+ * Tests of the comparison's pure parts: the detection of differences, and the selection of fields.
+ */
 import assert from "node:assert/strict";
 import { differences, essenceOf } from "./essence.ts";
 import { fieldsOf, withValue } from "./fields.ts";

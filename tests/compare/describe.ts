@@ -4,7 +4,7 @@
  */
 import type { KubeObject } from "../../agents/api/meta.ts";
 
-/** Fields that differ from run to run, or say who wrote. */
+/** Fields that differ between runs, or identify the writer. */
 const PASSING = new Set([
   ...["uid", "resourceVersion", "creationTimestamp", "managedFields"],
   ...["hostIP", "hostIPs", "podIP", "podIPs", "clusterIP", "clusterIPs", "addresses"],
@@ -14,7 +14,7 @@ const PASSING = new Set([
   // Conditions once more, as a text with times in it, for clients of autoscaling/v1.
   "autoscaling.alpha.kubernetes.io/conditions",
 ]);
-/** A mark on objects that says which template they were made from. */
+/** A marker that identifies the template of an object. */
 const HASH_LABELS = [
   "pod-template-hash",
   "controller-revision-hash",
@@ -54,7 +54,7 @@ function sentence(message: string): string {
   return message.slice(0, 1).toUpperCase() + message.slice(1);
 }
 
-/** Replaces what is random in names wherever they occur. */
+/** Replaces the random parts of names wherever they occur. */
 function renamer(objects: readonly KubeObject[]): (line: string) => string {
   const hashes = new Map<string, string>();
   for (const { metadata, revision } of objects) {

@@ -1,7 +1,6 @@
 /**
- * PURE. The part of a response on which two API servers have to agree. Leaves out what each server
- * decides for itself: uids, versions, times, addresses, ports, random names, and the wording of
- * messages.
+ * PURE. The part of a response on which two API servers have to agree. Omits server-generated
+ * values: UIDs, versions, times, addresses, ports, random names, and the wording of messages.
  */
 import type { Json, PeerResponse } from "./peer.ts";
 
@@ -33,7 +32,7 @@ const MOMENTS = new Set([
 
 /**
  * Controllers write the status of these at any moment. The suites about controllers compare it once
- * everything is at rest.
+ * the cluster has settled.
  */
 const CONTROLLED = new Set([
   ...["Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job", "CronJob", "Pod"],
@@ -77,7 +76,7 @@ export function essenceOf(response: PeerResponse): Essence {
   return { ...common, reason: json.reason ?? "", causes: [...new Set<string>(causes)].sort() };
 }
 
-/** A value without what differs from server to server. @param name of the field that holds it */
+/** A value without its server-specific parts. @param name of the field that holds it */
 export function clean(value: Json, name = ""): Json {
   if (typeof value === "string") return cleanText(value);
   if (typeof value !== "object" || value === null) return value;

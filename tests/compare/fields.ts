@@ -16,7 +16,7 @@ type Schemas = Readonly<Record<string, Json>>;
 
 const STRINGS = ["a", "A_b!", ""];
 const MAX_ENUM_VALUES = 6;
-/** Written by the server, or not part of what differs from kind to kind. */
+/** Written by the server, or common to all kinds. */
 const SKIPPED = new Set(["managedFields", "apiVersion", "kind"]);
 /** Below a pod template, which pods cover, only fields that are this near to it are tried. */
 const TEMPLATE_DEPTH = 3;

@@ -1,4 +1,4 @@
-/** Directories of manifests: each file is applied once the one before has come to rest. */
+/** Directories of manifests: each file is applied once the previous one has settled. */
 import { compareObjects } from "./objects.ts";
 import type { Case } from "./play.ts";
 import { run } from "../system/cluster.ts";

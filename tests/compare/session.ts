@@ -1,4 +1,4 @@
-/** One case on one of the two servers: sends its requests and records what is compared. */
+/** One case on one of the two servers: sends its requests and records the results to compare. */
 import { findResource, resources } from "../../agents/api/resources.ts";
 import { pause } from "../system/store/member_process.ts";
 import { clean, type Essence, essenceOf } from "./essence.ts";

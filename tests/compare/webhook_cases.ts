@@ -155,7 +155,7 @@ async function followResponses(session: Session, kind: string): Promise<void> {
   }
 }
 
-/** A review without what only its server knows. */
+/** A review without its server-specific fields. */
 function withoutOwn({ uid: _uid, userInfo, ...request }: Json): Json {
   const cleaned = clean({ ...request, user: userInfo.username });
   for (const part of [cleaned.object, cleaned.oldObject]) delete part?.metadata?.generation;

@@ -83,7 +83,7 @@ function helmTest(name: string, replay: (ask: Ask, api: FakeApi) => Promise<void
     }, api));
 }
 
-/** Before anything else: is it there, what does it serve, what do its kinds look like. */
+/** First: reachability, discovery and OpenAPI schemas. */
 async function discover(ask: Ask): Promise<void> {
   const version = await ask("GET", "/version");
   assert.match(version.json.gitVersion, /^v1\.\d+/);
@@ -133,7 +133,7 @@ helmTest("Helm 3: install, upgrade, rollback, list, uninstall", async (ask) => {
   await expectStatus(201, ask("POST", `${DEPLOYMENTS}?${managed}`, deployment("shop:1", 1)));
   await setStatus(ask, 1, "deployed");
 
-  // Upgrade: what is there, then the difference as a strategic merge patch.
+  // Upgrade: read the current objects, then send the difference as a strategic merge patch.
   const live = await expectStatus(200, ask("GET", `${DEPLOYMENTS}/shop`));
   assert.equal(live.json.metadata.managedFields[0].manager, "helm");
   await expectStatus(201, ask("POST", SECRETS, releaseSecret(2, "pending-upgrade")));
@@ -215,7 +215,7 @@ helmTest("Helm 4: server-side apply, releases as protobuf, a hook's job, a wait"
   const bad = { ...deployment("shop:3", 1), spec: { replicass: 1 } };
   await expectStatus(400, apply(bad, DEPLOYMENTS, true));
 
-  // A hook's job: deleted if it is there, created, watched until it is done.
+  // A hook's Job: deleted if it exists, created, and watched until it is done.
   await expectStatus(404, ask("DELETE", `${JOBS}/migrate`, { propagationPolicy: "Background" }));
   const template = {
     spec: { restartPolicy: "Never", containers: [{ name: "migrate", image: "shop:2" }] },

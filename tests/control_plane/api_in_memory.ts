@@ -15,7 +15,7 @@ export interface ApiInMemory extends ShippedApi {
   readonly writes: string[];
 }
 
-/** @param options what differs from the server's defaults */
+/** @param options overrides of the server's defaults */
 export async function openApi(
   clock: ManualClock,
   options: Omit<ApiInMemoryOptions, "kubelets"> = {},

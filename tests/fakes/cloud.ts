@@ -31,7 +31,7 @@ export class FakeCloud implements CloudProvider {
       this.#do(`release ${metadata.name}`, () => void this.targets.delete(metadata.name!)),
   };
 
-  /** @param what for the log; empty = not worth a line */
+  /** @param what for the log; empty = not logged */
   async #do<T>(what: string, work: () => T): Promise<T> {
     await Promise.resolve();
     if (what !== "") this.log.push(what);

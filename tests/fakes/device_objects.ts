@@ -8,7 +8,7 @@ export const GROUP = "/apis/resource.k8s.io/v1";
 export const CLAIMS = `${GROUP}/namespaces/default/resourceclaims`;
 export const DRIVER = "gpu.example.com";
 
-/** @param more what its spec says besides its selector and its one setting */
+/** @param more fields of its spec besides its selector and its one setting */
 export async function makeClass(world: SchedulingWorld, more: object = {}): Promise<void> {
   const expression = `device.driver == "${DRIVER}"`;
   const parameters = { mode: "shared" };

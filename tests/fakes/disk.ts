@@ -122,7 +122,7 @@ export class FakeDisk implements Disk {
   }
 
   /**
-   * The disk after the machine lost power now: synced data, and of the rest what `survives` keeps.
+   * The disk after a power loss now: synced data, and the unsynced data that `survives` selects.
    * @param survives default: nothing that was not synced survives
    */
   crash(survives: SectorChooser = () => false): FakeDisk {

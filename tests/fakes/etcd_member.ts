@@ -269,7 +269,7 @@ export class FakeMember implements MemberApi {
 
 type Names = { readonly kind: "names"; readonly names: readonly string[] };
 
-/** Hashes by reversing and issues tokens that name their user: enough to see what passes by. */
+/** Hashes by reversing, and issues tokens that name their user, so that tests can inspect both. */
 class FakeAuth implements AuthApi {
   readonly #machine: StateMachine;
 

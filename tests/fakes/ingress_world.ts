@@ -59,7 +59,7 @@ export async function pairFor(...names: string[]) {
 export async function withIngress(
   act: (world: World) => Promise<void>,
   options: Partial<IngressOptions> = {},
-  /** Makes what the cluster has before the proxy starts. */
+  /** Creates the cluster's initial objects before the proxy starts. */
   prepare: (client: Client) => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
   const api = new MemoryApi(systemClock);

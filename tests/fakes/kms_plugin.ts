@@ -65,7 +65,7 @@ export class FakeKmsPlugin {
     this.#server = null;
   }
 
-  /** Forgets a key, so that nothing that it sealed opens again. */
+  /** Deletes a key, so that its ciphertexts can't be decrypted. */
   destroy(keyId: string): void {
     this.#keys.delete(keyId);
   }

@@ -339,7 +339,7 @@ const REMOVAL = "$deleteFromPrimitiveList/";
 
 /** JSON merge patch, RFC 7386, and the directives of strategic merges that components send. */
 function merge(target: unknown, patch: unknown): unknown {
-  // A list takes the place of the old one, be that asked for or not.
+  // A list always replaces the old one.
   if (Array.isArray(patch)) return patch.filter((one) => one?.$patch !== "replace");
   if (patch === null || typeof patch !== "object") return patch;
   const from = target !== null && typeof target === "object" ? target : {};

@@ -29,7 +29,7 @@ class MemoryEnd implements ByteSocket {
     if (this.#onRead !== null) void this.#feed(this.#onRead);
   }
 
-  /** Reads on once the reader is done with what it has. */
+  /** Continues reading once the reader has handled its data. */
   async #feed(onRead: (bytes: Uint8Array) => void | Promise<void>): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;

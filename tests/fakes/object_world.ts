@@ -102,7 +102,7 @@ export class ObjectWorld {
     }
   }
 
-  /** @returns the name of what was created or deleted */
+  /** @returns the name of the created or deleted object */
   #apply(write: Write): string | undefined {
     const store = this.#storeOf(write.resource);
     switch (write.kind) {

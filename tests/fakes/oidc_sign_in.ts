@@ -7,7 +7,7 @@ import { createHash, randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { type OidcProvider, tokenOf } from "./oidc_provider.ts";
 
-/** A client's registration, and what the next users get. */
+/** A client's registration, and the results of the next sign-ins. */
 export interface SignInPages {
   redirectUrl: string;
   /** Null = a public client. */

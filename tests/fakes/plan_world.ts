@@ -31,7 +31,7 @@ export class PlanWorld {
     return [...new Set(this.#controller.watches.map(({ resource }) => resource.plural))];
   }
 
-  /** Shows the informers what there is now. @param plural of one resource; default all. */
+  /** Delivers the current state to the informers. @param plural of one resource; default all. */
   look(plural?: string): void {
     for (const one of plural === undefined ? this.plurals : [plural]) {
       this.#seen.set(one, this.api.all(one));

@@ -17,7 +17,7 @@ export interface WebhookServer {
   readonly url: string;
   readonly port: number;
   readonly caBundle: string;
-  /** `request` of every review, or what came without one, with the path and who brought it. */
+  /** `request` of every review, or the body if it has none, with the path and the caller. */
   readonly seen: {
     readonly path: string;
     readonly request: Json;

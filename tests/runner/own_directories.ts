@@ -24,14 +24,14 @@ exec "$@"`;
 const COMMAND = ["unshare", "--mount", "sh", "-c", SCRIPT, "/mnt"];
 
 /**
- * @returns words before a command that is to run with its own directories; none if this user can't
- *   have them
+ * @returns a command prefix that gives a command its own directories; empty if this user can't have
+ *   them
  */
 export function ownDirectories(): Promise<readonly string[]> {
   return ifPermitted(COMMAND);
 }
 
-/** @returns the words if this user can run a command after them, otherwise none */
+/** @returns the prefix if this user can run a command with it, otherwise an empty one */
 export async function ifPermitted(words: readonly string[]): Promise<readonly string[]> {
   const [program, ...args] = [...words, "true"];
   const { success } = await new Deno.Command(program, { args, stderr: "null" }).output()

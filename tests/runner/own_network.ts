@@ -15,7 +15,7 @@ export function usesBrowser(source: string): boolean {
   return /from "[./]+(browser|web_ui_helpers)\.ts"/.test(source);
 }
 
-/** @returns words before a command that is to run in its own network; none if this user can't */
+/** @returns a command prefix that gives a command its own network; empty if this user can't */
 export function ownNetwork(): Promise<readonly string[]> {
   return ifPermitted(["unshare", "--net", "sh", "-c", SCRIPT, "sh"]);
 }

@@ -31,7 +31,7 @@ export interface Bug {
   readonly faults: readonly FaultKind[];
   /** Simulated time of a run in which it shows; default 0.5. */
   readonly minutes?: number;
-  /** Puts the bug into classes of the store. @returns what takes it out again */
+  /** Patches the bug into the store's classes. @returns a function that removes it */
   readonly patch?: () => () => void;
   /** Puts the bug into one world. */
   readonly prepare?: (world: World) => void;
@@ -41,7 +41,7 @@ export interface Bug {
 // deno-lint-ignore no-explicit-any
 type Method = (this: any, ...args: any[]) => any;
 
-/** Replaces a method. @returns what puts it back */
+/** Replaces a method. @returns a function that restores it */
 function wrap(prototype: object, name: string, make: (original: Method) => Method): () => void {
   const before = Object.getOwnPropertyDescriptor(prototype, name);
   if (before === undefined) throw new Error(`there is no ${name} to break`);
@@ -49,7 +49,7 @@ function wrap(prototype: object, name: string, make: (original: Method) => Metho
   return () => Object.defineProperty(prototype, name, before);
 }
 
-/** Replaces a getter. @returns what puts it back */
+/** Replaces a getter. @returns a function that restores it */
 function wrapGetter(prototype: object, name: string, get: () => unknown): () => void {
   const before = Object.getOwnPropertyDescriptor(prototype, name);
   if (before === undefined) throw new Error(`there is no ${name} to break`);
@@ -101,7 +101,8 @@ function pauseLeaders(world: World): void {
     const paused = world.leader;
     if (world.operator.isClosing) return;
     paused?.process?.pause();
-    // Just long enough for that: what it then took for expired is due again three seconds later.
+    // Just long enough for that: leases that it considered expired are due again three seconds
+    // later.
     world.queue.after(1_700, () => {
       paused?.process?.resume();
       world.queue.after(10, () => {
@@ -255,7 +256,7 @@ const DISK_BUGS: readonly Bug[] = [
   },
 ];
 
-/** Members ignore that the others know them, and what contradicts their data. */
+/** Members ignore that the others know them, and ignore contradictions of their data. */
 function ignoreLostData(): () => void {
   const undoStart = wrap(Member.prototype, "start", (original) =>
     function (peers) {
@@ -514,7 +515,7 @@ const RULE_BUGS: readonly Bug[] = [
   {
     name: "a member that compacts by itself leaves nothing of what is young",
     faults: [],
-    // The first compaction comes after twelve seconds, and a watch has to start behind one.
+    // The first compaction happens after twelve seconds, and a watch has to start behind one.
     minutes: 3,
     patch: () =>
       wrap(Member.prototype, "submit", (original) =>

@@ -40,7 +40,7 @@ export class Coverage {
     this.faults.set(kind, (this.faults.get(kind) ?? 0) + 1);
   }
 
-  /** Ends a run: what was counted apart goes into the sums. */
+  /** Ends a run and adds its separate counts to the totals. */
   close(): void {
     this.membershipChanges += this.confChanges.size;
     this.confChanges = new Set();

@@ -22,7 +22,7 @@ export class OpMaker {
     this.#value = client + CLIENT_STRIDE;
   }
 
-  /** Remembers what was read. */
+  /** Records a read's result. */
   learn(response: KvResponse): void {
     if (response.kind === "get") {
       for (const item of response.items) this.#believed.set(item.key, item);
@@ -73,7 +73,7 @@ export class OpMaker {
     return { ...this.#get("k"), end: "l", revision, serializable };
   }
 
-  /** Puts if the key still is what this client read; otherwise reads it. */
+  /** Puts if the key is unchanged since this client read it; otherwise reads it. */
   #compareAndSwap(key: string): KvOp {
     const item = this.#believed.get(key);
     const condition = this.#condition(key, item);

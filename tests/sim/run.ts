@@ -108,7 +108,7 @@ function startAll(world: World): void {
   }
 }
 
-/** Peace: everyone comes back, agrees, and leases run out. */
+/** No more faults: all members return and converge, and leases expire. */
 async function settle(world: World, options: RunOptions): Promise<void> {
   if (!await world.runUntil(() => isAgreed(world, options.members), 60_000)) {
     const states = world.inUse.map((machine) => {

@@ -67,7 +67,7 @@ const BIG = "x".repeat(3 * 1024 * 1024 + 1);
 const PROTOBUF = "application/vnd.kubernetes.protobuf";
 const garbage = new Uint8Array([0x6b, 0x38, 0x73, 0x00, 0xff, 0xff, 0xff, 0xff, 0xff]);
 
-/** name, path, body, media type, code, reason, words of the message */
+/** name, path, body, media type, code, reason, part of the message */
 const REFUSED: [string, string, string | Uint8Array, string, number, string, RegExp][] = [
   [
     "an unknown field, strictly",

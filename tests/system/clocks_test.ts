@@ -72,7 +72,7 @@ systemTest("a wrong clock is reported as the reason, with the difference", [
       expect(
         again,
         1,
-        /this machine's clock says 20\S+, but the cluster's CA, .+ is valid from/,
+        /this machine's clock shows 20\S+, but the cluster's CA, .+ is valid from/,
       );
     });
   } finally {

@@ -15,7 +15,7 @@ const OFFERS: readonly (readonly [typed: string, offered: string])[] = [
   ["balsa up --scheduler-config FOLDER/sch", "scheduler.yaml"],
 ];
 
-/** Loads the script in `$0` and prints what completes `$1`. */
+/** Loads the script in `$0` and prints the completions of `$1`. */
 const ASK: Readonly<Record<"bash" | "zsh" | "fish", string>> = {
   bash: `source "$0"; COMP_WORDS=($1); COMP_CWORD=$((\${#COMP_WORDS[@]} - 1))
     compopt() { :; }; _balsa; printf '%s\\n' "\${COMPREPLY[@]}"`,

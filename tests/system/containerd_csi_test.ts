@@ -70,7 +70,7 @@ spec:
 ---
 `;
 
-/** Both volumes are one device, so that one shows what was written to the other. */
+/** Both volumes are one device, so each shows the other's writes. */
 const devices = (device: string, nodeName: string) =>
   deviceVolume(
     "local",
@@ -191,7 +191,7 @@ async function givenBack(kubectl: Kubectl): Promise<void> {
   await kubectl.until(inUse, (text) => /^(\[\])?$/.test(text));
 }
 
-/** Does what the driver's controller would. */
+/** Acts as the driver's controller. */
 async function attach(kubectl: Kubectl, before = () => {}): Promise<void> {
   const first = "get volumeattachments -o jsonpath={.items[0].metadata.name}";
   const name = await kubectl.until(first, (text) => text !== "");

@@ -81,7 +81,7 @@ function askByName(place: string, kubeconfig: string): Promise<string> {
   return runInPod(place, kubeconfig, ask);
 }
 
-/** @param place from where kubectl asks for it */
+/** @param place where kubectl runs */
 async function runInPod(place: string, kubeconfig: string, command: string): Promise<string> {
   const words = ["exec", "deployment/web", "--", "sh", "-c", command];
   return await runOn(place, [requireTool("kubectl-1.36"), "--kubeconfig", kubeconfig, ...words]);
@@ -131,7 +131,7 @@ systemTest(
       await startWeb(kubectl);
       await askWeb("http://10.96.0.80");
       assert.match(await askByName("client", kubeconfig), /hello from a pod/);
-      // By the API's service a pod gets to whichever server is there.
+      // Through the API's Service, a pod reaches any available server.
       const [host, port] = ["$KUBERNETES_SERVICE_HOST", "$KUBERNETES_SERVICE_PORT"];
       const reach = `nc -w 3 ${host} ${port} < /dev/null && echo ${host}:${port}`;
       assert.equal(await runInPod("client", kubeconfig, reach), "10.96.0.1:443\n");

@@ -104,7 +104,7 @@ function inTime<T>(work: Promise<T>): Promise<T | "silent"> {
 }
 
 /**
- * Connects until it has met all whom it can.
+ * Connects until it has reached all endpoints that it can.
  * @param most the maximum number of distinct responses
  * @returns the distinct responses
  */
@@ -205,7 +205,7 @@ async function setPolicy(ingress: readonly object[]): Promise<void> {
 /** Pod `a` alone is behind this address. */
 const OF_A = ["10.96.0.7", 80] as const;
 
-/** Who reaches pod `a` through its service, by whom its policy lets in. */
+/** The clients that reach pod `a` through its Service, for each policy. */
 async function tryPolicies(): Promise<Readonly<Record<string, readonly string[]>>> {
   const rules = { nobody: [], clients: [{ from: [{ ipBlock: { cidr: "192.0.2.0/24" } }] }] };
   const responses: Record<string, readonly string[]> = {};
@@ -219,7 +219,7 @@ async function tryPolicies(): Promise<Readonly<Record<string, readonly string[]>
   return responses;
 }
 
-/** @returns what a connection to an endpoint that went still says, and where new ones lead */
+/** @returns the response on an open connection to a drained endpoint, and the target of new ones */
 async function tryDraining(dataPlane: DataPlane): Promise<readonly string[]> {
   const [hostname, port] = OF_A;
   using old = await inPlace("client", () => Deno.connect({ hostname, port }));

@@ -24,7 +24,7 @@ const MEMORY = "2G";
 /**
  * @param modules names of modules that the program needs
  * @param program path of a module that imports no packages; Deno runs it as root
- * @returns what it printed
+ * @returns its output
  */
 export async function runInKernel(
   modules: readonly string[],

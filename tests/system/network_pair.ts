@@ -5,7 +5,7 @@ import { requireTool } from "./tools.ts";
 
 export interface NetworkEnd {
   readonly address: string;
-  /** Runs what follows it in this namespace. */
+  /** A command prefix that runs a command in this namespace. */
   readonly inside: readonly string[];
 }
 

@@ -59,7 +59,7 @@ export async function connect(
   }
 }
 
-/** Does what the runtime does with the configuration when a pod starts. */
+/** Applies the configuration like the runtime when a pod starts. */
 export async function addPod({ name }: TestNode, directory: string): Promise<void> {
   await must([requireTool("ip"), "netns", "add", nameOf(`${name}pod`)]);
   const file = join(directory, name, "10-balsa.conflist");

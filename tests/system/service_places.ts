@@ -40,7 +40,8 @@ export function nodeCommands(nameOf: (place: Place) => string): readonly string[
     ...(["a", "b"] as const).flatMap((pod) => [
       `link add name pod-${pod} type veth peer name eth0 netns ${nameOf(pod)}`,
       `link set pod-${pod} master br0 up`,
-      // As the bridge plugin's hairpinMode: what a pod sends to itself leaves by the way it came.
+      // Like the bridge plugin's hairpinMode: a pod's packets to itself leave through the port that
+      // they entered.
       `link set pod-${pod} type bridge_slave hairpin on`,
     ]),
     // Replaces a default route: without a route a connection does not reach the rules.

@@ -1,4 +1,4 @@
-/** A TLS server that responds 200 to HTTP/1.1 and HTTP/2, and records what clients send. */
+/** A TLS server that responds 200 to HTTP/1.1 and HTTP/2, and records the requests. */
 import type { Buffer } from "node:buffer";
 import type { AddressInfo } from "node:net";
 import { createServer, type TLSSocket } from "node:tls";

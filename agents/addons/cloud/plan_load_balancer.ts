@@ -103,7 +103,8 @@ export function planLoadBalancer(key: string, { view, failure }: PlanInput): rea
     };
     return [...failed, event("Normal", "DeletingLoadBalancer", "Deleting load balancer"), call];
   }
-  // The finalizer comes before the load balancer, so that it is always deleted with its Service.
+  // The finalizer is added before the load balancer is created, so that it is always deleted with
+  // its Service.
   if (!isHeld) return [writeFinalizers(service, [...finalizers, FINALIZER])];
   const targets = view.list<Node>(nodes).filter(isTarget);
   const others = balanced(view).filter((other) => other !== service);

@@ -39,7 +39,7 @@ export function announceServer(
     clock,
     sync,
     warn: (reason) =>
-      log("warn", "the Service kube-dns may not find this node's DNS server", { reason }),
+      log("warn", "the Service kube-dns may be missing this node's DNS server", { reason }),
     retryMillis: 1_000,
     longestRetryMillis: 60_000,
   });

@@ -4,7 +4,7 @@
  */
 import type { RunningDns } from "./run.ts";
 
-/** @returns the answer to a request for /health, /ready or /metrics */
+/** @returns the response to a request for /health, /ready or /metrics */
 export function handleHttp(
   { url }: { readonly url: string },
   dns: Pick<RunningDns, "isReady" | "metrics">,

@@ -89,7 +89,7 @@ export class Resolver {
   }
 
   /**
-   * Puts behind an alias what its target has. The response code is that of the last name.
+   * Appends the target's records to a CNAME. The response code is that of the last name.
    * Source: RFC 6604, 3.
    */
   async #follow(

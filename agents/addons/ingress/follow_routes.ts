@@ -114,7 +114,7 @@ export function followRoutes(
   return { plan, planSoon, stop };
 }
 
-/** Most changes of a status are our own. */
+/** Most status changes are this controller's own. */
 function isNews({ object, old }: Change<KubeObject>): boolean {
   const { annotations, generation } = object.metadata;
   return old === undefined || generation === undefined || generation !== old.metadata.generation ||

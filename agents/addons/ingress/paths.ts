@@ -9,7 +9,7 @@ const PLAIN = /^(?:\/(?!\.|\/)[^%/#]*)+$/;
 
 /**
  * @param path as sent, without its query
- * @returns it decoded, without empty and dot elements; null for what is no path
+ * @returns it decoded, without empty and dot elements; null for an invalid path
  */
 export function normalizePath(path: string): string | null {
   if (PLAIN.test(path)) return path;
@@ -32,7 +32,7 @@ export function normalizePath(path: string): string | null {
   return `/${kept.join("/")}${isDirectory ? "/" : ""}`;
 }
 
-/** Path text of a cluster's objects as bytes; what is percent-encoded there is decoded. */
+/** A path from a cluster object as bytes, with percent-encoding decoded. */
 export function pathOfRule(text: string): string {
   const bytes = byteText(text);
   return bytes === "" ? "/" : normalizePath(bytes) ?? bytes;
@@ -54,7 +54,7 @@ export function encodePath(path: string): string {
 
 /**
  * @param path normalized
- * @param matched what the route's prefix or pattern took of it: the whole first, then groups
+ * @param matched the part that the route's prefix or pattern matched: the whole match, then groups
  * @returns the new path, encoded
  */
 export function rewritePath(

@@ -33,7 +33,7 @@ export interface ServicePortRef {
 
 export interface WeightedBackend {
   readonly weight: number;
-  /** Null = a backend that does not exist or may not be used: answered with 500. */
+  /** Null = the backend does not exist or is not permitted; requests get a 500. */
   readonly backend: ServicePortRef | null;
   readonly tls?: BackendTls;
   readonly requestFields?: FieldChanges;
@@ -70,7 +70,7 @@ export interface FieldChanges {
 
 export type PathRewrite =
   | { readonly kind: "whole"; readonly path: string }
-  /** In place of what the route matched. */
+  /** Replaces the part that the route matched. */
   | { readonly kind: "prefix"; readonly path: string }
   /** `$1` is a group of the route's pattern. */
   | { readonly kind: "groups"; readonly template: string };
@@ -176,7 +176,7 @@ export function tableOf(routes: readonly Route[]): RoutingTable {
   return { hosts };
 }
 
-/** @returns the route that answers, undefined where none does */
+/** @returns the route that answers, undefined if none does */
 export function findRoute({ hosts }: RoutingTable, requested: Requested): Route | undefined {
   const { host } = requested;
   const exact = hosts.get(host);

@@ -104,7 +104,7 @@ export async function runIngress(options: IngressOptions): Promise<RunningIngres
   informers.start();
   let isReady = false;
   const ready = informers.whenSynced().then(async () => {
-    // Definitions that are there bring the kinds of Gateway API.
+    // The kinds of Gateway API are available if their CRDs exist.
     await informers.whenSynced();
     following.plan();
     isReady = true;
@@ -159,7 +159,7 @@ function makeParts(options: IngressOptions, informers: InformerSet, onProblems: 
   };
 }
 
-/** Opens what can be opened: one port that is taken leaves the other. */
+/** Opens each port independently: if one is in use, the other still works. */
 async function openPorts(
   { clock, fallback, httpPort, httpsPort, idleMillis, listenAddress }: IngressOptions,
   { certificates, metrics, proxy, streams }: ReturnType<typeof makeParts>,

@@ -62,7 +62,7 @@ function ask(
   });
 }
 
-/** Sends bytes as they are. @returns all that came back */
+/** Sends raw bytes. @returns everything received */
 function talk(port: number, text: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: HOST, port }, () => socket.write(text, "latin1"));
@@ -159,7 +159,7 @@ Deno.test("ambiguous requests are rejected and reach no backend", async () => {
 let asked = 0;
 
 /**
- * @param name `*` becomes another label each time: who comes again is not shown a certificate
+ * @param name `*` becomes a new label each time, because a resumed session gets no certificate
  * @returns the common name of the certificate that is shown
  */
 function shownName(port: number, name: string): Promise<string> {

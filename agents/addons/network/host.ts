@@ -19,7 +19,7 @@ import {
 } from "./plan_tunnel.ts";
 import { WIREGUARD } from "./plan_wireguard.ts";
 
-/** Protocol number of our routes; no program in /etc/iproute2/rt_protos uses it. */
+/** Protocol number of Balsa's routes; no program in /etc/iproute2/rt_protos uses it. */
 const ROUTE_PROTOCOL = "98";
 /** In the directory where the container runtime finds networks. */
 export const CONFIG_FILE = "10-balsa.conflist";
@@ -31,14 +31,14 @@ export interface NetworkHost extends KernelSettings {
   /**
    * Sets up this node's end of the tunnel, or removes it.
    * @param before peers that it had
-   * Errors: rejects with ip's own words, such as that this kernel has no VXLAN.
+   * Errors: rejects with the message of `ip`, for example if the kernel lacks VXLAN.
    */
   setTunnel(tunnel: Tunnel | null, before: readonly TunnelPeer[]): Promise<void>;
   /** Routes that this program made. @param families default: both */
   listRoutes(families?: readonly Family[]): Promise<readonly Route[]>;
   /** @returns a problem for each route that the kernel rejected; the others are applied */
   changeRoutes(changes: RouteChanges): Promise<readonly string[]>;
-  /** Errors: rejects with nft's own words. */
+  /** Errors: rejects with the message of `nft`. */
   setRules(commands: string): Promise<void>;
   /** @returns tables of `setRules` that another program removed since */
   lostTables(): Promise<readonly string[]>;
@@ -49,7 +49,9 @@ export interface NetworkHost extends KernelSettings {
   forgetNeighbours(addresses: readonly string[]): Promise<void>;
   /** @returns the file of another pod network; null = there is none */
   foreignConfig(): Promise<string | null>;
-  /** @returns the file of another pod network, which is left alone; null = ours is in place */
+  /**
+   * @returns the file of another pod network, which is left unchanged; null = Balsa's is in place
+   */
   writeConfig(text: string): Promise<string | null>;
 }
 
@@ -224,7 +226,7 @@ async function writeConfig(directory: string, text: string): Promise<string | nu
   const path = join(directory, CONFIG_FILE);
   const foreign = await foreignConfig(directory);
   if (foreign !== null) {
-    // The runtime uses the first file by name, so ours must not precede the existing one.
+    // The runtime uses the first file by name, so Balsa's must not precede the existing one.
     await Deno.remove(path).catch(() => {});
     return foreign;
   }

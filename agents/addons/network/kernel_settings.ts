@@ -25,7 +25,7 @@ export interface KernelSettings {
    * Lets packets pass between interfaces, and has those between pods of one bridge pass the rules of
    * nftables.
    * @returns settings that had another value
-   * Errors: rejects with what this kernel lacks, after all other settings are applied.
+   * Errors: rejects with the settings that this kernel lacks, after all others are applied.
    */
   allowForwarding(families: readonly Family[]): Promise<readonly string[]>;
   /** As `allowForwarding`, but does not let packets pass between interfaces. */

@@ -162,7 +162,7 @@ function plainWays(
   return { ...NO_TUNNEL, routes, tunnel, problem };
 }
 
-/** To nodes without a key there is none, not even in plain text. */
+/** Nodes without a key get no route, not even an unencrypted one. */
 function encryptedWays(
   own: Node,
   others: readonly Node[],

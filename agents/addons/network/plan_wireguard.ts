@@ -42,7 +42,7 @@ export interface Wireguard extends Encryption {
   readonly peers: readonly WireguardPeer[];
 }
 
-/** @returns what to set up, and why some nodes can't be reached */
+/** @returns the configuration, and why some nodes are unreachable */
 export function planWireguard(
   own: Node,
   others: readonly Node[],
@@ -79,7 +79,7 @@ function compareAge({ metadata: one }: Node, { metadata: other }: Node): number 
   return a < b ? -1 : 1;
 }
 
-/** Other nodes write it: what is no key must never get into a configuration. */
+/** Other nodes write it, so an invalid key must not get into the configuration. */
 export function publicKeyOf({ metadata: { annotations } }: Node): string | null {
   const text = annotations?.[KEY_ANNOTATION] ?? "";
   return /^[A-Za-z0-9+/]{43}=$/.test(text) ? text : null;

@@ -194,7 +194,7 @@ class PodNetwork implements RunningPodNetwork {
 
   /**
    * Sets up tunnels and routes.
-   * @returns what is wrong with them, and routes that another program removed
+   * @returns their problems, and routes that another program removed
    */
   async #lead(
     plan: PodNetworkPlan,
@@ -219,7 +219,7 @@ class PodNetwork implements RunningPodNetwork {
     return { problems, lost };
   }
 
-  /** @returns what is wrong with them */
+  /** @returns their problems */
   async #setTunnels(plan: PodNetworkPlan): Promise<string | null> {
     const { tunnel, wireguard } = plan;
     const text = tunnelText(plan);

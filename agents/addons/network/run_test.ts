@@ -8,7 +8,7 @@ import type { NetworkHost } from "./host.ts";
 import type { Route } from "./plan_pod_network.ts";
 import { runPodNetwork } from "./run.ts";
 
-/** A machine that keeps what it is given. */
+/** A fake host that records its configuration. */
 class NotedHost implements NetworkHost {
   looks = 0;
   routes: readonly Route[] = [];

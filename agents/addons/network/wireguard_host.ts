@@ -16,15 +16,15 @@ import {
 
 export interface WireguardHost {
   /**
-   * Makes the private key if there is none.
+   * Generates the private key if there is none.
    * @returns the public one
    * Errors: rejects where `wg` is missing, or the file holds no key.
    */
   publicKey(): Promise<string>;
   /**
-   * Makes the interface if there is none.
+   * Creates the interface if it is missing.
    * @returns whether it is new
-   * Errors: rejects with what this machine lacks.
+   * Errors: rejects with the missing prerequisite.
    */
   open(): Promise<boolean>;
   /**

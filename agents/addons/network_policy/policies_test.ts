@@ -81,7 +81,7 @@ function isLetThrough(table: NftTable, { port, protocol, source, target }: Conne
     }
     return null;
   };
-  // IPVS sends out what it took in: the same counts for it.
+  // The same applies to packets that IPVS forwards.
   const [forwarded, sent] = ["forward", "output"].map((hook) => follow(hook) ?? true);
   assert.equal(sent, forwarded);
   return forwarded;

@@ -8,10 +8,10 @@
  *
  * Neighbour discovery of IPv6 always passes `forward`.
  *
- * A group is the policies that select a pod; other packets are rejected at its end. IPVS takes
- * packets for services in and sends them out with a pod's address, so that these are not forwarded:
- * they are checked in `output`, where their source distinguishes them from what the node itself
- * sends, such as probes.
+ * A group is the policies that select a pod; other packets are rejected at its end. IPVS receives
+ * packets for Services and resends them to a pod's address, so they skip the forward hook. They are
+ * checked in `output`, where their source distinguishes them from the node's own packets, such as
+ * probes.
  */
 import {
   type AllowRule,

@@ -27,7 +27,7 @@ export interface NetworkPolicyOptions {
   readonly log: Log;
 }
 
-/** A pod whose sandbox is there, and no container yet. */
+/** A pod that has a sandbox but no container yet. */
 export interface NewPod {
   readonly uid: string;
   readonly namespace: string;
@@ -126,7 +126,7 @@ class Enforcer implements RunningNetworkPolicy {
     );
   }
 
-  /** Errors: rejects with what another program removed, once it is restored. */
+  /** Errors: after restoring rules that another program removed, rejects with their description. */
   async #restoreRules(): Promise<void> {
     // A sync that runs or waits for its next attempt reports its own failure.
     if (!this.#loop.isSynced) return;

@@ -1,7 +1,7 @@
 /**
- * PURE. Wall clocks: what a time zone's clocks show at a moment, and when they show it.
- * Where a change of the clocks leaves out or repeats an hour, the same moment is taken as by Go's
- * `time.Date`, which schedules are calculated with.
+ * PURE. Converts between instants and the wall-clock times of a time zone. Where a change of the
+ * clocks leaves out or repeats an hour, the same moment is taken as by Go's `time.Date`, which
+ * schedules are calculated with.
  */
 import { civilFromDays, daysFromCivil, formatTime } from "../time.ts";
 
@@ -66,7 +66,7 @@ export class TimeZone {
     return shown - this.offsetSeconds(shown - this.offsetSeconds(shown));
   }
 
-  /** @returns what the clocks show, with their distance to UTC: `2026-01-02T03:04:00+01:00` */
+  /** @returns the local time with its UTC offset: `2026-01-02T03:04:00+01:00` */
   format(seconds: number): string {
     const offset = this.offsetSeconds(seconds);
     const shown = formatTime((seconds + offset) * 1000);

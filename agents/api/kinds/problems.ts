@@ -1,5 +1,5 @@
 /**
- * Collects what is wrong with an object, field by field.
+ * Collects an object's validation errors, field by field.
  * Source: apimachinery util/validation/field (types and details).
  */
 import { semanticEqual } from "../json_values.ts";

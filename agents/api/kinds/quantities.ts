@@ -40,7 +40,7 @@ export function checkNonNegative(problems: Problems, path: string, amount: Amoun
 
 const NANO = 1_000_000_000n;
 
-/** For what can't be divided: objects, bytes, devices. */
+/** For indivisible amounts: objects, bytes, devices. */
 export function checkWhole(problems: Problems, path: string, amount: Amount): void {
   const parsed = parseQuantity(amount);
   if (parsed.kind === "ok" && parsed.quantity.nanos % NANO !== 0n) {

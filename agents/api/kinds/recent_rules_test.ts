@@ -155,7 +155,7 @@ Deno.test("Node: declared features are well formed, sorted and unique", () => {
   assert.match(errorsOf("A", "A"), /\[1\]: Duplicate value/);
 });
 
-Deno.test("Job: placement can change once it is suspended, before the condition is there", () => {
+Deno.test("Job: placement can change once it is suspended, before the condition is set", () => {
   const job = (suspend: boolean, nodeSelector?: object) => {
     const spec = { containers: [container], restartPolicy: "Never", nodeSelector };
     return prepared(rows.jobs, { spec: { suspend, template: { spec } } });

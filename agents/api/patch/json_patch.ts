@@ -159,7 +159,7 @@ function decodeKey(text: string): string {
   return text.replace(/~[01]/g, (escape) => escape === "~1" ? "/" : "~");
 }
 
-/** @returns undefined for what isn't there, an index beyond the list's ends included */
+/** @returns undefined for a missing value, including an index out of range */
 function valueAt(container: Container, key: string): Json {
   if (!Array.isArray(container)) return Object.hasOwn(container, key) ? container[key] : undefined;
   const index = indexOf(key, container.length);

@@ -15,7 +15,7 @@ export function isObject(value: Json): value is Record<string, Json> {
 }
 
 function merge(target: Json, patch: Json): Json {
-  // A list replaces; what is null in its objects is left out, as json-patch.v4 does.
+  // A list is replaced; nulls in its objects are dropped, as in json-patch.v4.
   if (Array.isArray(patch)) return patch.map((item) => merge(undefined, item));
   if (!isObject(patch)) return patch;
   const result: Record<string, Json> = isObject(target) ? { ...target } : {};

@@ -61,7 +61,7 @@ Deno.test("JSON patch: follows RFC 6902", () => {
   }
 });
 
-Deno.test("JSON patch: accepts what the API server's library accepts", () => {
+Deno.test("JSON patch: accepts the same patches as the API server's library", () => {
   const document = { a: 1, l: [1, 2, 3], m: { n: null } };
   const cases: readonly [Json, Json][] = [
     [{ op: "replace", path: "/b", value: 2 }, { ...document, b: 2 }],

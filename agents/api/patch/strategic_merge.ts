@@ -1,5 +1,5 @@
 /**
- * Strategic merge patch: lists merge by key where the field tables say so, and `$` directives in
+ * Strategic merge patch: lists merge by key if the field tables specify one, and `$` directives in
  * the patch delete, replace and order. Untouched parts of the object are shared with the result.
  * Source: apimachinery's util/strategicpatch (v1.36).
  */

@@ -17,7 +17,7 @@ import { type LimitedQuestion, uncoveredReason } from "./limited.ts";
 import type { Around, Measure, QuotaChange } from "./contract.ts";
 import { scopeTermsOf } from "./scopes.ts";
 
-/** A quota with what it has used by now. */
+/** A quota with its current usage. */
 export interface RunningQuota {
   readonly quota: KubeObject;
   readonly used: QuotaAmounts;
@@ -99,7 +99,7 @@ export function checkQuotas(
   return { kind: "fits", used: next };
 }
 
-/** A change and what the object uses after it. */
+/** A change and the object's usage after it. */
 interface Charge {
   readonly change: QuotaChange;
   readonly nowMillis: number;

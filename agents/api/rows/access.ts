@@ -1,5 +1,5 @@
 /**
- * Rows of rbac.authorization.k8s.io and certificates.k8s.io: who may do what, and who is who.
+ * The resources of rbac.authorization.k8s.io and certificates.k8s.io.
  * Source: upstream's discovery documents (v1.36).
  */
 import {

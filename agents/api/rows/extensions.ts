@@ -1,5 +1,5 @@
 /**
- * Rows of what shapes the API server itself: admission, flow control, and resources of others.
+ * The resources that extend the API server: admission, flow control, and third-party APIs.
  * Source: upstream's discovery documents (v1.36).
  */
 import {

@@ -1,6 +1,6 @@
 /**
- * Rows of metrics.k8s.io: what nodes and pods use, read only; nothing is kept. Both versions have
- * the same fields.
+ * The resources of metrics.k8s.io: usage of nodes and pods, read-only and not stored. Both versions
+ * have the same fields.
  * Source: discovery of metrics-server, whose place this API server takes until one is registered.
  */
 import { nodeMetricsRules, podMetricsRules } from "../kinds/metrics/usage.ts";

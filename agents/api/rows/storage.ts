@@ -1,5 +1,5 @@
 /**
- * Rows of what volumes are made of: core's volumes and claims, and storage.k8s.io.
+ * The storage resources: core's volumes and claims, and storage.k8s.io.
  * Source: upstream's discovery documents (v1.36).
  */
 import {

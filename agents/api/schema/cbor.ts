@@ -34,7 +34,7 @@ const MAJOR = {
   simple: 7,
 } as const;
 
-/** Tags of RFC 8949, 3.4: what a byte string is to become in a text format. */
+/** Tags of RFC 8949, 3.4: the expected encoding of a byte string in a text format. */
 const TAG = { bignum: 2, negativeBignum: 3, base64url: 21, base64: 22, base16: 23 } as const;
 
 const INDEFINITE = 31;

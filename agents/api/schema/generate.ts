@@ -1,7 +1,7 @@
 /**
- * Follows a release of Kubernetes: writes the field tables from its sources, and prints what differs
- * from the previous release and needs manual work. A script, not pure; `release/README.md` describes
- * the procedure.
+ * Updates to a Kubernetes release: generates the field tables from its sources, and prints the
+ * differences from the previous release that need manual work. A script, not pure;
+ * `release/README.md` describes the procedure.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -20,7 +20,7 @@ export class GrowingBytes {
     this.length += bytes.length;
   }
 
-  /** @returns a copy of what was written */
+  /** @returns a copy of the written bytes */
   finish(): Uint8Array<ArrayBuffer> {
     return this.bytes.slice(0, this.length);
   }

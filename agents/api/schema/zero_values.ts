@@ -1,7 +1,7 @@
 /**
  * Zero values that a Go server writes for unset fields: empty strings, zeros, empty structs, nulls.
  * Typed clients expect these fields, and fail without them.
- * Source: Go's encoding/json; which fields have `omitempty` stands in the field tables.
+ * Source: Go's encoding/json; the field tables record which fields have `omitempty`.
  */
 import { deepFreeze } from "../json_values.ts";
 import { type Field, mustTypeInfo, type TypeInfo } from "./fields.ts";

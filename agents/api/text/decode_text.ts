@@ -47,7 +47,7 @@ export function decodeText(bytes: Uint8Array, linesBefore = 0): DecodedText {
   return { kind: "text", text: /^-----BEGIN /m.test(lines) ? tidyPem(lines) : lines };
 }
 
-/** Blanks at the end of a line, as terminals add them to what is copied, break some readers. */
+/** Trailing spaces, which terminals add to copied text, break some parsers. */
 function tidyPem(text: string): string {
   return text.split("\n").map((line) => line.trimEnd()).join("\n");
 }

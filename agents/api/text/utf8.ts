@@ -1,7 +1,6 @@
 /**
- * PURE. Text as bytes. No buffer is retained between calls. Measured: `TextEncoder.encode` takes
- * the runtime 3.8 µs whatever the text's length; room made here and filled by `encodeInto` 0.4 µs
- * for a key and 1.9 µs for 650 bytes of JSON.
+ * PURE. Text as bytes. No buffer is retained between calls. `TextEncoder.encode` has a high fixed
+ * cost in Deno; allocating here and calling `encodeInto` is faster for short strings.
  */
 
 const encoder = new TextEncoder();

@@ -124,7 +124,7 @@ export type ReadAdmission =
     /** Null if the file does not configure it. */
     readonly podSecurity: PodSecurityConfig | null;
     readonly settings: AdmissionFileSettings;
-    /** Kubeconfigs of what to show webhooks. */
+    /** Kubeconfigs with the credentials for webhooks. */
     readonly webhookFiles: Partial<Readonly<Record<WebhookPlugin, string>>>;
   }
   | { readonly kind: "malformed"; readonly problems: readonly string[] };

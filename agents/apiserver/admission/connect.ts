@@ -11,7 +11,7 @@ import { admitWhole } from "./admission.ts";
 const FLAGS = ["stdin", "stdout", "stderr", "tty"] as const;
 
 /**
- * @param proxyPath what follows `/proxy` in the path
+ * @param proxyPath the rest of the path after `/proxy`
  * Errors: rejects with ApiError.
  */
 export async function admitConnect(

@@ -1,5 +1,5 @@
 /**
- * A kubelet changes its own node and what belongs to it, and nothing else of their kinds.
+ * NodeRestriction: a kubelet can modify only its own node and the objects that belong to it.
  * Source: plugin/pkg/admission/noderestriction (v1.37).
  */
 import { componentOf } from "../../api/component_users.ts";

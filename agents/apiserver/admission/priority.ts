@@ -36,7 +36,7 @@ export const priority: AdmissionPlugin = {
   },
 };
 
-/** A client that replaces an object need not repeat what this plugin set. */
+/** A client that replaces an object can omit the fields that this plugin set. */
 function keepPriority({ object, old }: AdmissionRequest): void {
   const [spec, before] = [object?.spec, old?.spec];
   if (spec === undefined || before === undefined) return;

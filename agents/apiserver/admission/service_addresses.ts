@@ -66,7 +66,7 @@ export class ServiceAddresses implements AdmissionPlugin {
     this.#ports = new NumberPool([{ first, last, dynamicFrom }], options);
   }
 
-  /** Reads what is allocated, and follows services and their ranges from then on. */
+  /** Loads the allocations, then watches Services and their ranges. */
   follow(deps: Pick<Dependencies, "clock" | "log" | "watchCache">): void {
     follow(deps, { resource: serviceCidrs }, () => this.#readRanges(deps.watchCache));
     this.#followServices(deps.watchCache);

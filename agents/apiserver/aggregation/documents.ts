@@ -26,7 +26,7 @@ export type FetchDocument = (request: {
 /** One version's part of the OpenAPI documents. */
 export interface RemoteOpenApi {
   readonly service: APIService;
-  /** Its paths and what they need; null until it was fetched. */
+  /** Its paths and the schemas that they reference; null until fetched. */
   readonly v2: OpenApiV2 | null;
   /** Paths below /openapi/v3/ that the server provides, with their URLs. */
   readonly v3: Readonly<Record<string, string>>;
@@ -135,8 +135,8 @@ export class RemoteDocuments {
   }
 
   /**
-   * Fetches what is due of an available service. A failure of the remote server doesn't reject the
-   * promise.
+   * Fetches the documents of an available service that are due for a refresh. A failure of the
+   * remote server doesn't reject the promise.
    */
   async refresh(service: APIService, fetch: FetchDocument, nowMillis: number): Promise<void> {
     const name = service.metadata.name!;

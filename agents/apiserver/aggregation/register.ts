@@ -1,6 +1,6 @@
 /**
- * Registers what is served here: an API service for each group and version. The group of
- * APIServices always exists and is not registered here.
+ * Registers an APIService for each locally served group and version. The group of APIServices
+ * always exists and is not registered here.
  * Source: kube-aggregator's controllers/autoregister, kube-apiserver's crdregistration (v1.36).
  */
 import type { APIService } from "../../api/kinds/extensions/api_service.ts";
@@ -44,7 +44,7 @@ export class Registration {
     this.#atStart = new Set(this.#current().keys());
   }
 
-  /** Brings the API services in line with what is served now. */
+  /** Reconciles the APIServices with the currently served groups. */
   async sync(): Promise<void> {
     const wanted = this.#wanted();
     const current = this.#current();
@@ -89,7 +89,7 @@ export class Registration {
       }
     };
     for (const row of this.#deps.served.builtIn) {
-      // The charts of a metrics-server would trip over a service that is there already.
+      // metrics-server's charts would fail on an existing APIService.
       if (!metricsRows.includes(row)) add(row, ON_START);
     }
     for (const row of this.#deps.served.custom) add(row, ALWAYS);

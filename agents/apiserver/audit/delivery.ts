@@ -10,7 +10,7 @@ import { type AuditEvent, MAX_OBJECT_BYTES } from "../requests/event.ts";
 
 /**
  * `batch`: requests never wait. `blocking`: they wait until their events are delivered or lost.
- * `blocking-strict`: the same, and what can't be written down when it arrives fails.
+ * `blocking-strict`: the same, and a request fails if its arrival can't be logged.
  */
 export const AUDIT_MODES = ["batch", "blocking", "blocking-strict"] as const;
 export type AuditMode = (typeof AUDIT_MODES)[number];
@@ -89,7 +89,7 @@ export interface AuditBackend {
   encode(event: AuditEvent): string;
   /** @returns whether the events were delivered; doesn't reject */
   deliver(events: readonly string[]): Promise<boolean>;
-  /** No pauses from now on: what fails is lost. */
+  /** No more retries from now on: failed events are lost. */
   hurry(): void;
   close(): void | Promise<void>;
 }

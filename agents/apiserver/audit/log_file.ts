@@ -137,7 +137,7 @@ class TurnedFile implements Target {
   readonly #log: Log;
   readonly #limitBytes: number;
   #file: Deno.FsFile | null = null;
-  /** Null for a pipe or a device, which is never put aside. */
+  /** Null for a pipe or a device, which is not rotated. */
   #size: number | null = null;
   /** Rotated files are compressed and removed one at a time. */
   #tidied: Promise<void> = Promise.resolve();

@@ -53,7 +53,9 @@ class WebhookBackend implements AuditBackend {
     return event.json;
   }
 
-  /** Every failure is retried, whatever the response: the webhook may be available again soon. */
+  /**
+   * Every failure is retried, regardless of the response: the webhook may be available again soon.
+   */
   async deliver(events: readonly string[]): Promise<boolean> {
     const body = '{"kind":"EventList","apiVersion":"audit.k8s.io/v1","metadata":{},"items":[' +
       `${events.join(",")}]}`;

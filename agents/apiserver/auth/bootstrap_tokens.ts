@@ -1,5 +1,5 @@
 /**
- * Bootstrap tokens: what a machine joins a cluster with, kept as secrets of kube-system. Tokens
+ * Bootstrap tokens, with which machines join a cluster; stored as Secrets in kube-system. Tokens
  * that have expired or lack the authentication usage are rejected.
  * Source: plugin/pkg/auth/authenticator/token/bootstrap (v1.36).
  */

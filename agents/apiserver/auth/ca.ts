@@ -273,7 +273,7 @@ async function keep(
   } else if (isGood === null && (certificate !== null || key !== null)) {
     const [missing, left] = certificate === null ? ["crt", "key"] : ["key", "crt"];
     throw new StartupError(
-      `${directory}/${name}.${missing} is missing, and ${name}.${left} is there`,
+      `${directory}/${name}.${missing} is missing, but ${name}.${left} exists`,
       "put it back from another server or a snapshot (balsa snapshot extract FILE FOLDER)",
     );
   }

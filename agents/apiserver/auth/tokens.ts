@@ -1,6 +1,6 @@
 /**
- * Service account tokens: JWTs in the shape that client libraries and pods expect. One is good as
- * long as its account and what it is bound to are there. No token is logged.
+ * Service account tokens: JWTs in the shape that client libraries and pods expect. A token is valid
+ * as long as its account and its bound object exist. No token is logged.
  * Source: pkg/serviceaccount/claims.go and jwt.go (v1.36).
  */
 import { decodeJwt, decodeProtectedHeader, jwtVerify, SignJWT } from "jose";

@@ -1,6 +1,6 @@
 /**
- * Keeps the cluster roles that gather the rules of others: `admin`, `edit`, `view`, and whatever
- * users add. Roles without an aggregationRule are left unchanged.
+ * Reconciles aggregated ClusterRoles: `admin`, `edit`, `view`, and those that users add. Roles
+ * without an aggregationRule are left unchanged.
  * Source: pkg/controller/clusterroleaggregation (v1.36).
  */
 import { accountUser } from "../../api/component_users.ts";

@@ -1,6 +1,6 @@
 /**
- * The default roles and bindings: created in a new cluster, completed in one that comes from an
- * earlier release. Source: pkg/registry/rbac/rest/storage_rbac.go (v1.36).
+ * The default roles and bindings: created in a new cluster, completed after an upgrade. Source:
+ * pkg/registry/rbac/rest/storage_rbac.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";

@@ -1,5 +1,5 @@
 /**
- * Follows the definitions: accepts their names, establishes them, and empties what is deleted.
+ * Reconciles CRDs: accepts their names, establishes them, and removes the objects of deleted ones.
  * Several servers may do this at once: every write names the version it was made from.
  * Source: apiextensions-apiserver's controllers (v1.36).
  */

@@ -41,7 +41,7 @@ export class OwnWrites {
   readonly #writes: (OwnWrite | null)[] = [];
   #first = 0;
 
-  /** Remembers what is about to be written. */
+  /** Records a pending write. */
   add(write: OwnWrite): void {
     this.#writes.push(write);
   }

@@ -125,8 +125,8 @@ export class StoredObject implements Replaced {
   }
 
   /**
-   * Frees the encodings of the previous version, which only a slow watch reads again. A draft shares
-   * most parts with that version, and takes over its protobuf to copy them from.
+   * Frees the encodings of the previous version, which only a slow watch reads again. A draft
+   * shares most parts with that version, so it reuses that version's protobuf to copy them from.
    */
   replace(previous: StoredObject): void {
     if (this.#isDraft && Math.max(this.size, previous.size) < LARGE_BYTES) {

@@ -1,5 +1,5 @@
 /**
- * One running watch: what it selects, what waits for it, and the stream its reader pulls. It
+ * One running watch: its selection, its pending events, and the stream that its reader pulls. It
  * doesn't block the cache: a watcher that falls too far behind is closed and has to relist.
  */
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
@@ -195,7 +195,7 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
     return new Promise((resolve) => this.#waiter = resolve);
   }
 
-  /** The next objects of the first state that are selected; then what has happened since. */
+  /** The next selected objects of the initial state; then the events since. */
   async #nextOfFirst(
     state: StateReader,
     slice: TimeSlice,
@@ -223,7 +223,7 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
     return { done: false, value: [{ type: "ERROR", object: status as unknown as KubeObject }] };
   }
 
-  /** Ends the stream with an error, after what is pending. */
+  /** Ends the stream with an error, after the pending events. */
   fail({ status }: ApiError): void {
     this.#add({ type: "ERROR", object: status as unknown as KubeObject });
     this.close();
@@ -238,7 +238,7 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
     return this;
   }
 
-  /** Ends the stream after what is pending was read. */
+  /** Ends the stream after the pending events have been read. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

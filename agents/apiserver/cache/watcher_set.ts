@@ -1,6 +1,6 @@
 /**
- * The watchers of one resource, by what they select. The cost of a change does not depend on the
- * number of watches of other namespaces, names and nodes.
+ * The watchers of one resource, indexed by their selections. The cost of a change does not depend
+ * on the number of watches of other namespaces, names and nodes.
  */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Change } from "./stored_object.ts";

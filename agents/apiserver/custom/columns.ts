@@ -1,5 +1,5 @@
 /**
- * The columns that a definition adds to what `kubectl get` shows.
+ * The additional printer columns of a CRD, for `kubectl get`.
  * Source: apiextensions-apiserver's registry/customresource/tableconvertor (v1.36).
  */
 import type {

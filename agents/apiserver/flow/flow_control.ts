@@ -72,7 +72,7 @@ export class FlowControl {
   readonly #stopLending: () => void;
   #schemas: readonly FlowSchema[] = [];
   #reporting: Promise<void> = Promise.resolve();
-  /** Flows by user and by what is requested, until the settings change. */
+  /** Flows by user and request attributes, cached until the settings change. */
   #flows = new WeakMap<UserInfo, UserFlows>();
 
   constructor({ deps, serverSeats }: FlowOptions) {

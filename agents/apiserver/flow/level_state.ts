@@ -1,4 +1,4 @@
-/** One priority level as it runs: its seats, its numbers, and what it could have used lately. */
+/** The runtime state of one priority level: its seats, counters and recent demand. */
 import type { PriorityLevelConfiguration } from "../../api/schema/generated/flowcontrol_v1.ts";
 import { FairLevel, type QueueShape } from "./plan_fair_queue.ts";
 import { type SeatBounds, type SeatDemand, smoothDemand } from "./plan_limits.ts";
@@ -90,7 +90,7 @@ export class LevelState {
     if (this.#exemptSeats > this.#highest) this.#highest = this.#exemptSeats;
   }
 
-  /** To be called before what is running or waiting changes. */
+  /** Call before the running or waiting requests change. */
   observe(nowMillis: number): void {
     const demand = this.#demand();
     const elapsed = nowMillis - this.#last;

@@ -113,7 +113,7 @@ export class FairLevel<T> {
     this.runningRequests--;
   }
 
-  /** A request that had waited is over; its flow pays for what it took. */
+  /** A queued request has finished; its flow is charged for its duration. */
   finishWaited({ seats, queue: index }: Waiting<T>, millis: number): void {
     this.finish(seats);
     const queue = this.#queues[index];

@@ -159,7 +159,7 @@ export function kubeletBase(
 
 /** Errors: throws for a node that is not known, or has no kubelet that could be outgoing. */
 function kubeletPort(nodeName: string, node: KubeObject | null): number {
-  if (node === null) throw new Error(`node ${nodeName} is not there`);
+  if (node === null) throw new Error(`node ${nodeName} not found`);
   const port: unknown = node.status?.daemonEndpoints?.kubeletEndpoint?.Port;
   if (typeof port === "number" && port !== 0) return port;
   throw badRequest(
@@ -177,7 +177,7 @@ function nodeAddress(
   node: KubeObject | null,
   addressTypes: readonly string[],
 ): string {
-  if (node === null) throw new Error(`node ${nodeName} is not there`);
+  if (node === null) throw new Error(`node ${nodeName} not found`);
   const addresses: { type: string; address: string }[] = node.status?.addresses ?? [];
   for (const type of addressTypes) {
     const found = addresses.find((one) => one.type === type)?.address;
@@ -249,7 +249,7 @@ function get(url: URL, options: DialOptions, signal: AbortSignal): Promise<Incom
   });
 }
 
-/** @param limit characters; what is beyond is left */
+/** @param limit characters; the rest is not read */
 async function textOf(response: IncomingMessage, limit: number): Promise<string> {
   let text = "";
   for await (const chunk of response) {
@@ -260,5 +260,7 @@ async function textOf(response: IncomingMessage, limit: number): Promise<string>
 }
 
 function refusal(status: number, text: string, peer = "kubelet"): ApiError {
-  return status === 400 ? badRequest(text) : internalError(text || `the ${peer} said ${status}`);
+  return status === 400
+    ? badRequest(text)
+    : internalError(text || `the ${peer} responded with ${status}`);
 }

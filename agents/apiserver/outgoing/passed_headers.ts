@@ -1,7 +1,7 @@
 /**
  * Selects the headers of a proxied request and of its response.
- * Source: net/http/httputil's ReverseProxy for what belongs to one connection; apiserver's
- * endpoints/filters/authentication.go for what a proven user leaves behind (v1.36).
+ * Source: net/http/httputil's ReverseProxy for hop-by-hop headers; apiserver's
+ * endpoints/filters/authentication.go for the headers removed after authentication (v1.36).
  */
 import type { IncomingMessage } from "node:http";
 import type { ApiRequest } from "../requests/message.ts";

@@ -1,5 +1,5 @@
 /**
- * JSON to servers outside: one POST over connections that are kept, and what came back. If a CA is
+ * Sends JSON to external servers: one POST over pooled connections, and its response. If a CA is
  * given, no other is trusted. Redirects are not followed, and the response size is limited.
  * Source: apiserver's util/webhook/client.go (v1.36).
  */

@@ -1,5 +1,5 @@
 /**
- * Connections that leave HTTP, to another server: whatever protocol the two ends agree on.
+ * Upgraded connections to another server, with any protocol that the two ends agree on.
  * Source: apimachinery's util/proxy/upgradeaware.go (v1.36).
  */
 import { Buffer } from "node:buffer";

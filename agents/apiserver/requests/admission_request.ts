@@ -17,7 +17,7 @@ export interface AdmissionRequest extends CallTarget {
   readonly old: KubeObject | null;
   readonly options: WriteOptions | DeleteOptions;
   readonly dryRun: boolean;
-  /** Release what plugins reserved for this request; called if it is rejected. */
+  /** Release the plugins' reservations for this request; called if it is rejected. */
   releases?: (() => void)[];
   /** Set while mutating plugins run; stores their state for a second round. */
   round?: AdmissionRound;

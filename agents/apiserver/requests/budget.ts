@@ -12,7 +12,7 @@ import type { Limits } from "../../runtime/limits.ts";
 
 /** Bodies and responses up to this size are small. */
 export const SMALL_BYTES = 64 * 1024;
-/** Each user can hold this much, whatever others hold. */
+/** Each user can hold this much, regardless of other users. */
 const GUARANTEED_BYTES = 1024 * 1024;
 /** For small amounts a user can hold this multiple of the free bytes: three quarters of all. */
 const SMALL_FACTOR = 3;

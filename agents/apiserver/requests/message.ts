@@ -1,4 +1,4 @@
-/** A request and a response without a socket: what the handler takes and gives. */
+/** The handler's request and response types, independent of sockets. */
 import type { IncomingMessage } from "node:http";
 import type { Duplex, Readable } from "node:stream";
 import type { UserInfo } from "../../api/meta.ts";
@@ -53,13 +53,13 @@ export interface Upgrade {
   /** The request's head, for the code that negotiates the protocol. */
   readonly message: IncomingMessage;
   readonly socket: Duplex;
-  /** Bytes that came with the request. */
+  /** Bytes that arrived with the request. */
   readonly head: Uint8Array;
 }
 
 /** Bytes of a watch or a log, until it ends or is closed. */
 export interface ByteStream extends AsyncIterable<Uint8Array> {
-  /** The client went away. */
+  /** The client disconnected. */
   close(): void;
 }
 

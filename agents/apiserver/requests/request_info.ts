@@ -40,7 +40,7 @@ const VERBS: Readonly<Record<string, string>> = {
 };
 
 /**
- * @param line a request's method, path and query as they came
+ * @param line a request's raw method, path and query
  * @param parts of the path. Default: it is decoded before it is split, as other servers do
  */
 export function requestInfoOf(

@@ -1,5 +1,5 @@
 /**
- * Objects as a Table, which is what kubectl prints, and as metadata only.
+ * Objects as a Table, which kubectl prints, and as metadata only.
  * Source: meta/v1 Table, printers' default columns.
  */
 import type { KubeObject, ListMeta } from "../../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
- * The trail of one request: what is written of it, stage by stage, as audit.k8s.io/v1 Events. It
- * holds no credential. Source: apiserver's audit package and endpoints/filters/audit.go (v1.36).
+ * The audit trail of one request: an audit.k8s.io/v1 Event for each stage. It holds no credential.
+ * Source: apiserver's audit package and endpoints/filters/audit.go (v1.36).
  */
 import { Buffer } from "node:buffer";
 import type { KubeObject, UserInfo } from "../../api/meta.ts";
@@ -100,7 +100,7 @@ export class AuditTrail {
     this.annotations.set("authorization.k8s.io/reason", decision.reason ?? "");
   }
 
-  /** @param object what the client sent, before anything was filled in */
+  /** @param object as the client sent it, before defaulting */
   requested(object: unknown): void {
     const metadata = (object as KubeObject | null)?.metadata;
     if (metadata !== undefined && metadata !== null) {

@@ -266,7 +266,7 @@ async function pipe(
   try {
     response.flushHeaders();
     for await (const bytes of stream) {
-      // Watches share a piece, but each connection encrypts a copy of what it is given.
+      // Watches share a piece, but each connection encrypts its own copy.
       for (let at = 0; at < bytes.length && !isClosed(response); at += WRITE_BYTES) {
         const part = bytes.length <= WRITE_BYTES ? bytes : bytes.subarray(at, at + WRITE_BYTES);
         if (!response.write(part)) await delivery.waitForPiece(drained(response), bytes);

@@ -62,7 +62,7 @@ export class Http2Body implements IncomingBody {
     this.#buffer.abort();
     if (this.#isDismissed) this.#overdue.settled(this);
     if (this.#upload?.readableEnded === false) {
-      this.#upload.destroy(new Error("the client went away"));
+      this.#upload.destroy(new Error("the client disconnected"));
     }
   }
 

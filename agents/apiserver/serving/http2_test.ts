@@ -75,7 +75,7 @@ Deno.test("HTTP/2: responses of the same length have their own status, type and 
   }
 });
 
-Deno.test("HTTP/2: a long list is intact, whatever part of a slab has to wait", async () => {
+Deno.test("HTTP/2: a long list is intact, wherever a slab is paused", async () => {
   const chunks = Array.from({ length: 1500 }, (_, i) => new Uint8Array(1000 + i).fill(i));
   const expected = joinBytes(chunks);
   for (const window of [65_535, 200_000, 250_000, 1 << 24]) {

@@ -31,7 +31,7 @@ export interface Listener {
   readonly port: number;
   /** Sets the certificate and the CAs of clients; closes the connections of CAs that are gone. */
   readonly use: (server: PemPair, clientCa: string) => void;
-  /** Stops taking requests, ends watches, and waits for what runs, three seconds at most. */
+  /** Stops accepting requests, ends watches, and waits up to three seconds for running requests. */
   close(): Promise<void>;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Clients that take their time: what each still owes, and until when. Never a timer for each; all
+ * Deadlines for slow clients, by the input that each has yet to send. Never a timer for each; all
  * are looked at every few seconds.
  * Source: secure_serving.go (v1.36) for how long a head and an idle connection may take.
  */

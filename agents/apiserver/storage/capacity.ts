@@ -1,4 +1,6 @@
-/** The interface through which the server's process limits what the caches and the store retain. */
+/**
+ * The interface through which the server's process limits the memory of the caches and the store.
+ */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import type { CacheCapacity } from "../cache/watch_cache.ts";

@@ -10,7 +10,7 @@ import type { Resource } from "../../api/resource.ts";
 import { services } from "../../api/resources.ts";
 import { encodeKey } from "../registry.ts";
 
-/** Outside of what the caches follow. */
+/** Outside the prefix that the caches watch. */
 const ROOT = "/balsa/reserved";
 
 export interface Reservations {

@@ -20,7 +20,8 @@ export interface ChangeOrCreate {
 }
 
 /**
- * Errors: rejects with ApiError; 403 if the object would have to be created and the user may not.
+ * Errors: rejects with ApiError; 403 if the object would have to be created and the user lacks
+ * permission.
  */
 export async function changeOrCreate(
   deps: WriteDependencies,

@@ -20,7 +20,7 @@ export function encodeContinue(point: ContinuePoint): string {
   return btoa(binary).replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "");
 }
 
-/** @returns the point, or what is wrong with the token */
+/** @returns the position, or the problem with the token */
 export function decodeContinue(token: string): ContinuePoint | string {
   let parsed: { v?: unknown; rv?: unknown; start?: unknown };
   try {

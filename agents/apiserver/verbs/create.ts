@@ -37,7 +37,7 @@ export async function createObject(
 ): Promise<VerbResponse> {
   const { resource } = target;
   adoptIdentity(target, draft);
-  // Upstream ignores what is not a number, and 0.
+  // Upstream ignores 0 and values that are not numbers.
   if (Number(draft.metadata.resourceVersion) > 0) {
     throw badRequest("resourceVersion should not be set on objects to be created");
   }

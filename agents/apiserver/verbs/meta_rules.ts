@@ -41,7 +41,8 @@ export function fillDraft({ custom, typeName }: Resource, draft: KubeObject): vo
 
 /**
  * Checks names, labels, annotations, owners and finalizers of a draft.
- * @param old what the draft replaces; null on create. Its identity has been carried over.
+ * @param old the object that the draft replaces; null on create. Its identity has been carried
+ *   over.
  */
 export function validateMeta(
   resource: Resource,
@@ -93,7 +94,7 @@ function isKept(metadata: KubeObject["metadata"], before: KubeObject["metadata"]
 }
 
 /**
- * Restores what an update must not change; `refuseStale` has compared the resourceVersion.
+ * Restores the immutable metadata; `refuseStale` has compared the resourceVersion.
  * @param isApply the draft's managedFields are complete; absent = no manager owns a field
  */
 export function carryMeta(draft: KubeObject, old: KubeObject, isApply = false): void {

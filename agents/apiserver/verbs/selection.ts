@@ -1,6 +1,6 @@
 /**
  * The selectors of a list, watch or delete-collection as one predicate over stored objects. Errors:
- * throws ApiError 400 with upstream's words.
+ * throws ApiError 400 with upstream's message.
  */
 import {
   compileFieldSelector,

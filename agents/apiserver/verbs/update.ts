@@ -201,7 +201,7 @@ function prepareUpdate(deps: WriteDependencies, parts: UpdateParts): void | Prom
   });
 }
 
-/** Fills defaults and puts back what the endpoint does not write. */
+/** Applies defaults and restores the fields that the endpoint does not write. */
 function applyRules(
   deps: Pick<Dependencies, "newUid" | "nowMillis">,
   { target, draft, old }: UpdateParts,

@@ -22,7 +22,7 @@ export interface Declared {
 /** The declared type; null if the path has none; undefined for values without a path. */
 export type Place = CelType | null | undefined;
 
-/** Sizes of what a list or a map holds. */
+/** Sizes of the elements of a list or a map. */
 export interface Entries {
   readonly container: "list" | "map";
   readonly key: Size;

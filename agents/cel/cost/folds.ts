@@ -56,7 +56,7 @@ export function rewrite(loop: Loop): Node | undefined {
   }
 }
 
-/** Errors: none; `rewrite` and `bind` come before it. */
+/** Errors: none; `rewrite` and `bind` run before it. */
 export function foldOf(loop: Loop): Fold {
   const { body, filter, variables } = loop;
   const type = loop.type!;

@@ -47,7 +47,7 @@ export function multiplySizes(a: Size, b: Size): Size {
   return { least: times(a.least, b.least), most: times(a.most, b.most) };
 }
 
-/** The size of what may be either. */
+/** The size of a value that can be either. */
 export function eitherSize(a: Size, b: Size): Size {
   return { least: a.least < b.least ? a.least : b.least, most: a.most > b.most ? a.most : b.most };
 }

@@ -35,7 +35,7 @@ export class QuantityValue extends Opaque {
   }
 }
 
-/** @returns an amount as expressions see it. Errors: a CelError for text that is none. */
+/** @returns an amount as expressions see it. Errors: a CelError for invalid text. */
 export function quantityOf(text: string): QuantityValue {
   const parsed = parseQuantity(text);
   if (parsed.kind === "error") throw new CelError(parsed.message);
@@ -128,7 +128,7 @@ function parseTolerant(text: string): SemverValue | null {
   return parseVersion(trimmed.join("."));
 }
 
-/** @returns a version as expressions see it. Errors: a CelError for text that is none. */
+/** @returns a version as expressions see it. Errors: a CelError for invalid text. */
 export function semverOf(text: string, tolerant = false): SemverValue {
   const version = tolerant ? parseTolerant(text) : parseVersion(text);
   if (version === null) {
@@ -182,7 +182,7 @@ export const versions: readonly Declaration[] = [
 
 class FormatValue extends Opaque {
   readonly typeName = FORMAT.name;
-  /** @param patternSteps what the format's pattern costs on each stretch of text */
+  /** @param patternSteps the cost of the format's pattern per unit of text */
   constructor(
     readonly name: string,
     readonly patternSteps: number,

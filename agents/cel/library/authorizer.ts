@@ -13,7 +13,7 @@ export const GROUP_CHECK = opaque("kubernetes.authorization.GroupCheck");
 export const RESOURCE_CHECK = opaque("kubernetes.authorization.ResourceCheck");
 export const DECISION = opaque("kubernetes.authorization.Decision");
 
-/** One question; a path, or a group and what follows it. */
+/** One check: a path, or a group and its resource attributes. */
 export interface AccessQuestion {
   readonly verb: string;
   /** For a service account other than the user. */

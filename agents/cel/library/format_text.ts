@@ -28,7 +28,7 @@ export interface Clause {
 /**
  * Goes through a template.
  * @param print gives the text for the clause that reads argument `next`; `clause` reads it itself.
- * Errors: a CelError for a clause that is none.
+ * Errors: a CelError for an invalid clause.
  */
 export function walkTemplate(
   template: string,

@@ -158,7 +158,7 @@ function findAll(text: string, pattern: string, limit = -1n): Value {
     const bounds = compiled.find(text, at);
     if (bounds === null) break;
     const [start, end] = bounds;
-    // An empty match right behind another match is none.
+    // An empty match directly after another match doesn't count.
     if (end > start || start !== previousEnd) found.push(text.slice(start, end));
     previousEnd = end;
     at = end > start ? end : end + (text.codePointAt(end)! > 0xffff ? 2 : 1);

@@ -1,6 +1,6 @@
 /**
  * The tree that the parser builds and the checker fills in.
- * Source: the CEL language definition; macros stand as nodes of their own, unexpanded.
+ * Source: the CEL language definition; macros are unexpanded nodes of their own.
  */
 import type { CelType } from "../types.ts";
 import type { Value } from "../values.ts";

@@ -13,7 +13,7 @@ const objects = fc.record({
   annotations: fc.dictionary(text, text),
 }).map((metadata) => JSON.parse(JSON.stringify({ metadata, spec: { args: [metadata.name] } })));
 
-Deno.test("managedFields are cut out of the text, whatever its strings contain", () => {
+Deno.test("managedFields are removed from the text, regardless of its strings", () => {
   fc.assert(
     fc.property(objects, (object) => {
       const cut = cutManagedFields(JSON.stringify(object));

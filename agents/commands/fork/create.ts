@@ -21,7 +21,7 @@ const create = defineCommand({
   description:
     "Copies a cluster into a simulation with the real API server, controllers and scheduler, and\n" +
     "prints the kubeconfig for it. Works with any Kubernetes cluster, and only reads it. The fork's\n" +
-    "clock stands still until balsa fork advance; it runs in the background until balsa fork discard.\n" +
+    "clock is stopped until balsa fork advance; it runs in the background until balsa fork discard.\n" +
     "If it fails within eval, it sets KUBECONFIG to a path that kubectl rejects. The context has the\n" +
     "fork's name: with --context, kubectl can't reach the original by mistake.\n" +
     'Example: eval "$(balsa fork --name my-fork)" && kubectl --context my-fork drain node-7',

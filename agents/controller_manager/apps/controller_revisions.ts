@@ -19,7 +19,7 @@ export const REVISION_LABEL = "controller-revision-hash";
 const LONGEST_PREFIX = 223;
 const DEFAULT_LIMIT = 10;
 
-/** A stateful or daemon set, as far as its history goes. */
+/** The history-related fields of a StatefulSet or DaemonSet. */
 interface Templated extends KubeObject {
   readonly spec: {
     readonly template: PodTemplateSpec;

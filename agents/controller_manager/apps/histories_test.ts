@@ -56,7 +56,7 @@ const steps = fc.array(
   { minLength: 20, maxLength: 120 },
 ) as fc.Arbitrary<readonly Step[]>;
 
-/** A set, its pods, and what befalls them. */
+/** A set, its pods, and the events that affect them. */
 abstract class History {
   readonly world: ObjectWorld;
   readonly #controller: Controller;
@@ -77,7 +77,7 @@ abstract class History {
 
   /** Fails if a write violates a guarantee. */
   abstract check(write: Write): void;
-  /** Changes the set, or what it depends on. */
+  /** Changes the set or its dependencies. */
   abstract edit(pick: number): void;
   /** Fails unless all is as specified. */
   abstract checkAtRest(): void;

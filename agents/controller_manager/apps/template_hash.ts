@@ -49,7 +49,7 @@ function textOf(template: PodTemplateSpec): string {
   return text;
 }
 
-/** Sorts keys and leaves out what is empty, so that equal templates have equal texts. */
+/** Sorts keys and omits empty values, so that equal templates have equal texts. */
 function canonical(value: unknown): unknown {
   if (value === null || typeof value !== "object") return value;
   if (Array.isArray(value)) return value.map(canonical);

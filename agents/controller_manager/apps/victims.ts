@@ -32,7 +32,7 @@ export interface VictimOptions {
   readonly nowMillis: number;
 }
 
-/** @returns `count` pods, those to give up first in front. */
+/** @returns `count` pods, in the order in which to delete them. */
 export function chooseVictims(options: VictimOptions): Pod[] {
   const { pods, related, count, nowMillis } = options;
   if (count >= pods.length) return [...pods];
@@ -76,7 +76,7 @@ function mostRestarts(statuses: readonly ContainerStatus[]): number {
   return statuses.reduce((most, status) => Math.max(most, status.restartCount), 0);
 }
 
-/** Below 0 when `left` goes first. */
+/** Negative if `left` is deleted first. */
 function compare(left: Ranked, right: Ranked, nowMillis: number): number {
   if (left.assigned !== right.assigned) return left.assigned ? 1 : -1;
   if (left.phase !== right.phase) return left.phase - right.phase;
@@ -103,8 +103,8 @@ function compare(left: Ranked, right: Ranked, nowMillis: number): number {
 }
 
 /**
- * The younger goes first, but ages are compared by their order of magnitude only, so that of two
- * old pods not always the same one is taken.
+ * The newer pod is deleted first, but ages are compared only by order of magnitude, so that the
+ * choice between two old pods varies.
  */
 function compareAges(
   left: Ranked,

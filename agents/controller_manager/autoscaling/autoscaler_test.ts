@@ -20,7 +20,7 @@ interface PodCase {
   readonly cpu?: number;
   readonly phase?: string;
   readonly ready?: boolean;
-  /** Seconds since it started, and since it became what it is. */
+  /** Seconds since it started, and since its last transition. */
   readonly age?: number;
   readonly going?: boolean;
   readonly request?: string;

@@ -42,7 +42,7 @@ export interface Limited {
   readonly replicas: number;
   /** Why AbleToScale is true. */
   readonly able: LimitCondition;
-  /** Why ScalingLimited is what it is. */
+  /** The reason of the condition ScalingLimited. */
   readonly limited: LimitCondition & { readonly isLimited: boolean };
 }
 

@@ -31,7 +31,7 @@ export interface Measured {
   readonly ratio: number;
   /** Thousandths, on average. */
   readonly averageMilli: number;
-  /** Percent of what the pods request. */
+  /** Percent of the pods' requests. */
   readonly utilization?: number;
 }
 

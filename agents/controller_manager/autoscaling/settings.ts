@@ -9,7 +9,7 @@ export interface AutoscalerSettings {
   readonly tolerance: number;
   /** Stabilisation window for scaling down, milliseconds. */
   readonly stabilizationMillis: number;
-  /** After a pod's start: only what it used since it was ready counts, milliseconds. */
+  /** Period after a pod's start in which only usage since it became ready counts, milliseconds. */
   readonly cpuInitializationMillis: number;
   /** A pod that was ready no later than this has not really been ready yet, milliseconds. */
   readonly initialReadinessMillis: number;

@@ -9,7 +9,7 @@ export type IndexRange = readonly [first: number, last: number];
 export type IndexSet = readonly IndexRange[];
 
 /**
- * Reads a list of ranges; what is no range is left out.
+ * Parses a list of ranges; invalid ones are skipped.
  * @param completions indexes from here on are left out
  */
 export function parseIndexes(text: string | undefined, completions: number): IndexSet {

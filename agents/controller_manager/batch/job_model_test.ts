@@ -129,7 +129,7 @@ class World {
     await this.#advance(1_000);
   }
 
-  /** Pods by how they ended; what the job ended itself has failed. */
+  /** Pods by their outcome; those that the Job terminated count as failed. */
   count(outcome: "succeeded" | "failed"): number {
     return [...this.#outcomes.values()].filter((one) => one === outcome).length;
   }

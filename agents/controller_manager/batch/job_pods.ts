@@ -69,7 +69,9 @@ export function earlierFailures(
   return Number.isInteger(count) && count > 0 && count <= MAX_INT32 ? count : 0;
 }
 
-/** When a pod ended, milliseconds since 1970: by its containers, else by what is known. */
+/**
+ * When a pod ended, milliseconds since 1970: from its containers, otherwise the best known time.
+ */
 export function endedMillis(pod: Pod): number {
   const { containerStatuses = [], initContainerStatuses = [], conditions } = pod.status ?? {};
   const isSidecar = ({ name }: ContainerStatus) =>

@@ -23,7 +23,7 @@ import { deletesPod } from "../pod_writes.ts";
 /** Pods created or deleted in one plan, at most. */
 const BURST = 500;
 
-/** Writes to pods, and what they change. */
+/** Writes to pods, and their effects. */
 export interface Scaling {
   readonly writes: readonly Action[];
   readonly created: number;
@@ -59,7 +59,7 @@ export function scale(state: JobState, time: ScaleTime): Scaling {
   return missing > 0 ? addPods(state, Math.min(missing, BURST), time) : NOTHING;
 }
 
-/** Removes the finalizer, whatever else has changed in the pod. */
+/** Removes the finalizer, regardless of other changes to the pod. */
 export function releasePod({ metadata: { namespace, name = "", uid } }: Pod): Write {
   return {
     kind: "patch",
@@ -76,12 +76,12 @@ export function batchOf(writes: readonly Write[]): Action[] {
 
 function wantedActive({ job, succeeded, active }: JobState): number {
   const { parallelism = 1, completions } = job.spec;
-  // Without a number of completions, what runs after the first success may end by itself.
+  // Without `completions`, pods that run after the first success are left to finish.
   if (completions === undefined) return succeeded > 0 ? active.length : parallelism;
   return Math.max(0, Math.min(completions - succeeded, parallelism));
 }
 
-/** Pods to give up: those whose index is wrong or taken, then as many as are too many. */
+/** Pods to delete: those with an invalid or duplicate index, then the surplus. */
 function extraPods(
   { job, active }: JobState,
   { count, nowMillis }: { readonly count: number; readonly nowMillis: number },

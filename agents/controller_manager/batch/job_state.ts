@@ -35,8 +35,8 @@ export interface IndexState {
   /** Given up; undefined without backoffLimitPerIndex. */
   readonly failed?: IndexSet;
   /**
-   * By index, the failed pod that is kept until its replacement is there, which carries on the
-   * number of failures; only with backoffLimitPerIndex.
+   * By index, the failed pod that is kept until its replacement exists and carries the failure
+   * count; only with backoffLimitPerIndex.
    */
   readonly replaceable: ReadonlyMap<number, Pod>;
 }

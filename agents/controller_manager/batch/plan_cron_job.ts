@@ -27,7 +27,7 @@ interface Remembered {
   readonly schedule: string;
   /**
    * When the schedule was changed to that, milliseconds since 1970. -Infinity = it was not, or
-   * something else has changed since then: upstream then makes up for what the new schedule missed.
+   * something else has changed since; upstream then catches up on the new schedule's missed runs.
    */
   readonly since: number;
   /** Versions of the cron job and its jobs at that change. */

@@ -56,7 +56,7 @@ export function planJob(key: string, input: PlanInput, memory: FailureMemory): r
     view: input.view,
     finalizer: TRACKING_FINALIZER,
   });
-  // The informers show what came of it, and then there is a new plan.
+  // The informers deliver the result, which triggers a new plan.
   if (writes.length > 0) return writes;
   const state = stateOf(job, owned);
   const { nowMillis } = input;

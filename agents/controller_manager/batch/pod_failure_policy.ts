@@ -31,7 +31,7 @@ export function evaluateFailure(job: Job, pod: Pod): FailureVerdict {
   return { counts: true };
 }
 
-/** @returns what of the pod matches, in words. */
+/** @returns a description of the matching part of the pod. */
 function matchRule({ onExitCodes, onPodConditions }: PodFailurePolicyRule, pod: Pod) {
   const { name, namespace } = pod.metadata;
   if (onExitCodes !== undefined) {

@@ -67,7 +67,7 @@ Deno.test("a kubelet's client certificate is approved if the requester has the p
     username: "system:node:n1",
     groups: ["system:nodes"],
   };
-  /** Calls what the plan requests, with the permissions in `allowed`. */
+  /** Performs the plan's calls, with the permissions in `allowed`. */
   const decide = (spec: object, allowed: readonly string[], status?: object) => {
     const asked: string[] = [];
     let actions = plan(certificateApprovingController, csr(spec, status));

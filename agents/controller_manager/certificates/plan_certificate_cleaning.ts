@@ -10,9 +10,9 @@ import type { CertificateSigningRequest } from "../../api/schema/generated/certi
 import { parseMillis } from "../../api/time.ts";
 import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
 
-/** After the decision about what was issued, denied or failed. */
+/** Retention after the decision, for issued, denied and failed requests. */
 const DECIDED_MILLIS = 3_600_000;
-/** After the creation, or the approval, of what was not issued. */
+/** Retention after the creation or approval, for requests without a certificate. */
 const WAITING_MILLIS = 24 * 3_600_000;
 
 /** The row of run.ts. */

@@ -104,7 +104,7 @@ function usageExtensions(usages: readonly string[]): x509.Extension[] {
   ];
 }
 
-/** Of all that a request may wish for, only its names are taken over. */
+/** Only the names are copied from a request's extensions. */
 function namesOf({ extensions }: x509.Pkcs10CertificateRequest): x509.Extension[] {
   const csr = extensions.find((one) => one instanceof x509.SubjectAlternativeNameExtension);
   const names = csr?.names.items.filter(({ type }) => COPIED_NAMES.includes(type)) ?? [];

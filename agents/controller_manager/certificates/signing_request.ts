@@ -23,7 +23,7 @@ export interface RequestedIdentity {
   readonly names: readonly { readonly type: x509.GeneralName["type"]; readonly value: string }[];
 }
 
-/** @returns null for what is no PKCS #10 request */
+/** @returns null for an invalid PKCS #10 request */
 export function identityOf({ spec }: CertificateSigningRequest): RequestedIdentity | null {
   try {
     const request = new x509.Pkcs10CertificateRequest(atob(spec.request));

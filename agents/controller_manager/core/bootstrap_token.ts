@@ -26,7 +26,7 @@ export interface SigningToken {
   readonly secret: string;
 }
 
-/** @returns null for one that may not, or no longer, sign */
+/** @returns null for a token that is expired or not allowed to sign */
 export function signingTokenOf(object: KubeObject, nowMillis: number): SigningToken | null {
   const id = secretText(object, "token-id");
   const secret = secretText(object, "token-secret");

@@ -103,7 +103,9 @@ function planAccountToken(
   return [call];
 }
 
-/** When a token ends, milliseconds since 1970; 0 for what is none, Infinity for one for good. */
+/**
+ * When a token expires, milliseconds since 1970; 0 if it is invalid, Infinity if it doesn't expire.
+ */
 function tokenEndMillis(token: string): number {
   try {
     const payload = token.split(".")[1].replaceAll("-", "+").replaceAll("_", "/");

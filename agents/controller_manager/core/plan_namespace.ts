@@ -61,7 +61,7 @@ export function planNamespace(
   const status = statusOf(namespace, left, input);
   const report = statusWrite(namespaces, namespace, status);
   if (left.length > 0) {
-    // Nothing that protects a pod, such as a NetworkPolicy, goes before the pod.
+    // Pods are deleted before the objects that protect them, such as NetworkPolicies.
     const first = left.filter(({ resource }) => resource === pods);
     const alive = (first.length > 0 ? first : left).filter(({ objects }) =>
       objects.some((object) => object.metadata.deletionTimestamp === undefined)

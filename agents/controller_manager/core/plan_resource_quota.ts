@@ -62,7 +62,7 @@ function watchOf({ resource, measure }: Counted): Watch {
     settleMillis: SETTLE_MILLIS,
     keysIn: resourceQuotas,
     keysOf: (object, view) => concerned(object, view, measure),
-    // Only what some kinds use can change with them.
+    // Only some kinds can change their usage in an update.
     ...(measure.isInScope === undefined && resource.plural !== "services"
       ? { ignoreUpdate: () => true }
       : resource === pods

@@ -1,7 +1,7 @@
 /** PURE. Decodes the values of a Secret as text. */
 import type { KubeObject } from "../../api/meta.ts";
 
-/** @returns "" for what is missing or no base64 */
+/** @returns "" for a missing value or invalid base64 */
 export function secretText(secret: KubeObject, name: string): string {
   try {
     return atob(secret.data?.[name] ?? "");

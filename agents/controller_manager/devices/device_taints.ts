@@ -17,7 +17,7 @@ import type {
 import { parseMillis } from "../../api/time.ts";
 import type { View } from "../../runtime/controller.ts";
 
-/** Index of slices, and of claims by what they hold: "driver/pool". */
+/** Index of slices, and of claims by their allocations: "driver/pool". */
 export const BY_POOL = "pool";
 export const NO_EXECUTE = "NoExecute";
 

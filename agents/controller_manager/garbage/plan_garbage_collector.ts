@@ -123,7 +123,7 @@ export class GarbageCollector {
     return blocked ? [] : [dropFinalizer(item, FOREGROUND)];
   }
 
-  /** Dependents are set free before their owner goes. */
+  /** Dependents are orphaned before their owner is deleted. */
   #planOrphans(item: Item, view: View): Action[] {
     const uid = item.object.metadata.uid!;
     const dependents = this.#dependents(uid, view);

@@ -1,8 +1,8 @@
 /**
  * Maintains an IPAddress for each cluster IP, so that users and other allocators see which are
  * allocated.
- * Source: pkg/registry/core/service/ipallocator/controller/repairip.go (v1.36), which repairs what
- * the API server's allocator writes; here the allocation is part of the service's own write.
+ * Source: pkg/registry/core/service/ipallocator/controller/repairip.go (v1.36), which repairs the
+ * records of the API server's allocator; here the allocation is part of the service's own write.
  */
 import type { KubeObject } from "../../api/meta.ts";
 import { ipAddresses, services } from "../../api/resources.ts";

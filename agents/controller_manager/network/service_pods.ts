@@ -32,7 +32,7 @@ export function isHeadless(service: Service): boolean {
   return !service.spec.clusterIP || service.spec.clusterIP === "None";
 }
 
-/** Labels that what a service's endpoints are written to has of the service. */
+/** The Service's labels that are copied to its Endpoints and EndpointSlices. */
 export function labelsOfEndpoints(service: Service): Record<string, string> {
   const { [HEADLESS]: _headless, ...labels } = service.metadata.labels ?? {};
   return isHeadless(service) ? { ...labels, [HEADLESS]: "" } : labels;

@@ -74,7 +74,7 @@ export type Spread =
 /**
  * Gives each zone endpoints by its share of the CPU.
  * @param ready all endpoints of a family that take traffic
- * @param before what they serve so far; it stays while no zone has too few
+ * @param before the current hints, which are kept while no zone has too few endpoints
  */
 export function spread(
   ready: readonly Endpoint[],

@@ -1,7 +1,7 @@
 /**
  * PURE. Divides an address range into blocks of one size, and tracks the allocated ones.
- * Source: pkg/controller/nodeipam/ipam/cidrset (v1.36): the next free one after the last given out,
- * so that the block of a node that went is not reused at once.
+ * Source: pkg/controller/nodeipam/ipam/cidrset (v1.36): the next free block after the last
+ * allocated one, so that a deleted node's block is not reused immediately.
  */
 import { type Block, firstOf, formatAddress } from "../../api/ip.ts";
 

@@ -72,7 +72,7 @@ export class Disruption {
     this.#config = config;
   }
 
-  /** No node of the cluster is ready: nothing is evicted, and what was to be is called off. */
+  /** No node of the cluster is ready: nothing is evicted, and pending evictions are cancelled. */
   get isTotal(): boolean {
     return this.#isTotal;
   }

@@ -113,7 +113,7 @@ class Cluster {
     }
   }
 
-  /** The controllers forget what they remembered. */
+  /** The controllers lose their in-memory state. */
   restart(): void {
     this.#rows = this.#start();
   }

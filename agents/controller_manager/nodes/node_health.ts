@@ -79,8 +79,8 @@ export class NodeHealth {
     const renewal = leaseOf(name, view)?.renewTime ?? "";
     const signs = `${renewal} ${ready?.lastHeartbeatTime}`;
     let seen = this.#seen.get(name);
-    // A change that was made here (Unknown) carries no new heartbeat.
-    // Nor does a clock that was set back prolong anybody's grace by more than itself.
+    // A change that was made here (Unknown) carries no new heartbeat. A clock that was set back
+    // extends a node's grace period by at most one period.
     if (seen?.signs !== signs || seen.sinceMillis > nowMillis) {
       this.#seen.set(name, seen = { signs, sinceMillis: nowMillis });
     }

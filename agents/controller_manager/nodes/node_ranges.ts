@@ -16,7 +16,7 @@ export interface NodeRangesConfig {
   readonly serviceCidrs?: readonly string[];
 }
 
-/** @returns what is wrong with the ranges; empty = nothing */
+/** @returns the problems with the ranges; empty = none */
 export function rangeProblems(config: NodeRangesConfig): readonly string[] {
   const ranges = config.clusterCidrs.map((text) => ({ text, block: parseBlock(text) }));
   const wrong = ranges.find(({ block }) => block === null);

@@ -69,7 +69,7 @@ interface Monitor {
 /**
  * The controller over nodes.
  * @param graceMillis silence after which a node counts as unreachable.
- * @param config what differs from the defaults.
+ * @param config overrides of the defaults.
  */
 export function nodeLifecycleController(
   graceMillis = DEFAULT_NODE_LIFECYCLE.graceMillis,

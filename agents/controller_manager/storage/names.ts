@@ -8,7 +8,7 @@ import type { KubeObject } from "../../api/meta.ts";
 export const BIND_COMPLETED = "pv.kubernetes.io/bind-completed";
 /** On a claim or volume: a controller chose the other one, no user did. */
 export const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
-/** On a claim: the node that its first pod goes to. */
+/** On a claim: the node selected for its first pod. */
 export const SELECTED_NODE = "volume.kubernetes.io/selected-node";
 /** On a claim: who is to make its volume. */
 export const PROVISIONER = "volume.kubernetes.io/storage-provisioner";

@@ -38,7 +38,7 @@ export interface IpvsOptions {
   readonly namespace?: string | null;
 }
 
-/** Errors: rejects with what is missing in this kernel, and how to load it. */
+/** Errors: rejects with the missing kernel feature, and how to load it. */
 export async function openIpvsDataPlane(options: IpvsOptions): Promise<DataPlane> {
   const { namespace = null, scheduler } = options;
   const ipvs = await openKernelIpvs(namespace);
@@ -95,7 +95,7 @@ export class IpvsDataPlane implements DataPlane {
     FAMILIES.map((family) => [family, new Ruleset(family, renderVirtual)]),
   );
   readonly #tasks: PeriodicTasks;
-  /** Null until the first `replace`: what an earlier run left serves until then. */
+  /** Null until the first `replace`; the rules of an earlier run stay in effect until then. */
   #nodePortBlocks: readonly string[] | null = null;
   /** True if the kernel's state can differ from `#servers`. */
   #isUncertain = false;
@@ -111,7 +111,7 @@ export class IpvsDataPlane implements DataPlane {
       warn: (message, error) => log("warn", message, { error }),
     });
     this.#tasks.repeat(
-      "failed to look after IPVS; trying again",
+      "failed to sync IPVS; trying again",
       DRAIN_MILLIS,
       () => this.#inTurn(() => this.#maintain()),
     );

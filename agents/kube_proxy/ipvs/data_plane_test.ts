@@ -149,6 +149,6 @@ Deno.test("node ports are served on a new address, even if the kernel rejects th
   // As after `ipvsadm -C`.
   kernel.clear();
   assert.deepEqual(await dataPlane.lost(), ["virtual servers of IPVS (1)"]);
-  assert.deepEqual(warnings, ["failed to look after IPVS; trying again"]);
+  assert.deepEqual(warnings, ["failed to sync IPVS; trying again"]);
   await dataPlane.close();
 });

@@ -25,7 +25,7 @@ const SETTINGS = [
 export interface IpvsHost {
   /** True if an earlier run has created it. */
   isReady(): Promise<boolean>;
-  /** Errors: rejects with the words of the program that failed. */
+  /** Errors: rejects with the message of the program that failed. */
   setUp(): Promise<void>;
   /** Removes the interface, its routes and its rules. */
   restore(): Promise<void>;
@@ -33,7 +33,7 @@ export interface IpvsHost {
   addressesIn(blocks: readonly string[]): Promise<readonly string[]>;
 }
 
-/** @param prefix words before each program, such as `ip netns exec NAME` */
+/** @param prefix a command prefix for each program, such as `ip netns exec NAME` */
 export function ipvsHost(prefix: readonly string[] = []): IpvsHost {
   const run = (...words: readonly string[]) => runProgram([...prefix, ...words]);
   const must = async (...words: readonly string[]) => {

@@ -1,6 +1,6 @@
 /**
  * PURE. Services and destinations as attributes of generic netlink.
- * Source: include/uapi/linux/ip_vs.h, and what net/netfilter/ipvs/ip_vs_ctl.c reads of it.
+ * Source: include/uapi/linux/ip_vs.h, and its use in net/netfilter/ipvs/ip_vs_ctl.c.
  */
 import { formatAddress, parseAddress } from "../../api/ip.ts";
 import {
@@ -71,7 +71,7 @@ const DESTINATION = {
   counters64: 12,
 } as const;
 const COUNTERS = ["connections", "packetsIn", "packetsOut", "bytesIn", "bytesOut"] as const;
-/** The last flag is our own: the kernel ignores it and returns it unchanged. */
+/** The last flag is Balsa's own: the kernel ignores it and returns it unchanged. */
 const FLAGS = {
   persistent: 1,
   onePacket: 4,
@@ -110,7 +110,7 @@ export interface IpvsRequest {
   readonly destination?: DestinationKey | Destination;
 }
 
-/** Errors: throws for an address that is none, and a number out of its range. */
+/** Errors: throws for an invalid address, or a number out of range. */
 export function encodeRequests(
   family: number,
   requests: readonly IpvsRequest[],

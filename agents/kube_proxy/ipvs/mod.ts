@@ -64,7 +64,8 @@ export interface Ipvs {
 
 /**
  * @param namespace file of another network namespace, such as `/run/netns/NAME`; null = this process's
- * Errors: rejects when this kernel has no IPVS, or Deno may not call the C library (`--allow-ffi`).
+ * Errors: rejects if this kernel has no IPVS, or Deno has no permission to call the C library
+ * (`--allow-ffi`).
  */
 export async function openIpvs(namespace: string | null = null): Promise<Ipvs> {
   const socket = openNetlink(GENERIC, namespace);

@@ -24,7 +24,7 @@ export const SCHEDULERS = [
   "sed",
   /** To one without connections, else as `sed`. */
   "nq",
-  /** To the one of most weight that is there. */
+  /** To the available destination with the highest weight. */
   "fo",
   /** To the one of most weight until it has as many connections as its weight, then to the next. */
   "ovf",

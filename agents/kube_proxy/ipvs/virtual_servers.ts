@@ -56,7 +56,7 @@ export class VirtualServers {
   }
 
   /**
-   * Starts over from what IPVS has.
+   * Resyncs from the current state of IPVS.
    * @param nodeAddresses where node ports are served
    * @param frontends all of them; by default those of before
    */
@@ -81,7 +81,7 @@ export class VirtualServers {
     return this.#follow(frontends, Array.from(this.#servers.values(), ({ service }) => service));
   }
 
-  /** @param frontends what changed, by `frontendKey` */
+  /** @param frontends the changes, by `frontendKey` */
   change(frontends: ReadonlyMap<string, Frontend | null>): ServerChanges {
     return this.#follow(frontends, []);
   }
@@ -98,7 +98,9 @@ export class VirtualServers {
     return this.#follow(new Map(), places);
   }
 
-  /** @param found what IPVS has. @returns how many of ours are not among them */
+  /**
+   * @param found the state of IPVS. @returns how many of this proxy's virtual servers are missing
+   */
   countLost(found: readonly ServiceState[]): number {
     const ids = new Set(
       found.flatMap((one) => "address" in one ? [idOf(one, one.address)] : []),

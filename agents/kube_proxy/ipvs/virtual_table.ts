@@ -81,7 +81,7 @@ const HOOKS = [
   ["hide-own-client", "filter", "output", -105, "ct state new jump hide-own"],
   ["serve-incoming", "nat", "prerouting", -100, "jump serve-pods"],
   ["serve-own", "nat", "output", -100, "jump serve"],
-  // After the line above, which gives a pod's address to what is not for IPVS.
+  // After the line above, which translates packets that are not for IPVS to a pod's address.
   ["take-incoming", "filter", "prerouting", -95, "jump take"],
   ["leftover-incoming", "filter", "prerouting", -90, "ct state new jump leftover"],
   ["leftover-own", "filter", "output", -90, "ct state new jump leftover"],

@@ -147,7 +147,9 @@ export function hideOutsiders(family: Family, { podBlocks }: NodeNetwork): reado
   return [`${ip} daddr @cluster-ips ${ip} saddr != @pods ${MARK_RULE}`];
 }
 
-/** The mark goes first: a tunnel's own packets inherit it and must not be masqueraded again. */
+/**
+ * The mark is cleared first: a tunnel's own packets inherit it and must not be masqueraded again.
+ */
 export const HIDE_MARKED =
   `meta mark and ${MARK} != 0 meta mark set meta mark xor ${MARK} masquerade fully-random`;
 
@@ -179,8 +181,8 @@ export function formatChains(chains: Readonly<Record<string, readonly string[]>>
 }
 
 /**
- * Rejections are in filter chains: those of type nat can't reject. Services come before the table
- * `nat` of iptables (-100), so that a pod's hostPort can't take their connections.
+ * Rejections are in filter chains: those of type nat can't reject. Services are handled before the
+ * table `nat` of iptables (-100), so that a pod's hostPort can't take their connections.
  */
 const HOOKS = [
   ["check-incoming", "filter", "prerouting", -110, "ct state new jump check"],

@@ -67,7 +67,7 @@ class Rendering implements Rendered {
   readonly chains: Chain[] = [];
   readonly recentClients: RecentClients[] = [];
   readonly #frontend: Frontend;
-  /** The frontend's key in nft's words. */
+  /** The frontend's key in nft syntax. */
   readonly #key: string;
   readonly #ip: string;
 

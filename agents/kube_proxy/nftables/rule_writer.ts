@@ -88,7 +88,7 @@ export class RuleWriter {
 
   /** Removes the tables, and nothing else. */
   async remove(): Promise<void> {
-    // `add` first: deleting what is not there would be an error.
+    // `add` first, because deleting a missing object is an error.
     const commands = TABLES.flatMap((name) => [`add table ${name}`, `delete table ${name}`]);
     await this.#watch.expect([]);
     await this.#run(commands.map((line) => `${line}\n`).join(""));

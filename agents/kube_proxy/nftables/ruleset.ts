@@ -25,7 +25,7 @@ interface Item {
   uses: number;
 }
 
-/** Chains, sets of recent clients, and what several services may have in common. */
+/** Chains, sets of recent clients, and the objects that Services can share. */
 type Place = "chain" | "recent clients" | "cluster-ips" | "own-endpoints";
 
 /** A chain or a set: undefined = it does not exist. */
@@ -75,7 +75,7 @@ export class Ruleset {
     this.#render = render;
   }
 
-  /** @returns what a new table must be given */
+  /** @returns the contents for a new table */
   replace(services: ServiceChanges): Changes {
     const all = [...Object.values(this.#items), ...Object.values(this.#before)];
     for (const map of [...all, this.#claims, this.#services, this.#installed]) map.clear();

@@ -38,7 +38,7 @@ function commandsOf(ruleset: Ruleset, changes: ServiceChanges): string {
   return formatChanges(4, ruleset.change(changes));
 }
 
-/** Commands without what all have in common. */
+/** Commands without their common part. */
 function changesOf(ruleset: Ruleset, name: string, rules: ServiceRules | null): readonly string[] {
   const lines = commandsOf(ruleset, new Map([[name, rules]])).split("\n");
   return lines.filter((line) => line !== "").map((line) => line.replace("ip balsa-proxy ", ""));

@@ -1,6 +1,6 @@
 /**
- * Placed pods on their way to be bound: each waits for what it needs, and a gang waits for all.
- * Binding happens elsewhere. A gang is released only when none of its pods is waiting.
+ * Placed pods that wait to be bound: each for its own prerequisites, and a gang for those of all
+ * its pods. Binding happens elsewhere. A gang is released only when none of its pods is waiting.
  * Source: the PreBind and Permit steps of the Kubernetes v1.36 scheduling framework.
  */
 import { ApiError } from "../../api/status.ts";

@@ -1,4 +1,7 @@
-/** Placed pods wait for what they need; a gang goes when all of it may, or not at all. */
+/**
+ * Tests that placed pods wait for their prerequisites, and that a gang is bound completely or not
+ * at all.
+ */
 import assert from "node:assert/strict";
 import { EMPTY_SPEC, Scheduler, TemplateTable } from "../../../scheduler/mod.ts";
 import { type BindAction, BindingFault, type Preparation } from "./binding_batches.ts";

@@ -1,4 +1,6 @@
-/** A policy of one's own in a running scheduler: asked, replaced, and left out when it hangs. */
+/**
+ * Tests of a custom policy in a running scheduler: it is called, reloaded, and ignored if it hangs.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../../../scheduler/mod.ts";

@@ -1,4 +1,4 @@
-/** Changes of storage as tables: what was, what is, and whether a waiting pod hears of it. */
+/** Table tests of storage changes: old state, new state, and whether a waiting pod is requeued. */
 import assert from "node:assert/strict";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Change } from "../../client/informer.ts";

@@ -1,5 +1,5 @@
 /**
- * Keeps an eye on what volumes are made of, for the pods that wait for some.
+ * Watches storage objects for the pods that wait for volumes.
  * Source: the event handlers of Kubernetes v1.36 for storage.
  */
 import type { KubeObject } from "../../api/meta.ts";

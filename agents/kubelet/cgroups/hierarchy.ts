@@ -8,7 +8,7 @@ export interface Hierarchy {
   readonly version: 1 | 2;
   /** Mount points by controller. */
   readonly directories: Readonly<Record<CgroupFile["controller"], string>>;
-  /** Mount points of the controllers that count what is used; "" = not mounted. */
+  /** Mount points of the accounting controllers; "" = not mounted. */
   readonly counters: Readonly<Record<"cpu" | "cpuacct" | "memory" | "blkio", string>>;
   /** All mount points: runtimes create directories in each. */
   readonly all: readonly string[];

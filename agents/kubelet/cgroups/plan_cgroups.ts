@@ -103,7 +103,7 @@ export function burstableLimits(pods: readonly KubeObject[]): CgroupLimits {
   return { cpuShares: cpuShares(requested.reduce((sum, one) => sum + one, 0)) };
 }
 
-/** A file of a cgroup, with what to write to it. */
+/** A cgroup file and the value to write to it. */
 export interface CgroupFile {
   readonly controller: "cpu" | "memory" | "pids";
   readonly name: string;

@@ -21,7 +21,7 @@ import {
 import { callSystemd, limitSliceArgs, makeSliceArgs, removeSliceArgs } from "./slices.ts";
 
 export interface PodCgroups {
-  /** The `cgroup_parent` of the pod's sandbox; empty = what the runtime thinks best. */
+  /** The `cgroup_parent` of the pod's sandbox; empty = the runtime's default. */
   parentOf(pod: KubeObject): string;
   /**
    * Makes the pod's cgroup if it is missing, and gives it the limits that follow from its spec.
@@ -56,7 +56,7 @@ export interface CgroupSettings {
 }
 
 /**
- * Errors: rejects, naming what the machine forbids.
+ * Errors: rejects with the operation that the machine denied.
  * @param hierarchy found on this machine if it is absent
  */
 export async function openPodCgroups(

@@ -15,7 +15,7 @@ export const SYSTEMD = [
 /** systemd counts a processor in hundredths. */
 const QUOTA_STEP_MICROS = 10_000;
 
-/** A unit's property in the words of `busctl`: name, type, value. */
+/** A unit's property as `busctl` arguments: name, type, value. */
 type Property = readonly [name: string, type: string, value: string];
 
 /** PURE. Arguments of `busctl` that make the slice. */
@@ -32,7 +32,7 @@ export function makeSliceArgs(name: CgroupName, limits: CgroupLimits, version: 1
   return ["call", ...SYSTEMD, "StartTransientUnit", "ssa(sv)a(sa(sv))", ...unit];
 }
 
-/** PURE. Arguments of `busctl` that give new limits to a slice that is there. */
+/** PURE. Arguments of `busctl` that update the limits of an existing slice. */
 export function limitSliceArgs(name: CgroupName, limits: CgroupLimits, version: 1 | 2): string[] {
   const unit = [sliceName(name), "true", ...variants(propertiesOf(limits, version))];
   return ["call", ...SYSTEMD, "SetUnitProperties", "sba(sv)", ...unit];
@@ -60,7 +60,7 @@ function propertiesOf(limits: CgroupLimits, version: 1 | 2): Property[] {
     add("CPUWeight", cpuShares && cpuWeight(cpuShares));
     add("MemoryMax", memoryBytes);
   }
-  // Rounded up, so that what is below may use all that it was promised.
+  // Rounded up, so that the child cgroups can use their full limits.
   const perSecond = cpuQuotaMicros && cpuQuotaMicros * 1_000_000 / CPU_PERIOD_MICROS;
   add(
     "CPUQuotaPerSecUSec",

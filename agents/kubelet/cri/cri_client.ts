@@ -513,7 +513,7 @@ function filterOf(podUid: string | undefined): object {
   return podUid === undefined ? {} : { filter: { labelSelector: { [POD_UID_LABEL]: podUid } } };
 }
 
-/** Forgets what is no longer there. */
+/** Drops the entries of objects that no longer exist. */
 function keepOnly(known: Map<string, unknown>, present: readonly { readonly id: string }[]): void {
   const ids = new Set(present.map(({ id }) => id));
   for (const id of known.keys()) if (!ids.has(id)) known.delete(id);

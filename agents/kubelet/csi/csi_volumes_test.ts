@@ -15,7 +15,7 @@ const DISK = persistentVolume(
 
 const hasSELinux = () => Promise.resolve(true);
 
-/** @param work gets what the driver was asked for, and the set-up that goes on */
+/** @param work gets the driver's calls, and the pending set-up */
 async function withDisk(
   work: (deps: {
     readonly clock: ManualClock;

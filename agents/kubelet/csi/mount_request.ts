@@ -15,7 +15,7 @@ export interface SecretPlace {
   readonly namespace?: string;
 }
 
-/** A driver's volume, however the pod came to it. */
+/** A driver's volume, whether inline or from a claim. */
 export interface CsiVolume {
   readonly driver: string;
   readonly handle: string;

@@ -81,7 +81,7 @@ export function stagingDirectory(
 }
 
 /**
- * Notes that a pod uses what is staged.
+ * Records that a pod uses a staged volume.
  * @param label for SELinux; empty = none
  * Errors: rejects while another pod uses the volume with another label.
  */

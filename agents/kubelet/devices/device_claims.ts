@@ -130,7 +130,7 @@ export class DeviceClaims implements PluginHandler {
     const before = known ?? { uid, name, namespace, drivers, pods: [], devices: null };
     const pods = [...new Set([...before.pods, podUid])];
     if (before.devices !== null && pods.length === before.pods.length) return;
-    // Recorded first, so that it is reverted whatever happens next.
+    // Recorded first, so that it is reverted even after a failure.
     const noted = { ...before, pods };
     await this.#save(known, noted);
     if (noted.devices !== null) return;

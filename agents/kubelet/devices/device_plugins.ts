@@ -1,6 +1,6 @@
 /**
  * Device plugins: they register at `device-plugins/kubelet.sock` or by a socket in
- * `plugins_registry`, list their devices, and return what a container needs to use some of them.
+ * `plugins_registry`, list their devices, and return the container settings for allocated ones.
  * Source: pkg/kubelet/cm/devicemanager (v1.36).
  */
 import { join } from "node:path";
@@ -140,7 +140,7 @@ export class DevicePlugins implements PluginHandler {
   /**
    * Gives a container its devices. A container that starts again keeps those that it has, also
    * while their plugin is disconnected.
-   * @returns what it needs to use them. Errors: rejects if there are too few.
+   * @returns the settings that it needs to use them. Errors: rejects if there are too few.
    */
   async allocate(pod: KubeObject, spec: KubeObject["spec"]): Promise<DeviceAccess[]> {
     const wanted = Object.entries<string>(spec.resources?.limits ?? {})

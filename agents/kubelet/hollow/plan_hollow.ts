@@ -22,7 +22,7 @@ export interface HollowShape {
   readonly ephemeralStorage: string;
   /** Pods a node takes. Default 110. */
   readonly pods: number;
-  /** Nodes are dealt to zones in turn: `<region>-a`, `-b`… Default 3, 1..26. */
+  /** Nodes are assigned to zones round-robin: `<region>-a`, `-b`… Default 3, 1..26. */
   readonly zones: number;
   /** Default `region-1`. */
   readonly region: string;
@@ -169,7 +169,7 @@ export function podPrefix(index: number): string {
   return `${240 + (further >> 8)}.${further & 255}.${third}`;
 }
 
-/** The same of a node that is there: one of an earlier release may have another range. */
+/** The same for an existing node, which an earlier release may have given another range. */
 export function podPrefixOf(node: KubeObject | undefined, index: number): string {
   return /^(\d+\.\d+\.\d+)\.0\/24$/.exec(node?.spec?.podCIDR ?? "")?.[1] ?? podPrefix(index);
 }
@@ -289,7 +289,7 @@ export function nodeInfo(index: number): Record<string, string> {
  * A node's lease, new or renewed.
  *
  * @param intervalMillis when it will be renewed
- * @param old as it was last answered
+ * @param old as last returned by the API server
  */
 export function hollowLease(
   node: KubeObject,

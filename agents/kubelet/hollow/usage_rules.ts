@@ -12,7 +12,7 @@ export interface UsageFacts {
   readonly container: { readonly name: string };
 }
 
-/** Cores or bytes; null where the expression fails. */
+/** Cores or bytes; null if the expression fails. */
 type Amount = (facts: UsageFacts) => number | null;
 
 export interface UsageRule {

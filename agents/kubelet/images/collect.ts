@@ -64,7 +64,7 @@ export class ImageCollector {
     this.#runtime = runtime;
   }
 
-  /** Notes what is there and what is used, so that age and use are known when space gets short. */
+  /** Records the images and their use, so that both ages are known when space runs low. */
   async look(pods: readonly KubeObject[], nowMillis: number): Promise<readonly RuntimeImage[]> {
     const [images, used] = await Promise.all([
       this.#runtime.listImages(),

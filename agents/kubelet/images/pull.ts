@@ -65,7 +65,7 @@ async function pull(
 }
 
 /**
- * Tries one login after the other; without any, as anybody.
+ * Tries each credential in turn, or pulls anonymously if there is none.
  * @returns the one that the registry accepted
  */
 async function pullAs(

@@ -4,7 +4,7 @@ import { runProgram } from "../../machine/program.ts";
 import { isInexact, isTooDeep } from "../volumes/inexact_name.ts";
 
 /**
- * Size of a block in stat(2), whatever the disk's own is.
+ * The block size of stat(2), regardless of the disk's.
  * Source: stat(2).
  */
 const BLOCK_BYTES = 512;

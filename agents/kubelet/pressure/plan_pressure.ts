@@ -31,7 +31,7 @@ interface Threshold {
   readonly least: (capacity: number) => number;
 }
 
-/** Upstream's names of what a machine can be short of. */
+/** Upstream's names of the resources that a node can run low on. */
 const SIGNALS: Readonly<Record<keyof Resources, string>> = {
   memory: "memory.available",
   disk: "nodefs.available",

@@ -1,4 +1,6 @@
-/** Tests of evictions with real files: what counts as a pod's usage, and failures of other parts. */
+/**
+ * Tests of evictions with real files: the accounting of a pod's usage, and failures of other parts.
+ */
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { fakeRuntime, type Faults } from "../../../tests/fakes/container_runtime.ts";

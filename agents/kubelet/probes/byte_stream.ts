@@ -14,7 +14,10 @@ export interface Address {
 
 const READ_BYTES = 16 * 1024;
 
-/** Errors: rejects if there is no connection before the signal fires, in the words of Go's client. */
+/**
+ * Errors: rejects with the message of Go's client if there is no connection before the signal
+ * fires.
+ */
 export async function openTcp(address: Address, signal: AbortSignal): Promise<ByteStream> {
   const connection = await Deno.connect({ ...address, signal }).catch((error: Error) => {
     if (signal.aborted) throw dialError(address, "i/o timeout");

@@ -17,7 +17,7 @@ export interface ProbeClock {
   after(delayMillis: number, callback: () => void): () => void;
 }
 
-/** One running container with what probing it needs. */
+/** One running container and the data for probing it. */
 export interface ProbeTarget {
   readonly pod: KubeObject;
   readonly spec: Spec;

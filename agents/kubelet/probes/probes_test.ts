@@ -21,7 +21,7 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as { port: number }).port;
 }
 
-/** @returns "" or what was odd or wrong */
+/** @returns "", or the warning or failure */
 async function outcomeOf(probe: object, spec: object = {}): Promise<string> {
   const runtime = fakeRuntime(() => {});
   runtime.execSync = (_, [code]) => Promise.resolve({ exitCode: Number(code), output: "said so" });
@@ -181,7 +181,7 @@ Deno.test("only the startup probe runs until it succeeds, then the others start 
   assert.equal(seen.length, 5);
 });
 
-Deno.test("a liveness probe gives up after three failures in a row", async () => {
+Deno.test("a liveness probe fails after three consecutive failures", async () => {
   const clock = new ManualClock();
   const memory = newPodMemory();
   const runtime = fakeRuntime(() => {});

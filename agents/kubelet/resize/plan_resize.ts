@@ -84,7 +84,7 @@ function changedResources(a: Requirements = {}, b: Requirements = {}): ("cpu" | 
 
 /**
  * @param pod with its new size
- * @param others of this node, with what they were given
+ * @param others the other pods of this node, with their allocations
  * @returns why it has to wait; null = there is room
  */
 export function pendingResize(

@@ -19,7 +19,7 @@ import { serveLogFile } from "./log_files.ts";
 import type { KubeletBehind } from "./node_server.ts";
 
 export interface KubeletApiParts {
-  /** Errors: throws Refusal 503 while there is none. */
+  /** Errors: throws `Refusal` with 503 while there is none. */
   readonly kubelet: () => KubeletBehind;
   /**
    * Authorizes every request except health checks.
@@ -41,7 +41,7 @@ export class Refusal extends Error {
 
 const notFound = () => new Refusal(404, "404 page not found\n");
 
-/** Answers a request, and every failure with its text. */
+/** Handles a request; a failure is returned with its message. */
 export async function serveApi(
   parts: KubeletApiParts,
   request: IncomingMessage,
@@ -157,7 +157,7 @@ function podRequest(kubelet: KubeletBehind, request: IncomingMessage): PodReques
 export interface Upgrade {
   readonly request: IncomingMessage;
   readonly socket: Duplex;
-  /** Bytes that came with the request. */
+  /** Bytes that arrived with the request. */
   readonly head: Uint8Array;
 }
 
@@ -211,7 +211,7 @@ function wantedOf(query: URLSearchParams): ExecRequest {
   };
 }
 
-/** A kubelet's words for the streams are not the API's. */
+/** The kubelet's names for the streams differ from the API's. */
 function queryFor(query: URLSearchParams, wanted: ExecRequest): URLSearchParams {
   const out = new URLSearchParams();
   for (const word of query.getAll("command")) out.append("command", word);

@@ -82,7 +82,7 @@ export async function metricsWriter({ pods, server }: KubeletBehind): Promise<()
   };
 }
 
-/** @returns null where there is no such document */
+/** @returns null if there is no such document */
 export async function documentAt(
   kubelet: KubeletBehind,
   path: string,
@@ -96,7 +96,7 @@ export async function documentAt(
  */
 const CHECKS: HealthChecks = { log: () => null, syncloop: () => null };
 
-/** `/healthz` and its checks; null where there is no such check. */
+/** `/healthz` and its checks; null if there is no such check. */
 export function healthAt(parts: readonly string[], query: string): KubeletDocument | null {
   const [, check] = parts;
   const health = check === undefined || check === ""
@@ -119,7 +119,7 @@ function runningPod({ metadata: { name, namespace, uid }, spec }: KubeObject): K
   return { metadata: { name, namespace, uid }, spec: { containers }, status: {} };
 }
 
-/** The settings that hold, in the words of KubeletConfiguration. */
+/** The effective settings, as a KubeletConfiguration. */
 function configurationOf({ node, logDirectory }: NodeDescription) {
   const { capacity, daemonEndpoints } = node.status ?? {};
   return {

@@ -275,5 +275,5 @@ Deno.test("the kubelet's address is the first one of a preferred type, and a mis
   assert.equal(base(both, ["Hostname"]), "https://a:10250");
   assert.throws(() => base(both, ["InternalDNS"]), /no preferred addresses found/);
   assert.throws(() => base(node(undefined, "InternalIP=10.0.0.1")), /n is a simulated node/);
-  assert.throws(() => base(null), /node n is not there/);
+  assert.throws(() => base(null), /node n not found/);
 });

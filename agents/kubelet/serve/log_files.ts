@@ -64,7 +64,7 @@ function escape(text: string): string {
   return text.replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
 }
 
-/** As long as the file is now; what is written meanwhile is for the next reader. */
+/** Up to the file's current length; later writes are left to the next reader. */
 async function serveFile(path: string, size: number, response: ServerResponse): Promise<void> {
   const file = await Deno.open(path, { read: true });
   response.setHeader("content-type", "text/plain; charset=utf-8");

@@ -82,7 +82,7 @@ function requestedUid(request: Uint8Array): string {
 
 function watch(source: Pods, call: StreamingCall): void {
   if (!source.hasSynced) return call.fail(NOT_SYNCED);
-  // The first state is sent whatever its size.
+  // The initial state is sent regardless of its size.
   let queued = -Infinity;
   const send = (type: number, pod?: KubeObject) => {
     const writer = new ProtoWriter();

@@ -1,7 +1,7 @@
 /**
- * systemd's login manager, through the programs that come with it: it announces a shutdown of the
- * machine, and delays it while an inhibitor lock is held. The lock is a file descriptor from D-Bus,
- * which only such a program can take; it is released when this process ends for any reason.
+ * systemd's login manager, through its command-line tools: it announces a shutdown of the machine,
+ * and delays it while an inhibitor lock is held. The lock is a file descriptor from D-Bus, which
+ * only such a program can take; it is released when this process ends for any reason.
  * Source: pkg/kubelet/nodeshutdown/systemd/inhibit_linux.go (v1.36).
  */
 import { join } from "node:path";

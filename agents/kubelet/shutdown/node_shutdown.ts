@@ -23,7 +23,7 @@ export interface NodeShutdownOptions {
   /** Pods of this node that are not over. */
   readonly pods: () => readonly KubeObject[];
   readonly evict: (pod: KubeObject, ending: PodEnding) => void;
-  /** Takes down what ended pods had mounted; drivers of volumes are in a later group. */
+  /** Unmounts the volumes of terminated pods; volume drivers are in a later group. */
   readonly unmount: () => Promise<void>;
   /** Called when a shutdown begins or is cancelled. */
   readonly onChange: (message: string) => void;
@@ -40,7 +40,7 @@ export class NodeShutdown {
   readonly #stop = new AbortController();
   #following: Promise<void> = Promise.resolve();
   #lock: ShutdownLock | null = null;
-  /** Ends what is done for the shutdown that is under way; null = there is none. */
+  /** Cancels the work for the current shutdown; null = there is none. */
   #cancel: AbortController | null = null;
   #logged = "";
 

@@ -62,7 +62,7 @@ interface Parts {
   readonly logged: string[];
   /** The pods of the node after a sync of the directory. */
   readonly look: () => Promise<readonly KubeObject[]>;
-  /** Forgets what was read, as a kubelet that starts again. */
+  /** Clears the cached files, like a restarted kubelet. */
   readonly restart: () => void;
   readonly write: (name: string, text: string) => Promise<void>;
 }

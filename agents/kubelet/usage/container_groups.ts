@@ -1,6 +1,6 @@
 /**
- * Reads what the kernel counts for running containers, when the metrics are requested. The files
- * are in memory: a read takes less time than one thread takes to call another.
+ * Reads the kernel's counters for running containers when the metrics are requested. The files are
+ * in memory: a read takes less time than one thread takes to call another.
  */
 import { basename, join } from "node:path";
 import { findHierarchy, type Hierarchy } from "../cgroups/hierarchy.ts";
@@ -62,7 +62,7 @@ export class ContainerGroups {
     return { path, counts: { ...counts, devices } };
   }
 
-  /** @returns what the network of the group's processes has sent and received */
+  /** @returns the network counters of the group's processes */
   async traffic({ path }: ContainerGroup): Promise<readonly Traffic[]> {
     const hierarchy = await this.#found;
     if (!hierarchy) return [];

@@ -47,7 +47,7 @@ export function freeRange(
 ): IdRange | null {
   // Linux rejects a mapping that contains the largest ID.
   const count = Math.floor(Math.min(length, MAX_IDS - first) / idsPerPod);
-  // The administrator may have changed what there is.
+  // The administrator may have changed the available range.
   const next = last === null ? 0 : Math.max(0, Math.floor((last.first - first) / idsPerPod) + 1);
   for (let tried = 0; tried < count; tried++) {
     const range = { first: first + (next + tried) % count * idsPerPod, length: idsPerPod };
@@ -102,6 +102,8 @@ function valuesOf({ containerId, hostId, length }: IdMapping): readonly number[]
  */
 export function parseSubordinateIds(text: string): IdRange {
   const match = /^\d+: \S+ (\d+) (\d+)$/.exec(text.trim());
-  if (match === null) throw new Error(`getsubids must name one range, and says "${text.trim()}"`);
+  if (match === null) {
+    throw new Error(`getsubids must print one range, but printed "${text.trim()}"`);
+  }
   return { first: Number(match[1]), length: Number(match[2]) };
 }

@@ -13,7 +13,7 @@ export async function readMachineIds(idsPerPod: number): Promise<IdRange> {
   if (users === null) return usualIds(idsPerPod);
   const groups = await output("getsubids", ["-g", USER]);
   if (users === groups) return parseSubordinateIds(users);
-  throw new Error(`/etc/subuid and /etc/subgid differ in what they give to ${USER}`);
+  throw new Error(`/etc/subuid and /etc/subgid have different ranges for ${USER}`);
 }
 
 /** @returns null if the program is missing, or `getent` finds no such user */

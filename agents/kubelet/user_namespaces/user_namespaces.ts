@@ -47,7 +47,10 @@ export class UserNamespaces {
     this.#mostPods = mostPods;
   }
 
-  /** Finds what kubelets before this one gave. Errors: rejects naming a file that can't be read. */
+  /**
+   * Loads the ranges that earlier kubelet runs assigned. Errors: rejects naming a file that can't
+   * be read.
+   */
   async restore(): Promise<void> {
     for (const uid of await namesIn(join(this.#options.root, "pods"))) {
       const path = this.#fileOf(uid);

@@ -68,13 +68,14 @@ export interface VolumeKind {
   /**
    * Makes the volume ready. It is called before each start of a container, also for a volume that
    * is ready already, and by a kubelet that was restarted.
-   * @returns what to mount into containers: a path, or an image. Errors: rejects with what is
-   * missing.
+   * @returns the source to mount into containers: a path, or an image. Errors: rejects with the
+   *   missing dependency.
    */
   setUp(volume: PodVolume, context: VolumeContext): Promise<string | MountedImage>;
   /**
    * Brings contents up to date under running containers. Absent: they never change.
-   * @returns when to do so at the latest, Infinity = when the pod or what it refers to changes
+   * @returns the latest time to do so; Infinity = when the pod or an object that it references
+   *   changes
    */
   refresh?(volume: PodVolume, context: VolumeContext): Promise<RenewAt>;
   /**

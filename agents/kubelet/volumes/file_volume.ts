@@ -6,7 +6,7 @@ import { type VolumeFile, writeFiles } from "./write_files.ts";
 
 export interface FileContents {
   readonly files: readonly VolumeFile[];
-  /** Absent: they change only with the pod or what it refers to. */
+  /** Absent: they change only with the pod or an object that it references. */
   readonly renewAtMillis?: RenewAt;
 }
 

@@ -32,7 +32,7 @@ export function ownVolumes(pod: KubeObject): ReadonlySet<string> {
   return namesOf(pod, (one) => isOneOf([emptyDir, ...WRITTEN], one));
 }
 
-/** Names of the volumes that are read-only, whatever the containers request. */
+/** Names of the volumes that are read-only, regardless of the containers' mounts. */
 export function readOnlyVolumes(pod: KubeObject): ReadonlySet<string> {
   return namesOf(
     pod,

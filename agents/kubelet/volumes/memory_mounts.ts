@@ -47,7 +47,7 @@ export async function removeIfOnDisk(directory: string): Promise<void> {
   if (!await isMemoryMount(directory)) await removeTree(directory);
 }
 
-/** Unmounts what `mountMemory` mounted there; nothing there is fine. */
+/** Undoes `mountMemory`; a missing mount is not an error. */
 export async function unmountMemory(directory: string): Promise<void> {
   if (await isMemoryMount(directory)) await mustRun(["umount", directory]);
 }

@@ -23,9 +23,9 @@ export function makePodDirectory(root: string, pod: KubeObject): string {
 }
 
 /**
- * Makes every volume of the pod ready; what is ready already stays as it is.
+ * Sets up every volume of the pod; those that are ready are left unchanged.
  * @returns host path, or image, by volume name.
- * Errors: rejects naming the volume and what is missing.
+ * Errors: rejects with the volume's name and the missing dependency.
  */
 export async function setUpVolumes(
   pod: KubeObject,

@@ -49,7 +49,7 @@ export class VolumeRefresher {
 
   /**
    * Brings a running pod's volumes up to date if that is due.
-   * Errors: rejects with what is missing; it is tried again a minute later.
+   * Errors: rejects with the missing dependency; it is retried a minute later.
    */
   async refresh(pod: KubeObject, context: VolumeContext): Promise<void> {
     const { clock } = this.#options;

@@ -6,7 +6,7 @@ import { isInexact, isTooDeep } from "./inexact_name.ts";
 export class MountedError extends Error {
   override readonly name = "MountedError";
   constructor(readonly path: string) {
-    super(`${path} is a mount point: what is mounted there stays`);
+    super(`${path} is a mount point and is not removed`);
   }
 }
 

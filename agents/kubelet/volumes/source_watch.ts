@@ -55,7 +55,7 @@ export class SourceWatch {
     this.#followed.clear();
   }
 
-  /** One object a watch: a node may not see the others. */
+  /** One watch per object, because a node is not permitted to see the others. */
   #open(
     kind: Reference["kind"],
     { namespace, name }: { readonly namespace?: string; readonly name: string },

@@ -81,7 +81,7 @@ export async function namesOfPart(base: string, subPath: string): Promise<string
 }
 
 /**
- * @returns a descriptor of what is there. Errors: throws at a link, whose target may be anywhere.
+ * @returns a file descriptor of the path. Errors: throws at a link, whose target may be anywhere.
  */
 export function openPart(base: string, names: readonly string[]): number {
   let current = openPath(base);

@@ -34,7 +34,7 @@ async function withDirectory(run: (directory: string) => Promise<void>): Promise
   }
 }
 
-/** One that anybody may give files to. */
+/** A group that any user can assign files to. */
 const GROUP = Deno.gid()!;
 const encoder = new TextEncoder();
 const file = (path: string, text: string, mode = 0o644) => ({
@@ -473,7 +473,7 @@ Deno.test("fsGroupChangePolicy: a claim's files get the fsGroup of each new pod,
     await claimDirectory(client, join(root, "volumes"));
     const path = join(root, "volumes/v");
     const secret = join(path, "secret");
-    /** @returns the mode of a file that was its owner's alone when the pod came */
+    /** @returns the mode of a file that only its owner could access before the pod was set up */
     const modeAfter = async (uid: string, fsGroupChangePolicy?: string) => {
       const pod = POD([{ name: "d", persistentVolumeClaim: { claimName: "data" } }]);
       pod.metadata.uid = uid;

@@ -20,7 +20,7 @@ interface Observation {
 
 /** Draws the total time of a pod. @param random 0 <= x < 1 */
 export interface Distribution {
-  /** The number of complete observations behind it, and what their pods have in common. */
+  /** The number of complete observations behind it, and the properties that their pods share. */
   readonly basis: string;
   draw(random: () => number): number;
 }

@@ -1,4 +1,7 @@
-/** PURE. What the writes during a rollout show: budgets and quotas reached, pods preempted. */
+/**
+ * PURE. Observations from the writes during a rollout: exhausted budgets and quotas, preempted
+ * pods.
+ */
 import { findCondition } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { compareQuantities } from "../../api/quantity.ts";

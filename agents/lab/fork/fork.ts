@@ -53,7 +53,7 @@ const DISABLED_ADMISSION = [
 /** Subresources that would connect to the machines of the original. */
 const CONNECTS =
   /^\/+api\/+v1\/+(?:namespaces\/+[^/]+\/+)?(pods|services|nodes)\/+([^/]+)\/+(log|exec|attach|portforward|proxy)(\/|$)/;
-/** A measurement takes virtual time, and would change what autoscalers read. */
+/** A measurement takes virtual time, and would change the autoscalers' metrics. */
 const METRICS = /^\/apis\/metrics\.k8s\.io\/[^/]+\/./;
 const REVIEWS = /^\/apis\/auth(orization|entication)\.k8s\.io\//;
 
@@ -285,7 +285,7 @@ export class Fork {
 
   async #restart({ server, store }: Running): Promise<void> {
     this.#mustRestart = false;
-    // Loaded with the first change, so that a new fork answers sooner.
+    // Loaded with the first change, so that a new fork is ready sooner.
     const { startComponents } = await import("./components.ts");
     if (this.#components !== null) await this.#drive(this.#components.stop());
     this.#clock.source = seeded(`${store.revision} ${this.nowMillis}`);

@@ -1,7 +1,7 @@
 /**
  * The store of a fork: it starts from an image and shares the image's values, so that a copy costs
- * one table of keys. It implements what the API server uses of a store: comparisons of revisions,
- * ranges in ascending order, and leases that never end.
+ * one table of keys. It implements the part of a store that the API server uses: comparisons of
+ * revisions, ranges in ascending order, and leases that never end.
  */
 import type {
   Compare,

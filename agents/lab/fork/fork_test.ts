@@ -114,7 +114,7 @@ Deno.test("CronJobs run, autoscalers scale to the measured load, and Events expi
     );
   }));
 
-Deno.test("a fork and its forks are identical after a day, whatever was read meanwhile", () =>
+Deno.test("a fork and its forks are identical after a day, regardless of reads in between", () =>
   withFork([
     ...[...NODES, cronJob("report", "0 */2 * * *"), deployment("web", 5, podSpec(1))],
   ], async (parent, keep) => {

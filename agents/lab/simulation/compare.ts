@@ -95,7 +95,7 @@ function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Compari
   };
 }
 
-/** Metrics whose trivial bound, 0, would say nothing. */
+/** Metrics whose trivial bound, 0, would be meaningless. */
 const UNBOUNDED = ["nodes_used", "energy_kwh", "completion_mean_seconds"];
 
 /** Of each seed, the bound that holds for all policies. */

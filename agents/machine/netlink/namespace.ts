@@ -25,7 +25,7 @@ type Symbols = Deno.DynamicLibrary<typeof NAMESPACE_FUNCTIONS>["symbols"];
  * Runs `work` in a network namespace. A socket belongs to the namespace in which its thread created
  * it.
  * @param namespace file of the namespace; null = this process's own
- * Errors: throws if it does not exist, or this process may not enter it.
+ * Errors: throws if it does not exist, or this process lacks permission to enter it.
  */
 export function inNamespace<T>(symbols: Symbols, namespace: string | null, create: () => T): T {
   if (namespace === null) return create();

@@ -28,7 +28,7 @@ const FAMILIES: Readonly<Record<number, string>> = {
 /**
  * @param namespace file of another network namespace; null = this process's own
  * @returns handles by family and name, such as `ip filter`
- * Errors: rejects if Deno may not call the C library, or the kernel lacks nftables.
+ * Errors: rejects if Deno has no permission to call the C library, or the kernel lacks nftables.
  */
 export async function readTables(
   namespace: string | null = null,

@@ -69,7 +69,7 @@ export interface NetlinkSocket {
 /**
  * @param protocol such as `NETFILTER`
  * @param namespace file of another network namespace; null = this process's own
- * Errors: throws if Deno may not call the C library, or the kernel lacks the protocol.
+ * Errors: throws if Deno has no permission to call the C library, or the kernel lacks the protocol.
  */
 export function openNetlink(protocol: number, namespace: string | null = null): NetlinkSocket {
   const library = Deno.dlopen("libc.so.6", FUNCTIONS);

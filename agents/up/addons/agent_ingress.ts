@@ -70,7 +70,7 @@ export function startAgentIngress(
   };
 }
 
-/** @returns null if the node has permission to read what the ingress proxy needs */
+/** @returns null if the node has the read permissions that the ingress proxy needs */
 async function findRefusal({ client }: Context): Promise<ApiError | null> {
   try {
     await Promise.all([ingresses, secrets].map((one) => client.list(one, { limit: 1 })));

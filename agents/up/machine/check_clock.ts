@@ -18,7 +18,7 @@ export async function checkClock(path: string, nowMillis: number): Promise<void>
   const isBehind = nowMillis < notBeforeMillis;
   const bound = formatTime(isBehind ? notBeforeMillis : notAfterMillis);
   throw new StartupError(
-    `this machine's clock says ${formatTime(nowMillis)}, but the cluster's CA, ${path}, ` +
+    `this machine's clock shows ${formatTime(nowMillis)}, but the cluster's CA, ${path}, ` +
       `${isBehind ? "is valid from" : "expired at"} ${bound}`,
     "set the clock, and start chrony or systemd-timesyncd to keep it correct",
   );

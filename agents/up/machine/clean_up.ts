@@ -1,6 +1,6 @@
 /**
- * Removes what a stopped node left on this machine: containers, mounts, control groups, logs, the pod
- * network and the rules for services and policies. The cluster's data stays, and so do volumes of
+ * Removes a stopped node's leftovers from this machine: containers, mounts, cgroups, logs, the pod
+ * network and the rules for Services and policies. The cluster's data stays, and so do volumes of
  * PersistentVolumeClaims.
  */
 import { dirname, join } from "node:path";

@@ -29,7 +29,7 @@ export interface StoredRecord {
 }
 
 /**
- * Unique for each file, whatever characters its path has: `apps/web.yaml` ->
+ * Unique for each file, for any characters in its path: `apps/web.yaml` ->
  * `manifest-apps-web-yaml-95a3a46b7a1a4b2c`.
  */
 export function recordName(server: string, file: string): string {

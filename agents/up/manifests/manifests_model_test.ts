@@ -1,7 +1,7 @@
 /**
- * Random histories of the manifests directory, each decided by its seed, against two rules: an object
- * is deleted only after no file has named it for some time, and in the end the cluster has what the
- * files say. `MANIFESTS_SEED=7` repeats one history.
+ * Random histories of the manifests directory, each decided by its seed, against two rules: an
+ * object is deleted only after no file has named it for some time, and in the end the cluster
+ * matches the files. `MANIFESTS_SEED=7` repeats one history.
  */
 import assert from "node:assert/strict";
 import { ADMIN, type FakeApi, withApi } from "../../../tests/fakes/api_server.ts";

@@ -1,6 +1,6 @@
 /**
- * Reconciles the cluster with the files of the manifests directory. A file that is wrong never delays
- * another. Source: k3s's pkg/deploy for what users rely on.
+ * Reconciles the cluster with the files of the manifests directory. An invalid file doesn't delay
+ * others. Source: k3s's pkg/deploy for the behaviour that users rely on.
  */
 import { join } from "node:path";
 import { ApiError } from "../../api/status.ts";

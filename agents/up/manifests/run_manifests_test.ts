@@ -89,14 +89,17 @@ apiTest("records of an earlier version are continued under their new names", asy
   assert.deepEqual(await upgraded.names(), ["one"]);
 });
 
-apiTest("an upgrade restores what two files with one record name had deleted", async (api) => {
-  const server = new Server(api);
-  const [shop, blog] = [configMap("shop"), configMap("blog")];
-  await server.client.create(configMaps, oldRecord("manifest-yaml", "блог.yaml", blog, ["blog"]));
-  server.files.set("магазин.yaml", shop).set("блог.yaml", blog);
-  await server.pass(60);
-  assert.deepEqual(await server.names(), ["blog", "shop"]);
-});
+apiTest(
+  "an upgrade restores objects that two files with one record name had deleted",
+  async (api) => {
+    const server = new Server(api);
+    const [shop, blog] = [configMap("shop"), configMap("blog")];
+    await server.client.create(configMaps, oldRecord("manifest-yaml", "блог.yaml", blog, ["blog"]));
+    server.files.set("магазин.yaml", shop).set("блог.yaml", blog);
+    await server.pass(60);
+    assert.deepEqual(await server.names(), ["blog", "shop"]);
+  },
+);
 
 apiTest(
   "a namespace is deleted two minutes after it was removed from the last file",

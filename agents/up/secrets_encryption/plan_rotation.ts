@@ -49,7 +49,7 @@ export function nextStep({ keys, isPlain }: KeyRing, staleCount: number): Rotati
   const newest = keys.reduce((one, other) => numberOf(other) > numberOf(one) ? other : one);
   if (isPlain || keys[0] !== newest) {
     const ring = { keys: [newest, ...keys.filter((one) => one !== newest)], isPlain: false };
-    return { kind: "use", ring, summary: `${newest.name} encrypts what is written from now on` };
+    return { kind: "use", ring, summary: `new writes are encrypted with ${newest.name}` };
   }
   return staleCount > 0 ? { kind: "rewrite" } : { kind: "done" };
 }

@@ -48,7 +48,7 @@ const basic: TestCase = {
   ],
 };
 
-/** Not one of upstream's: nodes that live and whose pods come to run while others are scheduled. */
+/** Not from upstream: nodes send heartbeats and start their pods while others are scheduled. */
 const hollow: TestCase = {
   name: "SchedulingHollowNodes",
   podTemplate: podDefault,
@@ -150,7 +150,7 @@ const unschedulable: TestCase = {
   ],
 };
 
-/** Not one of upstream's: pods that fit nowhere wait while others come and are scheduled. */
+/** Not from upstream: unschedulable pods wait while others are created and scheduled. */
 const backlog: TestCase = {
   name: "UnschedulableBacklog",
   podTemplate: podDefault,

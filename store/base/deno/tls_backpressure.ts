@@ -41,7 +41,7 @@ function passOnPauses(prototype: TlsHandle): void {
   const { readStart, readStop } = prototype;
   const stopped = new WeakSet<TlsHandle>();
   prototype.readStop = function (this: TlsHandle) {
-    // A handshake has to continue, whatever the reader does.
+    // A handshake has to continue even if the reader is paused.
     if (!stopped.has(this) && this.isEstablished?.()) {
       stopped.add(this);
       this._parent?.readStop?.();

@@ -1,9 +1,9 @@
 /**
- * Command-line flags as a table of one row a flag. The parser, the help text, the manual and shell
- * completion are all made from it.
+ * Command-line flags as a table with one row per flag. The parser, the help text, the manual and
+ * shell completion are all generated from it.
  */
 
-/** A value, or what is wrong with the text that was given for it. */
+/** A value, or the problem with its text. */
 export type Parsed<T> = { readonly value: T } | { readonly problem: string };
 
 /** How the text of a flag becomes a value. */
@@ -22,7 +22,7 @@ export interface FlagType<T> {
 
 /**
  * Type, default, meaning, and the member of the configuration that it fills, which is the flag's
- * name in camel case if none is given. The default is what a user would type; "" = none.
+ * name in camel case if none is given. The default is written as a user would type it; "" = none.
  */
 export type FlagRow<T> = readonly [
   type: FlagType<T>,

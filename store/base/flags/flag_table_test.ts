@@ -82,7 +82,7 @@ Deno.test("a boolean needs no value, and consumes the next argument only if it i
   assert.equal(valuesOf("--verbose", "--port", "1").verbose, true);
 });
 
-Deno.test("arguments beside flags are counted", () => {
+Deno.test("checks the number of operands", () => {
   const parsed = parseFlags(SECTIONS, ["pod", "--port", "1", "--", "--web"], {
     operands: ["KIND", "NAME"],
   });
@@ -129,7 +129,7 @@ Deno.test("a value from another source applies if the command line has none", ()
   assert.deepEqual([parsed.values.port, parsed.values.color], [8, "green"]);
 });
 
-Deno.test("any text comes back as it was typed, and no command line throws", () => {
+Deno.test("any text round-trips, and no command line throws", () => {
   fc.assert(fc.property(fc.string(), (value) => valuesOf(`--note=${value}`).note === value));
   const word = fc.oneof(
     fc.string(),
@@ -153,7 +153,7 @@ Deno.test("the help text has a whole line for each flag", () => {
   );
 });
 
-Deno.test("a word is taken for a known one where few letters differ", () => {
+Deno.test("suggests a known word that differs in few letters", () => {
   const known = ["data-dir", "datastore-endpoint", "port", "bind"];
   assert.deepEqual(
     ["data-di", "datadir", "prot", "datastore", "kubeconfig"].map((word) => closest(word, known)),

@@ -1,4 +1,4 @@
-/** Types of command-line flags: how their text becomes a value, and what is wrong with it. */
+/** Types of command-line flags, with their parsers and error messages. */
 import type { FlagType, Parsed } from "./flag_table.ts";
 
 /** A type of one value; given several times, the last one counts. */
@@ -20,7 +20,7 @@ export function required<T>({ absent: _none, ...type }: FlagType<T>): FlagType<T
   return type;
 }
 
-/** Values separated by commas; the flag may come several times. */
+/** Values separated by commas; the flag can be repeated. */
 export function list<T>(type: FlagType<T>): FlagType<readonly T[]> {
   const repeated = repeatable(type);
   return {
@@ -33,7 +33,7 @@ export function list<T>(type: FlagType<T>): FlagType<readonly T[]> {
   };
 }
 
-/** One value each time that the flag comes. */
+/** One value per occurrence of the flag. */
 export function repeatable<T>(type: FlagType<T>): FlagType<readonly T[]> {
   return {
     placeholder: type.placeholder,
@@ -59,7 +59,7 @@ export const text: FlagType<string> = {
   absent: "",
 };
 
-/** A text that says something, such as a name. */
+/** A non-empty string, such as a name. */
 export const name: FlagType<string> = single<string>(
   "NAME",
   (value) => value === "" ? { problem: "must not be empty" } : { value },

@@ -59,7 +59,8 @@ export class GrpcChannel {
   private constructor(client: Http2Client, options: Omit<ChannelOptions, "connectTimeoutMillis">) {
     this.#client = client;
     this.#options = options;
-    // A path is no authority, which some servers check; all gRPC libraries say this instead.
+    // A path is not a valid authority, which some servers check; all gRPC libraries send this
+    // instead.
     this.#authority = options.address.startsWith("unix:") ? "localhost" : options.address;
   }
 

@@ -8,7 +8,7 @@ import { GrpcCode, type GrpcStatus } from "./status.ts";
 
 export const PREFIX_BYTES = 5;
 
-/** @param at where the prefix goes; positional because it runs for each message */
+/** @param at offset of the prefix; positional because it runs for each message */
 export function writePrefix(bytes: Uint8Array, at: number, length: number): void {
   bytes[at] = 0;
   bytes[at + 1] = length >>> 24;
@@ -79,7 +79,7 @@ export class MessageReader {
     return null;
   }
 
-  /** Collects a message that came in pieces; @returns bytes taken */
+  /** Collects a message that arrives in pieces; @returns bytes consumed */
   #hold(bytes: Uint8Array, at: number): number | GrpcStatus {
     this.#held ??= new Uint8Array(1024);
     let wanted = PREFIX_BYTES;

@@ -244,7 +244,7 @@ Deno.test("rejects compressed messages and names the encoding", () => {
   assert.equal(refusal()?.code, GrpcCode.internal);
 });
 
-Deno.test("messages are the same however the bytes are cut", () => {
+Deno.test("messages are the same however the bytes are split", () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 6 });
   fc.assert(
     fc.property(messages, fc.infiniteStream(fc.integer({ min: 1, max: 9 })), (list, cuts) => {

@@ -37,7 +37,10 @@ export interface StreamingCall extends UnaryCall {
   onMessage: (message: Uint8Array) => void;
   /** The client sends no more messages. */
   onEnd: () => void;
-  /** The call ended without our status: cancelled, timed out, or its connection lost. */
+  /**
+   * The call ended without a status from this side: cancelled, timed out, or its connection was
+   * lost.
+   */
   onCancel: () => void;
   /** Called when the client has read the queued data, after `send` returned false. */
   onDrain: () => void;
@@ -48,7 +51,7 @@ export interface StreamingCall extends UnaryCall {
   send(message: Uint8Array): boolean;
   /** Sends one message that was encoded since `beginReply` in the same turn; as `send`. */
   sendReply(): boolean;
-  /** As `send`, for bytes that carry their prefix and never change, shared between calls. */
+  /** Like `send`, for immutable, prefixed bytes that calls share. */
   sendFramed(framed: Uint8Array): boolean;
   /** Ends the call well. */
   end(): void;
@@ -57,7 +60,7 @@ export interface StreamingCall extends UnaryCall {
 export interface GrpcServerOptions {
   /** Largest message taken, bytes. */
   readonly maxMessageBytes: number;
-  /** Runs a callback after a delay; returns what stops it. */
+  /** Runs a callback after a delay; returns a function that cancels it. */
   readonly after: (delayMillis: number, callback: () => void) => () => void;
   /** Called for each call that ended, for metrics. */
   readonly onCallEnd?: (path: string, code: GrpcCode) => void;

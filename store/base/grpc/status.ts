@@ -44,7 +44,7 @@ export function encodeMessage(message: string): string {
   return text;
 }
 
-/** Reverses `encodeMessage`; a broken escape stays as it came. */
+/** Reverses `encodeMessage`; a malformed escape is left unchanged. */
 export function decodeMessage(text: string): string {
   if (!text.includes("%")) return text;
   const bytes: number[] = [];

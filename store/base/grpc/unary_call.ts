@@ -39,13 +39,13 @@ export interface UnaryCall {
    * `finishReply` in the same turn.
    */
   beginReply(): ProtoWriter;
-  /** Sends what was encoded since `beginReply`, with status OK. */
+  /** Sends the bytes encoded since `beginReply`, with status OK. */
   finishReply(): void;
   /** Responds with a copy of the message. */
   reply(message: Uint8Array): void;
   /**
    * Responds with a long message in parts; none is copied as a whole.
-   * @param onSent called when the parts can be reused; maybe never, if the call is cancelled
+   * @param onSent called when the parts can be reused; possibly not at all if the call is cancelled
    */
   replyParts(parts: readonly Uint8Array[], onSent?: () => void): void;
   /** Ends the call with an error. */

@@ -195,7 +195,7 @@ export class Http2Connection {
     this.#close({ code, detail, byPeer: false });
   }
 
-  /** Takes what the socket read; the slice may be reused after the call. */
+  /** Processes bytes from the socket; the slice can be reused after the call. */
   receive(bytes: Uint8Array): void {
     if (this.#closed) return;
     this.#parser.receive(bytes);
@@ -296,7 +296,7 @@ export class Http2Connection {
       return this.fail(ErrorCode.frameSizeError, "HEADERS too short for its priority");
     }
     if (this.#isServer ? (streamId & 1) === 0 : this.#isIdle(streamId)) {
-      return this.fail(ErrorCode.protocolError, "HEADERS on a stream the peer may not open");
+      return this.fail(ErrorCode.protocolError, "HEADERS on a stream that the peer must not open");
     }
     const ends = (frame.flags & Flag.endStream) !== 0;
     if ((frame.flags & Flag.endHeaders) !== 0) {
@@ -481,7 +481,7 @@ export class Http2Connection {
     this.#sender.touched();
   }
 
-  /** True if a stream was never opened; no stream of a server's own ever is. */
+  /** True if a stream has not been opened yet; always true for server-initiated IDs. */
   #isIdle(streamId: number): boolean {
     if ((streamId & 1) === 0) return true;
     return this.#isServer ? streamId > this.#highestPeerStream : streamId >= this.#nextStreamId;

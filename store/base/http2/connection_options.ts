@@ -39,7 +39,7 @@ export interface ConnectionOptions extends ConnectionLimits {
   readonly onRefused?: (detail: string) => void;
   /** Output exists where there was none. */
   readonly onOutput: () => void;
-  /** The connection is over: write what is pending and close the socket. Called once. */
+  /** The connection has ended: flush pending output and close the socket. Called once. */
   readonly onClosing: (reason: CloseReason) => void;
   /** Client: the peer takes no new streams; those above `lastStreamId` were not processed. */
   readonly onGoAway?: (lastStreamId: number) => void;

@@ -355,7 +355,7 @@ Deno.test("a lowered initial window may turn negative and blocks until it is pos
   assert.equal(bench.send((out) => writeWindowUpdate(out, 1, 4))[0].payload.length, 4);
 });
 
-Deno.test("write says when to wait and onDrain when to go on", () => {
+Deno.test("write reports backpressure, and onDrain its end", () => {
   const bench = new Bench().open();
   bench.get(1);
   const stream = bench.streams[0];
@@ -370,7 +370,7 @@ Deno.test("write says when to wait and onDrain when to go on", () => {
   assert.equal(drained, 1);
 });
 
-Deno.test("received data is credited, by the user when it asks for that", () => {
+Deno.test("received data is credited, manually if the user opts in", () => {
   const bench = new Bench({ streamWindow: 100 }).open();
   bench.send((out) => post(out, 1));
   bench.streams[0].manualCredit = true;
@@ -403,7 +403,7 @@ for (const [name, write] of floods) {
   });
 }
 
-Deno.test("a ping a second goes on for ever", () => {
+Deno.test("one ping per second is allowed indefinitely", () => {
   const bench = new Bench().open();
   for (let i = 0; i < 5000; i++) {
     bench.nowMillis += 1000;
@@ -487,7 +487,7 @@ Deno.test("a response before the end of the request resets the stream without an
   assert.deepEqual(late, []);
 });
 
-Deno.test("a client and a server connection talk", () => {
+Deno.test("a client connection works with a server connection", () => {
   const server = new Bench();
   let response = "";
   let ended = false;

@@ -11,7 +11,7 @@ import type { ByteSocket } from "./socket.ts";
 
 /** Reading stops while this multiple of `outputBytes` waits to be written. */
 const CLOGGED_FACTOR = 4;
-/** A read is parsed in pieces of this size; where they take long, other work goes between. */
+/** A read is parsed in pieces of this size; if they take long, other work runs in between. */
 const PIECE_BYTES = 16 * 1024;
 const TURN_MILLIS = 5;
 /** Weighing visits all streams, so it is repeated only after this much input, or new streams. */

@@ -51,7 +51,7 @@ async function exchange(cost: number) {
   return { served, answered, between: pauses.filter((count) => count < REQUESTS).length };
 }
 
-Deno.test("a read whose requests take long is served in turns, in order", async () => {
+Deno.test("a read with slow requests is served in time slices, in order", async () => {
   const { served, answered, between } = await exchange(1);
   assert.deepEqual(served, Array.from({ length: REQUESTS }, (_, i) => 2 * i + 1));
   assert.deepEqual(answered, served);

@@ -1,9 +1,9 @@
 /**
- * How much unproductive traffic a peer may still cause before it is sent away. Useful frames are
- * not counted, and one keep-alive ping per second is free.
+ * Limits a peer's unproductive traffic before its connection is closed. Useful frames are not
+ * counted, and one keep-alive ping per second is free.
  */
 
-/** Most that can be saved up, and what a new connection starts with. */
+/** The maximum allowance, which a new connection starts with. */
 const CAPACITY = 1000;
 const REFILL_PER_SECOND = 100;
 

@@ -109,7 +109,7 @@ export class OutputBuffer {
     this.bytes[this.length++] = value;
   }
 
-  /** @returns a copy of what was appended */
+  /** @returns a copy of the appended bytes */
   copy(): Uint8Array<ArrayBuffer> {
     return this.bytes.slice(0, this.length);
   }

@@ -11,7 +11,7 @@ import type { DecodedFields } from "./hpack.ts";
 export type BlockRole = "request" | "response" | "trailers";
 
 export interface HeaderBlock {
-  /** Flat `[name, value, …]` without pseudo-header fields, in the order they came. */
+  /** Flat `[name, value, …]` without pseudo-header fields, in the order received. */
   readonly fields: readonly string[];
   readonly method: string;
   readonly scheme: string;
@@ -221,7 +221,7 @@ export class BlockCache {
     return block;
   }
 
-  /** A block that stays with its request; its model goes on being one. */
+  /** A block that belongs to one request; its model stays reusable. */
   #varied(decoded: DecodedFields, role: BlockRole): HeaderBlock | null {
     if (role !== "request") return null;
     for (const { fields, block } of this.#models) {

@@ -76,9 +76,8 @@ class DynamicTable {
 
 /**
  * A decoded block: flat `[name, value, …]`. `listBytes` is its size as the setting
- * SETTINGS_MAX_HEADER_LIST_SIZE counts it. When the list exceeds the limit, `fields` is cut short
- * and `tooLarge` set, but the
- * tables stay in step, so the connection goes on.
+ * SETTINGS_MAX_HEADER_LIST_SIZE counts it. If the list exceeds the limit, `fields` is truncated and
+ * `tooLarge` is set; the tables stay in sync, so the connection continues.
  */
 export interface DecodedFields {
   readonly fields: readonly string[];
@@ -264,8 +263,8 @@ export class HpackEncoder {
   /** The peer announced SETTINGS_HEADER_TABLE_SIZE. */
   setPeerTableSize(bytes: number): void {
     const size = Math.min(bytes, this.#limitBytes);
-    // A peer that lowered its limit below what it has allocated waits for an update, even from an
-    // encoder that never filled the table.
+    // A peer that lowered its limit below its allocated size expects an update, even if the encoder
+    // has not used the table.
     if (size === this.#table.maxBytes && bytes >= DEFAULT_TABLE_BYTES) return;
     const lowest = this.#announce.length > 0 ? Math.min(this.#announce[0], size) : size;
     this.#announce = lowest === size ? [size] : [lowest, size];

@@ -78,7 +78,7 @@ const examples: [name: string, tableBytes: number, blocks: [hex: string, fields:
 for (const [name, tableBytes, blocks] of examples) {
   Deno.test(`RFC 7541 ${name}`, () => {
     const decoder = new HpackDecoder({ tableBytes, maxListBytes: 65536 });
-    // The examples' peers agreed on the table size beforehand; here an update says so.
+    // The examples' peers agreed on the table size beforehand; here an update sets it.
     const update = new OutputBuffer();
     const shrink = new HpackEncoder();
     shrink.setPeerTableSize(tableBytes);
@@ -108,7 +108,7 @@ for (const [name, hex] of refused) {
   });
 }
 
-Deno.test("what an encoder writes a decoder reads, tables in step", () => {
+Deno.test("a decoder reads an encoder's output, with the tables in sync", () => {
   const byte = fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code));
   const name = fc.string({ unit: byte, minLength: 1, maxLength: 20 });
   const field = fc.tuple(name, fc.string({ unit: byte, maxLength: 60 }));
@@ -154,7 +154,7 @@ function decodeBlock(decoder: HpackDecoder, hex: string) {
   return decoder.decode(bytes, 0, bytes.length);
 }
 
-Deno.test("a list beyond the limit is cut short and the tables stay in step", () => {
+Deno.test("a list beyond the limit is truncated and the tables stay in sync", () => {
   const decoder = new HpackDecoder({ maxListBytes: 40 });
   const bytes = bytesOf("8286 400a 6375 7374 6f6d 2d6b 6579 0d63 7573 746f 6d2d 6865 6164 6572");
   assert.equal(decoder.decode(bytes, 0, bytes.length)?.tooLarge, true);
@@ -190,7 +190,7 @@ Deno.test("random bytes never break the decoder or the header rules", () => {
   );
 });
 
-Deno.test("spaces around a value are none of it; a path has none", () => {
+Deno.test("spaces around a value are trimmed; a path has none", () => {
   const head = [":method", "GET", ":scheme", "https", ":path", "/"];
   const block = parseHeaderBlock([...head, "authorization", "Bearer ", "a", "\t b c "], "request");
   assert.deepEqual(block?.fields, ["authorization", "Bearer", "a", "b c"]);
@@ -198,7 +198,7 @@ Deno.test("spaces around a value are none of it; a path has none", () => {
   assert.equal(parseHeaderBlock([...head, "a", "b\r"], "request"), null);
 });
 
-Deno.test("a stateless block is read the same whatever the table holds", () => {
+Deno.test("a stateless block decodes the same regardless of the table", () => {
   const block = encodeStateless([":status", "200", "content-type", "application/grpc"]);
   const decoder = new HpackDecoder({ maxListBytes: 4096 });
   decodeBlock(decoder, "4001 6101 62");

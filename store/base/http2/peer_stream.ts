@@ -12,7 +12,7 @@ export function streamOf(socket: ByteSocket): PeerStream {
   return Object.assign(stream, { peer: socket.peer, allowHalfOpen: false });
 }
 
-/** @returns a stream that writes to the socket, and reads what the `SocketUser` is given */
+/** @returns a stream that writes to the socket, and reads the bytes passed to the `SocketUser` */
 export function adapt(socket: ByteSocket): SocketUser & { readonly stream: Duplex } {
   let resume = () => {};
   const stream = new Duplex({

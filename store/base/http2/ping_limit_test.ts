@@ -114,7 +114,7 @@ Deno.test("an idle connection gets no pings, and an open stream few", async () =
   client.close();
 });
 
-Deno.test("a server that does not respond to a request is left within four seconds", async () => {
+Deno.test("abandons an unresponsive server within four seconds", async () => {
   const { timer, request, closedMillis } = await connect({ isFrozen: true });
   await timer.advance(60_500);
   await request();

@@ -1,5 +1,5 @@
 /**
- * The window this side grants its peer for a whole connection, and a memory of streams it reset.
+ * The connection's receive window, and a record of the streams that this side reset.
  * Source: RFC 9113 sections 5.1 and 6.9.
  */
 

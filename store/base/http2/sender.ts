@@ -51,7 +51,7 @@ export class Sender implements StreamHost {
   readonly #waiting = new Set<Http2Stream>();
   readonly #events: SenderEvents;
   readonly #outputBytes: number;
-  /** Longer data is never copied into the output as a whole. */
+  /** Longer data is copied into the output in pieces. */
   readonly #longestCopy: number;
 
   /** @param outputBytes beyond this much unwritten output, data waits in its stream's queue */
@@ -239,7 +239,10 @@ export class Sender implements StreamHost {
     return true;
   }
 
-  /** Sends queued data while windows and the output bound allow, one frame a stream in turn. */
+  /**
+   * Sends queued data while windows and the output bound allow, round-robin with one frame per
+   * stream.
+   */
   pump(): void {
     let progress = true;
     while (progress && this.#waiting.size > 0) {

@@ -1,5 +1,5 @@
 /**
- * HTTP/2 servers on TCP, unix and TLS sockets; the etcd API and the API server sit on it. On plain
+ * HTTP/2 servers on TCP, unix and TLS sockets, used by the etcd API and the API server. On plain
  * sockets HTTP/2 is recognised by its preface and anything else goes to `onHttp1`; on TLS, ALPN
  * decides. Only verified client certificates are trusted (see `client_certificate.ts`).
  * Source: RFC 9113 section 3.

@@ -1,5 +1,5 @@
 /**
- * The peer's SETTINGS applied to what we send, and our own at the start.
+ * Applies the peer's SETTINGS to the sender, and writes the initial local SETTINGS.
  * Source: RFC 9113 section 6.5.
  */
 import {
@@ -94,7 +94,7 @@ export class PeerSettings {
   }
 }
 
-/** Appends what a side sends first: the preface on a client, SETTINGS, and the first credit. */
+/** Appends a side's first output: the preface on a client, SETTINGS, and the initial credit. */
 export function writeOpening(
   out: OutputBuffer,
   opening: {

@@ -1,6 +1,6 @@
 /**
- * The bytes below a connection: Deno's TCP and unix sockets and node's TLS sockets, as one shape.
- * It doesn't parse, and buffers only the current read.
+ * One interface for Deno's TCP and unix sockets and Node's TLS sockets. It doesn't parse, and
+ * buffers only the current read.
  */
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
@@ -28,9 +28,11 @@ export interface ByteSocket {
   start(onRead: (bytes: Uint8Array) => void | Promise<void>, onEnd: () => void): void;
   /** Resolves when the socket accepted the bytes; rejects when it is closed. */
   write(bytes: Uint8Array<ArrayBuffer>): Promise<void>;
-  /** Ends after what was written. */
+  /** Closes after the pending writes. */
   close(): void;
-  /** Closes, and drops what the peer has not read; absent = `close` does not wait for the peer. */
+  /**
+   * Closes, and drops data that the peer has not read; absent = `close` does not wait for the peer.
+   */
   abort?(): void;
 }
 

@@ -50,9 +50,9 @@ export function encodeResponseHead(
 
 export class Http2Stream {
   readonly id: number;
-  /** The request on a server; on a client the response, once it came. */
+  /** The request on a server; on a client the response, once received. */
   headers: HeaderBlock;
-  /** Fields after the body, once they came. */
+  /** The trailers, once received. */
   trailers: HeaderBlock | null = null;
   /** Bytes of the body; a view valid during the call. */
   onData: (bytes: Uint8Array) => void = ignore;
@@ -81,7 +81,7 @@ export class Http2Stream {
   uncredited = 0;
   /** No more HEADERS or DATA will be sent. */
   localClosed = false;
-  /** No more HEADERS or DATA will come. */
+  /** No more HEADERS or DATA will arrive. */
   remoteClosed = false;
   headSent = false;
   headReceived = false;
@@ -169,13 +169,13 @@ export class Http2Stream {
     return this.write(bytes.slice(0, length));
   }
 
-  /** Sends the last body bytes, or none, and ends our side. */
+  /** Sends the last body bytes, if any, and closes the local side. */
   end(bytes?: Uint8Array): void {
     if (!this.writable) return;
     this.#host.sendData(this, bytes ?? EMPTY, true);
   }
 
-  /** Ends our side with trailers encoded by `encodeStateless`. */
+  /** Closes the local side with trailers encoded by `encodeStateless`. */
   endWithTrailers(block: Uint8Array): void {
     if (!this.writable) return;
     if (this.queuedBytes > 0) this.afterQueue = block;
@@ -183,7 +183,8 @@ export class Http2Stream {
   }
 
   /**
-   * Sends header, body and trailers together and ends our side; `body` may be reused afterwards.
+   * Sends headers, body and trailers together and closes the local side; `body` can be reused
+   * afterwards.
    */
   respondWhole(head: Uint8Array, body: Uint8Array, trailers: Uint8Array): void {
     if (!this.writable || this.headSent) return;

@@ -65,7 +65,7 @@ export class StreamTable implements UnaryStreams {
     return stream;
   }
 
-  /** The head of a request came whose whole body may follow in one frame. */
+  /** Received the headers of a request whose whole body may follow in one frame. */
   openUnary(id: number, head: UnaryHead): void {
     const older = this.#unary.reserve(id);
     if (older !== 0) this.promote(older);

@@ -1,4 +1,4 @@
-/** TLS on a port that plain connections share: hands a socket on once its client says hello. */
+/** TLS on a port shared with plain connections: hands a socket over when a ClientHello arrives. */
 import type { Server } from "node:tls";
 import { adapt } from "./peer_stream.ts";
 import type { ByteSocket, SocketUser } from "./socket.ts";
@@ -8,7 +8,7 @@ export const HANDSHAKE_RECORD = 0x16;
 
 /**
  * Gives an accepted socket to a TLS server, as if that one had accepted it.
- * @returns what to hand the socket's bytes to, those that were read already first
+ * @returns the recipient of the socket's bytes, starting with those already read
  */
 export function handToTls(socket: ByteSocket, server: Server): SocketUser {
   const user = adapt(socket);

@@ -8,7 +8,7 @@ const HEAD = {} as UnaryHead;
 /** Gaps of 4,096 streams reach the same slot of the largest table. */
 const STEP = fc.record({ gap: fc.constantFrom(1, 1, 2, 7, 64, 4096), ends: fc.boolean() });
 
-Deno.test("the table holds what a Map holds, and names the request that is in the way", () => {
+Deno.test("the table behaves like a Map, and reports a colliding request", () => {
   fc.assert(
     fc.property(fc.array(STEP, { maxLength: 30 }), (steps) => {
       const [table, model] = [new UnaryTable(), new Map<number, UnaryHead | null>()];

@@ -122,7 +122,7 @@ Deno.test("complete requests are handled without a stream, and responses can be 
   assert.deepEqual(server.opened, []);
 });
 
-Deno.test("a body in pieces, or one the handler does not take, goes the ordinary way", () => {
+Deno.test("a body in several frames, or one that the handler declines, uses an ordinary stream", () => {
   const server = serve();
   const said = server.send((out) => {
     head(out, 1);
@@ -180,7 +180,7 @@ Deno.test("frames after the end of a request are an error of that stream alone",
   assert.deepEqual(server.answer(1), answered(3));
 });
 
-Deno.test("a shutdown waits for requests that were taken", () => {
+Deno.test("a shutdown waits for accepted requests", () => {
   const server = serve();
   server.send((out) => whole(out, 1));
   server.connection.shutdown();
@@ -193,7 +193,7 @@ Deno.test("a shutdown waits for requests that were taken", () => {
   assert.equal(server.isClosing(), true);
 });
 
-Deno.test("requests that differ in their time alone share a handler, and keep their own time", () => {
+Deno.test("requests that differ only in their timeout share a handler and keep their timeouts", () => {
   const asked: string[] = [];
   const ran: string[] = [];
   let opened = 0;

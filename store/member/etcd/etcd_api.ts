@@ -345,7 +345,7 @@ export class EtcdApi implements MemberApi {
     if (writer.bytes.length > KEPT_WRITER_BYTES) this.#writer = new ProtoWriter(16 * 1024);
   }
 
-  /** Encodes a list part by part; writes go on between them, the list's revision stays. */
+  /** Encodes a list in parts at one revision; writes continue between the parts. */
   #serveLongRange(cursor: RangeCursor, done: RangeDone): void {
     const parts: Uint8Array[] = [];
     const step = () => {

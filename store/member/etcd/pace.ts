@@ -4,7 +4,7 @@
  */
 import type { Timer } from "../../interfaces.ts";
 
-/** Work goes on for this long, then it rests. */
+/** Length of a slice of work, before a pause. */
 const SLICE_MILLIS = 1;
 /** A rest while writes are under way; otherwise it ends with the thread's turn. */
 const REST_MILLIS = 2;

@@ -26,7 +26,7 @@ scope.onmessage = ({ data: { id, password, stored } }) => {
   scope.postMessage({ id, answer: stored === null ? hash(password) : fits(password, stored) });
 };
 
-/** `$2a$` is what etcd writes; `$2b$` differs in name only. */
+/** etcd writes `$2a$`; `$2b$` differs only in name. */
 function hash(password: string): string {
   return hashSync(password, COST).replace(/^\$2b\$/, "$2a$");
 }

@@ -1,7 +1,7 @@
 /**
- * Passwords of users, hashed as etcd hashes them, so that a snapshot carries them both ways.
- * Hashing is slow, so it runs in another thread, with a bounded queue. Passwords must not be logged
- * or retained.
+ * Password hashing, compatible with etcd so that snapshots work in both directions. Hashing is
+ * slow, so it runs in another thread, with a bounded queue. Passwords must not be logged or
+ * retained.
  * Source: bcrypt, `$2a$` with cost 10, as etcd's `--bcrypt-cost` has it by default.
  */
 import type { PasswordQuestion, PasswordResponse } from "./password_worker.ts";
@@ -24,7 +24,7 @@ export class Passwords {
     return this.#waiting.size >= MAX_WAITING;
   }
 
-  /** @returns a salted hash; never the same twice. Errors: rejects when the thread fails. */
+  /** @returns a hash with a random salt. Errors: rejects when the thread fails. */
   async hash(password: string): Promise<string> {
     return String(await this.#ask({ password, stored: null }));
   }

@@ -1,11 +1,11 @@
-/** Passwords are bcrypt's, and are checked on a thread that ends with its work. */
+/** Tests of bcrypt hashing, on a thread that exits when it is idle. */
 import { equal, match, notEqual, ok } from "node:assert/strict";
 import { Passwords } from "./passwords.ts";
 
 /** Made by the bcrypt of Go's x/crypto, which etcd uses; from its published test. */
 const OF_GO = "$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga";
 
-Deno.test("a hash is bcrypt's, salted, and fits its password only", async () => {
+Deno.test("a hash is salted bcrypt and matches only its password", async () => {
   const passwords = new Passwords();
   const [one, other] = await Promise.all([passwords.hash("secret"), passwords.hash("secret")]);
   match(one, /^\$2a\$10\$[./A-Za-z0-9]{53}$/);
@@ -15,7 +15,7 @@ Deno.test("a hash is bcrypt's, salted, and fits its password only", async () => 
   equal(await passwords.check("", one), false);
 });
 
-Deno.test("what etcd stored fits, what is no hash fits nothing", async () => {
+Deno.test("accepts etcd's hashes, rejects malformed ones", async () => {
   const passwords = new Passwords();
   ok(await passwords.check("allmine", OF_GO));
   for (const stored of ["", "secret", "$2a$10$short", "scrypt$16384$AA==$AA=="]) {

@@ -16,7 +16,7 @@ const EVERY_KEY: Permission = { type: "readWrite", key: EMPTY_BYTES, rangeEnd: n
 export interface User {
   readonly name: string;
   readonly hashedPassword: string;
-  /** True: may not log in by password, only by certificate. */
+  /** True: can log in only by certificate, not by password. */
   readonly noPassword: boolean;
   /** Sorted. */
   readonly roles: readonly string[];
@@ -36,7 +36,7 @@ export class Auth {
   /** Merged grants by user, made on demand and dropped at each change. */
   readonly #grants = new Map<string, Grants>();
 
-  /** @returns the user with its password hash; never to be logged. */
+  /** @returns the user with its password hash, which must not be logged. */
   user(name: string): User | undefined {
     return this.#users.get(name);
   }

@@ -1,5 +1,5 @@
 /**
- * When leases end, as the leader sees it; followers have none.
+ * The leader's expiry times of leases; followers have none.
  * Source: etcd's primary lessor: a new leader gives every lease its whole TTL again (or what the
  * last checkpoint left) plus an extension; piled-up expiries are spread over time.
  */
@@ -25,13 +25,13 @@ interface Timing {
   deadline: number;
   readonly expiry: Waiting;
   readonly checkpoint: Waiting;
-  /** A checkpoint handed out and not cleared since; it may not be applied yet. */
+  /** A checkpoint that was issued and not cleared since; it might not be applied yet. */
   handedOut: number | undefined;
 }
 
 /** A lease's place in one heap. */
 interface Waiting {
-  /** The moment that counts, others are passed over when they come up; Infinity = none waits. */
+  /** The current deadline; stale ones are skipped when they come up. Infinity = none. */
   at: number;
 }
 

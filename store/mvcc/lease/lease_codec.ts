@@ -1,5 +1,5 @@
 /**
- * PURE. A lease as bytes: id 1, TTL 2, what was left of it at its last checkpoint 3.
+ * PURE. The encoding of a lease: ID 1, TTL 2, remaining TTL at the last checkpoint 3.
  * Source: leasepb.Lease, which etcd keeps in its bucket `lease`; our snapshots use it as well.
  */
 import { ProtoReader, type ProtoWriter } from "../../base/protobuf.ts";
@@ -14,7 +14,7 @@ export function writeLease(
   writer.int64Field(3, remainingTtlSeconds);
 }
 
-/** Puts a lease in its place. @returns false when the bytes are none */
+/** Restores a lease. @returns false for malformed bytes */
 export function restoreLease(leases: LeaseTable, bytes: Uint8Array): boolean {
   const reader = new ProtoReader(bytes);
   let id = 0n;

@@ -1,5 +1,5 @@
 /**
- * The replicated part of leases: which exist, how long they last, which keys hang on them.
+ * The replicated state of leases: IDs, TTLs and attached keys.
  * Source: etcd's lessor.
  */
 import type { StoreFailure } from "../types.ts";
@@ -56,7 +56,7 @@ export class LeaseTable {
   /** Leases granted since the clock last read them. */
   readonly granted: bigint[] = [];
 
-  /** @param minTtlSeconds shorter wishes are raised to this; equal on every member. */
+  /** @param minTtlSeconds shorter TTLs are raised to this; equal on every member. */
   constructor(minTtlSeconds: number) {
     this.#minTtlSeconds = minTtlSeconds;
   }
@@ -82,7 +82,7 @@ export class LeaseTable {
     return this.#leases.values();
   }
 
-  /** @returns what a snapshot needs; later changes don't show in it */
+  /** @returns a copy for a snapshot, unaffected by later changes */
   copy(): LeaseCopy {
     return new LeaseCopy(this.#leases);
   }

@@ -1,4 +1,4 @@
-/** Leases: keys die with them; the clock expires, renews, survives a change of leader. */
+/** Tests of leases: deletion of their keys, expiry, renewal and leader changes. */
 import assert from "node:assert/strict";
 import { encodeAlarm } from "../admin_codec.ts";
 import { bytes, Drive } from "../../../tests/support/mvcc/drive.ts";
@@ -51,7 +51,7 @@ Deno.test("the clock expires, retries and renews", () => {
   assert.deepEqual(clock.expired(30_000, 10), [2n]);
 });
 
-Deno.test("an id that is granted again lives its whole new life", () => {
+Deno.test("an ID that is granted again gets its full new TTL", () => {
   const drive = new Drive();
   const clock = new LeaseClock(() => drive.machine.leases, { checkpointMillis: 60_000 });
   clock.promote(0);
@@ -67,7 +67,7 @@ Deno.test("an id that is granted again lives its whole new life", () => {
   assert.deepEqual(clock.expired(180_000, 10), [1n]);
 });
 
-Deno.test("a new leader extends leases, or keeps what a checkpoint left", () => {
+Deno.test("a new leader extends leases, or keeps the checkpointed TTL", () => {
   const drive = new Drive();
   const clock = new LeaseClock(() => drive.machine.leases, { checkpointMillis: 1000 });
   clock.promote(0);
@@ -105,7 +105,7 @@ Deno.test("a renewal clears a checkpoint that is not applied yet, once", () => {
   assert.equal(renew(4700), false);
 });
 
-Deno.test("a lease renewed all the time is found once, when its last renewal runs out", () => {
+Deno.test("a continuously renewed lease expires once, after its last renewal", () => {
   const drive = new Drive();
   const clock = new LeaseClock(() => drive.machine.leases);
   clock.promote(0);

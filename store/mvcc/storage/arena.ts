@@ -111,7 +111,7 @@ export class Arena {
     return this.#segments[address >>> UNIT_BITS]!.words[(address & UNIT_MASK) + 2];
   }
 
-  /** @returns a view of the payload; it stays true for ever, and keeps the segment's memory. */
+  /** @returns a view of the payload; it stays valid, and retains the segment's memory. */
   viewAt(address: number): Uint8Array {
     const start = this.offsetOf(address);
     return this.bytesAt(address).subarray(start, start + this.lengthAt(address));
@@ -127,7 +127,7 @@ export class Arena {
     this.liveBytes -= units * 4;
   }
 
-  /** Gives a segment back; the caller took it out of its stream and moved what lived. */
+  /** Frees a segment; the caller has removed it from its stream and moved its live records. */
   drop(segment: Segment): void {
     this.#segments[segment.id] = undefined;
     this.#freeIds.push(segment.id);

@@ -1,6 +1,6 @@
 /**
- * Forgets history before the compact revision, a little at a time. It doesn't change the result of
- * any permitted read, and pauses while a reader pins history.
+ * Removes history before the compact revision, incrementally. It doesn't change the result of any
+ * permitted read, and pauses while a reader pins history.
  * Source: etcd's rule: of each key keep the newest version at or before the compact revision,
  * unless it is a deletion made before it.
  *

@@ -155,7 +155,7 @@ export class History {
     this.#versions.free(version);
   }
 
-  /** Copies a base record to the end of the base; what the sweep of a sparse segment does. */
+  /** Copies a base record to the end of the base, when a sparse segment is swept. */
   move(version: number, from: number): void {
     const { arena } = this;
     const length = arena.lengthAt(from);
@@ -212,7 +212,9 @@ export class HistoryWalk {
   }
 }
 
-/** Walks one segment that left its stream, giving [version, address] of what lives in it. */
+/**
+ * Iterates over a segment that left its stream, yielding [version, address] of its live records.
+ */
 export class SegmentSweep {
   readonly segment: Segment;
   #unit = 0;

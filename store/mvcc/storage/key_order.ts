@@ -1,6 +1,6 @@
 /**
- * Key ids in the order of their keys: a B+ tree of up to 128 entries a node. It stores no keys
- * itself; see `order_node.ts` for what a node stores.
+ * Key IDs in key order: a B+ tree with up to 128 entries per node. It stores no keys itself; see
+ * `order_node.ts` for what a node stores.
  *
  * A deleted key stays here until compaction drops its history; each branch counts the keys below
  * it that exist now, so that counting a range of any width is two descents.
@@ -63,7 +63,9 @@ export class KeyOrder {
     this.#nodes++;
   }
 
-  /** Halves a full child; one that grows at its end is left full, for keys that come in order. */
+  /**
+   * Splits a full child in half; one that grows at its end stays full, which suits sequential keys.
+   */
   #split(parent: OrderNode, slot: number, position: number): void {
     const child = parent.children![slot];
     const kept = position === NODE_ENTRIES ? NODE_ENTRIES - 1 : NODE_ENTRIES >>> 1;

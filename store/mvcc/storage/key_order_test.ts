@@ -1,4 +1,6 @@
-/** The tree of keys against a sorted list: many keys, alike beginnings, growth and decay. */
+/**
+ * Compares the tree of keys with a sorted list: many keys, common prefixes, growth and shrinking.
+ */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { OrderCursor } from "./key_order.ts";
@@ -108,7 +110,7 @@ Deno.test("the order of many keys is that of a sorted list", () => {
   );
 });
 
-Deno.test("a tree that lost every key takes keys again", () => {
+Deno.test("an emptied tree accepts keys again", () => {
   const strain = new Strain();
   for (let round = 0; round < 3; round++) {
     const keys = Array.from({ length: 20_000 }, (_, i) => SHAPES[round * 2 % 4](i * 3));

@@ -213,7 +213,7 @@ export class KeyTable {
     return place;
   }
 
-  /** @returns a view of the key's bytes, true for ever. */
+  /** @returns a view of the key's bytes, which stays valid. */
   bytesOf(id: number): Uint8Array {
     const { bytes, start, end } = this.locate(id);
     return bytes.subarray(start, end);

@@ -1,5 +1,5 @@
 /**
- * Keys, versions and history put together: the multi-version map under every request.
+ * The multi-version map behind every request, combining keys, versions and history.
  * Source: etcd's data model, https://etcd.io/docs/v3.6/learning/data_model/
  */
 import { EMPTY_BYTES } from "../../base/protobuf.ts";
@@ -60,7 +60,7 @@ export class Kv {
     this.#writing = true;
   }
 
-  /** Forgets what the last command wrote. */
+  /** Clears the record of the last command's writes. */
   clearChanges(): void {
     // One by one, as setting the length would throw the array's memory away each time.
     while (this.changes.length > 0) this.changes.pop();

@@ -1,10 +1,10 @@
 /**
  * One node of the key order: entries sorted by key, found mostly without reading keys.
  *
- * The keys of a node are neighbours with the same beginning, so a node stores the shared beginning,
- * and of each key the four bytes after it (its head). Only if heads are equal is a key itself read.
- * A shorter key counts as padded with zero bytes, here and throughout; that preserves the order,
- * and the keys themselves then break the tie.
+ * The keys of a node share a prefix, so a node stores that prefix, and of each key the four bytes
+ * after it (its head). Only if heads are equal is a key itself read. A shorter key counts as padded
+ * with zero bytes, here and throughout; that preserves the order, and the keys themselves then
+ * break the tie.
  */
 import { compareSpans, type KeyTable } from "./key_table.ts";
 
@@ -34,7 +34,7 @@ export class OrderNode {
 
   readonly #keys: KeyTable;
   /**
-   * Shared beginning (big-endian words), heads, IDs; in a branch the counts of existing keys below.
+   * Shared prefix (big-endian words), heads, IDs; in a branch, the counts of existing keys below.
    */
   readonly #words: Uint32Array;
   #prefixBytes = 0;
@@ -189,7 +189,7 @@ export class OrderNode {
     if (this.next !== undefined) this.next.#previous = this.#previous;
   }
 
-  /** Finds again what all keys share, and every head. */
+  /** Recomputes the shared prefix and every head. */
   #refresh(): void {
     const words = this.#words;
     const keys = this.#keys;

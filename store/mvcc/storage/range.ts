@@ -29,7 +29,7 @@ export function checkRevision(kv: Kv, revision: number): StoreFailure | undefine
   return undefined;
 }
 
-/** @returns whether the keys come out in the order in which they are stored. */
+/** @returns whether the keys are returned in storage order. */
 export function isKeyOrder(request: RangeRequest): boolean {
   const target = request.sortTarget ?? "key";
   const order = request.sortOrder ?? "none";
@@ -46,7 +46,7 @@ export function hasFilters(request: RangeRequest): boolean {
 
 /**
  * Finds the versions that match a request.
- * @param kv the map; reads see what the current command wrote.
+ * @param kv the map; reads see the current command's writes.
  * @param request valid by `request_check.ts`.
  * @returns the selection. Errors: compacted, futureRevision.
  */
@@ -59,7 +59,7 @@ export function selectRange(kv: Kv, request: RangeRequest): RangeSelection | Sto
   const limit = request.limit ?? 0;
   const isFiltered = hasFilters(request);
   const isOrdered = isKeyOrder(request);
-  // As in etcd a target without an order sorts only what the limit has left.
+  // As in etcd, a target without an order sorts only the keys within the limit.
   const cutsFirst = limit > 0 && !isFiltered &&
     (isOrdered || (request.sortOrder ?? "none") === "none");
   let found: { versions: number[]; count: number };

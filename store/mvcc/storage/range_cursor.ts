@@ -1,5 +1,5 @@
 /**
- * A range read in slices at one revision, so that a long list never holds up its thread. Later
+ * A range read in time slices at one revision, so that a long list doesn't block the thread. Later
  * writes are not visible. `close` unpins the history.
  */
 import type { RangeCursor } from "../api.ts";

@@ -1,4 +1,4 @@
-/** Puts one record of a snapshot back into an empty map. */
+/** Restores one record of a snapshot into an empty map. */
 import type { LeaseTable } from "../lease/lease_table.ts";
 import { hashKey } from "./key_table.ts";
 import type { Kv } from "./kv.ts";

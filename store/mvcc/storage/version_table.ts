@@ -1,11 +1,10 @@
 /**
- * Versions of keys: where each is, when it was written, and which one came before it. Values are in
- * the value log.
+ * Versions of keys: the location, revision and predecessor of each. Values are in the value log.
  *
  * Each version points to the one before and, by a skew-binary jump, to one much further back, so
  * that a read at an old revision takes a logarithmic number of steps. Compaction frees versions
- * without mending pointers to them; a pointer is followed only when it leads to an older version
- * of the same key, which a freed or reused version never is.
+ * without updating pointers to them. A pointer is followed only if its target is an older version
+ * of the same key, which a freed or reused version can't be.
  * Source: E. Myers, "An applicative random-access stack" (1983), for the jumps.
  */
 
@@ -18,7 +17,7 @@ const KEY = 1;
 /** The version before; of a free version the next free one. */
 const PREVIOUS = 2;
 const JUMP = 3;
-/** Depth in the chain, shifted left by one; bit 0 says tombstone. */
+/** Depth in the chain, shifted left by one; bit 0 marks a tombstone. */
 const DEPTH = 4;
 const REVISION_LOW = 5;
 const REVISION_HIGH = 6;

@@ -11,7 +11,7 @@ import type { StoreEvent } from "../types.ts";
 const EVENTS_FIELD = 11;
 /** A writer reserves this much for each varint. */
 const VARINT_ROOM = 10;
-/** Most batches hold one put and nothing else; they share what they leave empty. */
+/** Most batches hold a single put, so they share their empty fields. */
 const NOTHING: never[] = [];
 
 export interface EventOptions {

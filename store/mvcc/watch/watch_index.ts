@@ -1,5 +1,5 @@
 /**
- * Which watchers a key concerns: a hash map for single keys, an interval tree for ranges.
+ * Finds the watchers of a key: a hash map for single keys, an interval tree for ranges.
  *
  * The tree is an array sorted by range start, each entry knowing the largest end of its subtree.
  * It is rebuilt lazily: new ranges wait in a short list that is searched one by one.
@@ -80,7 +80,7 @@ export class WatchGroup<W extends object> extends SmallSet<W> implements WatchRa
   }
 }
 
-/** Of groups without a match; never changed. */
+/** For groups without a match; must not be modified. */
 const NOTHING: number[] = [];
 
 export class WatchIndex<W extends object> {

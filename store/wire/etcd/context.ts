@@ -82,7 +82,7 @@ export class ServiceContext {
     body(found.caller);
   }
 
-  /** As `asCaller`, for what only root may do. */
+  /** Like `asCaller`, for operations that require root. */
   asAdmin(call: UnaryCall, body: (caller: Identity | null) => void): void {
     this.asCaller(call, (caller) => {
       const refused = this.member.auth.requireAdmin(caller);
@@ -91,7 +91,7 @@ export class ServiceContext {
     });
   }
 
-  /** A method that goes through the log with the bytes as they came. */
+  /** A method whose request bytes are proposed unchanged. */
   command(kind: WireCommand): Extract<Method, { readonly kind: "unary" }> {
     return {
       kind: "unary",
@@ -149,10 +149,7 @@ export class ServiceContext {
     call.finishReply();
   }
 
-  /**
-   * Responds with an asynchronous outcome; a rejection is our own bug and becomes an internal
-   * error.
-   */
+  /** Responds with an asynchronous outcome; a rejection is a bug and becomes an internal error. */
   async replyWith<T extends { readonly kind: string }>(
     call: UnaryCall,
     promised: Promise<T | MemberFailure>,

@@ -121,7 +121,7 @@ export interface AuthApi {
   authenticate(name: string, password: string): Promise<
     { readonly kind: "token"; readonly token: string } | StoreFailure
   >;
-  /** Hashes a new password, so that the log never holds it in the clear. */
+  /** Hashes a new password, so that the log doesn't contain it in clear text. */
   hashPassword(password: string): Promise<string>;
   /** The identity that a token represents. */
   callerOfToken(
@@ -142,7 +142,7 @@ export interface AuthApi {
   role(name: string, caller: Identity | null): Promise<
     { readonly kind: "permissions"; readonly permissions: readonly Permission[] } | StoreFailure
   >;
-  /** Whether the caller may do what only root may (members, alarms, auth, defragment). */
+  /** Whether the caller has root's permissions (members, alarms, auth, defragment). */
   requireAdmin(caller: Identity | null): StoreFailure | null;
 }
 
@@ -182,8 +182,8 @@ export interface MemberApi {
    * request is `serializable`.
    *
    * @param bytes a view only valid during the call.
-   * @param done gets a view only valid during the callback. Long lists come after a while, in parts
-   * that belong to the caller, until it passes them to `releaseParts`.
+   * @param done gets a view only valid during the callback. Long lists are returned asynchronously,
+   *   in parts that the caller owns until it passes them to `releaseParts`.
    */
   range(
     bytes: Uint8Array,
@@ -212,14 +212,14 @@ export interface MemberApi {
   /**
    * Starts a watch. A notice declined with `false` is read again from history after `resume`, so a
    * slow client needs no queue.
-   * @returns a failure when the caller may not read the range.
+   * @returns a failure if the caller lacks permission to read the range.
    */
   watch(
     request: WatchRequest,
     caller: Identity | null,
     onNotice: NoticeListener,
   ): Watcher | StoreFailure;
-  /** @returns the failure if the caller may not read the range of a watch */
+  /** @returns a failure if the caller lacks permission to read the range of a watch */
   checkWatch(request: WatchRequest, caller: Identity): StoreFailure | null;
 
   /** An ID for a lease that is requested without one; not 0. */
@@ -254,7 +254,7 @@ export interface MemberApi {
   defragment(): Promise<{ readonly kind: "done" } | MemberFailure>;
   /** `revision` 0 = the current one. */
   hashKv(revision: number): Promise<HashResult | MemberFailure>;
-  /** Hash over everything stored, whatever the revision. */
+  /** A hash of all stored data, at all revisions. */
   hash(): Promise<HashResult | MemberFailure>;
   snapshot(): Promise<SnapshotStream | MemberFailure>;
   moveLeader(target: bigint): Promise<{ readonly kind: "done" } | MemberFailure>;

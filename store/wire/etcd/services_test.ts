@@ -169,7 +169,7 @@ Deno.test("KV: a txn that writes, one that only reads, and wrong ones", async ()
   );
 });
 
-Deno.test("failures carry etcd's codes and words", async () => {
+Deno.test("failures have etcd's codes and messages", async () => {
   const bench = new Bench({ maxRequestBytes: 1000 });
   await bench.call("KV/Put", put("a", "1"));
   await bench.call("KV/Put", put("a", "2"));
@@ -286,7 +286,7 @@ Deno.test("Watch: compacted history cancels with the revision that is left", asy
   assert.equal(heard[1].compactRevision, 4);
 });
 
-Deno.test("Watch: progress on request speaks for the whole stream, once", async () => {
+Deno.test("Watch: a progress request gets one response for the whole stream", async () => {
   const bench = new Bench();
   await bench.call("KV/Put", put("a", "1"));
   const { call, heard } = bench.watch();

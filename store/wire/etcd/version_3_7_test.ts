@@ -171,39 +171,42 @@ memberTest("RangeStream rejects sort orders and filters; the client still uses i
   assert.equal((await s.remote.rangeStream!(ALL))?.revision, 1);
 });
 
-memberTest("AuthStatus needs no login; one readable key opens no later keys", async (served) => {
-  const call = async (method: string, message: Uint8Array = new Uint8Array(0)) => {
-    const result = await served.channel.unary(`/etcdserverpb.Auth/${method}`, message);
-    assert.ok(result.kind === "message", JSON.stringify(result));
-    return result.message;
-  };
-  const login = (name: string) => Uint8Array.of(...encodeName(name), 0x12, 2, ...bytes("pw"));
-  for (const name of ["root", "one"]) {
-    await call("UserAdd", login(name));
-    await call("RoleAdd", encodeName(name));
-    await call("UserGrantRole", encodeUserRole({ user: name, role: name }));
-  }
-  const permission = { type: "read" as const, key: bytes("k"), rangeEnd: new Uint8Array(0) };
-  await call("RoleGrantPermission", encodeRoleGrant({ role: "one", permission }));
-  await call("AuthEnable");
-  const status = new ProtoReader(await call("AuthStatus"));
-  while (status.next() && status.field !== 2) status.skip();
-  assert.equal(status.bool(), true);
+memberTest(
+  "AuthStatus needs no login; permission for one key doesn't extend to later keys",
+  async (served) => {
+    const call = async (method: string, message: Uint8Array = new Uint8Array(0)) => {
+      const result = await served.channel.unary(`/etcdserverpb.Auth/${method}`, message);
+      assert.ok(result.kind === "message", JSON.stringify(result));
+      return result.message;
+    };
+    const login = (name: string) => Uint8Array.of(...encodeName(name), 0x12, 2, ...bytes("pw"));
+    for (const name of ["root", "one"]) {
+      await call("UserAdd", login(name));
+      await call("RoleAdd", encodeName(name));
+      await call("UserGrantRole", encodeUserRole({ user: name, role: name }));
+    }
+    const permission = { type: "read" as const, key: bytes("k"), rangeEnd: new Uint8Array(0) };
+    await call("RoleGrantPermission", encodeRoleGrant({ role: "one", permission }));
+    await call("AuthEnable");
+    const status = new ProtoReader(await call("AuthStatus"));
+    while (status.next() && status.field !== 2) status.skip();
+    assert.equal(status.bool(), true);
 
-  const metadata = ["token", decodeToken(await call("Authenticate", login("one")))!];
-  const codeOf = async (rangeEnd: Uint8Array) =>
-    (await stream(served.channel, { ...ALL, rangeEnd }, { metadata })).status.code;
-  assert.equal(await codeOf(new Uint8Array(0)), GrpcCode.ok);
-  assert.equal(await codeOf(Uint8Array.of(0)), GrpcCode.permissionDenied);
-  const user = { name: "one", password: "pw" };
-  const config = { endpoints: [served.address], user, requestTimeoutMillis: 60e3 };
-  const store = await openRemoteStore(config, deps) as Store;
-  const notice = await new Promise((resolve) =>
-    store.watch({ key: bytes("k"), rangeEnd: Uint8Array.of(0) }, resolve)
-  );
-  await store.close();
-  assert.match(JSON.stringify(notice), /"cancelled".*permission denied/);
-});
+    const metadata = ["token", decodeToken(await call("Authenticate", login("one")))!];
+    const codeOf = async (rangeEnd: Uint8Array) =>
+      (await stream(served.channel, { ...ALL, rangeEnd }, { metadata })).status.code;
+    assert.equal(await codeOf(new Uint8Array(0)), GrpcCode.ok);
+    assert.equal(await codeOf(Uint8Array.of(0)), GrpcCode.permissionDenied);
+    const user = { name: "one", password: "pw" };
+    const config = { endpoints: [served.address], user, requestTimeoutMillis: 60e3 };
+    const store = await openRemoteStore(config, deps) as Store;
+    const notice = await new Promise((resolve) =>
+      store.watch({ key: bytes("k"), rangeEnd: Uint8Array.of(0) }, resolve)
+    );
+    await store.close();
+    assert.match(JSON.stringify(notice), /"cancelled".*permission denied/);
+  },
+);
 
 memberTest("renewing a lease writes nothing to the log", async ({ local, remote }) => {
   await remote.leaseGrant({ id: 5n, ttlSeconds: 100 });

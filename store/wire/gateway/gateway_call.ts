@@ -36,7 +36,7 @@ export function httpStatusOf(code: GrpcCode): number {
   return HTTP_STATUS[code];
 }
 
-/** etcd up to 3.5 says `error` where 3.6 says `message`; clients of both find their field. */
+/** etcd up to 3.5 uses `error` and 3.6 uses `message`; both are set. */
 export function statusJson({ code, message }: GrpcStatus): string {
   return JSON.stringify({ error: message, code, message });
 }

@@ -10,7 +10,7 @@ export class JsonProblem extends Error {}
 
 type Json = Record<string, unknown>;
 
-/** Deeper nested transactions than anybody writes. */
+/** Far deeper than real clients nest transactions. */
 const MAX_DEPTH = 100;
 const INT64_MIN = -(2n ** 63n);
 const UINT64_END = 2n ** 64n;
@@ -31,7 +31,7 @@ export function encodeJson(type: string, text: string): Uint8Array {
   return writer.finish();
 }
 
-/** Ids are beyond what a double holds, so their digits are kept. */
+/** IDs exceed the precision of a double, so their digits are kept. */
 function keepLargeNumbers(_: string, value: unknown, context?: { source?: string }): unknown {
   const isLarge = typeof value === "number" && !Number.isSafeInteger(value);
   return isLarge ? context?.source ?? value : value;

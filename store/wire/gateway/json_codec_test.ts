@@ -1,4 +1,4 @@
-/** JSON and protobuf say the same, whatever a client writes. */
+/** Tests that JSON and protobuf are equivalent for any client input. */
 import { deepEqual, equal, throws } from "node:assert/strict";
 import fc from "fast-check";
 import { decodeToJson, encodeJson, JsonProblem } from "./json_codec.ts";
@@ -40,7 +40,7 @@ function valueOf({ type, isRepeated }: Field, depth: number): fc.Arbitrary<unkno
   }
 }
 
-Deno.test("what is encoded is decoded to the same", () => {
+Deno.test("messages round-trip", () => {
   for (
     const type of ["TxnRequest", "WatchRequest", "WatchResponse", "StatusResponse", "Permission"]
   ) {
@@ -90,7 +90,7 @@ Deno.test("rejects mismatched values and names the field", () => {
   throws(() => encodeJson("TxnRequest", deep), /nested too deeply/);
 });
 
-Deno.test("a stream of objects is cut where each ends", () => {
+Deno.test("splits a stream of objects at their boundaries", () => {
   const objects = ['{"a":"}\\"{"}', '{"b":[{"c":"ü"}]}', "{}"];
   const bytes = new TextEncoder().encode(`${objects[0]}\n ${objects[1]}${objects[2]} rest`);
   fc.assert(

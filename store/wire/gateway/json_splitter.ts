@@ -1,4 +1,4 @@
-/** Cuts a stream of JSON objects, with or without white space between them, into single ones. */
+/** Splits a stream of JSON objects, with or without white space between them. */
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;

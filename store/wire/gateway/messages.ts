@@ -11,7 +11,7 @@ export interface Field {
   readonly isRepeated: boolean;
 }
 
-/** A type a line, fields numbered from 1 on unless one says otherwise; `*` = repeated. */
+/** One type per line; fields are numbered from 1 unless a number is given; `*` = repeated. */
 const TYPES = `
 Empty
 HeaderOnly header:ResponseHeader
@@ -122,13 +122,13 @@ ProclaimRequest leader:LeaderKey value:bytes
 const messages = new Map<string, readonly Field[]>();
 const enums = new Map<string, readonly string[]>();
 
-/** @returns a message's fields; for a type that is none undefined */
+/** @returns a message's fields; undefined for an unknown type */
 export function fieldsOf(type: string): readonly Field[] | undefined {
   if (messages.size === 0) readTypes();
   return messages.get(type);
 }
 
-/** @returns an enum's names by number; for a type that is none undefined */
+/** @returns an enum's names by number; undefined for an unknown type */
 export function namesOf(type: string): readonly string[] | undefined {
   if (messages.size === 0) readTypes();
   return enums.get(type);

@@ -1,4 +1,7 @@
-/** The pure parts of histories: their steps, when a cluster is at rest, and what counts as equal. */
+/**
+ * Tests of the pure parts of histories: their steps, the detection of a settled cluster, and
+ * equality.
+ */
 import assert from "node:assert/strict";
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import type { Rest } from "./history.ts";
@@ -18,7 +21,7 @@ Deno.test("a seed makes the same history in both clusters, and another one each 
   assert.equal(new Set(labels(1)).size, 3 * KINDS.length);
 });
 
-Deno.test("a cluster is at rest once its controllers have counted all pods", () => {
+Deno.test("a cluster has settled once its controllers have counted all pods", () => {
   const metadata = { name: "r", uid: "u", generation: 1 };
   const set = (readyReplicas: number): KubeObject => ({
     kind: "ReplicaSet",

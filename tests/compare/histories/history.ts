@@ -1,4 +1,4 @@
-/** A history: an object, random steps, and the state in which each cluster comes to rest. */
+/** A history: an object, random steps, and the state in which each cluster settles. */
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import type { Resource } from "../../../agents/api/resource.ts";
 import { ApiError } from "../../../agents/api/status.ts";
@@ -27,14 +27,16 @@ export interface Step {
 
 export interface History {
   readonly steps: readonly Step[];
-  /** Time without a change after which a cluster is at rest, if controllers react. Default 1,000. */
+  /**
+   * Time without a change after which a cluster has settled, if controllers react. Default 1,000.
+   */
   readonly quietMillis?: number;
 }
 
 /** Makes the history of one random stream. @param namespace differs from history to history */
 export type Life = (random: SimRandom, namespace: string) => History;
 
-/** A cluster at rest after a step. */
+/** A settled cluster after a step. */
 export interface Rest {
   readonly label: string;
   /** The least number of available pods since the rest before. */

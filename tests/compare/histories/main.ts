@@ -1,6 +1,6 @@
 /**
- * Plays random histories of workloads in the real Kubernetes and in Balsa, and compares how both
- * clusters come to rest after each step, and how few pods were available meanwhile.
+ * Plays random histories of workloads on real Kubernetes and on Balsa, and compares the settled
+ * state after each step, and the minimum of available pods in between.
  *
  *     deno run -A tests/compare/histories/main.ts [KIND ...] [--count N] [--seed N] [--case NAME,…]
  *     deno run -A tests/compare/histories/main.ts serve

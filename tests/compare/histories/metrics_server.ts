@@ -79,7 +79,7 @@ export async function startMetricsServer(
   };
 }
 
-/** Deletes what this run or an interrupted one registered. */
+/** Deletes the registration of this run or of an interrupted one. */
 async function unregister(client: Client): Promise<void> {
   const names = Object.keys(GROUPS).map((group) => `v1beta1.${group}`);
   await Promise.all([

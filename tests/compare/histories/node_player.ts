@@ -65,7 +65,7 @@ export class NodePlayer {
       await this.#client.patch(leases, { name, namespace }, patch);
     } catch (error) {
       if (!(error instanceof ApiError) || error.code !== 404) return;
-      // A later renewal repeats what fails here.
+      // A later renewal retries after a failure here.
       await this.#client.create(leases, lease).catch(() => {});
     }
   }

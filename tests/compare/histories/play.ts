@@ -45,7 +45,7 @@ export interface PlayOptions {
   readonly repeats: number;
   /** Spares the real Kubernetes the first play of histories that it has. */
   readonly recording: Recording;
-  /** Receives each play that differs, while others go on. */
+  /** Receives each play that differs, while others continue. */
   readonly onDifference: (name: string, play: Play) => void;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Plays the kubelet for the pods of histories. The image of a pod's container selects what the pod
- * does, so that both clusters have the same pods at the same steps:
+ * Plays the kubelet for the pods of histories. The image of a pod's container selects its
+ * behaviour, so that both clusters have the same pods at the same steps:
  *
  *     ready-1     runs and becomes ready
  *     unready-1   runs without becoming ready

@@ -1,6 +1,6 @@
 /**
- * How the real Kubernetes came to rest in earlier runs, so that only Balsa has to play a history
- * again. A file has one line per history: its name, then the digest of each rest.
+ * The settled states of real Kubernetes from earlier runs, so that only Balsa has to replay a
+ * history. A file has one line per history: its name, then the digest of each rest.
  */
 import type { Rest } from "./history.ts";
 
@@ -32,7 +32,7 @@ export class Recording {
     Deno.writeTextFileSync(this.path, `${name}: ${digest}\n`, { append: true, mode: 0o600 });
   }
 
-  /** True if Balsa's rests have the same states, and never fewer available pods. */
+  /** True if Balsa settles in the same states, and never has fewer available pods. */
   matches(name: string, ours: readonly Rest[]): boolean {
     const theirs = (this.#digests.get(name) ?? "").split(" ").map((part) => part.split("/"));
     const own = digestOf(ours).split(" ").map((part) => part.split("/"));

@@ -5,7 +5,7 @@
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import { isAvailable, type Place } from "./cluster_view.ts";
 
-/** Kinds whose controllers say which generation they have seen. */
+/** Kinds whose controllers report observedGeneration. */
 const OBSERVED = ["Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"];
 
 export function isObserved({ kind = "", metadata, status }: KubeObject): boolean {
@@ -15,7 +15,7 @@ export function isObserved({ kind = "", metadata, status }: KubeObject): boolean
 
 export function isSettled({ objects }: Place): boolean {
   const all = [...objects.values()];
-  // While a pod is not available, a rollout may wait for it for ever.
+  // While a pod is not available, a rollout may wait for it forever.
   const isWhole = all.every((object) => object.kind !== "Pod" || isAvailable(object));
   const ready = new Map<string, number>();
   for (const pod of all.filter(isAvailable)) {
@@ -71,7 +71,7 @@ function isRolledOut({ kind, spec, status = {} }: KubeObject): boolean {
   return true;
 }
 
-/** A server of metrics that is busy for a moment is asked again at the next check. */
+/** A metrics server that is briefly busy is queried again at the next check. */
 function hasItsMetrics({ status = {} }: KubeObject): boolean {
   const conditions: { type: string; reason: string }[] = status.conditions ?? [];
   return conditions.length > 0 && !conditions.some(({ reason }) => /^FailedGet/.test(reason));

@@ -11,7 +11,7 @@ import { requireTool } from "../../system/tools.ts";
 
 const SERVICES = ["10.96.0.0/16", "fd00:96::/112"];
 const PODS = ["10.42.0.0/16", "fd00:42::/48"];
-/** As many as specs ask for; some want two nodes in each. */
+/** As many as the specs require; some need two nodes in each. */
 const ZONES = 3;
 const BALANCERS = `${NETWORK}.200-${NETWORK}.230`;
 /**

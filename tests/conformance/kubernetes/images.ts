@@ -152,7 +152,7 @@ async function makeDebian(directory: string): Promise<string> {
   const state = await makeDirectory(directory);
   await Deno.writeTextFile(join(state, "status"), "");
   await Deno.mkdir(join(state, "archives/partial"), { recursive: true });
-  // With nothing installed, apt brings what these packages need, too.
+  // With nothing installed, apt also downloads the dependencies of these packages.
   const options = [
     `Dir::State::status=${join(state, "status")}`,
     `Dir::Cache::archives=${join(state, "archives")}`,
@@ -178,7 +178,7 @@ async function makeDebian(directory: string): Promise<string> {
   return files;
 }
 
-/** With a link for each applet that no other program stands for. */
+/** With a link for each applet that no other program provides. */
 async function addBusybox(files: string): Promise<void> {
   const busybox = requireTool("busybox");
   await Deno.mkdir(join(files, "bin"), { recursive: true });
@@ -199,7 +199,7 @@ async function addSettings(files: string): Promise<void> {
   }
   await Deno.chmod(join(files, "tmp"), 0o1777);
   const texts = {
-    // The suite asks which groups an image gives a user.
+    // The suite checks which groups an image gives a user.
     passwd: "root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/false\n" +
       "www-data:x:33:33::/var/www:/bin/false\nuser-defined-in-image:x:1000:1000::/home:/bin/sh\n",
     group: "root:x:0:\nwww-data:x:33:\nuser-defined-in-image:x:1000:\n" +

@@ -5,7 +5,7 @@
  */
 import { encodeFields, type Field, putOp } from "./refusals.ts";
 
-/** Whose token goes along; `stale` is from before the last change of auth, `made up` no token. */
+/** The token to send; `stale` predates the last change of auth, and `made up` is invalid. */
 export type Caller = "nobody" | "root" | "guest" | "stale" | "made up";
 
 const INVALID = 3;

@@ -1,4 +1,4 @@
-/** The etcd API case by case: the same on a real etcd and on ours. */
+/** Tests of the etcd API, case by case, on a real etcd and on Balsa's store. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { openRemoteStore } from "../../../store/client.ts";
@@ -236,7 +236,7 @@ async function checkRefusals(store: Store, member: MemberProcess): Promise<void>
       differences.push(`${method}: ${got.code} ${got.message}, not ${code} ${message}`);
     }
     assert.deepEqual(differences, []);
-    // Unknown fields are passed over, as protobuf asks.
+    // Unknown fields are skipped, as protobuf requires.
     const unknown = encodeFields([[1, "a"], [900, "later"], [901, 5]]);
     expect(await ask("KV/Range", unknown), "message");
     const torn = expect(await ask("KV/Range", Uint8Array.of(10, 200, 1)), "status");

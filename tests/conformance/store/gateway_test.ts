@@ -1,4 +1,4 @@
-/** etcd's API as JSON over plain HTTP, its locks, elections and health: the same on etcd and ours. */
+/** Tests of etcd's JSON gateway, locks, elections and health, on etcd and on Balsa's store. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { denoPorts } from "../../../store/mod.ts";
@@ -109,7 +109,7 @@ function post(
   return fetch(`${member.url}/v3/${path}`, { method: "POST", body: text, headers, signal });
 }
 
-/** Headers left out, and what differs from one member to the next. */
+/** Without headers and member-specific fields. */
 function plain(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(plain);
   if (typeof value !== "object" || value === null) return value;
@@ -132,7 +132,7 @@ async function checkCases(member: MemberProcess): Promise<void> {
   }
 }
 
-/** Lines of a stream as they come. */
+/** Lines of a stream as they arrive. */
 async function* linesOf(response: Response): AsyncGenerator<Json> {
   let text = "";
   for await (const chunk of response.body!.pipeThrough(new TextDecoderStream())) {

@@ -70,7 +70,7 @@ function deafTo(plural: string): (controller: Controller) => Controller {
   });
 }
 
-/** Replaces a method. @returns what puts it back */
+/** Replaces a method. @returns a function that restores it */
 function replace<T extends object, K extends keyof T>(prototype: T, name: K, method: T[K]) {
   const before = prototype[name];
   prototype[name] = method;

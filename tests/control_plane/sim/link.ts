@@ -55,7 +55,7 @@ export class Link implements ApiPort {
     return this.#isDead;
   }
 
-  /** The component has died: nothing of it reaches anybody any more. */
+  /** The component has crashed: none of its requests arrive any more. */
   die(): void {
     this.#isDead = true;
     this.endWatches();

@@ -28,7 +28,7 @@ export class People {
     this.#say = say;
   }
 
-  /** Makes what is missing, as far as namespaces that are on their way out let it. */
+  /** Creates the missing objects, as far as terminating namespaces allow. */
   async restore(): Promise<void> {
     for (const name of NAMESPACES) {
       await this.#try(() => this.#client.create(namespaces, { metadata: { name } }));

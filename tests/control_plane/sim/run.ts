@@ -171,7 +171,7 @@ class World {
     await this.#clock.advance(STEP_MILLIS);
   }
 
-  /** @returns what is wrong when all had time enough */
+  /** @returns the problems that remain after enough time to converge */
   async makePeace(): Promise<readonly string[]> {
     this.#say("the faults stop");
     for (const component of this.#components) component.trouble = PEACE;

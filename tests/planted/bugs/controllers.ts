@@ -237,7 +237,7 @@ export const CONTROLLER_BUGS: readonly PlantedBug[] = [
     old: "if (this.#isStill(deleted)) return false;",
     new: "",
     testFile: "agents/runtime/control_loop_test.ts",
-    test: "a key is planned again only when the informers show what was written for it",
+    test: "a key is planned again only when the informers show its writes",
   },
   {
     effect: "A controller sends hundreds of requests although the first pod was rejected.",

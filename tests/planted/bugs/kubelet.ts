@@ -98,7 +98,7 @@ export const KUBELET_BUGS: readonly PlantedBug[] = [
     old: "count.failures = succeeded ? 0 : count.failures + 1",
     new: "count.failures = succeeded ? count.failures : count.failures + 1",
     testFile: "agents/kubelet/probes/probes_test.ts",
-    test: "a liveness probe gives up after three failures in a row",
+    test: "a liveness probe fails after three consecutive failures",
   },
   {
     effect: "Without a failureThreshold, the first failed probe restarts a container.",
@@ -106,7 +106,7 @@ export const KUBELET_BUGS: readonly PlantedBug[] = [
     old: "probe.failureThreshold ?? 3",
     new: "probe.failureThreshold ?? 1",
     testFile: "agents/kubelet/probes/probes_test.ts",
-    test: "a liveness probe gives up after three failures in a row",
+    test: "a liveness probe fails after three consecutive failures",
   },
   {
     effect: "After a restart of the kubelet, running containers are unready until the next probe.",

@@ -157,7 +157,7 @@ class Replay {
     }
   }
 
-  /** Nothing that began after another's end may come before it. */
+  /** An operation that began after another ended must not be ordered before it. */
   #checkRealTime(): void {
     const order = this.#order.sort((a, b) => b.place - a.place);
     let earliest: OpRecord | null = null;

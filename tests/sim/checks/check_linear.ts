@@ -78,7 +78,7 @@ function keysOf(op: KvOp): readonly string[] {
   }
 }
 
-/** @returns what a record says of one key; null when it says nothing */
+/** @returns a record's constraint on one key; null if it has none */
 function actionOf(record: OpRecord, key: string): Action | null {
   const { op, outcome, invoked } = record;
   if (outcome.kind === "refused") return null;
@@ -113,7 +113,7 @@ function seen(
   key: string,
 ): Action | null {
   const item = response.items.find((one) => one.key === key);
-  // Beyond a limit, absence says nothing.
+  // Beyond a limit, absence proves nothing.
   if (item === undefined && response.more) return null;
   return { ...base, sees: item?.value ?? 0 };
 }
@@ -146,7 +146,7 @@ function compareAndSwap(
 
 // ---- the search ---------------------------------------------------------------------------------
 
-/** One end of an operation in a list that shrinks and grows as the search goes. */
+/** One end of an operation, in a list that shrinks and grows during the search. */
 interface Mark {
   readonly action: number;
   readonly time: number;

@@ -92,7 +92,7 @@ function end(spans: readonly Span<unknown>[], now: number): void {
   if (last !== undefined) last.to = Math.min(last.to, now);
 }
 
-/** @returns what held during the whole of an operation, if that is known */
+/** @returns the state that held throughout an operation, if known */
 function during<T>(spans: readonly Span<T>[], { invoked, completed }: OpRecord): T | undefined {
   return spans.find(({ from, to }) => from <= invoked && completed <= to)?.rule;
 }

@@ -139,7 +139,7 @@ export class WatchLog {
         if (heard?.type !== change.type || !sameItem(heard.item, change.item)) {
           throw this.#broken(`heard ${show(heard ?? null)} instead of ${show(change)}`);
         }
-        // A compaction may take what was there before the last revision that it keeps.
+        // A compaction can remove the value that preceded the last revision that it keeps.
         const mayLack = heard.prev === null && revision <= this.#history.compactAsked;
         if (plan.prevKv && !mayLack && !sameItem(heard.prev, change.prev)) {
           throw this.#broken(`heard ${show(heard.prev)} before ${show(change)}`);

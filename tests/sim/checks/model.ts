@@ -1,7 +1,6 @@
 /**
- * The store as the simulation's clients and checkers see it: small operations, their bytes on the
- * store's interface, and what each must do to an obviously correct map. It shares no code with the
- * store.
+ * The model for the simulation's clients and checkers: small operations, their encoding for the
+ * store, and their effect on a naive map. It shares no code with the store.
  * Source: the etcd v3 API (KV and Txn semantics).
  */
 import type {
@@ -113,7 +112,7 @@ export function keyBytes(key: string): Uint8Array {
   let bytes = knownKeys.get(key);
   if (bytes === undefined) {
     bytes = Uint8Array.from(key, (letter) => letter.charCodeAt(0));
-    // Leases bring ever new keys; the rest come again and again.
+    // Leases always get new keys; the other keys are reused.
     if (key[0] !== "l") knownKeys.set(key, bytes);
   }
   return bytes;
@@ -132,7 +131,7 @@ export function toItem(kv: KeyValue): Item {
   const { key, value } = kv;
   let text = "";
   for (let i = 0; i < key.length; i++) text += String.fromCharCode(key[i]);
-  // A value that was cut, mixed up or belongs to another key does not decode to what was written.
+  // A value that is truncated, mixed up or from another key does not decode to the written one.
   const known = value.length >= 8;
   const id = known
     ? (value[0] | value[1] << 8 | value[2] << 16 | value[3] << 24) >>> 0

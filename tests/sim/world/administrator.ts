@@ -24,7 +24,7 @@ const TRIES = 12;
 const GUEST_KEYS = ["k00", "k08"] as const;
 const NOBODY = new Uint8Array(0);
 
-/** A change of auth, and what it leaves behind. */
+/** A change of auth, and the resulting state. */
 interface AuthChange {
   readonly commands: readonly (readonly [CommandKind, Uint8Array])[];
   readonly enabled: boolean;
@@ -209,7 +209,7 @@ export class Administrator {
       const identity = { user: "root", authRevision: member.machine.auth.revision };
       member.submit(kind, body, identity, (outcome) => {
         if (!process.alive) return;
-        // A failure of the way there says nothing about the command.
+        // A transport failure leaves the command's outcome unknown.
         const isKnown = !isFailure(outcome) || outcome.kind === "auth";
         resolve(isKnown ? outcome : null);
       });

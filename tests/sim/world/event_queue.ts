@@ -58,8 +58,8 @@ export class EventQueue {
   }
 
   /**
-   * Runs everything due up to `end`, or until `stop` says so.
-   * Errors: rejects with what an event throws.
+   * Runs everything due up to `end`, or until `stop` returns true.
+   * Errors: rejects with an event's exception.
    */
   runUntil(end: number, stop: () => boolean = () => false): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -87,7 +87,7 @@ export class EventQueue {
     this.#now = end;
   }
 
-  /** @returns what is due next up to `end`, or null; later slots join the heap in their turn */
+  /** @returns the next event due up to `end`, or null; later slots join the heap when reached */
   #next(end: number): SimEvent | null {
     for (;;) {
       const heap = this.#heap;

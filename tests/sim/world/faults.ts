@@ -68,7 +68,7 @@ export class Faults {
     this.#wait();
   }
 
-  /** Nothing goes wrong any more, and everything is put right. */
+  /** Stops injecting faults, and repairs everything. */
   stop(): void {
     this.#stopped = true;
     this.#heal();
@@ -220,7 +220,7 @@ export class Faults {
     });
   }
 
-  /** Some of the machines killed at a disk operation also lose what was not synced. */
+  /** Some of the machines killed at a disk operation also lose their unsynced data. */
   #losesPowerToo(machine: Machine): void {
     if (!this.#random.chance(0.6)) return;
     const { process } = machine;

@@ -30,7 +30,7 @@ export interface MachineParts {
     StoreOptions,
     "initialCluster" | "initialClusterState" | "autoCompactionRetention"
   >;
-  /** Something no member may do went through an exception or a broken invariant. */
+  /** A member failed with an unexpected exception or a broken invariant. */
   readonly onViolation: (error: unknown) => void;
   /** Every core before it is used; seeded bugs get in here. */
   readonly onCore: (core: RaftCore, machine: Machine) => void;
@@ -98,7 +98,7 @@ export class Machine {
     return this.opened?.member.machine.auth.revision ?? 0;
   }
 
-  /** Changes what the running member takes for its quota; a restarted one has the default. */
+  /** Changes the running member's quota; a restarted one has the default. */
   setQuota(bytes: number | null): void {
     const config = this.opened?.member.config as { quotaBytes: number } | undefined;
     if (config !== undefined) config.quotaBytes = bytes ?? DEFAULT_QUOTA_BYTES;
@@ -249,7 +249,7 @@ export class Machine {
     this.#process?.kill();
   }
 
-  /** The machine loses power, and with it what was not synced. */
+  /** The machine loses power, and with it the unsynced data. */
   losePower(): void {
     this.kill();
     this.disk.losePower();

@@ -1,6 +1,6 @@
 /**
- * The operator of a simulated cluster: starts what is down, replaces what is lost, changes the
- * membership while clients work. A majority of healthy members always remains.
+ * The operator of a simulated cluster: restarts stopped members, replaces lost ones, and changes
+ * the membership while clients work. A majority of healthy members always remains.
  */
 import type { ClusterOutcome, ClusterRequest } from "../../../store/member/cluster.ts";
 import type { Machine } from "./machine.ts";
@@ -50,7 +50,7 @@ export class Operator {
     if (!this.#busy) void this.#run(() => this.#change());
   }
 
-  /** Replaces a machine that can't start any more, and finishes what was begun. */
+  /** Replaces a machine that can't start any more, and finishes pending changes. */
   async #repair(): Promise<void> {
     this.#retireRemoved();
     const lost = this.#world.inUse.find((machine) =>

@@ -3,7 +3,7 @@ import type { Timer } from "../../../store/interfaces.ts";
 import type { EventQueue } from "./event_queue.ts";
 import type { SimRandom } from "./random.ts";
 
-/** 2024-01-01, only for what users read. */
+/** 2024-01-01, only for display. */
 const WALL_START = 1_704_067_200_000;
 
 /** A machine's clock: it drifts against the world's, and its wall clock jumps. */
@@ -42,7 +42,7 @@ export class ProcessDead extends Error {
   }
 }
 
-/** Where work comes from: its own timers and disk, the other members, the clients. */
+/** The sources of work: its own timers and disk, the other members, the clients. */
 export type Lane = "timer" | "peer" | "client";
 
 export class SimProcess implements Timer {

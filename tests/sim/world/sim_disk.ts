@@ -1,6 +1,6 @@
 /**
- * A machine's disk: survives its processes, forgets on power loss what no sync covered. It uses no
- * real disk. Only a random part of the unsynced writes survives a crash.
+ * A machine's disk: survives its processes, and loses unsynced data on power loss. It uses no real
+ * disk. Only a random part of the unsynced writes survives a crash.
  */
 import type { Disk, DiskFile } from "../../../store/interfaces.ts";
 import type { SimProcess } from "./process.ts";

@@ -41,7 +41,7 @@ export interface NetworkCounts {
   duplicated: number;
   reordered: number;
   snapshots: number;
-  /** Of them those that went on where a connection broke. */
+  /** Those of them that resumed after a broken connection. */
   snapshotsResumed: number;
 }
 

@@ -21,7 +21,7 @@ export interface CarrierParts {
   readonly now: () => number;
   /** @returns the receiver as far as the sender reaches it now */
   readonly reach: () => Endpoint | null;
-  /** @returns whether what is sent now is lost, and the connection with it */
+  /** @returns whether the data sent now is lost, and the connection with it */
   readonly breaks: () => boolean;
   /** Brings something back to the sender, if it can be reached. */
   readonly answer: (to: Endpoint, arrive: () => void) => void;
@@ -48,7 +48,7 @@ export class SnapshotCarrier {
     this.#stallAt = parts.now() + STALL_MILLIS;
   }
 
-  /** Connects, and goes on where the receiver's file ends. */
+  /** Connects, and resumes where the receiver's file ends. */
   start(): void {
     const { from, message, random } = this.#parts;
     from.process.schedule(random.between(0.3, 1.6), () => {

@@ -34,7 +34,7 @@ export interface RunningWatch {
   readonly machine: Machine;
 }
 
-/** Members of some worlds compact what is older than this, in tenths. */
+/** Members of some worlds compact history older than this, in tenths. */
 const COMPACTION_RETENTION_MILLIS = 12_000;
 /** A clock may run fast, and a sample may be taken just before a write that comes first. */
 const LEAST_RETENTION_MILLIS = 11_000;
@@ -135,7 +135,9 @@ export class World {
     return holds();
   }
 
-  /** Notes how far the store is, and what a member may by now have compacted by itself. */
+  /**
+   * Records the store's revision, and the revision that a member may have auto-compacted by now.
+   */
   sampleRevision(): void {
     if (!this.#compactsAlone) return;
     for (const { opened } of this.running) {
@@ -234,7 +236,7 @@ export class World {
     return machine;
   }
 
-  /** Every member has an observer of all keys from what is known on. */
+  /** Every member has an observer of all keys, from the known revision on. */
   #observe(machine: Machine): void {
     const { damaged, store } = machine;
     if (store === null) return;

@@ -27,7 +27,7 @@ export function text(of: Uint8Array): string {
   return decoder.decode(of);
 }
 
-/** Far above what any test needs. */
+/** Far more than any test needs. */
 const MAX_STEPS = 10_000;
 
 /**

@@ -1,6 +1,6 @@
 /**
  * A Raft group in memory for tests: members with a disk each, and a network between them. A
- * member's disk keeps what its Readys wrote in order; a crash before `persist` loses the rest.
+ * member's disk stores its Readys' writes in order; a crash before `persist` loses the rest.
  */
 import { decodeConfChange } from "../../../store/raft/conf_change.ts";
 import { createRaft } from "../../../store/raft/raft.ts";

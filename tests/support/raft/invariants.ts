@@ -107,7 +107,7 @@ export class InvariantChecker {
 
   /**
    * An index and a term name one entry, and with it one predecessor; by induction, logs that share
-   * an entry share everything before it. Only what changed since the last check is walked.
+   * an entry share everything before it. Only the changes since the last check are examined.
    */
   #checkLog(seen: Seen): void {
     const { core, terms } = seen;
@@ -129,7 +129,7 @@ export class InvariantChecker {
     }
   }
 
-  /** Members agree on what is committed, and leaders of later terms hold it. */
+  /** Members agree on the committed entries, and leaders of later terms have them. */
   #checkCommitted(seen: Seen, all: readonly RaftCore[]): void {
     const { core } = seen;
     for (let index = core.commit; index >= core.firstIndex; index--) {

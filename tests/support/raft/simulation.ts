@@ -26,7 +26,7 @@ export interface SimulationCounts {
   confChanges: number;
   snapshots: number;
   trims: number;
-  /** Made because a member lacked what was trimmed. */
+  /** Created because a member lacked trimmed entries. */
   wantedSnapshots: number;
   crashes: number;
   reads: number;

@@ -38,7 +38,7 @@ export class Transcript {
   #network: Message[] = [];
   #lines: string[] = [];
 
-  /** Runs the commands of one block. @returns what they caused, a line each. */
+  /** Runs the commands of one block. @returns their effects, one per line. */
   run(commands: readonly string[]): string {
     this.#lines = [];
     for (const command of commands) {

@@ -248,7 +248,7 @@ function volumeReasons({ nodes }: NaiveCluster, spec: PodSpecRow, target: NaiveN
   return inZones ? [] : ["node(s) had no available volume zone"];
 }
 
-/** @returns why the node won't do, in the words of the first plugin that objects; empty = will. */
+/** @returns the message of the first plugin that rejects the node; empty = it fits. */
 export function naiveReasons(cluster: NaiveCluster, pod: PodRow, node: NaiveNode): string[] {
   const { spec } = pod.template;
   const cordon = { key: "node.kubernetes.io/unschedulable", value: "", effect: "NoSchedule" };

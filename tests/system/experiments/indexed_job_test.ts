@@ -10,7 +10,10 @@ import { balsaOk, readFiles, withExperiment } from "./small_experiment.ts";
 
 const IMAGE = "localhost/balsa-test/experiment:1";
 
-/** Adds what the pack's Containerfile takes from its base image and downloads: no image is pulled. */
+/**
+ * Adds the files that the pack's Containerfile gets from its base image and downloads: no image is
+ * pulled.
+ */
 async function addDeno(root: string): Promise<void> {
   const copy = async (from: string, to: string) => {
     await Deno.mkdir(dirname(join(root, to)), { recursive: true });

@@ -60,7 +60,7 @@ export class Guest implements AsyncDisposable {
     const forwards = [...this.#ports].map(([inGuest, here]) =>
       `hostfwd=tcp:127.0.0.1:${here}-${NODE_ADDRESS}:${inGuest}`
     );
-    // `unsafe` spares this machine the flushes. The guest still has to write what it wants to keep.
+    // `unsafe` spares this machine the flushes. The guest still has to write its results.
     const drive = (name: string, format: string) =>
       `file=${join(this.directory, name)},format=${format},if=virtio,cache=unsafe`;
     this.#qemu = new Deno.Command("setpriv", {

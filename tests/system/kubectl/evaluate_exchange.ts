@@ -1,5 +1,5 @@
 /**
- * Checks that a response is what kubectl requested: a successful status, in an accepted media type.
+ * Checks that a response matches kubectl's request: a successful status, in an accepted media type.
  * A fallback is not a success; a failure is expected only if the command reports it, or if kubectl
  * checks whether an object exists.
  */

@@ -83,7 +83,7 @@ schedulingTest("an attached volume that a pod on the node uses is counted once",
   await world.pass(1000);
   assert.deepEqual(await world.placements(), ["first@n1", "second@n1"]);
   assert.match(await world.podMessage("third"), /1 node\(s\) exceed max volume count/);
-  // Its pod goes, and the driver has not detached it yet.
+  // Its pod is deleted, and the driver has not detached it yet.
   await world.api.ask("DELETE", `${PODS}/first?gracePeriodSeconds=0`);
   await world.pass(15_000);
   assert.deepEqual(await world.placements(), ["second@n1"]);

@@ -48,7 +48,7 @@ export class Machines {
     return ["nsenter", `--net=/var/run/netns/${namespaceOf(name)}`];
   }
 
-  /** Runs a command to its end, which must succeed. @returns what it printed */
+  /** Runs a command to its end, which must succeed. @returns its output */
   async run(name: string, ...words: readonly string[]): Promise<string> {
     const [program, ...args] = [...this.inside(name), ...words];
     const { code, stdout, stderr } = await run(program, args);
@@ -68,7 +68,7 @@ export class Machines {
     await must([ip, "-n", namespaceOf(SWITCH), "link", "set", portOf(name), state]);
   }
 
-  /** Gives a machine the address of one that never was. */
+  /** Gives a machine an address that no machine has had. */
   async moveTo(name: string, address: string): Promise<void> {
     const commands = [
       `addr del ${this.addressOf(name)}/24 dev eth0`,

@@ -1,6 +1,6 @@
 /**
- * A writer in a process of its own, for a network that a test itself is not in. It goes to another
- * server when its own fails, and prints each name that was acknowledged until it gets SIGTERM.
+ * A writer in a process of its own, for a network that a test itself is not in. It fails over to
+ * another server, and prints each acknowledged name until it gets SIGTERM.
  *
  *     deno run writer_process.ts NAME KUBECONFIG SERVER...
  */

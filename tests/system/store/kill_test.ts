@@ -100,8 +100,9 @@ systemTest(
 );
 
 /**
- * Adds a write whose first sector is missing, as a power cut in the middle of it leaves. A frame that
- * begins with a sector can't be torn so: its header is there as a whole or not at all.
+ * Adds a write whose first sector is missing, as a power cut in the middle of it leaves. A frame
+ * that starts at a sector boundary can't be torn this way: its header is written completely or not
+ * at all.
  */
 async function tearTail(dataDir: string): Promise<void> {
   const logDirectory = join(dataDir, "log");

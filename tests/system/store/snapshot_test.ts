@@ -107,7 +107,7 @@ async function restoreInto(
   assert.equal(result.code, 0, result.stdout + result.stderr);
 }
 
-/** Restores a cluster of one and starts what was made. */
+/** Restores a single-member cluster and starts it. */
 async function restore(kind: ServerKind, file: string, dataDir: string): Promise<MemberProcess> {
   await restoreInto(kind, file, { dataDir, flags: [] });
   return await startAlone(kind, dataDir);

@@ -89,7 +89,7 @@ function directivesOf(text: string): readonly Directive[] {
 function serversOf(directives: readonly Directive[]): Block[] {
   return directives.flatMap(({ words, line, block }) => {
     if (block === null) {
-      throw new Refusal(`line ${line}: ${words[0]} must stand in a block, such as ". { … }"`);
+      throw new Refusal(`line ${line}: ${words[0]} must be inside a block, such as ". { … }"`);
     }
     const zones = words.flatMap((word) => word.split(",")).filter((word) => word !== "");
     return zones.map((word) => {

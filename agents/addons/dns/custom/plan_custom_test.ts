@@ -48,7 +48,7 @@ Deno.test("unsupported settings are rejected with name and line, and the rest is
     ],
     "b.server": ["x.example {\n  forward . tls://9.9.9.9\n}", /"tls:\/\/9\.9\.9\.9" is not the IP/],
     "c.server": ["x.example {", /line 1: "\{" is not closed/],
-    "d.server": ["forward . 1.2.3.4", /line 1: forward must stand in a block/],
+    "d.server": ["forward . 1.2.3.4", /line 1: forward must be inside a block/],
     "e.server": [". {\n forward . 1.2.3.4\n}", /the zone "\." is served already/],
     "f.server": ["x.example:5353 {\n}", /only port 53 is served/],
     "g.override": ["hosts {\n 10.0.0.1 a\n}", /hosts needs fallthrough/],

@@ -151,7 +151,9 @@ interface Lookup {
   readonly names: ClusterNames;
 }
 
-/** `1-2-3-4.namespace.pod`: for pods that are there, as certificates for `*.pod` rely on it. */
+/**
+ * `1-2-3-4.namespace.pod`: only for existing pods, because certificates for `*.pod` rely on that.
+ */
 function pod(
   labels: readonly string[],
   namespace: string,
@@ -238,7 +240,7 @@ function answerAt(
   return found(addressRecords(lookup.question, lookup.zone, addresses));
 }
 
-/** @returns the records, and the addresses of what they name */
+/** @returns the records, and the addresses of their targets */
 function srvRecords(
   { question: { name }, zone: { ttlSeconds } }: Lookup,
   places: readonly Place[],

@@ -104,7 +104,7 @@ export type QueryResult =
   /** Ignored: responses to responses could cause an endless loop. */
   | { readonly kind: "ignored" };
 
-/** Reads what a client sent. */
+/** Parses a client's query. */
 export function decodeQuery(bytes: Uint8Array): QueryResult {
   if (bytes.length < HEADER_BYTES || (bytes[2] & 0x80) !== 0) return { kind: "ignored" };
   const id = number16(bytes, 0);
@@ -175,7 +175,7 @@ export function readRecordHead(bytes: Uint8Array, start: number): RecordHead {
     name,
     type: number16(bytes, at),
     class: number16(bytes, at + 2),
-    // Times with the highest bit are none (RFC 2181, 8).
+    // A TTL with the highest bit set counts as zero (RFC 2181, 8).
     ttlSeconds: ttlSeconds >= 2 ** 31 ? 0 : ttlSeconds,
     ttlStart: at + 4,
     dataStart: at + 10,

@@ -137,7 +137,7 @@ export function encodeReply(
   const out = new Uint8Array(size + ednsBytes);
   out.set(bytes.subarray(0, size));
   put16(out, 0, query.id);
-  // This server is no authority for what it hands on.
+  // This server is not authoritative for forwarded responses.
   out[2] = 0x80 | (query.isRecursionDesired ? 1 : 0) | (isWhole ? bytes[2] & 2 : 2);
   out[3] = 0x80 | bytes[3] & 0x2f | (query.isCheckingDisabled ? 0x10 : 0);
   out.set(questionBytes, HEADER_BYTES);

@@ -57,7 +57,7 @@ export class Backends implements BackendOwner {
   }
 
   /**
-   * Sends a request on a connection that is there already.
+   * Sends a request on an existing connection.
    * @returns null if there is none
    */
   reuse(

@@ -40,7 +40,8 @@ export interface ClientPlace {
 export interface BodySink {
   /**
    * @param bytes a view, valid during the call
-   * @returns false to get no more until the source's `resume` is called, save what was read by then
+   * @returns false to pause until the source's `resume` is called; data already read is still
+   *   delivered
    */
   data(bytes: Uint8Array): boolean;
   /** @param trailers flat, as fields */

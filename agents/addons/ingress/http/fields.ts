@@ -89,7 +89,8 @@ export function forwardedFields(
     if (ONE_HOP.has(name) || FORWARDED.has(name) || (own.length > 0 && own.includes(name))) {
       continue;
     }
-    // Some backends read dashes and underscores alike, and would take these for ours.
+    // Some backends treat dashes and underscores alike, and would mistake these for the proxy's
+    // own.
     if (name.includes("_") && FORWARDED.has(name.replaceAll("_", "-"))) continue;
     kept.push(name, fields[i + 1]);
   }

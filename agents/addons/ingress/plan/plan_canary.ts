@@ -17,7 +17,7 @@ export interface Canary {
   readonly cookie: string;
 }
 
-/** @returns what is wrong with it */
+/** @returns the problem with it */
 export function readCanary(
   given: ReadonlyMap<string, string>,
 ): Canary | { readonly problem: string } {

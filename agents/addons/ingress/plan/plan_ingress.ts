@@ -1,6 +1,6 @@
 /**
  * PURE. Converts one Ingress to routes, certificates, and reports to its owner.
- * Source: networking/v1 types.go (v1.36); ingress-nginx for what that leaves open.
+ * Source: networking/v1 types.go (v1.36); ingress-nginx for unspecified behaviour.
  */
 import type { HTTPIngressPath, Ingress, IngressBackend, IngressTLS } from "../../../api/types.ts";
 import { byteText, pathOfRule } from "../paths.ts";

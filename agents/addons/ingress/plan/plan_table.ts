@@ -1,5 +1,5 @@
 /**
- * PURE. All ingresses of our classes as one routing table.
+ * PURE. Converts the Ingresses of this controller's classes to one routing table.
  * Source: networking/v1 types.go (v1.36) for classes; the annotation is older than the field.
  */
 import { equalJson } from "../../../api/json_values.ts";
@@ -91,7 +91,10 @@ function statusOf({ metadata, status }: Ingress, addresses: readonly string[]): 
   return [{ resource, place: { namespace, name }, status: { loadBalancer: { ingress } } }];
 }
 
-/** One without a class is ours if it would get ours today: it is older than the class. */
+/**
+ * An Ingress without a class is served if it would get this default class today: it predates the
+ * class.
+ */
 export function isOurs({ metadata, spec }: Ingress, classes: readonly IngressClass[]): boolean {
   if (metadata.deletionTimestamp !== undefined) return false;
   const ours = classes.filter((one) => one.spec?.controller === CONTROLLER);

@@ -22,7 +22,7 @@ export interface CertificateRef {
 
 export type SecretOf = (namespace: string, name: string) => Secret | undefined;
 
-/** A status that differs from what is there. */
+/** A status that differs from the stored one. */
 export interface StatusChange {
   readonly resource: Resource;
   readonly place: { readonly namespace?: string; readonly name: string };

@@ -59,7 +59,7 @@ function nameOf(hello: Uint8Array): Hello {
   return { kind: "name", name: "" };
 }
 
-/** @returns a field that begins with its length, or null if it is cut short; and what follows it */
+/** @returns a length-prefixed field, or null if it is truncated; and the remaining bytes */
 function vector(bytes: Uint8Array, lengthBytes: number): [Uint8Array | null, Uint8Array] {
   const length = bytes.subarray(0, lengthBytes).reduce((sum, byte) => sum << 8 | byte, 0);
   const end = lengthBytes + length;

@@ -28,14 +28,14 @@ export interface AddressHost {
   drop(placements: readonly Placement[]): Promise<void>;
   /**
    * Announces the addresses to all neighbours.
-   * Errors: throws if Deno may not call the C library; then neighbours resolve them later, some
-   * after minutes.
+   * Errors: throws if Deno has no permission to call the C library; then neighbours resolve them
+   * later, some after minutes.
    */
   announce(placements: readonly Placement[]): void;
   /**
    * Probes whether another machine has the addresses.
    * @returns those that another machine has
-   * Errors: rejects if Deno may not call the C library.
+   * Errors: rejects if Deno has no permission to call the C library.
    */
   rivals(placements: readonly Placement[]): Promise<ReadonlySet<string>>;
 }

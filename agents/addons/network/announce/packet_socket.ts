@@ -33,7 +33,7 @@ export interface PacketSocket {
 /**
  * @param protocol EtherType of the frames to receive; 0 = none
  * @param namespace network namespace of `ip netns`; null = this process's
- * Errors: throws if Deno may not call the C library, or the process may not send frames.
+ * Errors: throws without permission to call the C library or to send frames.
  */
 export function openPackets(protocol: number, namespace: string | null): PacketSocket {
   const library = Deno.dlopen("libc.so.6", FUNCTIONS);
@@ -47,7 +47,7 @@ export function openPackets(protocol: number, namespace: string | null): PacketS
   );
   if (socket < 0) {
     library.close();
-    throw new Error("this process may not send Ethernet frames: it lacks the capability NET_RAW");
+    throw new Error("this process can't send Ethernet frames: it lacks the capability NET_RAW");
   }
   return {
     send(index, frame) {

@@ -15,7 +15,7 @@ import { type ListSource, LiveList } from "./live_list.ts";
 import type { LocalFeatures } from "./local_features.ts";
 import type { Session } from "./session.ts";
 
-/** Not what was clicked with the mouse before. */
+/** Not an element that was clicked with the mouse earlier. */
 const PRESSED = ["a", "button", "summary"].map((name) => `${name}:focus-visible`).join();
 /** Ages are drawn again although nothing changes. */
 const REDRAW_MILLIS = 10_000;
@@ -95,7 +95,7 @@ export function useNow(): number {
   return atMillis ?? timeOfFork(forks) ?? Date.now();
 }
 
-/** The value, at most once per second: for requests about what changes often. */
+/** The value, at most once per second, for requests about frequently changing data. */
 export function usePaced<T>(value: T): T {
   const [paced, setPaced] = useState(value);
   const newest = useRef(value);

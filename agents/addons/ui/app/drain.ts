@@ -33,7 +33,7 @@ export async function readPods(
 
 /**
  * @param accepted the `lossIds` that the user has accepted
- * @param report receives the pods that are left, and what delays them
+ * @param report receives the remaining pods, and the reasons for their delay
  * Errors: rejects, without further evictions, if a pod has another loss.
  */
 export async function drain(

@@ -1,4 +1,4 @@
-/** The question before a drain: lists the pods, and asks separately for each type of loss. */
+/** The confirmation before a drain: lists the pods, and asks separately for each type of loss. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useShell } from "./context.ts";
 import { readPods } from "./drain.ts";

@@ -2,7 +2,7 @@
 import { decodeText } from "../../../api/text/decode_text.ts";
 import { useShell } from "./context.ts";
 
-/** Twice what the API server accepts in one request. */
+/** Twice the API server's limit for one request. */
 const MAX_MEBIBYTES = 6;
 
 async function textOf(file: File): Promise<string> {

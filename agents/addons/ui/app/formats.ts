@@ -48,7 +48,7 @@ export function toneOf(column: string, cell: unknown): Tone {
   return GOOD.test(cell) ? "good" : "";
 }
 
-/** Removes what would control a terminal, so that logs can't hide or imitate lines. */
+/** Removes terminal control sequences, so that logs can't hide or imitate lines. */
 export function plainText(text: string): string {
   return withVisibleMarks(text).replace(
     // deno-lint-ignore no-control-regex

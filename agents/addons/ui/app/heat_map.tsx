@@ -20,7 +20,7 @@ const TITLES: Readonly<Record<Kind, string>> = {
   label: "Label",
   taint: "Taint",
 };
-/** A label with a value of its own for each node says nothing about groups. */
+/** A label with a different value on each node is useless for grouping. */
 const MAX_VALUES = 24;
 
 /** @param version changes when the nodes or their pods change */

@@ -117,7 +117,7 @@ function chosenOf({ cells, name, namespace }: Row): Chosen {
   };
 }
 
-/** The cursor stays on its object while others come and go. */
+/** The cursor stays on its object while others are added and removed. */
 function placeOf({ at, uid }: Cursor, rows: readonly Row[]): number {
   if (uid === "") return 0;
   const found = rows[at]?.uid === uid ? at : rows.findIndex((row) => row.uid === uid);

@@ -1,7 +1,4 @@
-/**
- * An object as text that can be changed: the server checks a change first, and the page shows what it
- * would change.
- */
+/** An editor for an object: the server dry-runs a change first, and the page shows its effect. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useRules } from "./action_bar.tsx";
 import { useShell } from "./context.ts";
@@ -76,7 +73,7 @@ export function ObjectText(props: ObjectTextProps) {
   );
 }
 
-/** The text with its changes, and what the server says about them. */
+/** The edited text, and the server's dry-run result. */
 function useObjectText({ resource, namespace, name, version }: ObjectTextProps) {
   const { announce, session } = useShell();
   const path = objectPath(resource, namespace, name);

@@ -97,7 +97,7 @@ function fateOf(
   return { isEvicted: true, losses, effects };
 }
 
-/** Replaces the pod's budget by what its eviction leaves. @returns why it is not allowed now */
+/** Decrements the pod's budget for its eviction. @returns why it is not allowed now */
 function spendBudget(pod: Pod, budgets: Set<PodDisruptionBudget>): string[] {
   if (isPastBudgets(pod)) return [];
   const own = [...budgets].filter(({ metadata, spec }) =>

@@ -1,4 +1,4 @@
-/** The result of a fork's comparison or advice, with what forks leave out. */
+/** The result of a fork's comparison or advice, with the limitations of forks. */
 import { useRef, useState } from "preact/hooks";
 import { useShell } from "./context.ts";
 import { FORKS, type Omission, type Report } from "./forks.ts";

@@ -33,7 +33,7 @@ export interface Row {
   text?: string;
 }
 
-/** The server writes times as ages, which would stand still; here they are times. */
+/** The server formats times as ages, which would go stale; here they are timestamps. */
 export type Cell = string | number | boolean | null | Date | Amount;
 
 /** A number that a list sorts by its value, and shows as text. */
@@ -162,7 +162,7 @@ export class RowView {
   }
 }
 
-/** Index of the first row that does not come before this one. */
+/** Index of the first row that does not sort before this one. */
 function place(rows: readonly Row[], row: Row, compare: Compare): number {
   let [low, high] = [0, rows.length];
   while (low < high) {

@@ -11,7 +11,7 @@ const CHANNEL = "balsa-session";
 /** How long a new tab waits for the token of another tab. */
 const HANDOVER_MILLIS = 150;
 
-/** The server's response to a request that failed, in its own words. */
+/** The server's error response, with its own message. */
 export class RequestProblem extends Error {
   override name = "RequestProblem";
 

@@ -32,7 +32,7 @@ export interface Backend {
   readonly prefix: string;
   /** Errors: throws or rejects with ApiError, or with the reason why the cluster is unreachable. */
   handle(request: ApiRequest): ApiResponse | Promise<ApiResponse>;
-  /** Closes what the session has opened; there is only one, that of the link. */
+  /** Closes the session's connections; the only session is that of the link. */
   signedOut?(): void;
   close(): void | Promise<void>;
 }

@@ -1,6 +1,6 @@
 /**
- * The two versions of horizontal pod autoscalers: autoscaling/v1 shown from what is kept as v2. The
- * input is not modified. Fields that v1 lacks are stored in annotations.
+ * Converts HorizontalPodAutoscalers between autoscaling/v1 and the stored v2. The input is not
+ * modified. Fields that v1 lacks are stored in annotations.
  * Source: pkg/apis/autoscaling/v1/conversion.go, pkg/apis/autoscaling/annotations.go (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";

@@ -3,7 +3,7 @@
  * Source: validateIndexesFormat, validateFailedIndexesNotOverlapCompleted (v1.36).
  */
 
-/** Counts the indexes of a text such as `0,2-4`. @returns what is wrong with it, or the number */
+/** Counts the indexes of a text such as `0,2-4`. @returns the problem, or the number */
 export function countIndexes(text: string, completions: number): number | string {
   let [total, last] = [0, -1];
   for (const interval of text === "" ? [] : text.split(",")) {
@@ -31,7 +31,7 @@ function notIncreasing(previous: number, current: number): string {
   return `non-increasing order, previous: ${previous}, current: ${current}`;
 }
 
-/** @returns the first index that is in both texts; -1 if there is none. Ignores what isn't a range. */
+/** @returns the first index that is in both texts; -1 if there is none. Ignores invalid ranges. */
 export function firstShared(left: string, right: string): number {
   const rights = intervalsOf(right);
   const shared = intervalsOf(left).flatMap(([from, to]) =>

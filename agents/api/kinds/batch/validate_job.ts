@@ -1,5 +1,5 @@
 /**
- * Checks what is to be run, also in the template of a cron job.
+ * Validates a Job's spec, also in the template of a CronJob.
  * Source: validateJobSpec, validatePodReplacementPolicy (v1.36).
  */
 import { checkDomainPrefixedPath } from "../../names.ts";

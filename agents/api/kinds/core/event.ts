@@ -45,7 +45,7 @@ function validateEvent(problems: Problems, event: Event, reporterField: string):
   if (isNew) validateReport(problems, event, reporterField);
 }
 
-/** Events that carry a time came from newer clients and must be complete. */
+/** Events with an eventTime are from newer clients and must be complete. */
 function validateReport(problems: Problems, event: Event, reporterField: string): void {
   const reporter = event.reportingComponent ?? "";
   if (reporter === "") problems.required(reporterField);

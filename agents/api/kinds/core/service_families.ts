@@ -1,6 +1,5 @@
 /**
- * Works out which address families a service has, from what its author said and what the cluster
- * can give.
+ * Determines a Service's IP families from its spec and the cluster's ranges.
  * Source: initIPFamilyFields, normalizeClusterIPs of pkg/registry/core/service/storage (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

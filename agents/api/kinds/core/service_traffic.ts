@@ -1,5 +1,5 @@
 /**
- * Checks where a service's traffic may come from and where it goes.
+ * Validates a Service's source ranges and traffic policies.
  * Source: validateServiceExternalTrafficPolicy and its neighbours (v1.36).
  */
 import { checkBlock } from "../../ip.ts";

@@ -129,7 +129,7 @@ function validate(draft: KubeObject): FieldError[] {
   return problems.errors;
 }
 
-/** Tolerations count from when a taint came. */
+/** Toleration periods start when a taint was added. */
 function stampTaints(draft: KubeObject, nowMillis: number): void {
   for (const { taints = [] } of (draft as ResourceSlice).spec?.devices ?? []) {
     for (const taint of taints) taint.timeAdded ??= formatTime(nowMillis);

@@ -71,7 +71,7 @@ function exitReason(
   return run.signal ? `${prefix}Signal:${run.signal}` : `${prefix}ExitCode:${run.exitCode}`;
 }
 
-/** Walks init containers up to the first that is not done. @returns what sidecars add. */
+/** Walks init containers up to the first that is not done. @returns the sidecars' contribution. */
 function readInitStatuses(
   pod: Pod,
   sidecars: ReadonlySet<string>,

@@ -1,5 +1,5 @@
 /**
- * Fills what a pod's or a template's author left out.
+ * Sets the defaults of a pod or a pod template.
  * Source: pkg/apis/core/v1/defaults.go and the generated defaulters (v1.36).
  */
 import type { ObjectMeta } from "../../meta.ts";

@@ -1,5 +1,5 @@
 /**
- * Checks what a pod shares with the node that it runs on, and which names it has there.
+ * Validates a pod's host namespaces and host names.
  * Source: validateHostUsers, validatePodHostNetworkDeps, validatePodHostName,
  * ValidateHostAliases (v1.36).
  */

@@ -1,5 +1,5 @@
 /**
- * Checks the probes of a container and what it runs when it starts and stops.
+ * Validates a container's probes and lifecycle hooks.
  * Source: validateProbe, validateLifecycle, validateHandler (v1.36).
  */
 import { checkHttpHeaderName, checkPortName, checkPortNumber } from "../../names.ts";

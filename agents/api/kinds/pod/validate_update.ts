@@ -1,5 +1,5 @@
 /**
- * Checks what an update did to a pod: almost all of its spec is fixed once it exists.
+ * Validates a pod update: almost all of the spec is immutable.
  * Source: ValidatePodUpdate (v1.36).
  */
 import { semanticEqual } from "../../json_values.ts";

@@ -18,7 +18,7 @@ const OLDER = `${group}/v1alpha2`;
 const STORED = `${group}/v1beta1`;
 const OLDER_SCHEDULED = "PodGroupScheduled";
 
-/** Parts of paths in errors, and what v1alpha2 calls them. */
+/** Maps parts of paths in errors to their names in v1alpha2. */
 const OLDER_PATHS = [
   ["workloadRef.templateName", "podGroupTemplateRef.workload.podGroupTemplateName"],
   ["workloadRef.workloadName", "podGroupTemplateRef.workload.workloadName"],

@@ -1,11 +1,11 @@
 /**
- * Sources of volumes that pods and persistent volumes share: what they leave open, what is wrong.
+ * Defaults and validation of the volume sources that pods and PersistentVolumes share.
  * Source: the validate…VolumeSource functions of pkg/apis/core/validation (v1.36).
  */
 import { checkDns1123Label, checkDns1123Subdomain, rangeMessage } from "../../names.ts";
 import type { Problems } from "../problems.ts";
 
-// Pods and persistent volumes have twin types for a source; what is checked is what they share.
+// Pods and PersistentVolumes have separate types for a source; their common fields are validated.
 // deno-lint-ignore no-explicit-any
 type Source = any;
 
@@ -52,7 +52,7 @@ const HOST_PATH_TYPES = [
   "Socket",
 ];
 
-/** Fills in what a source of a pod's or a persistent volume leaves open. */
+/** Sets the defaults of a pod's or a PersistentVolume's source. */
 export function setSourceDefaults({ hostPath, iscsi, rbd, azureDisk, scaleIO }: Source): void {
   if (hostPath) hostPath.type ??= "";
   if (iscsi) iscsi.iscsiInterface ||= "default";

@@ -16,7 +16,7 @@ const MAX_PARALLELISM = 10_000;
 
 const IN_POD_NAMES = "this is used in Pod names and hostnames";
 
-/** @param use what the name is used for */
+/** @param use the purpose of the name */
 function nameWarnings({ metadata }: KubeObject, use = IN_POD_NAMES): string[] {
   const reasons = checkDns1123Label(metadata.name ?? "");
   return reasons.length === 0 ? [] : [

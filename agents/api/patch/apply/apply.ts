@@ -245,7 +245,7 @@ interface PruneParts {
   readonly managers: Managers;
 }
 
-/** Removes what the manager applied before and no longer does, unless another owns it. */
+/** Removes fields that the manager no longer applies, unless another manager owns them. */
 function prune({ shape, merged, last, managers }: PruneParts): Json {
   const named = (fields: FieldSet) => withStructs(shape, fields);
   const lastNamed = named(last);
@@ -326,7 +326,7 @@ export interface UpdateParts {
   readonly shape?: Shape;
   /** null on create. */
   readonly old: KubeObject | null;
-  /** The object as it will be; its managedFields are what the client sent. */
+  /** The resulting object; its managedFields are as the client sent them. */
   readonly next: KubeObject;
   readonly manager: Omit<Manager, "operation">;
   readonly time: string;

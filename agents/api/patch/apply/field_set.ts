@@ -66,7 +66,7 @@ class Branch implements FieldSet {
 
 /**
  * Reads a FieldsV1 document.
- * @returns null when it is none
+ * @returns null if it is malformed
  */
 export function parseFields(value: unknown): FieldSet | null {
   const forms = formsOf(value);

@@ -40,7 +40,7 @@ export function managerId(manager: Manager): string {
   });
 }
 
-/** @returns null when an entry is none */
+/** @returns null if an entry is malformed */
 export function parseManagers(entries: readonly ManagedFieldsEntry[] | undefined): Managers | null {
   const managers: Managers = new Map();
   for (const entry of entries ?? []) {

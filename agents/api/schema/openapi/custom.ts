@@ -1,6 +1,6 @@
 /**
  * Schemas of custom resources, as OpenAPI documents of either version hold them. Version 2 has no
- * nullable values and no choices: what holds them is left open there.
+ * nullable values or alternatives, so schemas with them are left untyped.
  * Source: apiextensions-apiserver's controller/openapi/builder and controller/openapi/v2 (v1.36).
  */
 import type { CustomType, Resource } from "../../resource.ts";

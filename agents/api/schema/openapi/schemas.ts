@@ -1,6 +1,6 @@
 /**
- * Describes tabled types as OpenAPI schemas, in the words of version 2 or 3. Version 3, which
- * `kubectl explain` reads, has descriptions, in our own words.
+ * Converts the types of the field tables to OpenAPI v2 or v3 schemas. Version 3, which `kubectl
+ * explain` reads, has descriptions written for Balsa.
  * Source: kube-openapi's generators.
  */
 import { describeField, describeType } from "../descriptions/descriptions.ts";

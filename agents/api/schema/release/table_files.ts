@@ -44,7 +44,7 @@ function referencedGroups(sources: Sources, served: readonly GoGroup[]): GoGroup
 
 /**
  * @param release `1.37`.
- * @param existing names of the files that are there already.
+ * @param existing names of the existing files.
  */
 export function formatTableFiles(
   sources: Sources,

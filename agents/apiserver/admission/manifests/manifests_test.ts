@@ -136,7 +136,7 @@ Deno.test("static manifests: a bad file, a missing directory or a disabled plugi
   assert.throws(() => settingsOf({ [VALIDATING]: "relative" }), /must be an absolute path/);
 });
 
-Deno.test("static policies: come first, guard admission configuration, and are reloaded", async () => {
+Deno.test("static policies: run first, guard admission configuration, and are reloaded", async () => {
   await using directory = await directoryWith(forbidding("bad"));
   await withApi(async (api) => {
     const policies = `${GROUP}/validatingadmissionpolicies`;

@@ -1,6 +1,6 @@
 /**
- * A draft that came back from a webhook or a policy. A mutation must not change the object's
- * identity or kind.
+ * A draft returned by a webhook or a policy. A mutation must not change the object's identity or
+ * kind.
  */
 import type { KubeObject } from "../../../api/meta.ts";
 import { checkAs } from "../../../api/schema/strict.ts";

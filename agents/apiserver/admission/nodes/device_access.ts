@@ -1,7 +1,7 @@
 /**
  * Restricts writes about devices: admin access only in namespaces that are labelled for it;
  * allocations and reservations only by users who can bind claims, the status of a device only by
- * users with permission for its driver. Ignores what an update leaves unchanged. The verb of the
+ * users with permission for its driver. Unchanged fields of an update are ignored. The verb of the
  * write is not known here: permission for either update or patch is enough, as the write itself was
  * authorized by its verb.
  * Source: pkg/registry/resource/utils.go (v1.36), DRAAdminAccess and
@@ -142,7 +142,7 @@ function driverErrors(
   });
 }
 
-/** @returns drivers of which any device's status came, changed or went, in order of their names */
+/** @returns the drivers with an added, changed or removed device status, sorted by name */
 function changedDrivers({ now, before }: Statuses): string[] {
   const idOf = ({ driver, pool, device, shareID = "" }: AllocatedDeviceStatus) =>
     [driver, pool, device, shareID].join("/");

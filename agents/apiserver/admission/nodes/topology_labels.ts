@@ -1,5 +1,5 @@
 /**
- * Pods carry the zone and the region of their node, so that what runs in them can read it. An
+ * Copies the zone and region labels of a node to its pods, so that workloads can read them. An
  * unknown node is skipped without waiting.
  * Source: plugin/pkg/admission/podtopologylabels (v1.36).
  */

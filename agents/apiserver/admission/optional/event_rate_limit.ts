@@ -39,7 +39,7 @@ class Enforcer {
     this.#limit = limit;
   }
 
-  /** @returns what is reached; null = the event passes */
+  /** @returns the limit that was reached; null = the event is admitted */
   take(request: AdmissionRequest, nowMillis: number): string | null {
     const { type, qps, burst, cacheSize } = this.#limit;
     const key = keyOf(type, request);

@@ -1,6 +1,6 @@
 /**
- * Pods tolerate what their namespace gives them, and no more than it lets them. A toleration is
- * removed only if another one covers it. Off by default.
+ * PodTolerationRestriction: adds a namespace's default tolerations to pods, and enforces its
+ * allowlist. A toleration is removed only if another one covers it. Off by default.
  * Source: plugin/pkg/admission/podtolerationrestriction, pkg/util/tolerations (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";

@@ -48,7 +48,7 @@ export interface BoundPolicy<P extends PolicyBase> {
   readonly bindings: readonly PolicyBinding[];
 }
 
-/** Compiles what every policy has. */
+/** Compiles the parts that all policies share. */
 export function compileBase({ metadata, spec = {} }: KubeObject): PolicyBase {
   const hasParams = spec.paramKind !== undefined;
   const variableTypes: Record<string, CelType> = {};

@@ -56,7 +56,7 @@ export class QuotaGate {
     this.#limits = limits;
   }
 
-  /** Errors: rejects with ApiError 403 for what does not fit. */
+  /** Errors: rejects with ApiError 403 if a quota is exceeded. */
   pass(request: AdmissionRequest, measure: Measure): Promise<void> {
     const { namespace } = request;
     const { promise, resolve, reject } = Promise.withResolvers<void>();

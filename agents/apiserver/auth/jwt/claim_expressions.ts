@@ -72,7 +72,7 @@ export function readsClaim({ compiled }: Expression, claim: string): boolean {
   return compiled.kind === "compiled" && visit(compiled.program.tree);
 }
 
-/** Errors: throws RuleFailure with what went wrong. */
+/** Errors: throws RuleFailure with the reason. */
 export class RuleFailure extends Error {}
 
 /** Evaluates one expression. Errors: throws RuleFailure. */

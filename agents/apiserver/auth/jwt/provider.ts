@@ -84,7 +84,7 @@ export class Provider {
     return this.#document.found;
   }
 
-  /** The claims of a token that is as configured. Errors: rejects with what is wrong with it. */
+  /** The claims of a token that is as configured. Errors: rejects with the problem. */
   async verify(token: string, issuer = this.#issuer.url): Promise<JWTPayload> {
     const keys = await this.#keysOf(issuer);
     if (keys === null) throw new Error("the issuer's keys are not available");

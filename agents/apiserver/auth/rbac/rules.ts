@@ -1,5 +1,5 @@
 /**
- * Checks what a role's rules allow, and which permissions of one set of rules another lacks.
+ * Evaluates a role's rules, and finds the permissions of one set of rules that another lacks.
  * Source: pkg/apis/rbac/v1/evaluation_helpers.go, component-helpers
  * auth/rbac/validation/policy_comparator.go (v1.36).
  */

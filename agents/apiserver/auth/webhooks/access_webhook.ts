@@ -1,6 +1,6 @@
 /**
  * Authorizes requests by a webhook: sends a SubjectAccessReview and caches the decision. Skips
- * requests that its match conditions exclude; no response never means allowed.
+ * requests that its match conditions exclude. A missing response doesn't count as allowed.
  * Source: apiserver's plugin/pkg/authorizer/webhook, authorization/cel (v1.36).
  */
 import { BOOL, environment, listOf, mapOf, objectOf, STRING } from "../../../cel/mod.ts";
@@ -72,7 +72,7 @@ const CONDITION_NAMES = environment({
   }),
 });
 
-/** Compiles a condition. @returns what is wrong with it, or null */
+/** Compiles a condition. @returns the problem, or null */
 export function conditionProblem(source: string): string | null {
   return compileProblem(compileExpression(source, CONDITION_NAMES, [BOOL]));
 }

@@ -1,5 +1,5 @@
 /**
- * Makes a value what its schema allows it to be: unknown fields go, defaults come.
+ * Prunes unknown fields and applies defaults, according to a schema.
  * Source: apiextensions-apiserver's schema/pruning and schema/defaulting (v1.36).
  */
 import type { JSONSchemaProps } from "../../../api/kinds/extensions/custom_resource_definition.ts";
@@ -98,7 +98,7 @@ function pruneMetadata(metadata: unknown, at: string, report: (path: string) => 
   }
 }
 
-/** A default of null is none. */
+/** A default of null counts as no default. */
 export function hasDefault(schema: Schema): boolean {
   return (schema.default ?? null) !== null;
 }
@@ -116,7 +116,7 @@ export function hasDefaults(schema: Schema): boolean {
   return found;
 }
 
-/** Fills defaults, below objects that are there. */
+/** Applies defaults below existing objects. */
 export function setDefaults(schema: Schema, value: unknown): void {
   if (!hasDefaults(schema)) return;
   const filled = (part: Schema, current: unknown): unknown =>

@@ -166,7 +166,7 @@ function typeOf(value: unknown): string {
   if (Array.isArray(value)) return "array";
   if (typeof value === "bigint") return "integer";
   if (typeof value !== "number") return typeof value;
-  // Go decodes what does not fit into 64 bits as a float, and its clients could not read it.
+  // Go decodes integers beyond 64 bits as floats, so its clients could not read them.
   return Number.isSafeInteger(value) || int64Of(value) !== null ? "integer" : "number";
 }
 

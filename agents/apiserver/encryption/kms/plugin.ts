@@ -7,13 +7,13 @@ import { KEY_MANAGEMENT } from "./messages.ts";
 
 export interface PluginStatus {
   readonly version: string;
-  /** `ok`, or what is wrong. */
+  /** `ok`, or the problem. */
   readonly healthz: string;
   /** The key that encrypts now. */
   readonly keyId: string;
 }
 
-/** A key as the plugin encrypted it, with what it needs to decrypt it. */
+/** A key encrypted by the plugin, with the metadata for decrypting it. */
 export interface EncryptedKey {
   readonly ciphertext: Uint8Array;
   readonly keyId: string;

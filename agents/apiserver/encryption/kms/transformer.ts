@@ -166,7 +166,7 @@ export class KmsTransformer implements Transformer {
     this.#failedUntilMillis.delete(cacheId);
   }
 
-  /** Errors: rejects with what is wrong. */
+  /** Errors: rejects with the problem. */
   async #check(): Promise<void> {
     const expirationMillis = this.#clock.nowMillis() + WRITE_MILLIS;
     const { version, healthz, keyId } = await this.#plugin.status();

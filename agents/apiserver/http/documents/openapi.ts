@@ -1,6 +1,6 @@
 /**
- * The paths of the OpenAPI documents: of what is served here, and of what other servers serve.
- * Documents are rebuilt only after a change. Local groups take precedence over aggregated ones.
+ * The paths of the OpenAPI documents, for local and aggregated groups. Documents are rebuilt only
+ * after a change. Local groups take precedence over aggregated ones.
  * Source: kube-aggregator's controllers/openapi{,v3} (v1.36).
  */
 import type { Resource } from "../../../api/resource.ts";

@@ -1,6 +1,6 @@
 /**
- * Parses untrusted JSON and YAML within limits of depth and time: in time proportional to the
- * length of the text, whatever is nested, repeated or referenced in it.
+ * Parses untrusted JSON and YAML with limited depth, in time linear in the length of the text
+ * regardless of nesting, repetition and aliases.
  * Source: sigs.k8s.io/json (depth), the advisory on YAML aliases (CVE-2019-11253).
  */
 import { parseExactJson } from "../../../api/large_integers.ts";

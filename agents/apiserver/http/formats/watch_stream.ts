@@ -107,7 +107,7 @@ async function* encodeBatches(parts: WatchStreamParts): AsyncIterator<Uint8Array
   }
 }
 
-/** The batch that was encoded last: the watches of one resource mostly get the same, in turn. */
+/** The last encoded batch: the watches of one resource usually get the same one consecutively. */
 let lastPiece: {
   readonly resource: Resource;
   readonly format: Format;

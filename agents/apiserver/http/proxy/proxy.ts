@@ -1,6 +1,6 @@
 /**
- * `…/proxy/…` of pods, services and nodes: HTTP to a port inside of the cluster, streamed in both
- * directions, and whatever protocol a connection is upgraded to.
+ * `…/proxy/…` of pods, Services and nodes: HTTP to a port inside the cluster, streamed in both
+ * directions, including protocol upgrades.
  * Source: apimachinery's util/proxy/{upgradeaware,transport}.go (v1.36).
  */
 import { type ClientRequest, type IncomingMessage, request as openRequest } from "node:http";

@@ -1,8 +1,8 @@
 /**
- * Field ownership: records in metadata.managedFields what a create, an update or a patch sets. A
- * write without a manager, from a component in this process, is tracked only on objects that have
- * been applied. Events are never tracked: they are many and short-lived, and two kinds share one
- * record with different field names.
+ * Field ownership: records the fields that a create, an update or a patch sets in
+ * metadata.managedFields. A write without a manager, from a component in this process, is tracked
+ * only on objects that have been applied. Events are never tracked: they are many and short-lived,
+ * and two kinds share one record with different field names.
  * Source: apiserver's endpoints/handlers (create, update, patch), v1.36.
  */
 import type { CallTarget, WriteOptions } from "../../../api/call.ts";

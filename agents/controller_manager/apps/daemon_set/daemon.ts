@@ -49,7 +49,7 @@ export class Daemon {
     const generation = of.set.metadata.annotations?.[GENERATION_ANNOTATION];
     this.#generation = /^\d+$/.test(generation ?? "") ? generation : undefined;
     const fitOf = placementOf(of.set.spec.template.spec!);
-    // Others see to what has ended and is being deleted.
+    // Terminated pods that are being deleted are handled elsewhere.
     const podsOn = groupByNode(of.pods.filter((pod) => !isTerminal(pod) || !isLeaving(pod)));
     this.places = of.nodes.map((node) => {
       const name = node.metadata.name!;

@@ -19,7 +19,7 @@ const rolling = (maxUnavailable: number | string, maxSurge: number | string = 0)
   updateStrategy: { type: "RollingUpdate", rollingUpdate: { maxUnavailable, maxSurge } },
 });
 
-/** A set and nodes in a world of their own, and what people and kubelets do to them. */
+/** A simulated DaemonSet with its nodes, and the actions of users and kubelets on them. */
 class Stage {
   readonly controller = daemonSetController();
   readonly world = new ObjectWorld([this.controller]);

@@ -18,7 +18,7 @@ export interface DaemonWork {
 }
 
 /**
- * Compares each node with what it should run.
+ * Compares each node's pods with the desired ones.
  * @param canSurge whether a node may have an old and a new pod at a time
  * @param backoffId of the set in its present generation
  */
@@ -89,7 +89,10 @@ function replaceEnded(
   return true;
 }
 
-/** Of an old and a new pod on one node, the old one goes when it fails or the new one is there. */
+/**
+ * If a node has an old and a new pod, the old one is deleted when it fails or the new one is
+ * available.
+ */
 function surplusOfPair(daemon: Daemon, working: readonly Pod[]): Pod[] {
   if (working.length <= 1) return [];
   const sorted = [...working].sort(bySeniority);

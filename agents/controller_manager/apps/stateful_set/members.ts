@@ -148,7 +148,7 @@ class Members {
     return ordinal - startOrdinal(set) < (kept ?? 0) ? current : latest;
   }
 
-  /** Gives a pod what it lacks of its identity, such as one that was adopted. */
+  /** Completes a pod's identity, for example after adoption. */
   #correct(ordinal: number, pod: Pod): void {
     const claims = pod.status?.phase === "Running" ? this.#writes.ownClaims(ordinal, pod) : [];
     if (claims.length > 0) this.#claimUpdates.push(...claims, this.#writes.updated(pod));

@@ -116,7 +116,10 @@ function forgetOld(
   return truncate(set, [...duplicates, ...older], ({ metadata }) => used.has(metadata.name));
 }
 
-/** By its name, a pod of anybody else concerns the set too: it may be in the way, or be adopted. */
+/**
+ * A pod of another owner also concerns the set if its name matches: it can block a replica, or be
+ * adopted.
+ */
 function setOfPod(pod: KubeObject, view: View): string[] {
   const controller = controllerOf(pod);
   const { namespace, name = "" } = pod.metadata;

@@ -41,7 +41,7 @@ const template = (image: string) => ({
 
 const DATA = { metadata: { name: "data", labels: { kept: "yes" } }, spec: { accessModes: ["x"] } };
 
-/** A set in a world of its own, and what people and kubelets do to it. */
+/** A simulated StatefulSet, and the actions of users and kubelets on it. */
 class Stage {
   readonly world = new ObjectWorld([statefulSetController]);
 

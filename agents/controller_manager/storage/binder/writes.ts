@@ -28,7 +28,9 @@ export function hasAnnotation({ metadata }: KubeObject, name: string): boolean {
   return metadata.annotations?.[name] !== undefined;
 }
 
-/** Changes what a user could change too. @param change annotations, finalizers, other fields. */
+/**
+ * Changes fields that a user could change too. @param change annotations, finalizers, other fields.
+ */
 export function patchSpec(
   resource: Resource,
   object: KubeObject,
@@ -110,7 +112,7 @@ export function failVolume(volume: PersistentVolume, reason: string, message: st
   return [...writes, { kind: "event", about: volume, type: "Warning", reason, message }];
 }
 
-/** @param volume what the claim is bound to; absent if it has none. */
+/** @param volume the claim's bound volume; absent if it has none. */
 export function setClaimPhase(
   claim: PersistentVolumeClaim,
   phase: NonNullable<PersistentVolumeClaimStatus["phase"]>,

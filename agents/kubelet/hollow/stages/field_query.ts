@@ -5,7 +5,7 @@
  * `.status.conditions.[] | select( .type == "Ready" ) | .status`. Others are rejected.
  */
 
-/** @returns what is there; missing fields are none */
+/** @returns the matching values; missing fields yield none */
 export type FieldQuery = (object: unknown) => readonly unknown[];
 
 const STEP =

@@ -237,7 +237,7 @@ function constant(value: unknown): Expression {
   return () => value;
 }
 
-/** @param path `.spec.nodeName`; what is missing on the way is null */
+/** @param path `.spec.nodeName`; a missing field along the path yields null */
 function fieldsOf(value: Expression, path: string): Expression {
   const names = path.split(".").filter((name) => name !== "");
   return (scope) =>

@@ -54,7 +54,7 @@ export function delayOf(
   return Math.max(0, most <= least ? most : least + chance * (most - least));
 }
 
-/** @returns the finalizers that a pod has after its stage; null where they stay as they are */
+/** @returns the finalizers that a pod has after its stage; null if they stay as they are */
 export function finalizersAfter(
   pod: KubeObject,
   { add, empties, remove }: StageFinalizers,

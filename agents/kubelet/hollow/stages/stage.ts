@@ -18,7 +18,7 @@ import { TEMPLATE_FUNCTIONS } from "./template_functions.ts";
 
 export interface StageDelay {
   readonly millis: number;
-  /** A duration or a time in the object, which goes first. */
+  /** A duration or a time in the object, which takes precedence. */
   readonly from: StageNumber | null;
   /** The most that it takes: any time from the delay up to this. */
   readonly jitterMillis: number | null;
@@ -97,7 +97,7 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
   "spec.next": ["statusTemplate", "statusSubresource", "patches", "event", "finalizers", "delete"],
 };
 
-/** Errors: throws SyntaxError naming what can't be played. */
+/** Errors: throws SyntaxError with the unsupported setting. */
 export function parseStage(draft: Draft, clock: KwokClock): Stage {
   const { metadata = {}, spec = {} } = draft;
   for (const [path, known] of Object.entries(FIELDS)) {

@@ -8,7 +8,7 @@ import type { Stage, StageEvent } from "./stage.ts";
 import { type TemplateFacts, templateFunctions } from "./template_functions.ts";
 
 interface Player {
-  /** Of what: pods or nodes. */
+  /** The kind of object: pods or nodes. */
   readonly resource: Resource;
   /** The client of a node, by its name. */
   readonly clientOf: (node: string) => Client;

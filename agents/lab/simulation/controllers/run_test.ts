@@ -50,7 +50,7 @@ const image = (name: string) => ({
   template: template(undefined, { containers: [{ name: "c", image: name }] }),
 });
 
-/** Ninety percent of what each container requests. */
+/** Ninety percent of each container's requests. */
 const USAGE = { "balsa/usage-cpu": "900m" };
 
 async function run(objects: readonly Draft[], hours: number, seed = 1): Promise<RunResult> {

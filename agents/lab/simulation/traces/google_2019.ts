@@ -1,6 +1,6 @@
 /**
- * Google's cluster data of 2019 as BigQuery exports it: what happened to the machines and to the
- * instances of jobs in a Borg cell.
+ * Google's cluster data of 2019 as BigQuery exports it: events of the machines and job instances in
+ * a Borg cell.
  * Source: clusterdata_trace_format_v3.proto of google/cluster-data.
  */
 import type { Row, TableLayout } from "./table.ts";

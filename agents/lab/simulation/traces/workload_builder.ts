@@ -1,4 +1,4 @@
-/** Collects what a trace holds: nodes, pods and the rows that were left out. */
+/** Collects a trace's nodes, pods and skipped rows. */
 import {
   EMPTY_NODE,
   EMPTY_SPEC,

@@ -1,11 +1,14 @@
-/** Random lives of HorizontalPodAutoscalers over a Deployment whose pods use what a step sets. */
+/**
+ * Random histories of HorizontalPodAutoscalers over a Deployment whose pods' usage is set by each
+ * step.
+ */
 import { autoscalers, deployments } from "../../../../agents/api/resources.ts";
 import type { SimRandom } from "../../../sim/world/random.ts";
 import type { History, Step } from "../history.ts";
 import type { Load } from "../metrics_server.ts";
 import { change, creation, selector, someSteps, template } from "./steps.ts";
 
-/** An autoscaler checks its metrics every 15 s, and changes nothing once it is at rest. */
+/** An autoscaler checks its metrics every 15 s, and changes nothing once it has settled. */
 const QUIET_MILLIS = 20_000;
 const REQUESTS = { cpu: "200m", memory: "100Mi" };
 

@@ -1,6 +1,6 @@
 /**
- * PURE. All Gateways of our classes, and what is attached to them, as routes, ports, certificates
- * and statuses.
+ * PURE. Converts the Gateways of this controller's classes and their attachments to routes, ports,
+ * certificates and statuses.
  * Source: Gateway API 1.7, GatewayClass, Gateway, ListenerSet, the routes, ReferenceGrant.
  */
 import type { KubeObject } from "../../../../api/meta.ts";

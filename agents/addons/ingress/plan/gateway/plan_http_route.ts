@@ -165,7 +165,7 @@ function planMatch(
   };
 }
 
-/** @returns what is wrong with it, where it can't be applied */
+/** @returns the problem, if it can't be applied */
 function valueMatch({ name, type = "Exact", value }: ValueMatch): FieldMatch | string {
   if (type === "Exact") return { name, test: (given) => given === value };
   const compiled = compileRegex(`^(?:${value})$`);
