@@ -60,12 +60,18 @@ export function readMemoryUsage({ cgroup }: MemoryLimit, read: ReadText = readTe
   return anonymous > 0 ? anonymous * 1024 : Deno.memoryUsage().rss;
 }
 
+/** V8's default on large machines. Its young generation has three times this size. */
+const DEFAULT_SEMI_SPACE_MIB = 32;
+
 /**
- * The size at which V8 ends the process; buffers are outside of the heap. The first call loads
- * `node:v8`, which takes some milliseconds.
+ * The size of the old generation at which V8 ends the process; buffers are outside of the heap. The
+ * first call loads `node:v8`, which takes some milliseconds.
  */
 export function readHeapLimit(): number {
-  return getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit;
+  const whole = getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit;
+  const flag = /--max-semi-space-size=(\d+)/.exec(readText("/proc/self/cmdline") ?? "");
+  const youngBytes = 3 * Number(flag?.[1] ?? DEFAULT_SEMI_SPACE_MIB) * 2 ** 20;
+  return Math.max(whole / 2, whole - youngBytes);
 }
 
 /** @returns null if the process has no memory cgroup, or its file system is not mounted */

@@ -59,6 +59,7 @@ export interface StartWay {
 export const SOURCES: StartWay = {
   command: [
     ...[Deno.execPath(), "run", "-A", "--unstable-net", "--unstable-lazy-dynamic-imports"],
+    "--v8-flags=--max-semi-space-size=8",
     ...["--no-config", "--import-map=deno.json", "--lock=agents/deno.lock", "--frozen"],
     join(projectRoot(), "agents/main.ts"),
   ],

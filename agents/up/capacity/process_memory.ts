@@ -6,8 +6,6 @@ import type { MemoryUsage } from "./plan_shortage.ts";
 
 /** A smaller heap is below every limit with which a server starts; `node:v8` is not loaded for it. */
 const SMALL_HEAP_BYTES = 80 * 1024 * 1024;
-/** V8's limit includes its young generation, which does not hold objects for long. */
-const YOUNG_BYTES = 96 * 1024 * 1024;
 
 export interface ProcessMemory {
   /** Includes garbage. */
@@ -27,7 +25,7 @@ export function processMemory(readLimit: () => MemoryLimit): ProcessMemory {
       const whole = { of, usedBytes: readMemoryUsage(limit), limitBytes: limit.bytes } as const;
       const { heapUsed } = Deno.memoryUsage();
       if (heapUsed < SMALL_HEAP_BYTES) return whole;
-      heapLimit ??= oldGenerationOf(readHeapLimit());
+      heapLimit ??= readHeapLimit();
       const isNearer = heapUsed / heapLimit > whole.usedBytes / whole.limitBytes;
       return isNearer ? { of: "heap", usedBytes: heapUsed, limitBytes: heapLimit } : whole;
     },
@@ -38,10 +36,6 @@ export function processMemory(readLimit: () => MemoryLimit): ProcessMemory {
       trimFreedMemory();
     },
   };
-}
-
-function oldGenerationOf(heapLimit: number): number {
-  return Math.max(heapLimit / 2, heapLimit - YOUNG_BYTES);
 }
 
 /** V8 does not know the cgroup's limit, and lets its garbage grow to several times the live heap. */
