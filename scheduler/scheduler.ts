@@ -222,8 +222,7 @@ export class Scheduler {
 
   /** A victim is terminating: the pod that it was evicted for waits for events again. */
   #leaves(uid: string): void {
-    const freed = this.#evictions.leave(uid);
-    if (freed !== "") this.queue.release(freed, false);
+    for (const freed of this.#evictions.leave(uid)) this.queue.release(freed, false);
   }
 
   /** Anything else that may help waiting pods. */

@@ -8,6 +8,8 @@ import type { PodRow } from "../rows/pod_row.ts";
 
 export const WAITING_FOR_EVICTIONS = "waiting for the preemption for this pod to be finished";
 
+const NONE: readonly string[] = [];
+
 interface Preemption {
   /** The pod that room is made for. */
   readonly uid: string;
@@ -20,8 +22,8 @@ interface Preemption {
 export class PendingEvictions {
   /** By the uid of the pod that room is made for. */
   readonly #preemptions = new Map<string, Preemption>();
-  /** By the uid of a victim that doesn't leave yet. */
-  readonly #byVictim = new Map<string, Preemption>();
+  /** By the uid of a victim that doesn't leave yet. Several pods can choose the same victim. */
+  readonly #byVictim = new Map<string, Set<Preemption>>();
 
   /** @returns whether there is anything to wait for: victims that don't leave already */
   begin(uid: string, victims: readonly PodRow[]): boolean {
@@ -29,19 +31,26 @@ export class PendingEvictions {
     if (staying.length === 0) return false;
     const preemption = { uid, victims: staying, staying: staying.length };
     this.#preemptions.set(uid, preemption);
-    for (const victim of staying) this.#byVictim.set(victim.uid, preemption);
+    for (const victim of staying) {
+      this.#byVictim.set(victim.uid, (this.#byVictim.get(victim.uid) ?? new Set()).add(preemption));
+    }
     return true;
   }
 
-  /** Takes in that a pod leaves. @returns the uid of the pod that waits no more, "" = none */
-  leave(uid: string): string {
-    const preemption = this.#byVictim.get(uid);
-    if (preemption === undefined) return "";
+  /** Records that a pod leaves. @returns the uids of the pods that wait no longer */
+  leave(uid: string): readonly string[] {
+    const preemptions = this.#byVictim.get(uid);
+    if (preemptions === undefined) return NONE;
     this.#byVictim.delete(uid);
-    const { uid: preemptor } = preemption;
-    if (--preemption.staying > 0 || this.#preemptions.get(preemptor) !== preemption) return "";
-    this.#preemptions.delete(preemptor);
-    return preemptor;
+    const freed: string[] = [];
+    for (const preemption of preemptions) {
+      if (--preemption.staying > 0 || this.#preemptions.get(preemption.uid) !== preemption) {
+        continue;
+      }
+      this.#preemptions.delete(preemption.uid);
+      freed.push(preemption.uid);
+    }
+    return freed;
   }
 
   /**
@@ -52,7 +61,9 @@ export class PendingEvictions {
     if (preemption === undefined) return false;
     this.#preemptions.delete(uid);
     for (const victim of preemption.victims) {
-      if (this.#byVictim.get(victim.uid) === preemption) this.#byVictim.delete(victim.uid);
+      const preemptions = this.#byVictim.get(victim.uid);
+      preemptions?.delete(preemption);
+      if (preemptions?.size === 0) this.#byVictim.delete(victim.uid);
     }
     return true;
   }

@@ -100,3 +100,22 @@ Deno.test("keeps the nomination of a pod with equal priority", () => {
   assert.deepEqual(action.displaced, []);
   assert.equal(scheduler.nominations.get("n1")?.[0].uid, "high");
 });
+
+Deno.test("pods that chose the same victim are all retried when it is deleted", () => {
+  const scheduler = new Scheduler({ seed: 1, queue: { patienceMs: Infinity } });
+  const allocatable = { cpuMilli: 1000, memoryBytes: 8e9, ephemeralBytes: 0, scalars: [] };
+  scheduler.setNode({ ...EMPTY_NODE, name: "n1", allocatable, allowedPods: 10 }, 0);
+  const pod = (uid: string, cpuMilli: number, priority: number): PodRow => {
+    const requests = { cpuMilli, memoryBytes: 0, ephemeralBytes: 0, scalars: [] };
+    const template = scheduler.templates.intern({ ...EMPTY_SPEC, requests, priority });
+    return { ...EMPTY_POD, uid, name: uid, template };
+  };
+  scheduler.setAssigned(pod("victim", 1000, 0), "n1", 0);
+  for (const uid of ["first", "second"]) scheduler.setPending(pod(uid, 500, 10), PROFILE, 0);
+  const victims = scheduler.plan(0, 10).map((it) => it.kind === "reject" && it.victims[0]?.uid);
+  assert.deepEqual(victims, ["victim", "victim"]);
+  // The watch event of the deletion can arrive before the responses to the evictions.
+  scheduler.removePod("victim", 100);
+  for (const uid of ["first", "second"]) scheduler.evicted(uid, true);
+  assert.deepEqual(scheduler.plan(60_000, 10).map(({ kind }) => kind), ["bind", "bind"]);
+});

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { EMPTY_NODE, EMPTY_SPEC, type NodeRow, type PodSpecRow } from "../../../scheduler/mod.ts";
 import { POLICIES } from "./policies/policies.ts";
+import { SeededRandom } from "./random.ts";
 import { gpuMilliOf, resample, scale } from "./resample.ts";
 import { run, typicalPodsIn } from "./run.ts";
 import { readManifests } from "./traces/manifests.ts";
@@ -126,4 +127,27 @@ Deno.test("a resampled workload requests the given amount of GPUs", () => {
   }
   assert.equal(scale(GPU_TRACE, 2, 1).pods.length, 120);
   assert(Math.abs(scale(GPU_TRACE, 1.5, 1).pods.length - 90) < 12);
+});
+
+Deno.test("with priorities, every pod that fits an empty node ends at last", () => {
+  for (let seed = 1; seed <= 150; seed++) {
+    const random = new SeededRandom(seed);
+    const below = (limit: number) => random.below(limit);
+    const nodes = Array.from({ length: 1 + below(3) }, (_, i) => node(`n${i}`, 8000));
+    let arrival = 0;
+    const pods = Array.from({ length: 20 }, (_, i) => {
+      const [seconds, more] = [10 ** (1 + below(3)), { priority: below(4) }];
+      arrival += below(8);
+      if (below(5) > 0) return [pod(`p${i}`, 1000 << below(4), arrival, seconds, more)];
+      const member = {
+        ...pod("", 1000 << below(3), arrival, seconds, more),
+        gang: `default/g${i}`,
+      };
+      return ["a", "b"].map((suffix) => ({ ...member, name: `p${i}${suffix}` }));
+    }).flat();
+    for (const policy of ["default", "best-fit"]) {
+      const result = runWith({ nodes, pods, isPreemptive: true }, policy);
+      assert.equal(result.completionSeconds.count, pods.length, `seed ${seed}, ${policy}`);
+    }
+  }
 });
