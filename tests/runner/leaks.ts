@@ -9,8 +9,12 @@ export const UNCHECKED: readonly string[] = [
   "agents/commands/mistakes_test.ts",
   // Tests end before their connections to device plugins are closed.
   "agents/kubelet/devices/devices_test.ts",
-  // The cipher that generates the random numbers of a fork.
+  // The cipher of a fork's random numbers, the module hook of policies, and files of bad traces.
   "agents/lab/",
+  // The cipher of an archive that is rejected.
+  "agents/up/snapshots/archive_test.ts",
+  // Timers of a workload outlast it.
+  "bench/scheduler_perf/",
 ];
 
 /** PURE. @returns the flags of `deno test` for these files */
