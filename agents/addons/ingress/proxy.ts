@@ -2,6 +2,7 @@
  * Handles a request by the routing table: access control, then redirects, then a backend. Rejects
  * the request if its access control can't be applied.
  */
+import { reasonOf } from "../../../store/base/http/http1_message.ts";
 import { type Block, contains, parseAddress } from "../../api/ip.ts";
 import { corsFields, isPreflight } from "./cors.ts";
 import type { RoundRobin } from "./endpoints.ts";
@@ -11,7 +12,6 @@ import type { OutgoingHead } from "./http/backend_http1.ts";
 import type { Backends, Timeouts } from "./http/backends.ts";
 import type { ClientPlace, ClientRequest, ResponseHead } from "./http/exchange.ts";
 import { clientBehind, fieldOf, forwardedFields } from "./http/fields.ts";
-import { reasonOf } from "./http/message.ts";
 import type { IngressMetrics } from "./metrics.ts";
 import { Passwords } from "./passwords.ts";
 import { normalizePath, rewritePath } from "./paths.ts";

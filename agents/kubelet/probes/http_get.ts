@@ -3,6 +3,7 @@
  * host; proxies are not used.
  * Source: pkg/probe/http (v1.36), net/http (client.go) of Go.
  */
+import { valuesOf } from "../../../store/base/http/http1_message.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { type ByteStream, openTcp } from "./byte_stream.ts";
 import { type HttpResponse, readResponse } from "./http_response.ts";
@@ -62,7 +63,7 @@ export async function httpGet(action: Spec, target: HttpTarget): Promise<HttpGet
       throw new Error(`Get "${url}": ${reason}`);
     });
     const response = { status: head.status, body: new TextDecoder().decode(body), bodyError };
-    const [location] = head.fields.get("location") ?? [];
+    const [location] = valuesOf(head.fields, "location");
     if (!REDIRECTS.includes(head.status) || location === undefined) return response;
     if (!URL.canParse(location, url)) {
       throw new Error(`Get "${url}": failed to parse Location header ${JSON.stringify(location)}`);

@@ -3,6 +3,10 @@
  * written elsewhere: lines that end with LF alone, folded and repeated fields, long fields.
  * Source: net/http (response.go, transfer.go) and net/textproto (reader.go) of Go.
  */
+import { Buffer } from "node:buffer";
+import { BodyReader } from "../../../store/base/http/http1_body.ts";
+import { addField, valuesOf } from "../../../store/base/http/http1_message.ts";
+import { joinBytes } from "../../../store/base/join_bytes.ts";
 
 /** @returns the next bytes, or null at the end */
 export type ReadBytes = () => Promise<Uint8Array | null>;
@@ -10,8 +14,8 @@ export type ReadBytes = () => Promise<Uint8Array | null>;
 export interface HttpHead {
   readonly status: number;
   readonly version: string;
-  /** By name in lower case. */
-  readonly fields: ReadonlyMap<string, readonly string[]>;
+  /** Names in lower case, each followed by its value. */
+  readonly fields: readonly string[];
 }
 
 export interface HttpResponse {
@@ -25,10 +29,6 @@ export interface HttpResponse {
 const LF = 10;
 /** Of all heads together. */
 const MAX_HEAD_BYTES = 10 * 1024 * 1024;
-/** Names of fields may contain spaces, such as before the colon. */
-const NAME = /^[-!#$%&'*+.^_`|~0-9A-Za-z ]+$/;
-// deno-lint-ignore no-control-regex
-const CONTROL = /[\x00-\x08\x0a-\x1f\x7f]/;
 
 /** Errors: rejects if the head is malformed or missing. */
 export async function readResponse(read: ReadBytes, maxBodyBytes: number): Promise<HttpResponse> {
@@ -36,15 +36,10 @@ export async function readResponse(read: ReadBytes, maxBodyBytes: number): Promi
   let head = await readHead(reader);
   while (isInterim(head)) head = await readHead(reader);
   const length = bodyLength(head);
-  const body = new Body(maxBodyBytes);
-  let bodyError: Error | null = null;
-  try {
-    if (length === "chunked") await readChunks(reader, body);
-    else await readPlain(reader, body, length);
-  } catch (error) {
-    bodyError = error as Error;
-  }
-  return { head, body: body.bytes(), bodyError };
+  const parts: Uint8Array[] = [];
+  const bodyError = await reader.body(length, maxBodyBytes, parts)
+    .then(() => null, (error: Error) => error);
+  return { head, body: joinBytes(parts), bodyError };
 }
 
 function isInterim({ status }: HttpHead): boolean {
@@ -64,37 +59,30 @@ async function readHead(reader: LineReader): Promise<HttpHead> {
 }
 
 /** Errors: throws on a malformed line. */
-function parseFields(lines: readonly string[]): Map<string, string[]> {
-  const fields = new Map<string, string[]>();
+function parseFields(lines: readonly string[]): string[] {
   const unfolded: string[] = [];
   for (const line of lines) {
     const isFolded = /^[ \t]/.test(line);
     if (isFolded && unfolded.length === 0) throw new Error(`malformed header line: ${line}`);
-    if (isFolded) unfolded.push(`${unfolded.pop()} ${line.trim()}`);
-    else unfolded.push(line);
+    unfolded.push(isFolded ? `${unfolded.pop()} ${line.trim()}` : line);
   }
+  const fields: string[] = [];
   for (const line of unfolded) {
-    const colon = line.indexOf(":");
-    const [name, value] = [line.slice(0, colon), line.slice(colon + 1)];
-    if (colon < 0 || !NAME.test(name) || CONTROL.test(value)) {
-      throw new Error(`malformed header line: ${line.slice(0, 100)}`);
-    }
-    const key = name.toLowerCase();
-    const values = fields.get(key);
-    if (values === undefined) fields.set(key, [value.trim()]);
-    else values.push(value.trim());
+    // A name with spaces, such as before the colon, is accepted but has no meaning.
+    const named = line.replace(/^[^:]*/, (name) => name.replaceAll(" ", "_"));
+    if (!addField(fields, named)) throw new Error(`malformed header line: ${line.slice(0, 100)}`);
   }
   return fields;
 }
 
 /** @returns bytes, Infinity = until the connection ends. Errors: throws if the fields disagree. */
 function bodyLength({ fields, status, version }: HttpHead): number | "chunked" {
-  const encodings = fields.get("transfer-encoding") ?? [];
+  const encodings = valuesOf(fields, "transfer-encoding");
   const isChunked = encodings.length > 0 && version !== "HTTP/1.0";
   if (isChunked && (encodings.length > 1 || encodings[0].toLowerCase() !== "chunked")) {
     throw new Error(`unsupported transfer encoding: ${JSON.stringify(encodings.join())}`);
   }
-  const lengths = [...new Set(fields.get("content-length") ?? [])];
+  const lengths = [...new Set(valuesOf(fields, "content-length"))];
   if (lengths.length > 1) {
     throw new Error(`http: message cannot contain multiple Content-Length headers; got ${lengths}`);
   }
@@ -104,57 +92,6 @@ function bodyLength({ fields, status, version }: HttpHead): number | "chunked" {
   if (status === 101 || status === 204 || status === 304) return 0;
   if (isChunked) return "chunked";
   return lengths.length === 0 ? Infinity : Number(lengths[0]);
-}
-
-async function readPlain(reader: LineReader, body: Body, length: number): Promise<void> {
-  for (let rest = length; rest > 0 && !body.isFull;) {
-    const bytes = await reader.some(rest);
-    if (bytes === null && length === Infinity) return;
-    if (bytes === null) throw new Error("unexpected EOF");
-    body.add(bytes);
-    rest -= bytes.length;
-  }
-}
-
-async function readChunks(reader: LineReader, body: Body): Promise<void> {
-  while (!body.isFull) {
-    const [size] = (await reader.line()).split(";");
-    if (!/^[0-9a-f]{1,16}$/i.test(size.trim())) throw new Error("invalid byte in chunk length");
-    const length = parseInt(size, 16);
-    if (length === 0) return;
-    await readPlain(reader, body, length);
-    if (!body.isFull && await reader.line() !== "") throw new Error("malformed chunked encoding");
-  }
-}
-
-class Body {
-  readonly #maxBytes: number;
-  readonly #parts: Uint8Array[] = [];
-  #size = 0;
-
-  constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes;
-  }
-
-  get isFull(): boolean {
-    return this.#size >= this.#maxBytes;
-  }
-
-  add(bytes: Uint8Array): void {
-    const part = bytes.slice(0, this.#maxBytes - this.#size);
-    this.#parts.push(part);
-    this.#size += part.length;
-  }
-
-  bytes(): Uint8Array {
-    const joined = new Uint8Array(this.#size);
-    let at = 0;
-    for (const part of this.#parts) {
-      joined.set(part, at);
-      at += part.length;
-    }
-    return joined;
-  }
 }
 
 /** Lines and pieces of a stream of bytes. */
@@ -177,7 +114,7 @@ class LineReader {
       if (this.#headBytes > MAX_HEAD_BYTES) {
         throw new Error(`server response headers exceeded ${MAX_HEAD_BYTES} bytes; aborted`);
       }
-      text += latin1(part);
+      text += Buffer.from(part).toString("latin1");
       if (end >= 0) {
         this.#rest = this.#rest.subarray(end + 1);
         return text.endsWith("\r") ? text.slice(0, -1) : text;
@@ -188,23 +125,21 @@ class LineReader {
     }
   }
 
-  /** Some bytes, at most this many; null at the end of the stream. */
-  async some(maxBytes: number): Promise<Uint8Array | null> {
-    if (this.#rest.length === 0) {
+  /** Appends at most `maxBytes` to `parts`. Errors: rejects if the body is malformed or cut off. */
+  async body(length: number | "chunked", maxBytes: number, parts: Uint8Array[]): Promise<void> {
+    const body = new BodyReader(length);
+    for (let room = maxBytes;;) {
+      const used = body.take(this.#rest, (bytes) => {
+        if (room > 0) parts.push(bytes.slice(0, room));
+        room -= bytes.length;
+      });
+      if (room <= 0 || body.hasAllData) return;
+      if (body.problem !== null) throw new Error(body.problem);
+      const rest = this.#rest.slice(used);
       const next = await this.#read();
-      if (next === null) return null;
-      this.#rest = next;
+      if (next === null && length === Infinity) return;
+      if (next === null) throw new Error("unexpected EOF");
+      this.#rest = joinBytes([rest, next]);
     }
-    const bytes = this.#rest.subarray(0, maxBytes);
-    this.#rest = this.#rest.subarray(bytes.length);
-    return bytes;
   }
-}
-
-function latin1(bytes: Uint8Array): string {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += 8192) {
-    text += String.fromCharCode(...bytes.subarray(at, at + 8192));
-  }
-  return text;
 }

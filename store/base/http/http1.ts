@@ -2,10 +2,21 @@
  * HTTP/1.1 on the port that also speaks gRPC, for health checks, metrics and the JSON gateway.
  * Requests are served in order, one at a time. Source: RFC 9112.
  */
-import type { SocketUser } from "../http2/socket.ts";
-import type { ByteSocket, PeerIdentity } from "../http2/socket.ts";
+import { Buffer } from "node:buffer";
+import { joinBytes } from "../join_bytes.ts";
+import type { ByteSocket, PeerIdentity, SocketUser } from "../http2/socket.ts";
 import { type HttpExchange, type HttpHandler, ignore } from "./exchange.ts";
-import { parseHead, type RequestHead } from "./http1_request.ts";
+import { BodyReader } from "./http1_body.ts";
+import {
+  BLANK_LINE_BYTES,
+  findBlankLine,
+  formatHead,
+  hasOption,
+  parseHead,
+  reasonOf,
+  REQUEST_LINE,
+  valuesOf,
+} from "./http1_message.ts";
 
 const MAX_HEAD_BYTES = 16 * 1024;
 /** Of pipelined requests, while one is being served. */
@@ -14,26 +25,15 @@ const MAX_WAITING_BYTES = 64 * 1024;
 const QUEUE_HIGH_BYTES = 64 * 1024;
 const encoder = new TextEncoder();
 
-const REASONS: Record<number, string> = {
-  100: "Continue",
-  101: "Switching Protocols",
-  200: "OK",
-  400: "Bad Request",
-  401: "Unauthorized",
-  403: "Forbidden",
-  404: "Not Found",
-  405: "Method Not Allowed",
-  409: "Conflict",
-  413: "Content Too Large",
-  421: "Misdirected Request",
-  429: "Too Many Requests",
-  431: "Request Header Fields Too Large",
-  499: "Client Closed Request",
-  500: "Internal Server Error",
-  501: "Not Implemented",
-  503: "Service Unavailable",
-  504: "Gateway Timeout",
-};
+interface RequestHead {
+  readonly method: string;
+  readonly target: string;
+  /** Of the version: 0 or 1. */
+  readonly minor: number;
+  readonly fields: readonly string[];
+  readonly options: string;
+  readonly body: BodyReader;
+}
 
 /** Bytes on their way to one socket, which takes a piece after the other. */
 class Outbox {
@@ -47,11 +47,12 @@ class Outbox {
     this.#socket = socket;
   }
 
-  send(bytes: Uint8Array<ArrayBuffer>): void {
+  /** @param bytes not in shared memory, and not changed afterwards */
+  send(bytes: Uint8Array): void {
     this.queuedBytes += bytes.length;
     this.sent = this.sent.then(async () => {
       try {
-        await this.#socket.write(bytes);
+        await this.#socket.write(bytes as Uint8Array<ArrayBuffer>);
       } catch {
         // The code that reads the connection reports its end.
       }
@@ -91,10 +92,7 @@ export class Http1Connection implements SocketUser {
 
   take(bytes: Uint8Array): void | Promise<void> {
     if (this.#isClosed) return;
-    const joined = new Uint8Array(this.#held.length + bytes.length);
-    joined.set(this.#held);
-    joined.set(bytes, this.#held.length);
-    this.#held = joined;
+    this.#held = joinBytes([this.#held, bytes]);
     this.#advance();
     if (this.#held.length <= MAX_WAITING_BYTES || this.#isClosed) return;
     return new Promise((resolve) => this.#resume = resolve);
@@ -125,7 +123,7 @@ export class Http1Connection implements SocketUser {
       const { exchange, head: { body } } = current;
       const used = body.take(this.#held, (bytes) => exchange.onData(bytes));
       this.#held = this.#held.slice(used);
-      if (body.isMalformed) return this.#refuse(400, "malformed chunks");
+      if (body.problem !== null) return this.#refuse(400, "malformed chunks");
       if (!body.isDone) return;
       this.#bodyEnded(exchange);
     }
@@ -138,8 +136,8 @@ export class Http1Connection implements SocketUser {
       if (this.#held.length > MAX_HEAD_BYTES) this.#refuse(431, "HTTP/1 head too long");
       return false;
     }
-    const head = parseHead(new TextDecoder("latin1").decode(this.#held.subarray(0, end)));
-    this.#held = this.#held.slice(end + 4);
+    const head = parseRequest(this.#held.subarray(0, end));
+    this.#held = this.#held.slice(end + BLANK_LINE_BYTES);
     if (head === null) {
       this.#refuse(400, "no HTTP request");
       return false;
@@ -151,7 +149,7 @@ export class Http1Connection implements SocketUser {
       onResponded: () => this.#answered(),
     });
     this.#current = { exchange, head };
-    if (head.fields.get("expect")?.toLowerCase() === "100-continue") {
+    if (exchange.header("expect")?.toLowerCase() === "100-continue") {
       this.#out.send(encoder.encode("HTTP/1.1 100 Continue\r\n\r\n"));
     }
     this.#handler(exchange);
@@ -184,7 +182,7 @@ export class Http1Connection implements SocketUser {
   #refuse(status: number, detail: string): void {
     this.#onRefused(detail, this.#socket.peer.address);
     const exchange = this.#current?.exchange;
-    const head = `HTTP/1.1 ${status} ${REASONS[status]}\r\nContent-Length: 0\r\n`;
+    const head = `HTTP/1.1 ${status} ${reasonOf(status)}\r\nContent-Length: 0\r\n`;
     if (!exchange?.hasBegun) this.#out.send(encoder.encode(`${head}Connection: close\r\n\r\n`));
     exchange?.lose();
     this.#close();
@@ -198,11 +196,21 @@ export class Http1Connection implements SocketUser {
   }
 }
 
-function findBlankLine(bytes: Uint8Array): number {
-  for (let at = bytes.indexOf(13); at >= 0; at = bytes.indexOf(13, at + 1)) {
-    if (bytes[at + 1] === 10 && bytes[at + 2] === 13 && bytes[at + 3] === 10) return at;
-  }
-  return -1;
+/** @returns null if the head is malformed, or is a request to a proxy */
+function parseRequest(bytes: Uint8Array): RequestHead | null {
+  const head = parseHead(Buffer.from(bytes).toString("latin1"));
+  if (head === null) return null;
+  const { line, fields, options, bodyLength = 0 } = head;
+  const [, method, target = "", minor] = REQUEST_LINE.exec(line) ?? [];
+  if (!/^[/*]/.test(target) || bodyLength === null) return null;
+  return {
+    method,
+    target,
+    minor: Number(minor),
+    fields,
+    options,
+    body: new BodyReader(bodyLength),
+  };
 }
 
 class Http1Exchange implements HttpExchange {
@@ -237,7 +245,7 @@ class Http1Exchange implements HttpExchange {
     this.#onResponded = parts.onResponded;
     this.path = path;
     this.query = new URLSearchParams(query);
-    this.keepsOpen = head.minor === 1 && !/\bclose\b/i.test(head.fields.get("connection") ?? "");
+    this.keepsOpen = head.minor === 1 && !hasOption(head.options, "close");
   }
 
   get method(): string {
@@ -245,7 +253,8 @@ class Http1Exchange implements HttpExchange {
   }
 
   header(name: string): string | undefined {
-    return this.#head.fields.get(name);
+    const values = valuesOf(this.#head.fields, name);
+    return values.length === 0 ? undefined : values.join(", ");
   }
 
   addHeaders(fields: readonly string[]): void {
@@ -257,10 +266,7 @@ class Http1Exchange implements HttpExchange {
     const bytes = typeof body === "string" ? encoder.encode(body) : body;
     const length = ["content-length", String(bytes.length)];
     const head = this.#encodeHead(status, ["content-type", contentType, ...length]);
-    const whole = new Uint8Array(head.length + (this.method === "HEAD" ? 0 : bytes.length));
-    whole.set(head);
-    if (this.method !== "HEAD") whole.set(bytes, head.length);
-    this.#finish(whole);
+    this.#finish(this.method === "HEAD" ? head : joinBytes([head, bytes]));
   }
 
   /** A client of HTTP/1.0 knows the end by the end of the connection. */
@@ -291,7 +297,7 @@ class Http1Exchange implements HttpExchange {
     this.onLost();
   }
 
-  #finish(bytes: Uint8Array<ArrayBuffer>): void {
+  #finish(bytes: Uint8Array): void {
     this.isOver = true;
     this.#out.send(bytes);
     this.#onResponded();
@@ -300,17 +306,11 @@ class Http1Exchange implements HttpExchange {
   #encodeHead(status: number, fields: readonly string[]): Uint8Array<ArrayBuffer> {
     this.hasBegun = true;
     const all = [...this.#headers, ...fields, ...(this.keepsOpen ? [] : ["connection", "close"])];
-    let text = `HTTP/1.1 ${status} ${REASONS[status] ?? "Unknown"}\r\n`;
-    for (let i = 0; i < all.length; i += 2) text += `${all[i]}: ${all[i + 1]}\r\n`;
-    return encoder.encode(`${text}\r\n`);
+    return encoder.encode(formatHead(`HTTP/1.1 ${status} ${reasonOf(status) || "Unknown"}`, all));
   }
 }
 
-function chunkOf(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
+function chunkOf(bytes: Uint8Array): Uint8Array {
   const size = encoder.encode(`${bytes.length.toString(16)}\r\n`);
-  const chunk = new Uint8Array(size.length + bytes.length + 2);
-  chunk.set(size);
-  chunk.set(bytes, size.length);
-  chunk.set([13, 10], size.length + bytes.length);
-  return chunk;
+  return joinBytes([size, bytes, Uint8Array.of(13, 10)]);
 }

@@ -3,7 +3,8 @@
  * unsent only if the backend can't have read a byte of it.
  */
 import { Buffer } from "node:buffer";
-import type { BodyReader } from "../../../../store/base/http/http1_request.ts";
+import { formatHead } from "../../../../store/base/http/http1_message.ts";
+import { BodyReader } from "../../../../store/base/http/http1_body.ts";
 import type { ByteSocket } from "../../../../store/base/http2/socket.ts";
 import {
   type BackendFailure,
@@ -12,7 +13,7 @@ import {
   NO_BYTES,
   type ResponseSink,
 } from "./exchange.ts";
-import { bodyReader, findResponseHead, formatHead, parseResponse } from "./message.ts";
+import { findResponseHead, parseResponse } from "./message.ts";
 import { Output } from "./output.ts";
 
 const MAX_HEAD_BYTES = 256 * 1024;
@@ -235,7 +236,7 @@ class Http1Exchange implements BackendRequest {
     const used = this.#body.take(bytes, (data) => {
       if (!this.sink.data(data)) this.isPaused = true;
     });
-    if (this.#body.isMalformed) return -1;
+    if (this.#body.problem !== null) return -1;
     if (this.#body.isDone) this.#ended();
     return used;
   }
@@ -264,7 +265,7 @@ class Http1Exchange implements BackendRequest {
       this.#leftBytes = Infinity;
     }
     this.#keepsOpen = keepsOpen;
-    this.#body = bodyReader(this.isTunnel ? Infinity : bodyLength);
+    this.#body = new BodyReader(this.isTunnel ? Infinity : bodyLength);
     this.#endsWithConnection = this.isTunnel || bodyLength === Infinity;
     this.sink.head(head);
     if (this.#body.isDone) this.#ended();

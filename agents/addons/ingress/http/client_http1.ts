@@ -4,7 +4,13 @@
  * Source: RFC 9112 sections 9.3 (persistence) and 9.6 (how to close).
  */
 import { Buffer } from "node:buffer";
-import type { BodyReader } from "../../../../store/base/http/http1_request.ts";
+import {
+  BLANK_LINE_BYTES,
+  findBlankLine,
+  formatHead,
+  reasonOf,
+} from "../../../../store/base/http/http1_message.ts";
+import { BodyReader } from "../../../../store/base/http/http1_body.ts";
 import type { ByteSocket, SocketUser } from "../../../../store/base/http2/socket.ts";
 import {
   type BodySink,
@@ -15,15 +21,7 @@ import {
   type RequestHead,
   type ResponseHead,
 } from "./exchange.ts";
-import {
-  BLANK_LINE_BYTES,
-  bodyReader,
-  findBlankLine,
-  formatHead,
-  type ParsedRequest,
-  parseRequest,
-  reasonOf,
-} from "./message.ts";
+import { type ParsedRequest, parseRequest } from "./message.ts";
 import { Output } from "./output.ts";
 
 /** With all cookies; nginx takes 32 KiB. */
@@ -252,7 +250,7 @@ class Http1Request implements ClientRequest {
     this.head = parsed.head;
     this.client = client;
     this.keepsOpen = parsed.keepsOpen;
-    this.#body = bodyReader(parsed.bodyLength);
+    this.#body = new BodyReader(parsed.bodyLength);
     this.isPaused = !this.#body.isDone;
   }
 
@@ -283,7 +281,7 @@ class Http1Request implements ClientRequest {
     const used = this.#body.take(bytes, (data) => {
       if (!sink.data(data)) this.isPaused = true;
     });
-    if (this.#body.isMalformed) return -1;
+    if (this.#body.problem !== null) return -1;
     if (this.#body.isDone) {
       this.isPaused = false;
       sink.end([]);
@@ -328,7 +326,7 @@ class Http1Request implements ClientRequest {
     if (this.#isOver) return;
     this.#isOver = true;
     if (this.#framing === "chunked") this.#output.text("0\r\n\r\n");
-    if (this.#isTunnel) this.#body = bodyReader(0);
+    if (this.#isTunnel) this.#body = new BodyReader(0);
     this.#connection.finished(this);
   }
 
@@ -357,7 +355,7 @@ class Http1Request implements ClientRequest {
     this.#isTunnel = true;
     this.#framing = "close";
     this.keepsOpen = false;
-    this.#body = bodyReader(Infinity);
+    this.#body = new BodyReader(Infinity);
     this.isPaused = true;
   }
 }

@@ -3,6 +3,7 @@
  * consumed, and rejects fields that HTTP/1.1 could interpret differently.
  * Source: RFC 9113 section 8.2.1: requests that HTTP/1.1 could interpret differently are rejected.
  */
+import { isFieldValue, isToken } from "../../../../store/base/http/http1_message.ts";
 import { encodeStateless } from "../../../../store/base/http2/hpack.ts";
 import { ErrorCode } from "../../../../store/base/http2/frames.ts";
 import type { Http2Stream } from "../../../../store/base/http2/stream.ts";
@@ -14,7 +15,7 @@ import {
   type RequestHead,
   type ResponseHead,
 } from "./exchange.ts";
-import { isAuthority, isFieldValue, isToken } from "./message.ts";
+import { isAuthority } from "./message.ts";
 
 const BODILESS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS", "DELETE", "TRACE"]);
 

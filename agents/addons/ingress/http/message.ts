@@ -1,10 +1,11 @@
-/**
- * Parses and formats the heads of HTTP/1.1 messages. Rejects ambiguous ones, which would allow
- * request smuggling.
- * Source: RFC 9112 sections 3 to 6.
- */
+/** The HTTP/1.1 requests and responses that a proxy can forward. Source: RFC 9112. */
 import type { Buffer } from "node:buffer";
-import { BodyReader } from "../../../../store/base/http/http1_request.ts";
+import {
+  hasOption,
+  parseHead,
+  REQUEST_LINE,
+  valuesOf,
+} from "../../../../store/base/http/http1_message.ts";
 import type { RequestHead, ResponseHead } from "./exchange.ts";
 
 /** A head, and where its body ends. */
@@ -25,29 +26,8 @@ export interface ParsedResponse {
   readonly bodyLength: number | "chunked";
 }
 
-const REQUEST_LINE =
-  /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+) (\/[\x21-\x7e\x80-\xff]*|\*|https?:\/\/[\x21-\x7e\x80-\xff]+) HTTP\/1\.([01])$/;
 const STATUS_LINE = /^HTTP\/1\.([01]) ([1-5]\d\d)(?: |$)/;
-const NAME = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
-// deno-lint-ignore no-control-regex
-const CONTROL = /[\x00-\x08\x0a-\x1f\x7f]/;
 const AUTHORITY = /^(\[[0-9A-Fa-f:.]+\]|[!$&'()*+,;=\-._~%0-9A-Za-z\x80-\xff]*)(:\d{0,5})?$/;
-const OUTER_SPACE = /^[ \t]+|[ \t]+$/g;
-
-interface Framing {
-  readonly contentLength: string | null;
-  readonly transferEncoding: string | null;
-  readonly connection: string;
-}
-
-/** True if a value is valid in a header. */
-export function isFieldValue(value: string): boolean {
-  return !CONTROL.test(value);
-}
-
-export function isToken(text: string): boolean {
-  return NAME.test(text);
-}
 
 /** True if text is a valid host, with or without a port. */
 export function isAuthority(text: string): boolean {
@@ -56,21 +36,17 @@ export function isAuthority(text: string): boolean {
 
 /** @param text up to the blank line, without it. @returns null for what is no request */
 export function parseRequest(text: string): ParsedRequest | null {
-  const end = text.indexOf("\r\n");
-  const line = REQUEST_LINE.exec(end < 0 ? text : text.slice(0, end));
-  if (line === null) return null;
-  const fields = parseFields(text, end);
-  if (fields === null) return null;
+  const parsed = parseHead(text);
+  if (parsed === null) return null;
+  const { fields, options, bodyLength = 0 } = parsed;
+  const line = REQUEST_LINE.exec(parsed.line);
+  if (line === null || bodyLength === null) return null;
   const isCurrent = line[3] === "1";
   const hosts = valuesOf(fields, "host");
   if (hosts.length > 1 || (isCurrent && hosts.length === 0)) return null;
-  const framing = framingOf(fields);
-  if (framing === null) return null;
-  const bodyLength = requestLength(framing, isCurrent);
-  if (bodyLength === null) return null;
+  if (bodyLength === "chunked" && !isCurrent) return null;
   const place = placeOf(line[2], hosts[0] ?? "");
   if (place === null) return null;
-  const options = framing.connection;
   const isUpgrade = isCurrent && bodyLength === 0 && hasOption(options, "upgrade");
   const upgrade = isUpgrade ? valuesOf(fields, "upgrade").join() : "";
   const head = {
@@ -92,20 +68,16 @@ export function parseRequest(text: string): ParsedRequest | null {
 
 /** @param method of the request. @returns null for a malformed response */
 export function parseResponse(text: string, method: string): ParsedResponse | null {
-  const end = text.indexOf("\r\n");
-  const line = STATUS_LINE.exec(end < 0 ? text : text.slice(0, end));
+  const parsed = parseHead(text);
+  if (parsed === null) return null;
+  const { fields, options, bodyLength: stated = Infinity } = parsed;
+  const line = STATUS_LINE.exec(parsed.line);
   if (line === null) return null;
-  const fields = parseFields(text, end);
-  const framing = fields === null ? null : framingOf(fields);
-  if (fields === null || framing === null) return null;
   const status = Number(line[2]);
   const isBare = method === "HEAD" || status < 200 || status === 204 || status === 304;
-  const bodyLength = isBare ? 0 : responseLength(framing);
+  const bodyLength = isBare ? 0 : stated;
   if (bodyLength === null) return null;
-  const { connection } = framing;
-  const isOpen = line[1] === "1"
-    ? !hasOption(connection, "close")
-    : hasOption(connection, "keep-alive");
+  const isOpen = line[1] === "1" ? !hasOption(options, "close") : hasOption(options, "keep-alive");
   const isKnown = typeof bodyLength === "number" && Number.isFinite(bodyLength);
   return {
     head: { status, fields, bodyBytes: isKnown ? bodyLength : -1 },
@@ -116,22 +88,6 @@ export function parseResponse(text: string, method: string): ParsedResponse | nu
 
 const LINE_FEED = 10;
 const CARRIAGE_RETURN = 13;
-export const BLANK_LINE_BYTES = 4;
-
-/** @returns the offset of the blank line after a header, -1 if it has not arrived */
-export function findBlankLine(bytes: Uint8Array): number {
-  for (let at = BLANK_LINE_BYTES - 1; at < bytes.length;) {
-    const byte = bytes[at];
-    // No blank line has this byte, so none ends at one of the next three.
-    if (byte !== LINE_FEED && byte !== CARRIAGE_RETURN) at += BLANK_LINE_BYTES;
-    else if (
-      byte === LINE_FEED && bytes[at - 1] === CARRIAGE_RETURN &&
-      bytes[at - 2] === LINE_FEED && bytes[at - 3] === CARRIAGE_RETURN
-    ) return at - 3;
-    else at++;
-  }
-  return -1;
-}
 
 /** A backend's head, up to its blank line, and how many bytes it has with it. */
 export interface FoundHead {
@@ -158,85 +114,10 @@ export function findResponseHead(bytes: Buffer): FoundHead | null {
   return null;
 }
 
-export function bodyReader(length: number | "chunked"): BodyReader {
-  return new BodyReader(length);
-}
-
-function parseFields(text: string, lineEnd: number): string[] | null {
-  const fields: string[] = [];
-  for (let at = lineEnd; at >= 0;) {
-    const start = at + 2;
-    at = text.indexOf("\r\n", start);
-    const line = at < 0 ? text.slice(start) : text.slice(start, at);
-    const colon = line.indexOf(":");
-    if (colon < 1 || CONTROL.test(line)) return null;
-    const name = line.slice(0, colon);
-    if (!NAME.test(name)) return null;
-    const value = line.charCodeAt(colon + 1) === 0x20
-      ? line.slice(colon + 2)
-      : line.slice(colon + 1);
-    fields.push(name.toLowerCase(), trim(value));
-  }
-  return fields;
-}
-
-function trim(value: string): string {
-  const isSpace = (code: number) => code === 0x20 || code === 0x09;
-  const isPadded = isSpace(value.charCodeAt(0)) || isSpace(value.charCodeAt(value.length - 1));
-  return isPadded ? value.replace(OUTER_SPACE, "") : value;
-}
-
-function valuesOf(fields: readonly string[], name: string): string[] {
-  const values: string[] = [];
-  for (let i = 0; i < fields.length; i += 2) if (fields[i] === name) values.push(fields[i + 1]);
-  return values;
-}
-
 function withoutHost(fields: string[]): string[] {
   const at = fields.findIndex((field, i) => i % 2 === 0 && field === "host");
   if (at >= 0) fields.splice(at, 2);
   return fields;
-}
-
-/** @returns null where lengths contradict each other */
-function framingOf(fields: readonly string[]): Framing | null {
-  let contentLength: string | null = null;
-  let transferEncoding: string | null = null;
-  let connection = "";
-  for (let i = 0; i < fields.length; i += 2) {
-    const value = fields[i + 1];
-    if (fields[i] === "content-length") {
-      if (contentLength !== null || !/^\d{1,15}$/.test(value)) return null;
-      contentLength = value;
-    } else if (fields[i] === "transfer-encoding") {
-      if (transferEncoding !== null) return null;
-      transferEncoding = value.toLowerCase();
-    } else if (fields[i] === "connection") {
-      connection += `,${value.toLowerCase()}`;
-    }
-  }
-  if (contentLength !== null && transferEncoding !== null) return null;
-  return { contentLength, transferEncoding, connection };
-}
-
-function requestLength(
-  { contentLength, transferEncoding }: Framing,
-  isCurrent: boolean,
-): number | "chunked" | null {
-  if (transferEncoding !== null) {
-    return transferEncoding === "chunked" && isCurrent ? "chunked" : null;
-  }
-  return contentLength === null ? 0 : Number(contentLength);
-}
-
-function responseLength({ contentLength, transferEncoding }: Framing): number | "chunked" | null {
-  if (transferEncoding !== null) return transferEncoding === "chunked" ? "chunked" : null;
-  return contentLength === null ? Infinity : Number(contentLength);
-}
-
-/** @param options values of `connection`, joined with commas, in lower case */
-export function hasOption(options: string, option: string): boolean {
-  return options !== "" && options.split(",").some((one) => one.trim() === option);
 }
 
 /** If the target is a complete URL, its host overrides the Host field. */
@@ -250,47 +131,4 @@ function placeOf(
   if (whole === null) return { target, authority };
   const rest = whole[2];
   return { target: rest.startsWith("/") ? rest : `/${rest}`, authority };
-}
-
-const REASONS = new Map<number, string>([
-  [101, "Switching Protocols"],
-  [200, "OK"],
-  [201, "Created"],
-  [202, "Accepted"],
-  [204, "No Content"],
-  [206, "Partial Content"],
-  [301, "Moved Permanently"],
-  [302, "Found"],
-  [303, "See Other"],
-  [304, "Not Modified"],
-  [307, "Temporary Redirect"],
-  [308, "Permanent Redirect"],
-  [400, "Bad Request"],
-  [401, "Unauthorized"],
-  [403, "Forbidden"],
-  [404, "Not Found"],
-  [405, "Method Not Allowed"],
-  [408, "Request Timeout"],
-  [409, "Conflict"],
-  [413, "Content Too Large"],
-  [421, "Misdirected Request"],
-  [429, "Too Many Requests"],
-  [431, "Request Header Fields Too Large"],
-  [500, "Internal Server Error"],
-  [501, "Not Implemented"],
-  [502, "Bad Gateway"],
-  [503, "Service Unavailable"],
-  [504, "Gateway Timeout"],
-]);
-
-/** @returns the reason phrase, "" for a status without one */
-export function reasonOf(status: number): string {
-  return REASONS.get(status) ?? "";
-}
-
-/** @param first request or status line. @returns the head with its blank line */
-export function formatHead(first: string, fields: readonly string[]): string {
-  let text = `${first}\r\n`;
-  for (let i = 0; i < fields.length; i += 2) text += `${fields[i]}: ${fields[i + 1]}\r\n`;
-  return `${text}\r\n`;
 }

@@ -1,13 +1,8 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
-import {
-  findBlankLine,
-  findResponseHead,
-  formatHead,
-  parseRequest,
-  parseResponse,
-} from "./message.ts";
+import { findBlankLine, formatHead } from "../../../../store/base/http/http1_message.ts";
+import { findResponseHead, parseRequest, parseResponse } from "./message.ts";
 
 const bytesOf = (text: string) => Uint8Array.from(text, (one) => one.charCodeAt(0));
 

@@ -3,10 +3,10 @@
  * an unsupported one that protects something closes the route.
  * Source: ingress-nginx 1.14, annotations.md of its user guide.
  */
+import { isFieldValue, isToken } from "../../../../store/base/http/http1_message.ts";
 import { type Block, parseAddress, parseBlock } from "../../../api/ip.ts";
 import type { Secret } from "../../../api/types.ts";
 import type { BackendProtocol } from "../http/backends.ts";
-import { isFieldValue, isToken } from "../http/message.ts";
 import { byteText } from "../paths.ts";
 import { unknownVariable } from "../redirects.ts";
 import type { RoutePolicy } from "../routes.ts";

@@ -1,5 +1,6 @@
 /** PURE. Filters of routes as policies. Source: Gateway API 1.7, HTTPRouteFilter. */
-import { isAuthority, isFieldValue, isToken } from "../../http/message.ts";
+import { isFieldValue, isToken } from "../../../../../store/base/http/http1_message.ts";
+import { isAuthority } from "../../http/message.ts";
 import { byteText } from "../../paths.ts";
 import type { FieldChanges, PathRewrite, RoutePolicy } from "../../routes.ts";
 import type { HeaderModifier, HTTPRouteFilter, PathModifier } from "./types.ts";
