@@ -4,7 +4,9 @@
  * Source: https://protobuf.dev/programming-guides/encoding/
  */
 
+export const [VARINT, FIXED_64, DELIMITED, FIXED_32] = [0, 1, 2, 5];
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
+const CUT_OFF = "unexpected end of data";
 const TWO_32 = 4294967296;
 const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder();
@@ -134,17 +136,17 @@ export class ProtoWriter {
  * @returns the position after it.
  */
 export function putVarint(into: Uint8Array, at: number, value: number): number {
+  if (value < 0 || value > 0x7fffffff) return putLongVarint(into, at, value);
+  for (; value >= 128; value >>>= 7) into[at++] = (value & 127) | 128;
+  into[at] = value;
+  return at + 1;
+}
+
+/** Separate, so that `putVarint` is small enough to be inlined. */
+function putLongVarint(into: Uint8Array, at: number, value: number): number {
   if (value < 0) return putVarintBig(into, at, BigInt(value));
-  while (value >= 0x80000000) {
-    into[at++] = (value % 128) | 128;
-    value = Math.floor(value / 128);
-  }
-  while (value >= 128) {
-    into[at++] = (value & 127) | 128;
-    value >>>= 7;
-  }
-  into[at++] = value;
-  return at;
+  into[at] = (value % 128) | 128;
+  return putVarint(into, at + 1, Math.floor(value / 128));
 }
 
 /** As `putVarint`, for the whole 64-bit range. */
@@ -159,25 +161,23 @@ export function putVarintBig(into: Uint8Array, at: number, value: bigint): numbe
 
 /** @returns bytes of a non-negative varint. */
 export function varintSize(value: number): number {
-  let size = 1;
-  while (value >= 128) {
-    value = value >= 0x80000000 ? Math.floor(value / 128) : value >>> 7;
-    size++;
-  }
-  return size;
+  if (value < 128) return 1;
+  if (value > 0x7fffffff) return 4 + varintSize(Math.floor(value / 2 ** 28));
+  return Math.ceil((32 - Math.clz32(value)) / 7);
 }
 
 /** Walks the fields of one message. After any malformed byte `failed` is true and stays so. */
 export class ProtoReader {
-  #bytes: Uint8Array = EMPTY_BYTES;
-  #end = 0;
+  protected data: Uint8Array = EMPTY_BYTES;
+  protected end = 0;
   position = 0;
   failed = false;
   /** Of the field that `next` found. */
   field = 0;
   wireType = 0;
-  #low = 0;
-  #high = 0;
+  /** The halves of the last varint, unsigned. */
+  protected low = 0;
+  protected high = 0;
 
   /** @param bytes message. @param start first byte. @param end byte after the last. */
   constructor(bytes: Uint8Array = EMPTY_BYTES, start = 0, end: number = bytes.length) {
@@ -186,25 +186,25 @@ export class ProtoReader {
 
   /** Starts on another message; lets one reader serve a hot loop. */
   open(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
-    this.#bytes = bytes;
+    this.data = bytes;
     this.position = start;
-    this.#end = end;
+    this.end = end;
     this.failed = false;
   }
 
   /** @returns false at the end of the message or after a malformed byte. */
   next(): boolean {
-    if (this.failed || this.position >= this.#end) return false;
-    const tag = this.#bytes[this.position];
+    if (this.failed || this.position >= this.end) return false;
+    const tag = this.data[this.position];
     if (tag < 128) {
       this.position++;
       this.field = tag >>> 3;
       this.wireType = tag & 7;
     } else {
-      this.#varint();
-      if (this.#high !== 0) this.failed = true;
-      this.field = this.#low >>> 3;
-      this.wireType = this.#low & 7;
+      this.varint();
+      if (this.high !== 0) this.failed = true;
+      this.field = this.low >>> 3;
+      this.wireType = this.low & 7;
     }
     if (this.field === 0) this.failed = true;
     return !this.failed;
@@ -212,14 +212,14 @@ export class ProtoReader {
 
   /** Value of a varint field as int64; beyond 2^53 the low bits are lost. */
   int64(): number {
-    if (this.wireType !== 0) return this.#mismatch();
-    const first = this.#bytes[this.position];
-    if (first < 128 && this.position < this.#end) {
+    if (this.wireType !== VARINT) return this.mismatch(this.wireType, VARINT);
+    const first = this.data[this.position];
+    if (first < 128 && this.position < this.end) {
       this.position++;
       return first;
     }
-    this.#varint();
-    return (this.#high | 0) * TWO_32 + this.#low;
+    this.varint();
+    return (this.high | 0) * TWO_32 + this.low;
   }
 
   /** Value of a varint field as a signed bigint, exact. */
@@ -229,10 +229,14 @@ export class ProtoReader {
 
   /** Value of a varint field as an unsigned bigint, exact. */
   uint64Big(): bigint {
-    if (this.wireType !== 0) return BigInt(this.#mismatch());
-    this.#varint();
-    if (this.#high === 0) return BigInt(this.#low);
-    return (BigInt(this.#high) << 32n) | BigInt(this.#low);
+    if (this.wireType !== VARINT) return BigInt(this.mismatch(this.wireType, VARINT));
+    this.varint();
+    return this.lastVarint();
+  }
+
+  protected lastVarint(): bigint {
+    if (this.high === 0) return BigInt(this.low);
+    return (BigInt(this.high) << 32n) | BigInt(this.low);
   }
 
   /** Value of an enum field; values outside int32 fail. */
@@ -242,39 +246,27 @@ export class ProtoReader {
     return value;
   }
 
-  bool(): boolean {
-    if (this.wireType !== 0) return this.#mismatch() !== 0;
-    this.#varint();
-    return (this.#low | this.#high) !== 0;
+  bool(wire: number = this.wireType): boolean {
+    if (wire !== VARINT) return this.mismatch(wire, VARINT) !== 0;
+    this.varint();
+    return (this.low | this.high) !== 0;
   }
 
   /**
    * Steps over a length-delimited field.
    * @returns its length; its first byte is `position - length`.
    */
-  span(): number {
-    if (this.wireType !== 2) return this.#mismatch();
-    let length = this.#bytes[this.position];
-    if (length < 128 && this.position < this.#end) {
-      this.position++;
-    } else {
-      this.#varint();
-      length = this.#low;
-      if (this.#high !== 0) this.failed = true;
-    }
-    if (this.failed || length > this.#end - this.position) {
-      this.failed = true;
-      return 0;
-    }
+  span(wire: number = this.wireType): number {
+    const length = this.length(wire);
     this.position += length;
     return length;
   }
 
   /** @returns a view of a length-delimited field. */
-  bytes(): Uint8Array {
-    const length = this.span();
+  bytes(wire: number = this.wireType): Uint8Array {
+    const length = this.span(wire);
     if (length === 0) return EMPTY_BYTES;
-    return this.#bytes.subarray(this.position - length, this.position);
+    return this.data.subarray(this.position - length, this.position);
   }
 
   /** @returns the text of a length-delimited field. */
@@ -285,35 +277,52 @@ export class ProtoReader {
   /** @returns a reader of a nested message; the caller checks its `failed` */
   message(): ProtoReader {
     const length = this.span();
-    return new ProtoReader(this.#bytes, this.position - length, this.position);
+    return new ProtoReader(this.data, this.position - length, this.position);
   }
 
   /** Skips a field of any type; groups are rejected, because proto3 has none. */
-  skip(): void {
-    if (this.wireType === 0) this.#varint();
-    else if (this.wireType === 2) this.span();
-    else if (this.wireType === 1) this.#advance(8);
-    else if (this.wireType === 5) this.#advance(4);
-    else this.failed = true;
+  skip(wire: number = this.wireType): void {
+    if (wire === VARINT) this.varint();
+    else if (wire === DELIMITED) this.span(wire);
+    else if (wire === FIXED_64 || wire === FIXED_32) this.advance(wire === FIXED_64 ? 8 : 4);
+    else this.fail(`unknown wire type ${wire}`);
   }
 
-  #advance(count: number): void {
-    if (this.#end - this.position < count) this.failed = true;
-    else this.position += count;
-  }
-
-  #mismatch(): number {
+  /** Called for malformed input; a subclass can throw instead. @returns 0 */
+  protected fail(_problem: string): number {
     this.failed = true;
     return 0;
   }
 
-  /** Reads into the two 32-bit halves; at most ten bytes. */
-  #varint(): void {
+  protected mismatch(wire: number, wanted: number): number {
+    return this.fail(`wrong wire type ${wire}, want ${wanted}`);
+  }
+
+  protected advance(count: number): void {
+    if (this.end - this.position < count) this.fail(CUT_OFF);
+    else this.position += count;
+  }
+
+  /** Reads the length of a length-delimited field, which must end within the message. */
+  protected length(wire: number): number {
+    if (wire !== DELIMITED) return this.mismatch(wire, DELIMITED);
+    let length = this.data[this.position];
+    if (length < 128 && this.position < this.end) this.position++;
+    else {
+      this.varint();
+      if (this.high !== 0) return this.fail(CUT_OFF);
+      length = this.low;
+    }
+    return this.failed || length > this.end - this.position ? this.fail(CUT_OFF) : length;
+  }
+
+  /** Reads into `low` and `high`; bits beyond the 64th are dropped. */
+  protected varint(): void {
     let low = 0;
     let high = 0;
-    for (let shift = 0; shift < 70; shift += 7) {
-      if (this.position >= this.#end) break;
-      const byte = this.#bytes[this.position++];
+    let shift = 0;
+    for (; shift < 70 && this.position < this.end; shift += 7) {
+      const byte = this.data[this.position++];
       const part = byte & 127;
       if (shift < 28) low |= part << shift;
       else if (shift === 28) {
@@ -321,13 +330,11 @@ export class ProtoReader {
         high |= part >>> 4;
       } else high |= part << (shift - 32);
       if (byte < 128) {
-        this.#low = low >>> 0;
-        this.#high = high >>> 0;
+        this.low = low >>> 0;
+        this.high = high >>> 0;
         return;
       }
     }
-    this.failed = true;
-    this.#low = 0;
-    this.#high = 0;
+    this.low = this.high = this.fail(shift < 70 ? CUT_OFF : "varint is longer than ten bytes");
   }
 }

@@ -1,8 +1,17 @@
 /**
- * The protobuf wire format: varints, tags and length-delimited fields. Nested messages share one
- * buffer and one cursor. Errors: the reader throws Malformed, which the codecs of this directory
+ * The protobuf wire format with the rules of Kubernetes' generated Go code. Nested messages share
+ * one buffer and one cursor. Errors: the reader throws Malformed, which the codecs of this directory
  * turn into an outcome.
  */
+import {
+  DELIMITED,
+  FIXED_64,
+  ProtoReader,
+  putVarint,
+  putVarintBig,
+  VARINT,
+  varintSize,
+} from "../../../store/base/protobuf.ts";
 import { exactInteger, int64Of, type Integer } from "../large_integers.ts";
 import { decodeGoText } from "./go_utf8.ts";
 import { GrowingBytes } from "./growing_bytes.ts";
@@ -10,7 +19,7 @@ import { GrowingBytes } from "./growing_bytes.ts";
 /** Invalid protobuf; never thrown outside this directory. */
 export class Malformed extends Error {}
 
-export const [VARINT, FIXED_64, DELIMITED, FIXED_32] = [0, 1, 2, 5];
+export { DELIMITED, FIXED_64, VARINT };
 const [START_GROUP, END_GROUP] = [3, 4];
 /** Higher field numbers are read as this one, which no message has. */
 const HIGHEST_NUMBER = 2 ** 28;
@@ -25,47 +34,36 @@ const SHORT_TEXT = 64;
  */
 const recent = new Array<string>(8192).fill("");
 
-export class ProtobufReader {
-  readonly #bytes: Uint8Array;
-  #at = 0;
-  /** The end of the current message. */
-  #end: number;
-
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
-    this.#end = bytes.length;
-  }
-
+export class ProtobufReader extends ProtoReader {
   get done(): boolean {
-    return this.#at >= this.#end;
+    return this.position >= this.end;
   }
 
   /** @returns the field's number times 8, plus its wire type */
   tag(): number {
     const tag = this.anyTag();
-    if (tag < 8) throw new Malformed("bad field number");
-    return tag;
+    return tag < 8 ? this.fail("bad field number") : tag;
   }
 
   /** As `tag`, with 0 for an invalid number. Go reads the number as an int32. */
   anyTag(): number {
-    const start = this.#at;
-    const tag = this.#varint();
-    if (tag <= 0x7fffffff) return tag;
-    const number = Number(BigInt.asIntN(32, this.#exact(start) >> 3n));
-    return Math.max(0, Math.min(number, HIGHEST_NUMBER)) * 8 + (this.#bytes[start] & 7);
+    const { data, position } = this;
+    if (position < this.end && data[position] < 0x80) return data[this.position++];
+    this.varint();
+    const number = this.low >>> 3 | this.high << 29;
+    return Math.max(0, Math.min(number, HIGHEST_NUMBER)) * 8 + (this.low & 7);
   }
 
   /** Begins a map entry or a packed list. @returns the argument for `isBefore` */
   endOf(wire: number): number {
-    const length = this.#length(wire);
-    return this.#at + length;
+    const length = this.length(wire);
+    return this.position + length;
   }
 
   /** Go lets the last part extend further; overlapping entries could then multiply a body's size. */
   isBefore(end: number): boolean {
-    if (this.#at > end) throw new Malformed("a value extends beyond its map entry or packed list");
-    return this.#at < end;
+    if (this.position > end) this.fail("a value extends beyond its map entry or packed list");
+    return this.position < end;
   }
 
   /**
@@ -73,107 +71,53 @@ export class ProtobufReader {
    * @returns the argument for `leave`
    */
   enter(wire: number): number {
-    const outer = this.#end;
-    const length = this.#length(wire);
-    this.#end = this.#at + length;
+    const outer = this.end;
+    this.end = this.endOf(wire);
     return outer;
   }
 
   leave(outer: number): void {
-    this.#at = this.#end;
-    this.#end = outer;
-  }
-
-  bool(wire: number): boolean {
-    expectWire(wire, VARINT);
-    return this.#varint() !== 0;
+    this.position = this.end;
+    this.end = outer;
   }
 
   /** A signed integer of this many bits. */
   integer(wire: number, bits: 32 | 64): Integer {
-    expectWire(wire, VARINT);
-    const start = this.#at;
-    const value = this.#varint();
-    if (value <= 0x7fffffff || (bits === 64 && value <= Number.MAX_SAFE_INTEGER)) return value;
-    return exactInteger(BigInt.asIntN(bits, this.#exact(start)));
+    if (wire !== VARINT) this.mismatch(wire, VARINT);
+    this.varint();
+    const { low, high } = this;
+    if (bits === 32 || (high === 0 && low <= 0x7fffffff)) return low | 0;
+    return high < 2 ** 21
+      ? high * 2 ** 32 + low
+      : exactInteger(BigInt.asIntN(64, this.lastVarint()));
   }
 
   double(wire: number): number {
-    expectWire(wire, FIXED_64);
-    const start = this.#advance(8);
-    return new DataView(this.#bytes.buffer, this.#bytes.byteOffset + start).getFloat64(0, true);
-  }
-
-  /** A view, not a copy. */
-  bytes(wire: number): Uint8Array {
-    return this.#bytes.subarray(this.#advance(this.#length(wire)), this.#at);
+    if (wire !== FIXED_64) this.mismatch(wire, FIXED_64);
+    this.advance(8);
+    return new DataView(this.data.buffer, this.data.byteOffset).getFloat64(this.position - 8, true);
   }
 
   text(wire: number): string {
-    const length = this.#length(wire);
-    const start = this.#advance(length);
-    if (length > SHORT_TEXT) return decodeGoText(this.#bytes.subarray(start, this.#at));
-    return length === 0 ? "" : shortText(this.#bytes, start, this.#at);
+    const length = this.span(wire);
+    const { data, position } = this;
+    if (length > SHORT_TEXT) return decodeGoText(data.subarray(position - length, position));
+    return length === 0 ? "" : shortText(data, position - length, position);
   }
 
-  skip(wire: number): void {
-    if (wire === VARINT) this.#varint();
-    else if (wire === DELIMITED) this.#advance(this.#length(wire));
-    else if (wire === FIXED_64 || wire === FIXED_32) this.#advance(wire === FIXED_64 ? 8 : 4);
-    else if (wire === START_GROUP) this.#skipGroup();
-    else throw new Malformed(`unknown wire type ${wire}`);
-  }
-
-  #skipGroup(): void {
+  override skip(wire: number): void {
+    if (wire !== START_GROUP) return super.skip(wire);
     for (let depth = 1; depth > 0;) {
-      const wire = this.anyTag() & 7;
-      if (wire === START_GROUP) depth++;
-      else if (wire === END_GROUP) depth--;
-      else this.skip(wire);
+      const inner = this.anyTag() & 7;
+      if (inner === START_GROUP) depth++;
+      else if (inner === END_GROUP) depth--;
+      else super.skip(inner);
     }
   }
 
-  /** Unsigned; exact up to 2^53. */
-  #varint(): number {
-    const bytes = this.#bytes;
-    const start = this.#at;
-    if (start < this.#end && bytes[start] < 0x80) return bytes[this.#at++];
-    for (let value = 0, scale = 1; this.#at < start + 10; scale *= 0x80) {
-      const byte = bytes[this.#advance(1)];
-      value += (byte & 0x7f) * scale;
-      // Bits beyond the 64th are dropped.
-      if (byte < 0x80) return value < 2 ** 63 ? value : Number(this.#exact(start));
-    }
-    throw new Malformed("varint is longer than ten bytes");
+  protected override fail(problem: string): never {
+    throw new Malformed(problem);
   }
-
-  /** The varint that was just read. */
-  #exact(start: number): bigint {
-    let value = 0n;
-    for (let at = this.#at - 1; at >= start; at--) {
-      value = value << 7n | BigInt(this.#bytes[at] & 0x7f);
-    }
-    return BigInt.asUintN(64, value);
-  }
-
-  #length(wire: number): number {
-    expectWire(wire, DELIMITED);
-    const length = this.#varint();
-    if (length > this.#end - this.#at) throw new Malformed("unexpected end of data");
-    return length;
-  }
-
-  /** @returns the position before */
-  #advance(count: number): number {
-    const start = this.#at;
-    if (count > this.#end - start) throw new Malformed("unexpected end of data");
-    this.#at = start + count;
-    return start;
-  }
-}
-
-function expectWire(wire: number, wanted: number): void {
-  if (wire !== wanted) throw new Malformed(`wrong wire type ${wire}, want ${wanted}`);
 }
 
 function shortText(bytes: Uint8Array, start: number, end: number): string {
@@ -194,18 +138,6 @@ function shortText(bytes: Uint8Array, start: number, end: number): string {
   const codes = new Array<number>(end - start);
   for (let at = start; at < end; at++) codes[at - start] = bytes[at];
   return recent[place] = String.fromCharCode.apply(null, codes);
-}
-
-/** The length of a non-negative 32-bit integer as a varint. */
-export function varintBytes(value: number): number {
-  return value < 0x80 ? 1 : Math.ceil((32 - Math.clz32(value)) / 7);
-}
-
-/** Writes a non-negative 32-bit integer. @returns the position after it */
-export function writeVarint(bytes: Uint8Array, at: number, value: number): number {
-  for (; value >= 0x80; value >>>= 7) bytes[at++] = value & 0x7f | 0x80;
-  bytes[at] = value;
-  return at + 1;
 }
 
 /** Writes a message from start to end. */
@@ -233,13 +165,9 @@ export class ProtobufWriter extends GrowingBytes {
   /** @param value negative ones take ten bytes, in two's complement */
   integerField(number: number, value: Integer): void {
     this.#tag(number, VARINT, 10);
-    if (typeof value === "number" && value >= 0 && value <= 0x7fffffff) {
-      this.length = writeVarint(this.bytes, this.length, value);
-      return;
-    }
-    let rest = BigInt.asUintN(64, int64Of(value) ?? BigInt(value));
-    for (; rest >= 0x80n; rest >>= 7n) this.bytes[this.length++] = Number(rest & 0x7fn) | 0x80;
-    this.bytes[this.length++] = Number(rest);
+    this.length = typeof value === "number" && value >= 0 && value <= 0x7fffffff
+      ? putVarint(this.bytes, this.length, value)
+      : putVarintBig(this.bytes, this.length, int64Of(value) ?? BigInt(value));
   }
 
   /** Writes a zero, or a string or message without content. */
@@ -262,7 +190,7 @@ export class ProtobufWriter extends GrowingBytes {
   /** Writes the header of a field of the given length, whose bytes the caller appends. */
   fieldHead(number: number, length: number): void {
     this.#tag(number, DELIMITED, 5);
-    this.length = writeVarint(this.bytes, this.length, length);
+    this.length = putVarint(this.bytes, this.length, length);
   }
 
   stringField(number: number, value: string): void {
@@ -290,17 +218,17 @@ export class ProtobufWriter extends GrowingBytes {
 
   close(start: number, lengthBytes = 1): void {
     const size = this.length - start;
-    const shift = varintBytes(size) - lengthBytes;
+    const shift = varintSize(size) - lengthBytes;
     if (shift !== 0) {
       this.reserve(shift);
       this.bytes.copyWithin(start + shift, start, this.length);
       this.length += shift;
     }
-    writeVarint(this.bytes, start - lengthBytes, size);
+    putVarint(this.bytes, start - lengthBytes, size);
   }
 
   #encodedField(number: number, value: string): void {
-    const lengthBytes = varintBytes(value.length);
+    const lengthBytes = varintSize(value.length);
     const start = this.open(number, lengthBytes);
     // A UTF-16 unit takes at most three bytes.
     this.reserve(3 * value.length);
@@ -311,6 +239,6 @@ export class ProtobufWriter extends GrowingBytes {
   /** @param room bytes that the caller writes after it */
   #tag(number: number, wire: number, room: number): void {
     this.reserve(5 + room);
-    this.length = writeVarint(this.bytes, this.length, number * 8 + wire);
+    this.length = putVarint(this.bytes, this.length, number * 8 + wire);
   }
 }

@@ -3,13 +3,13 @@
  * watch event, a response and the item of a list are views of the same bytes.
  * Source: apimachinery runtime/serializer/protobuf; WatchEvent of meta/v1 generated.proto.
  */
+import { putVarint, varintSize } from "../../../../store/base/protobuf.ts";
 import { viewOfChanged } from "../../../api/schema/protobuf_changes.ts";
 import {
   envelopeAround,
   type Identity,
   viewOfMessage,
 } from "../../../api/schema/protobuf_encode.ts";
-import { varintBytes, writeVarint } from "../../../api/schema/protobuf_wire.ts";
 
 const LENGTH_BYTES = 4;
 /** The length, the type of the event, and the heads of two fields. */
@@ -63,8 +63,8 @@ export class EncodedObject {
 /** Writes the head of a frame right before the envelope. @returns the start of the frame */
 function writeHead(bytes: Uint8Array, type: string): number {
   const envelopeBytes = bytes.length - FRAME_HEAD_BYTES;
-  const objectBytes = 1 + varintBytes(envelopeBytes) + envelopeBytes;
-  const eventBytes = 2 + type.length + 1 + varintBytes(objectBytes) + objectBytes;
+  const objectBytes = 1 + varintSize(envelopeBytes) + envelopeBytes;
+  const eventBytes = 2 + type.length + 1 + varintSize(objectBytes) + objectBytes;
   const start = bytes.length - eventBytes - LENGTH_BYTES;
   let at = start;
   for (let shift = 24; shift >= 0; shift -= 8) bytes[at++] = eventBytes >>> shift;
@@ -72,8 +72,8 @@ function writeHead(bytes: Uint8Array, type: string): number {
   bytes[at++] = type.length;
   for (let i = 0; i < type.length; i++) bytes[at++] = type.charCodeAt(i);
   bytes[at++] = SECOND_FIELD;
-  at = writeVarint(bytes, at, objectBytes);
+  at = putVarint(bytes, at, objectBytes);
   bytes[at++] = FIRST_FIELD;
-  writeVarint(bytes, at, envelopeBytes);
+  putVarint(bytes, at, envelopeBytes);
   return start;
 }

@@ -3,6 +3,7 @@
  * retains.
  * Source: apimachinery runtime/serializer/protobuf, meta/v1 generated.proto.
  */
+import { putVarint, varintSize } from "../../../../store/base/protobuf.ts";
 import type { KubeObject, ListMeta } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { typeInfo, typeOfKind } from "../../../api/schema/fields.ts";
@@ -11,7 +12,7 @@ import {
   envelopeAround,
   type Identity,
 } from "../../../api/schema/protobuf_encode.ts";
-import { ProtobufWriter, varintBytes, writeVarint } from "../../../api/schema/protobuf_wire.ts";
+import { ProtobufWriter } from "../../../api/schema/protobuf_wire.ts";
 import { StoredObject } from "../../cache/stored_object.ts";
 import { joinBytes } from "../../../../store/base/join_bytes.ts";
 import { type SliceClock, TimeSlice } from "../../time_slice.ts";
@@ -129,14 +130,14 @@ function derivedMessages(resource: Resource, isPartial: boolean): (item: Item) =
 const ITEMS_TAG = 0x12;
 
 function itemHeadBytes(length: number): number {
-  return 1 + varintBytes(length);
+  return 1 + varintSize(length);
 }
 
 /** The tag, and the length as a varint. */
 function itemHead(length: number): Uint8Array {
   const head = new Uint8Array(itemHeadBytes(length));
   head[0] = ITEMS_TAG;
-  writeVarint(head, 1, length);
+  putVarint(head, 1, length);
   return head;
 }
 
