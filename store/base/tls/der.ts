@@ -17,17 +17,25 @@ export function contentOf(value: Uint8Array): Uint8Array {
   return value.subarray(startOf(value));
 }
 
-/** @param value a sequence or another constructed value, which a parser has already accepted */
+/** @param value a constructed value. Unless a parser has accepted it, check with `isWhole` */
 export function membersOf(value: Uint8Array): Uint8Array[] {
   const members: Uint8Array[] = [];
-  for (let rest = contentOf(value); rest.length > 0;) {
-    const start = startOf(rest);
-    const size = start === 2 ? rest.subarray(1, 2) : rest.subarray(2, start);
-    const end = start + size.reduce((sum, byte) => sum * 256 + byte, 0);
-    members.push(rest.subarray(0, end));
-    rest = rest.subarray(end);
+  for (let rest = contentOf(value); rest.length > 0; rest = rest.subarray(sizeOf(rest))) {
+    members.push(rest.subarray(0, sizeOf(rest)));
   }
   return members;
+}
+
+/** True if a value has a definite length, and all of its bytes. */
+export function isWhole(value: Uint8Array): boolean {
+  return value[1] !== 0x80 && sizeOf(value) === value.length;
+}
+
+/** With the tag and the length. */
+function sizeOf(value: Uint8Array): number {
+  const start = startOf(value);
+  const length = value.subarray(start === 2 ? 1 : 2, start);
+  return start + length.reduce((sum, byte) => sum * 256 + byte, 0);
 }
 
 function startOf(value: Uint8Array): number {

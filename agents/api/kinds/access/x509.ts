@@ -3,12 +3,21 @@
  * signature.
  * Source: RFC 7468 (PEM), X.690 (DER), RFC 5280 (certificates), RFC 2986 (requests).
  */
+import {
+  BIT_STRING,
+  BOOLEAN,
+  contentOf,
+  isWhole,
+  membersOf as splitSequence,
+  OID,
+  SEQUENCE,
+} from "../../../../store/base/tls/der.ts";
 import { parseTime } from "../../time.ts";
 
 export interface PemBlock {
   readonly type: string;
   readonly hasHeaders: boolean;
-  /** One character per byte, as all DER in this file. */
+  /** One character per byte, as all DER that this file exports. */
   readonly der: string;
 }
 
@@ -27,15 +36,7 @@ export type KeyAlgorithm =
   | { readonly kind: "ECDSA"; readonly curve: string }
   | { readonly kind: "RSA"; readonly bits: number };
 
-interface Element {
-  readonly tag: number;
-  readonly content: string;
-  /** With tag and length. */
-  readonly whole: string;
-}
-
-const [BOOLEAN, BIT_STRING, OID, UTC_TIME, SEQUENCE] = [0x01, 0x03, 0x06, 0x17, 0x30];
-const [VERSION, EXTENSIONS, EMAIL_ADDRESS, DNS_NAME] = [0xa0, 0xa3, 0x81, 0x82];
+const [UTC_TIME, VERSION, EXTENSIONS, EMAIL_ADDRESS, DNS_NAME] = [0x17, 0xa0, 0xa3, 0x81, 0x82];
 
 // Object identifiers, as the hexadecimal digits of their DER.
 const BASIC_CONSTRAINTS = "551d13";
@@ -77,52 +78,42 @@ export function readPemBlocks(text: string): PemBlock[] {
   return blocks;
 }
 
-/** @returns the elements that follow each other; none if the bytes are not DER. */
-function readElements(der = ""): Element[] {
-  const elements: Element[] = [];
-  for (let at = 0; at < der.length;) {
-    const first = der.charCodeAt(at + 1);
-    const start = at + 2 + (first > 0x80 ? first - 0x80 : 0);
-    let length = first < 0x80 ? first : 0;
-    for (let i = at + 2; i < start; i++) length = length * 256 + der.charCodeAt(i);
-    const end = start + length;
-    // A missing byte makes the end NaN.
-    if (first === 0x80 || !(end <= der.length)) return [];
-    const [content, whole] = [der.slice(start, end), der.slice(at, end)];
-    elements.push({ tag: der.charCodeAt(at), content, whole });
-    at = end;
-  }
-  return elements;
+const bytesOf = (der: string) => Uint8Array.from(der, (byte) => byte.charCodeAt(0));
+const textOf = (bytes: Uint8Array) =>
+  Array.from(bytes, (byte) => String.fromCharCode(byte)).join("");
+
+/** The members of bytes that are exactly one sequence; none if they are malformed. */
+function membersOf(value: Uint8Array | undefined): Uint8Array[] {
+  const members = value?.[0] === SEQUENCE && isWhole(value) ? splitSequence(value) : [];
+  return members.every(isWhole) ? members : [];
 }
 
-/** The members of bytes that are exactly one sequence. */
-function membersOf(der: string | undefined): Element[] {
-  const [only, ...others] = readElements(der);
-  return only?.tag === SEQUENCE && others.length === 0 ? readElements(only.content) : [];
+/** As `membersOf`, for a sequence within a value. */
+function wrappedMembers(value: Uint8Array | undefined, offset = 0): Uint8Array[] {
+  return membersOf(value && contentOf(value).subarray(offset));
 }
 
-function identifierOf(element: Element | undefined): string {
-  if (element?.tag !== OID) return "";
-  return [...element.content].map((byte) => byte.charCodeAt(0).toString(16).padStart(2, "0"))
-    .join("");
+function identifierOf(value: Uint8Array | undefined): string {
+  return value?.[0] === OID ? contentOf(value).toHex() : "";
 }
 
 /** The members of the signed part of a certificate or request. */
-function signedMembers(der: string): Element[] {
-  const [signed, algorithm, signature, ...others] = membersOf(der);
-  const isSigned = algorithm?.tag === SEQUENCE && signature?.tag === BIT_STRING;
-  return isSigned && others.length === 0 ? membersOf(signed.whole) : [];
+function signedMembers(der: string): Uint8Array[] {
+  const [signed, algorithm, signature, ...others] = membersOf(bytesOf(der));
+  const isSigned = algorithm?.[0] === SEQUENCE && signature?.[0] === BIT_STRING;
+  return isSigned && others.length === 0 ? membersOf(signed) : [];
 }
 
-function isPublicKey(element: Element | undefined): element is Element {
-  const [algorithm, key] = membersOf(element?.whole);
-  return algorithm?.tag === SEQUENCE && key?.tag === BIT_STRING;
+function isPublicKey(element: Uint8Array | undefined): element is Uint8Array {
+  const [algorithm, key] = membersOf(element);
+  return algorithm?.[0] === SEQUENCE && key?.[0] === BIT_STRING;
 }
 
-function millisOf(element: Element | undefined): number | null {
+function millisOf(element: Uint8Array | undefined): number | null {
   if (element === undefined) return null;
-  const century = element.tag !== UTC_TIME ? "" : element.content < "50" ? "20" : "19";
-  const parts = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(century + element.content);
+  const text = textOf(contentOf(element));
+  const century = element[0] !== UTC_TIME ? "" : text < "50" ? "20" : "19";
+  const parts = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(century + text);
   if (parts === null) return null;
   const instant = parseTime(`${parts.slice(1, 4).join("-")}T${parts.slice(4).join(":")}Z`);
   return instant === null ? null : instant.seconds * 1000;
@@ -131,20 +122,19 @@ function millisOf(element: Element | undefined): number | null {
 /** @returns null for bytes that are not an X.509 certificate. */
 export function readCertificate(der: string): Certificate | null {
   const members = signedMembers(der);
-  const [, , , validity, , publicKey] = members.slice(members[0]?.tag === VERSION ? 1 : 0);
-  const [notBefore, notAfter] = membersOf(validity?.whole);
+  const [, , , validity, , publicKey] = members.slice(members[0]?.[0] === VERSION ? 1 : 0);
+  const [notBefore, notAfter] = membersOf(validity);
   const [notBeforeMillis, notAfterMillis] = [millisOf(notBefore), millisOf(notAfter)];
   if (notBeforeMillis === null || notAfterMillis === null || !isPublicKey(publicKey)) return null;
-  const extensions = membersOf(members.find(({ tag }) => tag === EXTENSIONS)?.content)
-    .map(({ whole }) => membersOf(whole));
+  const extensions = wrappedMembers(members.find(([tag]) => tag === EXTENSIONS)).map(membersOf);
   const extension = (identifier: string) =>
-    membersOf(extensions.find(([id]) => identifierOf(id) === identifier)?.at(-1)?.content);
+    wrappedMembers(extensions.find(([id]) => identifierOf(id) === identifier)?.at(-1));
   const names = (wanted: number) =>
-    extension(ALTERNATIVE_NAMES).filter(({ tag }) => tag === wanted).map(({ content }) => content);
+    extension(ALTERNATIVE_NAMES).filter(([tag]) => tag === wanted).map(contentOf).map(textOf);
   const [flag] = extension(BASIC_CONSTRAINTS);
   return {
-    publicKey: publicKey.whole,
-    isCa: flag?.tag === BOOLEAN && flag.content === "\xff",
+    publicKey: textOf(publicKey),
+    isCa: flag?.[0] === BOOLEAN && contentOf(flag).toHex() === "ff",
     notBeforeMillis,
     notAfterMillis,
     dnsNames: names(DNS_NAME),
@@ -155,17 +145,17 @@ export function readCertificate(der: string): Certificate | null {
 /** @returns the SubjectPublicKeyInfo; null for bytes that are not a PKCS#10 request. */
 export function readRequestedKey(der: string): string | null {
   const [, , publicKey] = signedMembers(der);
-  return isPublicKey(publicKey) ? publicKey.whole : null;
+  return isPublicKey(publicKey) ? textOf(publicKey) : null;
 }
 
 /** @param publicKey SubjectPublicKeyInfo. */
 export function algorithmOf(publicKey: string): KeyAlgorithm {
-  const [algorithm, key] = membersOf(publicKey);
-  const [identifier, parameters] = membersOf(algorithm?.whole).map(identifierOf);
+  const [algorithm, key] = membersOf(bytesOf(publicKey));
+  const [identifier, parameters] = membersOf(algorithm).map(identifierOf);
   if (identifier === ED25519) return { kind: "Ed25519" };
   if (identifier === ECDSA) return { kind: "ECDSA", curve: CURVES.get(parameters) ?? "unknown" };
   // A bit string starts with its number of unused bits.
-  const modulus = membersOf(key?.content.slice(1))[0]?.content;
+  const modulus = wrappedMembers(key, 1).map(contentOf).at(0);
   if (identifier !== RSA || modulus === undefined) return { kind: "unknown" };
-  return { kind: "RSA", bits: 8 * (modulus.length - (modulus.startsWith("\0") ? 1 : 0)) };
+  return { kind: "RSA", bits: 8 * (modulus.length - (modulus[0] === 0 ? 1 : 0)) };
 }
