@@ -4,6 +4,7 @@
  * Source: the CEL language definition, section Standard Definitions; errors worded as cel-go words
  * them.
  */
+import { joinBytes } from "../../store/base/join_bytes.ts";
 import { compare, equal, identity } from "./equality.ts";
 import { compares, type Cost, type Declaration, global, nominal } from "./functions.ts";
 import { isTimestamp } from "./library/clock_text.ts";
@@ -105,7 +106,9 @@ const arithmetic: readonly Declaration[] = [
   global("_+_", [UINT, UINT], UINT, (a: Uint, b: Uint) => checkedUint(a.amount + b.amount)),
   global("_+_", [DOUBLE, DOUBLE], DOUBLE, (a: number, b: number) => a + b),
   global("_+_", [STRING, STRING], STRING, (a: string, b: string) => a + b, { cost: copies }),
-  global("_+_", [BYTES, BYTES], BYTES, joinBytes, { cost: copies }),
+  global("_+_", [BYTES, BYTES], BYTES, (a: Uint8Array, b: Uint8Array) => joinBytes([a, b]), {
+    cost: copies,
+  }),
   global("_+_", [listOf(A), listOf(A)], listOf(A), joined),
   global(
     "_+_",
@@ -158,13 +161,6 @@ const arithmetic: readonly Declaration[] = [
   global("-_", [DOUBLE], DOUBLE, (a: number) => -a),
   global("!_", [BOOL], BOOL, (a: boolean) => !a),
 ];
-
-function joinBytes(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(a.length + b.length);
-  bytes.set(a);
-  bytes.set(b, a.length);
-  return bytes;
-}
 
 const NUMBERS = [INT, UINT, DOUBLE];
 const ORDERED: readonly (readonly [CelType, CelType])[] = [

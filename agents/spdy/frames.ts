@@ -3,6 +3,7 @@
  * Errors: `FrameReader.push` throws SpdyError for bytes that are not a frame of this version.
  * Source: SPDY draft 3.1, sections 2.2 and 2.6.
  */
+import { joinBytes } from "../../store/base/join_bytes.ts";
 
 export const FLAG_FIN = 1;
 
@@ -48,7 +49,7 @@ export class FrameReader {
 
   /** @returns the frames that are whole now; payloads are copies */
   push(bytes: Uint8Array): Frame[] {
-    const all = join(this.#pending, bytes);
+    const all = this.#pending.length === 0 ? bytes : joinBytes([this.#pending, bytes]);
     const view = new DataView(all.buffer, all.byteOffset, all.length);
     const frames: Frame[] = [];
     let at = 0;
@@ -74,14 +75,6 @@ function parseFrame(word: number, flags: number, payload: Uint8Array): Frame {
   const version = (word >>> 16) & 0x7fff;
   if (version !== VERSION) throw new SpdyError(`a frame of version ${version}`);
   return { kind: "control", type: word & 0xffff, flags, payload };
-}
-
-function join(a: Uint8Array, b: Uint8Array): Uint8Array {
-  if (a.length === 0) return b;
-  const out = new Uint8Array(a.length + b.length);
-  out.set(a);
-  out.set(b, a.length);
-  return out;
 }
 
 export function formatData(streamId: number, payload: Uint8Array, fin = false): Uint8Array {

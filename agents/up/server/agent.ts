@@ -4,6 +4,7 @@
  */
 import { createHash, X509Certificate } from "node:crypto";
 import { join } from "node:path";
+import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import { configMaps } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import { writeSecret } from "../../apiserver/auth/ca.ts";
@@ -31,7 +32,6 @@ import { type Invitation, type Membership, planJoin } from "./plan_join.ts";
 
 /** File in the data directory with the URLs of the cluster's servers. */
 const SERVERS_FILE = "servers.json";
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^]+?-----END CERTIFICATE-----/g;
 const ADVICE: ServerAdvice = {
   unreachable: "start a server of the cluster; if it has another address now, change --server here",
   rejected:
@@ -157,7 +157,7 @@ async function readMembership(kubeconfig: string, notes: string): Promise<Member
   const subject = certificate === undefined ? "" : new X509Certificate(certificate).subject;
   return {
     server,
-    caHashes: (ca.match(CERTIFICATE) ?? []).map(hashCertificate),
+    caHashes: pemBlocks(ca, "certificate").map(hashCertificate),
     nodeName: /^CN=system:node:(.+)$/m.exec(subject)?.[1] ?? null,
     joinedWith: await Deno.readTextFile(notes).catch(() => null),
   };

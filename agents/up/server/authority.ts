@@ -4,13 +4,13 @@
  */
 import { X509Certificate } from "node:crypto";
 import { request } from "node:https";
+import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import { parseYaml } from "../../api/text/yaml.ts";
 import { aheadOf, CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { JoinToken } from "./join_token.ts";
 
 const PATH = "/api/v1/namespaces/kube-public/configmaps/cluster-info";
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^]+?-----END CERTIFICATE-----/g;
 const TIMEOUT_MILLIS = 10_000;
 
 /** SHA-256 of a certificate's DER, hexadecimal. */
@@ -45,7 +45,7 @@ export async function fetchAuthority(server: string, { caHash }: JoinToken): Pro
   }
   // A new CA is not trusted blindly: the server's certificate chain connects it with that of the
   // token.
-  const known = ca.match(CERTIFICATE)?.find((one) => hashCertificate(one) === caHash);
+  const known = pemBlocks(ca, "certificate").find((one) => hashCertificate(one) === caHash);
   if (known !== undefined) return `${known}\n`;
   throw new StartupError(
     `${server} belongs to another cluster than the token, or its CA was replaced`,

@@ -3,6 +3,7 @@
  * off is copied.
  * Source: RFC 9113 sections 3.4, 4.1 and 6.10.
  */
+import { joinBytes } from "../join_bytes.ts";
 import {
   CLIENT_PREFACE,
   DEFAULT_FRAME_SIZE,
@@ -144,12 +145,7 @@ export class BlockAssembler {
 
   /** @returns the whole block; the assembler is free again */
   finish(): Uint8Array {
-    const whole = new Uint8Array(this.#bytes);
-    let at = 0;
-    for (const part of this.#parts) {
-      whole.set(part, at);
-      at += part.length;
-    }
+    const whole = joinBytes(this.#parts, this.#bytes);
     this.#parts = [];
     this.streamId = 0;
     return whole;

@@ -3,7 +3,8 @@
  * under way, so a slow client or a busy server stops the other end as a TCP window would.
  */
 import { setImmediate } from "node:timers";
-import { type Channel, concat } from "../threads/channel.ts";
+import { joinBytes } from "../join_bytes.ts";
+import type { Channel } from "../threads/channel.ts";
 import type { ByteSocket, PeerIdentity } from "../http2/socket.ts";
 import { Message } from "./messages.ts";
 
@@ -126,7 +127,7 @@ export class RelayedSocket implements ByteSocket {
   /** Delivers the queued bytes, then the end. */
   #continue(): void {
     if (this.#isReading || this.#onRead === null) return;
-    if (this.#queue.length > 0) this.#read(concat(this.#queue.splice(0)));
+    if (this.#queue.length > 0) this.#read(joinBytes(this.#queue.splice(0)));
     if (this.#isReading || !this.#hasEnded) return;
     const onEnd = this.#onEnd;
     this.#onEnd = null;

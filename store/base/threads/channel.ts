@@ -7,6 +7,7 @@
  * Records start at multiples of eight, because V8 copies shared memory byte by byte unless source
  * and target are equally aligned.
  */
+import { joinBytes } from "../join_bytes.ts";
 
 /** `bytes` is valid only during the call, unless that calls `retain`. */
 export type OnMessage = (kind: number, id: number, bytes: Uint8Array) => void;
@@ -169,7 +170,7 @@ export class Channel {
       at += recordBytes(length);
       if (kind & PARTIAL) this.#parts.push(bytes.slice());
       else if (this.#parts.length === 0) this.#onMessage(kind, id, bytes);
-      else this.#onMessage(kind, id, concat([...this.#parts.splice(0), bytes]));
+      else this.#onMessage(kind, id, joinBytes([...this.#parts.splice(0), bytes]));
     }
   }
 }
@@ -177,12 +178,6 @@ export class Channel {
 /** A multiple of the head's length, so that a head always fits before the end of the ring. */
 function recordBytes(length: number): number {
   return HEAD_BYTES + ((length + HEAD_BYTES - 1) & -HEAD_BYTES);
-}
-
-export function concat(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const joined = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  parts.reduce((at, part) => (joined.set(part, at), at + part.length), 0);
-  return joined;
 }
 
 const encoder = new TextEncoder();

@@ -2,6 +2,7 @@
  * A queue of keys below a prefix, one for each lease: the first holds the lock or leads.
  * Source: etcd client/v3/concurrency; the keys are the same, so that its users share the queue.
  */
+import { joinBytes } from "../../base/join_bytes.ts";
 import { encodeLeaseGrant } from "../../mvcc/admin_codec.ts";
 import type { ApplyOutcome, Identity } from "../../mvcc/outcome.ts";
 import { ProtoWriter } from "../../base/protobuf.ts";
@@ -67,7 +68,7 @@ export class KeyQueue {
     value: Uint8Array = NOTHING,
   ): Promise<{ readonly place: Place; readonly value: Uint8Array }> {
     const id = lease === 0n ? await this.#grant() : lease;
-    const key = joined(name, encoder.encode(`/${id.toString(16)}`));
+    const key = joinBytes([name, encoder.encode(`/${id.toString(16)}`)]);
     const found = await this.ifCreated({ key, createRevision: 0, lease: id }, [
       { kind: "put", key, value, lease: id },
     ], [{ kind: "range", key }]);
@@ -217,17 +218,10 @@ export function respondOnce(
 export function placesOf(name: Uint8Array): RangeRequest {
   return {
     kind: "range",
-    key: joined(name, encoder.encode("/")),
-    rangeEnd: joined(name, encoder.encode("0")),
+    key: joinBytes([name, encoder.encode("/")]),
+    rangeEnd: joinBytes([name, encoder.encode("0")]),
     sortTarget: "create",
     sortOrder: "ascend",
     limit: 1,
   };
-}
-
-function joined(first: Uint8Array, second: Uint8Array): Uint8Array {
-  const whole = new Uint8Array(first.length + second.length);
-  whole.set(first);
-  whole.set(second, first.length);
-  return whole;
 }
