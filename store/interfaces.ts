@@ -2,6 +2,7 @@
  * Every effect of the store as an interface: disk, peers, time, randomness, log. Errors are passed
  * on; each method documents what it throws.
  */
+import type { Log, LogLevel } from "./base/log_limit.ts";
 import type { TlsFiles } from "./member/config.ts";
 import type { Message } from "./raft/types.ts";
 
@@ -117,9 +118,4 @@ export interface Timer {
   soon(callback: () => void): void;
 }
 
-export type LogLevel = "debug" | "info" | "warn" | "error";
-
-/** Structured log; values must never hold a secret. */
-export interface Log {
-  (level: LogLevel, message: string, fields?: Record<string, unknown>): void;
-}
+export type { Log, LogLevel };

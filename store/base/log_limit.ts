@@ -3,7 +3,13 @@
  * immediately, then at most one per minute, with the number of suppressed ones. Kinds are limited
  * independently, up to a maximum number of kinds. It uses no timers.
  */
-import type { Log } from "../interfaces.ts";
+
+export type LogLevel = "debug" | "info" | "warn" | "error";
+
+/** Structured log; values must never hold a secret. */
+export interface Log {
+  (level: LogLevel, message: string, fields?: Record<string, unknown>): void;
+}
 
 const PERIOD_MILLIS = 60_000;
 /** Most kinds that are limited separately, as a client may be able to invent new ones. */

@@ -1,10 +1,7 @@
-/**
- * Servers of `node:net`, `node:tls` and `node:https` that keep accepting connections. In Deno such
- * a server stops accepting, without an event, once accepting fails, as it does while the process
- * has too many open files. `Deno.listen` recovers by itself.
- */
+/** Servers of `node:net`, `node:tls` and `node:https` that keep accepting, in bounded memory. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Server, Socket } from "node:net";
+import { acceptedSocketOf, closeSlowHandshakes, resumeAccepting } from "./deno/sockets.ts";
 import { CONNECTION_BYTES, ConnectionBudget } from "./connection_budget.ts";
 import { enableTlsBackpressure } from "./deno/tls_backpressure.ts";
 
@@ -17,16 +14,9 @@ export const HANDSHAKE_MILLIS = 32_000;
 export const HANDSHAKE_LIMIT = { handshakeTimeout: HANDSHAKE_MILLIS } as const;
 
 const RESUME_MILLIS = 1_000;
-/** Connections that wait to be accepted; Node's default. */
-const BACKLOG = 511;
 
 const TOO_MANY_OPEN_FILES = "too many open files: new connections have to wait; " +
   "raise the limit with ulimit -n, or LimitNOFILE of the systemd unit";
-
-interface NodeHandle {
-  /** On a socket that listens already it only resumes accepting. */
-  listen?(backlog: number): number;
-}
 
 /**
  * Resumes accepting once a second, for as long as the server listens. On a TLS server it also closes
@@ -39,29 +29,17 @@ export function keepAccepting(
   server: Server,
   onExhausted: (detail: string) => void = () => {},
 ): () => void {
+  enableTlsBackpressure();
   closeSlowHandshakes(server);
   let wasExhausted = false;
   const timer = setInterval(() => {
-    const { _handle } = server as Server & { readonly _handle?: NodeHandle | null };
-    if (_handle) _handle.listen?.(BACKLOG);
-    else clearInterval(timer);
+    if (!resumeAccepting(server)) clearInterval(timer);
     const isExhausted = hasTooManyOpenFiles();
     if (isExhausted && !wasExhausted) onExhausted(TOO_MANY_OPEN_FILES);
     wasExhausted = isExhausted;
   }, RESUME_MILLIS);
   Deno.unrefTimer(timer);
   return () => clearInterval(timer);
-}
-
-/**
- * Closes the connections whose TLS handshake takes too long, which Deno only reports. Every TLS
- * server passes here, so it also makes paused sockets stop reading.
- */
-export function closeSlowHandshakes(server: Server): void {
-  enableTlsBackpressure();
-  server.on("tlsClientError", (error: Error, socket: Socket) => {
-    if (error.message === "TLS handshake timeout") socket.destroy();
-  });
 }
 
 /**
@@ -76,8 +54,8 @@ export function limitHandshakes(server: Server): (socket: Socket) => void {
     socket.once("close", () => budget.delete(socket));
     budget.add(socket, { weigh: () => CONNECTION_BYTES, close: () => void socket.destroy() });
   });
-  server.prependListener("secureConnection", (socket: Socket & { readonly _parent: Socket }) => {
-    budget.delete(socket._parent);
+  server.prependListener("secureConnection", (socket: Socket) => {
+    budget.delete(acceptedSocketOf(socket));
   });
   return (socket) => budget.delete(socket);
 }

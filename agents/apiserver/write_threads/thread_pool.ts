@@ -2,7 +2,7 @@
  * Starts write threads under load, and ends them when it is over. A thread takes 40 to 75 MB, and
  * delays a single write, so a quiet server has none.
  */
-import { canStartWorker } from "../../../store/base/threads/worker_channel.ts";
+import { canStartWorker } from "../../../store/base/deno/worker_start.ts";
 import type { Dependencies } from "../dependencies.ts";
 import type { WriteThreadSettings } from "./messages.ts";
 import { WriteThread } from "./write_thread.ts";

@@ -6,10 +6,10 @@ const SEGMENT_BYTES = 4 * 1024 * 1024;
 const TOTAL_BYTES = 200 * 1024 * 1024;
 
 /** Allocates large and small buffers alternately, and frees the large ones. Prints the growth. */
-function programOf(largeBytes: number, trimMillis: number): string {
+function programOf(largeBytes: number, trimMillis: number | null): string {
   return `
     import { returnFreedMemory } from "${new URL("./returned_memory.ts", import.meta.url)}";
-    const stop = returnFreedMemory(${trimMillis});
+    const stop = ${trimMillis === null ? "() => {}" : `returnFreedMemory(${trimMillis})`};
     const small = [];
     const useLarge = () => {
       const large = [];
@@ -32,7 +32,7 @@ function programOf(largeBytes: number, trimMillis: number): string {
   `;
 }
 
-async function growthOf(largeBytes: number, trimMillis: number): Promise<number> {
+async function growthOf(largeBytes: number, trimMillis: number | null): Promise<number> {
   const program = programOf(largeBytes, trimMillis);
   const args = ["eval", "--no-config", "--v8-flags=--expose-gc", program];
   const { code, stdout, stderr } = await run(Deno.execPath(), args);
@@ -48,4 +48,9 @@ Deno.test("freed segments of the store leave the process immediately", async () 
 Deno.test("freed buffers between used ones leave the process once it is quiet", async () => {
   const growth = await growthOf(64 * 1024, 500);
   assert(growth < TOTAL_BYTES / 2, `${growth} bytes more than before`);
+});
+
+Deno.test("Deno: freed buffers between used ones stay in the process", async () => {
+  const growth = await growthOf(64 * 1024, null);
+  assert(growth > TOTAL_BYTES / 2, `${growth} bytes more than before`);
 });

@@ -1,8 +1,10 @@
 /** The TLS settings of HTTP/2 servers, the same on the main thread and on socket threads. */
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
+import { closeSlowHandshakes } from "../deno/sockets.ts";
+import { enableTlsBackpressure } from "../deno/tls_backpressure.ts";
 import { setServerTls, verifyClients } from "../tls/client_certificate.ts";
-import { closeSlowHandshakes, HANDSHAKE_LIMIT, limitHandshakes } from "../node_server.ts";
+import { HANDSHAKE_LIMIT, limitHandshakes } from "../node_server.ts";
 
 export interface TlsServerConfig {
   /** PEM chain of the server. */
@@ -45,6 +47,7 @@ export function createTlsServer(tls: TlsServerConfig, { onSecure, onError }: Tls
   server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
     onError(handshakeProblem(error), addressOf(socket));
   });
+  enableTlsBackpressure();
   closeSlowHandshakes(server);
   limitHandshakes(server);
   return server;

@@ -1,5 +1,6 @@
 /** One socket thread and its connections, as the main thread sees them. */
 import type { Socket } from "node:net";
+import { duplicate } from "../deno/sockets.ts";
 import { decodeJson, encodeJson } from "../threads/channel.ts";
 import { connectWorker, type WorkerChannel } from "../threads/worker_channel.ts";
 import type { ByteSocket } from "../http2/socket.ts";
@@ -115,14 +116,4 @@ export class SocketThread {
     for (const socket of this.#waiting?.splice(0) ?? []) this.#handlers.onOwn(socket);
     this.#onClosed?.();
   }
-}
-
-/**
- * Sockets can't be transferred to workers, so this uses the function with which Deno sends them to
- * child processes.
- * @returns another file descriptor of the socket; negative if there is none
- */
-function duplicate(socket: Socket): number {
-  const { _handle } = socket as Socket & { readonly _handle?: { fdForIpc?(): number } | null };
-  return _handle?.fdForIpc?.() ?? -1;
 }

@@ -4,7 +4,7 @@
  * without the delay of another thread.
  */
 import type { Socket } from "node:net";
-import { canStartWorker } from "../threads/worker_channel.ts";
+import { canStartWorker } from "../deno/worker_start.ts";
 import type { TlsServerConfig } from "../http2/tls_server.ts";
 import { type SocketHandlers, SocketThread } from "./socket_thread.ts";
 

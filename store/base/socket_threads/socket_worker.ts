@@ -3,7 +3,8 @@
  * that it is given, and relays their plain bytes. The bytes are opaque here.
  */
 import { Socket } from "node:net";
-import type { Server, TLSSocket } from "node:tls";
+import type { Server } from "node:tls";
+import { acceptedSocketOf } from "../deno/sockets.ts";
 import { HANDSHAKE_MILLIS } from "../node_server.ts";
 import { Channel, type ChannelEnd, decodeJson, encodeJson } from "../threads/channel.ts";
 import type { WorkerStart } from "../threads/worker_channel.ts";
@@ -23,7 +24,7 @@ interface Connection {
 class Relay {
   readonly #channel: Channel;
   readonly #connections = new Map<number, Connection>();
-  /** The ID of each accepted socket, which a TLS socket names as its `_parent`. */
+  /** The ID of each accepted socket. */
   readonly #ids = new WeakMap<Socket, number>();
   /** Null on a port without TLS. */
   #tls: Server | null = null;
@@ -49,8 +50,7 @@ class Relay {
     if (this.#tls !== null) return setTls(this.#tls, config);
     this.#tls = createTlsServer(config, {
       onSecure: (socket) => {
-        const { _parent } = socket as TLSSocket & { readonly _parent: Socket };
-        this.#relay(this.#ids.get(_parent)!, socket, socketOfTls(socket));
+        this.#relay(this.#ids.get(acceptedSocketOf(socket))!, socket, socketOfTls(socket));
       },
       onError: (...problem: SocketProblem) =>
         this.#channel.send(Message.problem, 0, encodeJson(problem)),
