@@ -25,6 +25,8 @@ const USES_STORE = ["agents/apiserver/", "agents/lab/", "agents/up/"];
 const STORE = ["store/mod.ts", "store/client.ts", "store/memory_store.ts"];
 
 const TABLE: readonly Row[] = [
+  { from: "store/base/deno/", to: ["store/base/deno/"], packages: true },
+  { from: "store/base/", to: SHARED, packages: true },
   { from: "store/raft/", to: ["store/raft/"] },
   { from: "store/mvcc/", to: ["store/mvcc/", "store/crc32c.ts", "store/base/protobuf.ts"] },
   { from: "store/disk/record.ts", to: ["store/disk/record.ts", "store/crc32c.ts"] },

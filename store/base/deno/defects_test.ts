@@ -29,15 +29,7 @@ const PRELUDE = `
       return files;
     }
   };
-  /** Options of a request whose connection has served another one. */
-  const reused = async (server) => {
-    const options = { ...await listen(server), agent: new https.Agent({ keepAlive: true }) };
-    server.once("request", (_, response) => response.end());
-    const [response] = await once(https.get(options), "response");
-    await once(response.resume(), "end");
-    await pause(0);
-    return options;
-  };
+  const agent = new https.Agent({ keepAlive: true });
 `;
 
 /** The behaviour, and a program that returns true if Deno has it. */
@@ -88,18 +80,30 @@ const ROWS: readonly (readonly [string, string])[] = [
   [
     "a request on a reused connection ignores its signal",
     `const [server, aborter] = [https.createServer({ cert, key }), new AbortController()];
-    const request = https.get({ ...await reused(server), signal: aborter.signal });
+    const options = { ...await listen(server), agent };
+    server.once("request", (_, response) => response.end());
+    await once((await once(https.get(options), "response"))[0].resume(), "end");
+    await pause(0);
+    const request = https.get({ ...options, signal: aborter.signal });
     await once(server, "request");
     aborter.abort();
     return !await happens(once(request, "error"));`,
   ],
   [
-    "a body that is streamed over a reused connection is not sent",
-    `const server = https.createServer({ cert, key });
-    const request = https.request({ ...await reused(server), method: "POST" });
-    const received = once(server, "request").then(([message]) => once(message.resume(), "end"));
-    Readable.from([Buffer.from("a"), Buffer.from("b")]).pipe(request);
-    return !await happens(received);`,
+    "a request with a streamed body hangs on a reused connection",
+    `const server = https.createServer({ cert, key }, (message, response) =>
+      message.resume().on("end", () => response.end()));
+    const options = { ...await listen(server), agent, method: "POST", headers: { "content-length": 1 } };
+    const post = async () => {
+      const body = new Readable({ read() {} });
+      body.push("a");
+      body.push(null);
+      const [response] = await once(body.pipe(https.request(options)), "response");
+      await once(response.resume(), "end");
+      await pause(0);
+    };
+    await post();
+    return !await happens(post());`,
   ],
   [
     "a response in Latin-1 is written as UTF-8 over TLS",

@@ -7,7 +7,7 @@ export class BodyReader {
   readonly #isChunked: boolean;
   /** Bytes still to come of the body, or of the chunk. */
   #left: number;
-  /** What comes next in a chunked body. */
+  /** The next expected part of a chunked body. */
   #next: "size" | "data" | "break" | "trailer" = "size";
   isDone: boolean;
   /** Why the body is malformed, in the words of Go's client. */
