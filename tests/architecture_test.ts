@@ -34,7 +34,7 @@ const TABLE: readonly Row[] = [
   // A script that assembles the kernels; nothing imports it.
   { from: "scheduler/kernels/build.ts", to: ["scheduler/kernels/"], packages: true },
   { from: "scheduler/", to: ["scheduler/"] },
-  { from: "agents/lab/", to: ["agents/", "scheduler/mod.ts", ...STORE], packages: true },
+  { from: "agents/lab/", to: ["agents/", "scheduler/mod.ts", ...STORE, ...SHARED], packages: true },
   ...["agents/kube_scheduler/", "agents/addons/ui/"].map((from) => ({
     from,
     to: ["agents/", "scheduler/mod.ts"],
