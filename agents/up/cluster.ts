@@ -1,5 +1,6 @@
 /** Starts store, API server, controllers, scheduler and nodes of one machine in one process. */
 import { join, resolve } from "node:path";
+import { shellWord } from "../api/text/shell_word.ts";
 import { accountUser, programUser } from "../api/component_users.ts";
 import type { UserInfo } from "../api/meta.ts";
 import type { Client } from "../client/client.ts";
@@ -304,9 +305,4 @@ function etcdctlCommand({ dataDir }: UpConfig, port: number): string {
   const file = (name: string) => shellWord(resolve(dataDir, "pki", "etcd", name));
   return `etcdctl --endpoints https://127.0.0.1:${port} --cacert ${file("ca.crt")} ` +
     `--cert ${file("client.crt")} --key ${file("client.key")} get / --prefix --keys-only --limit 9`;
-}
-
-/** Quotes a path for a shell. */
-function shellWord(text: string): string {
-  return /^[\w./@%+=:,-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -1,4 +1,5 @@
 /** `balsa advise nodes`: which nodes can be removed, alone and together, and what that saves. */
+import { shellWord } from "../../api/text/shell_word.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import * as rows from "../../api/resources.ts";
 import { badRequest } from "../../api/status.ts";
@@ -186,8 +187,8 @@ function stepOf(
     node,
     moves,
     commands: [
-      `kubectl drain ${quoted(node)} ${flags.join(" ")}`,
-      `kubectl delete node ${quoted(node)}`,
+      `kubectl drain ${shellWord(node)} ${flags.join(" ")}`,
+      `kubectl delete node ${shellWord(node)}`,
     ],
     notes: [
       ...note("waits for replacements because of", slow.map(([budget]) => nameOf(budget))),
@@ -196,11 +197,6 @@ function stepOf(
       ...note("does not replace", bare),
     ],
   };
-}
-
-/** Names in saved clusters were not validated. */
-function quoted(name: string): string {
-  return /^\w[\w.-]*$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
 }
 
 function reportOf(advice: Omit<NodesAdvice, "report">, origin: Origin, examples: number): Report {
@@ -221,7 +217,7 @@ function reportOf(advice: Omit<NodesAdvice, "report">, origin: Origin, examples:
   ];
   const formatMoves = (moves: readonly Move[]) =>
     listed(moves.map(({ pod, to }) => `${pod} → ${to}`)) || "no pods to move";
-  const cordon = `kubectl cordon ${steps.map(({ node }) => quoted(node)).join(" ")}`;
+  const cordon = `kubectl cordon ${steps.map(({ node }) => shellWord(node)).join(" ")}`;
   const sections = [
     ...section(
       "Nodes that can be removed one at a time",

@@ -1,4 +1,5 @@
 /** The output of `balsa fork`. */
+import { shellWord } from "../../api/text/shell_word.ts";
 import { forksDirectory, kubeconfigPath } from "./fork_files.ts";
 import { counted, formatOmissions } from "./format_report.ts";
 import type { ForkInfo } from "./reports.ts";
@@ -7,7 +8,7 @@ import type { ForkInfo } from "./reports.ts";
 export function describeFork(info: ForkInfo, link: string): { text: string; command: string } {
   const { name, parent, source, time, nodes, pods, omissions } = info;
   const path = kubeconfigPath(forksDirectory(), name);
-  const word = /^[\w/.-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  const word = shellWord(path);
   const text = [
     `${name}: fork of ${parent ?? source} at ${time}, with ${counted(nodes, "node")} and ` +
     counted(pods, "pod"),
