@@ -69,14 +69,14 @@ function usersOf(tree: readonly Source[]): ReadonlyMap<string, readonly string[]
 function readersOf(path: string, tree: readonly Source[]): readonly string[] {
   const names = [path];
   // A directory of a component contains its README, but is not named for its sake.
-  const isPage = path.endsWith(".md");
-  for (let name = dirname(path); !isPage && name.includes("/"); name = dirname(name)) {
+  const isReadme = basename(path) === "README.md";
+  for (let name = dirname(path); !isReadme && name.includes("/"); name = dirname(name)) {
     names.push(name);
   }
   return tree.filter((source) =>
     names.some((name) => {
       const named = source.path.startsWith(`${dirname(name)}/`) ? basename(name) : name;
-      return ['"', '/"', "/$"].some((end) => source.text.includes(named + end));
+      return new RegExp(`["\`/]${RegExp.escape(named)}("|/"|/\\$)`).test(source.text);
     })
   ).map((source) => source.path);
 }

@@ -4,10 +4,9 @@ import { playSuites, report } from "../compare/main.ts";
 import { startClusters } from "../compare/servers.ts";
 import { systemTest } from "./tools.ts";
 
-/** Cases that have not begun by then are left out. */
-const LONGEST_MINUTES = 2;
-/** The two clusters' controllers write at different times, so a few responses differ by chance. */
-const MAX_FAULTS = 0.02;
+const SUITES = ["requests", "formats", "lives"];
+/** Controllers of both clusters write at other moments, so a case can differ by chance. */
+const REPEATS = 2;
 
 systemTest(
   "responses, objects and warnings match those of Kubernetes",
@@ -15,11 +14,10 @@ systemTest(
   async () => {
     const clusters = await startClusters();
     try {
-      const tally = await playSuites(clusters.peers, { minutes: LONGEST_MINUTES });
-      let faults = 0;
-      for (const { count } of tally.faults.values()) faults += count;
-      assert.ok(faults <= tally.compared * MAX_FAULTS, report(tally));
-      assert.ok(tally.compared > 300, `only ${tally.compared} answers were compared`);
+      const tally = await playSuites(clusters.peers, { suites: SUITES, repeats: REPEATS });
+      assert.ok(tally.faults.size === 0, report(tally));
+      assert.ok(tally.compared > 3_000, `only ${tally.compared} responses were compared`);
+      console.log(`${tally.compared} responses; repeated: ${tally.repeated.join(", ") || "none"}`);
     } finally {
       await clusters.stop();
     }
