@@ -3,7 +3,7 @@
  * timers are polled between two slices. The clock sets their length: on a manual clock, work never
  * pauses.
  */
-import type { Clock } from "./interfaces.ts";
+import type { Clock } from "../machine/clock.ts";
 
 export type SliceClock = Pick<Clock, "sliceMillis">;
 
