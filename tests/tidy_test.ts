@@ -68,7 +68,9 @@ Deno.test("the names of upper limits begin with MAX_", () => {
 Deno.test("every dependency is pinned to an exact version", () => {
   const config = JSON.parse(Deno.readTextFileSync(join(projectRoot(), "deno.json")));
   const loose = Object.values(config.scopes["./"] as Record<string, string>)
-    .filter((specifier) => !/^npm:.+@\d+\.\d+\.\d+\/?$/.test(specifier));
+    .filter((specifier) =>
+      !specifier.startsWith("./") && !/^npm:.+@\d+\.\d+\.\d+\/?$/.test(specifier)
+    );
   assert.deepEqual(loose, []);
 });
 

@@ -49,7 +49,11 @@ async function writeImportMap(bug: PlantedBug, directory: string): Promise<strin
   const source = readText(bug.file)!.replace(bug.old, () => bug.new);
   await Deno.writeTextFile(copy, withAbsoluteImports(source, original));
   const config = JSON.parse(readText("deno.json")!);
-  const imports = { ...config.scopes["./"], [original]: pathToFileURL(copy).href };
+  const imports = {
+    ...config.scopes["./"],
+    "fast-check": import.meta.resolve("fast-check"),
+    [original]: pathToFileURL(copy).href,
+  };
   const map = join(directory, "import_map.json");
   await Deno.writeTextFile(map, JSON.stringify({ imports }));
   return map;
