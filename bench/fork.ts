@@ -14,12 +14,10 @@ import {
   prepareTrials,
 } from "../agents/lab/advise/nodes.ts";
 import { EXAMPLE_PRICES } from "../agents/lab/advise/prices.ts";
-import { loadKubeconfig } from "../agents/client/kubeconfig/load.ts";
-import { originOf } from "../agents/lab/fork/file_sources.ts";
+import { originOf, readOrigin } from "../agents/lab/fork/read_origin.ts";
 import { Fork } from "../agents/lab/fork/fork.ts";
 import { ForkHost } from "../agents/lab/fork/host.ts";
 import type { Image, Origin } from "../agents/lab/fork/image.ts";
-import { readOrigin } from "../agents/lab/fork/sources.ts";
 import { SeededRandom } from "../agents/lab/simulation/random.ts";
 import { file, integer } from "../store/base/flags/flag_types.ts";
 import { node, send } from "../tests/fork_objects.ts";
@@ -195,9 +193,7 @@ async function measureLive({ kubeconfigs }: BareKubernetes, directory: string): 
 }
 
 async function compareVerdicts(real: BareKubernetes, samples: number): Promise<void> {
-  const connection = await loadKubeconfig({ path: real.kubeconfigs.admin });
-  if (connection.kind === "problem") throw new Error(connection.message);
-  const origin = await readOrigin({ kind: "cluster", options: connection.options });
+  const origin = await readOrigin({ kind: "cluster", kubeconfig: real.kubeconfigs.admin });
   const cluster = await prepareTrials(origin, origin.image);
   const all = evaluateRemovals(cluster, EXAMPLE_PRICES);
   const sample = new SeededRandom(1).shuffled(all).slice(0, samples);

@@ -4,7 +4,7 @@ import { pods } from "../agents/api/resources.ts";
 import { encodeUtf8 } from "../agents/api/text/utf8.ts";
 import { Fork, FORK_USER } from "../agents/lab/fork/fork.ts";
 import { objectsOf } from "../agents/lab/fork/image.ts";
-import { originOf } from "../agents/lab/fork/file_sources.ts";
+import { originOf } from "../agents/lab/fork/read_origin.ts";
 
 type Fields = Record<string, unknown>;
 

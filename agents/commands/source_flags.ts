@@ -2,7 +2,7 @@
 import { file, name, optional, path, repeatable } from "../../store/base/flags/flag_types.ts";
 import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
 import { outputFlag } from "../flags/types.ts";
-import type { SourceFlags } from "../lab/fork/sources.ts";
+import type { SourceFlags } from "../lab/sources/source.ts";
 
 // deno-fmt-ignore
 export const CLUSTER_SOURCE_FLAGS = {

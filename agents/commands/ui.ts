@@ -23,12 +23,8 @@ export const command = defineCommand({
       if (kubeconfig) throw new StartupError("set either --kubeconfig or --recording, not both");
       return await keepRunning((print) => serveRecording(recording, port, print));
     }
-    const { findCluster } = await import("../lab/explain/command.ts");
-    const connection = await findCluster(kubeconfig ?? undefined);
-    if (connection.kind === "problem") {
-      console.error(`balsa ui: ${connection.message}`);
-      return 1;
-    }
-    return await keepRunning((print) => serveCluster(connection.options, port, print));
+    const { connectionOf } = await import("../lab/sources/source.ts");
+    const cluster = await connectionOf(kubeconfig);
+    return await keepRunning((print) => serveCluster(cluster, port, print));
   },
 });

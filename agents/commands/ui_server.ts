@@ -1,9 +1,8 @@
 /** Assembles the server of `balsa ui`: for a cluster, or for a recording. */
 import { basename } from "node:path";
-import type { TransportOptions } from "../client/transport/transport.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import type { ForkGateway } from "../lab/fork/gateway.ts";
-import type { Source } from "../lab/fork/sources.ts";
+import type { ConnectionSource, Source } from "../lab/sources/source.ts";
 import { FORKS } from "../addons/ui/app/forks.ts";
 import type { LocalFeatures } from "../addons/ui/app/local_features.ts";
 import { PortForwards } from "../addons/ui/local/port_forwards.ts";
@@ -29,14 +28,14 @@ async function serve({ backends, features, subject }: Served, port: number, prog
 
 /** @param port 0 = any free port */
 export function serveCluster(
-  cluster: TransportOptions,
+  cluster: ConnectionSource,
   port: number,
   print: Print,
 ): Promise<RunningCluster> {
-  const remote = new RemoteCluster(cluster);
+  const remote = new RemoteCluster(cluster.options);
   const forwards = new PortForwards((path, protocol) => remote.openSocket(path, protocol));
-  const backends = [forwards, forksOf({ kind: "cluster", options: cluster }), remote];
-  const subject = ["cluster", cluster.server] as const;
+  const backends = [forwards, forksOf(cluster), remote];
+  const subject = ["cluster", cluster.options.server] as const;
   const features = { canForward: true, canFork: true };
   return serve({ subject, backends, features }, port, new Progress(print));
 }

@@ -1,14 +1,14 @@
-/** Tests of `balsa fork` for an original that denies, fails or stalls its requests. */
+/** Tests of `balsa fork` for an original that denies or fails its requests. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { formatForkKubeconfig } from "../../agents/lab/fork/fork_files.ts";
 import { balsaBy, SOURCES } from "./cluster.ts";
 import { systemTest } from "./tools.ts";
 
-type Behaviour = "denies" | "fails" | "stalls" | "responds";
+type Behaviour = "denies" | "fails" | "responds";
 
-/** An empty cluster that announces 5,000 more pods. */
-function respond(request: Request, behaviour: Behaviour): Response | Promise<Response> {
+/** An empty cluster whose list of pods has two pages. */
+function respond(request: Request, behaviour: Behaviour): Response {
   const { pathname, searchParams } = new URL(request.url);
   const failure = (code: number, message: string) =>
     Response.json({ kind: "Status", status: "Failure", code, message }, { status: code });
@@ -16,9 +16,8 @@ function respond(request: Request, behaviour: Behaviour): Response | Promise<Res
   if (pathname.includes("/namespaces/")) return failure(404, "not found");
   const isNextPage = searchParams.has("continue");
   if (isNextPage && behaviour === "fails") return failure(410, "the revision is compacted");
-  if (isNextPage && behaviour === "stalls") return new Promise(() => {});
   const more = pathname === "/api/v1/pods" && !isNextPage;
-  const metadata = more ? { continue: "next", remainingItemCount: 5_000 } : {};
+  const metadata = more ? { continue: "next" } : {};
   return Response.json({ items: [], metadata });
 }
 
@@ -48,18 +47,15 @@ systemTest("balsa fork reports the failures of the original", [], async ({ step 
         assert.match((await balsa(`fork --kubeconfig ${path}`)).stderr, /: fork of responds /);
       }
     });
-    await step("fork list shows forks that wait for their pods, or did not get them", async () => {
-      for (const behaviour of ["fails", "stalls"] as const) {
-        assert.match((await fork(behaviour)).stderr, /0 nodes and 5,?000 pods/);
-      }
-      const { stdout, stderr } = await balsa("fork list");
-      assert.match(stdout, /^fails +\(failed\) +- [^]*^stalls +\(busy\) +- /m);
-      assert.match(stderr, /^fails: .*incomplete.*the revision is compacted/);
+    await step("pods of a newer revision are not mixed with the first page", async () => {
+      const { code, stderr } = await fork("fails");
+      assert.equal(code, 1);
+      assert.match(stderr, /^balsa fork: .*the revision is compacted/);
     });
   } finally {
     const { stdout } = await balsa("fork discard --all");
     stopping.abort();
     await Deno.remove(directory, { recursive: true });
-    assert.match(stdout, /discarded stalls/);
+    assert.match(stdout, /discarded responds/);
   }
 });

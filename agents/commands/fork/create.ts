@@ -3,7 +3,7 @@ import { boolean, name, optional } from "../../../store/base/flags/flag_types.ts
 import { StartupError } from "../../machine/startup_error.ts";
 import { warmRandom } from "../../../store/base/deno/warm_random.ts";
 import { FORK_NAME, forkOfKubeconfig, NAME_RULE } from "../../lab/fork/fork_files.ts";
-import { fileSourceOf, type SourceFlags } from "../../lab/fork/sources.ts";
+import { type SourceFlags, sourceOf } from "../../lab/sources/source.ts";
 import { startCommand } from "../../up/machine/start_command.ts";
 import { type Command, defineCommand, type ExitCode } from "../command.ts";
 import { checkSource, SOURCE_FLAGS } from "../source_flags.ts";
@@ -79,7 +79,7 @@ function printCreated({ text, command }: { text: string; command: string }): voi
 
 /** Recognises a fork by the path of its kubeconfig, which spares it a second process. */
 function forkInUse(flags: SourceFlags): string | null {
-  if (fileSourceOf(flags) !== null) return null;
+  if (sourceOf(flags).kind !== "cluster") return null;
   return forkOfKubeconfig(flags.kubeconfig ?? Deno.env.get("KUBECONFIG") ?? "");
 }
 

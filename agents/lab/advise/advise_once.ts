@@ -2,7 +2,9 @@
 
 import type { Report } from "../fork/reports.ts";
 import { advise, type Topic } from "../fork/routes.ts";
-import { firstFork, readOrigin, type Source } from "../fork/sources.ts";
+import { firstFork } from "../fork/fork.ts";
+import { readOrigin } from "../fork/read_origin.ts";
+import type { Source } from "../sources/source.ts";
 
 /** Errors: rejects with StartupError, TextFileError, ApiError. */
 export async function adviseOnce(

@@ -4,7 +4,7 @@ import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import { formatResult, type ReportFormat } from "../fork/format_report.ts";
 import { findSource } from "../fork/remote.ts";
-import type { SourceFlags } from "../fork/sources.ts";
+import type { SourceFlags } from "../sources/source.ts";
 import type { ApplyAdvice, NodesAdvice, Report, StartAdvice } from "../fork/reports.ts";
 import type { Topic } from "../fork/routes.ts";
 

@@ -4,7 +4,7 @@ import { node, podSpec } from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { formatTime } from "../../api/time.ts";
 import type { Pod } from "../../api/types.ts";
-import { originOf } from "../fork/file_sources.ts";
+import { originOf } from "../fork/read_origin.ts";
 import { History, uniform } from "./history.ts";
 import { adviseStart } from "./start.ts";
 

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { GpuSample } from "../simulation/gpu_samples.ts";
-import { named } from "../simulation/load_workload.ts";
+import { named } from "../sources/files.ts";
 import { describeFile, type FileFacts } from "../simulation/report/provenance.ts";
 import { deviationOf, meanOf } from "../simulation/statistics.ts";
 import { readTable } from "../simulation/traces/table.ts";

@@ -4,9 +4,9 @@
  */
 import type { Client } from "../../client/client.ts";
 import { createHttpsClient } from "../../client/https.ts";
-import { loadKubeconfig, usualFiles } from "../../client/kubeconfig.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { parseSchedulerConfig } from "../../kube_scheduler/config.ts";
+import { findCluster } from "../sources/source.ts";
 import type { ExplainTarget } from "./cluster.ts";
 import type { Explanation } from "./explanation.ts";
 import { findExplanation, runningConfig } from "./find_explanation.ts";
@@ -16,9 +16,6 @@ import { formatTable } from "./format_table.ts";
 export type ExplainResult =
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "problem"; readonly message: string };
-
-/** Created by `balsa up`. */
-const OWN_KUBECONFIG = ".balsa/kubeconfig";
 
 const FORMATS = {
   text: formatTable,
@@ -51,15 +48,6 @@ export interface ExplainFlags {
 }
 
 /**
- * @param path kubeconfig; absent = that of a cluster started here, else kubectl's usual kubeconfig
- */
-export function findCluster(path: string | undefined): ReturnType<typeof loadKubeconfig> {
-  if (path !== undefined) return loadKubeconfig({ path });
-  const files = Deno.env.get("KUBECONFIG") ? undefined : [OWN_KUBECONFIG, ...usualFiles()];
-  return loadKubeconfig({ files });
-}
-
-/**
  * Runs the command.
  * @param schedulerConfig text of a KubeSchedulerConfiguration; absent = that of the cluster's
  *   scheduler, or all defaults if it has published none
@@ -80,7 +68,7 @@ export async function runExplain(
   if (given.kind === "error") {
     return { kind: "problem", message: `--scheduler-config: ${given.problems.join("; ")}` };
   }
-  const connection = await findCluster(flags.kubeconfig);
+  const connection = await findCluster(flags.kubeconfig ?? null);
   if (connection.kind === "problem") return connection;
   const client = createHttpsClient(connection.options);
   try {

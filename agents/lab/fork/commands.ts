@@ -9,7 +9,7 @@ import { formatColumns, formatResult, type ReportFormat } from "./format_report.
 import { chooseFork, openFork, type RemoteFork } from "./remote.ts";
 import type { ForkDiff, ForkInfo } from "./reports.ts";
 
-/** Time for a fork to describe itself; it may still be waiting for its original. */
+/** Time for a fork to describe itself. */
 const LIST_MILLIS = 10_000;
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;

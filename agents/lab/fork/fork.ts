@@ -3,11 +3,10 @@
  * with the first request, the other components with the first change. Changes run one at a time,
  * and everything follows from the image and the changes.
  */
-import { Buffer } from "node:buffer";
 import { createCipheriv, createHash } from "node:crypto";
 import type { UserInfo } from "../../api/meta.ts";
 import { events } from "../../api/resources.ts";
-import { forbidden, internalError, serviceUnavailable } from "../../api/status.ts";
+import { forbidden, serviceUnavailable } from "../../api/status.ts";
 import {
   type ApiServer,
   createApiServer,
@@ -15,21 +14,15 @@ import {
   type Random,
   randomFrom,
 } from "../../apiserver/mod.ts";
-import { encodeKey, storagePrefix } from "../../apiserver/registry.ts";
+import { storagePrefix } from "../../apiserver/registry.ts";
 import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.ts";
-import { messageOf } from "../../machine/log.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { NO_KUBELETS } from "../simulation/controllers/no_kubelets.ts";
 import { withoutTimeSlices } from "../simulation/controllers/time_slices.ts";
+import type { Source } from "../sources/source.ts";
 import type { Components } from "./components.ts";
 import { ForkStore, type StoredChange } from "./fork_store.ts";
 import type { Image, Origin } from "./image.ts";
-import {
-  decodePath,
-  isReadWithout,
-  type PartialHistory,
-  rejectPartialHistory,
-} from "./partial_reads.ts";
 
 export const FORK_USER: UserInfo = {
   name: "kubernetes-admin",
@@ -42,8 +35,8 @@ const QUIET_MILLIS = 1_000;
 const REACTION_MILLIS = 30_000;
 /** Real time after which a request is taken to wait for a virtual timer. */
 const STALL_MILLIS = 500;
-/** Real time in which the first requests are served before the rest is read, unless they need it. */
-const REST_DELAY_MILLIS = 500;
+/** Time for the controllers of manifests. */
+const START_MILLIS = 5_000;
 /** Lifetime of Events, and the interval at which they expire. */
 const EVENT_MILLIS = 3_600_000;
 /** Webhooks are servers of the original; accounts may be unreadable. */
@@ -56,14 +49,6 @@ const CONNECTS =
 /** A measurement takes virtual time, and would change the autoscalers' metrics. */
 const METRICS = /^\/apis\/metrics\.k8s\.io\/[^/]+\/./;
 const REVIEWS = /^\/apis\/auth(orization|entication)\.k8s\.io\//;
-
-/** The part of an origin that is read after its fork has opened. */
-export interface Rest {
-  /** Of the resources with missing objects. */
-  readonly plurals: readonly string[];
-  /** @returns the complete origin */
-  read(signal: AbortSignal): Promise<Origin>;
-}
 
 /** A clock whose random numbers can start again. */
 class ForkClock extends ManualClock {
@@ -86,15 +71,7 @@ interface Running {
 }
 
 export class Fork {
-  #origin: Origin;
-  /** Plurals of the resources with missing objects. */
-  #incomplete: readonly string[] = [];
-  /** The history of these resources lacks objects before the revision. */
-  #partial: PartialHistory = { plurals: [], untilRevision: 0 };
-  #completion: Promise<void> = Promise.resolve();
-  /** Resolved to start reading the rest. */
-  readonly #need = Promise.withResolvers<void>();
-  readonly #closing = new AbortController();
+  readonly origin: Origin;
   readonly #pkiDirectory: string;
   readonly #clock: ForkClock;
   #start: Image;
@@ -108,54 +85,10 @@ export class Fork {
 
   /** @param pkiDirectory keys of the API server; forks can share them */
   constructor(origin: Origin, image: Image, pkiDirectory: string) {
-    this.#origin = origin;
+    this.origin = origin;
     this.#start = image;
     this.#pkiDirectory = pkiDirectory;
     this.#clock = new ForkClock(image.nowMillis);
-  }
-
-  get origin(): Origin {
-    return this.#origin;
-  }
-
-  /** Resolves when the fork has all objects. Errors: rejects with ApiError. */
-  whenComplete(): Promise<void> {
-    this.#need.resolve();
-    return this.#completion;
-  }
-
-  /**
-   * Adds the rest of the origin to a new fork. Until then, only reads of other resources are served;
-   * all other requests wait, and fail if the rest can't be read.
-   */
-  complete(rest: Rest): void {
-    this.#incomplete = rest.plurals;
-    this.#completion = this.#addRest(rest).catch((error) => {
-      throw internalError(
-        `the fork is incomplete, because reading ${this.#origin.source} failed ` +
-          `(${messageOf(error)}); discard it and fork again`,
-      );
-    });
-    this.#completion.catch(() => {});
-  }
-
-  async #addRest({ read }: Rest): Promise<void> {
-    const timer = setTimeout(this.#need.resolve, REST_DELAY_MILLIS);
-    await this.#need.promise;
-    clearTimeout(timer);
-    const { store } = await this.#running();
-    const before = this.#origin.image.entries;
-    const origin = await read(this.#closing.signal);
-    const after = origin.image.entries;
-    for (const [key, { value }] of after) {
-      const known = before.get(key)?.value;
-      if (known !== undefined && Buffer.compare(known, value) === 0) continue;
-      void store.put({ kind: "put", key: encodeKey(key), value });
-    }
-    this.#partial = { plurals: this.#incomplete, untilRevision: store.revision };
-    this.#origin = origin;
-    this.#start = store.image();
-    this.#incomplete = [];
   }
 
   /** The state at its creation, with the objects that every API server adds once it has started. */
@@ -211,10 +144,6 @@ export class Fork {
       throw forbidden({ group: "", resource }, name, "a fork has no containers to connect to");
     }
     if (METRICS.test(path)) throw serviceUnavailable("a fork has no containers to measure");
-    if (this.#incomplete.length > 0 && !isReadWithout(this.#incomplete, request)) {
-      await this.whenComplete();
-    }
-    rejectPartialHistory(this.#partial, request);
     const { server, store } = await this.#running();
     if (method === "GET" || method === "HEAD" || REVIEWS.test(path)) {
       // Without a timeout the server would draw a random one, and readers would change the fork.
@@ -257,8 +186,6 @@ export class Fork {
   /** Ends a running `advance`, and all watches. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#closing.abort();
-    await this.whenComplete().catch(() => {});
     await this.#turn;
     if (this.#components !== null) await this.#drive(this.#components.stop());
     await (await this.#starting?.catch(() => null))?.server.close();
@@ -267,7 +194,7 @@ export class Fork {
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#turn.then(() => {
       if (this.#isClosed) throw serviceUnavailable("the fork was discarded");
-      return this.#incomplete.length > 0 ? this.whenComplete().then(work) : work();
+      return work();
     });
     this.#turn = result.catch(() => {});
     return result;
@@ -352,4 +279,20 @@ export class Fork {
     this.#store = store;
     return { server, store };
   }
+}
+
+/** The fork of an origin. The controllers of manifests first create the pods that are missing. */
+export async function firstFork({ kind }: Source, origin: Origin, pki: string): Promise<Fork> {
+  const fork = new Fork(origin, origin.image, pki);
+  if (kind !== "manifests") return fork;
+  try {
+    await fork.advance(START_MILLIS);
+    return await fork.fork();
+  } finally {
+    await fork.close();
+  }
+}
+
+function decodePath(path: string): string {
+  return path.replace(/%([0-7][\da-f])/gi, (_, code) => String.fromCharCode(parseInt(code, 16)));
 }

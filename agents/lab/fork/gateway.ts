@@ -4,7 +4,8 @@ import { Fork } from "./fork.ts";
 import { forksDirectory } from "./fork_files.ts";
 import { failed, ForkHost } from "./host.ts";
 import { handleRoute } from "./routes.ts";
-import { readOrigin, type Source } from "./sources.ts";
+import { readOrigin } from "./read_origin.ts";
+import type { Source } from "../sources/source.ts";
 
 export interface ForkGateway {
   /** @param request authenticated by the caller */

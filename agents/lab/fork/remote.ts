@@ -1,6 +1,6 @@
 /** The commands' side of forks: finds a fork or a cluster, and calls the routes of a fork. */
 import { ApiError } from "../../api/status.ts";
-import { loadKubeconfig, usualFiles } from "../../client/kubeconfig/load.ts";
+import { loadKubeconfig } from "../../client/kubeconfig/load.ts";
 import { openTransport } from "../../client/transport/https.ts";
 import type { TransportOptions } from "../../client/transport/transport.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -14,7 +14,7 @@ import {
   TOKEN_PREFIX,
 } from "./fork_files.ts";
 import type { ForkInfo } from "./reports.ts";
-import { fileSourceOf, type Source, type SourceFlags } from "./sources.ts";
+import { connectionOf, type Source, type SourceFlags, sourceOf } from "../sources/source.ts";
 
 /** A month of a large cluster takes long; the limit of timers. */
 const TIMEOUT_MILLIS = 2 ** 31 - 1;
@@ -91,16 +91,11 @@ export async function chooseFork(name: string | null): Promise<string> {
 export async function findSource(
   flags: SourceFlags,
 ): Promise<{ readonly source: Source | RemoteFork; readonly namespace: string }> {
-  const { kubeconfig, from } = flags;
-  const saved = (source: Source | RemoteFork) => ({ source, namespace: "default" });
-  if (from !== null) return saved(await openFork(from));
-  const file = fileSourceOf(flags);
-  if (file !== null) return saved(file);
-  // As `findCluster`, whose file would load the scheduler into every command.
-  const files = Deno.env.get("KUBECONFIG") ? undefined : [".balsa/kubeconfig", ...usualFiles()];
-  const connection = await loadKubeconfig(kubeconfig === null ? { files } : { path: kubeconfig });
-  if (connection.kind === "problem") throw new StartupError(connection.message);
+  if (flags.from !== null) return { source: await openFork(flags.from), namespace: "default" };
+  const source = sourceOf(flags);
+  if (source.kind !== "cluster") return { source, namespace: "default" };
+  const connection = await connectionOf(source.kubeconfig);
   const { options, namespace } = connection;
   const isFork = typeof options.token === "string" && options.token.startsWith(TOKEN_PREFIX);
-  return { source: isFork ? new RemoteFork(options) : { kind: "cluster", options }, namespace };
+  return { source: isFork ? new RemoteFork(options) : connection, namespace };
 }

@@ -66,7 +66,6 @@ async function answer(request: ApiRequest, forks: Forks, subject: Subject): Prom
   const current = () => subject.name === null ? subject.read() : Promise.resolve(subject.fork);
   switch (route) {
     case "GET forks":
-      if (subject.name !== null) await subject.fork.whenComplete();
       return { current: subject.name, forks: forks.names.map((it) => forks.info(it)) };
     case "POST forks": {
       const { name } = checked(z.strictObject({ name: z.string().nullish() }), body());

@@ -1,17 +1,13 @@
 /** The process of a fork and its descendants. */
+import type { SourceFlags } from "../sources/source.ts";
+import { describeFork } from "./describe_fork.ts";
+import { firstFork } from "./fork.ts";
 import { forksDirectory } from "./fork_files.ts";
-import { readInThread } from "./live_thread.ts";
-import {
-  type Beginning,
-  fileSourceOf,
-  firstFork,
-  readOrigin,
-  type SourceFlags,
-} from "./sources.ts";
+import { ForkHost } from "./host.ts";
+import { readOrigin } from "./read_origin.ts";
+import { findSource } from "./remote.ts";
 
-type DescribeModule = typeof import("./describe_fork.ts");
-
-export interface ServedForks extends ReturnType<DescribeModule["describeFork"]> {
+export interface ServedForks extends ReturnType<typeof describeFork> {
   /** Resolves when the last fork was discarded. */
   readonly emptied: Promise<void>;
   close(): Promise<void>;
@@ -25,33 +21,16 @@ export async function serveFork(
   flags: SourceFlags,
   name: string | null,
 ): Promise<ServedForks | null> {
-  const files = fileSourceOf(flags);
-  const reading: Promise<Beginning | null> = files === null
-    ? readInThread(flags)
-    : readOrigin(files).then((origin) => ({ origin }));
-  const { describeFork } = await import("./describe_fork.ts");
-  const [read, opened] = await Promise.allSettled([
-    reading,
-    import("./host.ts").then((it) => it.ForkHost.open(forksDirectory())),
-  ]);
-  if (opened.status === "rejected") throw opened.reason;
-  const host = opened.value;
+  const { source } = await findSource(flags);
+  if (source.kind === "fork") return null;
+  const origin = await readOrigin(source);
+  const host = await ForkHost.open(forksDirectory());
   try {
-    if (read.status === "rejected") throw read.reason;
-    if (read.value === null) return await host.close().then(() => null);
-    const { origin, rest } = read.value;
-    const fork = await firstFork(files ?? { kind: "cluster" }, origin, host.pkiDirectory);
-    if (rest === undefined) await fork.open();
-    else fork.complete(rest);
+    const fork = await firstFork(source, origin, host.pkiDirectory);
+    await fork.open();
     const info = await host.add(fork, name, null);
-    // The API server of a large cluster starts while kubectl does; requests report its failure.
-    fork.open().catch(() => {});
     const emptied = new Promise<void>((resolve) => host.onEmpty = resolve);
-    const described = describeFork(
-      { ...info, pods: rest?.podCount ?? info.pods },
-      host.link(info.name),
-    );
-    return { ...described, emptied, close: () => host.close() };
+    return { ...describeFork(info, host.link(info.name)), emptied, close: () => host.close() };
   } catch (error) {
     await host.close();
     throw error;

@@ -1,12 +1,12 @@
 /** Finds the workload of an experiment: a trace, manifests, a recording, or a cluster as it is. */
-import { fileProblem } from "../../machine/text_file.ts";
 import { type ListingClient, readSnapshot } from "../explain/cluster.ts";
 import { isFinished } from "../../kube_scheduler/encode.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { describeSkipped } from "./describe_skipped.ts";
 import { withSlices } from "./mig.ts";
-import { type ClusterSource, readCluster, readManifestFiles } from "./read_cluster.ts";
-import { type ReadEvents, readEvents } from "./recording/format.ts";
+import { isRecording, named, readManifestFiles, readRecording } from "../sources/files.ts";
+import { readCluster } from "../sources/read_cluster.ts";
+import type { ClusterSource } from "../sources/source.ts";
 import { toWorkload } from "./recording/to_workload.ts";
 import { readManifests } from "./traces/manifests.ts";
 import { openb, OPENB_NODES, OPENB_PODS } from "./traces/openb.ts";
@@ -26,14 +26,12 @@ export type WorkloadSource =
     readonly nodes?: string | null;
   }
   | { readonly kind: "recording"; readonly file: string; readonly speed: number }
-  | Exclude<ClusterSource, { kind: "manifests" }>;
+  | Extract<ClusterSource, { kind: "cluster" | "snapshot" }>;
 
 export interface LoadedWorkload {
   readonly workload: Workload;
   readonly skipped: readonly SkippedRow[];
 }
-
-const RECORDING_START_BYTES = 100;
 
 /**
  * @param quotas table of quotas; null = none
@@ -123,27 +121,6 @@ async function load(source: WorkloadSource): Promise<LoadedWorkload> {
   }
 }
 
-/** Errors: rejects with StartupError. */
-export async function readRecording(file: string): Promise<ReadEvents> {
-  const bytes = await Deno.readFile(file).catch((error: Error) => {
-    throw new StartupError(`${file}: ${fileProblem(error)}`);
-  });
-  return await named(file, () => readEvents(bytes));
-}
-
-/** True if a file has the format of `balsa record` and `balsa trace`. */
-export async function isRecording(path: string): Promise<boolean> {
-  try {
-    using file = await Deno.open(path);
-    const start = new Uint8Array(RECORDING_START_BYTES);
-    await file.read(start);
-    return new TextDecoder().decode(start).includes("formatVersion");
-  } catch {
-    // The reader of the trace reports the reason.
-    return false;
-  }
-}
-
 function readOpenb(
   files: ReadonlyMap<string, readonly string[]>,
   builder: WorkloadBuilder,
@@ -174,16 +151,6 @@ export async function withNodes(trace: LoadedTrace, path: string | null): Promis
 
 function splitSkipped({ skipped, ...workload }: LoadedTrace): LoadedWorkload {
   return { workload, skipped };
-}
-
-/** Adds the file's name to its syntax errors. */
-export async function named<T>(name: string, read: () => T | Promise<T>): Promise<T> {
-  try {
-    return await read();
-  } catch (error) {
-    if (error instanceof SyntaxError) throw new StartupError(`${name}: ${error.message}`);
-    throw error;
-  }
 }
 
 /** The nodes of a cluster, and its pods with the same arrival time. */

@@ -8,9 +8,9 @@ import { runningConfig } from "../../explain/find_explanation.ts";
 import { type ClusterSnapshot, readSnapshot } from "../../explain/cluster.ts";
 import { EMPTY_POD, type PodSpecRow, Scheduler } from "../../../../scheduler/mod.ts";
 import { describeSkipped } from "../../simulation/describe_skipped.ts";
-import { readRecording } from "../../simulation/load_workload.ts";
+import { readRecording } from "../../sources/files.ts";
 import type { RecordedEvent } from "../../simulation/recording/format.ts";
-import type { SavedCluster } from "../../simulation/saved_cluster.ts";
+import { type OpenCluster, requireNodes } from "../../sources/read_cluster.ts";
 
 /** A cluster to fit pods into. */
 export interface FitCluster {
@@ -38,8 +38,11 @@ export async function recordedCluster(file: string): Promise<FitCluster> {
   return { snapshot: atItsEnd((await readRecording(file)).events), check };
 }
 
-export async function savedCluster({ client, skipped }: SavedCluster): Promise<FitCluster> {
+/** Errors: rejects with StartupError. */
+export async function savedCluster(cluster: OpenCluster): Promise<FitCluster> {
+  const { name, client, saved = [], skipped } = cluster;
   for (const line of describeSkipped(skipped)) console.error(line);
+  requireNodes(name, saved);
   return { snapshot: await readSnapshot(client), check };
 }
 

@@ -7,8 +7,8 @@ import { encodeGroup } from "../../../kube_scheduler/encode.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import { isController, type ManifestFile, podsOf } from "../../simulation/traces/manifests.ts";
-import { fileSourceOf, type SourceFlags } from "../../fork/sources.ts";
-import { readCluster } from "../../simulation/read_cluster.ts";
+import { type SourceFlags, sourceOf } from "../../sources/source.ts";
+import { readCluster } from "../../sources/read_cluster.ts";
 import { type FitCluster, liveCluster, recordedCluster, savedCluster } from "./clusters.ts";
 import { type Fit, fit, type WantedPods } from "./fit.ts";
 import { formatFits } from "./format_fits.ts";
@@ -37,8 +37,8 @@ export async function fitCommand(options: FitOptions): Promise<0 | 1> {
 }
 
 async function fitFiles(files: readonly ManifestFile[], options: FitOptions): Promise<Fit[]> {
-  const { kubeconfig, namespace } = options;
-  const source = fileSourceOf(options) ?? { kind: "cluster", kubeconfig };
+  const { namespace } = options;
+  const source = sourceOf(options);
   if (source.kind === "recording") {
     return await fitManifests(await recordedCluster(source.file), files, namespace ?? "default");
   }

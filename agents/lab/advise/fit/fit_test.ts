@@ -6,7 +6,7 @@ import { EMPTY_SPEC } from "../../../../scheduler/mod.ts";
 import { encodeNode } from "../../../kube_scheduler/encode.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import type { RecordedEvent } from "../../simulation/recording/format.ts";
-import { readCluster } from "../../simulation/read_cluster.ts";
+import { readCluster } from "../../sources/read_cluster.ts";
 import { atItsEnd, savedCluster } from "./clusters.ts";
 import { fitCommand, fitManifests } from "./command.ts";
 import { formatFits } from "./format_fits.ts";
@@ -132,7 +132,7 @@ Deno.test("a file without nodes is rejected", async () => {
   const path = await Deno.makeTempFile();
   await Deno.writeTextFile(path, "kind: Pod\napiVersion: v1\nmetadata: {name: x}");
   const asked = readCluster({ kind: "manifests", files: [path] }, savedCluster);
-  await assert.rejects(asked, /they contain no Node/);
+  await assert.rejects(asked, /there is no Node/);
   await Deno.remove(path);
 });
 

@@ -1,18 +1,17 @@
 /** Finds the Kubernetes objects of a run with controllers, and the nodes that it begins with. */
 import type { KubeObject } from "../../../api/meta.ts";
-import type { Resource } from "../../../api/resource.ts";
 import { nodes, resources } from "../../../api/resources.ts";
-import { ApiError } from "../../../api/status.ts";
 import type { ListingClient } from "../../explain/cluster.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import {
   emptyWorkload,
   type LoadedWorkload,
-  named,
   withNodes,
   type WorkloadSource,
 } from "../load_workload.ts";
-import { readCluster, readManifestFiles } from "../read_cluster.ts";
+import { named, readManifestFiles } from "../../sources/files.ts";
+import { listAll } from "../../sources/list_all.ts";
+import { readCluster } from "../../sources/read_cluster.ts";
 import { type ManifestObject, objectsOf, toWorkload } from "../traces/manifests.ts";
 import type { SkippedRow } from "../workload.ts";
 import { isTaken, type TimedObject, toTimeline } from "./timeline.ts";
@@ -76,11 +75,12 @@ function asOneJob(object: KubeObject): KubeObject {
   return kind === "CronJob" ? { kind: "Job", metadata, spec: spec?.jobTemplate?.spec } : object;
 }
 
-/** Lists all relevant objects of a cluster; an API that it doesn't serve has none. */
+/** Lists all relevant objects of a cluster. */
 export async function listObjects(client: ListingClient, file: string): Promise<ManifestObject[]> {
   const objects = new Map<string, ManifestObject>();
-  for (const resource of [nodes, ...resources.filter(isTaken)]) {
-    for (const item of await list(client, resource)) {
+  const listed = await listAll(client, [nodes, ...resources.filter(isTaken)]);
+  for (const [resource, items] of listed.objects) {
+    for (const item of items) {
       const { group, version, kind } = resource;
       const apiVersion = group === "" ? version : `${group}/${version}`;
       const { namespace = "", name } = item.metadata;
@@ -92,13 +92,4 @@ export async function listObjects(client: ListingClient, file: string): Promise<
     }
   }
   return [...objects.values()];
-}
-
-async function list(client: ListingClient, resource: Resource): Promise<readonly KubeObject[]> {
-  try {
-    return (await client.list(resource)).items;
-  } catch (error) {
-    if (error instanceof ApiError && error.code === 404) return [];
-    throw error;
-  }
 }

@@ -2,7 +2,7 @@
 import { systemClock } from "../../../machine/clock.ts";
 import { createHttpsClient } from "../../../client/https.ts";
 import { fileProblem } from "../../../machine/text_file.ts";
-import { findCluster } from "../../explain/command.ts";
+import { connectionOf } from "../../sources/source.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { EventEncoder } from "./format.ts";
 import { Recorder } from "./recorder.ts";
@@ -21,8 +21,7 @@ export async function startRecording(
   { file: path, kubeconfig }: RecordOptions,
   print: (line: string) => void,
 ): Promise<{ readonly failed: Promise<Error>; readonly stop: () => Promise<void> }> {
-  const connection = await findCluster(kubeconfig ?? undefined);
-  if (connection.kind === "problem") throw new StartupError(connection.message);
+  const connection = await connectionOf(kubeconfig);
   const file = await openNew(path);
   const client = createHttpsClient(connection.options);
   const encoder = new EventEncoder();

@@ -6,8 +6,8 @@ import type { Pod } from "../../api/types.ts";
 import { encodeNode, encodeSpec } from "../../kube_scheduler/encode.ts";
 import { EventEncoder, type RecordedEvent } from "../simulation/recording/format.ts";
 import { objectsOf } from "./image.ts";
-import { originOf } from "./file_sources.ts";
-import { firstFork, readOrigin } from "./sources.ts";
+import { firstFork } from "./fork.ts";
+import { originOf, readOrigin } from "./read_origin.ts";
 
 const MINUTE = 60_000;
 

@@ -7,7 +7,7 @@ import { encodeObject } from "../../api/schema/protobuf_encode.ts";
 import { savedCluster } from "../advise/fit/clusters.ts";
 import { readCluster } from "./read_cluster.ts";
 import { fitManifests } from "../advise/fit/command.ts";
-import { loadWorkload } from "./load_workload.ts";
+import { loadWorkload } from "../simulation/load_workload.ts";
 
 const json = (object: object) => new TextEncoder().encode(JSON.stringify(object));
 
