@@ -1,28 +1,51 @@
 /** The API server over a store in memory, which records its writes. */
-import type { ManualClock } from "../../agents/machine/manual_clock.ts";
+import type { ApiPort } from "../../agents/api/call.ts";
 import {
-  type ApiInMemory as ShippedApi,
-  type ApiInMemoryOptions,
-  openApi as openShipped,
-} from "../../agents/lab/simulation/controllers/api_in_memory.ts";
+  type ApiServer,
+  type ApiServerConfig,
+  createApiServer,
+  DEFAULT_CONFIG,
+  randomFrom,
+} from "../../agents/apiserver/mod.ts";
+import type { Client } from "../../agents/client/client.ts";
+import { createInProcessClient } from "../../agents/client/in_process.ts";
+import { seededFill } from "../../agents/lab/simulation/random.ts";
+import type { ManualClock } from "../../agents/machine/manual_clock.ts";
 import { KubeletDirectory } from "../../agents/up/nodes.ts";
-import type { MemoryStore } from "../../store/memory_store.ts";
+import { MemoryStore } from "../../store/memory_store.ts";
 
-export interface ApiInMemory extends ShippedApi {
+export interface ApiInMemory {
+  readonly server: ApiServer;
+  readonly store: MemoryStore;
   /** The source of nodes' usage metrics. */
   readonly kubelets: KubeletDirectory;
   /** Keys as they were written, below /registry/, deletions as `-key`. */
   readonly writes: string[];
+  /** @param port middleware between the component and the server; absent = none */
+  client(name: string, port?: ApiPort): Client;
+  close(): Promise<void>;
 }
 
-/** @param options overrides of the server's defaults */
+/** @param config overrides of the server's defaults */
 export async function openApi(
   clock: ManualClock,
-  options: Omit<ApiInMemoryOptions, "kubelets"> = {},
+  { seed = 7, ...config }: Partial<ApiServerConfig> & { readonly seed?: number } = {},
 ): Promise<ApiInMemory> {
-  const kubelets = new KubeletDirectory();
-  const api = await openShipped(clock, { ...options, kubelets });
-  return { ...api, kubelets, writes: recordWrites(api.store) };
+  const pkiDirectory = await Deno.makeTempDir();
+  const [store, kubelets] = [new MemoryStore(), new KubeletDirectory()];
+  const deps = { store, kubelets, clock, random: randomFrom(seededFill(seed)), log: () => {} };
+  const server = await createApiServer({ ...DEFAULT_CONFIG, ...config, pkiDirectory }, deps);
+  return {
+    ...{ server, store, kubelets, writes: recordWrites(store) },
+    client(name, port = server.port) {
+      const user = { name: `system:${name}`, groups: ["system:masters", "system:authenticated"] };
+      return createInProcessClient({ port, user });
+    },
+    async close() {
+      await server.close();
+      await Deno.remove(pkiDirectory, { recursive: true });
+    },
+  };
 }
 
 function recordWrites(store: MemoryStore): string[] {

@@ -1,4 +1,4 @@
-/** Tests of `balsa fork` for a cluster whose pods are read after the fork has opened. */
+/** Tests of `balsa fork` for a cluster whose pods fill several pages. */
 import assert from "node:assert/strict";
 import { deployment, podSpec } from "../fork_objects.ts";
 import { balsaBy, HOLLOW, Kubectl, run, SOURCES, withCluster } from "./cluster.ts";

@@ -7,7 +7,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { compareQuantities } from "../../api/quantity.ts";
 import { disruptionBudgets, events, pods, resourceQuotas } from "../../api/resources.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
-import type { StoredChange } from "../fork/fork_store.ts";
+import type { StoredChange } from "../cluster/fork_store.ts";
 import { decodeEntry, nameOf } from "../fork/image.ts";
 
 const [BUDGETS, QUOTAS, PODS, EVENTS] = [disruptionBudgets, resourceQuotas, pods, events]

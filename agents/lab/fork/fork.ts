@@ -7,21 +7,15 @@ import { createCipheriv, createHash } from "node:crypto";
 import type { UserInfo } from "../../api/meta.ts";
 import { events } from "../../api/resources.ts";
 import { forbidden, serviceUnavailable } from "../../api/status.ts";
-import {
-  type ApiServer,
-  createApiServer,
-  DEFAULT_CONFIG,
-  type Random,
-  randomFrom,
-} from "../../apiserver/mod.ts";
+import { type Random, randomFrom } from "../../apiserver/mod.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
-import { NO_KUBELETS } from "../simulation/controllers/no_kubelets.ts";
+import { startApiServer, type VirtualApi } from "../cluster/api_server.ts";
 import { withoutTimeSlices } from "../simulation/controllers/time_slices.ts";
 import type { Source } from "../sources/source.ts";
-import type { Components } from "./components.ts";
-import { ForkStore, type StoredChange } from "./fork_store.ts";
+import type { Components } from "../cluster/components.ts";
+import type { ForkStore, StoredChange } from "../cluster/fork_store.ts";
 import type { Image, Origin } from "./image.ts";
 
 export const FORK_USER: UserInfo = {
@@ -39,10 +33,6 @@ const STALL_MILLIS = 500;
 const START_MILLIS = 5_000;
 /** Lifetime of Events, and the interval at which they expire. */
 const EVENT_MILLIS = 3_600_000;
-/** Webhooks are servers of the original; accounts may be unreadable. */
-const DISABLED_ADMISSION = [
-  ...["MutatingAdmissionWebhook", "ValidatingAdmissionWebhook", "ServiceAccount"],
-];
 /** Subresources that would connect to the machines of the original. */
 const CONNECTS =
   /^\/+api\/+v1\/+(?:namespaces\/+[^/]+\/+)?(pods|services|nodes)\/+([^/]+)\/+(log|exec|attach|portforward|proxy)(\/|$)/;
@@ -65,17 +55,12 @@ function seeded(seed: string): Random {
   return randomFrom((bytes) => bytes.set(stream.update(new Uint8Array(bytes.length))));
 }
 
-interface Running {
-  readonly server: ApiServer;
-  readonly store: ForkStore;
-}
-
 export class Fork {
   readonly origin: Origin;
   readonly #pkiDirectory: string;
   readonly #clock: ForkClock;
   #start: Image;
-  #starting: Promise<Running> | null = null;
+  #starting: Promise<VirtualApi> | null = null;
   #store: ForkStore | null = null;
   #components: Components | null = null;
   #mustRestart = false;
@@ -200,7 +185,7 @@ export class Fork {
     return result;
   }
 
-  #change<T>(work: (running: Running) => Promise<T>): Promise<T> {
+  #change<T>(work: (running: VirtualApi) => Promise<T>): Promise<T> {
     return this.#inTurn(async () => {
       const running = await this.#running();
       return await withoutTimeSlices(async () => {
@@ -210,13 +195,13 @@ export class Fork {
     });
   }
 
-  async #restart({ server, store }: Running): Promise<void> {
+  async #restart({ server, store }: VirtualApi): Promise<void> {
     this.#mustRestart = false;
     // Loaded with the first change, so that a new fork is ready sooner.
-    const { startComponents } = await import("./components.ts");
+    const { continueOrigin } = await import("./components.ts");
     if (this.#components !== null) await this.#drive(this.#components.stop());
     this.#clock.source = seeded(`${store.revision} ${this.nowMillis}`);
-    this.#components = startComponents(server.port, this.#clock, this.origin) as Components;
+    this.#components = continueOrigin(server.port, this.#clock, this.origin);
     await this.#drive(this.#components.ready);
     await this.#clock.advance(0);
   }
@@ -245,34 +230,22 @@ export class Fork {
     }
   }
 
-  #running(): Promise<Running> {
+  #running(): Promise<VirtualApi> {
     return this.#starting ??= withoutTimeSlices(() => this.#startServer());
   }
 
-  async #startServer(): Promise<Running> {
+  async #startServer(): Promise<VirtualApi> {
     const clock = this.#clock;
-    const store = new ForkStore(this.#start, () => clock.nowMillis());
-    clock.source = seeded(`server ${store.revision}`);
-    const config = {
-      ...DEFAULT_CONFIG,
-      pkiDirectory: this.#pkiDirectory,
-      disabledAdmission: DISABLED_ADMISSION,
-    };
-    const server = await createApiServer(config, {
-      store,
+    clock.source = seeded(`server ${this.#start.revision}`);
+    const { server, store } = await startApiServer(this.#start, {
       clock,
-      log: () => {},
       random: {
         uuid: () => clock.source.uuid(),
         integer: (below) => clock.source.integer(below),
         suffix: (length) => clock.source.suffix(length),
       },
-      kubelets: {
-        ...NO_KUBELETS,
-        // For null, the server would call the node of the original.
-        resourceMetrics: (name) =>
-          Promise.resolve(this.#components?.nodes.resourceMetrics(name) ?? ""),
-      },
+      pkiDirectory: this.#pkiDirectory,
+      resourceMetrics: (name) => this.#components?.nodes.resourceMetrics(name),
     });
     await clock.advance(0);
     if (store.revision !== this.#start.revision) this.#start = store.image();

@@ -12,7 +12,7 @@ import type { Pod } from "../../api/types.ts";
 import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
 import { resourceName } from "../../client/informer_set.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
-import { leaseObject } from "../simulation/controllers/node_lease.ts";
+import { leaseObject } from "../cluster/node_lease.ts";
 import type { Entry, Origin } from "./image.ts";
 import { omissionsOf } from "./omissions.ts";
 

@@ -8,7 +8,7 @@ import { formatTime } from "../../api/time.ts";
 import type { Pod } from "../../api/types.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { NodeRow, PodSpecRow } from "../../../scheduler/mod.ts";
-import { nodeObject } from "../simulation/controllers/node_objects.ts";
+import { nodeObject } from "../cluster/node_objects.ts";
 import type { RecordedEvent } from "../simulation/recording/format.ts";
 import type { ReadCluster } from "./import_objects.ts";
 import { gpuRequestAnnotations, podSpecOf } from "./recorded_spec.ts";

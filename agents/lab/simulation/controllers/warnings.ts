@@ -5,6 +5,7 @@
 import type { ApiPort } from "../../../api/call.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { ApiError } from "../../../api/status.ts";
+import { portWith } from "../../cluster/components.ts";
 
 /** The metrics already contain unschedulable pods and failed nodes. */
 const COUNTED = /^(FailedScheduling|Preempted|NodeNotReady|TaintManagerEviction|BackOff)$/;
@@ -42,19 +43,12 @@ export class Warnings {
 
   /** The same API port, without the events of clients. */
   behind(port: ApiPort): ApiPort {
-    return {
-      call: (call) => {
-        if (call.resource.kind !== "Event") return port.call(call);
-        const object = call.verb === "create" ? call.object : { metadata: { name: call.name } };
-        this.#take(object);
-        return Promise.resolve({ kind: "object", object, created: true });
-      },
-      // Clients reconnect every few minutes, so that servers get equal load; here there is one
-      // server.
-      watch: (target, { timeoutSeconds: _ends, ...options }) => port.watch(target, options),
-      bindMany: (user, bindings) => port.bindMany(user, bindings),
-      reportMany: (user, reports) => port.reportMany(user, reports),
-    };
+    return portWith(port, (call) => {
+      if (call.resource.kind !== "Event") return port.call(call);
+      const object = call.verb === "create" ? call.object : { metadata: { name: call.name } };
+      this.#take(object);
+      return Promise.resolve({ kind: "object", object, created: true });
+    });
   }
 
   #take({ type, reason, message, involvedObject }: KubeObject): void {

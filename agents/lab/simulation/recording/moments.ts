@@ -5,7 +5,7 @@
 import type { KubeObject } from "../../../api/meta.ts";
 import { formatTime } from "../../../api/time.ts";
 import type { PodSpecRow } from "../../../../scheduler/mod.ts";
-import { nodeObject } from "../controllers/node_objects.ts";
+import { nodeObject } from "../../cluster/node_objects.ts";
 import { gpuRequestAnnotations, podSpecOf } from "../../fork/recorded_spec.ts";
 import type { RecordedEvent } from "./format.ts";
 

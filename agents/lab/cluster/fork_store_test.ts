@@ -4,7 +4,7 @@ import { MemoryStore } from "../../../store/memory_store.ts";
 import type { RequestOp, Store, StoreEvent } from "../../../store/mod.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { SeededRandom } from "../simulation/random.ts";
-import { parseAdvance } from "./duration.ts";
+import { parseAdvance } from "../fork/duration.ts";
 import { ForkStore } from "./fork_store.ts";
 
 /** Byte arrays as text, without members that only one of the stores sets. */

@@ -1,8 +1,8 @@
 /** PURE. The Node objects of simulated nodes. */
-import type { KubeObject } from "../../../api/meta.ts";
-import { gpuMarks } from "../../../kube_scheduler/gpu_shares.ts";
-import { nodeConditions } from "../../../kubelet/hollow/node_conditions.ts";
-import type { NodeRow } from "../../../../scheduler/mod.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { gpuMarks } from "../../kube_scheduler/gpu_shares.ts";
+import { nodeConditions } from "../../kubelet/hollow/node_conditions.ts";
+import type { NodeRow } from "../../../scheduler/mod.ts";
 
 export function nodeObject(row: NodeRow, nowMillis: number): KubeObject {
   const { name, labels, taints, unschedulable, images } = row;

@@ -23,7 +23,7 @@ import type {
   WatchRequest,
 } from "../../../store/mod.ts";
 import { decodeKey, encodeKey } from "../../apiserver/registry.ts";
-import type { Entry, Image } from "./image.ts";
+import type { Entry, Image } from "../fork/image.ts";
 
 /** A write; `before` or `after` is absent for a creation or a deletion. */
 export interface StoredChange {

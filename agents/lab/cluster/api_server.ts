@@ -1,0 +1,45 @@
+/** The API server of a cluster in virtual time, over a store in memory that continues an image. */
+import {
+  type ApiServer,
+  createApiServer,
+  DEFAULT_CONFIG,
+  type Random,
+} from "../../apiserver/mod.ts";
+import type { ManualClock } from "../../machine/manual_clock.ts";
+import type { Image } from "../fork/image.ts";
+import { ForkStore } from "./fork_store.ts";
+
+export interface VirtualApi {
+  readonly server: ApiServer;
+  readonly store: ForkStore;
+}
+
+export interface VirtualApiDeps {
+  readonly clock: ManualClock;
+  readonly random: Random;
+  /** Keys of the API server; clusters can share them. */
+  readonly pkiDirectory: string;
+  /** A node's response to `/metrics/resource`, if it is simulated and runs. */
+  readonly resourceMetrics: (node: string) => string | null | undefined;
+}
+
+/** Webhooks and service accounts exist only in the real cluster. */
+const DISABLED_ADMISSION = [
+  ...["MutatingAdmissionWebhook", "ValidatingAdmissionWebhook", "ServiceAccount"],
+];
+
+export async function startApiServer(
+  image: Image,
+  { clock, random, pkiDirectory, resourceMetrics }: VirtualApiDeps,
+): Promise<VirtualApi> {
+  const store = new ForkStore(image, () => clock.nowMillis());
+  const none = () => Promise.reject(new Error("this node has no kubelet"));
+  const kubelets = {
+    ...{ logs: none, exec: none, attach: none, portForward: none },
+    // For null, the server would call the node of the original.
+    resourceMetrics: (name: string) => Promise.resolve(resourceMetrics(name) ?? ""),
+  };
+  const config = { ...DEFAULT_CONFIG, pkiDirectory, disabledAdmission: DISABLED_ADMISSION };
+  const server = await createApiServer(config, { store, clock, random, kubelets, log: () => {} });
+  return { server, store };
+}

@@ -1,0 +1,102 @@
+/** The controllers, the scheduler and the simulated nodes of a cluster in virtual time. */
+import type { ApiPort } from "../../api/call.ts";
+import { programUser } from "../../api/component_users.ts";
+import { findCondition } from "../../api/conditions.ts";
+import { nodes, pods } from "../../api/resources.ts";
+import { createInProcessClient } from "../../client/in_process.ts";
+import { type Change, Informer, type InformerOptions } from "../../client/informer.ts";
+import { controllerUser } from "../../controller_manager/controller_users.ts";
+import {
+  type ControllerManagerConfig,
+  runControllerManager,
+} from "../../controller_manager/run.ts";
+import { runKubeScheduler } from "../../kube_scheduler/run.ts";
+import type { ManualClock } from "../../machine/manual_clock.ts";
+import type { Scheduler, SchedulerConfig } from "../../../scheduler/mod.ts";
+import { BY_NODE, SimulatedNodes, type SimulatedNodesOptions } from "./simulated_nodes.ts";
+
+export interface ComponentSettings extends Pick<SimulatedNodesOptions, "view" | "usage"> {
+  readonly scheduler: SchedulerConfig;
+  /** Its `disabled` controllers are added to those that no virtual cluster has. */
+  readonly controllers: ControllerManagerConfig;
+  /** True = all ready Nodes are simulated; false = those that `nodes.join` adds. */
+  readonly adoptsNodes: boolean;
+  readonly podIndexes?: InformerOptions["indexes"];
+}
+
+export interface Components {
+  readonly nodes: SimulatedNodes;
+  readonly pods: Informer;
+  /** Resolves when all have read the cluster; the clock has to run until then. */
+  readonly ready: Promise<Scheduler>;
+  stop(): Promise<void>;
+}
+
+/** Controllers that don't affect where pods run. */
+const DISABLED = [
+  ...["endpoint-controller", "endpoint-slice-controller", "endpoint-slice-mirroring-controller"],
+  ...["service-account-controller", "ttl-controller"],
+];
+
+/** @param port from `portWith` */
+export function startComponents(
+  port: ApiPort,
+  clock: ManualClock,
+  { scheduler: config, controllers, adoptsNodes, podIndexes, view, usage }: ComponentSettings,
+): Components {
+  const clientOf = (name: string) => createInProcessClient({ port, user: programUser(name) });
+  const client = clientOf("kubelet");
+  const podInformer = new Informer({
+    ...{ client, clock, resource: pods },
+    indexes: { [BY_NODE]: (pod) => [pod.spec.nodeName ?? ""], ...podIndexes },
+  });
+  const simulated = new SimulatedNodes({ client, clock, pods: podInformer, view, usage });
+  const nodeInformer = new Informer({ client, clock, resource: nodes });
+  nodeInformer.addHandler((changes) => followNodes(simulated, changes));
+  const informers = adoptsNodes ? [nodeInformer, podInformer] : [podInformer];
+  for (const informer of informers) informer.start();
+  const manager = runControllerManager({
+    client: clientOf("kube-controller-manager"),
+    // Admission policies distinguish the controllers, as they do in the cluster.
+    clientOf: (controller) => createInProcessClient({ port, user: controllerUser(controller) }),
+    clock,
+    config: {
+      ...controllers,
+      timeZone: "UTC",
+      disabled: DISABLED.concat(controllers.disabled ?? []),
+    },
+  });
+  const scheduling = runKubeScheduler({ client: clientOf("kube-scheduler"), clock, config });
+  return {
+    nodes: simulated,
+    pods: podInformer,
+    ready: Promise.all([scheduling, manager.ready, ...informers.map((it) => it.whenSynced())])
+      .then(([{ scheduler }]) => scheduler),
+    async stop() {
+      for (const informer of informers) informer.stop();
+      simulated.stop();
+      await Promise.all([manager.stop(), (await scheduling).stop()]);
+    },
+  };
+}
+
+/** The port for components, with its own handler of single requests. */
+export function portWith(port: ApiPort, call: ApiPort["call"]): ApiPort {
+  return {
+    call,
+    // Clients reconnect every few minutes to balance the load of servers; here there is one.
+    watch: (target, { timeoutSeconds: _ends, ...options }) => port.watch(target, options),
+    bindMany: (user, bindings) => port.bindMany(user, bindings),
+    reportMany: (user, reports) => port.reportMany(user, reports),
+  };
+}
+
+/** A node without conditions was added by the user, and becomes ready. */
+function followNodes(simulated: SimulatedNodes, changes: readonly Change[]): void {
+  for (const { type, object } of changes) {
+    const ready = findCondition(object.status?.conditions, "Ready");
+    if (type === "delete" || (ready !== undefined && ready.status !== "True")) {
+      simulated.release(object.metadata.name!);
+    } else void simulated.adopt(object, ready === undefined);
+  }
+}
