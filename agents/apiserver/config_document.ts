@@ -47,14 +47,16 @@ export function readConfigDocument<Schema extends z.ZodType>(
   } catch (error) {
     return { kind: "malformed", problems: [(error as Error).message] };
   }
-  const parsed = schema.safeParse(withCurrentNames(value));
+  const parsed = schema.safeParse(withCurrentNames(value), {
+    error: ({ code, input }) =>
+      code === "invalid_type" && input === undefined ? "is missing" : null,
+  });
   if (parsed.success) return { kind: "value", value: parsed.data };
   return {
     kind: "malformed",
-    problems: parsed.error.issues.map(({ path, message }) => {
-      const reason = message.endsWith("received undefined") ? "is missing" : message;
-      return path.length === 0 ? reason : `${formatPath(path)}: ${reason}`;
-    }),
+    problems: parsed.error.issues.map(({ path, message }) =>
+      path.length === 0 ? message : `${formatPath(path)}: ${message}`
+    ),
   };
 }
 

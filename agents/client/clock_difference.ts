@@ -61,12 +61,14 @@ export async function explainByClocks(error: unknown, server: string): Promise<u
   const difference = aheadMillis === null ? null : describeClocks(aheadMillis);
   if (difference === null) return error;
   const message = `${error.message}: ${difference}; ${CLOCK_ADVICE}`;
-  return new ApiError({ ...error.status, message });
+  return new ClockError({ ...error.status, message });
 }
 
+class ClockError extends ApiError {}
+
 /** True if an error already contains the clock difference and the advice. */
-export function namesClocks({ message }: Error): boolean {
-  return message.endsWith(CLOCK_ADVICE);
+export function namesClocks(error: Error): boolean {
+  return error instanceof ClockError;
 }
 
 /** True if the cause can be an expired or not yet valid credential. */

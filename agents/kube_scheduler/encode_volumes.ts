@@ -66,6 +66,8 @@ export interface CsiDriver extends KubeObject {
 
 /** Reads the informers' copies. */
 export interface VolumeLookup {
+  /** True if the claims could not be listed, so that a missing one might exist. */
+  readonly areClaimsUnread?: boolean;
   claim(namespace: string, name: string): Claim | undefined;
   volume(name: string): PersistentVolume | undefined;
   volumes(): readonly PersistentVolume[];
@@ -300,7 +302,7 @@ export function resolveVolumes(pod: Pod, lookup: VolumeLookup): ResolvedVolumes 
     resolving ??= { ...NO_CLAIMS, lookup, draft: { ...NO_VOLUMES, disks } };
     resolving.sources = [...resolving.sources, claimKey(namespace, name)];
     const claim = lookup.claim(namespace, name);
-    const reason = claim === undefined ? missing(name, volume) : addClaim(resolving, claim);
+    const reason = claim === undefined ? missing(name, volume, lookup) : addClaim(resolving, claim);
     if (resolving.draft.rejection === "") resolving.draft.rejection = reason;
   }
   if (resolving === undefined) {
@@ -311,10 +313,10 @@ export function resolveVolumes(pod: Pod, lookup: VolumeLookup): ResolvedVolumes 
   return { needs: draft, waiting, sources, isOpen };
 }
 
-function missing(name: string, volume: Volume): string {
+function missing(name: string, volume: Volume, { areClaimsUnread }: VolumeLookup): string {
   return volume.ephemeral
     ? `waiting for ephemeral volume controller to create the persistentvolumeclaim "${name}"`
-    : `persistentvolumeclaim "${name}" not found`;
+    : `persistentvolumeclaim "${name}" ${areClaimsUnread ? "could not be read" : "not found"}`;
 }
 
 function addClaim(resolving: Resolving, claim: Claim): string {

@@ -5,7 +5,7 @@
 import type { KubeObject } from "../api/meta.ts";
 import type { EventRecorder } from "../runtime/events.ts";
 import { httpGet, type HttpTarget } from "./probes/http_get.ts";
-import { NO_TLS } from "./probes/tls_stream.ts";
+import { NoTlsError } from "./probes/tls_stream.ts";
 import type { ContainerRuntime } from "./runtime_port.ts";
 import { userAgent } from "./user_agent.ts";
 
@@ -66,7 +66,7 @@ async function callHttp(
   try {
     await httpGet(action, target);
   } catch (error) {
-    if (!(error as Error).message.endsWith(NO_TLS)) throw error;
+    if (!((error as Error).cause instanceof NoTlsError)) throw error;
     const isPublic = ({ name }: { readonly name: string }) => !/^authorization$/i.test(name);
     const httpHeaders = (action.httpHeaders ?? []).filter(isPublic);
     await httpGet({ ...action, scheme: "HTTP", httpHeaders }, target);

@@ -17,6 +17,8 @@ export interface StartFailure {
   /** ErrImagePull, CreateContainerError, RunContainerError, CreateContainerConfigError. */
   readonly reason: string;
   readonly message: string;
+  /** True if a volume was not ready. */
+  readonly isOfVolume?: boolean;
   readonly atMillis: number;
   readonly count: number;
 }

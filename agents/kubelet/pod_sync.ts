@@ -55,7 +55,6 @@ import { settleAll, tryEach } from "./try_each.ts";
 import type { UserNamespaces } from "./user_namespaces/user_namespaces.ts";
 import type { ClaimedVolumes } from "./volumes/claimed_volumes.ts";
 import { mountsImages } from "./volumes/image.ts";
-import { SET_UP_FAILED } from "./volumes/pod_volumes.ts";
 import { VolumeRefresher } from "./volumes/refresher.ts";
 import { ServiceAccountTokens } from "./volumes/service_account_tokens.ts";
 
@@ -328,9 +327,7 @@ export class PodSync {
   #onCredentials(uid: string): void {
     const failures = this.#known.get(uid)?.memory.failures;
     if (failures === undefined) return;
-    for (const [key, { message }] of failures) {
-      if (message.startsWith(SET_UP_FAILED)) failures.delete(key);
-    }
+    for (const [key, { isOfVolume }] of failures) if (isOfVolume) failures.delete(key);
     this.#volumes.changed(uid);
     this.#queue.add(uid);
   }

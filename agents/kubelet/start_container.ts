@@ -35,7 +35,7 @@ import { thermalPaths } from "./thermal_paths.ts";
 import { mountedImages } from "./volumes/image.ts";
 import { ownVolumes, readOnlyVolumes } from "./volumes/kinds.ts";
 import { mountsOf } from "./volumes/mounts.ts";
-import { podDirectory, setUpVolumes } from "./volumes/pod_volumes.ts";
+import { podDirectory, setUpVolumes, VolumeError } from "./volumes/pod_volumes.ts";
 import { partsDirectory } from "./volumes/sub_path.ts";
 
 type StartAction = Extract<PodAction, { kind: "startContainer" }>;
@@ -69,7 +69,8 @@ export async function startContainer(
     if (context.signal.aborted) return;
     if (!(error instanceof StartError)) throw error;
     const { reason, message } = error;
-    const failure = { reason, message, atMillis: context.nowMillis() };
+    const isOfVolume = error.cause instanceof VolumeError;
+    const failure = { reason, message, isOfVolume, atMillis: context.nowMillis() };
     memory.failures.set(key, noteFailure(memory.failures.get(key), failure));
     recordContainer(context.events, pod, name, {
       type: "Warning",

@@ -5,6 +5,7 @@
  */
 import type { StoreDeps } from "../deno_runtime.ts";
 import { StateMachine } from "../mvcc/state_machine.ts";
+import { MemberError } from "./member_error.ts";
 import { bootstrap, hasLog } from "./bootstrap.ts";
 import { type StoreOptions, validateConfig, withDefaults } from "./config.ts";
 import { ENTRY_HEADER_BYTES } from "./proposals.ts";
@@ -35,7 +36,9 @@ export async function resetCluster(
     throw new Error(`${dataDirectory} holds no member's data`);
   }
   const release = deps.disk.lock(dataDirectory);
-  if (release === null) throw new Error(`${dataDirectory} is in use by another process`);
+  if (release === null) {
+    throw new MemberError("configuration", `${dataDirectory} is in use by another process`);
+  }
   try {
     const machine = new StateMachine();
     const newSalt = () => deps.random.nextInt(2 ** 32);

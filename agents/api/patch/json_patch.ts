@@ -30,7 +30,10 @@ export function unknownMembers(patch: Json): string[] {
 const MAX_COPIED = 3 * 1024 * 1024;
 
 class Unappliable extends Error {}
+class FailedTest extends Unappliable {}
 class TooDeep extends Error {}
+
+const DEEP: PatchOutcome = { kind: "malformed", message: TOO_DEEP, isTooDeep: true };
 
 interface Operation {
   readonly op: string;
@@ -77,11 +80,12 @@ export function applyJsonPatch(document: Json, patch: Json): PatchOutcome {
     const budget = { copied: 0 };
     for (const operation of operations) value = perform(value, operation, budget);
   } catch (error) {
-    if (error instanceof Unappliable) return { kind: "unappliable", message: error.message };
-    if (error instanceof TooDeep) return { kind: "malformed", message: TOO_DEEP };
-    throw error;
+    if (error instanceof TooDeep) return DEEP;
+    if (!(error instanceof Unappliable)) throw error;
+    const isFailedTest = error instanceof FailedTest;
+    return { kind: "unappliable", message: error.message, isFailedTest };
   }
-  if (becomesTooDeep(value, document)) return { kind: "malformed", message: TOO_DEEP };
+  if (becomesTooDeep(value, document)) return DEEP;
   return { kind: "patched", value };
 }
 
@@ -130,7 +134,7 @@ function perform(document: Json, operation: Operation, budget: { copied: number 
         ? document
         : read(placeOf(document, path, op), `test for path: '${path}'`);
       if (equalJson(found, value)) return document;
-      throw new Unappliable(`testing value ${path} failed: test failed`);
+      throw new FailedTest(`testing value ${path} failed: test failed`);
     }
     default:
       throw new Unappliable(`Unexpected kind: ${op}`);

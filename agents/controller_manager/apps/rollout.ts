@@ -16,6 +16,8 @@ export class Rollout {
   /** All others, oldest first, as they will be. */
   oldSets: readonly ReplicaSet[];
   readonly #announcements = new Map<string, Announcement>();
+  /** Replicas of each scaled ReplicaSet before its first step. */
+  readonly #scaledFrom = new Map<string, number>();
   readonly #changed = new Set<string>();
   readonly #deleted: ReplicaSet[] = [];
 
@@ -71,8 +73,8 @@ export class Rollout {
     const direction = before < replicas ? "up" : "down";
     const name = set.metadata.name!;
     // Two steps on one ReplicaSet are reported as one.
-    const first = this.#announcements.get(name)?.success?.message.match(/from (\d+) to/)?.[1];
-    const from = first ?? String(before);
+    const from = this.#scaledFrom.get(name) ?? before;
+    this.#scaledFrom.set(name, from);
     this.#announcements.set(name, {
       about: this.deployment,
       success: {

@@ -60,7 +60,7 @@ export async function httpGet(action: Spec, target: HttpTarget): Promise<HttpGet
       const reason = timeout.aborted
         ? "context deadline exceeded (Client.Timeout exceeded while awaiting headers)"
         : error.message;
-      throw new Error(`Get "${url}": ${reason}`);
+      throw new Error(`Get "${url}": ${reason}`, { cause: error });
     });
     const response = { status: head.status, body: new TextDecoder().decode(body), bodyError };
     const [location] = valuesOf(head.fields, "location");

@@ -4,8 +4,11 @@ import { connect as connectTls, type TLSSocket } from "node:tls";
 import { type Address, type ByteStream, dialError, openTcp } from "./byte_stream.ts";
 import { openCbcTls } from "./cbc_tls.ts";
 
-/** The message of Go's client. */
-export const NO_TLS = "http: server gave HTTP response to HTTPS client";
+/** The server responded without TLS. */
+export class NoTlsError extends Error {
+  /** As in Go's client. */
+  override message = "http: server gave HTTP response to HTTPS client";
+}
 
 /**
  * Accepts any certificate, as containers' certificates are for other names, if for any.
@@ -18,7 +21,7 @@ export async function openTls(address: Address, signal: AbortSignal): Promise<By
   } catch (error) {
     const { code, message } = error as Error & { readonly code?: string };
     if (code === "ECONNREFUSED") throw dialError(address, "connect: connection refused");
-    if (/InvalidContentType/.test(message)) throw new Error(NO_TLS);
+    if (/InvalidContentType/.test(message)) throw new NoTlsError();
     if (signal.aborted || !/HandshakeFailure/.test(message)) throw error;
   }
   const below = await openTcp(address, signal);

@@ -129,14 +129,14 @@ function volumeDirectory(root: string, pod: KubeObject, name: string): string {
   return join(podDirectory(root, pod), "volumes", name);
 }
 
-/** The beginning of the message for a volume that is not ready. */
-export const SET_UP_FAILED = "MountVolume.SetUp failed";
+/** A volume is not ready. */
+export class VolumeError extends Error {}
 
 async function about<T>({ name }: Source, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new Error(`${SET_UP_FAILED} for volume "${name}" : ${reason}`);
+    throw new VolumeError(`MountVolume.SetUp failed for volume "${name}" : ${reason}`);
   }
 }

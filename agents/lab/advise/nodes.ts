@@ -21,7 +21,6 @@ export interface NodeTrials {
   readonly budgetsOf: ReturnType<typeof budgetFinder>;
   /** UIDs of the controllers whose template has a nodeName. */
   readonly pinning: ReadonlySet<string>;
-  readonly unread: Origin["unread"];
   readonly trials: Removals;
 }
 
@@ -72,13 +71,13 @@ export async function prepareTrials(origin: Origin, image: Image): Promise<NodeT
   const { profiles = [{}] } = origin.scheduler;
   const plain = profiles.map((it) => ({ ...it, preemption: false, deallocation: false }));
   const config = { ...origin.scheduler, profiles: plain, shareColumns: false };
-  const snapshot = await readSnapshot(listingOf(image), { config });
+  const areClaimsUnread = origin.unread.has("persistentvolumeclaims");
+  const snapshot = await readSnapshot(listingOf(image), { config, areClaimsUnread });
   const owners = (await Promise.all(OWNERS.map((it) => snapshot.read(it)))).flat();
   const pinning = owners.filter(({ spec }) => spec?.template?.spec?.nodeName);
   return {
     snapshot,
     pinning: new Set(pinning.map(({ metadata }) => metadata.uid!)),
-    unread: origin.unread,
     nodes: await snapshot.read(rows.nodes),
     budgetsOf: budgetFinder(await snapshot.read<PodDisruptionBudget>(rows.disruptionBudgets)),
     trials: new Removals(snapshot),
@@ -87,10 +86,7 @@ export async function prepareTrials(origin: Origin, image: Image): Promise<NodeT
 
 /** Evaluates the removal of each node while all others stay. */
 export function evaluateRemovals(cluster: NodeTrials, prices: Prices): Removal[] {
-  const { snapshot, nodes, budgetsOf, pinning, unread, trials } = cluster;
-  const missing = unread.has("persistentvolumeclaims") || unread.has("persistentvolumes")
-    ? "could not be read"
-    : "not found";
+  const { snapshot, nodes, budgetsOf, pinning, trials } = cluster;
   const podsByNode = Map.groupBy(snapshot.pods, ({ spec }) => spec.nodeName);
   return nodes.map((object) => {
     const node = object.metadata.name!;
@@ -98,10 +94,7 @@ export function evaluateRemovals(cluster: NodeTrials, prices: Prices): Removal[]
     undo();
     const blockers = [
       ...blockersOf(object, podsByNode.get(node) ?? [], budgetsOf, pinning),
-      ...unplaced.map((it) => ({
-        ...it,
-        message: it.message.replace(/(?<=persistentvolume\w* "[^"]*" )not found/, missing),
-      })),
+      ...unplaced,
     ];
     const pricePerHour = round(priceOf(object, prices), 6);
     return { node, isRemovable: blockers.length === 0, pricePerHour, moves, blockers };

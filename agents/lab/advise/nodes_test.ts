@@ -10,6 +10,7 @@ import {
   withFork,
 } from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
 import * as rows from "../../api/resources.ts";
 import { objectsOf } from "../fork/image.ts";
 import { toOrigin } from "../fork/import_objects.ts";
@@ -164,11 +165,19 @@ Deno.test("the summary begins with the budgets and volumes that could not be rea
   const spec = podSpec(1, { nodeName: "a", volumes });
   const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "p" }, spec };
   return withFork([node("a", 4), node("b", 4), pod], async ({ start }) => {
-    const origin = toOrigin({
-      ...{ source: "test", nowMillis: start.nowMillis },
-      objects: new Map([rows.nodes, rows.pods].map((it) => [it, objectsOf(start, it)])),
-      denied: [rows.configMaps, rows.persistentVolumeClaims, rows.disruptionBudgets],
-    });
+    const originWithout = (...denied: Resource[]) =>
+      toOrigin({
+        ...{ source: "test", nowMillis: start.nowMillis, denied },
+        objects: new Map([rows.nodes, rows.pods].map((it) => [it, objectsOf(start, it)])),
+      });
+    const withClaims = originWithout(rows.persistentVolumes);
+    const [{ blockers }] = (await adviseNodes(withClaims, withClaims.image)).removals;
+    assert.match(blockers.at(-1)!.message, /claim "c" not found/);
+    const origin = originWithout(
+      rows.configMaps,
+      rows.persistentVolumeClaims,
+      rows.disruptionBudgets,
+    );
     const { removals, report } = await adviseNodes(origin, origin.image);
     const names = "poddisruptionbudgets.policy, persistentvolumeclaims";
     assert(report.summary[0].startsWith(`Incomplete: ${names} could not`), report.summary[0]);

@@ -162,11 +162,13 @@ export interface ClusterSnapshot {
  */
 export async function readSnapshot(
   client: ListingClient,
-  { at = "", config = {}, isLeftOut = () => false }: {
-    readonly at?: string;
-    readonly config?: SchedulerConfig;
-    readonly isLeftOut?: (pod: Pod) => boolean;
-  } = {},
+  { at = "", config = {}, isLeftOut = () => false, areClaimsUnread }:
+    & Pick<VolumeLookup, "areClaimsUnread">
+    & {
+      readonly at?: string;
+      readonly config?: SchedulerConfig;
+      readonly isLeftOut?: (pod: Pod) => boolean;
+    } = {},
 ): Promise<ClusterSnapshot> {
   const first = await client.list<Pod>(
     pods,
@@ -177,7 +179,7 @@ export async function readSnapshot(
   const selector = new DeviceSelector();
   const scheduler = new Scheduler({ matchDevice: selector.matches, ...config });
   const claims = await readDevices(read, scheduler, selector);
-  const volumes = await readVolumes(read);
+  const volumes = { ...await readVolumes(read), areClaimsUnread };
   const storageOf = await readNodeStorage(read, volumes);
   for (const node of await read<Node>(nodes)) {
     scheduler.setNode(encodeNode(node, storageOf(node.metadata.name ?? "")), 0);

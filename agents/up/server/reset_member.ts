@@ -1,5 +1,5 @@
 /** Resets the member of a stopped server. */
-import { denoPorts, resetCluster } from "../../../store/mod.ts";
+import { denoPorts, MemberError, resetCluster } from "../../../store/mod.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 
 /** Errors: rejects with StartupError. */
@@ -7,8 +7,8 @@ export async function resetMember(dataDirectory: string): ReturnType<typeof rese
   try {
     return await resetCluster({ dataDirectory }, denoPorts());
   } catch (error) {
-    const { message } = error as Error;
-    const advice = /in use/.test(message) ? "stop the server first" : "nothing was changed";
-    throw new StartupError(message, advice);
+    const isInUse = error instanceof MemberError && error.kind === "configuration";
+    const advice = isInUse ? "stop the server first" : "nothing was changed";
+    throw new StartupError((error as Error).message, advice);
   }
 }

@@ -26,7 +26,9 @@ const TIMES = ["Last Seen", "First Seen", "Last Schedule"];
 
 const isTime = ({ name, type }: Column) => type === "date" || TIMES.includes(name);
 
-const isTooNew = (error: unknown) => /too large resource version/i.test(String(error));
+const isTooNew = (error: unknown) =>
+  error instanceof RequestProblem &&
+  error.causes.some(({ reason }) => reason === "ResourceVersionTooLarge");
 
 interface TableRow {
   readonly cells: Row["cells"][number][];
@@ -281,8 +283,10 @@ export class LiveList {
   /** Errors: throws RequestProblem for the server's last event, an error. */
   #take({ type, object }: { readonly type: string; readonly object: Table }): void {
     if (type === "ERROR") {
-      const { code, message, reason } = object as unknown as RequestProblem;
-      throw new RequestProblem(code, reason, message);
+      const { code, message, reason, details } = object as unknown as RequestProblem & {
+        details?: Pick<RequestProblem, "causes">;
+      };
+      throw new RequestProblem(code, reason, message, details?.causes);
     }
     this.#failures = 0;
     this.#use(object.columnDefinitions);

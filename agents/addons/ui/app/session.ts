@@ -19,7 +19,7 @@ export class RequestProblem extends Error {
     readonly code: number,
     readonly reason: string,
     message: string,
-    readonly causes: readonly { readonly message?: string }[] = [],
+    readonly causes: readonly { readonly reason?: string; readonly message?: string }[] = [],
   ) {
     super(message);
   }

@@ -105,7 +105,7 @@ function patchJson(value: Value, object: KubeObject): Mutated {
   const outcome = applyJsonPatch(object, toJson(value));
   if (outcome.kind === "patched") return { kind: "mutated", object: outcome.value };
   // A failed `test` operation means that no change is necessary.
-  if (outcome.message.endsWith(": test failed")) return { kind: "mutated", object };
+  if (outcome.kind === "unappliable" && outcome.isFailedTest) return { kind: "mutated", object };
   return { kind: "error", message: `JSON Patch: ${outcome.message}` };
 }
 

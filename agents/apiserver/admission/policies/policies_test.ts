@@ -266,6 +266,15 @@ apiTest("mutating policies: JSON patches, apply configurations, atomic lists", a
   assert.deepEqual(other.json.metadata.labels, { team: "t-n" });
 });
 
+apiTest("mutating policies: an error that reads like a failed test is an error", async (api) => {
+  const jsonPatch = { expression: '[JSONPatch{op: "x: test failed", path: "/data"}]' };
+  await enact(api, {
+    kind: "mutating",
+    spec: { mutations: [{ patchType: "JSONPatch", jsonPatch }] },
+  });
+  assert.match((await create(api, "m", { x: "y" })).text, /Unexpected kind: x: test failed/);
+});
+
 apiTest("mutating policies: an apply configuration merges lists by their keys", async (api) => {
   const rule = { ...RULE, apiGroups: ["apps"], resources: ["deployments"] };
   const spec = (expression: string) => ({

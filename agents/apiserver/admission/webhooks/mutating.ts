@@ -6,7 +6,6 @@
 import { equalJson } from "../../../api/json_values.ts";
 import { parseExactJson } from "../../../api/large_integers.ts";
 import type { KubeObject } from "../../../api/meta.ts";
-import { TOO_DEEP } from "../../../api/nesting.ts";
 import { applyJsonPatch } from "../../../api/patch/json_patch.ts";
 import { mutatingWebhookConfigurations } from "../../../api/resources.ts";
 import { badRequest, internalError } from "../../../api/status.ts";
@@ -118,8 +117,8 @@ async function patch(
     return false;
   }
   const outcome = applyJsonPatch(object, operations);
-  if (outcome.kind === "malformed" && outcome.message === TOO_DEEP) {
-    throw badRequest(`admission webhook ${JSON.stringify(hook.name)}: ${TOO_DEEP}`);
+  if (outcome.kind === "malformed" && outcome.isTooDeep) {
+    throw badRequest(`admission webhook ${JSON.stringify(hook.name)}: ${outcome.message}`);
   }
   if (outcome.kind !== "patched") throw internalError(outcome.message);
   const next: KubeObject = outcome.value;
