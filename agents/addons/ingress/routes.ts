@@ -138,6 +138,8 @@ export interface Route {
   readonly method: string | null;
   readonly headers: readonly FieldMatch[];
   readonly query: readonly FieldMatch[];
+  /** Added to the number of `headers` when routes are ordered. Default 0. */
+  readonly rank?: number;
   /** Used only if no other route of the host matches. */
   readonly isFallback: boolean;
   readonly backends: readonly WeightedBackend[];
@@ -273,7 +275,7 @@ function comparePrecedence(a: Route, b: Route): number {
     RANKS[a.path.kind] - RANKS[b.path.kind] ||
     lengthOf(b.path) - lengthOf(a.path) ||
     Number(b.method !== null) - Number(a.method !== null) ||
-    b.headers.length - a.headers.length ||
+    b.headers.length + (b.rank ?? 0) - a.headers.length - (a.rank ?? 0) ||
     b.query.length - a.query.length;
 }
 

@@ -6,6 +6,9 @@
 import { cookieOf } from "../field_changes.ts";
 import type { FieldMatch, Route, WeightedBackend } from "../routes.ts";
 
+/** Rank of the routes by header. */
+const BEFORE_COOKIES = 1;
+
 export interface Canary {
   /** Of `total`. */
   readonly weight: number;
@@ -55,27 +58,24 @@ export function withCanary(
     );
     if (shadow === undefined) return [route];
     const toCanary = shadow.backends;
-    const by = (headers: readonly FieldMatch[], backends: readonly WeightedBackend[]): Route => ({
+    const by = (match: FieldMatch, backends: readonly WeightedBackend[], rank = 0): Route => ({
       ...route,
-      headers: [...route.headers, ...headers],
+      headers: [...route.headers, match],
+      rank: (route.rank ?? 0) + rank,
       backends,
     });
     const { cookie, header, headerValue, total, weight } = canary;
     const found: Route[] = [];
     if (header !== "") {
-      // Doubled, so that these precede those by cookie.
-      const is = (wanted: string): readonly FieldMatch[] => {
-        const match = { name: header, test: (value: string) => value === wanted };
-        return [match, match];
-      };
-      found.push(by(is(headerValue || "always"), toCanary));
-      if (headerValue === "") found.push(by(is("never"), route.backends));
+      const is = (wanted: string): FieldMatch => ({ name: header, test: (it) => it === wanted });
+      found.push(by(is(headerValue || "always"), toCanary, BEFORE_COOKIES));
+      if (headerValue === "") found.push(by(is("never"), route.backends, BEFORE_COOKIES));
     }
     if (cookie !== "") {
-      const is = (wanted: string): readonly FieldMatch[] => [{
+      const is = (wanted: string): FieldMatch => ({
         name: "cookie",
         test: (value) => cookieOf(["cookie", value], cookie) === wanted,
-      }];
+      });
       found.push(by(is("always"), toCanary), by(is("never"), route.backends));
     }
     const scaled = (backends: readonly WeightedBackend[], share: number) =>
