@@ -12,7 +12,6 @@ import { storagePrefix } from "../../apiserver/registry.ts";
 import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { startApiServer, type VirtualApi } from "../cluster/api_server.ts";
-import { withoutTimeSlices } from "../simulation/controllers/time_slices.ts";
 import type { Source } from "../sources/source.ts";
 import type { Components } from "../cluster/components.ts";
 import type { ForkStore, StoredChange } from "../cluster/fork_store.ts";
@@ -188,10 +187,8 @@ export class Fork {
   #change<T>(work: (running: VirtualApi) => Promise<T>): Promise<T> {
     return this.#inTurn(async () => {
       const running = await this.#running();
-      return await withoutTimeSlices(async () => {
-        if (this.#components === null || this.#mustRestart) await this.#restart(running);
-        return await work(running);
-      });
+      if (this.#components === null || this.#mustRestart) await this.#restart(running);
+      return await work(running);
     });
   }
 
@@ -231,7 +228,7 @@ export class Fork {
   }
 
   #running(): Promise<VirtualApi> {
-    return this.#starting ??= withoutTimeSlices(() => this.#startServer());
+    return this.#starting ??= this.#startServer();
   }
 
   async #startServer(): Promise<VirtualApi> {
