@@ -1,4 +1,5 @@
 /** The ports on which a service proxy serves health checks and metrics. */
+import { fetchHandlerOf } from "../api/text/router.ts";
 import type { Binding } from "../flags/kube_proxy_flags.ts";
 import { handleHealth, type HttpPort, servePort } from "../kube_proxy/health_ports.ts";
 import type { RunningKubeProxy } from "../kube_proxy/run.ts";
@@ -27,28 +28,20 @@ export function openProxyPorts(
   { healthz, metrics }: ProxyBindings,
   mode: "nftables" | "ipvs",
 ): readonly HttpPort[] {
-  const answer = (request: Request): Response => {
-    const { pathname } = new URL(request.url);
-    if (pathname !== "/healthz" && pathname !== "/livez") return notFound();
-    const path = pathname === "/healthz" ? "healthz" : "livez";
+  const health = (path: "healthz" | "livez") => () => {
     const response = handleHealth(path, proxy.health());
     proxy.metrics.answered(path, response.status);
     return response;
   };
-  const report = (request: Request): Response => {
-    const { pathname } = new URL(request.url);
-    if (pathname === "/proxyMode") return new Response(mode);
-    if (pathname !== "/metrics") return notFound();
-    return metricsResponse(request, () => [
-      ...processMetrics({ name: "kube-proxy", leads: null }),
-      ...proxy.metricLines(),
-    ]);
-  };
-  const serve = (binding: Binding | null, answer: (request: Request) => Response) =>
-    binding === null ? [] : [servePort({ hostname: binding.address, port: binding.port }, answer)];
-  return [...serve(healthz, answer), ...serve(metrics, report)];
-}
-
-function notFound(): Response {
-  return new Response("404 page not found\n", { status: 404 });
+  const lines =
+    () => [...processMetrics({ name: "kube-proxy", leads: null }), ...proxy.metricLines()];
+  const serve = (at: Binding | null, routes: Parameters<typeof fetchHandlerOf>[0]) =>
+    at === null ? [] : [servePort({ hostname: at.address, port: at.port }, fetchHandlerOf(routes))];
+  return [
+    ...serve(healthz, { "/healthz": health("healthz"), "/livez": health("livez") }),
+    ...serve(metrics, {
+      "/proxyMode": () => new Response(mode),
+      "/metrics": ({ request }) => metricsResponse(request, lines),
+    }),
+  ];
 }

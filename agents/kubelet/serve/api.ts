@@ -7,6 +7,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { ApiError } from "../../api/status.ts";
 import { queryFlag } from "../../api/text/query_flag.ts";
+import { routerOf } from "../../api/text/router.ts";
 import { negotiateMetrics } from "../../runtime/metrics_protobuf.ts";
 import { drained } from "../../spdy/drained.ts";
 import { socketLink } from "../../spdy/links.ts";
@@ -88,16 +89,30 @@ async function answer(
   if (request.method !== "GET" && request.method !== "HEAD") {
     throw new Refusal(405, "Method Not Allowed");
   }
-  if (path[0] === "containerLogs") return await sendLog(kubelet(), request, response);
-  if (path[0] === "logs") return await sendLogFile(kubelet(), path.slice(1), response);
-  const name = path.join("/").replace(/\/$/, "");
-  if (name === "metrics") {
-    const { accept } = request.headers;
-    const { bytes, contentType } = negotiateMetrics(accept, await metricsWriter(kubelet()));
-    return void response.setHeader("content-type", contentType).end(bytes);
-  }
-  send(response, await documentAt(kubelet(), name, new URLSearchParams(query)));
+  // A decoded slash stays within its part, as it did for the authorization.
+  const joined = `/${path.map(encodeURIComponent).join("/")}`.replace(/\/$/, "");
+  await route({ method: request.method, path: joined, kubelet: kubelet(), request, response });
 }
+
+interface Call {
+  readonly method: string;
+  readonly path: string;
+  readonly kubelet: KubeletBehind;
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+}
+
+const route = routerOf<Call, Promise<void>>({
+  "/containerLogs/*": sendLog,
+  "/logs/*": sendLogFile,
+  "/metrics": async ({ kubelet, request: { headers }, response }) => {
+    const { bytes, contentType } = negotiateMetrics(headers.accept, await metricsWriter(kubelet));
+    response.setHeader("content-type", contentType).end(bytes);
+  },
+}, async ({ kubelet: { pods, server }, method, path, request, response }) => {
+  const query = new URLSearchParams(lineOf(request).query);
+  send(response, await documentAt({ pods, server, method, path, query }));
+});
 
 /** Errors: throws Refusal 404 for no document. */
 function send(response: ServerResponse, document: KubeletDocument | null): void {
@@ -107,23 +122,15 @@ function send(response: ServerResponse, document: KubeletDocument | null): void 
   response.end(document.text);
 }
 
-async function sendLogFile(
-  { server }: KubeletBehind,
-  names: readonly string[],
-  response: ServerResponse,
-): Promise<void> {
-  const { logDirectory } = await server.describe();
+async function sendLogFile({ kubelet, request, response }: Call): Promise<void> {
+  const { logDirectory } = await kubelet.server.describe();
   if (logDirectory === null) throw new Refusal(405, "logs endpoint is disabled.\n");
-  const answered = await serveLogFile(logDirectory, names, response);
+  const answered = await serveLogFile(logDirectory, lineOf(request).path.slice(1), response);
   if (answered === "not found") throw notFound();
   if (answered === "forbidden") throw new Refusal(403, "403 Forbidden\n");
 }
 
-async function sendLog(
-  kubelet: KubeletBehind,
-  request: IncomingMessage,
-  response: ServerResponse,
-): Promise<void> {
+async function sendLog({ kubelet, request, response }: Call): Promise<void> {
   const abort = new AbortController();
   response.on("close", () => abort.abort());
   const stream = await kubelet.server.logs(podRequest(kubelet, request), abort.signal);

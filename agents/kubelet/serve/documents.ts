@@ -6,6 +6,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { formatCheck, formatHealth, type HealthChecks } from "../../api/text/health.ts";
 import { HealthMetrics } from "../../api/text/health_metrics.ts";
 import { queryFlag } from "../../api/text/query_flag.ts";
+import { routerOf } from "../../api/text/router.ts";
 import { processMetrics } from "../../runtime/serving/process_metrics.ts";
 import { formatResourceMetrics } from "../usage/resource_metrics.ts";
 import type { KubeletBehind, NodeDescription, NodeUsage } from "./node_server.ts";
@@ -36,41 +37,42 @@ const lastReads = new WeakMap<object, NodeUsage>();
 /** Results of the health checks, by the node's server. */
 const healthMetrics = new WeakMap<object, HealthMetrics>();
 
-type Teller = (kubelet: KubeletBehind, query: URLSearchParams) => Promise<KubeletDocument>;
+type Call = KubeletBehind & { method: string; path: string; query: URLSearchParams };
 
-/** By path, without the slashes around it. */
-const DOCUMENTS: Readonly<Record<string, Teller>> = {
-  pods: ({ pods }) => Promise.resolve(json(podList(pods()))),
-  runningpods: ({ pods, server }) => {
+/** @returns null if there is no such document */
+export const documentAt = routerOf<Call, KubeletDocument | Promise<KubeletDocument> | null>({
+  "/pods": ({ pods }) => json(podList(pods())),
+  "/runningpods": ({ pods, server }) => {
     const containers = server.containerStates().filter(({ state }) => state === "running");
     const running = new Set(containers.map((one) => `${one.namespace}/${one.pod}`));
     const isRunning = ({ metadata }: KubeObject) =>
       running.has(`${metadata.namespace}/${metadata.name}`);
-    return Promise.resolve(json(podList(pods().filter(isRunning).map(runningPod))));
+    return json(podList(pods().filter(isRunning).map(runningPod)));
   },
-  configz: async ({ server }) => json({ kubeletconfig: configurationOf(await server.describe()) }),
-  "stats/summary": async ({ pods, server }, query) => {
+  "/configz": async ({ server }) =>
+    json({ kubeletconfig: configurationOf(await server.describe()) }),
+  "/stats/summary": async ({ pods, server, query }) => {
     const [about, usage] = await Promise.all([server.describe(), server.usage()]);
     const before = lastReads.get(server) ?? null;
     lastReads.set(server, usage);
     const isCpuAndMemoryOnly = queryFlag(query, "only_cpu_and_memory");
     return json(planSummary({ about, usage, before, pods: pods(), isCpuAndMemoryOnly }));
   },
-  "metrics/resource": async ({ server }) => {
+  "/metrics/resource": async ({ server }) => {
     const { node, containers } = await server.usage();
     return { code: 200, contentType: METRICS, text: formatResourceMetrics(node, containers) };
   },
-  "metrics/cadvisor": async ({ pods, server }) => {
+  "/metrics/cadvisor": async ({ pods, server }) => {
     const [about, usage] = await Promise.all([server.describe(), server.detailedUsage()]);
     return metrics(cadvisorMetrics(about, pods(), usage));
   },
-  "metrics/slis": ({ server }) => {
+  "/metrics/slis": ({ server }) => {
     const health = healthMetrics.get(server) ?? new HealthMetrics({ healthz: CHECKS });
     healthMetrics.set(server, health);
-    return Promise.resolve({ code: 200, contentType: METRICS, text: health.run() });
+    return { code: 200, contentType: METRICS, text: health.run() };
   },
-  "metrics/probes": ({ server }) => Promise.resolve(metrics(server.probeMetrics())),
-};
+  "/metrics/probes": ({ server }) => metrics(server.probeMetrics()),
+}, () => null);
 
 /** @returns a function that writes `/metrics` synchronously, as native histograms require */
 export async function metricsWriter({ pods, server }: KubeletBehind): Promise<() => string> {
@@ -80,15 +82,6 @@ export async function metricsWriter({ pods, server }: KubeletBehind): Promise<()
     return metrics([...own, ...kubeletMetrics(node, pods(), server.containerStates()), ...work()])
       .text;
   };
-}
-
-/** @returns null if there is no such document */
-export async function documentAt(
-  kubelet: KubeletBehind,
-  path: string,
-  query: URLSearchParams,
-): Promise<KubeletDocument | null> {
-  return Object.hasOwn(DOCUMENTS, path) ? await DOCUMENTS[path](kubelet, query) : null;
 }
 
 /**

@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { badRequest, unknownPath } from "../../api/status.ts";
 import { objectsIn } from "../../api/text/manifest_objects.ts";
+import { routerOf } from "../../api/text/router.ts";
 import { formatTime } from "../../api/time.ts";
 import {
   type ApiRequest,
@@ -48,53 +49,51 @@ const QUESTIONS = {
 
 export type Topic = keyof typeof QUESTIONS;
 
+interface Call extends ApiRequest {
+  readonly forks: Forks;
+  readonly subject: Subject;
+}
+
+const route = routerOf<Call, unknown>({
+  "GET /forks": ({ forks, subject }) => (
+    { current: subject.name, forks: forks.names.map((it) => forks.info(it)) }
+  ),
+  "POST /forks": async ({ forks, subject, body }) => {
+    const { name } = checked(z.strictObject({ name: z.string().nullish() }), jsonOf(body));
+    const fork = subject.name === null ? await subject.read() : await subject.fork.fork();
+    if (subject.name === null) await fork.open();
+    return await forks.add(fork, name || null, subject.name);
+  },
+  "POST /forks/:name/link": ({ forks }, { name }) => ({ url: forks.link(name) }),
+  "DELETE /forks/:name": ({ forks }, { name }) => forks.discard(name),
+  "POST /advise/:topic{nodes|start|apply}": async ({ subject: it, body }, { topic }) =>
+    await advise(it.name === null ? await it.read() : it.fork, topic as Topic, jsonOf(body)),
+  "GET /diff": ({ forks, subject, query }) =>
+    diff(forks, forkOf(subject), new URLSearchParams(query).get("against")),
+  "DELETE /advance": ({ subject }) => forkOf(subject).fork.interrupt(),
+  "POST /advance": async ({ forks, subject, body }) => {
+    const { name, fork } = forkOf(subject);
+    const { duration } = checked(z.strictObject({ duration: z.string() }), jsonOf(body));
+    const millis = parseAdvance(duration);
+    if (millis === null) throw badRequest(`duration ${ADVANCE_RULE}`);
+    await fork.advance(millis);
+    return forks.info(name);
+  },
+}, () => Promise.reject(unknownPath()));
+
 /** Errors: rejects with ApiError, StartupError. */
 export async function handleRoute(
   request: ApiRequest,
   forks: Forks,
   subject: Subject,
 ): Promise<ApiResponse> {
-  return jsonResponse(200, await answer(request, forks, subject));
+  const path = request.path.slice(ROUTES.length - 1);
+  return jsonResponse(200, await route({ ...request, path, forks, subject }) ?? {});
 }
 
-async function answer(request: ApiRequest, forks: Forks, subject: Subject): Promise<unknown> {
-  const [first, name, ...rest] = request.path.slice(ROUTES.length).split("/");
-  const route = `${request.method} ${
-    [first, ...name === undefined ? [] : ["*"], ...rest].join("/")
-  }`;
-  const body = () => syntaxChecked("the body", () => JSON.parse(textOf(request) || "{}"));
-  const current = () => subject.name === null ? subject.read() : Promise.resolve(subject.fork);
-  switch (route) {
-    case "GET forks":
-      return { current: subject.name, forks: forks.names.map((it) => forks.info(it)) };
-    case "POST forks": {
-      const { name } = checked(z.strictObject({ name: z.string().nullish() }), body());
-      const fork = subject.name === null ? await subject.read() : await subject.fork.fork();
-      if (subject.name === null) await fork.open();
-      return await forks.add(fork, name || null, subject.name);
-    }
-    case "POST forks/*/link":
-      return { url: forks.link(name) };
-    case "DELETE forks/*":
-      await forks.discard(name);
-      return {};
-    case "POST advise/*":
-      if (!Object.hasOwn(QUESTIONS, name)) throw unknownPath();
-      return await advise(await current(), name as Topic, body());
-  }
+function forkOf(subject: Subject) {
   if (subject.name === null) throw unknownPath();
-  if (route === "GET diff") {
-    return await diff(forks, subject, new URLSearchParams(request.query).get("against"));
-  }
-  if (route === "DELETE advance") {
-    subject.fork.interrupt();
-    return {};
-  }
-  if (route !== "POST advance") throw unknownPath();
-  const millis = parseAdvance(checked(z.strictObject({ duration: z.string() }), body()).duration);
-  if (millis === null) throw badRequest(`duration ${ADVANCE_RULE}`);
-  await subject.fork.advance(millis);
-  return forks.info(subject.name);
+  return subject;
 }
 
 async function diff(
@@ -135,8 +134,8 @@ export async function advise(fork: Fork, topic: Topic, body: unknown): Promise<{
   }
 }
 
-function textOf({ body }: ApiRequest): string {
-  return new TextDecoder().decode(body);
+function jsonOf(body: Uint8Array): unknown {
+  return syntaxChecked("the body", () => JSON.parse(new TextDecoder().decode(body) || "{}"));
 }
 
 function checked<T>(schema: z.ZodType<T>, value: unknown): T {

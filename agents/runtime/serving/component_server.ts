@@ -19,6 +19,7 @@ import {
   type HealthChecks,
 } from "../../api/text/health.ts";
 import { HealthMetrics } from "../../api/text/health_metrics.ts";
+import { routerOf } from "../../api/text/router.ts";
 import { negotiateMetrics, TEXT_TYPE } from "../metrics_protobuf.ts";
 import { type Access, ANONYMOUS, userOfToken } from "./delegated_access.ts";
 import {
@@ -96,27 +97,29 @@ async function admitted(
   request: ComponentRequest,
 ): Promise<ComponentResponse> {
   const [path, query = ""] = request.url.split("?", 2);
-  const [, kind, check] = /^\/(healthz|livez|readyz)(?:\/([^/]+))?$/.exec(path) ?? [];
-  const checks = kind === undefined
-    ? null
-    : endpoints.health[kind as keyof ComponentEndpoints["health"]];
   const isRead = request.method === "GET" || request.method === "HEAD";
   // The overall health is public; the output of a single check is not.
-  if (checks === null || check !== undefined || !isRead) await admit(access, request, path);
+  const isPublic = isRead && path[0] === "/" && Object.hasOwn(endpoints.health, path.slice(1));
+  if (!isPublic) await admit(access, request, path);
   if (!isRead) throw methodNotServed();
-  if (checks !== null) {
-    const health = check === undefined
-      ? formatHealth(checks, { kind, query })
-      : formatCheck(checks, check);
-    if (health !== null) return healthResponse(health);
-  } else if (path === "/metrics/slis") return healthMetricsResponse(endpoints.health);
-  else if (Object.hasOwn(endpoints.documents, path)) {
-    const document = endpoints.documents[path];
-    if (path !== "/metrics" || request.accept === undefined) return document();
-    return { code: 200, text: "", ...negotiateMetrics(request.accept, () => document().text) };
-  }
-  return { code: 404, contentType: PLAIN, text: "404 page not found\n" };
+  return route({ ...request, ...endpoints, path, query }) ??
+    { code: 404, contentType: PLAIN, text: "404 page not found\n" };
 }
+
+type Call = ComponentRequest & ComponentEndpoints & Record<"path" | "query", string>;
+type HealthKind = keyof ComponentEndpoints["health"];
+
+const route = routerOf<Call, ComponentResponse | null>({
+  "/:kind{healthz|livez|readyz}": ({ health, query }, { kind }) =>
+    healthResponse(formatHealth(health[kind as HealthKind], { kind, query })),
+  "/:kind{healthz|livez|readyz}/:check": ({ health }, { kind, check }) =>
+    healthResponse(formatCheck(health[kind as HealthKind], check)),
+  "/metrics/slis": ({ health }) => healthMetricsResponse(health),
+}, ({ accept, documents, path }) => {
+  if (!Object.hasOwn(documents, path)) return null;
+  if (path !== "/metrics" || accept === undefined) return documents[path]();
+  return { code: 200, text: "", ...negotiateMetrics(accept, () => documents[path]().text) };
+});
 
 /** Results of the checks of each component. */
 const healthMetrics = new WeakMap<ComponentEndpoints["health"], HealthMetrics>();
@@ -127,8 +130,8 @@ function healthMetricsResponse(health: ComponentEndpoints["health"]): ComponentR
   return { ...plainMetricsResponse([]), text: metrics.run() };
 }
 
-function healthResponse({ isGood, text }: Health): ComponentResponse {
-  return { code: isGood ? 200 : 500, contentType: PLAIN, text };
+function healthResponse(health: Health | null): ComponentResponse | null {
+  return health && { code: health.isGood ? 200 : 500, contentType: PLAIN, text: health.text };
 }
 
 /** Errors: rejects with ApiError 401, 403, or 500 if the authorization can't be checked. */

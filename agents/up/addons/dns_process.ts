@@ -1,7 +1,7 @@
 /** The cluster's DNS server as a process of its own. */
 import { formatHostPort } from "../../api/ip.ts";
 import { namespaces } from "../../api/resources.ts";
-import { handleHttp } from "../../addons/dns/endpoints.ts";
+import { httpHandlerOf } from "../../addons/dns/endpoints.ts";
 import { runDns } from "../../addons/dns/run.ts";
 import type { DnsFlags } from "../../flags/dns_flags.ts";
 import { machineAddress } from "../../kubelet/node.ts";
@@ -36,7 +36,7 @@ export async function bringUpDns(
         readResolvConf: followText(resolvConf),
       });
       parts.push({ name: "dns", stop: () => dns.stop() });
-      const health = serveHealth(http, (request) => handleHttp(request, dns), parts);
+      const health = serveHealth(http, httpHandlerOf(dns), parts);
       return `listens at ${formatHostPort(listen.address, dns.port)}, ${health}`;
     },
     stop: "Ctrl-C",

@@ -1,5 +1,6 @@
 /** The ingress proxy as a separate process; any number can serve at the same time. */
 import { ingresses } from "../../api/resources.ts";
+import { fetchHandlerOf } from "../../api/text/router.ts";
 import type { IngressFlags } from "../../flags/ingress_flags.ts";
 import { runIngress, type RunningIngress } from "../../addons/ingress/run.ts";
 import { machineAddress } from "../../kubelet/node.ts";
@@ -56,7 +57,7 @@ export async function bringUpIngress(
         return Promise.resolve({ stop: () => Promise.resolve(void (isLeading = false)) });
       });
       parts.push({ name: "lease", stop: stopLeading });
-      const served = serveHealth(health, (request) => handleHttp(request, ingress), parts);
+      const served = serveHealth(health, httpHandlerOf(ingress), parts);
       return `${describeIngress(ingress)}, ${served}`;
     },
     stop: "Ctrl-C; running requests can complete",
@@ -64,18 +65,11 @@ export async function bringUpIngress(
 }
 
 /** The same paths as in ingress-nginx. */
-function handleHttp(request: Request, ingress: RunningIngress): Response {
-  switch (new URL(request.url).pathname) {
-    case "/healthz":
-      return ingress.isReady()
-        ? new Response("ok")
-        : new Response("no routes yet", { status: 503 });
-    case "/metrics":
-      return metricsResponse(
-        request,
-        () => [...processMetrics({ name: NAME, leads: null }), ...ingress.metrics()],
-      );
-    default:
-      return new Response("not found: use /healthz or /metrics\n", { status: 404 });
-  }
+function httpHandlerOf(ingress: RunningIngress): (request: Request) => Response {
+  const lines = () => [...processMetrics({ name: NAME, leads: null }), ...ingress.metrics()];
+  return fetchHandlerOf({
+    "/healthz": () =>
+      ingress.isReady() ? new Response("ok") : new Response("no routes yet", { status: 503 }),
+    "/metrics": ({ request }) => metricsResponse(request, lines),
+  }, "not found: use /healthz or /metrics");
 }

@@ -1,5 +1,6 @@
 /** `balsa ui`: serves the web UI on this machine, to users who have opened its link. */
-import { ApiError, serviceUnavailable } from "../../../api/status.ts";
+import { ApiError, serviceUnavailable, unknownPath } from "../../../api/status.ts";
+import { routerOf } from "../../../api/text/router.ts";
 import { Authenticator } from "../../../apiserver/auth/authenticate.ts";
 import { ANONYMOUS } from "../../../apiserver/auth/authorize.ts";
 import {
@@ -92,6 +93,12 @@ function pipelineOf(
   const sources = [signIn];
   const authenticator = new Authenticator({ sources, anonymous: "none", apiAudiences: [] });
   const isPublic = (head: PageRequest) => isPage(head) && !head.path.startsWith(LOCAL);
+  const route = routerOf<ApiRequest, ApiResponse | Promise<ApiResponse>>({
+    [`${LOCAL}features`]: () => jsonResponse(200, features),
+    ...Object.fromEntries(
+      backends.map((it) => [`${it.prefix}*`, (call: ApiRequest) => it.handle(call)]),
+    ),
+  }, () => errorResponse(unknownPath()));
   return withBodies({ clock: systemClock, log: stderrLog("warn") }, {
     isPublic,
     async authenticate(head) {
@@ -101,17 +108,14 @@ function pipelineOf(
       return found.kind === "user" ? found.user : null;
     },
     async handle(request) {
-      const { path } = request;
       if (isPublic(request)) {
         const response = await servePage(request, signIn);
         const isSignOut = request.method === "DELETE" && response.status === 200;
         if (isSignOut) backends.forEach((backend) => backend.signedOut?.());
         return response;
       }
-      if (path === `${LOCAL}features`) return jsonResponse(200, features);
       try {
-        const backend = backends.find(({ prefix }) => path.startsWith(prefix)) ?? backends.at(-1)!;
-        return await backend.handle(request);
+        return await route(request);
       } catch (error) {
         const problem = error instanceof Error ? error.message : String(error);
         return errorResponse(error instanceof ApiError ? error : serviceUnavailable(problem));
