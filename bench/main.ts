@@ -87,7 +87,7 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
   {
     id: "micro",
     file: "micro.ts",
-    name: "steps that every request takes: coding, patching, selecting, beside the runtime's JSON",
+    name: "codecs beside the runtime's JSON, patches, selectors, and the scheduler's kernels",
   },
   {
     id: "services",

@@ -1,21 +1,26 @@
-/**
- * Cost of steps that every request takes: coding, patching, selecting, compared with the runtime's
- * own JSON. Prints a table and writes `micro.json` next to the other results.
- */
+/** Cost of the codecs and of other steps of each request, and of the scheduler's kernels. */
 import { Bench } from "tinybench";
 import { applyMergePatch } from "../agents/api/patch/merge_patch.ts";
 import { parseQuantity } from "../agents/api/quantity.ts";
+import { decodeCbor, encodeCbor } from "../agents/api/schema/cbor.ts";
 import { decodeObject } from "../agents/api/schema/protobuf.ts";
 import { encodeObject } from "../agents/api/schema/protobuf_encode.ts";
 import { matchesLabels, parseLabelSelector } from "../agents/api/selector.ts";
 import { parseYaml } from "../agents/api/text/yaml.ts";
 import type { Pod } from "../agents/api/types.ts";
 import { encodeSpec } from "../agents/kube_scheduler/encode.ts";
+import { BLOCK_ROWS, HotColumns, pickPlaced, type PodAsk } from "../scheduler/kernels/place_pod.ts";
 import { integer } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, writeResult } from "./result.ts";
 
 const MICROS_PER_MILLI = 1000;
+const NODES = 5_000;
+const GIB = 2 ** 30;
+const ASK: PodAsk = {
+  ...{ cpuFit: 500, cpuScored: 500, cpuExact: 500, leastWeight: 1, balanceWeight: 1 },
+  ...{ memoryFit: GIB, memoryScored: GIB, memoryExact: GIB },
+};
 const LABELS = { app: "web", tier: "front", "pod-template-hash": "5d4f8c7b9" };
 const POD = {
   apiVersion: "v1",
@@ -45,11 +50,28 @@ const POD = {
   },
 };
 
+/** @returns a pass over nodes of three sizes and different loads, and the choice of the best one */
+function placing(isSimd: boolean): () => void {
+  const columns = new HotColumns(Math.ceil(NODES / BLOCK_ROWS) * BLOCK_ROWS, isSimd);
+  for (let row = 0; row < NODES; row++) {
+    const cores = 8 << row % 3;
+    columns.cpuRequested[row] = columns.cpuNonzero[row] = cores * 10 * (row * 7 % 97);
+    columns.memoryRequested[row] = columns.memoryNonzero[row] = cores * GIB / 32 * (row % 101);
+    columns.podsFree[row] = 50;
+    columns.offer(row, cores * 1000, cores * 4 * GIB);
+  }
+  return () => {
+    if (columns.place(NODES, ASK) === 0) throw new Error("the pod fits on no node");
+    pickPlaced(columns, NODES, ASK, () => 0);
+  };
+}
+
 /** One item a step. @param millis how long each is repeated */
 export async function benchMicro(millis: number): Promise<DataItem[]> {
   const json = JSON.stringify(POD);
   const type = "io.k8s.api.core.v1.Pod";
   const bytes = encodeObject(type, POD);
+  const cbor = encodeCbor(POD);
   const selector = parseLabelSelector("app=web,tier in (front, back),!canary");
   if (selector.kind !== "ok") throw new Error("the selector is wrong");
   const manifest = "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec:\n  containers:\n" +
@@ -59,6 +81,8 @@ export async function benchMicro(millis: number): Promise<DataItem[]> {
     .add("Pod from JSON, by the runtime", () => void JSON.parse(json))
     .add("Pod to protobuf", () => void encodeObject(type, POD))
     .add("Pod from protobuf", () => void decodeObject(bytes))
+    .add("Pod to CBOR", () => void encodeCbor(POD))
+    .add("Pod from CBOR", () => void decodeCbor(cbor))
     .add(
       "merge patch of a Pod's status",
       () => void applyMergePatch(POD, { status: { phase: "Succeeded" } }),
@@ -66,7 +90,9 @@ export async function benchMicro(millis: number): Promise<DataItem[]> {
     .add("label selector of three terms", () => void matchesLabels(selector.selector, LABELS))
     .add("quantity", () => void parseQuantity("1500m"))
     .add("manifest from YAML", () => void parseYaml(manifest))
-    .add("Pod to a row of the scheduler", () => void encodeSpec(POD as unknown as Pod));
+    .add("Pod to a row of the scheduler", () => void encodeSpec(POD as unknown as Pod))
+    .add("kernel: best of 5,000 nodes, with SIMD", placing(true))
+    .add("kernel: best of 5,000 nodes, scalar", placing(false));
   await bench.run();
   return bench.tasks.map(({ name, result }) => {
     if (!("latency" in result)) throw new Error(`${name} was not measured: ${result.state}`);

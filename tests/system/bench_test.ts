@@ -53,7 +53,7 @@ systemTest(
 );
 
 systemTest("bench micro", [], async () => {
-  check(await benchMicro(2), 9);
+  check(await benchMicro(2), 13);
 });
 
 systemTest("bench dns", ["dnsperf"], async () => {
