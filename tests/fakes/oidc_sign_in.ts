@@ -98,6 +98,8 @@ async function exchange(
     access_token: "unused",
     id_token: await tokenOf(provider, {
       nonce: asked?.get("nonce") ?? undefined,
+      iat: Math.floor(Date.now() / 1000),
+      azp: CLIENT_ID,
       jti: randomUUID(),
       ...pages.claims,
     }),

@@ -25,7 +25,7 @@ export type Identify = () => TokenVerdict | Promise<TokenVerdict>;
 export interface SignInIssuers {
   offers(): Promise<readonly SignInOffer[]>;
   /** Errors: rejects with the reason. */
-  signIn(issuer: string, nonce: string, proof: CodeProof): Promise<Identify>;
+  signIn(issuer: string, proof: CodeProof): Promise<Identify>;
 }
 
 export interface Session {

@@ -45,8 +45,8 @@ export async function handleSignIn(
   }
   const redirectUrl = origin.origin + REDIRECT_PATH;
   try {
-    const proof = { code, redirectUrl, verifier: String(verifier) };
-    const identify = await issuers.signIn(String(issuer), String(nonce), proof);
+    const proof = { code, redirectUrl, verifier: String(verifier), nonce: String(nonce) };
+    const identify = await issuers.signIn(String(issuer), proof);
     return jsonResponse(200, { token: signIn.begin(identify) });
   } catch (error) {
     return errorResponse(unauthorized(`${issuer}: ${(error as Error).message}`));

@@ -123,10 +123,12 @@ providerTest(
         assert.match(json.message, reason);
       };
       await refused({ verifier: "other" }, /^https:\S+: invalid_grant$/);
-      await refused({ nonce: "other" }, /the ID token belongs to another sign-in/);
+      await refused({ nonce: "other" }, /unexpected ID Token "nonce" claim value/);
       await refused({ issuer: "https://elsewhere.example" }, /this issuer is not configured/);
       pages.claims = { aud: "other" };
-      await refused({}, /the ID token is rejected: unexpected "aud" claim value/);
+      await refused({}, /unexpected JWT "aud" \(audience\) claim value/);
+      pages.claims = { azp: "other" };
+      await refused({}, /unexpected ID Token "azp"/);
       provider.document = { ...provider.document, token_endpoint: "http://localhost/token" };
       api.clock.advance(10_000);
       await refused({}, /"http:\/\/localhost\/token" is not an https URL/);

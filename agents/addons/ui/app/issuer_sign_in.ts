@@ -2,11 +2,11 @@
  * Sign-in at an OpenID Connect issuer: authorization code flow with PKCE. The tab keeps the secrets of
  * the sign-in until the issuer returns to it, so that no other site can complete one here.
  */
+import * as oauth from "oauth4webapi";
 import { describeProblem } from "./live_list.ts";
 import type { Session } from "./session.ts";
 
 const PENDING_KEY = "balsa-sign-in";
-const SECRET_BYTES = 32;
 
 export type Issuer =
   | { readonly issuer: string; readonly url: string }
@@ -23,14 +23,14 @@ interface PendingSignIn {
 
 /** Leaves the UI for the issuer's sign-in page. */
 export async function signInAt({ issuer, url }: Extract<Issuer, { url: string }>): Promise<void> {
-  const [state, nonce, verifier] = [newSecret(), newSecret(), newSecret()];
-  const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(verifier));
+  const [state, nonce] = [oauth.generateRandomState(), oauth.generateRandomNonce()];
+  const verifier = oauth.generateRandomCodeVerifier();
   const target = new URL(url);
   const parameters = {
     redirect_uri: `${location.origin}/ui/`,
     state,
     nonce,
-    code_challenge: toText(new Uint8Array(digest)),
+    code_challenge: await oauth.calculatePKCECodeChallenge(verifier),
     code_challenge_method: "S256",
   };
   for (const [name, value] of Object.entries(parameters)) target.searchParams.set(name, value);
@@ -67,10 +67,4 @@ export async function finishIssuerSignIn(session: Session): Promise<string | nul
   } catch (error) {
     return describeProblem(error);
   }
-}
-
-const newSecret = () => toText(crypto.getRandomValues(new Uint8Array(SECRET_BYTES)));
-
-function toText(bytes: Uint8Array): string {
-  return bytes.toBase64({ alphabet: "base64url", omitPadding: true });
 }

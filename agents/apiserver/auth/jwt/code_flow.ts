@@ -4,9 +4,11 @@
  * client secret and the issuer's tokens.
  * Source: OpenID Connect Core 1.0, sections 3.1 and 12; RFC 7636; RFC 6749.
  */
+import type * as OAuth from "oauth4webapi";
 import { basic } from "../../../client/transport/credentials.ts";
 import { encodeUtf8 } from "../../../api/text/utf8.ts";
-import { type DiscoveryDocument, httpsUrl, type Provider } from "./provider.ts";
+import type { JwtIssuer } from "./issuer.ts";
+import { type DiscoveryDocument, EARLY_SECONDS, httpsUrl, type Provider } from "./provider.ts";
 
 /** The web UI as a client of the issuers. */
 export interface SignInClient {
@@ -28,6 +30,8 @@ export type SignInOffer =
 /** The browser's state when the issuer redirects it back. */
 export interface CodeProof {
   readonly code: string;
+  /** The ID token must have it. */
+  readonly nonce: string;
   /** PKCE's secret, whose hash the issuer received with the sign-in. */
   readonly verifier: string;
   readonly redirectUrl: string;
@@ -44,12 +48,12 @@ const STANDARD_SCOPES = ["openid", "profile", "email"];
 
 export class CodeFlow {
   readonly #provider: Provider;
-  readonly #clientId: string;
+  readonly #issuer: JwtIssuer;
   readonly #client: SignInClient;
 
-  constructor(provider: Provider, clientId: string, client: SignInClient) {
+  constructor(provider: Provider, issuer: JwtIssuer, client: SignInClient) {
     this.#provider = provider;
-    this.#clientId = clientId;
+    this.#issuer = issuer;
     this.#client = client;
   }
 
@@ -60,7 +64,7 @@ export class CodeFlow {
       const url = URL.parse(document.authorization_endpoint ?? "");
       if (url?.protocol !== "https:") return null;
       url.searchParams.set("response_type", "code");
-      url.searchParams.set("client_id", this.#clientId);
+      url.searchParams.set("client_id", this.#issuer.audiences[0]);
       url.searchParams.set("scope", this.#scopes(document).join(" "));
       return { issuer, url: url.href };
     } catch (error) {
@@ -68,20 +72,25 @@ export class CodeFlow {
     }
   }
 
-  /** Errors: rejects with the issuer's reason. */
-  redeem({ code, redirectUrl, verifier }: CodeProof): Promise<IssuedTokens> {
-    return this.#request({
-      grant_type: "authorization_code",
-      code,
-      redirect_uri: redirectUrl,
-      code_verifier: verifier,
-    });
+  /** The caller verifies the ID token's signature. Errors: rejects with the issuer's reason. */
+  async redeem({ code, nonce, redirectUrl, verifier }: CodeProof): Promise<IssuedTokens> {
+    const { oauth, server, client, auth, options } = await this.#prepare();
+    // The browser has checked the state and the issuer.
+    const given = oauth.validateAuthResponse(server, client, new URLSearchParams({ code }));
+    const response = await oauth
+      .authorizationCodeGrantRequest(server, client, auth, given, redirectUrl, verifier, options);
+    const expected = { expectedNonce: nonce };
+    return await tokensOf(
+      oauth.processAuthorizationCodeResponse(server, client, response, expected),
+    );
   }
 
   /** Errors: rejects with the issuer's reason. */
-  async refresh(refreshToken: string): Promise<IssuedTokens> {
-    const next = await this.#request({ grant_type: "refresh_token", refresh_token: refreshToken });
-    return { ...next, refreshToken: next.refreshToken ?? refreshToken };
+  async refresh(token: string): Promise<IssuedTokens> {
+    const { oauth, server, client, auth, options } = await this.#prepare();
+    const response = await oauth.refreshTokenGrantRequest(server, client, auth, token, options);
+    const next = await tokensOf(oauth.processRefreshTokenResponse(server, client, response));
+    return { ...next, refreshToken: next.refreshToken ?? token };
   }
 
   #scopes({ scopes_supported: supported }: DiscoveryDocument): readonly string[] {
@@ -91,49 +100,48 @@ export class CodeFlow {
     return USUAL_SCOPES.filter((one) => one === "openid" || supported.includes(one));
   }
 
-  async #request(parameters: Readonly<Record<string, string>>): Promise<IssuedTokens> {
-    const document = await this.#provider.document();
-    const form = new URLSearchParams(parameters);
-    const headers: Record<string, string> = {
-      accept: "application/json",
-      "content-type": "application/x-www-form-urlencoded",
+  async #prepare() {
+    const [oauth, document] = [await import("oauth4webapi"), await this.#provider.document()];
+    const { url: issuer, audiences: [id], signingAlgs } = this.#issuer;
+    const server = {
+      issuer,
+      token_endpoint: httpsUrl(document.token_endpoint ?? "").href,
+      id_token_signing_alg_values_supported: [...signingAlgs],
+    };
+    const client = {
+      client_id: id,
+      [oauth.clockSkew]: Math.round((this.#provider.nowMillis - Date.now()) / 1000),
+      [oauth.clockTolerance]: EARLY_SECONDS,
     };
     const { secret } = this.#client;
     const methods = document.token_endpoint_auth_methods_supported ?? ["client_secret_basic"];
-    if (secret !== null && methods.includes("client_secret_basic")) {
-      headers.authorization = basic(formEncoded(this.#clientId), formEncoded(secret));
-    } else {
-      form.set("client_id", this.#clientId);
-      if (secret !== null) form.set("client_secret", secret);
-    }
-    const response = await this.#provider.fetch(httpsUrl(document.token_endpoint ?? "").href, {
-      method: "POST",
-      headers,
-      body: encodeUtf8(form.toString()),
-      redirect: "manual",
-    });
-    return readTokens(response.status, await response.text());
+    const auth = secret === null
+      ? oauth.None()
+      : (methods.includes("client_secret_basic") ? basicAuth : oauth.ClientSecretPost)(secret);
+    const send = (
+      url: string,
+      { body, ...rest }: OAuth.CustomFetchOptions<"POST", URLSearchParams>,
+    ) => this.#provider.fetch(url, { ...rest, body: encodeUtf8(String(body)) });
+    return { oauth, server, client, auth, options: { [oauth.customFetch]: send } };
   }
 }
 
-/** Errors: throws with the issuer's error and its description. */
-function readTokens(status: number, text: string): IssuedTokens {
-  let response: Readonly<Record<string, unknown>> = {};
-  try {
-    response = JSON.parse(text) ?? {};
-  } catch {
-    // Reported below, with the status.
-  }
-  const { error, error_description: description, id_token: idToken, refresh_token } = response;
-  if (status !== 200 || error !== undefined) {
-    const reason = [error ?? `HTTP ${status}`, description].filter((one) => one !== undefined);
-    throw new Error(reason.join(": "));
-  }
-  if (typeof idToken !== "string") throw new Error("the issuer returned no ID token");
-  return { idToken, refreshToken: typeof refresh_token === "string" ? refresh_token : null };
+/** Errors: rejects with the issuer's error and its description. */
+async function tokensOf(result: Promise<OAuth.TokenEndpointResponse>): Promise<IssuedTokens> {
+  const { id_token: idToken, refresh_token: refreshToken = null } = await result.catch(
+    (failure) => {
+      const { error, error_description: description, message, cause } = failure;
+      const other = cause instanceof Response ? `HTTP ${cause.status}` : message;
+      throw new Error([error ?? other, description].filter(Boolean).join(": "));
+    },
+  );
+  if (idToken === undefined) throw new Error("the issuer returned no ID token");
+  return { idToken, refreshToken };
 }
 
-/** Source: RFC 6749, section 2.3.1. */
-function formEncoded(text: string): string {
-  return new URLSearchParams({ "": text }).toString().slice(1);
+/** The library's would also escape `-`, `_` and `.`, which some issuers don't decode. */
+function basicAuth(secret: string): OAuth.ClientAuth {
+  const encoded = (text: string) => new URLSearchParams({ "": text }).toString().slice(1);
+  return (_server, { client_id: id }, _body, headers) =>
+    headers.set("authorization", basic(encoded(id), encoded(secret)));
 }

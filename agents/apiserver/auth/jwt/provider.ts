@@ -29,7 +29,7 @@ const DOCUMENT_MILLIS = 10_000;
  * Tolerance for clock differences: a token is accepted this long before its start, but never after
  * its end.
  */
-const EARLY_SECONDS = 300;
+export const EARLY_SECONDS = 300;
 const DISCOVERY_PATH = "/.well-known/openid-configuration";
 
 /** Tokens of Google contain their issuer in one of two forms. */
@@ -63,6 +63,10 @@ export class Provider {
   constructor(issuer: JwtIssuer, deps: ProviderDeps) {
     this.#issuer = issuer;
     this.#deps = deps;
+  }
+
+  get nowMillis(): number {
+    return this.#deps.nowMillis();
   }
 
   close(): void {
@@ -196,7 +200,8 @@ export class Provider {
       ca: this.#issuer.caPem,
       signal: AbortSignal.any([limit, this.#closed.signal]),
     });
-    return new Response(await readBounded(response), { status: response.status });
+    const headers = { "content-type": response.headers.get("content-type") ?? "" };
+    return new Response(await readBounded(response), { status: response.status, headers });
   }
 }
 

@@ -35,7 +35,7 @@ export class JwtSource implements TokenSource {
     this.#deps = deps;
     this.#provider = new Provider(issuer, deps);
     this.#reader = new ClaimReader(issuer);
-    this.signIn = new CodeFlow(this.#provider, issuer.audiences[0], client);
+    this.signIn = new CodeFlow(this.#provider, issuer, client);
   }
 
   get issuer(): string {
@@ -141,18 +141,14 @@ export class JwtSources implements TokenSource {
 
   /**
    * Exchanges the code of a user who signed in at an issuer.
-   * @param nonce of the sign-in, which the ID token must have
    * @returns the user of each request of the session
    * Errors: rejects with the issuer's reason, or with the problem of its token.
    */
-  async signIn(issuer: string, nonce: string, proof: CodeProof): Promise<Identify> {
+  async signIn(issuer: string, proof: CodeProof): Promise<Identify> {
     const source = this.#sourceOf(issuer);
     const tokens = await source.signIn.redeem(proof);
     const verdict = await source.check(tokens.idToken);
     if (verdict.kind === "refused") throw new Error(`the ID token is rejected: ${verdict.reason}`);
-    if (decodeJwt(tokens.idToken).nonce !== nonce) {
-      throw new Error("the ID token belongs to another sign-in");
-    }
     const session = new IssuerSession(tokens, {
       ...this.#deps,
       verify: (token) => this.verify(token),
