@@ -1,5 +1,5 @@
 /**
- * Claim: a fork of 1,000 nodes and 10,000 pods serves requests within a second, a fork of it costs
+ * Claim: a fork of 1,000 nodes and 10,000 pods is complete within seconds, a fork of it costs
  * 50 ms and 10 MB, forks stay identical; 1,000 removals take a second and agree with
  * kube-scheduler; ranges of start times hold 90 % of the real ones.
  */
