@@ -8,6 +8,7 @@ import {
   settingsOf,
 } from "../flags/api_server_flags.ts";
 import { DATASTORE_FLAGS, KEY_FLAGS, KUBELET_CLIENT_FLAGS } from "../flags/apiserver_flags.ts";
+import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
 
 export const command = defineCommand({
@@ -36,7 +37,7 @@ export const command = defineCommand({
     const config = {
       ...flags,
       sharesPki: true,
-      kubelet: flags,
+      kubelet: sectionOf(KUBELET_CLIENT_FLAGS, flags),
       settings: settingsOf(flags),
       security: securityOf(flags),
     };

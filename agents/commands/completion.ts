@@ -141,7 +141,7 @@ function formatZsh(offers: readonly Offer[]): string {
         : `(${completion.map(escape).join(" ")})`;
       return names.map((one) => {
         const flag = one.length === 1 ? `-${one}+` : `--${one}=`;
-        return quote(`*${flag}[${escape(meaning)}]:${escape(placeholder)}:${action}`);
+        return quote(`*${flag}[${escape(firstLine(meaning))}]:${escape(placeholder)}:${action}`);
       });
     });
     return `    "${name}") _arguments ${
@@ -185,7 +185,7 @@ function formatFish(offers: readonly Offer[]): string {
         ? "-r -F"
         : `-x${completion === undefined ? "" : ` -a ${quoteFish(completion.join(" "))}`}`;
       const when = `'${seen(name)}'`;
-      return `complete -c balsa -n ${when} ${words} ${values} -d ${quoteFish(meaning)}`;
+      return `complete -c balsa -n ${when} ${words} ${values} -d ${quoteFish(firstLine(meaning))}`;
     }),
   ]);
   return [
@@ -197,4 +197,8 @@ function formatFish(offers: readonly Offer[]): string {
 
 function quoteFish(text: string): string {
   return `'${text.replace(/['\\]/g, "\\$&")}'`;
+}
+
+function firstLine(text: string): string {
+  return text.split("\n")[0];
 }

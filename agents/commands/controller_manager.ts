@@ -18,6 +18,7 @@ import {
   SIGNING_FLAGS,
   signingProblems,
 } from "../flags/controller_manager_flags.ts";
+import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
 
 export const command = defineCommand({
@@ -50,9 +51,9 @@ export const command = defineCommand({
     const config = {
       kubeconfig,
       election: electionOf(flags),
-      serving: flags,
-      signing: flags,
-      cloud: flags,
+      serving: sectionOf(SERVING_FLAGS, flags),
+      signing: sectionOf(SIGNING_FLAGS, flags),
+      cloud: sectionOf(CLOUD_FLAGS, flags),
       settings: controllerSettings(flags),
     };
     return await keepRunning((print) => bringUpControllerManager(config, print));

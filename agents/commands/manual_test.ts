@@ -73,7 +73,8 @@ function nameOf({ names }: Flag): string {
 }
 
 function lineOf(flag: Flag): string {
-  return `- \`${usageOf(flag)}\`: ${meaningOf(flag).replace(/[*_<]/g, "\\$&")}\n`;
+  const meaning = meaningOf(flag).replace(/[*_<]/g, "\\$&").replaceAll("\n", "\n  - ");
+  return `- \`${usageOf(flag)}\`: ${meaning}\n`;
 }
 
 function formatAliases(pages: readonly Page[]): string {

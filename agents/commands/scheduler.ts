@@ -9,6 +9,7 @@ import {
   electionProblems,
   SERVING_FLAGS,
 } from "../flags/component_flags.ts";
+import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
 
 export const command = defineCommand({
@@ -48,7 +49,7 @@ export const command = defineCommand({
       schedulerConfig,
       policy,
       election: electionOf(flags),
-      serving: flags,
+      serving: sectionOf(SERVING_FLAGS, flags),
     };
     return await keepRunning((print) => bringUpScheduler(config, print));
   },

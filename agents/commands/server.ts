@@ -11,6 +11,7 @@ import { SCHEDULE_FLAGS } from "../flags/snapshot_flags.ts";
 import { unpaired } from "../flags/unpaired.ts";
 import { stderrLog } from "../machine/log.ts";
 import { setOwnOomScoreAdj } from "../machine/oom_score_adj.ts";
+import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
 
 export const command = defineCommand({
@@ -45,7 +46,7 @@ export const command = defineCommand({
       kubeconfig: flags.kubeconfig ?? join(flags.dataDir, "kubeconfig"),
       clientPort: flags.etcdPort,
       namedFiles: namedFilesOf(flags),
-      cloud: flags,
+      cloud: sectionOf(CLOUD_FLAGS, flags),
       settings: settingsOf(flags),
       security: securityOf(flags),
       nodes: null,

@@ -16,6 +16,7 @@ import { namedFilesOf } from "../flags/named_files.ts";
 import { SCHEDULE_FLAGS } from "../flags/snapshot_flags.ts";
 import { CLUSTER_FLAGS } from "../flags/up_flags.ts";
 import { warmRandom } from "../../store/base/deno/warm_random.ts";
+import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
 
 export const command = defineCommand({
@@ -51,15 +52,19 @@ export const command = defineCommand({
   async run(flags) {
     warmRandom();
     const { bringUp } = await import("../up/cluster.ts");
-    const { dataDir } = flags;
+    const { cloudProvider, cri, dataDir, rootDir } = flags;
+    const machine = { cloudProvider, cri, dataDir, rootDir, ...nodeSettingsOf(flags) };
     const config = {
-      ...flags,
+      ...sectionOf(CLUSTER_FLAGS, flags),
+      ...sectionOf(SCHEDULE_FLAGS, flags),
+      ...sectionOf(API_SERVER_SECTIONS["API server"], flags),
+      tokenAuthFile: flags.tokenAuthFile,
       kubeconfig: flags.kubeconfig ?? join(dataDir, "kubeconfig"),
-      nodes: { ...flags, ...nodeSettingsOf(flags), hollow: hollowOf(flags) },
+      nodes: { ...machine, hollow: hollowOf(flags) },
       group: null,
       candidate: null,
       namedFiles: namedFilesOf(flags),
-      cloud: flags,
+      cloud: sectionOf(CLOUD_FLAGS, flags),
       settings: settingsOf(flags),
       security: securityOf(flags),
     };

@@ -2,7 +2,8 @@
 import type { TableValues } from "../../store/base/flags/flag_table.ts";
 import type { DnsChoice } from "./dns_flags.ts";
 import type { IngressSettings, UP_INGRESS_FLAGS } from "./ingress_flags.ts";
-import type { NETWORK_FLAGS, ServiceProxyChoice } from "./types.ts";
+import { sectionOf } from "./section_values.ts";
+import { NETWORK_FLAGS, type ServiceProxyChoice } from "./types.ts";
 import type { CLUSTER_FLAGS } from "./up_flags.ts";
 
 type NetworkFlags = TableValues<typeof NETWORK_FLAGS>;
@@ -25,12 +26,13 @@ export function nodeSettingsOf(
     & TableValues<typeof UP_INGRESS_FLAGS>
     & Pick<TableValues<typeof CLUSTER_FLAGS>, "clusterDns" | "networkPolicy" | "oomScoreAdj">,
 ): NodeSettings {
-  const { clusterDns: dns, networkPolicy, oomScoreAdj, serviceProxy } = flags;
+  const { clusterDns: dns, networkPolicy, oomScoreAdj } = flags;
+  const { serviceProxy, ...network } = sectionOf(NETWORK_FLAGS, flags);
   const ingress = flags.ingress === "none" ? null : {
     httpPort: flags.ingressHttpPort,
     httpsPort: flags.ingressHttpsPort,
     idleTimeout: flags.ingressIdleTimeout,
     trustedProxies: flags.ingressTrustedProxies,
   };
-  return { dns, networkPolicy, network: flags, serviceProxy, ingress, oomScoreAdj };
+  return { dns, networkPolicy, network, serviceProxy, ingress, oomScoreAdj };
 }

@@ -48,10 +48,18 @@ const podNetwork: FlagType<PodNetworkChoice> = choice([
   "none",
 ]);
 
+const POD_NETWORK_HELP = [
+  "pod network of this machine",
+  "vxlan = a bridge, and a tunnel to the other nodes (UDP port 8472)",
+  "direct = vxlan without the tunnel between nodes of one subnet; clouds such as AWS block this",
+  "wireguard = encrypted between nodes; set it on all of them",
+  "auto = vxlan; direct in a cluster that uses direct; none if --cni-conf-dir has another network",
+].join("\n");
+
 // deno-fmt-ignore
 export const NETWORK_FLAGS = {
   "service-proxy": [serviceProxy, "auto", "proxy for connections to Services: auto = nftables, if this machine runs pods and nft works; ipvs = the kernel's load balancer, round-robin"],
-  "pod-network": [podNetwork, "auto", "pod network of this machine: vxlan = a bridge, and a tunnel to the other nodes (UDP port 8472); direct = the same without the tunnel between nodes of one subnet, which clouds such as AWS block; auto = vxlan, but direct in a cluster whose nodes already use it, and none if --cni-conf-dir configures another network; wireguard = encrypted between nodes; set it on all of them"],
+  "pod-network": [podNetwork, "auto", POD_NETWORK_HELP],
   "wireguard-port": [integer(1, 65_535), "51820", "UDP port that --pod-network wireguard listens on"],
   "cni-conf-dir": [path, "/etc/cni/net.d", "directory where the container runtime looks for CNI configuration"],
 } as const satisfies FlagTable;

@@ -23,6 +23,7 @@ export interface FlagType<T> {
 /**
  * Type, default, meaning, and the member of the configuration that it fills, which is the flag's
  * name in camel case if none is given. The default is written as a user would type it; "" = none.
+ * Further lines of the meaning describe one value each.
  */
 export type FlagRow<T> = readonly [
   type: FlagType<T>,
@@ -238,7 +239,10 @@ export function formatFlags(sections: FlagSections): string {
   return Object.entries(sections).map(([title, table]) => {
     const lines = flagsOf(table).map((flag) => [usageOf(flag), meaningOf(flag)] as const);
     const width = Math.max(...lines.map(([usage]) => usage.length));
-    const text = lines.map(([usage, meaning]) => `  ${usage.padEnd(width)}  ${meaning}\n`);
+    const indent = `\n${" ".repeat(width + 6)}`;
+    const text = lines.map(([usage, meaning]) =>
+      `  ${usage.padEnd(width)}  ${meaning.replaceAll("\n", indent)}\n`
+    );
     return `${title}:\n${text.join("")}`;
   }).join("\n");
 }
@@ -249,8 +253,9 @@ export function usageOf({ names: [name, ...others], type }: Flag): string {
   return `${short.join("")}--${name} ${type.placeholder}`;
 }
 
-/** The help text, with the default. */
+/** The help text, with the default at the end of its first line. */
 export function meaningOf({ type, fallback, meaning }: Flag): string {
-  if (fallback !== "") return `${meaning} (default: ${fallback})`;
-  return "absent" in type ? meaning : `${meaning} (required)`;
+  const [first, ...details] = meaning.split("\n");
+  const note = fallback !== "" ? ` (default: ${fallback})` : "absent" in type ? "" : " (required)";
+  return [first + note, ...details].join("\n");
 }

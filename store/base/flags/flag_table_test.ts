@@ -153,6 +153,17 @@ Deno.test("the help text has a whole line for each flag", () => {
   );
 });
 
+Deno.test("further lines of a flag's help are indented below its first line", () => {
+  const Ports = { "port": [port, "1", "port to listen on\n0 = any free port"] } as const;
+  assert.equal(
+    formatFlags({ Ports }),
+    `Ports:
+  --port N  port to listen on (default: 1)
+              0 = any free port
+`,
+  );
+});
+
 Deno.test("suggests a known word that differs in few letters", () => {
   const known = ["data-dir", "datastore-endpoint", "port", "bind"];
   assert.deepEqual(
