@@ -24,6 +24,7 @@ import { boolean, file, integer } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { residentBytes } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+import { hollowNodes } from "./hollow_nodes.ts";
 
 export const FULL: ApiScale = {
   seconds: 5,
@@ -164,11 +165,11 @@ async function withOwnSide(row: ApiRow, scale: ApiScale): Promise<Sample> {
   const dataDir = await makeDataDir();
   const tokens = join(dataDir, "tokens.csv");
   await Deno.writeTextFile(tokens, `${TOKEN},bench,1,"system:masters"\n`, { mode: 0o600 });
-  const hollow = String(row.hollowNodes?.(scale) ?? 0);
+  const hollow = hollowNodes(row.hollowNodes?.(scale) ?? 0);
   const cluster = await startCluster({
     dataDir,
     port: freePort(),
-    flags: ["--cri", "none", "--hollow-nodes", hollow, "--token-auth-file", tokens],
+    flags: [...hollow, "--token-auth-file", tokens],
   });
   try {
     const { server, ca } = await readKubeconfig(cluster.kubeconfig);

@@ -4,8 +4,9 @@ import type { Resource } from "../agents/api/resource.ts";
 import { configMaps, daemonSets, deployments, pods } from "../agents/api/resources.ts";
 import type { Client } from "../agents/client/client.ts";
 import { freePort } from "../tests/free_port.ts";
-import { clientOf, HOLLOW, makeDataDir, startCluster } from "../tests/system/cluster.ts";
+import { clientOf, makeDataDir, startCluster } from "../tests/system/cluster.ts";
 import { cpuSeconds } from "./process_usage.ts";
+import { hollowNodes } from "./hollow_nodes.ts";
 
 /** Microseconds of CPU time, by unit of work. */
 export type Costs = Record<string, number>;
@@ -29,7 +30,7 @@ class Cluster {
   private constructor(readonly options: Parameters<typeof startCluster>[0]) {}
 
   static async start(nodes: number): Promise<Cluster & AsyncDisposable> {
-    const flags = [...HOLLOW, "--hollow-nodes", String(nodes)];
+    const flags = hollowNodes(nodes);
     const cluster = new Cluster({ dataDir: await makeDataDir(), port: freePort(), flags });
     await cluster.#start();
     return cluster;

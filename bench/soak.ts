@@ -8,11 +8,12 @@ import { events, pods } from "../agents/api/resources.ts";
 import type { Client } from "../agents/client/client.ts";
 import { seconds } from "../agents/flags/types.ts";
 import { integer } from "../store/base/flags/flag_types.ts";
-import { clientOf, HOLLOW, withCluster } from "../tests/system/cluster.ts";
+import { clientOf, withCluster } from "../tests/system/cluster.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { cpuSeconds, residentBytes } from "./process_usage.ts";
 import { type DataItem, summarize, writeResult } from "./result.ts";
 import { Churn, countObjects, sleep } from "./soak_churn.ts";
+import { hollowNodes } from "./hollow_nodes.ts";
 
 export interface SoakOptions {
   /** Duration of the changes. */
@@ -43,8 +44,8 @@ const COLUMNS = ["minute", "memory MB", "CPU s", "rounds", "pods", "Events"];
 export async function benchSoak(options: SoakOptions): Promise<DataItem[]> {
   const { minutes, restMinutes, nodes, eventTtl, minuteMillis, say } = options;
   const items: DataItem[] = [];
-  const flags = ["--hollow-nodes", String(nodes), "--event-ttl", `${eventTtl}s`];
-  await withCluster([...HOLLOW, ...flags], async (cluster) => {
+  const flags = [...hollowNodes(nodes), "--event-ttl", `${eventTtl}s`];
+  await withCluster(flags, async (cluster) => {
     const client = await clientOf(cluster);
     const deployments = Math.min(DEPLOYMENTS, options.pods);
     const churn = new Churn({

@@ -17,6 +17,7 @@ import { integer } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { cpuShare, residentBytes } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+import { hollowNodes } from "./hollow_nodes.ts";
 
 const READY_RUNS = 5;
 const SETTLE_MILLIS = 5_000;
@@ -122,7 +123,7 @@ async function withCluster(
 ): Promise<void> {
   const dataDir = await makeDataDir();
   const started = performance.now();
-  const flags = ["--cri", "none", "--hollow-nodes", String(nodes)];
+  const flags = hollowNodes(nodes);
   const cluster = await startCluster({ dataDir, port: freePort(), flags });
   try {
     await measure(cluster, performance.now() - started);

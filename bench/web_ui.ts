@@ -17,6 +17,7 @@ import { jsonFlag, readFlags } from "./flags.ts";
 import { cpuShare, residentBytes } from "./process_usage.ts";
 import { serveHeadlamp } from "./web_ui_headlamp.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+import { hollowNodes } from "./hollow_nodes.ts";
 
 const REPLICAS = 10_000;
 const RUNS = 5;
@@ -208,7 +209,7 @@ async function measureIdleServer(cluster: TestCluster, add: Add): Promise<void> 
 
 async function onCluster(nodes: number, run: (cluster: TestCluster) => Promise<void>) {
   const dataDir = await makeDataDir();
-  const flags = ["--cri", "none", "--hollow-nodes", String(nodes)];
+  const flags = hollowNodes(nodes);
   const cluster = await startCluster({ dataDir, port: freePort(), flags });
   try {
     await run(cluster);

@@ -8,10 +8,11 @@ import type { Resource } from "../agents/api/resource.ts";
 import { configMaps, deployments, jobs, namespaces } from "../agents/api/resources.ts";
 import type { Client } from "../agents/client/client.ts";
 import { integer } from "../store/base/flags/flag_types.ts";
-import { clientOf, HOLLOW, type TestCluster, withCluster } from "../tests/system/cluster.ts";
+import { clientOf, type TestCluster, withCluster } from "../tests/system/cluster.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { cpuSeconds, cpuShare } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+import { hollowNodes } from "./hollow_nodes.ts";
 
 const ROWS = [
   { id: "rollout", name: "a Deployment, until every replica is Running" },
@@ -42,7 +43,7 @@ export async function benchWorkloads(options: WorkloadsBenchOptions): Promise<Da
   const wants = (id: string) => options.only.length === 0 || options.only.includes(id);
   const { nodes, replicas, completions, objects, idleSeconds } = options;
   const on = (run: (cluster: TestCluster, client: Client) => Promise<void>) =>
-    withCluster([...HOLLOW, "--hollow-nodes", String(nodes)], async (cluster) => {
+    withCluster(hollowNodes(nodes), async (cluster) => {
       const client = await clientOf(cluster);
       await run(cluster, client);
       client.close();

@@ -26,6 +26,7 @@ import {
   type Template,
 } from "./workload.ts";
 import { nodeDefault } from "./workloads/nodes.ts";
+import { EVENT_NODES } from "../hollow_nodes.ts";
 
 /** Creations under way at the same time. */
 const IN_FLIGHT = 256;
@@ -146,7 +147,7 @@ export class Executor {
 
   async #startHollowNodes(count: number): Promise<void> {
     const { client } = this.#reach;
-    const config = { ...HOLLOW_NODE, nodes: count };
+    const config = { ...HOLLOW_NODE, nodes: count, eventNodes: EVENT_NODES };
     const fleet = runHollowNodes({ client, clock: systemClock, config });
     this.#fleets.push(fleet);
     await fleet.ready;
