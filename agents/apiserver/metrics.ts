@@ -7,7 +7,7 @@ import type { Dependencies } from "./dependencies.ts";
 
 /** @returns a function that writes the text of now */
 export function createMetrics(
-  deps: Pick<Dependencies, "limits" | "store" | "watchCache">,
+  deps: Pick<Dependencies, "limits" | "store" | "watchCache" | "webhooks" | "writeMetrics">,
   others: readonly { readonly metrics?: () => readonly string[] }[] = [],
 ): () => string {
   return () => {
@@ -55,6 +55,8 @@ export function createMetrics(
         one(deps.store.status().dbSizeBytes),
       ),
       ...deps.watchCache.metrics.lines(),
+      ...deps.writeMetrics.lines(),
+      ...deps.webhooks.admissionSeconds.lines(),
       ...deps.limits.metrics(),
       ...processLines(),
       ...others.flatMap(({ metrics }) => metrics?.() ?? []),

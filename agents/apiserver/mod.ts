@@ -60,6 +60,7 @@ import { UsageCollector } from "./usage/usage_collector.ts";
 import type { AdmissionChain, Dependencies, WriteDependencies } from "./dependencies.ts";
 import { cachedObject, prefixOf } from "./cache/lookup.ts";
 import type { Capacity } from "./storage/capacity.ts";
+import { WriteMetrics } from "./storage/write_metrics.ts";
 import { LeasePool } from "./storage/lease_pool.ts";
 import { INDEXED_FIELDS } from "./verbs/selection.ts";
 import { bookmarkOf } from "./verbs/watch.ts";
@@ -400,7 +401,7 @@ async function openDependencies(
     clock,
     random,
     log,
-    ...{ capacity, limits },
+    ...{ capacity, limits, writeMetrics: new WriteMetrics() },
     admission: openAdmission(config, addresses, authorizer),
     manifests: ports.manifests,
     webhooks: new WebhookCaller(config.webhookCredentials),

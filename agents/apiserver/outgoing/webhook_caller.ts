@@ -5,6 +5,7 @@
  */
 import { endpointSlices, services } from "../../api/resources.ts";
 import type { WebhookClientConfig } from "../../api/schema/generated/admissionregistration_v1.ts";
+import { Histogram } from "../../runtime/series.ts";
 import { cleanPath, type Credentials, messageOf, Poster, refusalOf } from "./post.ts";
 import { BODY_LIMIT_BYTES } from "../body_limit.ts";
 import { cacheOf, keyOf, prefixOf } from "../cache/lookup.ts";
@@ -40,6 +41,12 @@ const NO_CREDENTIALS: Credentials = {};
 const USER_AGENT = "kube-apiserver-admission";
 
 export class WebhookCaller {
+  /** Source: apiserver's pkg/admission/metrics (v1.36). */
+  readonly admissionSeconds: Histogram = new Histogram(
+    "apiserver_admission_webhook_admission_duration_seconds",
+    "Duration of the calls of admission webhooks.",
+    [0.005, 0.025, 0.1, 0.5, 1, 2.5, 10, 25],
+  );
   readonly #poster = new Poster(RESPONSE_LIMIT_BYTES);
   readonly #credentialsFor: CredentialsFor;
   #nextEndpoint = 0;

@@ -19,6 +19,7 @@ import type { VerbResponse } from "./responses.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import type { Capacity } from "./capacity.ts";
 import type { LeasePool } from "./lease_pool.ts";
+import type { WriteMetrics } from "./write_metrics.ts";
 import { storeError } from "./store_errors.ts";
 import { BODY_LIMIT_BYTES } from "../body_limit.ts";
 import { cacheOf } from "../cache/lookup.ts";
@@ -27,6 +28,7 @@ import { cacheOf } from "../cache/lookup.ts";
 export interface CommitDependencies extends ConversionDependencies {
   readonly store: Store;
   readonly eventLeases: LeasePool;
+  readonly writeMetrics: WriteMetrics;
   /** Absent = only the store limits writes. */
   readonly capacity?: Capacity;
   /** True if stored bytes have to be rewritten although the object is unchanged. */
@@ -112,7 +114,10 @@ async function commitConverted(
 
 /** Like `commitPut`, for a draft that is already encoded. */
 export function commitBytes(
-  deps: Pick<CommitDependencies, "capacity" | "divert" | "eventLeases" | "store" | "watchCache">,
+  deps: Pick<
+    CommitDependencies,
+    "capacity" | "divert" | "eventLeases" | "store" | "watchCache" | "writeMetrics"
+  >,
   parts: PutParts,
   bytes: StoredBytes,
 ): Promise<StoredObject | null> {
@@ -131,7 +136,7 @@ export function commitBytes(
 }
 
 function putBytes(
-  deps: Pick<CommitDependencies, "store" | "watchCache">,
+  deps: Pick<CommitDependencies, "store" | "watchCache" | "writeMetrics">,
   { resource, key, draft, expectedRevision }: PutParts,
   { value, layout }: StoredBytes,
   lease: bigint,
@@ -144,8 +149,14 @@ function putBytes(
   const write: OwnWrite = { key, keyBytes, cache, put, isNotified: false };
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "put", key: keyBytes, value, lease };
+  const startMillis = performance.now();
   return deps.store.txn(onlyAt(keyBytes, expectedRevision, operation, reserved)).then(
     (response) => {
+      deps.writeMetrics.observe(
+        resource,
+        expectedRevision === 0 ? "create" : "update",
+        startMillis,
+      );
       deps.watchCache.writes.remove(write);
       if (response.kind !== "txn") throw storeError(response, groupResourceOf(resource), "write");
       if (!response.succeeded) return deps.watchCache.waitFor(response.revision).then(nothing);
@@ -162,7 +173,7 @@ export function storedResponse(stored: StoredObject | null): VerbResponse | null
 
 /** @returns the deletion's revision, or null when the race was lost */
 export function commitDelete(
-  deps: Pick<CommitDependencies, "store" | "watchCache">,
+  deps: Pick<CommitDependencies, "store" | "watchCache" | "writeMetrics">,
   { resource, current }: { readonly resource: Resource; readonly current: StoredObject },
 ): Promise<number | null> {
   const { key, revision } = current;
@@ -174,7 +185,9 @@ export function commitDelete(
   const write: OwnWrite = { key, keyBytes, cache, put: null, isNotified: false };
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "deleteRange", key: keyBytes };
+  const startMillis = performance.now();
   return deps.store.txn(onlyAt(keyBytes, revision, operation, reserved)).then((response) => {
+    deps.writeMetrics.observe(resource, "delete", startMillis);
     deps.watchCache.writes.remove(write);
     if (response.kind !== "txn") throw storeError(response, groupResourceOf(resource), "delete");
     if (response.succeeded) return response.revision;

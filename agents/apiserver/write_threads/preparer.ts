@@ -54,6 +54,7 @@ export class Preparer {
       random,
       newUid: () => random.uuid(),
       isStale: () => false,
+      writeMetrics: absent,
       ...{ store: absent, eventLeases: absent, webhooks: absent, log: absent, usage: absent },
       ...{ authorizer: absent, authenticator: absent, tokens: absent },
       ...{ createNamespace: absent, components: absent, calls: absent, limits: absent },

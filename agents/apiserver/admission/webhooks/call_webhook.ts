@@ -3,6 +3,7 @@
  * Source: apiserver's webhook dispatchers (v1.36).
  */
 import { ApiError, badRequest, internalError, type StatusReason } from "../../../api/status.ts";
+import { formatLabels } from "../../../runtime/metrics_text.ts";
 import type { Log } from "../../interfaces.ts";
 import type { WebhookDependencies } from "../../dependencies.ts";
 import { annotate, warn } from "../admission.ts";
@@ -19,20 +20,41 @@ export type HookOutcome =
   /** It failed, and its failure policy is Ignore. */
   | { readonly kind: "ignored" };
 
+interface HookCall {
+  readonly request: AdmissionRequest;
+  /** The objects in the version that matched. */
+  readonly shown: Shown;
+  readonly mayPatch: boolean;
+}
+
 /**
- * @param parts.shown the objects in the version that matched
  * Errors: rejects with ApiError: the webhook's denial, or 500 if it failed and its failure policy
  * is Fail.
  */
 export async function callWebhook(
   deps: WebhookDependencies,
   hook: Hook,
-  parts: {
-    readonly request: AdmissionRequest;
-    readonly shown: Shown;
-    readonly mayPatch: boolean;
-  },
+  parts: HookCall,
 ): Promise<HookOutcome> {
+  const startMillis = performance.now();
+  let rejected = "true";
+  try {
+    const outcome = await send(deps, hook, parts);
+    rejected = "false";
+    return outcome;
+  } finally {
+    const type = parts.mayPatch ? "admit" : "validating";
+    const labels = formatLabels({
+      name: hook.name,
+      type,
+      operation: parts.request.operation,
+      rejected,
+    });
+    deps.webhooks.admissionSeconds.observe(labels, (performance.now() - startMillis) / 1000);
+  }
+}
+
+async function send(deps: WebhookDependencies, hook: Hook, parts: HookCall): Promise<HookOutcome> {
   const { request, shown, mayPatch } = parts;
   const { config, name } = hook;
   const { sideEffects } = config;

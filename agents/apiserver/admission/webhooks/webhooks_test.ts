@@ -102,6 +102,26 @@ hookTest("mutating webhook: gets the attributes, changes the object", ({ oldObje
   assert.equal(hook.connections(), 1, "the connection is kept");
 });
 
+hookTest("metrics show the time of writes in webhooks and in the store", ({ name }) => ({
+  response: { allowed: name !== "denied" },
+}), async (api, hook) => {
+  await configure(api, hook, { kind: "mutating" });
+  for (const name of ["a", "b", "denied"]) await create(api, name);
+  await api.ask("PUT", `${MAPS}/a`, map("a", { data: { k: "v" } }));
+  await api.ask("DELETE", `${MAPS}/a`);
+  const lines = (await api.ask("GET", "/metrics")).text.split("\n");
+  const hooks =
+    'apiserver_admission_webhook_admission_duration_seconds_count{name="h0.example.com"';
+  const wanted = [
+    `${hooks},type="admit",operation="CREATE",rejected="false"} 2`,
+    `${hooks},type="admit",operation="CREATE",rejected="true"} 1`,
+    ...["update", "delete"].map((operation) =>
+      `etcd_request_duration_seconds_count{operation="${operation}",group="",resource="configmaps"} 1`
+    ),
+  ];
+  assert.deepEqual(wanted.filter((line) => !lines.includes(line)), []);
+});
+
 hookTest("validating webhook: denies with its message", ({ object, oldObject, operation }) => {
   if (operation === "DELETE") {
     return { response: { allowed: false, status: { message: `keep ${oldObject.metadata.name}` } } };
