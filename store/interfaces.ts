@@ -19,14 +19,14 @@ export interface DiskFile {
   truncate(length: number): void;
   /**
    * fdatasync, off the thread unless the disk is quick and the file not `large`. A rejection means
-   * the data may be lost: never retry.
+   * that data may be lost; callers must not retry.
    */
   sync(size?: "large"): Promise<void>;
   close(): void;
 }
 
 export interface Disk {
-  /** Creates with mode 0600 when missing. `readOnly` takes files that may not be written. */
+  /** Creates with mode 0600 when missing. `readOnly` opens files without write permission. */
   open(path: string, options: { create: boolean; readOnly?: boolean }): DiskFile;
   list(directory: string): string[];
   rename(from: string, to: string): void;
@@ -109,7 +109,7 @@ export interface PeerNetwork {
 export interface Timer {
   /** Monotonic milliseconds. */
   now(): number;
-  /** Wall clock, milliseconds since 1970; only for what users read. */
+  /** Wall clock, milliseconds since 1970; only for display. */
   wallNow(): number;
   /** @returns a function that stops the timer. */
   every(intervalMillis: number, callback: () => void): () => void;

@@ -1,8 +1,7 @@
 /**
  * Operators of expressions: arithmetic that never wraps, comparison across number types,
  * membership.
- * Source: the CEL language definition, section Standard Definitions; errors worded as cel-go words
- * them.
+ * Source: the CEL language definition, section Standard Definitions; cel-go's error messages.
  */
 import { joinBytes } from "../../store/base/join_bytes.ts";
 import { compare, equal, identity } from "./equality.ts";

@@ -24,7 +24,7 @@ Deno.test("[alone] three members: elect, write anywhere, catch up by snapshot, n
   for (const [i, one] of [a, b, c].entries()) equal((await put(one, `k${i}`)).kind, "put");
   await until(() => isCaughtUp(a, b) && isCaughtUp(b, c));
 
-  // One goes away; the others go on, and their logs forget what it has not seen.
+  // One member stops; the others continue, and trim entries that it has not seen.
   await c.close();
   await until(() =>
     [a, b].some(({ member }) => member.isServingLeader) && b.member.raft.leader !== c.member.id
@@ -39,7 +39,7 @@ Deno.test("[alone] three members: elect, write anywhere, catch up by snapshot, n
   equal((await put(again, "from the third")).kind, "put");
   await until(() => a.member.membership.list().every((member) => member.clientUrls.length > 0));
 
-  // Without a quorum nothing is acknowledged, and what is there can still be read.
+  // Without a quorum nothing is acknowledged, but existing data can still be read.
   const revision = again.member.machine.revision;
   await Promise.all([a.close(), b.close()]);
   const outcome = await put(again, "lost");

@@ -42,7 +42,7 @@ export class HandClock {
     return this.#add({ at: this.#now + intervalMillis, every: intervalMillis, callback });
   }
 
-  /** Moves time and runs what falls due, in order. */
+  /** Advances time and runs the due timers, in order. */
   advance(millis: number): void {
     const end = this.#now + millis;
     for (;;) {

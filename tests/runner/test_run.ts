@@ -6,7 +6,7 @@ import { toolPath } from "../system/tools.ts";
 /** deno.json names no lock file: see run_locks.ts. */
 export const LOCKED = ["--lock=deno.lock", "--frozen"];
 
-/** For what runs beside the system tests, whose timeouts are shorter. */
+/** For work that runs alongside the system tests, whose timeouts are shorter. */
 export const LOW_PRIORITY: readonly string[] = ["nice", "-n", "12"];
 
 /** Runs a command, and then prints the processor time of the shell and of its children. */

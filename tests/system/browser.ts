@@ -23,7 +23,7 @@ export async function withBrowser(run: (page: Page) => Promise<void>): Promise<v
   }
 }
 
-/** Waits until the page shows a text. Errors: rejects with what it shows instead. */
+/** Waits until the page shows a text. Errors: rejects with the page's actual content. */
 export async function shows(page: Page, text: string | RegExp): Promise<void> {
   const { source, flags } = typeof text === "string"
     ? new RegExp(text.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"))
@@ -72,7 +72,7 @@ export function press(page: Page, label: string): Promise<void> {
   return click(page, `button::-p-text(${label})`);
 }
 
-/** Replaces a text in the editor, as soon as it is there. */
+/** Replaces a text in the editor, as soon as it appears. */
 export async function edit(page: Page, from: string, to: string): Promise<void> {
   const isReplaced = (from: string, to: string) => {
     const area = document.querySelector("textarea");

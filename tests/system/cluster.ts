@@ -94,7 +94,7 @@ export async function startCluster(options: {
   };
 }
 
-/** With hollow nodes, whatever runs on the machine; three unless `--hollow-nodes` is set. */
+/** With hollow nodes, regardless of the machine's runtime; three unless `--hollow-nodes` is set. */
 export const HOLLOW = ["--cri", "none"] as const;
 
 /**
@@ -304,7 +304,7 @@ export class Kubectl {
     });
   }
 
-  /** Runs kubectl; resolves with what it printed. Errors: fails the test when it exits non-zero. */
+  /** Runs kubectl; resolves with its output. Errors: fails the test when it exits non-zero. */
   async ok(args: string, stdin?: string): Promise<string> {
     const result = await this.try(splitWords(args), stdin);
     assert.equal(result.code, 0, `kubectl ${args}\n${result.stdout}${result.stderr}`);

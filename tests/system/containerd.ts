@@ -18,7 +18,7 @@ import { untilPasses } from "../until.ts";
 export { TEST_IMAGE } from "./runtime/image.ts";
 
 export interface TestContainerd extends TestRuntime {
-  /** Runs `ctr` against it; resolves with what it printed. */
+  /** Runs `ctr` against it; resolves with its output. */
   ctr(...args: string[]): Promise<string>;
 }
 

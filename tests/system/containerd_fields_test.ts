@@ -41,7 +41,10 @@ const SECURITY = [
   shows("sysctl", `securityContext: {sysctls: [{name: kernel.msgmax, value: "1"}]}`, "true"),
 ].join("---\n");
 
-/** A pod with users of its own, which shows them and the owners of what it reads and writes. */
+/**
+ * A pod in a user namespace, which prints its users and the owners of the files that it reads and
+ * writes.
+ */
 const withOwnUsers = (name: string, securityContext: string) =>
   shows(
     name,
@@ -110,7 +113,7 @@ systemTest(
   },
 );
 
-/** @returns what a pod's container printed */
+/** @returns the output of a pod's container */
 async function printed(kubectl: Kubectl, name: string): Promise<string> {
   const path = "{.status.phase}: {.status.message}";
   const ended = (text: string) => /^(Succeeded|Failed)/.test(text);
@@ -185,7 +188,7 @@ async function collect({ name, socketPath, tag }: TestRuntime): Promise<void> {
   const spare = "localhost/balsa-test/spare:1";
   const runtime = connectCri(socketPath, "");
   const names = async () => (await runtime.listImages()).flatMap((one) => one.names);
-  // An image is what it holds: one more name alone would not be one more image.
+  // Images are identified by content, so a new name alone would not be a new image.
   await tag(TEST_IMAGE, spare);
   // containerd lists the new name once it has handled its own event.
   await eventually(async () => (await names()).includes(spare), true);

@@ -1,6 +1,6 @@
 /**
  * Tests that objects which the release for Kubernetes 1.36 has stored are served in their old and
- * their new versions, and can still be changed; and that it can read what this release stores.
+ * their new versions, and can still be changed; and that it can read this release's objects.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -13,7 +13,7 @@ import { makeDataDir, startCluster, type TestCluster } from "./cluster.ts";
 import { checkStop, systemTest } from "./tools.ts";
 
 const OBJECTS = 200;
-/** Four times what a flow's queues hold, which is six times fifty. */
+/** Four times the capacity of a flow's queues, which is six times fifty. */
 const IN_FLIGHT = 1200;
 const CONNECTIONS = 8;
 /** Lists after which some must have been turned away. */
@@ -218,7 +218,7 @@ async function evaluateCounts(
   assert(counted(metrics, "dispatched_requests_total", ...own) >= served + QUESTIONS);
   const beats = counted(metrics, "dispatched_requests_total", 'flow_schema="system-node-high"');
   assert(beats >= QUESTIONS);
-  // A write takes as long as the disk does; what it must not take is a turn behind the flood.
+  // A write can take as long as the disk does, but must not queue behind the flood.
   const waited = ["request_wait_duration_seconds_count", 'priority_level="node-high"'] as const;
   assert.equal(counted(metrics, ...waited), 0, "a lease finds a free seat at once");
   for (const name of ["current_inqueue_requests", "current_executing_requests"]) {

@@ -36,7 +36,7 @@ const encryption = (...providers: unknown[]) =>
     resources: [{ resources: ["secrets"], providers }],
   });
 
-/** kubectl that has nothing but a token. @returns what it printed */
+/** kubectl with only a token. @returns its output */
 async function withToken(cluster: TestCluster, token: string, ...args: string[]): Promise<string> {
   const config = parse(await Deno.readTextFile(cluster.kubeconfig));
   const { server, "certificate-authority-data": ca } = config.clusters[0].cluster;

@@ -62,7 +62,7 @@ const MISPLACE = `table ip misplace {
 interface World {
   readonly api: Client;
   readonly network: ServiceNetwork;
-  /** Resolves when the rules follow what was written. */
+  /** Resolves when the rules reflect the writes. */
   settled(): Promise<void>;
   /** Ends the proxy, and starts another. */
   restart(): Promise<void>;

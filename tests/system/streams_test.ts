@@ -35,7 +35,7 @@ spec:
   - {name: reader, image: "${TEST_IMAGE}", command: [cat], stdin: true, stdinOnce: false}
 `;
 
-/** Which protocol kubectl speaks; SPDY is what clients before WebSockets have. */
+/** The protocol that kubectl uses; clients that predate WebSockets use SPDY. */
 const PROTOCOLS = {
   WebSocket: {},
   SPDY: { KUBECTL_REMOTE_COMMAND_WEBSOCKETS: "false", KUBECTL_PORT_FORWARD_WEBSOCKETS: "false" },

@@ -71,7 +71,7 @@ const UNPACKED: readonly Unpacked[] = [
   { directory: "kernel", packages: ["linux-image-cloud-amd64"], suite: "bookworm", isMeta: true },
 ];
 
-/** A compiler, and client-go with what it is made of. */
+/** A compiler, and client-go with its dependencies. */
 function goClientPackages(): readonly string[] {
   const libraries = [
     ...["davecgh-go-spew", "docker-spdystream", "fxamacker-cbor", "go-logr-logr"],
@@ -219,7 +219,7 @@ export function systemTest(
   Deno.test({
     name,
     ignore: missing.length > 0 && !forbidden,
-    // Child processes and sockets are the test's own business here; each closes what it opened.
+    // Each test closes its own child processes and sockets.
     sanitizeOps: false,
     sanitizeResources: false,
     fn: async (context) => {

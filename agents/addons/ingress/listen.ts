@@ -39,7 +39,7 @@ export interface ListenOptions {
   /** Memory of the connections of one port; absent = a share of the memory limit. */
   readonly budgetBytes?: number;
   readonly serve: (request: ClientRequest) => void;
-  /** Clients sent what is no request. */
+  /** Clients sent malformed requests. */
   readonly refused: (status: number) => void;
 }
 
@@ -59,7 +59,7 @@ export interface OpenPort {
   readonly port: number;
   /** Number of connections. */
   readonly connections: () => number;
-  /** Takes no more; lets what runs end, for so long. */
+  /** Stops accepting connections, and waits this long for open ones to end. */
   close(graceMillis: number): Promise<void>;
 }
 
@@ -229,7 +229,7 @@ class Connections {
     return this.#http1.size + this.#http2.size + this.#silent.size;
   }
 
-  /** Finds out by the first bytes what a client speaks. */
+  /** Detects a client's protocol from its first bytes. */
   sniff(socket: ByteSocket, place: ClientPlace): void {
     let user: SocketUser | null = null;
     this.#silent.set(socket, performance.now());

@@ -44,7 +44,7 @@ export interface ProxyParts {
 const DEFAULT_TIMEOUTS: Timeouts = { connectMillis: 5_000, readMillis: 60_000 };
 const encoder = new TextEncoder();
 
-/** A request and what was found out about it. */
+/** A request with its routing state. */
 interface Found {
   readonly request: ClientRequest;
   /** Behind the proxies that are trusted. */
@@ -114,7 +114,7 @@ export class Proxy {
         address !== null && blocks!.some((one) => contains(one, address));
       const isDenied = deny !== undefined && (address === null || isIn(deny));
       if (isDenied || (allow !== undefined && !isIn(allow))) {
-        return refuse(403, "this address may not pass");
+        return refuse(403, "access from this address is denied");
       }
     }
     if (head.bodyBytes > maxBodyBytes) return refuse(413, "the body is too large");

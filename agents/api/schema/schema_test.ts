@@ -279,7 +279,7 @@ Deno.test("generator: reads fields, markers and enumerations", () => {
 // deno-lint-ignore no-explicit-any
 type Document = any;
 
-Deno.test("OpenAPI v3: contains what kubectl reads: fieldValidation on PATCH, merge keys, references", () => {
+Deno.test("OpenAPI v3: has the fields that kubectl reads: fieldValidation on PATCH, merge keys, references", () => {
   const document: Document = buildOpenApiV3(resources, { group: "apps", version: "v1" });
   const patch = document.paths["/apis/apps/v1/namespaces/{namespace}/deployments/{name}"].patch;
   assert.deepEqual(patch["x-kubernetes-group-version-kind"], {

@@ -1,6 +1,6 @@
 /**
- * Reads one HTTP/1 response to a GET request. Accepts what Go's client accepts, with which probes are
- * written elsewhere: lines that end with LF alone, folded and repeated fields, long fields.
+ * Reads one HTTP/1 response to a GET request. As lenient as Go's client, which upstream's probes
+ * use: accepts lines that end with LF alone, and folded, repeated and long fields.
  * Source: net/http (response.go, transfer.go) and net/textproto (reader.go) of Go.
  */
 import { Buffer } from "node:buffer";

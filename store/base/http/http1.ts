@@ -114,7 +114,7 @@ export class Http1Connection implements SocketUser {
     return this.#closed.promise;
   }
 
-  /** Uses what is there: the rest of a body, then the next head, and so on. */
+  /** Consumes the buffered input: the rest of a body, then the next head, and so on. */
   #advance(): void {
     while (!this.#isClosed) {
       if (this.#current === null && !this.#begin()) return;

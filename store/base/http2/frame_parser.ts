@@ -1,6 +1,6 @@
 /**
- * Cuts a stream of bytes into frames, in place, and assembles header blocks. Only what a read cuts
- * off is copied.
+ * Splits a byte stream into frames, in place, and assembles header blocks. Only frames that span
+ * two reads are copied.
  * Source: RFC 9113 sections 3.4, 4.1 and 6.10.
  */
 import { joinBytes } from "../join_bytes.ts";
@@ -136,7 +136,7 @@ export class BlockAssembler {
     this.#bytes = fragment.length;
   }
 
-  /** @returns false when the block grew beyond what is worth decoding */
+  /** @returns false if the block is too large to decode */
   add(fragment: Uint8Array): boolean {
     this.#parts.push(fragment.slice());
     this.#bytes += fragment.length;

@@ -1,6 +1,6 @@
 /**
- * One end of a connection's bytes on a channel between two threads. Each end has a limited amount
- * under way, so a slow client or a busy server stops the other end as a TCP window would.
+ * One end of a connection's bytes on a channel between two threads. Each end limits its bytes in
+ * flight, so a slow client or a busy server pauses the other end, like a TCP window.
  */
 import { setImmediate } from "node:timers";
 import { joinBytes } from "../join_bytes.ts";

@@ -1,6 +1,6 @@
 /**
  * Ordered messages between two threads, in one ring of shared memory per direction. A message to a
- * busy thread needs no system call, while `postMessage` takes about 20 µs on each side.
+ * busy thread needs no system call, unlike `postMessage`.
  *
  *   record := id u32, kind u8, isPartial u8, unused u16, length u32, unused u32, bytes, padding
  *

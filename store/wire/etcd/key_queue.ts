@@ -169,7 +169,7 @@ export class KeyQueue {
     return this.#step((done) => this.#member.submit(kind, message, this.#caller, done));
   }
 
-  /** @param start may return what ends the step early */
+  /** @param start can return a function that cancels the step */
   async #step<T extends { readonly kind: string }>(
     start: (done: (outcome: T | MemberFailure) => void) => void | (() => void),
   ): Promise<T> {
@@ -188,7 +188,7 @@ export class KeyQueue {
 
 /**
  * Runs a method with one request and one response, which can take a long time.
- * @param body returns the header's revision and what follows it
+ * @param body returns the header's revision and the remaining fields
  */
 export function respondOnce(
   context: ServiceContext,
@@ -214,7 +214,7 @@ export function respondOnce(
     });
 }
 
-/** The keys of a queue; the first created comes first. */
+/** The keys of a queue, oldest first. */
 export function placesOf(name: Uint8Array): RangeRequest {
   return {
     kind: "range",

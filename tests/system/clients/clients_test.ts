@@ -15,8 +15,8 @@ import { startPod, useNodeClient } from "./node_client.ts";
 const STEPS = "list\npatch\ndelete\nwatch\nexec\n";
 
 /**
- * Speaks HTTP/1.1: Deno's HTTP/2 client, which this one would take, ends the whole process when a
- * server goes while a stream closes.
+ * Uses HTTP/1.1, because Deno's HTTP/2 client ends the whole process if a server exits while a
+ * stream closes.
  */
 class Http1Config extends KubeConfig {
   override createDispatcherOptions(...args: Parameters<KubeConfig["createDispatcherOptions"]>) {

@@ -114,7 +114,7 @@ class Contender {
         return true;
       }
       if (typeof lease === "number") throw new Error(`unexpected ${lease}`);
-      // The client leaves this type as the text that came.
+      // The client leaves this type as the received text.
       const renewed = Date.parse(String(lease.spec?.renewTime));
       const isHeld = nowMillis < renewed + (lease.spec?.leaseDurationSeconds ?? 0) * 1000;
       if (isHeld && lease.spec?.holderIdentity !== this.name) return false;
@@ -220,7 +220,7 @@ async function executes(config: k8s.KubeConfig, pod: string): Promise<void> {
   assert.equal(complained(), "wrong\n");
 }
 
-/** @returns what came so far */
+/** @returns the output so far */
 function collect(stream: PassThrough): () => string {
   let text = "";
   stream.on("data", (chunk) => text += String(chunk));

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { removeDirectories } from "../../../agents/kubelet/cgroups/cgroup_directories.ts";
 import { findHierarchy } from "../../../agents/kubelet/cgroups/hierarchy.ts";
 
-/** Resolves with what it printed. Errors: rejects with what it complained of. */
+/** Resolves with its output. Errors: rejects with its error output. */
 export async function run(command: string, args: readonly string[]): Promise<string> {
   const output = await new Deno.Command(command, { args: [...args] }).output();
   if (!output.success) throw new Error(new TextDecoder().decode(output.stderr).trim());

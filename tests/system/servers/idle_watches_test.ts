@@ -56,7 +56,7 @@ systemTest(
         const among = await writeMillis(writer, "among");
         assert.equal(told, 0, "a watch told of another namespace");
         // A change of any object is offered to every watch of its kind, which costs about a
-        // millisecond for so many; the rest is what a busy machine adds.
+        // millisecond for so many; the rest is a margin for a busy machine.
         assert(among < alone * 3 + 10, `writes take ${among} ms instead of ${alone}`);
 
         await writer.create(configMaps, { metadata: { name: "wanted", namespace: "default" } });

@@ -24,7 +24,7 @@ const WRITERS = 6;
 const WATCHERS = 6;
 /** Duration of the load before and after each fault. */
 const PHASE_MILLIS = 3_000;
-/** An election, reconnecting, and what a busy machine adds. */
+/** An election, reconnecting, and a margin for a busy machine. */
 const MAX_OUTAGE_MILLIS = 15_000;
 
 interface World {
@@ -150,7 +150,7 @@ async function aliveMembers(group: Group): Promise<string[]> {
   return urls;
 }
 
-/** Name and value of what is left, and the revision of that state. */
+/** Names and values of the remaining objects, and the revision of that state. */
 async function finalList(admin: ReturnType<MakeClient>) {
   for (;;) {
     try {

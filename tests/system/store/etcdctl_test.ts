@@ -17,7 +17,7 @@ import {
 
 type Version = "3.4" | "3.5";
 
-/** A line of the walk: words for etcdctl, with `$lease` for the lease granted last. */
+/** One step: arguments for etcdctl, with `$lease` for the last granted lease. */
 interface Step {
   readonly words: string;
   readonly stdin?: string;

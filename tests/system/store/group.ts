@@ -85,7 +85,7 @@ export class Group {
           ...["endpoint", "status", "-w", "json"],
           ...["--command-timeout=500ms", "--dial-timeout=500ms"],
         ]);
-        // Ids are beyond what a double holds, so they are compared as text.
+        // IDs exceed the precision of a double, so they are compared as text.
         const id = /"member_id":(\d+)/.exec(asked.stdout)?.[1];
         if (id !== undefined && id === /"leader":(\d+)/.exec(asked.stdout)?.[1]) return i;
       }
@@ -163,7 +163,7 @@ export class Load {
     return this.longestGap(start);
   }
 
-  /** Ends the load and checks on every member that all it acknowledged is there. */
+  /** Ends the load and checks that every member has all acknowledged writes. */
   async finish(): Promise<number> {
     this.#isOver = true;
     await Promise.all(this.#writers);

@@ -9,7 +9,7 @@ import { writeCertificates } from "./certificates.ts";
 import { ELECTION_MILLIS, Group, Load } from "./group.ts";
 import { type MemberOptions, MemberProcess, withDirectory } from "./member_process.ts";
 
-/** Two election timeouts, and what a busy machine may add. */
+/** Two election timeouts, and a margin for a busy machine. */
 const MAX_OUTAGE_MILLIS = 2 * ELECTION_MILLIS + 1_500;
 
 async function checkedFault(load: Load, name: string, fault: () => void | Promise<void>) {
@@ -133,7 +133,7 @@ async function replace(group: Group, { learner }: { readonly learner: boolean })
   group.memberOptions[index] = options;
   const member = group.members[index] = new MemberProcess(options);
   if (learner) {
-    // It serves what etcd's learners do once it has read in the log that it is one.
+    // It serves the same calls as etcd's learners, once it has applied the entry that makes it one.
     const state = async () => (await group.etcdctl(index).try(["endpoint", "status"])).stdout;
     await member.until("a learner", async () => /, false, true, \d+,/.test(await state()));
     const read = await group.etcdctl(index).try(["get", "load/0-0/0"]);
@@ -252,7 +252,7 @@ class Network {
     return ip(`link set ${this.#id}v${index} up`);
   }
 
-  /** Also what an earlier run with this name left behind. */
+  /** Including the leftovers of an earlier run with this name. */
   async remove(): Promise<void> {
     const program = requireTool("ip");
     for (const i of [0, 1, 2]) await run(program, ["netns", "del", `${this.#id}n${i}`]);

@@ -246,7 +246,7 @@ systemTest(
       const before = await open(member, old);
       const key = new TextEncoder().encode("a");
       try {
-        // Half of a rotation is none: the key of the old certificate does not fit the new one.
+        // A half-done rotation is ignored: the old key does not match the new certificate.
         await put(rotated, ["cert"]);
         await member.until("warning", () => /can't reload.*is not the key of/.test(member.log));
         await etcdctlOf(member, old).ok(["put", "a", "1"]);

@@ -176,7 +176,7 @@ export class Etcdctl {
     this.#flags = flags;
   }
 
-  /** The words of a whole command line, for `Deno.Command`. */
+  /** A complete command line, for `Deno.Command`. */
   words(args: readonly string[]): readonly string[] {
     return ["--endpoints", this.#endpoints, ...this.#flags, ...args];
   }
@@ -189,7 +189,7 @@ export class Etcdctl {
     return run(this.program, this.words(args), { stdin, env: { ETCDCTL_API: "3" } });
   }
 
-  /** Errors: fails the test when it exits non-zero. @returns what it printed */
+  /** Errors: fails the test when it exits non-zero. @returns its output */
   async ok(args: readonly string[], stdin?: string): Promise<string> {
     const result = await this.try([...LONG_TIMEOUTS, ...args], stdin);
     assert.equal(result.code, 0, `etcdctl ${args.join(" ")}\n${result.stdout}${result.stderr}`);

@@ -70,7 +70,7 @@ class Writer {
   }
 }
 
-/** A connection that sends each request once: no client of ours tries again. */
+/** A connection that sends each request once, without the client's retries. */
 function connectOnce(url: string): Promise<GrpcChannel> {
   const { timer } = denoPorts();
   return GrpcChannel.connect({

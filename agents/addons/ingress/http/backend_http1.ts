@@ -165,7 +165,7 @@ class Http1Exchange implements BackendRequest {
   readonly #method: string;
   readonly #output: Output;
   #isChunked: boolean;
-  /** Of the length that the request declares: what lies beyond would be the next request. */
+  /** Limited to the declared length, because further bytes would be read as the next request. */
   #leftBytes: number;
   #isSent = false;
   /** Null until the response head has arrived. */

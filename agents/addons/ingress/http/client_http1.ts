@@ -47,7 +47,7 @@ export class Http1Client implements SocketUser {
   #resumeReading: () => void = ignore;
   #isClosed = false;
   #isStopping = false;
-  /** The head that came last: clients repeat theirs. */
+  /** The last request head, cached because clients repeat theirs. */
   #lastText = "";
   #lastParsed: ParsedRequest | null = null;
   /** Time at which the connection became idle, in monotonic milliseconds. */
@@ -274,7 +274,7 @@ class Http1Request implements ClientRequest {
     queueMicrotask(() => this.#connection.proceed());
   }
 
-  /** @returns bytes used, -1 for what is no body */
+  /** @returns bytes consumed, -1 for a malformed body */
   take(bytes: Uint8Array): number {
     const sink = this.#sink;
     if (sink === null || this.isPaused || this.#body.isDone) return 0;

@@ -51,7 +51,7 @@ export class Http2Request implements ClientRequest {
   hasResponse = false;
   readonly #stream: Http2Stream;
   #sink: BodySink | null = null;
-  /** Came before anybody wanted it; no more than the stream's window. */
+  /** Received before there was a reader; at most the stream's window. */
   #held: Uint8Array[] = [];
   #isPaused = true;
   #isRead: boolean;

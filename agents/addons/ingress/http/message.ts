@@ -34,7 +34,7 @@ export function isAuthority(text: string): boolean {
   return AUTHORITY.test(text);
 }
 
-/** @param text up to the blank line, without it. @returns null for what is no request */
+/** @param text up to the blank line, without it. @returns null for a malformed request */
 export function parseRequest(text: string): ParsedRequest | null {
   const parsed = parseHead(text);
   if (parsed === null) return null;

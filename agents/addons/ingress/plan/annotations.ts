@@ -28,7 +28,7 @@ interface Draft {
   readonly secretOf: (name: string) => Secret | undefined;
 }
 
-/** @returns what is wrong with the value; undefined = applied */
+/** @returns the problem with the value; undefined = applied */
 type Reader = (value: string, draft: Draft) => string | undefined;
 
 export interface PlannedAnnotations {
@@ -120,7 +120,7 @@ const SERVING: ReadonlyMap<string, Reader> = new Map<string, Reader>([
   ["enable-cors", readCors],
 ]);
 
-/** Read along with others, or about what this proxy never does, such as keeping bodies in files. */
+/** Read together with others, or irrelevant to this proxy, such as buffering bodies in files. */
 const SILENT: ReadonlySet<string> = new Set([
   "affinity-mode",
   "app-root",
@@ -250,7 +250,7 @@ function ranges(value: string, set: (blocks: readonly Block[]) => void): string 
   return undefined;
 }
 
-/** @returns bytes; null for what is no size of nginx */
+/** @returns bytes; null for an invalid nginx size */
 export function parseSize(text: string): number | null {
   const match = /^(\d{1,12})([kmg]?)$/i.exec(text);
   if (match === null) return null;

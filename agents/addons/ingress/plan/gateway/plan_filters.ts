@@ -7,7 +7,7 @@ import type { HeaderModifier, HTTPRouteFilter, PathModifier } from "./types.ts";
 
 export type PlannedFilters =
   | { readonly kind: "policy"; readonly policy: RoutePolicy }
-  /** Requests must not pass as if the filter were not there. */
+  /** Requests must not bypass the filter. */
   | { readonly kind: "problem"; readonly problem: string };
 
 /** These determine where a message ends. */
@@ -36,7 +36,10 @@ export function planFilters(filters: readonly HTTPRouteFilter[] = []): PlannedFi
     return { kind: "problem", problem: "the CORS filter has an invalid method or header" };
   }
   if (bad === undefined) return { kind: "policy", policy };
-  return { kind: "problem", problem: `${bad[0]} is no header field, or its value is none` };
+  return {
+    kind: "problem",
+    problem: `${bad[0]} is not a valid header name, or its value is invalid`,
+  };
 }
 
 /** @returns null for a filter that is not known */
