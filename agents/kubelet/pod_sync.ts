@@ -2,33 +2,22 @@
  * The pods of one machine: observes them in the API and in the runtime, plans each pod, performs the
  * plan, and reports the status.
  */
-import { join } from "node:path";
 import { isServerPod } from "../api/kinds/pod/server_pods.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { pods } from "../api/resources.ts";
-import { type Clock, within } from "../machine/clock.ts";
 import { Informer } from "../client/informer.ts";
 import { objectKey } from "../client/lister.ts";
-import type { EventRecorder } from "../runtime/events.ts";
-import type { PeriodicTasks } from "../runtime/periodic_tasks.ts";
 import { runWorkers, WorkQueue } from "../runtime/work_queue.ts";
-import { refusalByRoom } from "./admit_room.ts";
-import { refusalOf, withoutEffect } from "./admit_pod.ts";
-import { newBackOffs } from "./container_status.ts";
+import { admit } from "./admission.ts";
+import type { CompleteConfig } from "./config.ts";
 import { PodCredentials } from "./credentials/pod_credentials.ts";
-import type { CsiVolumes } from "./csi/csi_volumes.ts";
-import type { DeviceClaims } from "./devices/device_claims.ts";
-import { takesDevicesByName } from "./devices/plan_claims.ts";
-import type { DevicePlugins } from "./devices/device_plugins.ts";
-import { PullRecords } from "./images/pull_records.ts";
-import { isSubset } from "./is_subset.ts";
 import { allocatedPod, endsSooner, hasSameFields, type KnownPod, syncKindOf } from "./known_pod.ts";
 import { Leftovers } from "./leftovers.ts";
-import { LOG_LIMITS, rotateLog } from "./logs/rotate.ts";
-import type { WorkMetrics } from "./metrics/work_metrics.ts";
+import { rotateRunningLogs } from "./log_rotation.ts";
 import { perform, removeFiles, removeLogs } from "./perform.ts";
 import { type PerformContext, recordContainer } from "./perform_context.ts";
-import { planPod, type PodPlan } from "./plan_pod.ts";
+import { PerformContexts, podIPsOf } from "./perform_contexts.ts";
+import { planPod } from "./plan_pod.ts";
 import { PodApi } from "./pod_api.ts";
 import {
   containersOf,
@@ -37,50 +26,21 @@ import {
   type Observed,
   type PodEnding,
 } from "./pod_state.ts";
-import type { CompleteConfig } from "./config.ts";
-import { refusalUnderPressure } from "./pressure/plan_pressure.ts";
-import type { PressureWatch, WatchedPod } from "./pressure/pressure_watch.ts";
+import type { PodSyncParts } from "./pod_sync_parts.ts";
+import type { WatchedPod } from "./pressure/pressure_watch.ts";
 import { Prober } from "./probes/prober.ts";
 import { allocate } from "./resize/allocate.ts";
-import { endedConditions, resizeNotes } from "./resize/resize_status.ts";
-import type { NodeShutdown } from "./shutdown/node_shutdown.ts";
-import { containerLogPath, podLogDirectory } from "./runtime_config.ts";
 import { NO_RUNTIME_STATE, RuntimeView } from "./runtime_view.ts";
-import { readSecurityModules } from "./security_modules.ts";
 import type { PodContainer } from "./server.ts";
-import { StartSlots } from "./start_slots.ts";
-import { podStatus } from "./status.ts";
+import { StatusReporter } from "./status_reporter.ts";
 import { TerminationMessages } from "./termination_messages.ts";
-import { settleAll, tryEach } from "./try_each.ts";
-import type { UserNamespaces } from "./user_namespaces/user_namespaces.ts";
-import type { ClaimedVolumes } from "./volumes/claimed_volumes.ts";
-import { mountsImages } from "./volumes/image.ts";
+import { tryEach } from "./try_each.ts";
 import { VolumeRefresher } from "./volumes/refresher.ts";
 import { ServiceAccountTokens } from "./volumes/service_account_tokens.ts";
 
 const RETRY_MILLIS = 1_000;
 /** Delay between a container's end and the next read, so that several ends share one. */
 const ENDED_MILLIS = 100;
-/** Usual duration of a container start. */
-const START_MILLIS = 1_000;
-
-/** Parts of the kubelet that serve pods and the node. */
-export interface PodSyncParts {
-  readonly events: EventRecorder;
-  readonly metrics: WorkMetrics;
-  readonly tasks: PeriodicTasks;
-  readonly claims: ClaimedVolumes;
-  readonly csi: CsiVolumes;
-  readonly devices: DevicePlugins;
-  readonly deviceClaims: DeviceClaims;
-  readonly userNamespaces: UserNamespaces;
-  /** The Node object as it was last reported. */
-  readonly node: () => KubeObject;
-  readonly pressure: () => PressureWatch["conditions"];
-  /** The reason for which a machine that shuts down rejects pods. */
-  readonly shutdownRefusal: () => NodeShutdown["refusal"];
-  readonly warn: (message: string, error: Error) => void;
-}
 
 export class PodSync {
   readonly #config: CompleteConfig;
@@ -99,9 +59,9 @@ export class PodSync {
   readonly #credentials: PodCredentials;
   readonly #volumes: VolumeRefresher;
   readonly #messages: TerminationMessages;
-  readonly #pullRecords: PullRecords;
+  readonly #reporter: StatusReporter;
+  readonly #contexts: PerformContexts;
   readonly #view: RuntimeView;
-  readonly #slots: StartSlots;
   readonly #leftovers: Leftovers;
   #isStopped = false;
 
@@ -117,7 +77,6 @@ export class PodSync {
       clock,
       fieldSelector: `spec.nodeName=${identity.name}`,
     });
-    this.#slots = new StartSlots(clock);
     this.#view = new RuntimeView({
       runtime,
       clock,
@@ -136,7 +95,12 @@ export class PodSync {
     });
     this.#volumes = new VolumeRefresher({ client, clock, onDue: (uid) => this.#queue.add(uid) });
     this.#messages = new TerminationMessages(root, logRoot);
-    this.#pullRecords = new PullRecords(join(root, "pulled-images.json"));
+    this.#reporter = new StatusReporter(config, parts, this.#api);
+    this.#contexts = new PerformContexts(config, parts, {
+      api: this.#api,
+      tokens: this.#tokens,
+      credentials: this.#credentials,
+    });
     this.#leftovers = new Leftovers({
       ...parts,
       root,
@@ -238,23 +202,9 @@ export class PodSync {
     return found;
   }
 
-  /** Errors: rejects where one can't be, once the others are. */
-  async rotateLogs(): Promise<void> {
-    const { clock, logRoot, runtime } = this.#config;
-    const running = [...this.containers().values()]
-      .filter(({ container }) => container.state === "running");
-    const rotations = running.map(({ container, pod }) =>
-      rotateLog(
-        join(logRoot, podLogDirectory(pod), containerLogPath(container.name, container.attempt)),
-        {
-          containerId: container.id,
-          limits: LOG_LIMITS,
-          nowMillis: clock.nowMillis(),
-          runtime,
-        },
-      )
-    );
-    await settleAll(rotations);
+  /** Errors: rejects if a log can't be rotated, after the others have been. */
+  rotateLogs(): Promise<void> {
+    return rotateRunningLogs([...this.containers().values()], this.#config);
   }
 
   /** Reads the runtime's whole state; pods whose containers have changed are planned again. */
@@ -356,7 +306,10 @@ export class PodSync {
     known.interrupt = new AbortController();
     const { interrupt: { signal }, memory, pod } = known;
     const observed = await this.#messages.addTo(pod, this.#view.of(uid));
-    if (!memory.isAdmitted) await this.#admit(known, observed);
+    if (!memory.isAdmitted) {
+      const deps = { config: this.#config, parts: this.#parts, api: this.#api };
+      await admit(known, observed, { ...deps, pods: () => [...this.#known.values()] });
+    }
     const sized = allocate(pod, memory, {
       others: () => this.#podsBeside(uid),
       allocatable: this.#parts.node().status?.allocatable ?? {},
@@ -364,13 +317,18 @@ export class PodSync {
     this.#probe(known, observed);
     const isRunning = observed.containers.some((one) => one.state === "running");
     const plan = planPod(sized, observed, memory, clock.nowMillis());
-    if (plan.actions.length === 0) await this.#report(known, observed);
+    if (plan.actions.length === 0) await this.#reporter.report(known, observed);
     if (isRunning) await this.#refresh(pod);
     if (plan.actions.length > 0) {
       const context = { ...this.#performContext(pod), signal };
       const work = { pod: sized, observed, memory };
       // Even if the API server can't be reached: completed actions must not be repeated.
-      await this.#reportBeside(known, observed, plan, () => perform(plan.actions, work, context))
+      await this.#reporter.reportDuring(
+        known,
+        observed,
+        plan,
+        () => perform(plan.actions, work, context),
+      )
         .finally(() => this.#view.look(uid));
       this.#forgetEnded();
       this.#queue.add(uid);
@@ -380,74 +338,15 @@ export class PodSync {
     }
   }
 
-  /**
-   * Performs a plan while the API server receives the status; before containers start, the status
-   * has been sent, and it is only updated if they take long.
-   */
-  async #reportBeside(
-    known: KnownPod,
-    observed: Observed,
-    { actions }: PodPlan,
-    act: () => Promise<void>,
-  ): Promise<void> {
-    const isStarting = actions.some(({ kind }) => kind === "startContainer");
-    const reported = isStarting ? Promise.resolve() : this.#report(known, observed);
-    const acted = act();
-    const later = isStarting && !await isDoneWithin(this.#config.clock, acted, START_MILLIS)
-      ? this.#report(known, observed)
-      : reported;
-    await settleAll([acted, later]);
-  }
-
-  /** The others that may run here, with the sizes that they were given. */
+  /** The other pods that can run here, with their allocated resources. */
   #podsBeside(uid: string): KubeObject[] {
     return [...this.#known].filter(([other, { pod }]) =>
       other !== uid && !isTerminal(pod.status?.phase)
     ).map(([, known]) => allocatedPod(known));
   }
 
-  /** The others that this node has accepted, a kubelet before this one included. */
-  #takenOn(pod: KubeObject): KubeObject[] {
-    const isTakenOn = ({ memory, pod: other }: KnownPod) =>
-      other.metadata.uid !== pod.metadata.uid && memory.eviction === null &&
-      !isTerminal(other.status?.phase) &&
-      (memory.isAdmitted || other.status?.startTime !== undefined);
-    return [...this.#known.values()].filter(isTakenOn).map(allocatedPod);
-  }
-
-  /**
-   * Rejects a pod with settings that this machine does not support; one that runs already is kept.
-   */
-  async #admit({ memory, pod }: KnownPod, observed: Observed): Promise<void> {
-    if (observed.sandboxes.length === 0 && !isTerminal(pod.status?.phase)) {
-      const machine = {
-        ...await readSecurityModules(),
-        runtime: await this.#config.runtime.features(),
-        allowedSysctls: this.#config.allowedSysctls ?? [],
-        mountsImages: mountsImages(this.#config.identity.runtime),
-        takesDevicesByName: takesDevicesByName(this.#config.identity.runtime),
-      };
-      const refusal = this.#parts.shutdownRefusal() ?? refusalOf(pod, machine) ??
-        refusalUnderPressure(pod, this.#parts.pressure()) ??
-        await this.#api.refusalByPlacement(pod, this.#parts.node()) ??
-        refusalByRoom(pod, this.#takenOn(pod), this.#parts.node().status?.allocatable ?? {});
-      // It may have been evicted meanwhile.
-      memory.eviction ??= refusal;
-      const message = withoutEffect(pod, machine);
-      if (message !== null) {
-        this.#parts.events.record({
-          about: pod,
-          type: "Warning",
-          reason: "FieldWithoutEffect",
-          message,
-        });
-      }
-    }
-    memory.isAdmitted = true;
-  }
-
   #probe(known: KnownPod, observed: Observed): void {
-    const podIP = this.#podIPs(known.pod, observed)[0] ?? "";
+    const podIP = podIPsOf(known.pod, observed, this.#config.facts.addresses)[0] ?? "";
     for (const { name, spec } of containersOf(known.pod)) {
       const container = observed.containers.find((one) =>
         one.name === name && one.state === "running"
@@ -483,39 +382,6 @@ export class PodSync {
     );
   }
 
-  #podIPs(pod: KubeObject, observed: Observed): readonly string[] {
-    if (pod.spec.hostNetwork) return this.#config.facts.addresses;
-    return observed.sandboxes.find((one) => one.ready)?.ips ?? [];
-  }
-
-  /** Posts the pod's status if it differs from what the API server has. */
-  async #report(known: KnownPod, observed: Observed): Promise<void> {
-    const { clock, facts, identity } = this.#config;
-    const { memory, pod } = known;
-    if (pod.metadata.deletionTimestamp !== undefined && observed === NO_RUNTIME_STATE) return;
-    const status = podStatus(pod, observed, memory, {
-      nowMillis: clock.nowMillis(),
-      hostIPs: facts.addresses,
-      runtimeName: identity.runtime.name,
-    });
-    const hasEnded = endedConditions(pod, status).length > 0;
-    if (!hasEnded && isSubset(status, pod.status ?? {})) return;
-    const { message, reason } = status;
-    if (typeof reason === "string" && reason !== pod.status?.reason) {
-      this.#parts.events.record({ about: pod, type: "Warning", reason, message: String(message) });
-    }
-    for (const note of newBackOffs(pod, status)) {
-      recordContainer(this.#parts.events, pod, note.container, { type: "Warning", ...note });
-    }
-    for (const note of resizeNotes(pod, status)) this.#parts.events.record({ about: pod, ...note });
-    if (status.phase === "Running" && pod.status?.phase !== "Running") {
-      this.#parts.metrics.podStarted(known.seenAtMillis);
-    }
-    const response = await this.#api.report(pod, status);
-    // Changes that arrived in the meantime are newer.
-    if (response !== null && known.pod === pod) known.pod = response;
-  }
-
   /**
    * Stopping a pod takes as long as its containers, up to minutes; their readiness has to be
    * updated in the meantime.
@@ -523,57 +389,13 @@ export class PodSync {
   #reportEnding(known: KnownPod): void {
     const uid = String(known.pod.metadata.uid);
     if (this.#isStopped || this.#known.get(uid) !== known) return;
-    this.#report(known, this.#view.of(uid)).catch((error: Error) => {
+    this.#reporter.report(known, this.#view.of(uid)).catch((error: Error) => {
       this.#parts.warn(`failed to report pod ${objectKey(known.pod)}; trying again`, error);
       this.#config.clock.after(RETRY_MILLIS, () => this.#reportEnding(known));
     });
   }
 
   #performContext(pod: KubeObject): PerformContext {
-    const { cgroups, clock, dns, facts, logRoot, root, runtime } = this.#config;
-    const { claims, csi, deviceClaims, devices, events, metrics, node, userNamespaces } =
-      this.#parts;
-    return {
-      runtime,
-      events,
-      cgroups,
-      slots: this.#slots,
-      root,
-      logRoot,
-      dns,
-      machineBytes: facts.memoryBytes,
-      memoryControl: this.#config.memoryControl,
-      allocatable: node().status?.allocatable ?? {},
-      hostIPs: facts.addresses,
-      podIPs: this.#podIPs(pod, this.#view.of(String(pod.metadata.uid))),
-      nowMillis: () => clock.nowMillis(),
-      signal: new AbortController().signal,
-      pullRecords: this.#pullRecords,
-      runtimeHandler: (target) => this.#api.runtimeHandlerOf(target),
-      idsOf: (target) => userNamespaces.of(target, () => this.#api.runtimeHandlerOf(target)),
-      lookup: this.#api.lookupFor(pod),
-      services: (target) => this.#api.servicesFor(target),
-      devices,
-      deviceClaims,
-      claims,
-      csi,
-      mountVolume: (plugin, work) => metrics.mountVolume(plugin, work),
-      mountForFiles: this.#config.mountForFiles,
-      onDiskVolume: ({ name }) => {
-        const message = `Volume "${name}" is on the node's disk, because it was set up without a ` +
-          "tmpfs; recreate the pod to move it to memory";
-        events.record({ about: pod, type: "Warning", reason: "VolumeOnDisk", message });
-      },
-      token: (target, request) => this.#tokens.get(target, request),
-      credentials: this.#credentials,
-      deletePod: (target) => this.#api.forget(target),
-    };
+    return this.#contexts.of(pod, this.#view.of(String(pod.metadata.uid)));
   }
-}
-
-/** True if an operation ends within this time, successfully or not. */
-async function isDoneWithin(clock: Clock, work: Promise<void>, millis: number): Promise<boolean> {
-  let isDone = false;
-  await within(clock, work.catch(() => {}).finally(() => isDone = true), millis);
-  return isDone;
 }

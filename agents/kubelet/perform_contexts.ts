@@ -1,0 +1,85 @@
+/** Builds the `PerformContext` of a pod from the kubelet's parts. */
+import { join } from "node:path";
+import type { KubeObject } from "../api/meta.ts";
+import type { CompleteConfig } from "./config.ts";
+import type { PodCredentials } from "./credentials/pod_credentials.ts";
+import { PullRecords } from "./images/pull_records.ts";
+import type { PerformContext } from "./perform_context.ts";
+import type { PodApi } from "./pod_api.ts";
+import type { Observed } from "./pod_state.ts";
+import type { PodSyncParts } from "./pod_sync_parts.ts";
+import { StartSlots } from "./start_slots.ts";
+import type { ServiceAccountTokens } from "./volumes/service_account_tokens.ts";
+
+interface PodSources {
+  readonly api: PodApi;
+  readonly tokens: ServiceAccountTokens;
+  readonly credentials: PodCredentials;
+}
+
+export class PerformContexts {
+  readonly #config: CompleteConfig;
+  readonly #parts: PodSyncParts;
+  readonly #sources: PodSources;
+  readonly #slots: StartSlots;
+  readonly #pullRecords: PullRecords;
+
+  constructor(config: CompleteConfig, parts: PodSyncParts, sources: PodSources) {
+    this.#config = config;
+    this.#parts = parts;
+    this.#sources = sources;
+    this.#slots = new StartSlots(config.clock);
+    this.#pullRecords = new PullRecords(join(config.root, "pulled-images.json"));
+  }
+
+  of(pod: KubeObject, observed: Observed): PerformContext {
+    const { cgroups, clock, dns, facts, logRoot, root, runtime } = this.#config;
+    const { claims, csi, deviceClaims, devices, events, metrics, node, userNamespaces } =
+      this.#parts;
+    const { api, credentials, tokens } = this.#sources;
+    return {
+      runtime,
+      events,
+      cgroups,
+      slots: this.#slots,
+      root,
+      logRoot,
+      dns,
+      machineBytes: facts.memoryBytes,
+      memoryControl: this.#config.memoryControl,
+      allocatable: node().status?.allocatable ?? {},
+      hostIPs: facts.addresses,
+      podIPs: podIPsOf(pod, observed, facts.addresses),
+      nowMillis: () => clock.nowMillis(),
+      signal: new AbortController().signal,
+      pullRecords: this.#pullRecords,
+      runtimeHandler: (target) => api.runtimeHandlerOf(target),
+      idsOf: (target) => userNamespaces.of(target, () => api.runtimeHandlerOf(target)),
+      lookup: api.lookupFor(pod),
+      services: (target) => api.servicesFor(target),
+      devices,
+      deviceClaims,
+      claims,
+      csi,
+      mountVolume: (plugin, work) => metrics.mountVolume(plugin, work),
+      mountForFiles: this.#config.mountForFiles,
+      onDiskVolume: ({ name }) => {
+        const message = `Volume "${name}" is on the node's disk, because it was set up without a ` +
+          "tmpfs; recreate the pod to move it to memory";
+        events.record({ about: pod, type: "Warning", reason: "VolumeOnDisk", message });
+      },
+      token: (target, request) => tokens.get(target, request),
+      credentials,
+      deletePod: (target) => api.forget(target),
+    };
+  }
+}
+
+export function podIPsOf(
+  pod: KubeObject,
+  observed: Observed,
+  hostIPs: readonly string[],
+): readonly string[] {
+  if (pod.spec.hostNetwork) return hostIPs;
+  return observed.sandboxes.find((one) => one.ready)?.ips ?? [];
+}
