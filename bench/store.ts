@@ -15,7 +15,7 @@ import { SIZE_ROWS } from "./store_size.ts";
 import { STREAM_ROWS } from "./store_streams.ts";
 import { balsaSide, etcdSide, etcdVersion, Servers, type Side } from "./store_servers.ts";
 
-/** Puts a second of the latency row, when the same run did not measure the peer's own most. */
+/** Puts per second in the latency row, if this run did not measure the peer's maximum. */
 const USUAL_RATE = 15_000;
 export const FULL: Scale = {
   isQuick: false,

@@ -26,7 +26,7 @@ export interface Row {
   readonly id: string;
   readonly figures: readonly Figure[];
   readonly members: number;
-  /** Flags of the servers beside the usual. */
+  /** Additional flags of the servers. */
   readonly flags?: readonly string[];
   /** Long rows are not repeated more often than this. */
   readonly maxSamples?: number;

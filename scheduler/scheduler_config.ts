@@ -20,7 +20,7 @@ export interface SchedulerConfig {
   readonly shareColumns?: boolean;
   /** Evaluates device selectors; absent = no device is selected. */
   readonly matchDevice?: DeviceMatcher;
-  /** 32-bit number that all ties hang on. Default 1. */
+  /** 32-bit seed that breaks all ties. Default 1. */
   readonly seed?: number;
   /** Receives the durations of preemptions, and is the clock of group cycles. */
   readonly watch?: SchedulerWatch;

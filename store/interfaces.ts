@@ -43,7 +43,7 @@ export interface Disk {
   freeBytes(path: string): number;
   /**
    * Claims a directory for this process until the returned function is called or the process ends.
-   * @returns null when a living process holds it
+   * @returns null if a running process holds it
    */
   lock(directory: string): (() => void) | null;
 }

@@ -28,7 +28,7 @@ export { type Restored, type RestoreOptions, restoreSnapshot } from "./member/re
  * @param options at least `dataDirectory`; see `StoreConfig` for the rest and the defaults
  * @param deps effects; default those of this machine
  * @returns a store that serves already when it is its cluster's only member
- * Errors: rejects when the configuration is invalid, the directory is in use by a living process,
+ * Errors: rejects when the configuration is invalid, the directory is in use by a running process,
  * or its data is damaged; the message names the flag, or the file and offset.
  *
  * @example

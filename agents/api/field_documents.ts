@@ -1,6 +1,7 @@
 /**
  * Shared `fieldsV1` documents. They are nearly half of a pod, and the pods of a template have the
- * same. So equal documents are one frozen tree, which knows its JSON, for as long as one is in use.
+ * same. Equal documents therefore share one frozen tree with cached JSON, for as long as one is in
+ * use.
  */
 
 /** FieldsV1 as JSON carries it. */

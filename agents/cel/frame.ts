@@ -8,7 +8,7 @@ import type { Value } from "./values.ts";
 export class BudgetSpent extends Error {}
 
 export interface Frame {
-  /** Variables first, then those of loops; undefined where none was given. */
+  /** Variables first, then those of loops; undefined if none was given. */
   readonly slots: (Value | undefined)[];
   cost: number;
   readonly costLimit: number;

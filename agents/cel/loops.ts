@@ -18,7 +18,7 @@ import {
   type Value,
 } from "./values.ts";
 
-/** Makes steps of a loop's parts. */
+/** Compiles a loop's parts into steps. */
 export interface StepBuilder {
   build(node: Node): Step;
   /** Runs `build` while the names refer to new slots. */

@@ -43,7 +43,7 @@ export interface ObjectType {
   readonly kind: "object";
   readonly name: string;
   field(name: string): CelType | undefined;
-  /** The name of a field in JSON, where it differs from the one in expressions. */
+  /** The name of a field in JSON, if it differs from the one in expressions. */
   jsonName?(name: string): string;
   /** The name of a field in expressions; undefined if it can't be written. */
   celName?(json: string): string | undefined;

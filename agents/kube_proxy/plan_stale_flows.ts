@@ -16,7 +16,7 @@ export interface Flow {
   readonly reply: Target;
 }
 
-/** A UDP port of a service, and who serves it by any policy. */
+/** A UDP port of a Service, and its endpoints under any traffic policy. */
 export interface DatagramService {
   /** Null = a node port. */
   readonly address: string | null;

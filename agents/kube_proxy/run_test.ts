@@ -68,7 +68,7 @@ interface World {
   readonly logged: string[];
   /** Of the machine's table of connections. */
   readonly usage: { connections: number; most: number };
-  /** Lets all that was written be seen. */
+  /** Waits until all writes are visible. */
   seen(): Promise<void>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * API objects to rows: the only file that knows both languages. The API server's defaulting is not
- * repeated; an absent field gets its documented value.
+ * Converts API objects to the scheduler's rows. The API server's defaulting is not repeated; an
+ * absent field gets its documented value.
  * Source: core/v1 and policy/v1 (v1.36).
  */
 import { findCondition } from "../api/conditions.ts";

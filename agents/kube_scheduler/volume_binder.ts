@@ -1,5 +1,5 @@
 /**
- * Gives the claims of a placed pod their volumes before the pod is bound.
+ * Binds the claims of a placed pod to volumes before the pod is bound.
  * Source: the PreBind step of the Kubernetes v1.36 scheduler plugin VolumeBinding.
  */
 import type { KubeObject } from "../api/meta.ts";

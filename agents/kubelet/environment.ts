@@ -17,7 +17,9 @@ export type Lookup = (
 
 export interface EnvironmentContext {
   readonly lookup: Lookup;
-  /** Those that a container finds as variables: of its namespace, and the API server. */
+  /**
+   * The Services that a container gets as variables: those of its namespace, and the API server's.
+   */
   readonly services: (pod: KubeObject) => Promise<readonly KubeObject[]>;
   /** Of the node, its main one first. */
   readonly hostIPs: readonly string[];

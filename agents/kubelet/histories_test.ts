@@ -132,7 +132,7 @@ class PodLife {
   /**
    * Plans, and performs the planned actions.
    * @param fate selects the calls that fail; 1000 = none
-   * @param calls so many of them, then the kubelet is killed
+   * @param calls this many of them, then the kubelet is killed
    * @returns how many actions there were
    */
   sync(fate: number, calls = Infinity): number {
@@ -151,7 +151,7 @@ class PodLife {
     return actions.length;
   }
 
-  /** Lets time pass without faults; init containers do their part. */
+  /** Advances time without faults; init containers complete. */
   rest(): void {
     // No back-off is longer than five minutes.
     for (let [round, quiet] = [0, 0]; quiet < 7; round++) {

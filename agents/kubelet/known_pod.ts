@@ -1,4 +1,4 @@
-/** PURE. A pod as its node's kubelet knows it. */
+/** PURE. The kubelet's state of one pod. */
 import type { KubeObject } from "../api/meta.ts";
 import type { SyncKind } from "./metrics/work_metrics.ts";
 import type { PodMemory } from "./pod_state.ts";

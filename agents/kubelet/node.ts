@@ -216,7 +216,7 @@ export function nodeStatus(
   };
 }
 
-/** Those that a cloud's controller has set stay; before, others could only guess. */
+/** Addresses set by a cloud controller are kept; earlier ones were only guesses. */
 function nodeAddresses(
   { status }: KubeObject,
   { cloud, name }: NodeIdentity,

@@ -1,5 +1,5 @@
 /**
- * Carries out one pod's plan on the machine: images, volumes, sandboxes, containers. A failure is
+ * Performs one pod's plan on the machine: images, volumes, sandboxes, containers. A failure is
  * recorded for the next plan.
  */
 import { basename, dirname, join } from "node:path";

@@ -30,7 +30,9 @@ export interface PerformContext extends VolumeContext, EnvironmentContext {
   /** Reports to the API server that nothing of the pod remains on this node. */
   readonly deletePod: (pod: KubeObject) => Promise<void>;
   readonly pullRecords: PullRecords;
-  /** Name of the pod's runtime class in the runtime's own configuration; rejects where it's missing. */
+  /**
+   * Name of the pod's runtime class in the runtime's own configuration; rejects if it's missing.
+   */
   readonly runtimeHandler: (pod: KubeObject) => Promise<string>;
   /**
    * Ids of the machine that a pod's own ones are; null = it has the machine's. Rejects if it can't

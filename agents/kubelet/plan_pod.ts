@@ -206,7 +206,7 @@ function hasMainRun(
   );
 }
 
-/** A pod without a living sandbox gets one. */
+/** A pod without a ready sandbox gets one. */
 function planSandbox(
   observed: Observed,
   memory: PodMemory,
@@ -311,7 +311,7 @@ class Draft {
   ): void {
     const graceSeconds = graceOf(pod);
     this.actions.push({ kind: "stopContainer", container: latest, graceSeconds, reason });
-    // In the same breath: whether it would run again by itself does not matter.
+    // In the same plan, regardless of its restart policy.
     this.#start(container, undefined, latest.attempt + 1);
   }
 

@@ -38,7 +38,7 @@ export class PodApi {
     };
   }
 
-  /** Those that the pod's containers find as variables. */
+  /** The Services that the pod's containers get as variables. */
   async servicesFor({ metadata, spec }: KubeObject): Promise<readonly KubeObject[]> {
     const { host, port } = this.#apiServer;
     const apiServer = {

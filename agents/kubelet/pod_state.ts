@@ -130,7 +130,7 @@ export function containersOf(pod: KubeObject): SpecContainer[] {
   return [...inits, ...mains];
 }
 
-/** Seconds that a pod's containers get to end by themselves. */
+/** Seconds that a pod's containers get to exit gracefully. */
 export function graceOf(pod: KubeObject): number {
   const seconds = pod.metadata.deletionGracePeriodSeconds ?? pod.spec.terminationGracePeriodSeconds;
   return Number(seconds ?? DEFAULT_GRACE_SECONDS);

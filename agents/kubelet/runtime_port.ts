@@ -232,7 +232,7 @@ export interface ContainerRuntime {
   /** Sends the stop signal, and kills after `graceSeconds`; resolves once stopped. */
   stopContainer(id: string, graceSeconds: number): Promise<void>;
   removeContainer(id: string): Promise<void>;
-  /** Has it write on to a new file at its log's path. */
+  /** Reopens the container's log at its path. */
   reopenLog(id: string): Promise<void>;
   /** null = this machine doesn't have it. */
   findImage(image: string): Promise<ImageFacts | null>;

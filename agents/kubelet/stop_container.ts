@@ -16,7 +16,7 @@ interface StopOptions {
   readonly reason: StopReason;
 }
 
-/** A container always gets this long to end by itself. */
+/** A container always gets this long to exit gracefully. */
 const LEAST_GRACE_SECONDS = 2;
 /** As a container ends that was killed. */
 const KILLED = 137;

@@ -7,7 +7,7 @@ import type { KubeObject } from "../api/meta.ts";
 
 type Namespace = "ipc" | "net";
 
-/** Those that touch no other pod; kernels since 4.15 keep each of them apart. */
+/** The safe sysctls, which affect no other pod; all are namespaced since Linux 4.15. */
 const SAFE = [
   "kernel.shm_rmid_forced",
   "net.ipv4.ip_local_port_range",

@@ -23,7 +23,7 @@ export function messagePath(root: string, pod: KubeObject, name: string, attempt
   return join(podDirectory(root, pod), "termination-messages", `${name}-${attempt}`);
 }
 
-/** Makes the file, and mounts it where the container expects it. */
+/** Creates the file, and mounts it where the container expects it. */
 export function messageMount(
   root: string,
   pod: KubeObject,

@@ -15,7 +15,7 @@ export function setOwnOomScoreAdj(score: number, log: Log): void {
   }
 }
 
-/** Gives a child that does work for users the score of an ordinary process. */
+/** Resets the score of a child that works for users to that of an ordinary process. */
 export function resetOomScoreAdj({ pid }: Pick<Deno.ChildProcess, "pid">): void {
   try {
     Deno.writeTextFileSync(`/proc/${pid}/oom_score_adj`, "0", { create: false });

@@ -1,6 +1,6 @@
 /**
- * Makes the libraries of the npm package, in JavaScript with their types: `dist/`. npm runs it before
- * it packs, and when it installs from a git URL.
+ * Builds the libraries of the npm package into `dist/`, as JavaScript with types. npm runs it
+ * before it packs, and when it installs from a git URL.
  */
 import { join } from "node:path";
 import ts from "typescript";
@@ -23,7 +23,7 @@ async function bundle(name: string, entry: string): Promise<void> {
   if (!success) throw new Error(`${entry}: ${new TextDecoder().decode(stderr)}`);
 }
 
-/** One file of types beside each source, and one a library that leads there. */
+/** One type file next to each source, and one per library that re-exports it. */
 function writeTypes(): void {
   const program = ts.createProgram(Object.values(LIBRARIES).map((entry) => join(ROOT, entry)), {
     target: ts.ScriptTarget.ESNext,

@@ -1,5 +1,5 @@
 /**
- * The names under which controllers, drivers and kubelets know an attached volume.
+ * The names of an attached volume for controllers, drivers and kubelets.
  * Source: pkg/volume/csi/{csi_attacher,csi_plugin}.go (v1.36).
  */
 import { createHash } from "node:crypto";

@@ -139,7 +139,7 @@ function sourceKey(event: EventObject): string {
   ].join("\n");
 }
 
-/** Puts an entry last and removes the first ones of a full table. */
+/** Moves an entry to the end, and evicts the oldest ones of a full table. */
 function remember<V>(table: Map<string, V>, key: string, value: V): void {
   table.delete(key);
   table.set(key, value);

@@ -1,4 +1,4 @@
-/** The service proxy beside the kubelet of this machine, and the addresses of load balancers. */
+/** Runs the service proxy of this machine's node, and announces load balancer addresses. */
 import type { ServiceProxyChoice } from "../flags/types.ts";
 import { endpointSlices } from "../api/resources.ts";
 import type { Client } from "../client/client.ts";

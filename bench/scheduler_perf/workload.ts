@@ -66,7 +66,7 @@ export interface CreateAny {
   readonly namespace?: string;
 }
 
-/** Makes objects at intervals until the workload ends; "recreate" deletes each again. */
+/** Creates objects at intervals until the workload ends; "recreate" deletes each again. */
 export interface Churn {
   readonly opcode: "churn";
   readonly mode: "create" | "recreate";

@@ -59,7 +59,7 @@ export class RowClasses {
     this.#classOf[row] = -1;
   }
 
-  /** Puts a row where it belongs. */
+  /** Assigns a row to its class. */
   put(row: number, values: Float64Array, total: number): void {
     const at = this.#classOf[row];
     if (at >= 0 && sameValues(this.list[at].values, values)) {
@@ -77,7 +77,7 @@ export class RowClasses {
   }
 
   /**
-   * Picks the best of the rows that some verdicts leave feasible, where there is one class only.
+   * Picks the best of the rows that some verdicts leave feasible, if there is one class only.
    *
    * @param rankOf given the number of rows with the best total, returns the index of the one to
    *   pick

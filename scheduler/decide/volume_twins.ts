@@ -41,7 +41,7 @@ export class VolumeTwins {
   }
 }
 
-/** @returns the same needs with names that no volume has, without claims and disks no one holds. */
+/** @returns the same needs with placeholder volume names, and without unused claims and disks. */
 function anyVolumes(volumes: VolumeNeeds): VolumeNeeds {
   const attachments = volumes.attachments.map(({ driver, handle }, _, all) => {
     const first = all.findIndex((one) => one.handle === handle);

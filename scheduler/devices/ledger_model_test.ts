@@ -123,7 +123,7 @@ class World {
     this.placed.set(pod.uid, own);
   }
 
-  /** Makes the claim for extended resources. @returns its key */
+  /** Creates the claim for extended resources. @returns its key */
   #make({ key: pending, allocation, extended }: ClaimBinding, uid: string): string {
     const key = `default/x${this.#made++}`;
     const reservedFor = [uid];

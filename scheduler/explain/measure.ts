@@ -20,7 +20,7 @@ export interface Stopwatch {
   now(): number;
   /** All plugins of a point, over the pod. */
   point(point: MeasuredPoint, status: MeasuredStatus, millis: number): void;
-  /** @param times how often it ran: once over the pod, or once a node */
+  /** @param times how often it ran: once per pod, or once per node */
   plugin(
     point: MeasuredPoint,
     plugin: string,

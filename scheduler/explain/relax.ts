@@ -15,7 +15,7 @@ import { demandsOf } from "./demands.ts";
 
 /** Finds the constraints whose removal would make nodes feasible. */
 export interface Relaxation {
-  /** Several joined by "+" where one alone frees no node. */
+  /** Several joined by "+" if one alone frees no node. */
   readonly plugin: string;
   /** The pod's demand, or the node's objection if no demand of the pod causes it. */
   readonly demand: string;

@@ -113,7 +113,7 @@ export class GpuTable {
   }
 
   /**
-   * True if a GPU has room for a request. One that is partitioned has slices only.
+   * True if a GPU has room for a request. A partitioned GPU has only slices.
    *
    * @param at its index in `free`
    */

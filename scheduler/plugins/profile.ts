@@ -174,7 +174,7 @@ export interface ProfileConfig {
   /** True if an unused claim that blocks a pod is deallocated. Default true. */
   readonly deallocation?: boolean;
   readonly args?: PluginArgs;
-  /** Plugins beside those of the list, named in `filters` and `scores` like them. */
+  /** Additional plugins, named in `filters` and `scores` like the built-in ones. */
   readonly plugins?: readonly Plugin[];
   /** Which of the best nodes is taken: any, decided by the seed (default), or the oldest. */
   readonly ties?: "random" | "first";

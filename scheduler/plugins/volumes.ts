@@ -121,12 +121,12 @@ interface DriverDemand {
 }
 
 /**
- * @returns whether the volumes that no pod of the row uses yet are more than it may still attach.
- * One that the node has attached without a pod counts on both sides, as upstream counts.
+ * @returns whether the volumes that no pod of the row uses yet are more than it may still attach. A
+ *   volume that is attached to the node without a pod counts on both sides, as upstream.
  */
 function exceedsLimit({ columns, handles }: DriverDemand, row: number): boolean {
   const free = columns.limits[row] - columns.attached[row];
-  // Shared volumes are counted only where it matters, which is rare.
+  // Shared volumes are counted only if it matters, which is rare.
   if (handles.length <= free) return false;
   const added = handles.filter((handle) => !isUsed(columns, handle, row)).length;
   return added > 0 && added > free;
@@ -142,7 +142,9 @@ function gainsDriver(before: NodeRow, { csiDrivers = [] }: NodeRow): boolean {
   return csiDrivers.some((driver) => !before.csiDrivers?.includes(driver));
 }
 
-/** A node attaches only so many volumes of a driver, and none of a required one that it lacks. */
+/**
+ * A node has an attach limit per driver, and attaches nothing for a required driver that it lacks.
+ */
 export function createNodeVolumeLimits(): Plugin {
   return {
     name: "NodeVolumeLimits",

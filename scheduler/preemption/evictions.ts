@@ -13,7 +13,7 @@ const NONE: readonly string[] = [];
 interface Preemption {
   /** The pod that room is made for. */
   readonly uid: string;
-  /** Those that did not leave when it began. */
+  /** Victims that were not terminating when it began. */
   readonly victims: readonly PodRow[];
   /** How many of them don't leave yet. */
   staying: number;

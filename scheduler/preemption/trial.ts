@@ -44,7 +44,7 @@ export interface TrialInput {
 /** A row that evictions would make feasible, with their cost. */
 export interface Candidate {
   readonly row: number;
-  /** Most important first; empty when the pod fits beside them all. */
+  /** Most important first; empty if the pod fits without evictions. */
   readonly victims: readonly PodRow[];
   readonly violations: number;
   /** The criteria that decide between rows, in their order; each is better when lower. */

@@ -28,7 +28,7 @@ const MAX_COSTS = 1024;
 /** Pods that stay on a row in every trial; null; pods that are nominated for it. */
 type Standing = readonly (PodRow | null)[];
 
-/** @returns undefined when everyone stays */
+/** @returns undefined if there are no victims */
 function standingOn(
   { table, pod, nominations }: TrialInput,
   row: number,
@@ -45,7 +45,7 @@ function standingOn(
 export class TriedRows {
   /** Rows that eviction may help. */
   readonly helpable: RowSet;
-  /** Those of them that are candidates, or were not tried as they are now. */
+  /** Rows that are candidates, or have changed since their trial. */
   readonly open: RowSet;
   readonly #tried: Tried[] = [];
   /** Of rows that can't be cleared: their state in the trial. */
@@ -129,7 +129,7 @@ export class TriedRows {
     return known;
   }
 
-  /** Takes in that a row may have changed, and its verdict. */
+  /** Records that a row and its verdict may have changed. */
   #reopen(input: TriedInput, row: number): void {
     const { table, filtering, verdicts } = input;
     const verdict = verdicts[row];

@@ -37,7 +37,7 @@ export class ParkedPods {
     this.replace(entry);
   }
 
-  /** Takes in an entry; one with the same pod keeps its place. */
+  /** Adds an entry; an existing one for the same pod keeps its position. */
   replace(entry: QueuedPod): void {
     const { uid } = entry.pod;
     this.#forgetKind(uid);

@@ -191,7 +191,7 @@ export class SchedulingQueue {
     this.#held.delete(uid);
   }
 
-  /** Lets a held pod wait for events again, or be tried immediately. */
+  /** Releases a held pod, to wait for events again or to be tried immediately. */
   release(uid: string, isUrgent: boolean): void {
     const entry = this.#held.get(uid);
     if (entry === undefined) return;

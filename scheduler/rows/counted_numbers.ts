@@ -17,7 +17,7 @@ export class CountedNumbers {
     if (value < this.#lowest) this.#lowest = value;
   }
 
-  /** Takes out one of a number that is in. */
+  /** Removes one occurrence of a number, which must be present. */
   remove(value: number): void {
     const count = this.#counts.get(value)! - 1;
     if (count > 0) {

@@ -49,7 +49,7 @@ export class KeyedHeap<T> {
     this.#up(slot);
   }
 
-  /** Takes out the first item. */
+  /** Removes the first item. */
   pop(): T | undefined {
     const first = this.#slots[0];
     if (first !== undefined) this.#drop(first);

@@ -62,7 +62,7 @@ export class NodeTable implements LabelColumns {
   podsAllowed = new Int32Array(FIRST_CAPACITY);
   podCount = new Int32Array(FIRST_CAPACITY);
 
-  /** The columns that a decision passes over first. */
+  /** The columns that a decision scans first. */
   hot: HotColumns;
   /** How many nodes offer more than the quick pass can count. */
   hugeNodes = 0;
@@ -97,7 +97,7 @@ export class NodeTable implements LabelColumns {
   #onTrial = false;
   readonly #simd: boolean;
 
-  /** @param simd false keeps the pass over all nodes to its scalar twin. */
+  /** @param simd false forces the scalar version of the pass over all nodes. */
   constructor(simd = true) {
     this.#simd = simd;
     this.hot = new HotColumns(FIRST_CAPACITY, simd);
@@ -311,7 +311,7 @@ export class NodeTable implements LabelColumns {
     this.#detach(pod, row);
   }
 
-  /** Puts back a pod that was lifted, or puts one there that is only thought of. */
+  /** Restores a removed pod, or adds a hypothetical one. */
   putBack(pod: PodRow, row: number): void {
     this.#attach(pod, row);
   }

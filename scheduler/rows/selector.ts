@@ -204,7 +204,7 @@ export function matchNodeDemand(
   }
 }
 
-/** Clears `keep[row]` where none of the terms matches. */
+/** Clears `keep[row]` if none of the terms matches. */
 export function keepAnyTerm(
   columns: LabelColumns,
   terms: readonly NodeTerm[],

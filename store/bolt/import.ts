@@ -76,7 +76,7 @@ function readParts(file: BoltReader): SnapshotParts & Pick<MachineState, "leases
   };
 }
 
-/** -1 where nothing was ever compacted. */
+/** -1 if nothing was ever compacted. */
 function compaction(file: BoltReader): { readonly scheduled: number; readonly finished: number } {
   const mark = (name: string) => {
     const bytes = lookUp(file, "meta", name);

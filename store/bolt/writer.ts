@@ -107,7 +107,7 @@ export class BoltWriter {
     }
   }
 
-  /** Makes the branch pages over a bucket's leaves, level by level. */
+  /** Builds the branch pages above a bucket's leaves, level by level. */
   *#makeBranches(leaves: readonly Leaf[]): Generator<void, Pick<Tree, "branches" | "root">> {
     const branches: Uint8Array[] = [];
     let ids = leaves.map(({ id }) => id);

@@ -118,7 +118,7 @@ export class Applier {
     this.#installing = true;
   }
 
-  /** The state machine now holds `snapshot`; entries up to it are passed over. */
+  /** The state machine now holds `snapshot`; entries up to it are skipped. */
   installed(snapshot: SnapshotMeta, membership: Membership): void {
     this.#parts.proposals.forgetTerms();
     this.#membership = membership;

@@ -141,8 +141,8 @@ function newIdentity(config: StoreConfig): WalIdentity {
 }
 
 /**
- * The members a new cluster starts with: the same list on each of them, so client URLs, which each
- * knows only of itself, follow through the log.
+ * The initial members of a new cluster. The list must be equal on all of them, so client URLs,
+ * which only their own member knows, are published through the log.
  */
 export function initialMembers(config: StoreConfig): MemberRecord[] {
   const isAlone = config.initialCluster.length === 1;

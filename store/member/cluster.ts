@@ -242,7 +242,7 @@ export class Cluster {
     return (raft.progress().get(id)?.match ?? -1) >= READY_FRACTION * raft.lastIndex;
   }
 
-  /** Makes this member's name and client URLs known once it is part of a cluster with a leader. */
+  /** Publishes this member's name and client URLs once it is part of a cluster with a leader. */
   #describeSelf(): void {
     const { membership, config, id, raft } = this.#member;
     const known = membership.get(id);

@@ -82,7 +82,7 @@ export class LogWriter {
     }
   }
 
-  /** Has a write that found the disk full try again, and reserves space when there was none. */
+  /** Retries a write that found the disk full, and reserves space if there was none. */
   probeSpace(): void {
     if (this.#spaceWaiter !== null) this.#resumeWaiting();
     else if (this.#wal.spaceLow && !this.#busy) this.#wal.probeSpace();

@@ -201,7 +201,7 @@ export class Member {
     return this.#isHeld;
   }
 
-  /** Lets a held member take part. */
+  /** Allows a held member to participate. */
   begin(): void {
     this.#isHeld = false;
   }
@@ -217,7 +217,7 @@ export class Member {
   }
 
   /**
-   * Puts one command through the log.
+   * Proposes one command.
    * @param kind from `COMMAND`
    * @param body the etcd request message's bytes; copied
    * @param identity the authenticated user, if any

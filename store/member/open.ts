@@ -33,7 +33,7 @@ export interface OpenedMember {
 /**
  * Opens or creates the member of a data directory.
  * Errors: rejects when the configuration is invalid (naming every problem), the directory is in use
- * by a living process, its data is damaged (naming file and offset), or an address can't be bound.
+ * by a running process, its data is damaged (naming file and offset), or an address can't be bound.
  */
 export async function openMember(options: StoreOptions, deps: StoreDeps): Promise<OpenedMember> {
   const config = withDefaults(options);

@@ -130,7 +130,7 @@ export class Proposals {
     return batch;
   }
 
-  /** Puts back a batch that could not be proposed now. */
+  /** Requeues a batch that could not be proposed now. */
   putBack(batch: Batch): void {
     this.#sealed.unshift(batch);
     this.#queuedBytes += batch.data.length;

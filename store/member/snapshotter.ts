@@ -54,7 +54,7 @@ export class Snapshotter {
   #syncing = false;
   /** Overtaken by a received snapshot, or stopped, during that sync. */
   #discarded = false;
-  /** One that is finished, but that the log does not name yet. */
+  /** A finished snapshot that the log does not reference yet. */
   #adopting: SnapshotMeta | null = null;
   /** The disk was full; nothing is started before this moment of the timer. */
   #restsUntil = 0;

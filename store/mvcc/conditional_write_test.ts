@@ -47,7 +47,7 @@ const STEP: fc.Arbitrary<Step> = fc.record({
   ),
 });
 
-/** An unknown field at the end, which everyone skips, sends a transaction the long way. */
+/** An unknown trailing field, which decoders skip, forces a transaction onto the slow path. */
 const UNKNOWN_FIELD = [15 << 3, 1];
 
 function encode(request: TxnRequest, isLong: boolean): Uint8Array {

@@ -92,7 +92,7 @@ export function isFailure(outcome: { readonly kind: string }): outcome is StoreF
 }
 
 /**
- * Makes the failure of an auth rule.
+ * Creates the failure for a violated auth rule.
  * @param reason etcd's name of the broken rule.
  * @returns the failure.
  */

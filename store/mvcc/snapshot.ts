@@ -31,7 +31,7 @@ const FRAME_HEADER = 5;
 const TOMBSTONE = 1;
 const BASE = 2;
 
-/** For callers that write each chunk at once: copies would be garbage of the store's size. */
+/** For callers that write each chunk immediately: copies would be garbage of the store's size. */
 export interface SnapshotViewer extends SnapshotReader {
   /** Like `next`, but the chunk is valid only until the next call. */
   view(budgetBytes: number): Uint8Array | undefined;

@@ -52,8 +52,8 @@ function noteLeader(r: RaftState, { from, rejectHint }: Message): void {
 
 /**
  * If a process exits, its connections close, so its followers need not wait for their timeouts:
- * they start elections one after the other, in an order that all know. If the leader lives and only
- * the connection broke, the others still receive its heartbeats and reject the vote requests.
+ * they start elections one after the other, in an order that all know. If the leader is alive and
+ * only the connection broke, the others still receive its heartbeats and reject the vote requests.
  */
 export function leaderUnreachable(r: RaftState): void {
   // Reads by lease rely on no election before the timeout.

@@ -11,7 +11,7 @@ import type { Entry, EntryKind, SnapshotMeta } from "./types.ts";
 /** Shared so that a Ready without entries allocates none. */
 export const noEntries: readonly Entry[] = Object.freeze([]);
 
-/** Bytes counted per entry beside its data, so that empty entries fill a message too. */
+/** Overhead counted per entry, so that empty entries fill a message too. */
 const entryOverheadBytes = 16;
 
 /** How much of a log stays in memory for members that fall behind. */

@@ -58,7 +58,7 @@ export interface Serving {
   readonly ports: readonly number[];
   /** New certificates for new connections on every TLS port. */
   setTls(tls: TlsServerConfig): void;
-  /** Lets calls end for up to `graceMillis` (default 1,000), then closes. */
+  /** Waits up to `graceMillis` (default 1,000) for calls to end, then closes. */
   close(graceMillis?: number): Promise<void>;
 }
 

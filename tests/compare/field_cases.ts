@@ -64,7 +64,7 @@ async function objectsOf(file: URL, name: string): Promise<LeastObject[]> {
 }
 
 export interface FieldOptions {
-  /** Several fields at once, so many times per kind; 0 = each field alone. */
+  /** Several fields at once, this many times per kind; 0 = each field alone. */
   readonly mixed: number;
   readonly seed: number;
   readonly isUpdate: boolean;
@@ -133,7 +133,7 @@ export async function richCases(isUpdate: boolean): Promise<Case[]> {
   return (await objectsOf(RICH, NAMES.rich)).map((shared) => {
     const count = (counts.get(shared.place) ?? 0) + 1;
     counts.set(shared.place, count);
-    // Several objects of a kind without namespaces can be there at once.
+    // Several objects of a cluster-scoped kind can exist at the same time.
     const isNamed = !isUpdate || shared.object.metadata.name !== NAMES.rich;
     const name = `${NAMES.rich}-${count}`;
     const object = isNamed ? shared.object : withValue(shared.object, ["metadata", "name"], name);

@@ -17,7 +17,7 @@ export type PatchType = keyof typeof MEDIA_TYPES;
 
 export interface RequestOptions {
   readonly body?: unknown;
-  /** Makes the body again after a conflict with another writer, such as a controller. */
+  /** Rebuilds the body after a conflict with another writer, such as a controller. */
   readonly remake?: () => Promise<unknown>;
   readonly patch?: PatchType;
   readonly headers?: Readonly<Record<string, string>>;

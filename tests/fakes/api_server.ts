@@ -150,7 +150,7 @@ export async function startFakeApi(
   return fake;
 }
 
-/** Stores an object as it is, past every rule. @param key below /registry/ */
+/** Stores an object unchanged, bypassing validation. @param key below /registry/ */
 export async function storeObject(api: FakeApi, key: string, object: object): Promise<void> {
   const encoder = new TextEncoder();
   await api.store.put({

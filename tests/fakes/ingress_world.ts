@@ -147,7 +147,7 @@ export interface Endpoint {
   readonly terminating?: boolean;
 }
 
-/** Makes a service, or changes its endpoints. */
+/** Creates a Service, or changes its endpoints. */
 export async function serve(
   client: Client,
   name: string,
@@ -193,7 +193,7 @@ export interface IngressWish {
   readonly spec: unknown;
 }
 
-/** Makes an ingress and waits until it is in use. */
+/** Creates an Ingress and waits until it is in use. */
 export async function route(
   client: Client,
   name: string,

@@ -5,7 +5,7 @@ import { resourceName } from "../../agents/client/informer_set.ts";
 import { ObjectStore } from "../../agents/client/lister.ts";
 import type { Controller, View } from "../../agents/runtime/controller.ts";
 
-/** Makes a View; resources of the controller without an entry are empty. */
+/** Creates a View; resources of the controller without an entry are empty. */
 export function memoryView(
   controller: Controller,
   entries: readonly (readonly [Resource, readonly KubeObject[]])[],

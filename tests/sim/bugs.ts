@@ -33,7 +33,7 @@ export interface Bug {
   readonly minutes?: number;
   /** Patches the bug into the store's classes. @returns a function that removes it */
   readonly patch?: () => () => void;
-  /** Puts the bug into one world. */
+  /** Injects the bug into one world. */
   readonly prepare?: (world: World) => void;
 }
 
@@ -60,7 +60,7 @@ function wrapGetter(prototype: object, name: string, get: () => unknown): () => 
 const CRASHES: readonly FaultKind[] = ["kill", "power", "boundary"];
 const SPLITS: readonly FaultKind[] = ["partition", "isolate", "oneway", "flap"];
 
-/** Slow elections in which members die right after they voted, and are back before the end. */
+/** Slow elections in which members crash right after voting, and restart before the end. */
 function killVoters(world: World): void {
   world.network.faults.extraDelayMillis = 120;
   const carry = world.network.carry.bind(world.network);

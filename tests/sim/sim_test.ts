@@ -1,6 +1,6 @@
 /**
- * The store under every fault the simulator knows: a fixed budget of seeds, and the seeds that once
- * found something.
+ * Tests the store under all simulated faults, with a fixed budget of seeds and with regression
+ * seeds.
  */
 import { equal, ok } from "node:assert/strict";
 import { Coverage } from "./coverage.ts";

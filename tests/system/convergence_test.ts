@@ -98,7 +98,9 @@ const isUp = ({ metadata, status }: KubeObject) =>
     one.type === "Ready" && one.status === "True"
   );
 
-/** The fewest pods of the deployment that were up at once. @returns how to end the count */
+/**
+ * The minimum number of the Deployment's pods that were up. @returns a function that ends the count
+ */
 async function countUp(cluster: Cluster): Promise<() => number> {
   const client = cluster.client("test");
   const up = new Set<string>();

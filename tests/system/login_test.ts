@@ -89,7 +89,10 @@ type: kubernetes.io/service-account-token
 `,
 ];
 
-/** A machine that has but a token finds the cluster, and gets its kubelet's certificate by itself. */
+/**
+ * A machine with only a token finds the cluster, and obtains its kubelet's certificate
+ * automatically.
+ */
 async function joinByToken(kubectl: Kubectl, directory: string): Promise<Kubectl> {
   const path = "/api/v1/namespaces/kube-public/configmaps/cluster-info";
   const published = await kubectl.until(

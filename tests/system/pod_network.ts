@@ -82,7 +82,7 @@ export async function addPod({ name }: TestNode, directory: string): Promise<voi
   }
 }
 
-/** Has each node run its pod network, and a pod. */
+/** Starts the pod network and one pod on each node. */
 export async function startNodes(
   all: readonly TestNode[],
   { directory, client, stops, configure = () => ({}) }: {

@@ -12,7 +12,7 @@ export * from "./service_places.ts";
 export interface ServiceNetwork {
   /** Words before a command that is to run on the node. */
   readonly onNode: readonly string[];
-  /** Has the program at a place connect somewhere. */
+  /** Makes the program at a place open a connection. */
   ask(place: Place, request: AgentRequest): Promise<AgentResponse>;
 }
 

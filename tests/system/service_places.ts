@@ -1,6 +1,6 @@
 /**
- * A node, its pods and a client outside, and how `ip` makes them of network namespaces. None of them
- * has a way out: no default route, no cable to this machine.
+ * A node, its pods and a client outside, and how `ip` makes them of network namespaces. All of them
+ * are isolated: no default route, and no link to this machine.
  *
  *     client 192.0.2.2 ── 192.0.2.1 node 10.244.1.1 ──bridge──┬── a 10.244.1.2
  *                                                             └── b 10.244.1.3

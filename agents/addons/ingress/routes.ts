@@ -14,7 +14,7 @@ export type PathMatch =
 
 /** A pattern that a path must begin with. */
 export interface PathRegex {
-  /** @returns the groups, the whole match first; null where it doesn't match */
+  /** @returns the groups, the whole match first; null if it doesn't match */
   match(path: string): readonly string[] | null;
 }
 
@@ -126,7 +126,7 @@ export interface RoutePolicy {
 }
 
 export interface Route {
-  /** `Ingress shop/web`, for people. */
+  /** `Ingress shop/web`, for messages. */
   readonly owner: string;
   /** "" = any; `*.example.com` = any name below it. */
   readonly host: string;

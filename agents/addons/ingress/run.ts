@@ -59,7 +59,7 @@ export interface RunningIngress {
   report(): void;
   /** @returns lines of /metrics */
   metrics(): readonly string[];
-  /** Lets requests end that run. */
+  /** Waits for running requests to end. */
   stop(): Promise<void>;
 }
 

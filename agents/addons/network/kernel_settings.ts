@@ -22,8 +22,7 @@ const BRIDGE_MODULE = "br_netfilter";
 
 export interface KernelSettings {
   /**
-   * Lets packets pass between interfaces, and has those between pods of one bridge pass the rules of
-   * nftables.
+   * Enables IP forwarding, and sends bridged traffic between pods through nftables.
    * @returns settings that had another value
    * Errors: rejects with the settings that this kernel lacks, after all others are applied.
    */

@@ -51,7 +51,8 @@ export function planWireguard(
 ): { readonly wireguard: Wireguard; readonly problem: string | null } {
   const [link] = addressesOf(own).flatMap((one) => interfaceWith(one, interfaces) ?? []);
   const mtu = (link?.mtu ?? USUAL_MTU) - OVERHEAD;
-  // A key belongs to the node that had it first, not to a copy of the machine or who claims it.
+  // A key belongs to the node that published it first, not to a clone or another node that claims
+  // it.
   const byKey = Map.groupBy([own, ...others].toSorted(compareAge), publicKeyOf);
   const copies = [...byKey].filter(([key, { length }]) => key !== null && length > 1);
   const peers = others.flatMap((node): readonly WireguardPeer[] => {

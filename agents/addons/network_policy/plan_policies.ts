@@ -38,14 +38,14 @@ export type Port =
   /** Each pod defines the number of a named port; the key of a set of addresses with ports. */
   | { readonly kind: "named"; readonly protocol: Protocol; readonly set: string };
 
-/** A connection is allowed where one peer and one port fit. */
+/** A connection is allowed if one peer and one port fit. */
 export interface AllowRule {
   readonly peers: readonly Peer[];
   readonly ports: readonly Port[];
 }
 
 export interface PolicyPlan {
-  /** Addresses by the key of who is selected. */
+  /** Addresses by the key of their selector. */
   readonly podSets: ReadonlyMap<string, readonly string[]>;
   /** Addresses with a port, by the key of its name. */
   readonly portSets: ReadonlyMap<string, readonly (readonly [address: string, port: number])[]>;

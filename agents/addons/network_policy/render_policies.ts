@@ -1,5 +1,5 @@
 /**
- * PURE. A plan of policies as an nftables table. A packet's way through it:
+ * PURE. A plan of policies as an nftables table. A packet's path through it:
  *
  *     forward   known connections pass ──▶ egress-of[source]    ──▶ group ──▶ policies ─┐
  *     output    the same, and what the node sends passes                                │
@@ -24,7 +24,7 @@ import type { NftSet, NftTable } from "./table.ts";
 
 export const TABLE = "inet balsa-policy";
 
-/** Short names that last: the same key has the same one for as long as the table lives. */
+/** Short, stable names: a key keeps its name for the lifetime of the table. */
 export class KeyNames {
   readonly #numbers = new Map<string, number>();
 

@@ -36,7 +36,7 @@ export interface NewPod {
 }
 
 export interface RunningNetworkPolicy {
-  /** Resolves once the pod's rules are in. Errors: rejects where that takes too long. */
+  /** Resolves once the pod's rules are in. Errors: rejects if that takes too long. */
   admit(pod: NewPod): Promise<void>;
   /** Resolves when the rules follow all that was seen by now. */
   whenSynced(): Promise<void>;

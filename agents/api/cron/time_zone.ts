@@ -1,7 +1,6 @@
 /**
- * PURE. Converts between instants and the wall-clock times of a time zone. Where a change of the
- * clocks leaves out or repeats an hour, the same moment is taken as by Go's `time.Date`, which
- * schedules are calculated with.
+ * PURE. Converts between instants and the wall-clock times of a time zone. If a DST change skips or
+ * repeats an hour, the instant is chosen as by Go's `time.Date`, which upstream's schedules use.
  */
 import { civilFromDays, daysFromCivil, formatTime } from "../time.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Fields of features that are off by default. As upstream, the API server knows them and drops them
- * from objects that are written.
+ * Fields of features that are off by default. As upstream, the API server accepts them and drops
+ * them from written objects.
  * Source: the `+featureGate` markers of k8s.io/api, and the dropDisabled… functions of upstream's
  * strategies (v1.37).
  */

@@ -1,4 +1,4 @@
-/** PURE. Cluster IPs as numbers, of which a pool keeps who has them. */
+/** PURE. Converts cluster IPs to numbers, for a pool that tracks their owners. */
 import { type Address, firstOf, formatAddress, parseBlock } from "../../api/ip.ts";
 import type { NumberRange } from "./number_pool.ts";
 

@@ -1,5 +1,6 @@
 /**
- * Gives pods the defaults of their namespace's LimitRanges and holds them to the limits.
+ * LimitRanger: applies the defaults of a namespace's LimitRanges to pods, and enforces their
+ * limits.
  * Source: plugin/pkg/admission/limitranger.
  */
 import type { KubeObject } from "../../api/meta.ts";

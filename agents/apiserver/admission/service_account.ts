@@ -1,6 +1,6 @@
 /**
- * Gives each pod a service account and, unless it declines, a mounted token, and enforces the
- * account's list of mountable Secrets. Mirror pods are not changed, and can't refer to either.
+ * ServiceAccount admission: sets a pod's account, mounts its token unless disabled, and enforces
+ * the account's mountable Secrets. Mirror pods are not changed, and can't refer to either.
  * Source: plugin/pkg/admission/serviceaccount (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";

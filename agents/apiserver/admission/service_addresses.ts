@@ -1,6 +1,6 @@
 /**
- * Gives services their cluster IP and node ports, and keeps two services from sharing one.
- * Allocations are not stored separately: the Services are the record.
+ * Allocates unique cluster IPs and node ports to Services. Allocations are not stored separately:
+ * the Services are the record.
  * Source: pkg/registry/core/service/storage/alloc.go and ipallocator's offsets (v1.36).
  */
 import { isConditionTrue } from "../../api/conditions.ts";

@@ -1,5 +1,5 @@
 /**
- * PURE. Which API services are unavailable, for /metrics.
+ * PURE. Metrics of unavailable APIServices.
  * Source: kube-aggregator's controllers/status/metrics (v1.36).
  */
 import { isConditionTrue } from "../../api/conditions.ts";

@@ -1,7 +1,6 @@
 /**
- * One request to another API server, over HTTPS, in the name of the user who sent it. Client
- * credentials are not forwarded: the identity is sent in headers, authenticated by this server's
- * certificate.
+ * One HTTPS request to another API server, on behalf of the user who sent it. Client credentials
+ * are not forwarded: the identity is sent in headers, authenticated by this server's certificate.
  * Source: kube-aggregator's apiserver/handler_proxy.go and client-go's transport/round_trippers.go
  * (v1.36).
  */

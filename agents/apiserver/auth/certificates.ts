@@ -1,6 +1,6 @@
 /**
- * Makes X.509 v3 certificates of P-256 keys: a CA, servers, clients. Keys are neither stored nor
- * logged here.
+ * Creates X.509 v3 certificates with P-256 keys, for a CA, servers and clients. Keys are neither
+ * stored nor logged here.
  * Source: RFC 5280; kubeadm's certificate list for subjects and usages.
  */
 import { parseCertificate } from "../../../store/base/tls/pem.ts";

@@ -1,5 +1,5 @@
 /**
- * Which objects a node has to do with: those that its pods name, and those that these name.
+ * The objects related to a node: those that its pods reference, and those that these reference.
  * References in mirror pods grant nothing, because the kubelet writes those pods itself.
  * Source: plugin/pkg/auth/authorizer/node/graph.go (v1.36).
  */

@@ -73,7 +73,7 @@ export class SignIn implements TokenSource {
     this.#key = () => key?.() || own;
   }
 
-  /** Makes sign-outs apply wherever the key does. */
+  /** Propagates sign-outs to all servers that share the key. */
   share(signOuts: SignOuts): void {
     this.#signOuts = signOuts;
     signOuts.follow(() => this.#notify());

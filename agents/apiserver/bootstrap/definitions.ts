@@ -1,6 +1,6 @@
 /**
  * Reconciles CRDs: accepts their names, establishes them, and removes the objects of deleted ones.
- * Several servers may do this at once: every write names the version it was made from.
+ * Several servers can do this concurrently, because every write is conditional on its version.
  * Source: apiextensions-apiserver's controllers (v1.36).
  */
 import { setCondition } from "../../api/conditions.ts";

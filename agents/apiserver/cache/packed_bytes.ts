@@ -1,7 +1,7 @@
 /**
- * Keeps many similar values, such as Events, compressed in blocks: they take a sixth of their size.
- * Values that were read remain decompressed and decoded until the next `release`. A block is freed
- * when none of its values is used, so they should expire in the order in which they were added.
+ * Stores many similar values, such as Events, compressed in blocks. Values that were read remain
+ * decompressed and decoded until the next `release`. A block is freed when none of its values is
+ * used, so they should expire in the order in which they were added.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 

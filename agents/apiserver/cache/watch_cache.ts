@@ -1,8 +1,8 @@
 /**
- * Keeps every resource's cache equal to the store: one list at start, then one watch. A consistent
- * read gets the store's revision, once for all simultaneous reads, and waits until the watch has
- * reached it. It is read-only and polls only while a read is waiting. After a gap in the watch it
- * relists and reports the differences.
+ * Syncs every resource's cache with the store: one list at start, then one watch. A consistent read
+ * gets the store's revision, once for all simultaneous reads, and waits until the watch has reached
+ * it. It is read-only and polls only while a read is waiting. After a gap in the watch it relists
+ * and reports the differences.
  */
 import { Buffer } from "node:buffer";
 import type { Store, StoreEvent, WatchHandle, WatchNotice } from "../../../store/mod.ts";

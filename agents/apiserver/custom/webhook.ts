@@ -48,7 +48,7 @@ export class WebhookConversion implements Conversion {
   }
 }
 
-/** Brings stored objects to the version of a row. Errors: rejects with ApiError 500. */
+/** Converts stored objects to the version of a row. Errors: rejects with ApiError 500. */
 export function convertStored(
   deps: ConversionDependencies,
   resource: Resource,

@@ -1,6 +1,6 @@
 /**
- * Encrypts values on their way into the store and decrypts them on their way out, by the rules of
- * the encryption file, and knows which were written with an older key.
+ * Encrypts and decrypts stored values according to the encryption configuration, and detects those
+ * written with an older key.
  * Source: apiserver's storage/value/transformer.go (v1.36).
  */
 import type { KeyValue, RequestOp, ResponseOp, StoreEvent } from "../../../store/mod.ts";

@@ -1,5 +1,5 @@
 /**
- * The names that expressions of admission may use.
+ * The variables available to admission expressions.
  * Source: apiserver's admission/plugin/cel/compile.go, cel/mutation (v1.36).
  */
 import {

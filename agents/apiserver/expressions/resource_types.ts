@@ -1,5 +1,5 @@
 /**
- * The types that expressions know of the cluster's own resources and of custom ones.
+ * The CEL types of built-in and custom resources.
  * Source: the field tables; apiserver's cel/common/schemas.go (v1.36).
  */
 import type { Resource } from "../../api/resource.ts";

@@ -1,5 +1,5 @@
 /**
- * Which flow schema a request falls under, and which flow of it.
+ * Classifies a request into a FlowSchema and a flow.
  * Source: apiserver's util/flowcontrol/rule.go and apf_controller.go (v1.36).
  */
 import type { UserInfo } from "../../api/meta.ts";

@@ -1,6 +1,6 @@
 /**
- * A webhook that a kubeconfig names: JSON there and back, tried again while that may help. Messages
- * must not contain the request body or credentials.
+ * Calls a webhook that a kubeconfig configures, with JSON bodies and retries. Messages must not
+ * contain the request body or credentials.
  * Source: apiserver's util/webhook (v1.36).
  */
 import type { Clock } from "../interfaces.ts";

@@ -1,6 +1,6 @@
 /**
- * The way of a call of this process through the API server, with the steps of `pipeline.ts` that
- * apply without a connection:
+ * The path of an in-process call through the API server, with the steps of `pipeline.ts` that apply
+ * without a connection:
  *
  *   audit -> authorize -> admit -> perform -> count
  *

@@ -1,5 +1,5 @@
 /**
- * The way of a request through the API server, to be read from top to bottom:
+ * The path of a request through the API server, from top to bottom:
  *
  *   authenticate -> audit -> impersonate -> flow control -> authorize -> read the body ->
  *   perform (the verb, with admission) -> encode

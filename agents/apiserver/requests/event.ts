@@ -1,4 +1,4 @@
-/** One stage of a request as audit backends get it, in each form that they may want. */
+/** One stage of a request for the audit backends, in each format that they need. */
 
 /** Members of an audit.k8s.io/v1 Event apart from the objects of request and response. */
 export interface EventMembers {

@@ -1,7 +1,7 @@
 /**
  * Deadlines for slow clients, by the input that each has yet to send. Never a timer for each; all
  * are looked at every few seconds.
- * Source: secure_serving.go (v1.36) for how long a head and an idle connection may take.
+ * Source: secure_serving.go (v1.36) for the header and idle timeouts.
  */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";

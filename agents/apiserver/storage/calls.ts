@@ -1,5 +1,5 @@
 /**
- * The way of a call that does not arrive over HTTP: of a component in this process, or of the
+ * The path of a call that does not arrive over HTTP: from a component in this process, or from the
  * server itself. `pipeline/call_pipeline.ts` implements it.
  */
 import type { ApiCall, WatchStream } from "../../api/call.ts";

@@ -1,8 +1,8 @@
 /**
- * Numbers that one object alone may have, whichever server of the store gives them: each has a key
- * of its own, taken and given back in the transaction that writes its object. Admission's pools
- * choose the number; this makes their choice binding. Numbers of objects from before these keys
- * existed are held by the pools alone.
+ * Reserves numbers that must be unique across all servers of a store. Each has its own key, which
+ * is created and deleted in the transaction that writes its object. Admission's pools choose the
+ * number; this makes their choice binding. Numbers of objects from before these keys existed are
+ * held by the pools alone.
  */
 import type { Compare, RequestOp } from "../../../store/mod.ts";
 import type { KubeObject } from "../../api/meta.ts";

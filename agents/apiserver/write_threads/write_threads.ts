@@ -1,7 +1,7 @@
 /**
- * Has other threads decode, admit, validate and encode the writes of a busy server, and stores
- * their results. A result counts only if all that it was computed from is unchanged, so it equals
- * the main thread's own. In every other case the main thread performs the write as usual.
+ * Offloads decoding, admission, validation and encoding of a busy server's writes to other threads,
+ * and stores their results. A result counts only if all that it was computed from is unchanged, so
+ * it equals the main thread's own. In every other case the main thread performs the write as usual.
  */
 import { namespaces, resourceQuotas, services } from "../../api/resources.ts";
 import { formatLabels, formatMetric } from "../../runtime/metrics_text.ts";

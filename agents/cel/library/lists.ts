@@ -139,7 +139,7 @@ function edge(list: ListValue, index: number): Optional {
   return list.size === 0 ? NONE : new Optional(list.at(index));
 }
 
-/** A list of so many elements is made. */
+/** A list of this many elements is made. */
 function makes(count: number): number {
   return Math.floor(count) + 11;
 }

@@ -36,7 +36,7 @@ export interface Call extends At {
   readonly kind: "call";
   /** Operators under their formal names: `_+_`, `_[_]`, `@in`. */
   name: string;
-  /** The receiver of `a.f()`; the checker drops it where it was the first part of a name. */
+  /** The receiver of `a.f()`; the checker drops it if it was the first part of a name. */
   target?: Node;
   readonly args: readonly Node[];
   /** Indices into the function's overloads that may apply; filled in by the checker. */

@@ -1,7 +1,7 @@
 /**
  * HEADERS blocks of requests, valid on any connection; the fields that all requests of a client
- * share are encoded once. No peer's table remembers a token. Source: RFC 7541, RFC 9113 section
- * 8.3.1.
+ * share are encoded once. Tokens are not added to the peer's HPACK table. Source: RFC 7541, RFC
+ * 9113 section 8.3.1.
  */
 import { OutputBuffer } from "../../../store/base/http2/frames.ts";
 import { appendStateless, encodeStateless } from "../../../store/base/http2/hpack.ts";

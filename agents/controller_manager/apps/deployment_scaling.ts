@@ -82,7 +82,7 @@ function dropSurplus(rollout: Rollout, leastAvailable: number): boolean {
   return dropped;
 }
 
-/** Brings a Deployment of changed size, or a paused one, to its size without rolling forward. */
+/** Scales a resized or paused Deployment without advancing its rollout. */
 export function scaleAll(rollout: Rollout): void {
   const { deployment, newSet, oldSets } = rollout;
   const wanted = replicasOf(deployment);

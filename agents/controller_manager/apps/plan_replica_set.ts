@@ -63,7 +63,7 @@ const REPLICA_SETS: ReplicaKind = {
   countsTerminating: true,
 };
 
-/** Makes the row of one kind. */
+/** Creates the controller's row for one kind. */
 export function replicaController(kind: ReplicaKind): Controller {
   return {
     name: kind.name,

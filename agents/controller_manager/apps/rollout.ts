@@ -35,7 +35,7 @@ export class Rollout {
     return this.newSet === undefined ? this.oldSets : [...this.oldSets, this.newSet];
   }
 
-  /** Brings the new ReplicaSet's annotations and minReadySeconds in line with the Deployment. */
+  /** Syncs the new ReplicaSet's annotations and minReadySeconds with the Deployment. */
   syncNewSet(): void {
     const set = this.newSet;
     if (set === undefined) return;
@@ -53,7 +53,7 @@ export class Rollout {
   }
 
   /**
-   * Gives a ReplicaSet a new size.
+   * Scales a ReplicaSet.
    * @param force also renews the size annotations where the size stays.
    * @returns whether the size changes.
    */

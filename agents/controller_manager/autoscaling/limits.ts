@@ -104,7 +104,7 @@ function stabilize(input: LimitInput, history: History): number {
   const upSeconds = behavior?.scaleUp?.stabilizationWindowSeconds ?? 0;
   const highest = Math.max(wanted, ...within(downSeconds));
   const lowest = Math.min(wanted, ...within(upSeconds));
-  // One that is outside both windows makes room, so that a longer window later begins with few.
+  // An entry outside both windows is replaced, so a window that is extended later starts with few.
   const { recommendations } = history;
   const oldestMillis = nowMillis - Math.max(downSeconds, upSeconds) * 1000;
   const outside = recommendations.findLastIndex(({ atMillis }) => atMillis < oldestMillis);

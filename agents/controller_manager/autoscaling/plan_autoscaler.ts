@@ -373,7 +373,7 @@ interface Decision {
   readonly statuses?: readonly MetricStatus[];
 }
 
-/** Writes the scale where it changes, and the status. */
+/** Writes the scale if it changes, and the status. */
 function conclude(context: Context, scale: KubeObject, decision: Decision): readonly Action[] {
   const { autoscaler, resource, history, input: { failure, nowMillis }, settings } = context;
   const { replicas, cause, statuses = [] } = decision;

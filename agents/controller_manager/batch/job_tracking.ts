@@ -1,5 +1,6 @@
 /**
- * PURE. The next status of a job, and the pods that may lose their finalizer once it is written.
+ * PURE. Computes the next status of a Job, and the pods whose finalizer can be removed once it is
+ * written.
  * Source: trackJobStatusAndRemoveFinalizers in pkg/controller/job/job_controller.go (v1.36).
  */
 import { isConditionTrue, setCondition } from "../../api/conditions.ts";

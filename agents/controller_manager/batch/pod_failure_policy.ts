@@ -11,7 +11,7 @@ import type {
 } from "../../api/types.ts";
 
 export interface FailureVerdict {
-  /** Absent where no rule matches. */
+  /** Absent if no rule matches. */
   readonly action?: PodFailurePolicyRule["action"];
   /** True if the failure counts towards the back-off limits. */
   readonly counts: boolean;

@@ -26,7 +26,7 @@ const secretOf = (annotations: Record<string, string>, data?: Record<string, str
     Object.fromEntries(Object.entries(data).map(([name, text]) => [name, btoa(text)])),
 });
 
-/** A JWT that ends after so many seconds. */
+/** A JWT that ends after this many seconds. */
 const token = (seconds: number) => `h.${btoa(JSON.stringify({ exp: NOW / 1000 + seconds }))}.s`;
 
 function plan(secret: KubeObject, accounts: readonly KubeObject[]): readonly Action[] {

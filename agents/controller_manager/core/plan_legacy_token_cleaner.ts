@@ -84,7 +84,7 @@ function isUnused(secret: KubeObject, view: View, beforeMillis: number): boolean
     name: annotations["kubernetes.io/service-account.name"] ?? "",
   });
   const uid = annotations["kubernetes.io/service-account.uid"];
-  // Those that people made are not listed by the account.
+  // The account doesn't list Secrets that users created.
   const isListed = account?.secrets?.some((one: { name?: string }) => one.name === name) ?? false;
   if (!isListed || (uid && uid !== account?.metadata.uid)) return false;
   const word = JSON.stringify(name);

@@ -114,7 +114,8 @@ export function planSlices(
   owner: SliceOwner,
 ): Action[] {
   const changes: Changes = { created: [], updated: [], unneeded: [] };
-  // Those of an earlier object by the same name are the garbage collector's, and may go at any time.
+  // Slices of an earlier object with the same name belong to the garbage collector, which can
+  // delete them at any time.
   const isOwn = ({ metadata }: Slice) =>
     metadata.ownerReferences?.some(({ uid }) => uid === owner.uid) ?? false;
   const left = new Set(slices.filter(({ metadata }) => metadata.deletionTimestamp === undefined));

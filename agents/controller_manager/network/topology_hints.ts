@@ -72,7 +72,7 @@ export type Spread =
   | { readonly kind: "impossible"; readonly message: string };
 
 /**
- * Gives each zone endpoints by its share of the CPU.
+ * Assigns endpoints to each zone in proportion to its CPU.
  * @param ready all endpoints of a family that take traffic
  * @param before the current hints, which are kept while no zone has too few endpoints
  */

@@ -10,10 +10,10 @@ export const BIND_COMPLETED = "pv.kubernetes.io/bind-completed";
 export const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
 /** On a claim: the node selected for its first pod. */
 export const SELECTED_NODE = "volume.kubernetes.io/selected-node";
-/** On a claim: who is to make its volume. */
+/** On a claim: the provisioner that has to create its volume. */
 export const PROVISIONER = "volume.kubernetes.io/storage-provisioner";
 export const BETA_PROVISIONER = "volume.beta.kubernetes.io/storage-provisioner";
-/** On a volume: who made it, and is to delete it. */
+/** On a volume: the provisioner that created it and has to delete it. */
 export const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
 /** On a claim or volume of a driver that was built in once: the CSI driver in its place. */
 export const MIGRATED_TO = "pv.kubernetes.io/migrated-to";

@@ -27,7 +27,7 @@ const CLAIMED = { persistentVolumeClaim: { claimName: "c" } };
 /** Pods that the API server has, and the informers do not have yet. */
 let late: readonly KubeObject[] = [];
 
-/** finalizers that the plan writes; null where it leaves the object alone */
+/** finalizers that the plan writes; null if it leaves the object alone */
 function written(
   controller: Controller,
   key: string,

@@ -46,7 +46,7 @@ export interface ServiceOptions {
    * none.
    */
   readonly persistenceSeconds?: number | null;
-  /** Clients with the same so many first bits of their address count as one. Default: all bits. */
+  /** Clients whose addresses share this many leading bits count as one. Default: all bits. */
   readonly persistencePrefix?: number;
   /** UDP: each datagram is a connection of its own. Default false. */
   readonly isOnePacket?: boolean;
@@ -80,9 +80,9 @@ export interface Destination extends DestinationKey {
   readonly weight?: number;
   /** Default "masquerade". */
   readonly forwarding?: Forwarding;
-  /** With so many connections it gets no more; 0 = without end, the default. */
+  /** Upper connection threshold; 0 = unlimited, the default. */
   readonly mostConnections?: number;
-  /** Below so many it gets connections again. Default: three quarters of `mostConnections`. */
+  /** Below this many it gets connections again. Default: three quarters of `mostConnections`. */
   readonly resumeBelow?: number;
 }
 

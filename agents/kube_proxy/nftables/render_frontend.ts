@@ -18,7 +18,7 @@ export interface Chain {
   readonly rules: readonly string[];
 }
 
-/** A set that packets fill: who was lately sent to one endpoint. */
+/** A dynamic set of the clients that were recently sent to one endpoint. */
 export interface RecentClients {
   readonly name: string;
   readonly seconds: number;

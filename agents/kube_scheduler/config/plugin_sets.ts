@@ -1,5 +1,5 @@
 /**
- * Which plugins a profile runs at which point: the defaults with its own lists worked in.
+ * Merges a profile's plugin lists with the defaults, for each extension point.
  * Source: runtime.expandMultiPointPlugins of Kubernetes v1.37.
  */
 import * as z from "zod";

@@ -1,7 +1,6 @@
 /**
- * The configuration that the cluster's scheduler runs with, kept where `balsa explain` finds it: an
- * annotation of the Lease kube-system/kube-scheduler, the one object that a scheduler may always
- * write.
+ * Publishes the running scheduler's configuration for `balsa explain`, in an annotation of the
+ * Lease kube-system/kube-scheduler: the one object that a scheduler can always write.
  */
 import { leases } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";

@@ -1,5 +1,5 @@
 /**
- * Which claims to devices a pod has, and whether it has to wait for them to be made.
+ * Resolves a pod's ResourceClaims, and whether it has to wait for their creation.
  * Source: dynamic-resource-allocation/resourceclaim of Kubernetes v1.36.
  */
 import type { ResourceClaim } from "../../api/schema/generated/resource_v1.ts";

@@ -1,5 +1,5 @@
 /**
- * Which event of the scheduler's a change of a pod is, by upstream's names.
+ * Classifies a pod update as scheduler events, with upstream's names.
  * Source: eventhandlers.go of Kubernetes v1.36.
  */
 import type { Change } from "../../client/informer.ts";

@@ -1,4 +1,4 @@
-/** Requests and limits of pods as gauges: sums, units, and who is left out. */
+/** Tests of the gauges of pod requests and limits: sums, units, and omitted pods. */
 import assert from "node:assert/strict";
 import type { Pod } from "../../api/schema/generated/core_v1.ts";
 import { podResourceLines } from "./pod_resources.ts";

@@ -1,4 +1,4 @@
-/** Which pods' disks are one disk, and which of them may be on a node together. */
+/** Tests of when the inline disks of pods are the same disk, and which can share a node. */
 import assert from "node:assert/strict";
 import { NO_SURROUNDINGS, Scheduler } from "../../../scheduler/mod.ts";
 import { encodeNode, encodePod, encodeSpec } from "../encode.ts";

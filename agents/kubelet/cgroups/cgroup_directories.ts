@@ -11,7 +11,7 @@ import { type CgroupFile, cgroupFiles, type CgroupLimits } from "./plan_cgroups.
 const REMOVE_TRIES = 9;
 const FIRST_PAUSE_MILLIS = 10;
 
-/** Makes it, with those above it, where it is missing. @param path below the mount points */
+/** Creates it and its parents if they are missing. @param path below the mount points */
 export function makeDirectories(path: string, hierarchy: Hierarchy): void {
   const { directories, version } = hierarchy;
   if (version === 1) {
@@ -38,9 +38,7 @@ function handDown(directory: string): void {
   write(join(directory, "cgroup.subtree_control"), missing.map((one) => `+${one}`).join(" "));
 }
 
-/**
- * Errors: throws where it uses more memory already: the kernel would kill for it.
- */
+/** Errors: throws if it uses more memory already: the kernel would kill for it. */
 export function setLimits(
   path: string,
   limits: CgroupLimits,

@@ -24,7 +24,7 @@ export interface PodCgroups {
   /** The `cgroup_parent` of the pod's sandbox; empty = the runtime's default. */
   parentOf(pod: KubeObject): string;
   /**
-   * Makes the pod's cgroup if it is missing, and gives it the limits that follow from its spec.
+   * Creates the pod's cgroup if it is missing, and sets the limits from its spec.
    * @param before with another size: limits that were higher stay for now
    */
   set(pod: KubeObject, before?: KubeObject): Promise<void>;

@@ -163,7 +163,7 @@ export class CsiVolumes {
   }
 
   /**
-   * Makes the volume's files ready for a size that the volume has already.
+   * Expands the file system to the size that the volume already has.
    * @returns whether the driver did
    */
   async expand({ directory }: Place, volume: CsiVolume, requiredBytes: number): Promise<boolean> {

@@ -57,7 +57,7 @@ export interface DevicePluginsOptions {
 const VERSION = "v1beta1";
 const CONNECT_TIMEOUT_MILLIS = 10_000;
 const PRE_START_TIMEOUT_MILLIS = 30_000;
-/** The node offers the devices of a disconnected plugin for so long, as unhealthy ones. */
+/** The node offers the devices of a disconnected plugin for this long, as unhealthy ones. */
 const DISCONNECTED_MILLIS = 5 * 60_000;
 
 export class DevicePlugins implements PluginHandler {
@@ -138,7 +138,7 @@ export class DevicePlugins implements PluginHandler {
   }
 
   /**
-   * Gives a container its devices. A container that starts again keeps those that it has, also
+   * Allocates a container's devices. A container that starts again keeps those that it has, also
    * while their plugin is disconnected.
    * @returns the settings that it needs to use them. Errors: rejects if there are too few.
    */

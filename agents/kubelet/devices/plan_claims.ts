@@ -36,7 +36,7 @@ export function claimNames({ spec, status }: KubeObject): Map<string, string> {
   return new Map(names.filter(([, name]: readonly string[]) => name !== undefined));
 }
 
-/** @returns the drivers whose devices the claim has. Errors: throws where it isn't the pod's. */
+/** @returns the drivers whose devices the claim has. Errors: throws if it isn't the pod's. */
 export function driversOf(claim: KubeObject, { metadata }: KubeObject): string[] {
   const { name } = claim.metadata;
   const users: Spec[] = claim.status?.reservedFor ?? [];

@@ -86,7 +86,7 @@ export const HOLLOW_DEFAULTS: HollowConfig = {
 
 export const LEASE_NAMESPACE = "kube-node-lease";
 const LEASE_SECONDS = 40;
-/** A lease lasts so many renewals, as a kubelet's. */
+/** A lease lasts this many renewals, as a kubelet's. */
 const RENEWALS_IN_LEASE = 4;
 /** Of the whole fleet, so that the heartbeats of many nodes leave the API server time for others. */
 const MAX_RENEWALS_PER_SECOND = 500;

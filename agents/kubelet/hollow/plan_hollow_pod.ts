@@ -74,7 +74,7 @@ function planExit(pod: KubeObject, nowMillis: number): PodAction {
   const [first] = pod.status.containerStatuses ?? [];
   const startedMillis = parseMillis(first?.state?.running?.startedAt);
   if (Number.isNaN(startedMillis)) return { kind: "none" };
-  // One that is started again and again must not keep the cluster busy.
+  // A pod that restarts continuously must not keep the cluster busy.
   const least = first.restartCount > 0 ? 1000 : 0;
   const wait = startedMillis + Math.max(runMillis, least) - nowMillis;
   if (wait > 0) return { kind: "wait", millis: wait };

@@ -25,7 +25,7 @@ const storageLimit = ({ resources }: Spec) => unitsOf(resources?.limits?.["ephem
 const emptyDirs = ({ spec }: KubeObject): Spec[] =>
   (spec.volumes ?? []).filter((one: Spec) => one.emptyDir && !one.emptyDir.medium);
 
-/** Containers that run beside each other: sidecars and the main ones. */
+/** Containers that run concurrently: sidecars and the main ones. */
 const lasting = ({ spec }: KubeObject): Spec[] => [
   ...(spec.initContainers ?? []).filter((one: Spec) => one.restartPolicy === "Always"),
   ...spec.containers ?? [],

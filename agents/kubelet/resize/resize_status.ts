@@ -33,7 +33,7 @@ export function resizeConditions(
   ];
 }
 
-/** Those that the API server still has, and that no longer hold. */
+/** Conditions that the API server still has, and that no longer hold. */
 export function endedConditions(pod: KubeObject, status: Record<string, unknown>): string[] {
   const holding = (status.conditions ?? []) as readonly Condition[];
   return [PENDING, IN_PROGRESS].filter((type) =>

@@ -29,9 +29,9 @@ const WATCH = '"$@" & exec >&-; read -r _ || :; kill $! 2>/dev/null';
 export interface ShutdownManager {
   /** Longest delay by inhibitor locks, milliseconds. */
   longestDelayMillis(): Promise<number>;
-  /** Makes it wait longer from now on, and after every start. */
+  /** Raises the maximum delay, now and after every start. */
   extendDelay(millis: number): Promise<void>;
-  /** Makes it wait until the lock is released. */
+  /** Delays a shutdown until the lock is released. */
   lock(): Promise<ShutdownLock>;
   /** Yields true when a shutdown begins, false when one is cancelled; ends with the signal. */
   changes(signal: AbortSignal): AsyncIterable<boolean>;

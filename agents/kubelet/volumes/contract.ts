@@ -66,14 +66,14 @@ export interface VolumeKind {
   /** True if its files must never be written to the node's disk. */
   readonly isInMemory?: boolean;
   /**
-   * Makes the volume ready. It is called before each start of a container, also for a volume that
-   * is ready already, and by a kubelet that was restarted.
+   * Sets up the volume. It is called before each start of a container, also for a volume that is
+   * ready already, and by a kubelet that was restarted.
    * @returns the source to mount into containers: a path, or an image. Errors: rejects with the
    *   missing dependency.
    */
   setUp(volume: PodVolume, context: VolumeContext): Promise<string | MountedImage>;
   /**
-   * Brings contents up to date under running containers. Absent: they never change.
+   * Updates the contents while containers are running. Absent: they never change.
    * @returns the latest time to do so; Infinity = when the pod or an object that it references
    *   changes
    */

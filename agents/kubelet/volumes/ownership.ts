@@ -1,5 +1,5 @@
 /**
- * Lets a pod's `fsGroup` use a volume.
+ * Applies a pod's `fsGroup` to a volume.
  * Source: pkg/volume/volume_linux.go (v1.36).
  */
 import { closeSync, fstatSync } from "node:fs";

@@ -45,7 +45,7 @@ export async function setUpVolumes(
 }
 
 /**
- * Brings the volumes of a running pod up to date.
+ * Updates the volumes of a running pod.
  * @returns when to do so again at the latest
  * Errors: rejects as `setUpVolumes`, once the others are up to date.
  */

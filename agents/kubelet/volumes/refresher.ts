@@ -48,7 +48,7 @@ export class VolumeRefresher {
   }
 
   /**
-   * Brings a running pod's volumes up to date if that is due.
+   * Updates a running pod's volumes if they are due.
    * Errors: rejects with the missing dependency; it is retried a minute later.
    */
   async refresh(pod: KubeObject, context: VolumeContext): Promise<void> {

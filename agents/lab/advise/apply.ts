@@ -107,8 +107,8 @@ async function apply(fork: Fork, given: KubeObject, fallback: string): Promise<A
 }
 
 /**
- * Gives the fields of a client-side `kubectl apply` to the server-side manager, as kubectl does.
- * Otherwise fields that the manifest no longer has would stay.
+ * Transfers the fields of a client-side `kubectl apply` to the server-side manager, as kubectl
+ * does. Otherwise fields that the manifest no longer has would stay.
  */
 async function adoptClientSideFields(fork: Fork, path: string, live: KubeObject): Promise<void> {
   const { annotations, managedFields: entries = [] } = live.metadata;

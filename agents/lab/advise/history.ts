@@ -1,6 +1,6 @@
 /**
- * PURE. How long pods have waited and run, by their similarity. Pods that still wait or run count
- * with the time so far, as in the estimator of Kaplan and Meier; a sample falls between two
+ * PURE. Waiting and running times of past pods, grouped by similarity. Pods that still wait or run
+ * count with the time so far, as in the estimator of Kaplan and Meier; a sample falls between two
  * observations, or beyond all of them, so that few observations give wide ranges.
  */
 import { findCondition } from "../../api/conditions.ts";

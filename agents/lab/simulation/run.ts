@@ -1,6 +1,6 @@
 /**
  * Runs a workload through the scheduler in virtual time: pods arrive, wait, are placed, and leave.
- * Everything follows from the workload, the policy and the seed.
+ * The result depends only on the workload, the policy and the seed.
  */
 import {
   type Account,

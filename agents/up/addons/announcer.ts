@@ -1,4 +1,6 @@
-/** Lets a node hold and announce the addresses of load balancers that its service proxy serves. */
+/**
+ * Assigns load balancer addresses to a node whose service proxy serves them, and announces them.
+ */
 import { addressHost } from "../../addons/network/announce/host.ts";
 import { runAnnouncer } from "../../addons/network/announce/run.ts";
 import type { RunningKubeProxy } from "../../kube_proxy/run.ts";

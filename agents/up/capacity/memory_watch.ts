@@ -1,6 +1,6 @@
 /**
- * Finds out if memory is short. A measurement includes garbage, so a level rises only after a
- * collection has confirmed it. Collections block the thread, and are therefore rationed.
+ * Detects memory pressure. A measurement includes garbage, so a level rises only after a collection
+ * has confirmed it. Collections block the thread, and are therefore rationed.
  */
 import { MEMORY_SHARES, memoryShortage, type MemoryUsage, type Shortage } from "./plan_shortage.ts";
 import type { ProcessMemory } from "./process_memory.ts";

@@ -136,7 +136,7 @@ async function reconcile(chart: HelmChart, deps: Running): Promise<boolean> {
   return await report(await callHelm(call.args, call.values, call.packed, deps));
 }
 
-/** Makes a release upgradable again that helm was changing when it was killed. */
+/** Recovers a release that helm was changing when it was killed, so that it can be upgraded. */
 async function endInterrupted(chart: HelmChart, { client, clock, log }: Running): Promise<void> {
   const name = chart.metadata.name!;
   const namespace = namespaceOf(chart);

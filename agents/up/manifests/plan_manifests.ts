@@ -1,6 +1,7 @@
 /**
- * PURE. Which objects of the manifests directory to apply, and which to delete. An object is deleted
- * only after no file has named it for some time; a file that was deleted leaves its objects.
+ * PURE. Plans which objects of the manifests directory to apply and which to delete. An object is
+ * deleted only after no file has named it for some time; a file that was deleted leaves its
+ * objects.
  */
 import type { KubeObject } from "../../api/meta.ts";
 

@@ -1,5 +1,5 @@
 /**
- * When the certificates of a kubelet expire, and how often their renewal failed, for /metrics.
+ * Metrics of a kubelet's certificates: expiry times and failed renewals.
  * Source: cmd/kubelet/app/server.go, pkg/kubelet/certificate/kubelet.go (v1.36).
  */
 import { readCertificate } from "../../apiserver/auth/certificates.ts";

@@ -52,7 +52,7 @@ export interface AgentConfig extends
     | "networkPolicyKubeconfig"
     | "rootDir"
   > {
-  /** Settings of the components beside the kubelet. */
+  /** Settings of the components other than the kubelet. */
   readonly node: NodeSettings;
   readonly dataDir: string;
   /** Directory of the kubelet; null = the default one. */

@@ -1,4 +1,7 @@
-/** Lets snapshots find the files that a cluster was started with, as they are at the time. */
+/**
+ * Links the files that a cluster was started with, so that snapshots include their current
+ * contents.
+ */
 import { join, resolve } from "node:path";
 
 const DIRECTORY = "config";

@@ -95,7 +95,7 @@ export type ParsedFlags<Sections extends FlagSections> =
   | { readonly kind: "problems"; readonly problems: readonly string[] };
 
 export interface ParseOptions {
-  /** Names of the arguments that must be there beside flags; a last `NAME...` can repeat. */
+  /** Names of the required operands; a last `NAME...` can repeat. */
   readonly operands?: readonly string[];
   /** A flag's value from elsewhere, by its first name; the command line wins. */
   readonly environment?: (name: string) => string | readonly string[] | undefined;

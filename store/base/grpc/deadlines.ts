@@ -28,7 +28,7 @@ export class Deadlines {
     this.#after = after;
   }
 
-  /** Gives a call `millis` from now; `remove` it when it ends before. */
+  /** Sets a call's deadline to `millis` from now; `remove` it if it ends earlier. */
   add(call: Expiring, millis: number): void {
     if (millis < SHORT_MILLIS) {
       this.#after(millis, () => call.expire());

@@ -74,7 +74,7 @@ export class Http1Connection implements SocketUser {
   #isClosed = false;
   #isLast = false;
   readonly #closed = Promise.withResolvers<void>();
-  /** Lets the socket read on. */
+  /** Resumes reading from the socket. */
   #resume: () => void = ignore;
   hasRequest = false;
 

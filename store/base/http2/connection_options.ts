@@ -37,7 +37,7 @@ export interface ConnectionOptions extends ConnectionLimits {
   readonly unaryOf?: (headers: HeaderBlock) => UnaryHandler | null;
   /** Server: a request was rejected for its headers, and the connection stays open; for logging. */
   readonly onRefused?: (detail: string) => void;
-  /** Output exists where there was none. */
+  /** The output buffer has become non-empty. */
   readonly onOutput: () => void;
   /** The connection has ended: flush pending output and close the socket. Called once. */
   readonly onClosing: (reason: CloseReason) => void;

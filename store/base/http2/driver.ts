@@ -112,7 +112,7 @@ export class ConnectionDriver {
     budget.update(this);
   }
 
-  /** Lets the thread write, and read its other sockets, before it continues. */
+  /** Yields, so that the thread can write and read its other sockets. */
   async #takeLater(bytes: Uint8Array): Promise<void> {
     // Immediates would run repeatedly before a socket is read.
     await new Promise<void>((resolve) => setTimeout(resolve, 0));

@@ -29,7 +29,7 @@ const FIRST_OUTPUT_BYTES = 16 * 1024;
 const OUTPUT_KEEP_BYTES = 4 * 1024 * 1024;
 
 export interface SenderEvents {
-  /** Output exists where there was none. */
+  /** The output buffer has become non-empty. */
   onOutput(): void;
   /** Our side of a stream has ended. */
   onLocalEnd(stream: Http2Stream): void;

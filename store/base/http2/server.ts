@@ -95,7 +95,7 @@ export class Http2Server {
   }
 
   /**
-   * @param tls given, the port takes TLS connections beside plain ones
+   * @param tls if given, the port accepts TLS in addition to plain connections
    * Errors: throws Deno's error when the address can't be bound.
    */
   listenTcp(

@@ -161,7 +161,7 @@ export function tlsPeer(socket: TLSSocket): PeerIdentity {
 export interface SocketUser {
   take(bytes: Uint8Array): void | Promise<void>;
   ended(): void;
-  /** Closes the connection after the current response; absent = it can be closed at once. */
+  /** Closes the connection after the current response; absent = it can be closed immediately. */
   finish?(): Promise<void>;
   /** False until the client has sent the head of a request; absent = another limit applies. */
   readonly hasRequest?: boolean;

@@ -58,7 +58,9 @@ export class Http2Stream {
   onData: (bytes: Uint8Array) => void = ignore;
   /** The peer has sent everything; trailers, if any, are in `trailers`. */
   onEnd: () => void = ignore;
-  /** The stream died before both sides ended: reset by the peer, or with its connection. */
+  /**
+   * The stream was aborted before both sides ended: reset by the peer, or its connection was lost.
+   */
   onReset: (code: ErrorCode) => void = ignore;
   /** The send queue is empty again after `write` returned false. */
   onDrain: () => void = ignore;

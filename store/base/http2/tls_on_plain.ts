@@ -7,7 +7,7 @@ import type { ByteSocket, SocketUser } from "./socket.ts";
 export const HANDSHAKE_RECORD = 0x16;
 
 /**
- * Gives an accepted socket to a TLS server, as if that one had accepted it.
+ * Hands an accepted socket to a TLS server, as if that server had accepted it.
  * @returns the recipient of the socket's bytes, starting with those already read
  */
 export function handToTls(socket: ByteSocket, server: Server): SocketUser {

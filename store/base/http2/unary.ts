@@ -21,7 +21,7 @@ export interface UnaryStreams {
    * Responds with `body[0, length)`, which can be reused afterwards; a no-op if the client is gone.
    */
   answer(id: number, frame: ResponseFrame, body: Uint8Array, length: number): void;
-  /** Makes an ordinary stream of it; undefined when the client left. */
+  /** Converts it to an ordinary stream; undefined if the client is gone. */
   promote(id: number): Http2Stream | undefined;
 }
 

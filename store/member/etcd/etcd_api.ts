@@ -224,7 +224,7 @@ export class EtcdApi implements MemberApi {
     };
   }
 
-  /** A disk that is full right now counts as an alarm that ends by itself. */
+  /** A currently full disk counts as an alarm that clears automatically. */
   alarms(): readonly AlarmMember[] {
     const raised = this.#member.machine.alarms("none");
     const known = raised.some((one) => one.memberId === this.memberId && one.alarm === "noSpace");

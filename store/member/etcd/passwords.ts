@@ -48,7 +48,7 @@ export class Passwords {
     worker.onmessage = ({ data }: MessageEvent<PasswordResponse>) => {
       this.#waiting.get(data.id)?.resolve(data.answer);
       this.#waiting.delete(data.id);
-      // Logins are rare, and a thread that lives on would keep the process alive.
+      // Logins are rare, and an idle thread would keep the process alive.
       if (this.#waiting.size === 0) this.#end();
     };
     worker.onerror = (event) => {

@@ -220,7 +220,7 @@ export class Auth {
     return grants;
   }
 
-  /** Puts a snapshot's user or role in place. */
+  /** Restores a user or role from a snapshot. */
   restoreUser(user: User): void {
     this.#users.set(user.name, user);
   }

@@ -208,7 +208,7 @@ export class LeaseClock {
 
   /**
    * Finds leases whose time is up; each is reported again after `retryMillis` until revoked.
-   * @param now milliseconds. @param limit at most so many.
+   * @param now milliseconds. @param limit at most this many.
    * @returns ids to propose a revocation for.
    */
   expired(now: number, limit: number): bigint[] {
@@ -278,7 +278,7 @@ export class LeaseClock {
 
   /**
    * Finds long leases whose rest should be written down, so that a new leader keeps it.
-   * @param now milliseconds. @param limit at most so many.
+   * @param now milliseconds. @param limit at most this many.
    * @returns checkpoints to propose in one command.
    */
   dueCheckpoints(now: number, limit: number): LeaseCheckpoint[] {

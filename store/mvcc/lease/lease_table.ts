@@ -95,7 +95,7 @@ export class LeaseTable {
     return this.restore(id, Math.max(ttlSeconds, this.#minTtlSeconds), 0);
   }
 
-  /** Puts a lease of a snapshot in place. */
+  /** Restores a lease from a snapshot. */
   restore(id: bigint, ttlSeconds: number, remainingTtlSeconds: number): Lease {
     const lease: Lease = { id, ttlSeconds, remainingTtlSeconds, keys: new Set() };
     this.#leases.set(id, lease);
@@ -111,7 +111,7 @@ export class LeaseTable {
     this.#leases.delete(id);
   }
 
-  /** Records how much of a lease is left; unknown leases are passed over. */
+  /** Records a lease's remaining TTL; unknown leases are skipped. */
   checkpoint(id: bigint, remainingTtlSeconds: number): void {
     const lease = this.#leases.get(id);
     if (lease !== undefined) lease.remainingTtlSeconds = remainingTtlSeconds;

@@ -12,7 +12,7 @@ import { type History, type HistoryWalk, SegmentSweep } from "./history.ts";
 import type { KeyTable } from "./key_table.ts";
 import type { VersionTable } from "./version_table.ts";
 
-/** A base segment is rewritten when less than this part of it lives. */
+/** A base segment is rewritten when less than this fraction of it is live. */
 const SPARSE = 0.6;
 /** Moving that much costs about as much as looking at a record. */
 const MOVED_BYTES_PER_UNIT = 64;

@@ -84,7 +84,7 @@ export class KeyOrder {
     }
   }
 
-  /** Takes out a key that does not exist any more. */
+  /** Removes a key that no longer exists. */
   remove(bytes: Uint8Array, start: number, end: number): void {
     let node = this.#descend(bytes, start, end);
     const position = node.lowerBound(bytes, start, end);

@@ -154,7 +154,7 @@ export class OrderNode {
     this.#separators.splice(position, 1);
   }
 
-  /** Gives an entry of a branch another key, still in order. */
+  /** Replaces the key of a branch entry, preserving the order. */
   replaceId(position: number, id: number): void {
     const { bytes, start, end } = this.#keys.locate(id);
     this.#separators[position] = bytes.slice(start, end);

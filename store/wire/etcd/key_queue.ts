@@ -114,7 +114,7 @@ export class KeyQueue {
     }
   }
 
-  /** Gives a place up, without waiting for it. */
+  /** Leaves the queue, without waiting for the result. */
   leave({ key, createRevision }: Place): void {
     const writer = new ProtoWriter();
     encodeTxn(writer, {

@@ -158,7 +158,7 @@ export interface MemberApi {
   whenLeaderLost(onLost: () => void): void;
 
   /**
-   * Puts one command through the log.
+   * Proposes one command.
    *
    * @param bytes the protobuf message as the client sent it; a view that is only valid during the
    * call, so the member copies it into its command. Passwords were replaced by hashes.

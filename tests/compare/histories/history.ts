@@ -33,7 +33,7 @@ export interface History {
   readonly quietMillis?: number;
 }
 
-/** Makes the history of one random stream. @param namespace differs from history to history */
+/** Generates the history of one random stream. @param namespace differs from history to history */
 export type Life = (random: SimRandom, namespace: string) => History;
 
 /** A settled cluster after a step. */

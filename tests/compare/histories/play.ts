@@ -14,7 +14,7 @@ import { NODE, PodPlayer } from "./pod_player.ts";
 import { Reaction } from "./reaction.ts";
 import type { Recording } from "./recording.ts";
 
-/** A history that differs is played again with less going on beside it. */
+/** A history that differs is replayed with less concurrent load. */
 const REPEAT_SHARE = 4;
 const POLL_MILLIS = 1_000;
 const PROGRESS_MILLIS = 30_000;

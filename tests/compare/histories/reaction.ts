@@ -1,5 +1,5 @@
 /**
- * How long controllers take to react at the moment. On a busy machine they pause for seconds, so
+ * Measures the current reaction time of controllers. On a busy machine they pause for seconds, so
  * the wait for them to settle has to be longer.
  */
 import type { KubeObject } from "../../../agents/api/meta.ts";

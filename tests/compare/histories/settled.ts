@@ -1,5 +1,5 @@
 /**
- * PURE. Whether controllers have nothing left to do, as far as the status of their objects shows. A
+ * PURE. Checks whether controllers have settled, as far as the status of their objects shows. A
  * busy machine makes them pause longer than the time after which a cluster counts as quiet.
  */
 import type { KubeObject } from "../../../agents/api/meta.ts";

@@ -1,7 +1,7 @@
 /**
- * A cluster for Kubernetes' end-to-end suite: machines without a way out, each a network namespace
- * with a container runtime of its own. The first one is the server, too. Nodes, pods and services
- * can have IPv4 and IPv6 addresses.
+ * A cluster for Kubernetes' end-to-end suite: isolated machines, each a network namespace with its
+ * own container runtime. The first one is the server, too. Nodes, pods and services can have IPv4
+ * and IPv6 addresses.
  */
 import { join } from "node:path";
 import { type BalsaProcess, startBalsa } from "../../system/cluster.ts";
@@ -23,7 +23,7 @@ export interface SuiteCluster {
   /** One a node. */
   readonly runtimes: readonly TestRuntime[];
   readonly kubeconfig: string;
-  /** Words before a command that is to run on a machine beside the nodes. */
+  /** A command prefix that runs a command on a machine other than the nodes. */
   readonly inside: readonly string[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * The images that Kubernetes' end-to-end suite runs, made without any registry: Debian's packages,
- * busybox for all that they lack, and the programs that lie beside the suite.
+ * Builds the images of Kubernetes' end-to-end suite without a registry, from Debian's packages,
+ * busybox for missing tools, and the programs next to the suite.
  */
 import { basename, dirname, join } from "node:path";
 import { run } from "../../system/runtime/directory.ts";
@@ -14,13 +14,13 @@ const DEBIAN_PACKAGES = ("bash bind9-dnsutils conntrack curl iproute2 libc-bin "
 interface Recipe {
   /** The lowest layer: busybox alone, or Debian's packages too. */
   readonly base: "busybox" | "debian";
-  /** Must lie beside the suite, and gets to `/` or the path given. */
+  /** Must be next to the suite; it is copied to `/` or the given path. */
   readonly program?: string;
   readonly programPath?: string;
   readonly isSetuid?: boolean;
-  /** Gets to `/` if it lies beside the suite. */
+  /** Copied to `/` if it is next to the suite. */
   readonly extra?: string;
-  /** Becomes `/bin/sh` if it lies beside the suite. */
+  /** Becomes `/bin/sh` if it is next to the suite. */
   readonly shell?: string;
   readonly files?: Readonly<Record<string, string>>;
   readonly config: TestImage["config"];
@@ -72,7 +72,7 @@ const RECIPES: Readonly<Record<string, Recipe>> = {
 };
 
 /**
- * Makes those that can be made.
+ * Builds the images whose inputs are available.
  * @param names as the suite's `--list-images` prints them
  * @param directory gets their files
  */

@@ -293,7 +293,7 @@ async function checkAuthRefusals(member: MemberProcess): Promise<void> {
     await checkRevokedWatch(channel, tokens.get("guest")!, async (method, fields) => {
       expect(await ask("root", method, fields), "message");
     });
-    // Who gets another password has to log in again; others need not.
+    // A user whose password changes has to log in again; others need not.
     expect(
       await ask("root", "Auth/UserChangePassword", [[1, "guest"], [2, "h"]]),
       "message",

@@ -9,7 +9,7 @@ import {
   statefulSets,
 } from "../../../agents/api/resources.ts";
 
-/** Nodes that die lose their pods sooner than upstream's five minutes. */
+/** Failed nodes lose their pods sooner than upstream's five minutes. */
 const TOLERATIONS = ["not-ready", "unreachable"].map((problem) => ({
   key: `node.kubernetes.io/${problem}`,
   operator: "Exists",

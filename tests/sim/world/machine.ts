@@ -202,7 +202,7 @@ export class Machine {
     };
   }
 
-  /** Has the invariants see every entry that this core hands out to be applied. */
+  /** Passes every entry that this core hands out for applying to the invariants. */
   #watchCore(core: RaftCore): void {
     const { invariants, coverage } = this.#parts;
     const ready = core.ready.bind(core);

@@ -96,7 +96,7 @@ export class SimProcess implements Timer {
     }
   }
 
-  /** Does `work` after world time, if this process still lives. */
+  /** Runs `work` after a delay in world time, if this process is still running. */
   schedule(delayMillis: number, work: () => void): () => void {
     const event = this.#queue.after(delayMillis, () => this.run(work, "timer"));
     return () => event.run = null;

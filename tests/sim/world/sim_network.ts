@@ -135,7 +135,7 @@ export class SimNetwork {
     return number;
   }
 
-  /** @returns the living member behind an id, as far as `from` reaches it */
+  /** @returns the running member with an ID, if `from` can reach it */
   reach(from: Endpoint, to: bigint): Endpoint | null {
     const endpoint = this.#endpoints.get(to);
     if (endpoint === undefined || !endpoint.process.alive) return null;

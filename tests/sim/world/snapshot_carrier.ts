@@ -23,7 +23,7 @@ export interface CarrierParts {
   readonly reach: () => Endpoint | null;
   /** @returns whether the data sent now is lost, and the connection with it */
   readonly breaks: () => boolean;
-  /** Brings something back to the sender, if it can be reached. */
+  /** Delivers a reply to the sender, if it is reachable. */
   readonly answer: (to: Endpoint, arrive: () => void) => void;
   readonly onDone: (resumed: boolean) => void;
 }

@@ -57,7 +57,7 @@ export class InvariantChecker {
 
   /**
    * State-machine safety: no member applies another entry at an index, or skips one.
-   * @param id who applied
+   * @param id the member that applied it
    * @param entries in the order they were applied
    */
   applied(id: bigint, entries: readonly Entry[]): void {

@@ -1,4 +1,4 @@
-/** Gives the guest its images: one in its registry, and the sandbox image in its containerd. */
+/** Provides the guest's images: one in its registry, and the sandbox image in its containerd. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { run } from "../runtime/directory.ts";

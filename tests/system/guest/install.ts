@@ -1,4 +1,4 @@
-/** Makes the guest a cluster of one machine, with the commands that an operator types. */
+/** Installs a single-machine cluster in the guest, with the commands that an operator types. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { Kubectl } from "../cluster.ts";

@@ -34,7 +34,7 @@ export class ServerGroup {
     return new ServerGroup(await makeDataDir(), flags);
   }
 
-  /** Starts a server, at the same ports as before where it ran already. */
+  /** Starts a server, on the same ports if it has run before. */
   async start(name: string, ...flags: readonly string[]): Promise<TestServer> {
     const ports = this.#ports.get(name) ??
       ["--port", "--peer-port", "--etcd-port"].flatMap((flag) => [flag, String(freePort())]);

@@ -60,7 +60,7 @@ export class Writer {
     this.#lastAt = performance.now();
   }
 
-  /** Resolves once so many more writes were acknowledged. */
+  /** Resolves once this many more writes were acknowledged. */
   async more(count: number): Promise<void> {
     const goal = this.acknowledged.length + count;
     await until(() => this.acknowledged.length >= goal, 20);

@@ -43,7 +43,7 @@ export function hpackBombs(): Uint8Array[] {
   );
 }
 
-/** Streams opened and reset at once. */
+/** Streams opened and immediately reset. */
 export function rapidResets(): Uint8Array[] {
   const pairs: Uint8Array[] = [];
   const block = encodeStateless(REQUEST);
@@ -194,7 +194,7 @@ function parseFrames(bytes: Uint8Array): Frame[] {
   return frames;
 }
 
-/** @returns every line of a log about strangers, as port and reason */
+/** @returns every log line about unauthenticated clients, as port and reason */
 export function refusals(log: string): string[] {
   return log.split("\n").filter((line) => line.startsWith("{")).flatMap((line) => {
     const { message, detail, reason } = JSON.parse(line);

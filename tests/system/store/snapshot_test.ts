@@ -22,7 +22,7 @@ import {
 /** Keys enough for a tree of three levels of pages. */
 const MANY = 3_000;
 
-/** Puts, overwrites, deletes, compacts, leases, roles and an alarm's worth of everything else. */
+/** Puts, overwrites, deletes, compactions, leases, roles and other state. */
 async function fill(member: MemberProcess): Promise<void> {
   const etcdctl = new Etcdctl("3.5", member.url);
   const put = (key: string, value: string) => `put ${key} ${value}`;

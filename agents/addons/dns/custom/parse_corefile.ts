@@ -6,7 +6,7 @@
 export interface Directive {
   readonly words: readonly string[];
   readonly line: number;
-  /** Null where no braces follow. */
+  /** Null if no braces follow. */
   readonly block: readonly Directive[] | null;
 }
 

@@ -29,7 +29,7 @@ export interface ServiceRecords {
   /** Of the service itself. */
   readonly addresses: readonly Address[];
   readonly ports: readonly NamedPort[];
-  /** Those that are ready, each address once. */
+  /** The ready endpoints, each address once. */
   readonly endpoints: readonly EndpointRecord[];
 }
 

@@ -44,7 +44,7 @@ export class Output {
     if (this.#isClosed || this.#isEnding) return;
     this.#reserve(text.length);
     const place = this.#buffer.subarray(this.#length, this.#length + text.length);
-    // Five times as quick, and it has no room for all where one character takes two bytes.
+    // Faster; the buffer is too small if any character takes two bytes.
     const { read } = encoder.encodeInto(text, place);
     if (read < text.length) place.write(text, 0, "latin1");
     this.#length += text.length;

@@ -43,7 +43,7 @@ export function readCanary(
 }
 
 /**
- * Lets a canary's routes take their part of those that they shadow.
+ * Routes a canary's share of the traffic of the routes that it shadows.
  * @param routes of all other ingresses
  */
 export function withCanary(

@@ -2,7 +2,7 @@
 import type { WeightedBackend } from "../routes.ts";
 
 export interface StreamRoute {
-  /** `TCPRoute shop/db`, for people. */
+  /** `TCPRoute shop/db`, for messages. */
   readonly owner: string;
   /** Server name of a TLS client; "" = any, `*.example.com` = any name below it. */
   readonly host: string;

@@ -1,4 +1,4 @@
-/** PURE. How arrangements of pods differ from each other and from the cluster. */
+/** PURE. Compares arrangements of pods with each other and with the cluster. */
 import type { Arrangement } from "./arrange.ts";
 import type { Comparison } from "./questions.ts";
 

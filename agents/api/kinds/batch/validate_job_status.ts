@@ -1,6 +1,6 @@
 /**
- * Checks the status of a job, which other controllers than this server's may write. Existing
- * violations block only changes to the same fields.
+ * Validates the status of a Job, which external controllers can also write. Existing violations
+ * block only changes to the same fields.
  * Source: validateJobStatus, ValidateJobStatusUpdate, getStatusValidationOptions (v1.36).
  */
 import { findCondition, isConditionTrue } from "../../conditions.ts";

@@ -1,5 +1,5 @@
 /**
- * Checks a pod's claims to devices, which were made for it, and how containers may be resized.
+ * Validates a pod's resource claims, their statuses, and the resize policies of containers.
  * Source: validatePodResourceClaims, validatePodResourceClaimStatuses,
  * validatePodExtendedResourceClaimStatus, validateResizePolicy (v1.36).
  */

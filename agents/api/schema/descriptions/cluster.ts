@@ -1,4 +1,7 @@
-/** Texts of `kubectl explain` for networking, access rights, admission, devices and storage classes; their form: see `descriptions.ts`. */
+/**
+ * Texts of `kubectl explain` for networking, authorization, admission, devices and storage classes;
+ * see `descriptions.ts` for the format.
+ */
 export const clusterDescriptions = `
 networking.v1.IngressClass A class of Ingress and the controller that implements it.
 networking.v1.IngressClassSpec Controller and parameters of a class.

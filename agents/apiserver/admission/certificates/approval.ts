@@ -1,6 +1,6 @@
 /**
- * Signing requests are approved by those who may approve for their signer. The signer in the
- * submitted object is not trusted.
+ * Approving a CertificateSigningRequest requires the `approve` permission for its signer. The
+ * signer in the submitted object is not trusted.
  * Source: plugin/pkg/admission/certificates/approval (v1.36).
  */
 import { certificateSigningRequests } from "../../../api/resources.ts";

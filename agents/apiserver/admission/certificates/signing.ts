@@ -1,6 +1,6 @@
 /**
- * Certificates are issued by those who may sign for their signer. Updates that change neither the
- * certificate nor the conditions are not checked.
+ * Issuing a certificate requires the `sign` permission for its signer. Updates that change neither
+ * the certificate nor the conditions are not checked.
  * Source: plugin/pkg/admission/certificates/signing (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";

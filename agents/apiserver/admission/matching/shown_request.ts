@@ -1,6 +1,6 @@
 /**
- * The objects of a request in the version that a webhook or a policy matched, and the way back for
- * a changed one. Functions return a `Promise` only if a conversion webhook has to be called.
+ * Converts a request's objects to the version that a webhook or a policy matched, and mutated ones
+ * back. Functions return a `Promise` only if a conversion webhook has to be called.
  * Source: apiserver's admission/conversion.go (v1.36).
  */
 import { copyJson } from "../../../api/json_values.ts";
@@ -44,7 +44,7 @@ export class ShownRequest {
   }
 
   /**
-   * Makes a changed object of a version the request's draft.
+   * Converts a mutated object of some version to the request's draft.
    * Errors: throws or rejects with ApiError 500.
    */
   take(resource: Resource, changed: KubeObject): void | Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * Images are pulled for every pod, so that a private one is used only by who may have it. Updates
- * that change no image are ignored. Off by default.
+ * AlwaysPullImages: every pod pulls its images, so that a private image requires credentials.
+ * Updates that change no image are ignored. Off by default.
  * Source: plugin/pkg/admission/alwayspullimages (v1.36).
  */
 import type { KubeObject } from "../../../api/meta.ts";

@@ -1,6 +1,7 @@
 /**
- * Rejects Events beyond the rate limits of the server, a namespace, a user or a source. Does not
- * count dry runs; remembers at most as many senders as configured. Off by default.
+ * Rejects Events beyond the rate limits of the server, a namespace, a user or a source. Dry runs
+ * are not counted, and the number of tracked senders is limited by the configuration. Off by
+ * default.
  * Source: plugin/pkg/admission/eventratelimit (v1.36).
  */
 import { tooManyRequests } from "../../../api/status.ts";

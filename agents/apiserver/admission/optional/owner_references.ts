@@ -1,6 +1,7 @@
 /**
- * Owners are set by those who may delete the object, and made to wait by those who may hold them.
- * Unchanged references are not checked. Off by default.
+ * Setting ownerReferences requires permission to delete the object; blockOwnerDeletion requires
+ * permission to update the owner's finalizers. Unchanged references are not checked. Off by
+ * default.
  * Source: plugin/pkg/admission/gc (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";

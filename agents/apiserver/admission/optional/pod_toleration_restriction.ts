@@ -86,7 +86,7 @@ function plain(message: string): ApiError {
   return new ApiError({ ...status, message, code: 500 });
 }
 
-/** Merges two lists; of two tolerations where one covers the other, only that one is retained. */
+/** Merges two lists; if one toleration covers another, only the former is retained. */
 export function mergeTolerations(
   first: readonly Toleration[],
   second: readonly Toleration[],

@@ -13,7 +13,7 @@ import { IssuerSession } from "./issuer_session.ts";
 import type { JwtIssuer } from "./issuer.ts";
 import { issuerOf, Provider, type ProviderDeps } from "./provider.ts";
 
-/** A token that was verified is not verified again for so long. */
+/** A token that was verified is not verified again for this long. */
 const REMEMBER_MILLIS = 10_000;
 const MAX_REMEMBERED = { entries: 1024, chars: 8 * 1024 * 1024 } as const;
 const REFUSED: TokenVerdict = { kind: "refused", reason: "invalid bearer token" };

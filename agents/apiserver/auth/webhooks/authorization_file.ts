@@ -1,6 +1,6 @@
 /**
- * Reads the list of authorizers: apiserver.config.k8s.io AuthorizationConfiguration in any of its
- * versions, which have the same members; kubeconfigs are left to who opens files.
+ * Parses apiserver.config.k8s.io AuthorizationConfiguration in any of its versions, which have the
+ * same fields. The caller loads the kubeconfigs.
  * Source: apiserver's apis/apiserver/v1 and its validation (v1.36).
  */
 import { z } from "zod";

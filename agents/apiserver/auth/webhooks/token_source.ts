@@ -1,7 +1,7 @@
 /**
- * Bearer tokens that a webhook knows: it is sent a TokenReview, and its word is kept for a while.
- * Results are cached by the token's hash; tokens are neither stored nor logged. A webhook that
- * doesn't respond authenticates no user.
+ * Webhook token authentication: sends a TokenReview, and caches the result. Results are cached by
+ * the token's hash; tokens are neither stored nor logged. A webhook that doesn't respond
+ * authenticates no user.
  * Source: apiserver's plugin/pkg/authenticator/token/webhook, token/cache (v1.36).
  */
 import { createHash, createHmac, randomBytes } from "node:crypto";

@@ -1,5 +1,5 @@
 /**
- * How lists and maps of a custom resource merge under server-side apply, from its schema.
+ * Derives from a custom resource's schema how its lists and maps merge under server-side apply.
  * Source: kube-openapi pkg/schemaconv; apiextensions' x-kubernetes-list-type and -map-type.
  */
 import { type Shape, shapeOfType } from "../../../api/patch/apply/shape.ts";

@@ -25,7 +25,7 @@ export interface KmsOptions extends KmsPluginOptions {
 
 const PROBE_MILLIS = 60_000;
 const PROBE_AGAIN_MILLIS = 10_000;
-/** A seed is written with for so long after the plugin last confirmed its key ID. */
+/** A seed is used for writes for this long after the plugin last confirmed its key ID. */
 const WRITE_MILLIS = 3 * 60_000;
 /** Minimum time before the plugin is called again for the same seed after a failure. */
 const FAILURE_MILLIS = 3_000;

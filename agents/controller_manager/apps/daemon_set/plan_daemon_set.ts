@@ -34,7 +34,7 @@ const BURST = 250;
 /** Pods and nodes often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 10;
 
-/** Makes the row of run.ts. */
+/** Creates the controller's row for run.ts. */
 export function daemonSetController(): Controller {
   const backoff = new FailureBackoff();
   return {

@@ -168,7 +168,7 @@ class Members {
     }
     const [highest] = surplus;
     if (highest !== staying[0]) return;
-    // One that fails may go, but not while another below it has trouble too.
+    // A failing pod can be deleted, but not while one with a lower ordinal is failing too.
     const lowestInTrouble = surplus.findLast((pod) => this.#isUnavailable(pod));
     if (!this.#isUnavailable(highest) || lowestInTrouble === highest) this.#delete(highest);
   }

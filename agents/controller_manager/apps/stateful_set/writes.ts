@@ -33,7 +33,7 @@ export class StatefulWrites {
       kind: "create",
       resource: pods,
       object: draftPod(this.#set, ordinal, of),
-      // A stranger by this name is waited for; its end brings the set's key back.
+      // Waits for another owner's pod with this name; its deletion requeues the set.
       mayExist: true,
       announce: this.#announce("Create", podName(this.#set, ordinal)),
     };

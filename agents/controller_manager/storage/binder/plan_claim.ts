@@ -29,7 +29,7 @@ import {
 import { isShutDown, podsOfClaim } from "../pod_claims.ts";
 import { bind, hasAnnotation, patchSpec, setClaimPhase } from "./writes.ts";
 
-/** Index of volumes: by the key of the claim that each names, or by class where it names none. */
+/** Index of volumes: by the key of the claim that each names, or by class if it names none. */
 export const BY_USE = "use";
 /** Events expire after an hour, and the reason why a claim waits remains useful. */
 const SAY_AGAIN_MILLIS = 900_000;

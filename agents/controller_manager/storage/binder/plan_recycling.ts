@@ -1,7 +1,7 @@
 /**
  * PURE. Recycles a released volume with a pod that empties it.
  * Source: recycleVolumeOperation of pv_controller.go, pkg/volume/util/recyclerclient (v1.36). The
- * policy is deprecated, and knows volumes of the kinds hostPath and nfs only.
+ * policy is deprecated, and supports only hostPath and nfs volumes.
  */
 import type { KubeObject } from "../../../api/meta.ts";
 import { unitsOf } from "../../../api/quantity.ts";
@@ -68,7 +68,7 @@ export function planRecycling(volume: PersistentVolume, { view, nowMillis }: Pla
   }
 }
 
-/** @returns undefined where volumes of this kind can't be emptied by a pod */
+/** @returns undefined if volumes of this kind can't be emptied by a pod */
 function recyclerOf({ metadata, spec }: PersistentVolume): KubeObject | undefined {
   const { hostPath, nfs } = spec;
   if (hostPath === undefined && nfs === undefined) return undefined;

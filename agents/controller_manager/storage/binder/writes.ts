@@ -148,7 +148,7 @@ function sizeOf({ metadata, spec }: PersistentVolume): string | number {
   return metadata.annotations?.[SIZE_BEFORE] ?? spec.capacity?.storage ?? "0";
 }
 
-/** Makes a volume free again, or leaves it to the claim that a user reserved it for. */
+/** Makes a volume available again, unless a user pre-bound it to a claim. */
 export function unbind(volume: PersistentVolume): Write[] {
   const isOurs = hasAnnotation(volume, BOUND_BY_CONTROLLER);
   const claimRef = isOurs ? null : { uid: null, resourceVersion: null };

@@ -19,7 +19,7 @@ export function matchesStage(pod: KubeObject, stage: Stage): boolean {
 }
 
 /**
- * Of several stages that match, one by weight; where none has a weight, any.
+ * Of several stages that match, one by weight; if none has a weight, any.
  * @param chance 0..1
  */
 export function chooseStage(

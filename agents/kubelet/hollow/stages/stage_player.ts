@@ -18,7 +18,7 @@ interface Player {
 
 /**
  * The next step for an object: "default" = behaviour without stages, a number = check again after
- * so many milliseconds, "done" = nothing until it changes.
+ * this many milliseconds, "done" = nothing until it changes.
  */
 export type Played = "default" | "done" | number;
 

@@ -11,7 +11,7 @@ export interface TemplateFacts {
   readonly podAddress: string;
 }
 
-/** Makes them for one object. */
+/** Creates them for one object. */
 export function templateFunctions(
   { nowMillis, nodeName, hostAddress, podAddress }: TemplateFacts,
 ): Functions {

@@ -1,4 +1,4 @@
-/** Keeps the messages of a policy out of the standard output, which is for results. */
+/** Redirects a policy's messages away from standard output, which is for results. */
 
 const METHODS = ["log", "info", "debug", "dir", "dirxml", "warn", "error"] as const;
 

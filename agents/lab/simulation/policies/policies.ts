@@ -1,4 +1,4 @@
-/** The policies that a simulation knows by name: each a profile of the scheduler. */
+/** The built-in policies of simulations, each a profile of the scheduler. */
 import { buildProfile, type ProfileConfig, type TypicalPod } from "../../../../scheduler/mod.ts";
 
 export interface PolicyInput {

@@ -1,6 +1,6 @@
 /**
- * Random lives of CronJobs. Each schedule names one day of the past 40, later than the one before,
- * so that a run is due whenever the schedule changes, and no history waits for the clock.
+ * Random histories of CronJobs. Each schedule names one day of the past 40, later than the one
+ * before, so that a run is due whenever the schedule changes, and no history waits for the clock.
  */
 import { cronJobs, jobs } from "../../../../agents/api/resources.ts";
 import { formatTime } from "../../../../agents/api/time.ts";

@@ -1,4 +1,4 @@
-/** Random lives of DaemonSets on nodes of their own, which are tainted, added and deleted. */
+/** Random histories of DaemonSets on nodes of their own, which are tainted, added and deleted. */
 import type { KubeObject } from "../../../../agents/api/meta.ts";
 import { daemonSets, nodes } from "../../../../agents/api/resources.ts";
 import { pause } from "../../../system/store/member_process.ts";

@@ -1,4 +1,4 @@
-/** Random lives of Deployments: rollouts, pauses, rollbacks, scaling and failing pods. */
+/** Random histories of Deployments: rollouts, pauses, rollbacks, scaling and failing pods. */
 import { deployments } from "../../../../agents/api/resources.ts";
 import type { SimRandom } from "../../../sim/world/random.ts";
 import type { History } from "../history.ts";

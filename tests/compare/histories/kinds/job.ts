@@ -1,4 +1,4 @@
-/** Random lives of Jobs: indexed and not, with failing pods, policies and suspension. */
+/** Random histories of Jobs: indexed and not, with failing pods, policies and suspension. */
 import { jobs, pods } from "../../../../agents/api/resources.ts";
 import type { KubeObject } from "../../../../agents/api/meta.ts";
 import type { SimRandom } from "../../../sim/world/random.ts";

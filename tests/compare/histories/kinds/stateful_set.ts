@@ -1,4 +1,4 @@
-/** Random lives of StatefulSets: ordered and parallel, with partitions and failing pods. */
+/** Random histories of StatefulSets: ordered and parallel, with partitions and failing pods. */
 import { statefulSets } from "../../../../agents/api/resources.ts";
 import type { SimRandom } from "../../../sim/world/random.ts";
 import type { History } from "../history.ts";
