@@ -6,6 +6,7 @@
  * Source: pkg/registry/core/pod/storage (assignPod, v1.37).
  */
 import type { ApiCall, Binding, CallTarget, WriteOptions } from "../../../api/call.ts";
+import { componentOf } from "../../../api/component_users.ts";
 import { setCondition } from "../../../api/conditions.ts";
 import type { Condition, KubeObject, UserInfo } from "../../../api/meta.ts";
 import { Problems } from "../../../api/kinds/problems.ts";
@@ -117,6 +118,7 @@ async function bindOne(
     if (uid && uid !== pod.metadata.uid) {
       throw uidConflict(BINDING, name, { wanted: uid, found: pod.metadata.uid ?? "" });
     }
+    if (pod.spec.nodeName) warnOfRival(deps, target);
     refuseUnbindable(pod, name);
     if (options.dryRun) return;
     const nodeName: string = body.target.name;
@@ -159,6 +161,21 @@ function admitBinding(
     dryRun: options.dryRun === true,
   };
   return admitWhole(deps, request);
+}
+
+/** The caches of the servers that have logged the warning. */
+const warned = new WeakSet<object>();
+
+/** A scheduler that loses every pod to the built-in one looks as if it had placed them. */
+function warnOfRival({ log, watchCache }: WriteDependencies, { name, user }: CallTarget): void {
+  if (componentOf(user) !== undefined || warned.has(watchCache)) return;
+  warned.add(watchCache);
+  log(
+    "warn",
+    "a client tried to bind a pod that is already bound; if two schedulers have the same name, " +
+      "rename one, or start the cluster with --disable-scheduler",
+    { pod: name, user: user.name },
+  );
 }
 
 function refuseUnbindable(pod: KubeObject, name: string): void {
