@@ -41,7 +41,9 @@ export function readEtcdLog(segments: readonly Uint8Array[]): EtcdLog {
   return { lastCommand, hasServed, initialCluster, isWhole };
 }
 
-/** Records up to the zeros that are written ahead; null last where the file ends within a frame. */
+/**
+ * Yields the records up to the preallocated zeros; ends with null if the file ends within a frame.
+ */
 function* recordsOf(segment: Uint8Array): Generator<Uint8Array | null> {
   const view = new DataView(segment.buffer, segment.byteOffset, segment.byteLength);
   for (let at = 0; at + FRAME_HEAD_BYTES <= segment.length;) {

@@ -12,7 +12,7 @@ import type { MachineState } from "../mvcc/machine_state.ts";
 import { encodeRevision, RevisionOrder } from "./revision_walk.ts";
 import { BoltWriter, type BucketSource, type EntryWalk } from "./writer.ts";
 
-/** Entries measured in one slice: about 0.1 ms. */
+/** Entries measured in one time slice. */
 const MEASURED_ENTRIES = 500;
 
 /** The file's metadata. */
@@ -56,7 +56,7 @@ export class BoltExport {
     return this.#writer.next(budgetBytes);
   }
 
-  /** Must be called: history is held back until then. */
+  /** Must be called: history is pinned until then. */
   close(): void {
     this.#order.close();
   }

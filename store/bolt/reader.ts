@@ -27,7 +27,7 @@ export class BoltDamage extends Error {}
 export class NoBoltFile extends BoltDamage {}
 
 const META_PROBE_BYTES = 4096;
-/** Deeper trees than any file needs are loops. */
+/** A deeper tree indicates a cycle. */
 const MAX_DEPTH = 32;
 
 interface Page {

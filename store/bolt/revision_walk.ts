@@ -9,7 +9,7 @@ import type { Kv } from "../mvcc/storage/kv.ts";
 import { RecordFields } from "../mvcc/storage/record.ts";
 import type { EntryWalk } from "./writer.ts";
 
-/** Versions sorted in one slice: about 0.5 ms. */
+/** Versions sorted in one time slice. */
 const RUN_VERSIONS = 1_024;
 const REVISION_BYTES = 17;
 const TWO_32 = 4294967296;
@@ -92,7 +92,7 @@ export class RevisionOrder {
     return new RevisionWalk(this.#kv, this.#revision, new RunMerge(this.#runs, this.#compare));
   }
 
-  /** Must be called: history is held back until then. */
+  /** Must be called: history is pinned until then. */
   close(): void {
     if (this.#isOpen) this.#kv.pins--;
     this.#isOpen = false;
@@ -148,7 +148,7 @@ class RevisionWalk implements EntryWalk {
 
   get value(): Uint8Array {
     const { bytes, start, end, keyEnd } = this.#kv.history.read(this.#version, this.#fields);
-    // Of a deletion etcd keeps the key alone, which is the record's first field.
+    // For a deletion etcd stores only the key, which is the record's first field.
     return bytes.subarray(start, this.#isDeleted ? keyEnd : end);
   }
 }

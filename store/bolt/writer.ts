@@ -179,7 +179,7 @@ function spanOf({ bytes }: Leaf): number {
   return Math.ceil(bytes / PAGE_BYTES);
 }
 
-/** Pages put together in one buffer that is used again and again. */
+/** Assembles pages in one reused buffer. */
 class PageBuffer {
   bytes = new Uint8Array(32 * PAGE_BYTES);
   length = 0;

@@ -6,7 +6,7 @@ import type { Timer } from "../interfaces.ts";
 import type { StoreFailure, WatchNotice } from "../mvcc/types.ts";
 import type { Store } from "../store.ts";
 
-/** After any compaction that a read can meet, no watch can start here. */
+/** A revision that is compacted whenever a read can fail for compaction. */
 const FIRST_REVISION = 1;
 const TIMEOUT_MILLIS = 2_000;
 

@@ -45,7 +45,7 @@ export type CallResponse =
   | StoreFailure;
 
 const RETRY_MILLIS = 50;
-/** A member that does not respond to a request is left after three to four seconds. */
+/** A member that does not respond to a request is abandoned after three to four seconds. */
 const PING_MILLIS = 1_000;
 const PING_TIMEOUT_MILLIS = 2_000;
 /** As kube-apiserver; etcd permits a ping every 5 seconds (`--grpc-keepalive-min-time`). */
@@ -117,9 +117,9 @@ export class Endpoints {
   }
 
   /**
-   * One call, moved between endpoints until the request timeout.
+   * One call, with failover between endpoints until the request timeout.
    *
-   * @param options.idempotent the call may run twice: reads, and writes that end the same
+   * @param options.idempotent true if the call is safe to run twice
    */
   async call(
     path: string,

@@ -18,7 +18,10 @@ export interface ClusterMember {
 export type MemberRequest =
   /** `isLocal`: as the endpoint knows them, also without a leader. */
   | { readonly kind: "list"; readonly isLocal?: boolean }
-  /** A learner: it has no vote until it is promoted, so a member that does not start costs none. */
+  /**
+   * Adds a learner, which doesn't vote until it is promoted, so a member that fails to start
+   * doesn't affect the quorum.
+   */
   | { readonly kind: "add"; readonly peerUrls: readonly string[] }
   | { readonly kind: "remove"; readonly id: bigint };
 

@@ -10,7 +10,7 @@ import { GrpcCode } from "../base/grpc/status.ts";
 
 const STATUS = "/etcdserverpb.Maintenance/Status";
 const TIMEOUT_MILLIS = 2_000;
-/** Say nothing about the member's version. */
+/** These carry no information about the member's version. */
 const TRANSIENT: ReadonlySet<GrpcCode> = new Set([
   GrpcCode.unavailable,
   GrpcCode.deadlineExceeded,

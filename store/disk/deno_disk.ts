@@ -16,7 +16,7 @@ const LOCK_NAME = "lock";
 
 /** A sync on the thread may take this long, milliseconds. */
 const QUICK_SYNC_MILLIS = 2;
-/** So many slow ones in a row mean a slow disk rather than a busy machine. */
+/** This many slow syncs in a row indicate a slow disk rather than a busy machine. */
 const SLOW_SYNCS = 8;
 /** A slow disk is tried again after this long. */
 const RETRY_MILLIS = 1_000;
@@ -39,7 +39,7 @@ export class SyncPace {
     return this.#slow < SLOW_SYNCS || this.#now() >= this.#retryAt;
   }
 
-  /** Runs a sync on the thread and learns from it. */
+  /** Runs a sync on the thread and records its duration. */
   run(sync: () => void): void {
     const started = this.#now();
     sync();

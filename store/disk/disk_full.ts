@@ -3,7 +3,7 @@
  * even if it reports a full disk.
  */
 
-/** Platform codes for "no space": the file system is full, or the user's quota on it is. */
+/** Error codes for "no space": the file system is full, or the user's quota is exhausted. */
 const FULL_CODES: readonly string[] = ["ENOSPC", "EDQUOT"];
 
 /**

@@ -16,7 +16,7 @@ export const SECTOR_BYTES = 512;
 const MAGIC = 0x52534c42;
 
 /**
- * Closes the frame that starts at `start`: its payload already lies behind the header's room.
+ * Seals the frame at `start`, whose payload already follows the space for the header.
  * @param view over the whole buffer
  * @param start offset of the header, a multiple of FRAME_ALIGNMENT
  * @param payloadEnd one past the payload's last byte

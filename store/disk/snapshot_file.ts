@@ -149,7 +149,7 @@ export class SnapshotWriter {
     this.#file.close();
   }
 
-  /** Stops writing and gives the space back. Errors: throws Deno's error. */
+  /** Stops writing and frees the space. Errors: throws Deno's error. */
   discard(): void {
     this.#file.close();
     this.#disk.remove(this.#file.path);

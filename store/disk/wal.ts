@@ -25,7 +25,7 @@ const MIN_ALLOCATE_BYTES = 256 * 1024;
 /** Zeros that follow each write, unless the segment ends before or the disk is full. */
 export const ZEROS_AHEAD_BYTES = ALLOCATE_BYTES / 2;
 const BUFFER_BYTES = 256 * 1024;
-/** A batch buffer that one huge batch grew beyond this is given back. */
+/** A batch buffer that grew beyond this is released. */
 const KEPT_BUFFER_BYTES = 4 * 1024 * 1024;
 const NO_VOTE: HardState = { term: 0, vote: 0n, commit: 0 };
 
@@ -231,7 +231,7 @@ export class Wal {
     this.#allocated = current.file.size();
   }
 
-  /** Keeps zeros before the writer, so that a sync need not wait for the file to grow. */
+  /** Preallocates zeros ahead of the writer, so that a sync need not wait for the file to grow. */
   #allocateAhead(position = this.#position, pieceBytes = ALLOCATE_BYTES): void {
     const limit = this.#options.segmentBytes;
     const wanted = Math.min(limit, position + ZEROS_AHEAD_BYTES);

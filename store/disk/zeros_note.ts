@@ -6,13 +6,13 @@ import type { Disk } from "../interfaces.ts";
 import { isDiskFull } from "./disk_full.ts";
 
 const NAME = "zeros";
-/** Always as long, so that it can be changed on a full disk. */
+/** Has a fixed length, so that it can be rewritten on a full disk. */
 const BYTES = 40;
 
 export interface ZerosState {
-  /** Number of the first segment that it holds for. */
+  /** Number of the first segment that it applies to. */
   readonly segment: number;
-  /** Size up to which a segment is given zeros. */
+  /** Size up to which a segment is preallocated. */
   readonly segmentBytes: number;
   readonly areKept: boolean;
 }

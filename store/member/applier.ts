@@ -29,7 +29,7 @@ export interface ApplierParts {
   readonly onApplied: (bytes: number) => void;
   /** The first entry of a term was applied. */
   readonly onTerm: (term: number) => void;
-  /** The membership changed; `left` names the members that it lost. */
+  /** The membership changed; `left` has the removed members. */
   readonly onMembership: (left: readonly bigint[]) => void;
 }
 

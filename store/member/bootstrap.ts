@@ -29,7 +29,7 @@ import { confOf, type MemberRecord, Membership } from "./membership.ts";
 
 const LOG_DIRECTORY = "log";
 const SNAPSHOT_DIRECTORY = "snapshots";
-/** The thread is given back after this long. */
+/** The thread yields after this long. */
 const SLICE_MILLIS = 8;
 const FIRST: SnapshotMarker = { index: 1, term: 1 };
 
@@ -42,7 +42,7 @@ export interface BootstrapParts {
   readonly newSalt: () => number;
   /** The cluster that a member with `initialClusterState` "existing" joins, as its peers know. */
   readonly joined: WalIdentity | null;
-  /** Called before a new cluster begins, to have its first data in the machine. */
+  /** Called before a new cluster starts, to load its initial data into the state machine. */
   readonly fill?: () => void;
 }
 
@@ -85,7 +85,7 @@ export async function bootstrap(parts: BootstrapParts): Promise<BootstrapOutcome
   const [newest] = listSnapshots(disk, snapshotDirectory);
   if (!walExists(disk, logDirectory)) {
     if (newest !== undefined) {
-      // A first start makes the log first.
+      // A first start creates the log first.
       return refuse(
         config,
         `${logDirectory} is missing or empty, yet ${snapshotDirectory} has data up to index ` +

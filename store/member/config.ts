@@ -7,9 +7,9 @@ export interface TlsFiles {
   /** `--peer-cert-file` / `--cert-file` */
   readonly certFile: string;
   readonly keyFile: string;
-  /** Authorities of the other side. */
+  /** CAs for verifying the other side. */
   readonly trustedCaFile: string;
-  /** True if a client must show a certificate of those authorities. */
+  /** True if a client must present a certificate from those CAs. */
   readonly clientCertAuth: boolean;
 }
 

@@ -86,7 +86,7 @@ export function isDatabase(source: DiskFile): boolean {
   }
 }
 
-/** Errors: throws, naming the file, when it is damaged or none of etcd's. */
+/** Errors: throws, naming the file, if it is damaged or not an etcd database. */
 export function loadDatabase(
   source: DiskFile,
   machine: StateMachine,

@@ -30,13 +30,13 @@ import { confChangeRefusal, forwardedProposal, raftConfigOf } from "./raft_input
 import { type ReadDone, Reads } from "./reads.ts";
 import { Snapshotter } from "./snapshotter.ts";
 
-/** The thread is given back after this long. */
+/** The thread yields after this long. */
 const TURN_MILLIS = 8;
 /** Entries of one write. */
 const WRITE_BYTES = 4 * 1024 * 1024;
-/** Records that lagging watchers read in one turn: about 4 ms. */
+/** Records that lagging watchers read in one turn. */
 const CATCH_UP_RECORDS = 8_000;
-/** Keys per slice of reclaiming: about 2 ms; a quarter while writes are pending. */
+/** Keys per slice of compaction; a quarter of this while writes are pending. */
 const COMPACT_KEYS = { idle: 2_000, busy: 500 } as const;
 
 /** A former leader that takes longer may be partitioned, and still hold its proposals. */
@@ -72,7 +72,7 @@ export class Member {
   readonly #snapshotter: Snapshotter;
   readonly #tickers: (() => void)[] = [];
   #peers: Peers | null = null;
-  /** A member without data takes part in nothing until the others have confirmed that it is new. */
+  /** A member without data doesn't participate until the others have confirmed that it is new. */
   #isHeld = false;
   #stopTicks: () => void = () => {};
   #wakeScheduled = false;
@@ -402,7 +402,7 @@ export class Member {
     this.#applier.expire(now, failure);
   }
 
-  /** Hands gathered batches on. @returns whether none can go before a write ends or Raft moves */
+  /** Proposes the collected batches. @returns whether the rest must wait for a write or for Raft */
   #proposeQueued(): boolean {
     if (this.#writer.busy || !this.#knowsLeader()) return true;
     for (let bytes = 0; bytes < WRITE_BYTES;) {

@@ -26,7 +26,7 @@ export interface OpenedMember {
   readonly member: Member;
   readonly leases: Leases;
   readonly cluster: Cluster;
-  /** Stops the member and gives back the data directory. */
+  /** Stops the member and unlocks the data directory. */
   close(): Promise<void>;
 }
 

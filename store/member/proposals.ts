@@ -13,9 +13,9 @@ export type Done = (outcome: ApplyOutcome) => void;
 
 /** Bytes of an entry before its batch. */
 export const ENTRY_HEADER_BYTES = 16;
-/** A batch is closed at this size: about 5 ms of applying. */
+/** A batch is closed at this size, which bounds the time for applying it. */
 const BATCH_BYTES = 1024 * 1024;
-/** Commands of one batch; each costs the thread 1 to 3 µs to apply. */
+/** Maximum commands of one batch. */
 const BATCH_COMMANDS = 4096;
 /** Proposals beyond this backlog are rejected. */
 const QUEUE_BYTES = 64 * 1024 * 1024;

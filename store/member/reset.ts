@@ -30,7 +30,7 @@ export async function resetCluster(
   try {
     names = deps.disk.list(dataDirectory);
   } catch {
-    // Said below.
+    // Reported below.
   }
   if (!names.includes("log") || !hasLog(deps.disk, dataDirectory)) {
     throw new Error(`${dataDirectory} holds no member's data`);
@@ -52,7 +52,7 @@ export async function resetCluster(
       if (isBatch) machine.applyBatch(entry.data.subarray(ENTRY_HEADER_BYTES), () => {});
     }
     const stamp = new Date(deps.timer.wallNow()).toISOString().replace(/\D/g, "").slice(0, 14);
-    // Members of the old cluster must not take this one for theirs.
+    // Members of the old cluster must not mistake this one for theirs.
     const initialClusterToken = `${config.initialClusterToken} ${stamp}`;
     const draft = `${dataDirectory}/reset-${stamp}`;
     const made = await bootstrap({

@@ -29,7 +29,7 @@ export interface Restored {
 
 export interface RestoreOptions {
   readonly ports: StoreDeps;
-  /** Takes a file without a digest, such as a stopped member's `member/snap/db`. */
+  /** Accepts a file without a digest, such as a stopped member's `member/snap/db`. */
   readonly skipHashCheck: boolean;
   /** Added to the revision; all up to there then counts as compacted. Default 0. */
   readonly bumpRevision?: number;

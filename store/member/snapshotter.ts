@@ -15,7 +15,7 @@ import type { SnapshotViewer } from "../mvcc/snapshot.ts";
 import type { Disk, Log, Timer } from "../interfaces.ts";
 import type { SnapshotMeta } from "../raft/types.ts";
 
-/** One slice: about 1 ms of encoding and writing; while writes are under way a quarter. */
+/** Size of one slice; a quarter of this while writes are pending. */
 const SLICE_BYTES = 256 * 1024;
 const BUSY_SLICE_BYTES = 64 * 1024;
 /**
@@ -79,7 +79,7 @@ export class Snapshotter {
     return this.#kept[0];
   }
 
-  /** True if a slice wants to be written. */
+  /** True if a slice is ready to be written. */
   get isRunning(): boolean {
     return this.#running !== null && !this.#syncing;
   }
@@ -153,7 +153,7 @@ export class Snapshotter {
     }
   }
 
-  /** Forgets a snapshot under way. */
+  /** Abandons a snapshot in progress. */
   abort(): void {
     this.#discarded = this.#syncing;
     if (this.#running === null || this.#syncing) return;
@@ -181,7 +181,7 @@ export class Snapshotter {
   }
 
   /**
-   * The log's marker of `marker` is durable: older files and segments may go.
+   * The log's record of `marker` is durable, so older files and segments can be removed.
    * @returns after the directory is durable: the snapshot if it is this member's own, null for a
    * received one
    */

@@ -75,7 +75,7 @@ export class FrameReader {
     this.#onFrame = onFrame;
   }
 
-  /** @returns false when the stream is no stream of frames; it must be closed */
+  /** @returns false for a malformed stream, which must be closed */
   push(chunk: Uint8Array): boolean {
     this.#append(chunk);
     const view = new DataView(this.#bytes.buffer);

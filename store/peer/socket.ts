@@ -110,8 +110,8 @@ function listenTls(tls: TlsFiles, { onSocket, onRefused }: Parameters<typeof lis
 }
 
 /**
- * Members of another group call at the address of a member that was replaced by a new group. Those
- * of earlier releases send an alert; the others only disconnect.
+ * Members of another cluster dial the address of a member that now belongs to a new one. Those of
+ * earlier releases send an alert; the others only disconnect.
  */
 function adviceFor(error: Error): string | undefined {
   const mightDistrust = handshakeProblem(error) !== error.message ||

@@ -3,7 +3,7 @@
  * was replaced or restored from an old copy.
  */
 export class LogContradiction extends Error {
-  /** Whose log lacks entries: the leader's, and a majority's with it, or this member's. */
+  /** Which log lacks entries: the leader's, along with a majority's, or this member's. */
   readonly lostBy: "leader" | "member";
 
   constructor(lostBy: "leader" | "member", message: string) {

@@ -58,7 +58,7 @@ function quorumIsActive(r: RaftState): boolean {
   return r.quorumVote((member) => member === r.self || member.recentActive) === "won";
 }
 
-/** Appends to the log of a leader that may take proposals; see `ProposeOutcome`. */
+/** Appends to the log of a leader that accepts proposals; see `ProposeOutcome`. */
 export function propose(r: RaftState, kind: EntryKind, data: Uint8Array): ProposeOutcome {
   if (r.role !== "leader") return { kind: "notLeader", leader: r.leader };
   if (r.transferee !== 0n || !r.isVoter) return { kind: "transferring" };
@@ -192,7 +192,7 @@ export function ownLogPersisted(r: RaftState): void {
   advanceCommit(r);
 }
 
-/** The membership changed: fewer may be needed to commit, and newcomers want the log. */
+/** The membership changed: the quorum may be smaller, and new members need the log. */
 export function confChanged(r: RaftState): void {
   advanceCommit(r);
   r.appendsDue = true;

@@ -49,7 +49,8 @@ export class RaftLog {
   /**
    * @param found the newest snapshot, the entries after it without a gap, the durable commit index
    * and the index applied so far
-   * Errors: throws when these contradict one another, for the runner vouches for its disk.
+   * Errors: throws if these are inconsistent, because the runner guarantees the integrity of its
+   * disk.
    */
   constructor(
     found: {
@@ -146,7 +147,7 @@ export class RaftLog {
     return at;
   }
 
-  /** True if a log ending so holds everything this one may have committed. */
+  /** True if a log with this last entry is at least as up to date as this one. */
   isUpToDate(lastIndex: number, lastTerm: number): boolean {
     const own = this.lastTerm;
     return lastTerm > own || (lastTerm === own && lastIndex >= this.lastIndex);
@@ -230,7 +231,7 @@ export class RaftLog {
     return false;
   }
 
-  /** Forgets entries up to `compactTo`, which the snapshot `meta` covers and which are applied. */
+  /** Drops entries up to `compactTo`, which are applied and covered by the snapshot `meta`. */
   compact(meta: SnapshotMeta, compactTo: number): void {
     assert(meta.index <= this.applied, "a snapshot holds applied entries only");
     if (meta.index > this.snapshot.index) this.snapshot = meta;
@@ -238,8 +239,8 @@ export class RaftLog {
   }
 
   /**
-   * Forgets applied entries before `needed`, the oldest first, until no more than `tail` is held.
-   * No snapshot need hold them: one has to be made for a member that turns out to lack them.
+   * Drops applied entries before `needed`, oldest first, until at most `tail` remains. They need
+   * not be in a snapshot: one is created if a member turns out to lack them.
    */
   trim(needed: number, tail: LogTail): void {
     const most = Math.min(needed - 1, this.applied) - this.#offset;

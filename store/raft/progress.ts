@@ -80,7 +80,7 @@ export class Progress {
     this.inflights = new Inflights(init.maxInflightMessages);
   }
 
-  /** A new leader knows nothing yet and tries the end of its own log first. */
+  /** A new leader has no information yet, and probes the end of its own log first. */
   reset(next: number): void {
     this.#enter("probe");
     this.match = 0;
@@ -134,7 +134,9 @@ export class Progress {
     }
   }
 
-  /** The member acknowledged everything up to `index`. @returns whether that is news. */
+  /**
+   * The member acknowledged everything up to `index`. @returns whether the match index advanced.
+   */
   acknowledged(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;

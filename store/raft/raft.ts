@@ -192,7 +192,7 @@ class Raft implements RaftCore {
     return true;
   }
 
-  /** True if a live leader's reign must not be disturbed by `candidate`. */
+  /** True if `candidate` must be ignored because the leader is still active. */
   #inLease(candidate: bigint): boolean {
     const r = this.#r;
     if (r.ticks < r.quietUntil) return true;

@@ -36,7 +36,7 @@ export class ReadIndexQueue {
     this.#waiting.push({ from, requestId, index: 0, round: 0 });
   }
 
-  /** @returns the requests that waited for the first commit; they are the caller's now. */
+  /** @returns the requests that waited for the first commit; the caller now owns them. */
   takeWaiting(): readonly ReadRequest[] {
     const waiting = this.#waiting;
     if (waiting.length > 0) this.#waiting = [];

@@ -125,7 +125,8 @@ export class RaftState {
 
   #member(id: bigint, learner: boolean, before: ReadonlyMap<bigint, Progress>): Progress {
     let member = this.members.get(id) ?? before.get(id);
-    // A newcomer counts as active, or the next quorum check could depose the leader for it.
+    // A new member counts as active, or the next quorum check could depose the leader because of
+    // it.
     member ??= new Progress({
       id,
       learner,
@@ -226,7 +227,7 @@ export class RaftState {
       this.self.recentActive = true;
       this.self.match = this.log.stable;
     }
-    // A change of membership may hide in the inherited tail; waiting is cheaper than searching.
+    // The inherited tail may contain a membership change; waiting is cheaper than searching.
     this.pendingConfIndex = this.log.lastIndex;
   }
 

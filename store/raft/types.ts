@@ -66,7 +66,7 @@ export type MessageType =
   | "transferLeader"
   | "timeoutNow";
 
-/** One flat shape, so that an engine sees one hidden class; unused fields hold their zero. */
+/** One flat shape, so that the engine uses one hidden class; unused fields are zero. */
 export interface Message {
   readonly type: MessageType;
   readonly from: bigint;
@@ -248,7 +248,7 @@ export interface RaftCore extends RaftStatus {
    * @param upTo entries after this index stay: a snapshot of it is being made for another member
    */
   trim(upTo: number): void;
-  /** The connection to a member is broken, or takes nothing. */
+  /** The connection to a member is broken or congested. */
   reportUnreachable(id: bigint): void;
   reportSnapshot(id: bigint, ok: boolean): void;
 }

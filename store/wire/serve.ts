@@ -22,7 +22,7 @@ import { Http2Server, type Listening, type TlsServerConfig } from "../base/http2
 import { commonNameOf, type PeerIdentity } from "../base/http2/socket.ts";
 import type { Http2Stream } from "../base/http2/stream.ts";
 
-/** etcd takes messages this much larger than a request, for their other fields. */
+/** etcd accepts messages this much larger than a request, for their other fields. */
 const MESSAGE_OVERHEAD_BYTES = 512 * 1024;
 const DEFAULT_MAX_REQUEST_BYTES = 1.5 * 1024 * 1024;
 /** Memory of all connections whose clients have not authenticated. */

@@ -34,12 +34,12 @@ import { Tokens } from "./tokens.ts";
 
 /** The etcd version whose API this follows. */
 export const ETCD_VERSION = "3.7.0";
-/** A longer list is encoded in parts, one a turn: about 1 ms. A page of 500 pods has 3 MB. */
+/** A longer list is encoded in parts, one per turn. A page of 500 pods has 3 MB. */
 const SHORT_LIST_KEYS = 32;
-/** Records of a hash between two checks of the clock: about 0.2 ms. */
+/** Records of a hash between two checks of the clock. */
 const HASH_STEP_RECORDS = 500;
 const SNAPSHOT_CHUNK_BYTES = 64 * 1024;
-/** A response buffer that one long list grew beyond this is given back. */
+/** A response buffer that grew beyond this is released. */
 const KEPT_WRITER_BYTES = 1024 * 1024;
 
 type RangeDone = Parameters<MemberApi["range"]>[2];
@@ -232,7 +232,7 @@ export class EtcdApi implements MemberApi {
     return [...raised, { memberId: this.memberId, alarm: "noSpace" }];
   }
 
-  /** Segments are given back as compaction empties them, so there is nothing left to do. */
+  /** Segments are freed as compaction empties them, so there is nothing left to do. */
   defragment: MemberApi["defragment"] = () => {
     this.#member.scheduleWork();
     return Promise.resolve({ kind: "done" as const });
@@ -259,7 +259,7 @@ export class EtcdApi implements MemberApi {
 
   hash: MemberApi["hash"] = () => this.hashKv(0);
 
-  /** A database file as etcd's own, so that its tools read and restore it. */
+  /** A database file in etcd's format, so that etcd's tools can read and restore it. */
   snapshot: MemberApi["snapshot"] = async () => {
     const member = this.#member;
     const file = new BoltExport(member.machine.state, {

@@ -6,7 +6,7 @@ import type { Timer } from "../../interfaces.ts";
 
 /** Length of a slice of work, before a pause. */
 const SLICE_MILLIS = 1;
-/** A rest while writes are under way; otherwise it ends with the thread's turn. */
+/** The pause while writes are pending; otherwise it only yields for one turn. */
 const REST_MILLIS = 2;
 
 export class Pace {

@@ -29,7 +29,7 @@ export class Passwords {
     return String(await this.#ask({ password, stored: null }));
   }
 
-  /** @returns whether `stored` was made of this password. Errors: rejects when the thread fails. */
+  /** @returns whether the password matches `stored`. Errors: rejects when the thread fails. */
   async check(password: string, stored: string): Promise<boolean> {
     return await this.#ask({ password, stored }) === true;
   }

@@ -61,12 +61,12 @@ export class ServiceContext {
     return { kind: "caller", caller: auth.callerOfCertificate(commonName) };
   }
 
-  /** True if the client wants no service from a member without a leader. */
+  /** True if the client requires a member with a leader. */
   requiresLeader(call: UnaryCall): boolean {
     return call.metadata("hasleader") === "true";
   }
 
-  /** Fails the call of a client that insists on a leader while none is known. */
+  /** Fails the call of a client that requires a leader while none is known. */
   lacksLeader(call: UnaryCall): boolean {
     if (!this.requiresLeader(call)) return false;
     if (this.member.status().leaderId !== 0n) return false;

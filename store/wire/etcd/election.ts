@@ -121,7 +121,7 @@ async function observe(
   }
 }
 
-/** @returns the revision at which the leader did `then` */
+/** @returns the revision at which the leader executed `then` */
 async function mustLead(queue: KeyQueue, place: Place, then: RequestOp[]): Promise<number> {
   const { succeeded, revision } = await queue.ifCreated(place, then);
   if (!succeeded) refuse("election: not leader");

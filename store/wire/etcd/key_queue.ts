@@ -200,7 +200,7 @@ export function respondOnce(
 ): void {
   call.onMessage = (message) =>
     context.asCaller(call, (caller) => {
-      // The message is a view, and its keys are wanted for as long as the call waits.
+      // The message is a view, and its keys are needed for as long as the call waits.
       body(message.slice(), caller).then(({ revision, write }) => {
         const writer = call.beginReply();
         context.writeHeader(writer, revision);

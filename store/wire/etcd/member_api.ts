@@ -20,7 +20,7 @@ import type { StoreStatus } from "../../store.ts";
 /** Requests that go through the log as the client sent them, named after their etcd message. */
 export type WireCommand = Exclude<CommandName, "leaseCheckpoint">;
 
-/** Failures only a member of a group can meet; the rest are `StoreFailure`s. */
+/** Failures that only occur in a multi-member cluster; the rest are `StoreFailure`s. */
 export type MemberFailure =
   | StoreFailure
   | {
@@ -152,7 +152,7 @@ export interface MemberApi {
   /** Highest revision applied here. */
   readonly revision: number;
   readonly raftTerm: number;
-  /** True if this member does not vote yet; it serves next to nothing then. */
+  /** True if this member is a learner, which serves only a few calls. */
   readonly isLearner: boolean;
   /** `onLost` runs each time that no leader has been known for three election timeouts. */
   whenLeaderLost(onLost: () => void): void;

@@ -16,7 +16,7 @@ import { statusOf } from "./errors.ts";
 
 /** As in etcd, the first chunk is small, so that the client can begin, and the next ones double. */
 const FIRST_CHUNK_KEYS = 10;
-/** These two limit a chunk to about 1 ms of the member's thread. */
+/** These two limit the time that a chunk blocks the member's thread. */
 const MAX_CHUNK_KEYS = 10_240;
 const MAX_CHUNK_BYTES = 512 * 1024;
 /** Keys between two checks of a chunk's size. */

@@ -42,7 +42,7 @@ export function etcdMethods(
   ]);
 }
 
-/** Ends the streams of clients that insist on a leader (`hasleader`) once it is lost. */
+/** Ends the streams of clients that require a leader (`hasleader`) once it is lost. */
 class LeaderStreams {
   readonly #context: ServiceContext;
   #calls: StreamingCall[] = [];

@@ -23,7 +23,7 @@ export interface GatewayOptions {
   readonly timer: Timer;
 }
 
-/** Base64 takes a third more, and names and braces something. */
+/** Allows for the overhead of base64, field names and braces. */
 const JSON_GROWTH = 1.5;
 
 /** @returns whether the path is one of the gateway's */

@@ -135,7 +135,7 @@ export class GatewayCall implements StreamingCall {
     this.#exchange.end();
   }
 
-  /** Ends the call from this side while its method is at work. */
+  /** Ends the call from this side while its method is running. */
   cancel(status: GrpcStatus): void {
     if (this.over) return;
     this.onCancel();
