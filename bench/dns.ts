@@ -1,5 +1,5 @@
 /**
- * Claim: one server answers tens of thousands of queries per second for a cluster of thousands of
+ * Claim: one server serves tens of thousands of queries per second for a cluster of thousands of
  * services. dnsperf creates the load in its own process.
  */
 import { services } from "../agents/api/resources.ts";

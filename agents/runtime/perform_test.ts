@@ -42,7 +42,7 @@ Deno.test("the result of a call determines the next actions", async () => {
   assert.deepEqual(found.outcome, { kind: "done", requeueMillis: 3 });
 });
 
-Deno.test("a call that fails ends the performance like a failed write", async () => {
+Deno.test("a failed call aborts the remaining actions like a failed write", async () => {
   const { outcome, log } = await run(() => Promise.reject(new Error("no quota")), () => [
     create("never"),
   ]);

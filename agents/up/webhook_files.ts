@@ -81,7 +81,7 @@ export async function readEndpoint(flag: string, path: string): Promise<WebhookE
   const connection = parseKubeconfig(JSON.stringify(await readWhole(flag, path)));
   if (connection.kind === "problem") throw refused(flag, path, [connection.message]);
   const { server, ca, proxy, serverName, certificate, privateKey: key, token } = connection.options;
-  if (!/^https?:\/\//.test(server)) throw refused(flag, path, ["its server is no http(s) URL"]);
+  if (!/^https?:\/\//.test(server)) throw refused(flag, path, ["its server is not an http(s) URL"]);
   const all = { server, ca, proxy, serverName, certificate, key, token };
   const given = Object.entries(all).filter(([, value]) => value !== undefined);
   return Object.fromEntries(given) as unknown as WebhookEndpoint;

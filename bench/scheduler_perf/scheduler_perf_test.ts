@@ -34,7 +34,7 @@ Deno.test("a last window that is too short to be a sample counts in the mean onl
   assert.equal(Math.round(collector.toItem("x").data.Average), 918);
 });
 
-Deno.test("of several runs the median one is reported whole, and how far apart they were", () => {
+Deno.test("reports the whole median run, and the spread of all runs", () => {
   const run = (pods: number) => [
     { data: { Average: pods }, unit: "pods/s", labels: { Metric: "SchedulingThroughput" } },
     { data: { Average: pods / 10 }, unit: "MiB", labels: { Metric: "PeakMemory" } },
@@ -103,7 +103,7 @@ Deno.test("the same over HTTPS, with the clients in a thread of their own", asyn
   }
 });
 
-Deno.test("a thread of clients that fails says why", async () => {
+Deno.test("a failed client thread reports the reason", async () => {
   const [selected] = selectWorkloads(TEST_CASES, "SchedulingBasic/5Nodes");
   const workload = { ...selected.workload, params: {} };
   await assert.rejects(

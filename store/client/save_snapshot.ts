@@ -42,7 +42,7 @@ export async function readSnapshot(
   });
   if (call === null) {
     endpoints.close();
-    throw new Error(`no store answers at ${config.endpoints.join(", ")}`);
+    throw new Error(`no store responds at ${config.endpoints.join(", ")}`);
   }
   call.send(new Uint8Array(0));
   call.end();

@@ -317,7 +317,7 @@ async function restore(
     if (read.kind === "damaged") return `${reader.path} at offset ${read.offset}: ${read.detail}`;
     const failure = read.kind === "end" ? writer.finish() : writer.push(read.bytes);
     if (failure !== undefined) {
-      return `${reader.path}: the content is no snapshot (${failure.kind})`;
+      return `${reader.path}: the content is not a snapshot (${failure.kind})`;
     }
     if (read.kind === "end") return null;
     if (parts.timer.now() < sliceEnd) continue;

@@ -209,7 +209,7 @@ export class Cluster {
     if (reason === null) return null;
     const ids = (isMeant: (voter: VoterHealth) => boolean) =>
       voters.filter(isMeant).map(({ id }) => formatId(id));
-    this.#log("warn", `member ${change} refused: the cluster could lose its quorum`, {
+    this.#log("warn", `member ${change} rejected: the cluster could lose its quorum`, {
       neverStarted: ids((voter) => !voter.isStarted),
       down: ids((voter) => !voter.isActive),
       justBack: ids((voter) => voter.isActive && !voter.isStable),

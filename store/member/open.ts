@@ -178,7 +178,7 @@ async function findCluster(config: StoreConfig, deps: StoreDeps): Promise<Descri
   if (described === null) {
     throw new MemberError(
       "unreachable",
-      `no member answers at ${urls.join()}; check --initial-cluster`,
+      `no member responds at ${urls.join()}; check --initial-cluster`,
     );
   }
   const own = [...config.advertisePeerUrls].sort().join();

@@ -93,6 +93,6 @@ systemTest(
       assert(problems.some(({ advice }: { advice: string }) => advice === "balsa snapshot save"));
       assert.equal(status.code, 1);
       const text = await balsa("status", "--data-dir", cluster.dataDir);
-      assert.match(text.stdout, /^servers +1 of 1 answer\nnodes +2 of 2 ready\n/);
+      assert.match(text.stdout, /^servers +1 of 1 respond\nnodes +2 of 2 ready\n/);
     }),
 );

@@ -147,7 +147,7 @@ systemTest(
 );
 
 systemTest(
-  "who sees one namespace names it, and a question keeps its object while the list changes",
+  "a user limited to one namespace can enter it, and a prompt keeps its object while the list changes",
   ["chromium", "kubectl-1.36"],
   () =>
     withCluster(HOLLOW, (cluster) =>

@@ -118,7 +118,7 @@ function load({ data = {} }: Secret): Loaded {
     const context = createSecureContext({ cert: certificate, key });
     return { kind: "context", context, pair: { certificate, key } };
   } catch {
-    return problemOf("has a tls.crt or tls.key that is no PEM");
+    return problemOf("has a tls.crt or tls.key that is not PEM");
   }
 }
 

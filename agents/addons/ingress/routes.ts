@@ -178,7 +178,7 @@ export function tableOf(routes: readonly Route[]): RoutingTable {
   return { hosts };
 }
 
-/** @returns the route that answers, undefined if none does */
+/** @returns the matching route, or undefined */
 export function findRoute({ hosts }: RoutingTable, requested: Requested): Route | undefined {
   const { host } = requested;
   const exact = hosts.get(host);

@@ -85,7 +85,7 @@ async function apply(
   if (changes.length > 0) {
     const words = changes.map(([name, value]) => `${name}=${value}`);
     const { success, stderr } = await run(["sysctl", "-qw", ...words]);
-    if (!success) throw new Error(`sysctl can't let pods' packets pass: ${stderr}`);
+    if (!success) throw new Error(`sysctl can't enable forwarding for pods: ${stderr}`);
   }
   if (problem !== "") throw new Error(problem);
   return changes.map(([name]) => swapDots(name));

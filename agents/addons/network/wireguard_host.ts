@@ -79,7 +79,7 @@ export function wireguardHost(keyFile: string, run: Run = runProgram): Wireguard
 async function addInterface(run: Run): Promise<void> {
   const added = await run(["ip", "link", "add", WIREGUARD, "type", "wireguard"]);
   if (added.success) return;
-  const start = `this kernel makes no WireGuard interface (${added.stderr})`;
+  const start = `this kernel can't create a WireGuard interface (${added.stderr})`;
   const { success, stdout, stderr } = await run(["wireguard-go", WIREGUARD]).catch((error) => {
     throw new Error(`${start}, and ${error instanceof Error ? error.message : error}`);
   });
@@ -99,7 +99,7 @@ async function readKey(path: string): Promise<string | null> {
 
 async function makeKey(path: string, run: Run): Promise<string> {
   const { success, stdout, stderr } = await run(["wg", "genkey"]);
-  if (!success) throw new Error(`wg makes no key: ${stderr}`);
+  if (!success) throw new Error(`wg failed to generate a key: ${stderr}`);
   await Deno.mkdir(dirname(path), { recursive: true });
   // An incomplete key would be rejected permanently.
   const draft = `${path}.new`;

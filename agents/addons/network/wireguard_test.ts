@@ -190,7 +190,7 @@ Deno.test("without WireGuard in the kernel wireguard-go is used, or the error na
   await assert.rejects(
     wireguardHost("", machine({ ...old, "wireguard-go": missing }).run).open(),
     {
-      message: "this kernel makes no WireGuard interface (Unknown device type.), and " +
+      message: "this kernel can't create a WireGuard interface (Unknown device type.), and " +
         missing.message,
     },
   );

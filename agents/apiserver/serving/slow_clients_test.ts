@@ -129,7 +129,7 @@ servedTest(
   },
 );
 
-servedTest("a body that does not end is broken off after a minute", async (served, protocol) => {
+servedTest("a body that does not end is aborted after a minute", async (served, protocol) => {
   const { api, editor } = served;
   using client = await SlowClient.connect(protocol, editor);
   const exchange = client.start({ path: MAPS, length: 100, body: NOTHING });

@@ -124,7 +124,7 @@ function problemOfCertificate(user: UserEntry): string | null {
 function twice(entry: object, key: string): string | null {
   const values = entry as Readonly<Record<string, unknown>>;
   const isTwice = values[key] !== undefined && values[`${key}-data`] !== undefined;
-  return isTwice ? `${key} and ${key}-data are both there; keep one of them` : null;
+  return isTwice ? `${key} and ${key}-data are both set; keep one of them` : null;
 }
 
 export const EXEC_VERSIONS = [

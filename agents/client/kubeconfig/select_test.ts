@@ -43,7 +43,7 @@ const refused: readonly (readonly [cluster: object, user: object, problem: RegEx
   [
     { "certificate-authority": "a", "certificate-authority-data": DATA },
     {},
-    /certificate-authority and certificate-authority-data are both there/,
+    /certificate-authority and certificate-authority-data are both set/,
   ],
   [{}, { token: "secret", username: "u" }, /both a token and a username/],
   [{}, { token: 123 }, /users\[0\]\.user\.token: must be text; put it in quotes/],
@@ -51,7 +51,7 @@ const refused: readonly (readonly [cluster: object, user: object, problem: RegEx
   [
     {},
     { "client-certificate": "a", "client-key": "a", "client-key-data": DATA },
-    /client-key and client-key-data are both there/,
+    /client-key and client-key-data are both set/,
   ],
   [{}, { "auth-provider": { name: "gcp" } }, /auth-provider "gcp" is not supported; use exec/],
   [{}, { "as-groups": ["a"] }, /as-uid, as-groups and as-user-extra need as/],

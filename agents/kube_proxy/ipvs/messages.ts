@@ -208,7 +208,7 @@ function checked(value: number, most: number, name: string, least = 0): number {
 
 function readAddress(text: string): { readonly family: 4 | 6; readonly bytes: Uint8Array } {
   const address = parseAddress(text);
-  if (address === null) throw new TypeError(`${JSON.stringify(text)} is no IP address`);
+  if (address === null) throw new TypeError(`${JSON.stringify(text)} is not an IP address`);
   const { family, bits } = address;
   const hex = bits.toString(16).padStart(family === 4 ? 8 : 32, "0");
   return { family, bytes: Uint8Array.fromHex(hex) };

@@ -117,7 +117,7 @@ Deno.test("values that the kernel would truncate are rejected by name", () => {
   const service = { protocol: "TCP", address: "10.96.0.1", port: 80, scheduler: "rr" } as const;
   const cases: readonly [object, object, RegExp][] = [
     [{ port: 65_536 }, {}, /port must be a whole number from 0 to 65535, not 65536/],
-    [{ address: "10.96.0.1/32" }, {}, /"10.96.0.1\/32" is no IP address/],
+    [{ address: "10.96.0.1/32" }, {}, /"10.96.0.1\/32" is not an IP address/],
     [{ persistencePrefix: 33 }, {}, /persistencePrefix must be .* from 1 to 32/],
     [{ persistenceSeconds: -1 }, {}, /persistenceSeconds must be/],
     [{}, { weight: 0.5 }, /weight must be a whole number/],

@@ -132,7 +132,7 @@ Deno.test("a certificate is renewed with a new key; the old one stays until then
   assert.notEqual(second.key, first.key);
 });
 
-Deno.test("a deleted request is made again, and a denied one is not", async () => {
+Deno.test("a deleted request is created again, and a denied one is not", async () => {
   using world = await waitingPod();
   const { answer, get, remove, requests } = world;
   const [first] = requests();

@@ -124,7 +124,7 @@ class CriClient implements ContainerRuntime {
     if (!(error instanceof GrpcError)) return error;
     const { code, message } = error;
     if (code === GrpcCode.unavailable) {
-      return new Error(`no container runtime answers at unix://${this.#socketPath}`);
+      return new Error(`no container runtime responds at unix://${this.#socketPath}`);
     }
     return message === "" ? new GrpcError(code, `${method} failed with code ${code}`) : error;
   }

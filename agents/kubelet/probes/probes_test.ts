@@ -211,7 +211,7 @@ Deno.test("an unavailable runtime does not count as a failure of an exec probe, 
   const runtime = fakeRuntime(() => {});
   const messages: string[] = [];
   let calls = 0;
-  let error = new GrpcError(GrpcCode.unavailable, "no container runtime answers");
+  let error = new GrpcError(GrpcCode.unavailable, "no container runtime responds");
   runtime.execSync = () => {
     calls++;
     return Promise.reject(error);
@@ -231,7 +231,7 @@ Deno.test("an unavailable runtime does not count as a failure of an exec probe, 
   assert.equal(memory.probes.get("c0")?.failedProbe, "");
   assert.equal(calls, 9, "three attempts each time");
   const start = "Unhealthy Liveness probe";
-  const unknown = `${start} errored and resulted in unknown state: no container runtime answers`;
+  const unknown = `${start} errored and resulted in unknown state: no container runtime responds`;
   assert.deepEqual(messages.splice(0), [unknown, unknown, unknown]);
   error = new GrpcError(GrpcCode.deadlineExceeded, "context deadline exceeded");
   await clock.advance(10_000);

@@ -129,7 +129,7 @@ Deno.test("a resampled workload requests the given amount of GPUs", () => {
   assert(Math.abs(scale(GPU_TRACE, 1.5, 1).pods.length - 90) < 12);
 });
 
-Deno.test("with priorities, every pod that fits an empty node ends at last", () => {
+Deno.test("with priorities, every pod that fits an empty node eventually ends", () => {
   for (let seed = 1; seed <= 150; seed++) {
     const random = new SeededRandom(seed);
     const below = (limit: number) => random.below(limit);

@@ -34,7 +34,7 @@ function open() {
   return { run, world };
 }
 
-Deno.test("garbage is no shortage, and costs no cache", () => {
+Deno.test("garbage doesn't count as a shortage, and no cache is shed for it", () => {
   const { run, world } = open();
   assert.equal(run(600, { live: 30, cache: 10, garbage: 25 }), undefined);
   assert.equal(world.collections, 0);

@@ -4,7 +4,7 @@ import { configMaps, jobs, leases, namespaces, nodes, pods } from "../../api/res
 import { planBudgets } from "./plan_budgets.ts";
 import { isAccepted, type Level, memoryShortage, quotaShortage } from "./plan_shortage.ts";
 
-Deno.test("a level of memory ends a little below its beginning", () => {
+Deno.test("a memory level ends slightly below the threshold at which it starts", () => {
   let level: Level | null = null;
   const levels = [69, 70, 68, 78, 86, 84, 82, 76, 74, 66].map((usedBytes) =>
     level = memoryShortage({ of: "cgroup", usedBytes, limitBytes: 100 }, level)?.level ?? null

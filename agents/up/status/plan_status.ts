@@ -190,7 +190,7 @@ export function formatStatus(status: ClusterStatus): readonly string[] {
       "servers",
       servers.total === 0
         ? "external datastore"
-        : `${servers.answering} of ${servers.total} answer`,
+        : `${servers.answering} of ${servers.total} respond`,
     ],
     ["nodes", nodes.total === 0 ? "none" : `${nodes.ready} of ${nodes.total} ready`],
     ["pods", states.join(", ") || "none"],

@@ -38,7 +38,7 @@ const GOOD: ClusterFacts = {
 
 Deno.test("a healthy cluster fits on a screen", () => {
   assert.deepEqual(formatStatus(planStatus(GOOD)), [
-    "servers       1 of 1 answer",
+    "servers       1 of 1 respond",
     "nodes         1 of 1 ready",
     "pods          1 Running, 1 Pending",
     "certificates  the first expires in 300 days",

@@ -45,7 +45,7 @@ const WRONG = [
   "etcdserver: authentication failed, invalid user ID or password",
 ] as const;
 
-/** Null if the call is answered. */
+/** Null if the call succeeds. */
 type Row = readonly [Caller, string, readonly Field[], readonly [number, string] | null];
 
 export const AUTH_REFUSALS: readonly Row[] = [

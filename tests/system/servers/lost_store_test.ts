@@ -57,11 +57,11 @@ systemTest("balsa status reports a server that has started another cluster", [],
     await group.lose(second);
     const stranger = await group.start("s2");
     const status = async () => (await balsa("status", "--data-dir", first.dataDir)).stdout;
-    assert.match(await status(), /2 of 3 answer[^]*server s2 at \S+ does not respond as a member/);
+    assert.match(await status(), /2 of 3 respond[^]*server s2 at \S+ does not respond as a member/);
     await stranger.shows(/trusts another authority; .* join that group again/);
     await group.lose(stranger);
     await group.join("s2", first);
-    assert.match(await status(), /3 of 3 answer/);
+    assert.match(await status(), /3 of 3 respond/);
   } finally {
     await group.close();
   }

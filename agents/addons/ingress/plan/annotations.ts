@@ -242,7 +242,9 @@ function ranges(value: string, set: (blocks: readonly Block[]) => void): string 
   const blocks: Block[] = [];
   for (const one of value.split(",").map((part) => part.trim()).filter((part) => part !== "")) {
     const block = parseBlock(one) ?? parseBlock(`${one}/${one.includes(":") ? 128 : 32}`);
-    if (block === null || parseAddress(one.split("/")[0]) === null) return `${one} is no range`;
+    if (block === null || parseAddress(one.split("/")[0]) === null) {
+      return `${one} is not an IP range`;
+    }
     blocks.push(block);
   }
   if (blocks.length === 0) return "names no range";

@@ -165,7 +165,7 @@ const ANNOTATIONS: readonly (readonly [Record<string, string>, object, readonly 
     /^Refused: .*auth-type: there is no Secret none; all requests/,
   ]],
   [{ "whitelist-source-range": "10.0.0.0/8, nonsense" }, { refusal: "whitelist-source-range" }, [
-    /nonsense is no range/,
+    /nonsense is not an IP range/,
   ]],
   [{ "auth-url": "http://auth" }, { refusal: "auth-url" }, [
     /auth-url: is not known; all requests are denied/,

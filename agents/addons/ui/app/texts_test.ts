@@ -14,7 +14,7 @@ import {
 import { allows } from "./permissions.ts";
 import { linkTo, parseRoute } from "./route.ts";
 
-Deno.test("a link leads to the page that made it, with any text", () => {
+Deno.test("a link round-trips to its page, with any text", () => {
   const text = fc.string({ unit: "binary", minLength: 1 }).filter((one) =>
     one !== "-" && one.isWellFormed()
   );

@@ -131,7 +131,7 @@ export function appliedDraft(
     time: formatTime(clock.nowMillis()),
     ignored,
   });
-  // The rules of the kind put the stored status back.
+  // The kind's strategy restores the stored status.
   const draftOf = (object: KubeObject): KubeObject => {
     const { status: _, ...rest } = object;
     return copyJson(ignored.includes("status") ? rest : object);
