@@ -6,7 +6,6 @@ import { durationMillis, exactInteger, int64Of, parseExactJson } from "./large_i
 import { decodeCbor, encodeCbor } from "./schema/cbor.ts";
 import { formatYaml, parseYaml } from "./text/yaml.ts";
 
-const SEED = 6453;
 const int64 = fc.oneof(
   fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n),
   fc.bigInt(2n ** 53n - 2n, 2n ** 53n + 9n),
@@ -38,7 +37,7 @@ Deno.test("large integers: each int64 keeps its digits in JSON, YAML and CBOR", 
       // Major types 0 and 1 are integers.
       assert.equal(encodeCbor(exactInteger(integer))[3] >> 5, integer < 0n ? 1 : 0);
     }),
-    { seed: SEED, numRuns: 300 },
+    { numRuns: 300 },
   );
 });
 
@@ -53,7 +52,7 @@ Deno.test("large integers: other values beside one are parsed as JSON.parse does
         9007199254740993n,
       ]);
     }),
-    { seed: SEED, numRuns: 300 },
+    { numRuns: 300 },
   );
 });
 

@@ -42,6 +42,6 @@ Deno.test("shared parts: the value of a draft never changes", () => {
       shareParts(draft, same);
       if (!JSON.stringify(one).includes("__proto__")) assert.equal(draft.spec, same.spec);
     }),
-    { seed: 7, numRuns: 5000 },
+    { numRuns: 5000 },
   );
 });

@@ -72,7 +72,7 @@ Deno.test("two implementations have the same results for random expressions", ()
       assert.deepEqual(ours, theirs, source);
       agreed++;
     }),
-    { seed: 7, numRuns: 1_000 },
+    { numRuns: 1_000 },
   );
   assert(agreed > 150, `only ${agreed} expressions had a value`);
 });

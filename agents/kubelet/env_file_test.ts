@@ -42,7 +42,7 @@ Deno.test("any text between quotes is the value, unchanged", () => {
       const text = all.map((value, index) => `V${index}='${value}'\n`).join("");
       all.forEach((value, index) => assert.equal(variableIn(text, `V${index}`), value));
     }),
-    { seed: 3, numRuns: 200 },
+    { numRuns: 200 },
   );
 });
 

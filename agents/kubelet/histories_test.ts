@@ -294,6 +294,6 @@ Deno.test("a pod reaches the specified state after any sequence of faults", () =
       one.rest();
       checkAtRest(one);
     }),
-    { seed: 11, numRuns: 3_000 },
+    { numRuns: 3_000 },
   );
 });

@@ -60,7 +60,7 @@ Deno.test("any text in the files of /proc gives a limit", () => {
       const files = { ...MACHINE, "/proc/self/cgroup": cgroup, "/proc/self/mountinfo": mounts };
       assert.equal(measure(files)[0], 8192);
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 

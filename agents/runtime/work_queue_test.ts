@@ -106,7 +106,7 @@ Deno.test("work queue: no key is processed twice at the same time, and none is l
         await stop();
       },
     ),
-    { numRuns: 50, seed: 7 },
+    { numRuns: 50 },
   );
 });
 

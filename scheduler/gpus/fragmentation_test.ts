@@ -38,7 +38,7 @@ Deno.test("fragmentation is the mean capacity that typical pods can't use", () =
         assert(Math.abs(fast - measureSlowly(typical, free, model, cpu)) < 1e-6);
       },
     ),
-    { seed: 7, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 

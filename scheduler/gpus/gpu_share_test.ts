@@ -115,7 +115,7 @@ Deno.test("free GPU shares are correct after pods are added, removed or preempte
         assert(held.flat().every((milli) => milli >= 0));
       }
     }),
-    { seed: 3, numRuns: 100 },
+    { numRuns: 100 },
   );
 });
 

@@ -52,7 +52,6 @@ Deno.test("text of users is one line without effects on a terminal", () => {
       // A line of JSON stays that value.
       assert.equal(JSON.parse(escapeControls(JSON.stringify(any))), any);
     }),
-    { seed: 1 },
   );
 });
 

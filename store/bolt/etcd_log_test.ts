@@ -85,13 +85,13 @@ Deno.test("finds the last command in any file; truncation is detected or harmles
       const torn = readEtcdLog([files[0], files[1].subarray(0, end)]);
       if (torn.isWhole) equal(torn.lastCommand <= last, true);
     }),
-    { seed: 1, numRuns: 200 },
+    { numRuns: 200 },
   );
 });
 
 Deno.test("reading arbitrary bytes terminates", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => void readEtcdLog([bytes])),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });

@@ -83,7 +83,7 @@ Deno.test("random and truncated bytes never throw", () => {
       restore.push(random);
       assert.ok(restore.finish() !== undefined);
     }),
-    { numRuns: 500, seed: 7 },
+    { numRuns: 500 },
   );
 });
 

@@ -327,6 +327,6 @@ Deno.test("random histories give the same results as the naive store", () => {
       for (const one of steps) comparison.run(one);
       comparison.finish();
     }),
-    { numRuns: 300, seed: 20240601 },
+    { numRuns: 300 },
   );
 });

@@ -64,7 +64,7 @@ async function addGatewayApi(client: Client): Promise<void> {
 }
 
 systemTest(
-  "a TLS session of one host gives no access to a host with another CA, and outlasts its changes",
+  "a TLS session of one host gives no access to a host with another CA",
   [
     "openssl",
   ],

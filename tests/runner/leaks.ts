@@ -3,8 +3,11 @@
  * only on request; a test opts out with `sanitizeOps` and `sanitizeResources`.
  */
 
-/** Files and directories with known leaks. */
+/** Files and directories that are not checked. */
 export const UNCHECKED: readonly string[] = [
+  // Simulations have their own timers, sockets and disks.
+  "tests/control_plane/sim/",
+  "tests/sim/",
   // Commands add signal listeners for the life of their process.
   "agents/commands/mistakes_test.ts",
   // Tests end before their connections to device plugins are closed.
@@ -15,6 +18,10 @@ export const UNCHECKED: readonly string[] = [
   "agents/up/snapshots/archive_test.ts",
   // Timers of a workload outlast it.
   "bench/scheduler_perf/",
+  // Timers of members and clients, and pending connections, outlast their tests.
+  "store/member/member_test.ts",
+  "store/wire/serve_test.ts",
+  "tests/advisories/ingress_nginx_test.ts",
 ];
 
 /** PURE. @returns the flags of `deno test` for these files */

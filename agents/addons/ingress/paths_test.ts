@@ -33,7 +33,7 @@ Deno.test("a normalised path is unchanged after encoding and normalising it agai
       assert.equal(normalizePath(encodePath(read)), read);
       assert.doesNotMatch(read, /\/\.\.?(\/|$)|\/\//);
     }),
-    { seed: 1, numRuns: 3_000 },
+    { numRuns: 3_000 },
   );
 });
 

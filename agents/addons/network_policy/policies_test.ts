@@ -144,7 +144,7 @@ function isAllowed({ namespaces, pods, policies }: World, connection: Connection
     passes(target, "Ingress", connection.source);
 }
 
-const SEED = { seed: 20260402, numRuns: 30 };
+const RUNS = { numRuns: 30 };
 const plain = <T>(fields: { [K in keyof T]: fc.Arbitrary<T[K]> }) =>
   fc.record(fields, { noNullPrototype: true });
 const space = fc.constantFrom("shop", "ops", "test");
@@ -241,10 +241,10 @@ Deno.test("the rules accept exactly the connections that the policies allow", ()
       assert.equal(isLetThrough(table, connection), expected, JSON.stringify(connection));
     }
   };
-  fc.assert(fc.property(world, check), SEED);
+  fc.assert(fc.property(world, check), RUNS);
   // Few policies leave more in doubt than forty do.
   const few = world.map((one) => ({ ...one, policies: one.policies.slice(0, 4) }));
-  fc.assert(fc.property(few, check), SEED);
+  fc.assert(fc.property(few, check), RUNS);
   assert(seen.allowed > 1_000 && seen.refused > 1_000, JSON.stringify(seen));
 });
 

@@ -94,7 +94,7 @@ Deno.test("schedule: the next time is the first minute that matches", () => {
       }
       if (next !== Infinity) assert.ok(isMatch(next));
     }),
-    { numRuns: 60, seed: 5 },
+    { numRuns: 60 },
   );
 });
 

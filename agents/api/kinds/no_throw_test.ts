@@ -121,7 +121,7 @@ goldenTest(
           exercise(row, object, whole);
           exercise(row, whole, object);
         }),
-        { seed: 7, numRuns: 10 },
+        { numRuns: 10 },
       );
     }
   },

@@ -95,7 +95,7 @@ Deno.test("CBOR: values survive a round trip, and an independent library reads t
       assert.deepEqual(JSON.parse(JSON.stringify(foreign.value)), plain);
       if (typeof plain === "number") assert.equal(Number(peer.decode(bytes)), plain);
     }),
-    { numRuns: 300, seed: 8949 },
+    { numRuns: 300 },
   );
 });
 
@@ -104,6 +104,6 @@ Deno.test("CBOR: random bytes are decoded or rejected without an exception", () 
     fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
       decodeCbor(bytes);
     }),
-    { numRuns: 5000, seed: 8949 },
+    { numRuns: 5000 },
   );
 });

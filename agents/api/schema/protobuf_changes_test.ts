@@ -45,8 +45,7 @@ function changed(plan: Plan, before: Json, next: () => number, depth: number): J
 
 Deno.test("protobuf changes: each version of every kind equals its full encoding", () => {
   for (const { typeName } of resources) {
-    const numbers =
-      fc.sample(fc.infiniteStream(fc.noBias(fc.nat(1e6))), { seed: 1, numRuns: 1 })[0];
+    const numbers = fc.sample(fc.infiniteStream(fc.noBias(fc.nat(1e6))), { numRuns: 1 })[0];
     let before = { object: {}, message: encodeMessage(typeName, {}) };
     for (let version = 0; version < 30; version++) {
       const object = changed(planOf(typeName), before.object, () => numbers.next().value, 0);

@@ -7,7 +7,6 @@ import { encodeMessage, encodeObject } from "./protobuf_encode.ts";
 import { exactInteger } from "../large_integers.ts";
 import { DELIMITED, Malformed, ProtobufReader, ProtobufWriter, VARINT } from "./protobuf_wire.ts";
 
-const SEED = 4106;
 const CORE = "io.k8s.api.core.v1.";
 
 /** Of every length around those at which the encoding of text or of its length changes. */
@@ -38,7 +37,6 @@ Deno.test("protobuf: text in nested messages has the bytes of protobufjs, and is
       }
       assert(reader.done);
     }),
-    { seed: SEED },
   );
 });
 
@@ -58,7 +56,7 @@ Deno.test("protobuf: integers of 32 and 64 bits are read and written as protobuf
       writer.integerField(1, exactInteger(value));
       assert.equal(writer.finish().subarray(1).toHex(), bytes.toHex());
     }),
-    { seed: SEED, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 
@@ -91,7 +89,7 @@ Deno.test("protobuf: a changed or shortened body is an object or malformed, neve
       const changed = Uint8Array.from([...bytes].toSpliced(at, removed, ...inserted));
       assert.match(decodeObject(changed).kind, /^(ok|malformed)$/);
     }),
-    { seed: SEED, numRuns: 2_000 },
+    { numRuns: 2_000 },
   );
 });
 

@@ -18,7 +18,6 @@ Deno.test("address numbers: each address has a unique number that maps back to i
       assert.equal(new Set(given).size, new Set(texts).size);
       assert.deepEqual(addresses.map((one) => numbers.find(one)), given);
     }),
-    { seed: 1 },
   ));
 
 Deno.test("address numbers: a range excludes the network address and the IPv4 broadcast address", () => {

@@ -218,6 +218,6 @@ Deno.test("schemas: no value causes an exception, unchanged values are valid, an
       new SchemaRules(whole).check(object, undefined);
       checkSchema(whole, "schema");
     }),
-    { seed: 11, numRuns: 400 },
+    { numRuns: 400 },
   );
 });

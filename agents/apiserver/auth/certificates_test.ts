@@ -81,7 +81,7 @@ Deno.test("certificates: random requests are encoded as by the library, and read
   const property = fc.asyncProperty(requests, async (request) => {
     assert.deepEqual(readCertificate(await assertIssues(authority, request)).names, request.names);
   });
-  await fc.assert(property, { seed: 1, numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });
 
 async function authorityOf(keys: Record<"privateKey" | "publicKey", KeyObject>): Promise<PemPair> {

@@ -73,5 +73,5 @@ Deno.test("the result for a text does not depend on the pods that were read befo
     assert.equal(JSON.stringify(results), JSON.stringify(alone));
     assert(results.every((result) => isDeeplyFrozen(result?.object)));
   });
-  fc.assert(property, { seed: 1, numRuns: 1500 });
+  fc.assert(property, { numRuns: 1500 });
 });

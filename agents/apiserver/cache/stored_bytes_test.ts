@@ -151,6 +151,5 @@ Deno.test("stored bytes: managed fields are inserted where JSON.stringify has th
       const expected = JSON.stringify(draft);
       assert.equal(new TextDecoder().decode(encodeStored(draft).value), expected);
     }),
-    { seed: 1 },
   );
 });

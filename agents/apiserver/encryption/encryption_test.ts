@@ -73,7 +73,7 @@ Deno.test("encryption: a value is decrypted only with the same key and at the sa
         assert.equal(aesCbc(key).decrypt(encrypted.subarray(0, 17), place), null);
       }
     }),
-    { numRuns: 50, seed: 3 },
+    { numRuns: 50 },
   );
 });
 

@@ -121,7 +121,7 @@ Deno.test("fair queue: running and waiting requests match a simple model", () =>
         if (waiting.length > 0) assert(running.length > 0, "somebody waits for nobody");
       });
     }),
-    { numRuns: 300, seed: 11 },
+    { numRuns: 300 },
   );
 });
 

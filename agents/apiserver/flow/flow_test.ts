@@ -98,7 +98,7 @@ Deno.test("priority levels: lent seats stay within limits, keep their sum, and f
         assert(Math.abs(sum - total) <= bounds.length, `${sum} of ${total}`);
       }
     }),
-    { numRuns: 200, seed: 5 },
+    { numRuns: 200 },
   );
   const busy = bounds.map(({ name }) => {
     const seats = name === "global-default" ? 300 : 0;

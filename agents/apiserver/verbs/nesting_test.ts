@@ -189,7 +189,7 @@ Deno.test("nesting: a folded part is its JSON", () => {
     const text = JSON.stringify([value]);
     assert.equal(foldDeepParts(JSON.parse(text), 0), text);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  fc.assert(property, { numRuns: 300 });
 });
 
 apiTest("nesting: levels that a mutating webhook adds are rejected", async (api) => {

@@ -283,7 +283,5 @@ Deno.test("a draft arrives at the main thread unchanged, whichever parts are sha
     assert.equal(JSON.stringify(parsed), JSON.stringify(draft));
     for (const field of keeps) assert(parsed[field] === draft[field]);
   };
-  fc.assert(fc.property(drafts, fc.subarray(["spec", "status"]), fc.boolean(), check), {
-    seed: 28,
-  });
+  fc.assert(fc.property(drafts, fc.subarray(["spec", "status"]), fc.boolean(), check));
 });

@@ -20,7 +20,7 @@ Deno.test("managedFields are removed from the text, regardless of its strings", 
       delete object.metadata.managedFields;
       assert.equal(cut, JSON.stringify(object));
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 
@@ -52,6 +52,6 @@ Deno.test("events are the same however their bytes are split, with and without a
       }
       assert.deepEqual(read, events);
     }),
-    { seed: 1, numRuns: 300 },
+    { numRuns: 300 },
   );
 });

@@ -209,7 +209,7 @@ Deno.test("deployment: scaling during a rollout is proportional", () => {
         assert.equal(askedOf(sets), before);
       },
     ),
-    { seed: 11, numRuns: 200 },
+    { numRuns: 200 },
   );
 });
 

@@ -301,7 +301,7 @@ Deno.test("stateful sets keep their guarantees in random histories", () => {
   });
   fc.assert(
     fc.property(fields, steps, (spec, history) => new StatefulHistory(spec).play(history)),
-    { seed: 7, numRuns: 100 },
+    { numRuns: 100 },
   );
 });
 
@@ -314,6 +314,6 @@ Deno.test("daemon sets keep their guarantees in random histories", () => {
   );
   fc.assert(
     fc.property(limits, steps, (limit, history) => new DaemonHistory(limit).play(history)),
-    { seed: 7, numRuns: 100 },
+    { numRuns: 100 },
   );
 });

@@ -29,7 +29,7 @@ Deno.test("index sets: operations give the same results as those of a Set", () =
       const missing = range.filter((index) => index < below && !left.includes(index));
       assert.deepEqual(firstMissing(a, { most: 3, below }), missing.slice(0, 3));
     }),
-    { numRuns: 200, seed: 3 },
+    { numRuns: 200 },
   );
 });
 

@@ -193,5 +193,5 @@ async function live({ isIndexed, steps, ...spec }: History): Promise<void> {
 }
 
 Deno.test("jobs: counts are exact in spite of crashes, delays and failed writes", async () => {
-  await fc.assert(fc.asyncProperty(historyOf, live), { numRuns: 60, seed: 11 });
+  await fc.assert(fc.asyncProperty(historyOf, live), { numRuns: 60 });
 });

@@ -50,7 +50,7 @@ Deno.test("an allocated block never overlaps an occupied range of any size", () 
         }
       },
     ),
-    { seed: 7, numRuns: 200 },
+    { numRuns: 200 },
   );
 });
 

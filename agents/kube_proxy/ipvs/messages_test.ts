@@ -109,7 +109,7 @@ Deno.test("encoded services and destinations are decoded unchanged", () => {
       const state = decodeDestination(message)!;
       assert.deepEqual({ ...state, ...destination }, state);
     }),
-    { seed: 7, numRuns: 300 },
+    { numRuns: 300 },
   );
 });
 

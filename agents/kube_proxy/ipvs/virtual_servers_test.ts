@@ -212,6 +212,6 @@ Deno.test("after any changes and a restart, IPVS has the same state as after a f
         new Map([...servers].sort().map(([key, { service }]) => [key, service]));
       assert.deepEqual(options(kernel), options(anew));
     }),
-    { seed: 7, numRuns: 300 },
+    { numRuns: 300 },
   );
 });

@@ -234,7 +234,7 @@ Deno.test("after any changes the kernel has the same rules as after a full sync"
       anew.play(commandsOf(new Ruleset(4), new Map(changes)));
       assert.deepEqual(kernel.used(), anew.used());
     }),
-    { seed: 7, numRuns: 300 },
+    { numRuns: 300 },
   );
 });
 

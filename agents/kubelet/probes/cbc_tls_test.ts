@@ -72,6 +72,6 @@ Deno.test("an invalid record of the server ends the handshake with an error", as
       };
       await assert.rejects(openCbcTls(stream, null), Error);
     }),
-    { seed: 1, numRuns: 300 },
+    { numRuns: 300 },
   );
 });

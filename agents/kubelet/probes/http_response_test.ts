@@ -79,7 +79,7 @@ Deno.test("a response is parsed equally, however it is split", async () => {
       const pieces = ends.map((end, i) => bytes.slice(ends[i - 1] ?? 0, end));
       assert.equal(await outcomeOf(pieces), outcome);
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 

@@ -73,7 +73,7 @@ Deno.test("volume files: the container sees only the last written files", async 
           assert.equal(hidden.length, 2, "the link and what it names");
         }
       })),
-    { numRuns: 40, seed: 7 },
+    { numRuns: 40 },
   );
 });
 

@@ -29,7 +29,7 @@ Deno.test("attributes of many messages: decoding returns the encoded values", ()
         assert.deepEqual(found, expected);
       }
     }),
-    { seed: 7, numRuns: 200 },
+    { numRuns: 200 },
   );
 });
 

@@ -61,7 +61,7 @@ function valueOf(table: MessageTable, message: string): fc.Arbitrary<Record<stri
   return fc.record(Object.fromEntries(fields), { requiredKeys: [] });
 }
 
-const PROPERTY = { seed: 1, numRuns: 40 };
+const PROPERTY = { numRuns: 40 };
 const [CLAIMS] = CLAIM_SERVICES.values();
 
 for (
@@ -146,7 +146,7 @@ Deno.test("random bytes are a message or an error, and nothing else", () => {
         }
       }
     }),
-    { seed: 1, numRuns: 2_000 },
+    { numRuns: 2_000 },
   );
 });
 

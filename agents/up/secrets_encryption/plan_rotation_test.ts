@@ -70,7 +70,7 @@ Deno.test("the key of every value is always available, wherever rotations are in
       }
       assert.deepEqual([...new Set(values)], [now.keys[0].name]);
     }),
-    { numRuns: 200, seed: 7 },
+    { numRuns: 200 },
   );
 });
 

@@ -22,7 +22,6 @@ Deno.test("a token is parsed unchanged, also with spaces around it, but not with
       assert.equal(parseJoinToken(text.slice(0, -1)), null);
       assert.equal(parseJoinToken(`${text}.`), null);
     }),
-    { seed: 1 },
   );
   assert.equal(parseJoinToken("abcdef.0123456789abcdef"), null);
 });

@@ -27,7 +27,6 @@ Deno.test("a name contains the time of the snapshot, to the second", () => {
       const old = file.replace(`_${cluster}`, "");
       assert.deepEqual(parseSnapshotName(old), { file: old, label, takenMillis, cluster: null });
     }),
-    { seed: 1 },
   );
   assert.equal(parseSnapshotName("notes.txt"), null);
   assert.equal(parseSnapshotName("a-20261223T120000Z.balsa.partial"), null);

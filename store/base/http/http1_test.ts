@@ -63,7 +63,7 @@ Deno.test("requests in arbitrary pieces are served in order", async () => {
       const parts = at.slice(1).map((end, i) => REQUESTS.slice(at[i], end));
       equal(await new Bench().send(...parts), whole);
     }),
-    { seed: 1, numRuns: 100 },
+    { numRuns: 100 },
   );
 });
 
@@ -123,7 +123,7 @@ Deno.test("arbitrary bytes yield a response, an error or a wait for more input",
       void bench.connection.take(bytes);
       await new Promise((resolve) => setTimeout(resolve, 0));
     }),
-    { seed: 1, numRuns: 200 },
+    { numRuns: 200 },
   );
 });
 

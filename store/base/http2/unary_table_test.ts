@@ -33,6 +33,5 @@ Deno.test("the table behaves like a Map, and reports a colliding request", () =>
         assert.equal(table.size, model.size);
       }
     }),
-    { seed: 1 },
   );
 });

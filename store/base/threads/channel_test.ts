@@ -33,7 +33,7 @@ Deno.test("messages of any length arrive whole and in order through a ring of an
         assert.deepEqual(received, steps.map(([sent]) => sent));
       },
     ),
-    { seed: 28, numRuns: 60 },
+    { numRuns: 60 },
   ));
 
 function workerOf(source: string): Worker {

@@ -11,7 +11,6 @@ x509.cryptoProvider.set(crypto);
 
 const HOUR = 3_600_000;
 const NOW = Date.UTC(2030, 0, 1);
-const SEED = 5280;
 const P256 = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const RSA = { modulusLength: 2048, publicExponent: Uint8Array.of(1, 0, 1) };
 const CA = new x509.BasicConstraintsExtension(true, undefined, true);
@@ -187,7 +186,7 @@ Deno.test("certificate chain: names are read exactly, whatever their characters"
       assert(verdict.kind === "verified");
       assert.deepEqual([verdict.commonName, verdict.organizations], [commonName, organizations]);
     }),
-    { seed: SEED, numRuns: 40 },
+    { numRuns: 40 },
   );
 });
 
@@ -201,7 +200,7 @@ Deno.test("certificate chain: any change of a certificate's bytes is rejected", 
       fc.pre(changed.toHex() !== der.toHex());
       assert.equal(verify([changed], by).kind, "rejected");
     }),
-    { seed: SEED, numRuns: 1_000 },
+    { numRuns: 1_000 },
   );
   // The signature is still valid with a longer form of the length, or with more bytes at the end.
   const longer = Uint8Array.of(der[0], der[1] + 1, 0, ...der.subarray(2));

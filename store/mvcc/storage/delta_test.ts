@@ -30,7 +30,7 @@ Deno.test("a delta restores its bytes, and grows only with the edits", () => {
       const most = edits.reduce((sum, { added }) => sum + added + 200, 100);
       if (kinds === 256) assert.ok(delta.length <= most, `${delta.length} of ${most}`);
     }),
-    { numRuns: 400, seed: 20261226 },
+    { numRuns: 400 },
   );
 });
 

@@ -106,7 +106,7 @@ Deno.test("the order of many keys is that of a sorted list", () => {
       strain.compact();
       strain.check(touched);
     }),
-    { numRuns: 60, seed: 20240602 },
+    { numRuns: 60 },
   );
 });
 

@@ -134,7 +134,7 @@ memberTest("RangeStream returns the same as Range", async ({ local, remote }) =>
   const isSame = fc.asyncProperty(request, async (one) => {
     assert.deepEqual(await remote.rangeStream!(one), await remote.range(one));
   });
-  await fc.assert(isSame, { seed: 37, numRuns: 150 });
+  await fc.assert(isSame, { numRuns: 150 });
 });
 
 memberTest("RangeStream reads one revision, unless that is compacted", async (served) => {

@@ -51,7 +51,7 @@ Deno.test("messages round-trip", () => {
           message,
         );
       }),
-      { seed: 1, numRuns: 100 },
+      { numRuns: 100 },
     );
   }
 });
@@ -102,7 +102,6 @@ Deno.test("splits a stream of objects at their boundaries", () => {
       }
       deepEqual([seen, splitter.rest], [objects, "rest"]);
     }),
-    { seed: 1 },
   );
   equal(new JsonSplitter(10).push(bytes.subarray(0, 9), () => {}), true);
   equal(

@@ -16,7 +16,7 @@ import {
 import { parseLabels, readName } from "./name.ts";
 import { answersOf, decodeReply, encodeQuestion, encodeReply } from "./reply.ts";
 
-const SEED = { seed: 20260401, numRuns: 300 };
+const RUNS = { numRuns: 300 };
 
 function queryOf(name: string, type: number = TYPE.A, edns: Query["edns"] = null): Query {
   return {
@@ -78,7 +78,7 @@ Deno.test("records with compressed names are decoded unchanged", () => {
       const reply = decodeReply(bytes, query.id, query);
       assert.deepEqual(answersOf(reply!), written);
     }),
-    SEED,
+    RUNS,
   );
 });
 
@@ -93,7 +93,7 @@ Deno.test("a response is never longer than the client's limit, and is marked as 
       assert.deepEqual(kept, written.slice(0, kept.length));
       assert.equal(reply.isTruncated, kept.length < written.length);
     }),
-    SEED,
+    RUNS,
   );
 });
 
@@ -129,7 +129,7 @@ Deno.test("no sequence of bytes makes the decoder throw an error or loop forever
         encodeReply(reply, query, { ageSeconds: 1, leastSeconds: 0, limitBytes: 512 });
       }
     }),
-    { ...SEED, numRuns: 3_000 },
+    { ...RUNS, numRuns: 3_000 },
   );
 });
 

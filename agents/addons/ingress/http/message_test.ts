@@ -13,7 +13,7 @@ Deno.test("the blank line is found at the same position as with indexOf", () => 
       const text = parts.join("");
       assert.equal(findBlankLine(bytesOf(text)), text.indexOf("\r\n\r\n"));
     }),
-    { seed: 1, numRuns: 2_000 },
+    { numRuns: 2_000 },
   );
 });
 
@@ -28,7 +28,7 @@ Deno.test("the head of a response ends at the first blank line, with CRLF or LF"
       assert.equal(found?.bytes, end.index + end[0].length);
       assert.equal(found.text, text.slice(0, end.index).replace(/\r?\n/g, "\r\n"));
     }),
-    { seed: 1, numRuns: 5_000 },
+    { numRuns: 5_000 },
   );
 });
 
@@ -44,7 +44,7 @@ Deno.test("a formatted head is parsed unchanged", () => {
       const { head } = parseRequest(text.slice(0, -4)) ?? assert.fail(text);
       assert.deepEqual([head.target, head.authority, head.fields], [path, "a.example:80", fields]);
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 
@@ -62,7 +62,7 @@ Deno.test("any input results in a request without line breaks in its fields, or 
       const names = fields.filter((_, i) => i % 2 === 0);
       assert(!names.includes("content-length") || !names.includes("transfer-encoding"));
     }),
-    { seed: 1, numRuns: 5_000 },
+    { numRuns: 5_000 },
   );
 });
 

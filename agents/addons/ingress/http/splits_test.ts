@@ -85,7 +85,7 @@ Deno.test("requests are parsed equally, however they are split", async () => {
       for (let i = 0; i < 50 && seen.length < given.length; i++) await Promise.resolve();
       assert.deepEqual(seen, given.map(([body], i) => `/${i} ${body}`));
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 
@@ -120,6 +120,6 @@ Deno.test("responses are parsed equally, however they are split", async () => {
       assert.equal(seen, `200 ${body} end`);
       assert(isFree);
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });

@@ -29,7 +29,7 @@ Deno.test("the server name is found after the last byte, however the records are
     assert.deepEqual(readClientHello(bytes), FOUND);
     assert.equal(readClientHello(bytes.subarray(0, cut % bytes.length)).kind, "incomplete");
   });
-  fc.assert(isFound, { seed: 17 });
+  fc.assert(isFound);
 });
 
 Deno.test("other protocols, damaged and oversized ClientHellos are rejected or read safely", () => {
@@ -45,5 +45,5 @@ Deno.test("other protocols, damaged and oversized ClientHellos are rejected or r
     const hello = readClientHello(bytes);
     return hello.kind !== "name" || hello.name.length < bytes.length;
   });
-  fc.assert(isSafe, { seed: 17, numRuns: 2000 });
+  fc.assert(isSafe, { numRuns: 2000 });
 });

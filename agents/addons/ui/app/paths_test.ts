@@ -25,7 +25,7 @@ Deno.test("the path of an object reaches the server with its namespace and name,
     const sent = decodeURIComponent(new URL(path, "https://server").pathname);
     assert.deepEqual(sent.split("/").filter(Boolean).slice(3), [namespace, "pods", name]);
   });
-  fc.assert(isKept, { seed: 1, numRuns: 2_000 });
+  fc.assert(isKept, { numRuns: 2_000 });
 });
 
 Deno.test("no action sends a request for an empty name, a dot or two dots", async () => {

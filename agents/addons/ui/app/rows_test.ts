@@ -111,7 +111,6 @@ Deno.test("pages in any order, also with known rows, give the same list as singl
       }
       assert.deepEqual(paged.shown, single.shown);
     }),
-    { seed: 1 },
   );
 });
 

@@ -47,7 +47,6 @@ Deno.test("the bytes of a port arrive without the greeting, however they are spl
       }
       assert.deepEqual([read, reader.problem], [[...bytes], "!"]);
     }),
-    { seed: 1 },
   );
 });
 

@@ -81,7 +81,7 @@ Deno.test("X.509: damaged bytes cause no exception, and truncated ones are rejec
     const start = der.slice(0, length % der.length);
     return readCertificate(start) === null && readRequestedKey(start) === null;
   });
-  fc.assert(property, { seed: 37, numRuns: 500 });
+  fc.assert(property, { numRuns: 500 });
 });
 
 Deno.test("ClusterTrustBundle: accepts only distinct CA certificates in PEM", () => {

@@ -373,7 +373,7 @@ Deno.test("update: shares the entries of unconcerned managers, with the result o
       if (old.metadata.managedFields!.includes(entries[0])) shared++;
     }
   });
-  fc.assert(property, { numRuns: 200, seed: 1 });
+  fc.assert(property, { numRuns: 200 });
   assert.ok(shared > 100, String(shared));
 });
 

@@ -25,7 +25,7 @@ Deno.test("AdmissionReview: any response is parsed or reported as malformed", ()
         "number",
       ]);
     }),
-    { numRuns: 300, seed: 7 },
+    { numRuns: 300 },
   );
 });
 

@@ -57,6 +57,6 @@ Deno.test("binding index: finds the same bindings as a full search, after any ch
         }
       });
     }),
-    { numRuns: 150, seed: 9 },
+    { numRuns: 150 },
   );
 });

@@ -228,7 +228,7 @@ Deno.test("fuzz: changed bodies of every format", () =>
           checkResponse(response, `${method} ${url} ${type}`);
         },
       ),
-      { numRuns: 1500, seed: 36 },
+      { numRuns: 1500 },
     );
   }));
 
@@ -303,6 +303,6 @@ Deno.test("fuzz: queries, paths and headers", () =>
           assert(!LEAKS.test(response.text), `${method} ${url}: ${response.text}`);
         },
       ),
-      { numRuns: 1500, seed: 37 },
+      { numRuns: 1500 },
     );
   }));

@@ -45,7 +45,7 @@ Deno.test("lists in chunks: the bytes equal those of one encoding", () => {
         assert.equal(decode(joinBytes(pieces)), decode(expected), JSON.stringify(of));
       }
     }),
-    { numRuns: 300, seed: 5 },
+    { numRuns: 300 },
   );
 });
 

@@ -60,7 +60,7 @@ Deno.test("proxy: a page's links are rewritten at any chunk boundary, but not in
     fc.property(fc.array(fc.nat(bytes.length), { maxLength: 12 }), (cuts) => {
       assert.equal(passed(bytes, cuts), expected);
     }),
-    { seed: 5, numRuns: 300 },
+    { numRuns: 300 },
   );
 });
 
@@ -70,7 +70,7 @@ Deno.test("proxy: other bytes than HTML are unchanged and not delayed", () => {
       const text = new TextDecoder("latin1").decode(bytes);
       assert.equal(passed(bytes, cuts.filter((cut) => cut <= bytes.length)), text);
     }),
-    { seed: 6, numRuns: 300 },
+    { numRuns: 300 },
   );
   const links = new PageLinks(PLACE);
   const endless = new TextEncoder().encode(`<a x="${"y".repeat(70_000)}`);

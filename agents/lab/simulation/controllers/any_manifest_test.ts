@@ -62,6 +62,6 @@ Deno.test("a manifest with random values is read, or skipped with a reason", () 
       const read = fromObjects(found);
       return [...skipped, ...read.skipped].every(({ reason }) => reason !== "");
     }),
-    { numRuns: 2_000, seed: 1 },
+    { numRuns: 2_000 },
   );
 });

@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { ObjectSplitter } from "./json_objects.ts";
 import { readTable, type TableLayout } from "./table.ts";
 
-const SEEDED = { seed: 42, numRuns: 100 };
+const RUNS = { numRuns: 100 };
 
 function split(text: string): { objects: unknown[]; isOpen: boolean } {
   const splitter = new ObjectSplitter();
@@ -36,7 +36,7 @@ Deno.test("objects are found one per line, spread over several lines, and in lis
       assert.deepEqual(split(JSON.stringify(objects)), expected);
       assert.deepEqual(split(JSON.stringify(objects, null, 4)), expected);
     }),
-    SEEDED,
+    RUNS,
   );
 });
 
@@ -94,7 +94,7 @@ Deno.test("rows are read equally with any separator, title, order and quotes", a
           assert.deepEqual(read, rows.map((it) => ({ ...it, id: it.id.trim() })));
         },
       ),
-      SEEDED,
+      RUNS,
     );
   } finally {
     await Deno.remove(file);

@@ -63,7 +63,7 @@ Deno.test("a listing contains every key unchanged", () => {
         next: null,
       });
     }),
-    { numRuns: 100, seed: 5 },
+    { numRuns: 100 },
   );
   const more = "<NextContinuationToken>a&amp;b==</NextContinuationToken>";
   assert.equal(parseListing(more).next, "a&b==");

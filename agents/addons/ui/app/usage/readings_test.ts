@@ -42,7 +42,6 @@ Deno.test("the text of a label is never read as another label or a value", () =>
       assert.deepEqual(readMetrics(line(OF), WEB, 1), { memory: [1, bytes] });
       assert.deepEqual(readMetrics(line('namespace="shop",pod="db"'), WEB, 1), {});
     }),
-    { seed: 1 },
   );
 });
 
