@@ -210,7 +210,11 @@ export class Proxy {
       maxBodyBytes: policy.maxBodyBytes ?? Infinity,
       answer: (head, address) => responseOf(head, { request, route, chosen, address, preferred }),
       failed: (status, reason) => {
-        this.#parts.log("no answer", { route: route.owner, service: name, reason });
+        this.#parts.log("no response from the backend", {
+          route: route.owner,
+          service: name,
+          reason,
+        });
         this.#answer(request, status, "the backend did not respond");
       },
       tooLarge: () => this.#answer(request, 413, "the body is too large"),

@@ -161,7 +161,7 @@ Deno.test("resource metrics are served over HTTPS to authorized clients, and sim
     await assert.rejects(kubelets.resourceMetrics("n1", { metadata: {} }), {
       message: /simulated/,
     });
-    await assert.rejects(kubelets.resourceMetrics("n1", null), { message: /not there/ });
+    await assert.rejects(kubelets.resourceMetrics("n1", null), { message: /not found/ });
   }));
 
 Deno.test("exec forwards input, output and exit code", () =>

@@ -68,7 +68,7 @@ for (const [what, all, expected] of PROBLEMS) {
 Deno.test("the output of getsubids must contain exactly one range", () => {
   assert.deepEqual(parseSubordinateIds("0: kubelet 65536 7208960\n"), units(1, 110));
   for (const text of ["", "0: kubelet 1 2\n1: kubelet 5 6\n", "0: kubelet x 2"]) {
-    assert.throws(() => parseSubordinateIds(text), /must name one range/);
+    assert.throws(() => parseSubordinateIds(text), /must print one range/);
   }
 });
 

@@ -76,7 +76,7 @@ async function join(client: Socket, route: StreamRoute, parts: StreamParts): Pro
   client.allowHalfOpen = true;
   client.on("error", () => client.destroy());
   const backend = await dial(route, parts).catch((error: Error) =>
-    parts.log("no answer", { route: route.owner, reason: error.message })
+    parts.log("no response from the backend", { route: route.owner, reason: error.message })
   );
   if (!backend || client.destroyed) {
     backend?.destroy();
