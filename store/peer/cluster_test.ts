@@ -63,7 +63,7 @@ async function putPatiently(one: OpenedMember, key: string): Promise<void> {
   throw new Error(`${key} was never written: ${tried.join(", ")}`);
 }
 
-Deno.test("[alone] writes on their way to a leader that goes are taken by the next, once", async () => {
+Deno.test("[alone] writes in flight to a lost leader are applied once by the next", async () => {
   const ports = freePorts(3);
   const members = await Promise.all(
     NAMES.map((_, i) => startMember(i, ports, new FakeDisk(), { requestTimeoutMillis: 10_000 })),
@@ -85,7 +85,7 @@ Deno.test("[alone] writes on their way to a leader that goes are taken by the ne
   await Promise.all([one.close(), other.close()]);
 });
 
-Deno.test("[alone] a member that comes back at another address is led, and gets what it missed", async () => {
+Deno.test("[alone] a member that returns at another address catches up", async () => {
   const [ports, [moved]] = [freePorts(3), freePorts(1)];
   const disks = NAMES.map(() => new FakeDisk());
   const start = (i: number) => startMember(i, ports, disks[i]);
@@ -150,7 +150,7 @@ Deno.test("[alone] a member that was away follows a leader that joined meanwhile
   await Promise.all([a, b, d, again].map((one) => one.close()));
 });
 
-Deno.test("[alone] a member that was removed while it was away ends once another member says so", async () => {
+Deno.test("[alone] a member that was removed while offline exits when another member reports it", async () => {
   const ports = freePorts(3);
   const disks = NAMES.map(() => new FakeDisk());
   const [a, b, c] = await Promise.all(

@@ -114,7 +114,7 @@ export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: Te
     assert.equal(await kubectl.ok(image), "registry.example/web:1");
   });
 
-  await test.step("cordon keeps pods away and says why", async () => {
+  await test.step("cordon keeps pods off a node, with the reason", async () => {
     for (const node of lines(await kubectl.ok("get nodes -o name"))) {
       await kubectl.ok(`cordon ${node}`);
     }
@@ -130,7 +130,7 @@ export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: Te
     await kubectl.ok("delete pod lonely");
   });
 
-  await test.step("namespaces come and go with what they hold", async () => {
+  await test.step("namespaces are created, and deleted with their contents", async () => {
     await kubectl.ok("create namespace crowd");
     await kubectl.until("get serviceaccount default -n crowd -o name", (text) => text !== "");
     await kubectl.ok("create deployment busy --image=registry.example/x:1 -n crowd");
@@ -146,7 +146,7 @@ export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: Te
     await kubectl.until("get replicasets,pods -o name", (text) => text.trim() === "");
   });
 
-  await test.step("bad input is refused with the right words", async () => {
+  await test.step("invalid input is rejected with the right message", async () => {
     const configMap = (more: string) => `apiVersion: v1\nkind: ConfigMap\nmetadata: ${more}\n`;
     assert.match(
       await kubectl.refused("create -f -", configMap("{name: x}\nbogus: 1")),

@@ -109,7 +109,7 @@ export async function checkNode(t: Deno.TestContext, node: CheckedNode): Promise
       const text = await kubectl("logs files");
       assert.match(text, /^hello from a fileLinux version .*"colour":"red".*\/data\n$/s);
     });
-    await t.step("the Service kube-dns answers, also after a user deleted it", async () => {
+    await t.step("the Service kube-dns responds, also after a user deleted it", async () => {
       const name = "kube-dns.kube-system.svc.cluster.local";
       const ask = () =>
         kubectl(`exec files -- busybox nslookup ${name} 10.96.0.10`).then(
@@ -156,8 +156,8 @@ export async function checkUp(
   const kubectl = kubectlOn("node", kubeconfig);
   await kubectl("apply -f -", TALKER);
   await kubectl("wait --for=condition=Ready pod/talker --timeout=30s");
-  await t.step("log collectors and device plugins find what they look for", checkUsualPlaces);
-  await t.step("balsa cleanup removes what up left", () => checkCleanup(machines, way));
+  await t.step("log collectors and device plugins find their usual directories", checkUsualPlaces);
+  await t.step("balsa cleanup removes the leftovers of up", () => checkCleanup(machines, way));
 }
 
 const TALKER = JSON.stringify({

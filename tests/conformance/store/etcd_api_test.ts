@@ -54,8 +54,9 @@ for (const kind of SERVERS) {
           for (const [name, check] of Object.entries(CASES)) {
             await test.step(name, () => check(store));
           }
-          await test.step("refusals, status and words", () => checkRefusals(store, member));
-          await test.step("refusals while auth is enabled", () => checkAuthRefusals(member));
+          await test.step("rejections have etcd's status and message", () =>
+            checkRefusals(store, member));
+          await test.step("denials while auth is enabled", () => checkAuthRefusals(member));
         } finally {
           await store.close();
           await member.stop();

@@ -81,11 +81,13 @@ for (const kind of SERVERS) {
       withDirectory(async (directory) => {
         const member = await startAlone(kind, join(directory, "data"));
         try {
-          await test.step("each answer has its status and fields", () => checkCases(member));
-          await test.step("a watch goes on after its request", () => checkWatch(member));
+          await test.step("each response has its status and fields", () => checkCases(member));
+          await test.step("a watch continues after its request", () => checkWatch(member));
           await test.step("a lock waits for its turn", () => checkLock(member));
-          await test.step("an election hears its leaders", () => checkElection(member));
-          await test.step("browsers may ask, and users show a token", () => checkAccess(member));
+          await test.step("an election's observer receives each leader", () =>
+            checkElection(member));
+          await test.step("browsers pass CORS, and users authenticate with a token", () =>
+            checkAccess(member));
           await test.step("gRPC health", () => checkHealth(member));
         } finally {
           await member.stop();
