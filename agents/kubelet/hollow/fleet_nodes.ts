@@ -4,7 +4,7 @@
  */
 import type { KubeObject } from "../../api/meta.ts";
 import { leases, nodes } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
+import { ApiError, badRequest } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import type { Change } from "../../client/informer.ts";
 import { type Cancel, type Clock, sleep } from "../../machine/clock.ts";
@@ -302,7 +302,7 @@ export class FleetNodes {
       onResumed(node);
     } else if (holder !== null && holder !== before) {
       const advice = "--hollow-kwok=false leaves all of KWOK's nodes to it";
-      onFailure(node.name, new Error(`left to ${holder}, which holds its Lease; ${advice}`));
+      onFailure(node.name, badRequest(`left to ${holder}, which holds its Lease; ${advice}`));
     }
   }
 

@@ -407,6 +407,23 @@ spec:
   await hollow.stop();
 });
 
+Deno.test("hollow: a stage that starts to match competes with the one that an object waits for", async () => {
+  const stage = (name: string, more: string) =>
+    `kind: Stage\nspec: {resourceRef: {kind: Node}, ${more}, steps: [{event: {reason: ${name}}}]}\n`;
+  const { stages } = parseKwokObjects(
+    stage("Heartbeat", "selector: {}, delay: {durationMilliseconds: 600000}") + "---\n" +
+      stage("Failure", "selector: {matchLabels: {fails: now}}, weight: 1"),
+    { nowMillis: () => 0, random: () => 0 },
+  );
+  const { api, client, clock, hollow } = await world({ nodes: 1, stages });
+  await clock.advance(1_000);
+  const body = { metadata: { labels: { fails: "now" } } };
+  await client.patch(nodes, { name: "hollow-0" }, { type: "application/merge-patch+json", body });
+  await clock.advance(10);
+  assert.deepEqual(api.all("events").map(({ reason }) => reason), ["Failure"]);
+  await hollow.stop();
+});
+
 Deno.test("hollow: every node records Events unless their number is limited", async () => {
   for (const [eventNodes, wanted] of [[undefined, 12], [2, 2], [0, 0]]) {
     const limit = eventNodes === undefined ? {} : { eventNodes };

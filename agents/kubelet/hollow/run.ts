@@ -5,7 +5,7 @@
 import { isServerPod } from "../../api/kinds/pod/server_pods.ts";
 import { events, nodes, pods } from "../../api/resources.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { ApiError, internalError } from "../../api/status.ts";
+import { ApiError, badRequest, internalError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { type Clock, within } from "../../machine/clock.ts";
 import { EventRecorder } from "../../runtime/events.ts";
@@ -231,7 +231,7 @@ class Fleet {
   #reject(about: KubeObject, problem: string): void {
     const message = `ignoring ${about.kind} ${problem}`;
     this.#recorder.record({ about, type: "Warning", reason: "Unsupported", message });
-    this.#onFailure("KWOK", new Error(message));
+    this.#onFailure("KWOK", badRequest(message));
   }
 
   #resume({ name }: HollowNode): void {

@@ -22,11 +22,18 @@ interface Player {
  */
 export type Played = "default" | "done" | number;
 
+interface Due {
+  readonly stage: Stage;
+  readonly atMillis: number;
+  /** The stages that it was chosen from. */
+  readonly among: readonly Stage[];
+}
+
 export class StagePlayer {
   readonly #player: Player;
   #stages: readonly Stage[] = [];
   /** Chosen stages that wait for their time, by the object's uid. */
-  readonly #due = new Map<string, { readonly stage: Stage; readonly atMillis: number }>();
+  readonly #due = new Map<string, Due>();
   /** Objects that have stages: the default behaviour would contradict them. */
   readonly #played = new Set<string>();
 
@@ -35,14 +42,13 @@ export class StagePlayer {
   }
 
   /**
-   * Replaces the stages. Objects that wait for a stage that remains keep their time.
+   * Replaces the stages.
    * @returns true if those of this player's kind have changed
    */
   setStages(all: readonly Stage[]): boolean {
     const before = this.#stages;
     this.#stages = all.filter(({ target }) => target === this.#player.resource.kind);
-    return before.length !== this.#stages.length ||
-      before.some((stage) => !this.#stages.includes(stage));
+    return !areSame(before, this.#stages);
   }
 
   get isIdle(): boolean {
@@ -67,11 +73,11 @@ export class StagePlayer {
   /** Errors: rejects with ApiError. */
   async play(pod: KubeObject, facts: TemplateFacts): Promise<Played> {
     const { clock } = this.#player;
-    const stages = this.#stages;
+    const among = this.#stages.filter((stage) => matchesStage(pod, stage));
     const uid = pod.metadata.uid!;
     let due = this.#due.get(uid);
-    if (due === undefined || !stages.includes(due.stage) || !matchesStage(pod, due.stage)) {
-      const stage = chooseStage(pod, stages, clock.random());
+    if (due === undefined || !areSame(due.among, among)) {
+      const stage = chooseStage(pod, among, clock.random());
       if (stage === null) {
         this.#due.delete(uid);
         const isLeaving = pod.metadata.deletionTimestamp !== undefined;
@@ -79,7 +85,8 @@ export class StagePlayer {
       }
       const { nowMillis } = facts;
       const wait = delayOf(pod, stage, { nowMillis, chance: clock.random() });
-      this.#due.set(uid, due = { stage, atMillis: nowMillis + wait });
+      const atMillis = stage === due?.stage ? due.atMillis : nowMillis + wait;
+      this.#due.set(uid, due = { stage, atMillis, among });
     }
     const left = due.atMillis - facts.nowMillis;
     if (left > 0) return left;
@@ -118,4 +125,8 @@ export class StagePlayer {
       }
     }
   }
+}
+
+function areSame(some: readonly Stage[], others: readonly Stage[]): boolean {
+  return some.length === others.length && some.every((stage) => others.includes(stage));
 }
