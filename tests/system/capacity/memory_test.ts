@@ -18,7 +18,8 @@ import {
 } from "./loads.ts";
 
 const NEEDS = ["root", "kubectl-1.36", "curl"] as const;
-const FLAGS = [...HOLLOW, "--hollow-nodes", "120"];
+/** Few Events, so that pods fill the memory, and their deletion frees it. */
+const FLAGS = [...HOLLOW, "--hollow-nodes", "120", "--hollow-event-nodes", "10"];
 const SLOW = { timeoutMillis: 180_000 };
 
 /** Opens a watch of ConfigMaps that is never read. */
