@@ -38,8 +38,8 @@ export { type Restored, type RestoreOptions, restoreSnapshot } from "./member/re
  * const key = new TextEncoder().encode("greeting");
  * const value = new TextEncoder().encode("hello");
  * await store.put({ kind: "put", key, value });
- * const answer = await store.range({ kind: "range", key });
- * if (answer.kind !== "range" || answer.count !== 1) throw new Error("not found");
+ * const response = await store.range({ kind: "range", key });
+ * if (response.kind !== "range" || response.count !== 1) throw new Error("not found");
  * await store.close();
  * await Deno.remove(dataDirectory, { recursive: true });
  * ```

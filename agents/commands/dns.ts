@@ -11,7 +11,7 @@ export const command = defineCommand({
     "machines.",
   sections: {
     "Cluster": CONNECTION_FLAGS,
-    "Answers": DNS_FLAGS,
+    "Serving": DNS_FLAGS,
     "Health and metrics": DNS_HEALTH_FLAGS,
   },
   async run(flags) {

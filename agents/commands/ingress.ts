@@ -10,7 +10,7 @@ export const command = defineCommand({
     "has its own ingress proxy if it runs pods; this command is for other machines.",
   sections: {
     "Cluster": CONNECTION_FLAGS,
-    "Answers": INGRESS_FLAGS,
+    "Serving": INGRESS_FLAGS,
     "Health and metrics": INGRESS_HEALTH_FLAGS,
   },
   async run(flags) {

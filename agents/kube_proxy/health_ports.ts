@@ -68,7 +68,7 @@ export class ServiceHealthPorts {
     await known?.server.close();
     if (health === null) return;
     try {
-      const server = servePort({ hostname: null, port: health.port }, () => this.#answer(service));
+      const server = servePort({ hostname: null, port: health.port }, () => this.#respond(service));
       this.#open.set(key, { health, server });
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
@@ -84,7 +84,7 @@ export class ServiceHealthPorts {
     await Promise.all(all.map(({ server }) => server.close()));
   }
 
-  #answer(service: KubeObject): Response {
+  #respond(service: KubeObject): Response {
     const localEndpoints = this.#open.get(objectKey(service))?.health.localEndpoints ?? 0;
     const serviceProxyHealthy = this.#isHealthy();
     const { namespace, name } = service.metadata;

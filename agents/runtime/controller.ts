@@ -124,11 +124,11 @@ export type Write =
  * A call with effects, such as a signature or a cloud's load balancer, and a function for the next
  * actions. `next` is as pure as the plan.
  */
-export interface Call<Request = unknown, Answer = unknown> {
+export interface Call<Request = unknown, Result = unknown> {
   readonly kind: "call";
   /** For the controller's `call`. */
   readonly request: Request;
-  next(response: Answer): readonly Action[];
+  next(response: Result): readonly Action[];
 }
 
 /** Performed in order; the first failure ends the performance. */

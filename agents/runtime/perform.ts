@@ -68,7 +68,7 @@ export async function perform(
           await writeBatch(action.writes, action.slowStart, options);
           break;
         case "call": {
-          const outcome = await perform(action.next(await answer(action, options)), options);
+          const outcome = await perform(action.next(await performCall(action, options)), options);
           if (outcome.kind !== "done") return outcome;
           requeueMillis = least(requeueMillis, outcome.requeueMillis);
           break;
@@ -90,7 +90,7 @@ function least(left: number | undefined, right: number | undefined): number | un
 }
 
 /** Errors: throws ApiError; a failure outside of the API becomes an internal error. */
-async function answer({ request }: Call, { call, client }: PerformOptions): Promise<unknown> {
+async function performCall({ request }: Call, { call, client }: PerformOptions): Promise<unknown> {
   if (call === undefined) throw new Error("the plan calls, but its controller has no call()");
   try {
     return await call(request, client);

@@ -109,8 +109,8 @@ export function createCustomPolicy(
           filter(verdicts, { from, to }, mark) {
             for (let row = from; row < to; row++) {
               if (verdicts[row] !== 0) continue;
-              const answer = attempt(() => filter(pod, policyNode(table, row)), true);
-              if (answer !== true) verdicts[row] = (mark | reasonId(reasons, answer)) >>> 0;
+              const result = attempt(() => filter(pod, policyNode(table, row)), true);
+              if (result !== true) verdicts[row] = (mark | reasonId(reasons, result)) >>> 0;
             }
           },
           reasons: (detail) => [reasons[detail - 1]],
@@ -145,11 +145,11 @@ export function createCustomPolicy(
 /** Reasons have numbers, so that nodes can be counted by them; past a few they are one. */
 const MAX_REASONS = 50;
 
-export function reasonId(reasons: string[], answer: boolean | string): number {
-  if (typeof answer !== "string" || answer === "") return 1;
-  const known = reasons.indexOf(answer);
+export function reasonId(reasons: string[], result: boolean | string): number {
+  if (typeof result !== "string" || result === "") return 1;
+  const known = reasons.indexOf(result);
   if (known >= 0) return known + 1;
-  return reasons.length < MAX_REASONS ? reasons.push(answer) : 1;
+  return reasons.length < MAX_REASONS ? reasons.push(result) : 1;
 }
 
 export function checked(score: number): number {

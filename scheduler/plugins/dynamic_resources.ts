@@ -106,9 +106,9 @@ class NodeResults {
   }
 
   of(row: number): NodeResult {
-    let answer = this.#byRow.get(row);
-    if (answer === undefined) this.#byRow.set(row, answer = this.#ask(row));
-    return answer;
+    let result = this.#byRow.get(row);
+    if (result === undefined) this.#byRow.set(row, result = this.#ask(row));
+    return result;
   }
 
   #ask(row: number): NodeResult {
@@ -145,7 +145,7 @@ function preference(claim: ClaimRow, { devices }: Allocation): number {
   return sum;
 }
 
-function filterOf(answers: NodeResults): FilterRun {
+function filterOf(results: NodeResults): FilterRun {
   const texts: string[] = [];
   const detailOf = (reason: string) => {
     const known = texts.indexOf(reason);
@@ -156,7 +156,7 @@ function filterOf(answers: NodeResults): FilterRun {
     filter(verdicts, { from, to }, mark) {
       for (let row = from; row < to; row++) {
         if (verdicts[row] !== FEASIBLE) continue;
-        const { reason } = answers.of(row);
+        const { reason } = results.of(row);
         if (reason !== "") verdicts[row] = mark | UNRESOLVABLE | detailOf(reason);
       }
     },
@@ -171,14 +171,14 @@ function filterOf(answers: NodeResults): FilterRun {
 export function createDynamicResources(ledger: DeviceLedger, timeoutMs: number): Plugin {
   /** The last cycle, so that the score does not repeat the searches of the filter. */
   let last:
-    | { readonly cycle: Cycle; readonly wanted: Wanted; readonly answers: NodeResults }
+    | { readonly cycle: Cycle; readonly wanted: Wanted; readonly results: NodeResults }
     | null = null;
 
-  function prepare(cycle: Cycle): { wanted: Wanted; answers: NodeResults } | Rejection {
+  function prepare(cycle: Cycle): { wanted: Wanted; results: NodeResults } | Rejection {
     if (last?.cycle === cycle) return last;
     const wanted = inspect(ledger, cycle.pod, timeoutMs);
     if ("reject" in wanted) return wanted;
-    last = { cycle, wanted, answers: new NodeResults(ledger, cycle.table, wanted) };
+    last = { cycle, wanted, results: new NodeResults(ledger, cycle.table, wanted) };
     return last;
   }
 
@@ -188,13 +188,13 @@ export function createDynamicResources(ledger: DeviceLedger, timeoutMs: number):
     prepareFilter(cycle) {
       if (!ledger.isAskedBy(cycle.pod)) return null;
       const prepared = prepare(cycle);
-      return "reject" in prepared ? prepared : filterOf(prepared.answers);
+      return "reject" in prepared ? prepared : filterOf(prepared.results);
     },
     prepareScore(cycle) {
       if (cycle.spec.devices.claims.length === 0) return null;
       const prepared = prepare(cycle);
       if ("reject" in prepared) return null;
-      const { wanted: { open, allocated }, answers } = prepared;
+      const { wanted: { open, allocated }, results } = prepared;
       const claims = [...open, ...allocated.map(({ claim }) => claim)];
       if (!claims.some(({ requests }) => requests.some(({ isList }) => isList))) return null;
       const fixed = allocated.reduce((sum, it) => sum + preference(it.claim, it.allocation), 0);
@@ -204,7 +204,7 @@ export function createDynamicResources(ledger: DeviceLedger, timeoutMs: number):
         score(out, verdicts, { from, to }) {
           for (let row = from; row < to; row++) {
             if (verdicts[row] !== FEASIBLE) continue;
-            const { allocations } = answers.of(row);
+            const { allocations } = results.of(row);
             out[row] = open.reduce(
               (sum, claim, index) => sum + preference(claim, allocations[index]),
               fixed,

@@ -37,11 +37,11 @@ export function createPolicyElsewhere({ filter, score, onError }: PolicyElsewher
         local: true,
         filter(verdicts, { from, to }, mark) {
           for (const rows of batches(verdicts, from, to)) {
-            const answers = filter(pod, rows.map((row) => policyNode(table, row)));
+            const results = filter(pod, rows.map((row) => policyNode(table, row)));
             for (const [at, row] of rows.entries()) {
-              const answer = answers === null ? true : answers[at];
-              if (answer === true || answer === null) continue;
-              const reason = typeof answer === "string" ? answer : false;
+              const result = results === null ? true : results[at];
+              if (result === true || result === null) continue;
+              const reason = typeof result === "string" ? result : false;
               verdicts[row] = (mark | reasonId(reasons, reason)) >>> 0;
             }
           }
@@ -57,9 +57,9 @@ export function createPolicyElsewhere({ filter, score, onError }: PolicyElsewher
         normalise: "none",
         score(out, verdicts, { from, to }) {
           for (const rows of batches(verdicts, from, to)) {
-            const answers = score(pod, rows.map((row) => policyNode(table, row)));
+            const results = score(pod, rows.map((row) => policyNode(table, row)));
             for (const [at, row] of rows.entries()) {
-              out[row] = scoreOf(answers?.[at] ?? null, onError);
+              out[row] = scoreOf(results?.[at] ?? null, onError);
             }
           }
         },
@@ -68,10 +68,10 @@ export function createPolicyElsewhere({ filter, score, onError }: PolicyElsewher
   };
 }
 
-function scoreOf(answer: unknown, onError: (error: Error) => void): number {
-  if (answer === null) return 0;
+function scoreOf(result: unknown, onError: (error: Error) => void): number {
+  if (result === null) return 0;
   try {
-    return checked(answer as number);
+    return checked(result as number);
   } catch (error) {
     onError(error as Error);
     return 0;

@@ -103,7 +103,7 @@ export function runFirstStart(
   start: FirstStart,
   { log, network, timer }: FirstStartDeps,
 ): Promise<void> {
-  const { promise: answered, resolve } = Promise.withResolvers<void>();
+  const { promise: responded, resolve } = Promise.withResolvers<void>();
   const responses = new Map<bigint, Description>();
   const pending = new Set(start.others.map(({ id }) => id));
   let isDecided = false;
@@ -140,7 +140,7 @@ export function runFirstStart(
       unreachable: missing.flatMap(({ peerUrls }) => peerUrls),
     });
   });
-  return answered;
+  return responded;
 }
 
 /** Members that were added later show that the cluster began without this one's data. */

@@ -37,11 +37,11 @@ export async function readElsewhere(
     user: call.user,
   }, TIMEOUT_MILLIS);
   const text = await textOf(response);
-  const answer = parse(text);
-  if (response.status >= 400) throw failureOf(response.status, answer, text);
-  if (answer === undefined) throw internalError(`${line.path}: the response is not JSON`);
-  if (call.verb === "get") return { kind: "plain", object: answer, created: false };
-  return { kind: "plainList", items: answer.items ?? [], metadata: answer.metadata ?? {} };
+  const parsed = parse(text);
+  if (response.status >= 400) throw failureOf(response.status, parsed, text);
+  if (parsed === undefined) throw internalError(`${line.path}: the response is not JSON`);
+  if (call.verb === "get") return { kind: "plain", object: parsed, created: false };
+  return { kind: "plainList", items: parsed.items ?? [], metadata: parsed.metadata ?? {} };
 }
 
 async function textOf({ body }: ApiResponse): Promise<string> {

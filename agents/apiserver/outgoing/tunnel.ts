@@ -21,20 +21,20 @@ export async function joinUpgrade(
   outgoing: ClientRequest,
   end: Pick<Upgrade, "socket" | "head">,
 ): Promise<number> {
-  const answered = Promise.withResolvers<number>();
-  outgoing.on("error", answered.reject);
+  const responded = Promise.withResolvers<number>();
+  outgoing.on("error", responded.reject);
   end.socket.once("close", () => outgoing.destroy());
   outgoing.on("upgrade", (response: IncomingMessage, socket: Duplex, head: Uint8Array) => {
     end.socket.write(headText(response, rawHeaders(response)));
     if (head.length > 0) end.socket.write(Buffer.from(head));
     if (end.head.length > 0) socket.write(Buffer.from(end.head));
     join(end.socket, socket);
-    answered.resolve(response.statusCode ?? 101);
+    responded.resolve(response.statusCode ?? 101);
   });
   outgoing.on("response", (response: IncomingMessage) => {
     const { statusCode = 502 } = response;
     if (statusCode < 400) {
-      answered.reject(new Error(`invalid upgrade response: status code ${statusCode}`));
+      responded.reject(new Error(`invalid upgrade response: status code ${statusCode}`));
       return void outgoing.destroy();
     }
     const kept = answeredHeaders(response);
@@ -43,10 +43,10 @@ export async function joinUpgrade(
     end.socket.write(headText(response, [...kept, "connection", "close"]));
     response.on("error", () => end.socket.destroy());
     response.pipe(end.socket);
-    answered.resolve(statusCode);
+    responded.resolve(statusCode);
   });
   outgoing.end();
-  return await answered.promise;
+  return await responded.promise;
 }
 
 function rawHeaders({ rawHeaders: raw, headers }: IncomingMessage): string[] {

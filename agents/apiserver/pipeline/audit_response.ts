@@ -19,20 +19,20 @@ export function recordRequest(trail: AuditTrail, call: ApiCall): void {
 }
 
 /** The result of a verb, in the served version. */
-export function answeredObject(resource: Resource, answered: VerbResponse): ResponseObject {
-  switch (answered.kind) {
+export function answeredObject(resource: Resource, result: VerbResponse): ResponseObject {
+  switch (result.kind) {
     case "stored":
-      return { kind: "object", object: serve(resource, answered.stored) };
+      return { kind: "object", object: serve(resource, result.stored) };
     case "plain":
-      return { kind: "object", object: answered.object };
+      return { kind: "object", object: result.object };
     case "plainList":
     case "list": {
       const { kind } = resource;
-      const { metadata } = answered;
+      const { metadata } = result;
       const head = { kind: `${kind}List`, apiVersion: apiVersionOf(resource), metadata };
-      const items = answered.kind === "list"
-        ? answered.items.map((stored) => serve(resource, stored))
-        : answered.items;
+      const items = result.kind === "list"
+        ? result.items.map((stored) => serve(resource, stored))
+        : result.items;
       return { kind: "list", head, items };
     }
   }

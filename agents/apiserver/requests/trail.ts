@@ -110,10 +110,10 @@ export class AuditTrail {
     if (isAtLeast(this.#plan.level, "Request")) this.#requestJson = this.#format(object);
   }
 
-  /** @param answered called only if the policy requires the response */
-  responded(answered: () => ResponseObject): void {
+  /** @param getResponse called only if the policy requires the response */
+  responded(getResponse: () => ResponseObject): void {
     if (!isAtLeast(this.#plan.level, "RequestResponse")) return;
-    const made = answered();
+    const made = getResponse();
     if (made.kind === "object") {
       this.#responseJson = this.#format(made.object);
       return;

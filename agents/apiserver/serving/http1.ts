@@ -87,20 +87,20 @@ async function serve(
     head.incoming = incoming;
     head.holding = holding;
     head.user = user ?? ANONYMOUS;
-    const answer = user === null
+    const apiResponse = user === null
       ? isPlain ? refusalOf(peer) : AMBIGUOUS
       : await pipeline.handle(head);
     if (incoming !== undefined && isWorthClosing(message)) {
       response.setHeader("connection", "close");
-      if (answer.status >= 400 && answer.body.kind === "bytes") {
+      if (apiResponse.status >= 400 && apiResponse.body.kind === "bytes") {
         holding.release();
-        const { bytes } = answer.body;
-        response.writeHead(answer.status, headersWithLength(answer, bytes)).write(bytes);
+        const { bytes } = apiResponse.body;
+        response.writeHead(apiResponse.status, headersWithLength(apiResponse, bytes)).write(bytes);
         await linger(message, !isKnown(user));
         return void response.end();
       }
     }
-    const writing = write(endpoint, response, answer, holding);
+    const writing = write(endpoint, response, apiResponse, holding);
     if (writing !== undefined) await writing;
     // The rest of a short body has to be read before the next request.
     if (incoming !== undefined && !message.readableEnded) message.unpipe().resume();
@@ -125,12 +125,12 @@ async function serveUpgrade(endpoint: Endpoint, upgrade: Upgrade): Promise<void>
   const user = isAmbiguous(message) ? null : await pipeline.authenticate(head, peer);
   const holding = holdingOf(endpoint, message, user);
   try {
-    let answer: ApiResponse;
-    if (user === null) answer = isAmbiguous(message) ? AMBIGUOUS : refusalOf(peer);
-    else if (hasBody(message)) answer = BODY_OF_UPGRADE;
-    else answer = await pipeline.handle({ ...head, upgrade, holding, user });
-    if (answer.upgraded !== undefined) return;
-    const messages = webSocket.messagesOf(upgrade, answer);
+    let apiResponse: ApiResponse;
+    if (user === null) apiResponse = isAmbiguous(message) ? AMBIGUOUS : refusalOf(peer);
+    else if (hasBody(message)) apiResponse = BODY_OF_UPGRADE;
+    else apiResponse = await pipeline.handle({ ...head, upgrade, holding, user });
+    if (apiResponse.upgraded !== undefined) return;
+    const messages = webSocket.messagesOf(upgrade, apiResponse);
     if (messages !== null) {
       return await webSocket.sendMessages(endpoint, upgrade, messages, holding);
     }
@@ -140,7 +140,7 @@ async function serveUpgrade(endpoint: Endpoint, upgrade: Upgrade): Promise<void>
     response.on("finish", () => void socket.end(() => socket.destroy()));
     // `node:http` no longer passes on the events of an upgraded socket.
     socket.on("drain", () => response.emit("drain"));
-    await write(endpoint, response, answer, holding);
+    await write(endpoint, response, apiResponse, holding);
   } finally {
     holding.release();
   }
@@ -191,8 +191,8 @@ function headersWithLength(response: ApiResponse, { length }: Uint8Array): strin
     : [...headers, "content-length", String(length)];
 }
 
-function writeBytes(response: ServerResponse, answer: ApiResponse, bytes: Uint8Array): void {
-  response.writeHead(answer.status, headersWithLength(answer, bytes));
+function writeBytes(response: ServerResponse, apiResponse: ApiResponse, bytes: Uint8Array): void {
+  response.writeHead(apiResponse.status, headersWithLength(apiResponse, bytes));
   // Deno writes non-ASCII characters of a Latin-1 text as UTF-8, with two bytes each.
   if (bytes.length > TEXT_BYTES || !isAscii(bytes)) response.end(bytes);
   else response.end(Buffer.prototype.latin1Slice.call(bytes), "latin1");
@@ -202,20 +202,20 @@ function writeBytes(response: ServerResponse, answer: ApiResponse, bytes: Uint8A
 function write(
   endpoint: Endpoint,
   response: ServerResponse,
-  answer: ApiResponse,
+  apiResponse: ApiResponse,
   holding: Holding,
 ): Promise<void> | undefined {
-  const { status, body } = answer;
+  const { status, body } = apiResponse;
   if (body.kind === "bytes" && body.bytes.length <= TEXT_BYTES) {
-    writeBytes(response, answer, body.bytes);
+    writeBytes(response, apiResponse, body.bytes);
     return undefined;
   }
   const delivery = new Delivery(endpoint.overdue, holding, () => void response.destroy());
   if (body.kind === "bytes") {
-    writeBytes(response, answer, body.bytes);
+    writeBytes(response, apiResponse, body.bytes);
     return delivery.waitForRest(sent(response), body.bytes.length);
   }
-  const headers = headersOf(answer);
+  const headers = headersOf(apiResponse);
   response.statusCode = status;
   for (let i = 0; i < headers.length; i += 2) response.appendHeader(headers[i], headers[i + 1]);
   if (body.kind === "chunks") return writeChunks(endpoint, response, body, delivery);

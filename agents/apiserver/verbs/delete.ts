@@ -129,10 +129,10 @@ function deleteVersion(
   const finalizers = finalizersAfter(resource, old, options);
   const isHeld = finalizers.length > 0 || grace > 0 || resource.rules.isHeld?.(old);
   if (!isHeld) {
-    const answer = () => deletedResponse(deps.clock, resource, old);
-    if (isDryRun(options)) return answer();
+    const respond = () => deletedResponse(deps.clock, resource, old);
+    if (isDryRun(options)) return respond();
     return commitDelete(deps, { resource, current: stored }).then((revision) =>
-      revision === null ? null : answer()
+      revision === null ? null : respond()
     );
   }
   const draft = markDeleted(deps.clock, { old, grace, finalizers, resource });

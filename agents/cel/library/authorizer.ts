@@ -56,11 +56,11 @@ class Asking extends Opaque {
 
 class Decision extends Opaque {
   readonly typeName = DECISION.name;
-  constructor(readonly answer: AccessResponse) {
+  constructor(readonly response: AccessResponse) {
     super();
   }
   override equals(other: Opaque): boolean {
-    return other instanceof Decision && other.answer.allowed === this.answer.allowed;
+    return other instanceof Decision && other.response.allowed === this.response.allowed;
   }
 }
 
@@ -141,8 +141,8 @@ export const authorizers: readonly Declaration[] = [
   narrowing("labelSelector", "labelSelector"),
   member("check", [PATH_CHECK, STRING], DECISION, check, charged),
   member("check", [RESOURCE_CHECK, STRING], DECISION, check, charged),
-  member("allowed", [DECISION], BOOL, ({ answer }: Decision) => answer.allowed),
-  member("reason", [DECISION], STRING, ({ answer }: Decision) => answer.reason),
-  member("errored", [DECISION], BOOL, ({ answer }: Decision) => answer.error !== undefined),
-  member("error", [DECISION], STRING, ({ answer }: Decision) => answer.error ?? ""),
+  member("allowed", [DECISION], BOOL, ({ response }: Decision) => response.allowed),
+  member("reason", [DECISION], STRING, ({ response }: Decision) => response.reason),
+  member("errored", [DECISION], BOOL, ({ response }: Decision) => response.error !== undefined),
+  member("error", [DECISION], STRING, ({ response }: Decision) => response.error ?? ""),
 ];

@@ -36,7 +36,7 @@ export interface ExecCommand {
   readonly isInteractive: boolean;
 }
 
-const answer = z.object({
+const execCredential = z.object({
   kind: z.literal("ExecCredential"),
   apiVersion: z.string(),
   status: z.object({
@@ -109,7 +109,7 @@ export class ExecPlugin implements CredentialSource {
   #take(text: string): Credentials {
     const { command, apiVersion } = this.#exec;
     const refuse = (message: string) => new Error(`the exec plugin ${command} ${message}`);
-    const read = answer.safeParse(jsonOf(text));
+    const read = execCredential.safeParse(jsonOf(text));
     if (!read.success) throw refuse("printed no ExecCredential with a status");
     const { status } = read.data;
     if (read.data.apiVersion !== apiVersion) {

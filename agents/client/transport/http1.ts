@@ -53,25 +53,25 @@ export class Http1Transport implements Transport {
 
   async send<T>(request: TransportRequest): Promise<T> {
     const shown = await this.#credentials.current();
-    const answer = Promise.withResolvers<T>();
+    const outcome = Promise.withResolvers<T>();
     const timeoutMillis = this.#options.timeoutMillis ?? DEFAULT_TIMEOUT_MILLIS;
     const body = encodeBody(request);
     const outgoing = this.#open({ ...request, body }, shown, this.#requests, (response) => {
       readText(response).then((text) => {
         const value = parseResponse(response.statusCode ?? 0, text);
         this.#credentials.failed(value, shown);
-        if (value instanceof ApiError) answer.reject(value);
-        else answer.resolve(value as T);
-      }, answer.reject);
+        if (value instanceof ApiError) outcome.reject(value);
+        else outcome.resolve(value as T);
+      }, outcome.reject);
     });
     outgoing.setTimeout(timeoutMillis, () => {
       outgoing.destroy(new Error(`no response within ${timeoutMillis} ms`));
     });
     outgoing.on("error", (error: Error) => {
-      answer.reject(unreachable(error, this.#options.server));
+      outcome.reject(unreachable(error, this.#options.server));
     });
     outgoing.end(body);
-    return await answer.promise;
+    return await outcome.promise;
   }
 
   async watch<T extends KubeObject>(path: string, trimmer?: Trimmer): Promise<WatchStream<T>> {

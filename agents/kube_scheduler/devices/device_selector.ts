@@ -91,7 +91,7 @@ type Compiled = Program | string;
 export class DeviceSelector {
   readonly #programs = new Map<string, Compiled>();
   readonly #values = new WeakMap<DeviceRow, Record<string, unknown>>();
-  readonly #answers = new WeakMap<DeviceRow, Map<string, boolean | string>>();
+  readonly #results = new WeakMap<DeviceRow, Map<string, boolean | string>>();
 
   /** Registers the device of a row. */
   know(row: DeviceRow, device: Device): void {
@@ -99,8 +99,8 @@ export class DeviceSelector {
   }
 
   readonly matches: DeviceMatcher = (row, selector) => {
-    let responses = this.#answers.get(row);
-    if (responses === undefined) this.#answers.set(row, responses = new Map());
+    let responses = this.#results.get(row);
+    if (responses === undefined) this.#results.set(row, responses = new Map());
     let response = responses.get(selector);
     if (response === undefined) responses.set(selector, response = this.#ask(row, selector));
     return response;

@@ -12,13 +12,13 @@ const CALL = new Script("call()");
 const caller = createContext();
 
 let policy: SchedulingPolicy | null = null;
-let answers: { readonly signal: Int32Array; readonly bytes: Uint8Array } | null = null;
+let shared: { readonly signal: Int32Array; readonly bytes: Uint8Array } | null = null;
 
 scope.onmessage = async ({ data }: MessageEvent<PolicyStart | PolicyQuestion>) => {
   if (data.kind === "start") {
-    answers = { signal: new Int32Array(data.signal), bytes: new Uint8Array(data.bytes) };
+    shared = { signal: new Int32Array(data.signal), bytes: new Uint8Array(data.bytes) };
     scope.postMessage(await load(data.url));
-  } else answer(data);
+  } else respond(data);
 };
 
 /** @returns the problem of the module, "" = none */
@@ -35,8 +35,8 @@ async function load(url: string): Promise<string> {
     : "it has no default export with a function filter, score or scoreRows";
 }
 
-function answer(question: PolicyQuestion): void {
-  const { signal, bytes } = answers!;
+function respond(question: PolicyQuestion): void {
+  const { signal, bytes } = shared!;
   caller.call = () => JSON.stringify(responseOf(question));
   let text: string;
   try {

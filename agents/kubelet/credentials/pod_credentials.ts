@@ -100,11 +100,11 @@ export class PodCredentials {
     const { clock } = this.#options;
     const projection = this.#projectionOf(String(pod.metadata.uid), place);
     if (projection.issued === undefined) {
-      const answered = new Promise<void>((resolve) => projection.onResponse = resolve);
+      const responded = new Promise<void>((resolve) => projection.onResponse = resolve);
       const isNew = projection.pending === undefined;
       await this.#advance(pod, source, projection);
       if (isNew && projection.pending !== undefined) {
-        await within(clock, answered, WAIT_MILLIS);
+        await within(clock, responded, WAIT_MILLIS);
         await this.#advance(pod, source, projection);
       }
     } else if (clock.nowMillis() >= projection.issued.renewAtMillis) {

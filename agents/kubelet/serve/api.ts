@@ -51,7 +51,7 @@ export async function serveApi(
   // The client may leave at any time, also while something is written to it.
   response.on("error", () => {});
   try {
-    await answer(parts, request, response);
+    await dispatch(parts, request, response);
   } catch (error) {
     refuse(response, error);
   }
@@ -78,7 +78,7 @@ function lineOf({ url = "" }: IncomingMessage): { path: string[]; query: string 
   }
 }
 
-async function answer(
+async function dispatch(
   { admit, kubelet }: KubeletApiParts,
   request: IncomingMessage,
   response: ServerResponse,

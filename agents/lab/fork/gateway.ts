@@ -16,7 +16,7 @@ export interface ForkGateway {
 
 export function openForkGateway(source: Source): ForkGateway {
   let opening: Promise<ForkHost> | null = null;
-  const answer = async (request: ApiRequest) => {
+  const respond = async (request: ApiRequest) => {
     const host = await (opening ??= ForkHost.open(forksDirectory()));
     const read = async () => {
       const origin = await readOrigin(source);
@@ -25,7 +25,7 @@ export function openForkGateway(source: Source): ForkGateway {
     return await handleRoute(request, host, { name: null, read });
   };
   return {
-    handle: (request) => answer(request).catch(failed),
+    handle: (request) => respond(request).catch(failed),
     close: async () => await (await opening?.catch(() => null))?.close(),
   };
 }

@@ -52,7 +52,7 @@ export interface SecureListener {
 /** Errors: rejects if the port is not available or a PEM can't be read. */
 export async function listenSecurely(
   options: SecureOptions,
-  answer: (request: IncomingMessage, response: ServerResponse) => void,
+  handler: (request: IncomingMessage, response: ServerResponse) => void,
 ): Promise<SecureListener> {
   let current: Pick<SecureOptions, "certificate" | "key" | "clientCa"> = options;
   const secure = ({ certificate, key, clientCa }: typeof current) => {
@@ -67,7 +67,7 @@ export async function listenSecurely(
       rejectUnauthorized: false,
     };
   };
-  const server = createServer({ ...HANDSHAKE_LIMIT, ...secure(current) }, answer);
+  const server = createServer({ ...HANDSHAKE_LIMIT, ...secure(current) }, handler);
   verifyClients(server, { ca: current.clientCa, isRequired: false });
   limitPipelining(server);
   const change = (part: Partial<typeof current>) => {

@@ -24,7 +24,7 @@ export async function withStore<T>(
     );
   }
   const own = { endpoints: [`unix://${socket}`] };
-  if (await answers(socket)) return await use(own);
+  if (await isResponding(socket)) return await use(own);
   const dataDirectory = join(dataDir, "store");
   const isThere = await Deno.stat(dataDirectory).then(() => true, () => false);
   if (!isThere) {
@@ -48,7 +48,7 @@ export async function withStore<T>(
   }
 }
 
-async function answers(socket: string): Promise<boolean> {
+async function isResponding(socket: string): Promise<boolean> {
   try {
     (await Deno.connect({ transport: "unix", path: socket })).close();
     return true;

@@ -136,9 +136,9 @@ export class EtcdApi implements MemberApi {
 
   readTxn: MemberApi["readTxn"] = (request, { serializable, caller }, respond) => {
     const done = this.#durations.timed("readonlyTxn", respond);
-    const answer = () => this.#member.machine.readTxn(request, caller ?? undefined);
-    if (serializable) return done(answer());
-    this.#member.readIndex((failure) => done(failure ?? answer()));
+    const execute = () => this.#member.machine.readTxn(request, caller ?? undefined);
+    if (serializable) return done(execute());
+    this.#member.readIndex((failure) => done(failure ?? execute()));
   };
 
   newLeaseId(): bigint {

@@ -66,26 +66,26 @@ export class EtcdAuth implements AuthApi {
 
   /** Users may read their own roles. */
   user: AuthApi["user"] = (name, caller) => {
-    const answer = () => {
+    const read = () => {
       const user = this.#machine.auth.user(name);
       if (user === undefined) return authFailure("userNotFound");
       return { kind: "names" as const, names: user.roles };
     };
-    return caller?.user === name ? Promise.resolve(answer()) : this.#asAdmin(caller, answer);
+    return caller?.user === name ? Promise.resolve(read()) : this.#asAdmin(caller, read);
   };
 
   /** Users may read the roles that they have. */
   role: AuthApi["role"] = (name, caller) => {
-    const answer = () => {
+    const read = () => {
       const permissions = this.#machine.auth.role(name);
       if (permissions === undefined) return authFailure("roleNotFound");
       return { kind: "permissions" as const, permissions };
     };
     const own = caller !== null && this.#machine.auth.user(caller.user)?.roles.includes(name);
-    return own ? Promise.resolve(answer()) : this.#asAdmin(caller, answer);
+    return own ? Promise.resolve(read()) : this.#asAdmin(caller, read);
   };
 
-  #asAdmin<T>(caller: Identity | null, answer: () => T | StoreFailure): Promise<T | StoreFailure> {
-    return Promise.resolve(this.requireAdmin(caller) ?? answer());
+  #asAdmin<T>(caller: Identity | null, read: () => T | StoreFailure): Promise<T | StoreFailure> {
+    return Promise.resolve(this.requireAdmin(caller) ?? read());
   }
 }

@@ -31,7 +31,7 @@ export function clusterMethods(context: ServiceContext): [string, Method][] {
     run: (message, call) => {
       const request = readRequest(message, fields);
       if (request === null) return context.malformed(call);
-      context.asAdmin(call, () => answer(context, call, ask(request)));
+      context.asAdmin(call, () => respond(context, call, ask(request)));
     },
   });
   return [
@@ -43,7 +43,7 @@ export function clusterMethods(context: ServiceContext): [string, Method][] {
         asUser(
           context,
           call,
-          () => answer(context, call, member.members({ linearizable: request.flag })),
+          () => respond(context, call, member.members({ linearizable: request.flag })),
         );
       },
     }],
@@ -64,7 +64,7 @@ export function clusterMethods(context: ServiceContext): [string, Method][] {
 }
 
 /** The list is field 2, or 3 after the member that an add created; the header has no revision. */
-function answer(
+function respond(
   context: ServiceContext,
   call: UnaryCall,
   promised: Promise<MemberList | MemberFailure>,

@@ -62,7 +62,7 @@ interface OperationParts {
   readonly infix?: string;
   readonly query: readonly string[];
   readonly body: "" | "object" | "patch" | "options";
-  readonly answer: "object" | "list" | "status" | "text";
+  readonly returns: "object" | "list" | "status" | "text";
 }
 
 const COLLECTION: Partial<Record<Verb, OperationParts>> = {
@@ -72,7 +72,7 @@ const COLLECTION: Partial<Record<Verb, OperationParts>> = {
     prefix: "list",
     query: LIST_PARAMETERS,
     body: "",
-    answer: "list",
+    returns: "list",
   },
   create: {
     method: "post",
@@ -80,7 +80,7 @@ const COLLECTION: Partial<Record<Verb, OperationParts>> = {
     prefix: "create",
     query: WRITE_PARAMETERS,
     body: "object",
-    answer: "object",
+    returns: "object",
   },
   deletecollection: {
     method: "delete",
@@ -89,12 +89,12 @@ const COLLECTION: Partial<Record<Verb, OperationParts>> = {
     infix: "Collection",
     query: [...LIST_PARAMETERS, ...DELETE_PARAMETERS],
     body: "options",
-    answer: "status",
+    returns: "status",
   },
 };
 
 const ITEM: Partial<Record<Verb, OperationParts>> = {
-  get: { method: "get", action: "get", prefix: "read", query: [], body: "", answer: "object" },
+  get: { method: "get", action: "get", prefix: "read", query: [], body: "", returns: "object" },
   create: COLLECTION.create as OperationParts,
   update: {
     method: "put",
@@ -102,7 +102,7 @@ const ITEM: Partial<Record<Verb, OperationParts>> = {
     prefix: "replace",
     query: WRITE_PARAMETERS,
     body: "object",
-    answer: "object",
+    returns: "object",
   },
   patch: {
     method: "patch",
@@ -110,7 +110,7 @@ const ITEM: Partial<Record<Verb, OperationParts>> = {
     prefix: "patch",
     query: [...WRITE_PARAMETERS, "force"],
     body: "patch",
-    answer: "object",
+    returns: "object",
   },
   delete: {
     method: "delete",
@@ -118,7 +118,7 @@ const ITEM: Partial<Record<Verb, OperationParts>> = {
     prefix: "delete",
     query: DELETE_PARAMETERS,
     body: "options",
-    answer: "status",
+    returns: "status",
   },
 };
 
@@ -132,12 +132,12 @@ function connectParts({ method }: OperationParts): OperationParts {
     infix,
     query: [],
     body: "",
-    answer: "text",
+    returns: "text",
   };
 }
 
 /** Logs are returned as plain text, though they belong to a pod. */
-const LOG = { get: { ...ITEM.get, answer: "text" } as OperationParts };
+const LOG = { get: { ...ITEM.get, returns: "text" } as OperationParts };
 
 /** `/api/v1` or `/apis/apps/v1`. */
 export function versionPath(group: string, version: string): string {
@@ -234,7 +234,7 @@ function operation(parts: OperationParts, details: PlaceDetails, dialect: Dialec
   const { target, title, noun } = details;
   const queries = parts.query.map((name) => parameter(name, dialect, false));
   const isCustom = target.custom !== undefined;
-  const mediaTypes = parts.answer === "text"
+  const mediaTypes = parts.returns === "text"
     ? ["*/*"]
     : isCustom
     ? CUSTOM_MEDIA_TYPES
@@ -312,12 +312,12 @@ function bodySchema(
 }
 
 function responseSchema(
-  { answer, action }: OperationParts,
+  { returns, action }: OperationParts,
   { target, isReturned }: PlaceDetails,
   dialect: Dialect,
 ): PathItem {
   const { typeName, custom } = target;
-  switch (answer) {
+  switch (returns) {
     case "text":
       return { type: "string" };
     case "status": {

@@ -41,10 +41,10 @@ export async function proxyRequest(
   const place = { base, backend: backend.host, host: request.host ?? "" };
   try {
     const outgoing = await open(backend, base, request, bodyHeaders(request));
-    const answered = Promise.withResolvers<IncomingMessage>();
-    outgoing.on("response", answered.resolve).on("error", answered.reject);
+    const responded = Promise.withResolvers<IncomingMessage>();
+    outgoing.on("response", responded.resolve).on("error", responded.reject);
     sendBody(outgoing, request);
-    const incoming = await answered.promise;
+    const incoming = await responded.promise;
     return responseOf(incoming, place, hasContent(request, incoming));
   } catch (error) {
     throw unreachable(error);
@@ -118,9 +118,9 @@ function responseOf(
 ): ApiResponse {
   const page = hasContent && isPage(incoming) ? pageOf(incoming, place) : null;
   const headers: string[] = [];
-  const answered = answeredHeaders(incoming);
-  for (let i = 0; i < answered.length; i += 2) {
-    const [name, value] = [answered[i], answered[i + 1]];
+  const responded = answeredHeaders(incoming);
+  for (let i = 0; i < responded.length; i += 2) {
+    const [name, value] = [responded[i], responded[i + 1]];
     if (FORBIDDEN_RESPONSE.test(name)) continue;
     if (page !== null && (name === "content-length" || name === "content-encoding")) continue;
     headers.push(name, name === "location" ? throughProxy(value, place) : value);

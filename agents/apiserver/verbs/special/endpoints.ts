@@ -31,10 +31,10 @@ type Creation = (
 ) => Promise<VerbResponse>;
 
 /** The endpoint of objects that are only processed, and not stored. */
-function onCreate(answer: Creation): Endpoint {
+function onCreate(handler: Creation): Endpoint {
   return (deps, call) => {
     if (call.verb !== "create") throw methodNotAllowed(groupResourceOf(call.resource), call.verb);
-    return answer(deps, call, call.object, call.options);
+    return handler(deps, call, call.object, call.options);
   };
 }
 
