@@ -77,7 +77,7 @@ export const API_BUGS: readonly PlantedBug[] = [
   {
     effect: "A dry run of a delete deletes the object.",
     file: "agents/apiserver/verbs/delete.ts",
-    old: "if (isDryRun(options)) return answer();",
+    old: "if (isDryRun(options)) return respond();",
     new: "",
     testFile: "agents/apiserver/verbs/verbs_test.ts",
     test: "delete: a dry run deletes nothing",
