@@ -257,7 +257,15 @@ export class ProtoReader {
    * @returns its length; its first byte is `position - length`.
    */
   span(wire: number = this.wireType): number {
-    const length = this.length(wire);
+    if (wire !== DELIMITED) return this.mismatch(wire, DELIMITED);
+    let length = this.data[this.position];
+    if (length < 128 && this.position < this.end) this.position++;
+    else {
+      this.varint();
+      if (this.high !== 0) return this.fail(CUT_OFF);
+      length = this.low;
+    }
+    if (this.failed || length > this.end - this.position) return this.fail(CUT_OFF);
     this.position += length;
     return length;
   }
@@ -301,19 +309,6 @@ export class ProtoReader {
   protected advance(count: number): void {
     if (this.end - this.position < count) this.fail(CUT_OFF);
     else this.position += count;
-  }
-
-  /** Reads the length of a length-delimited field, which must end within the message. */
-  protected length(wire: number): number {
-    if (wire !== DELIMITED) return this.mismatch(wire, DELIMITED);
-    let length = this.data[this.position];
-    if (length < 128 && this.position < this.end) this.position++;
-    else {
-      this.varint();
-      if (this.high !== 0) return this.fail(CUT_OFF);
-      length = this.low;
-    }
-    return this.failed || length > this.end - this.position ? this.fail(CUT_OFF) : length;
   }
 
   /** Reads into `low` and `high`; bits beyond the 64th are dropped. */

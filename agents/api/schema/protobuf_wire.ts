@@ -56,7 +56,8 @@ export class ProtobufReader extends ProtoReader {
 
   /** Begins a map entry or a packed list. @returns the argument for `isBefore` */
   endOf(wire: number): number {
-    const length = this.length(wire);
+    const length = this.span(wire);
+    this.position -= length;
     return this.position + length;
   }
 
