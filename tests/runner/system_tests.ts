@@ -67,9 +67,8 @@ export async function runSystemTests(
   return await inLanes(chosen, lanes, ({ path, text }) => {
     const priority = path === EMULATED || part === "alone" ? [] : NORMAL_PRIORITY;
     const inside = [...priority, ...usesBrowser(text) ? network : [], ...directories];
-    const filter = part !== undefined && hasPart({ text }, "alone")
-      ? ["--filter", FILTERS[part]]
-      : [];
+    const isMixed = hasPart({ text }, "alone") && hasPart({ text }, "shared");
+    const filter = part !== undefined && isMixed ? ["--filter", FILTERS[part]] : [];
     return runTests(path, [...filter, path], inside);
   }, onRun);
 }
