@@ -4,12 +4,13 @@ import { dirname, join } from "node:path";
 import { fakeRuntime, type Faults } from "../../tests/fakes/container_runtime.ts";
 import { failure, MemoryApi } from "../../tests/fakes/memory_api.ts";
 import type { KubeObject } from "../api/meta.ts";
-import { pods } from "../api/resources.ts";
+import { clusterTrustBundles, pods } from "../api/resources.ts";
 import { decodeMessage } from "../api/schema/protobuf.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
 import { ServiceClient } from "../runtime/grpc/service_client.ts";
 import { runKubelet } from "./run.ts";
 import type { NodeServer } from "./serve/node_server.ts";
+import { removeMemoryVolumes } from "./volumes/pod_volumes.ts";
 import { until } from "../../tests/until.ts";
 
 const WEB = { namespace: "default", name: "web" };
@@ -337,4 +338,22 @@ Deno.test("a pod with an unsupported volume can be deleted", async () => {
   await machine.passUntil(() => JSON.stringify(machine.api.all("events")).includes("nfs is not"));
   await machine.client.delete(pods, WEB, { gracePeriodSeconds: 0 });
   await machine.passUntil(() => [...Deno.readDirSync(join(machine.root, "pods"))].length === 0);
+});
+
+Deno.test("a container's back-off ends when the trust bundle of its volume is created", async () => {
+  await using machine = await Machine.start();
+  const sources = [{ clusterTrustBundle: { name: "b", path: "ca.pem" } }];
+  await machine.create({ volumes: [{ name: "v", projected: { sources } }] });
+  const events = () => JSON.stringify(machine.api.all("events"));
+  await machine.passUntil(() => events().includes("MountVolume.SetUp failed"));
+  const trustBundle = "-----BEGIN CERTIFICATE-----\nQQ==\n-----END CERTIFICATE-----\n";
+  const bundle = { metadata: { name: "b" }, spec: { trustBundle } };
+  await machine.client.create<KubeObject>(clusterTrustBundles, bundle);
+  await until(async () => {
+    await machine.pass(0);
+    return machine.calls.some((call) => call.startsWith("startContainer"));
+  });
+  await machine.stop();
+  // As root, the volume is a mount.
+  await removeMemoryVolumes(machine.root, machine.pod!);
 });
