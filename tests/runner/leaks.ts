@@ -1,31 +1,45 @@
 /**
  * A unit test fails if it leaves a timer, a pending operation or an open resource. Deno checks that
- * only on request; a test opts out with `sanitizeOps` and `sanitizeResources`.
+ * only on request, and right after the test. Tests with sockets, threads, processes or real timers
+ * are therefore not checked: their result would depend on how fast the runtime ends those.
  */
+import { readSourceTree } from "../source_tree.ts";
 
 /** Files and directories that are not checked. */
 export const UNCHECKED: readonly string[] = [
   // Simulations have their own timers, sockets and disks.
   "tests/control_plane/sim/",
   "tests/sim/",
-  // Commands add signal listeners for the life of their process.
-  "agents/commands/mistakes_test.ts",
-  // Tests end before their connections to device plugins are closed.
-  "agents/kubelet/devices/devices_test.ts",
   // The cipher of a fork's random numbers, the module hook of policies, and files of bad traces.
   "agents/lab/",
   // The cipher of an archive that is rejected.
   "agents/up/snapshots/archive_test.ts",
   // Timers of a workload outlast it.
   "bench/scheduler_perf/",
-  // Timers of members and clients, and pending connections, outlast their tests.
+  // Timers of members that lose their power.
   "store/member/member_test.ts",
-  "store/wire/serve_test.ts",
-  "tests/advisories/ingress_nginx_test.ts",
 ];
 
-/** PURE. @returns the flags of `deno test` for these files */
+const REAL_IO =
+  /\b(Deno\.(serve|connect\w*|Command)|new Worker|freePort|systemClock|denoDeps)\b|\b(listen\w*|createServer|fetch|setInterval)\(|[sS]ocket|Grpc/;
+
+/** True if a test file, or a file of `tests/` that it imports, uses real I/O or the real clock. */
+function usesRealIo(path: string): boolean {
+  const paths = new Set([path]);
+  for (const next of paths) {
+    const file = readSourceTree().find(({ path }) => path === next);
+    if (file === undefined) continue;
+    if (next === "tests/until.ts" || REAL_IO.test(file.code)) return true;
+    for (const { target, typeOnly } of file.imports) {
+      if (!typeOnly && target.startsWith("tests/")) paths.add(target);
+    }
+  }
+  return false;
+}
+
+/** @returns the flags of `deno test` for these files */
 export function sanitizerFlags(files: readonly string[]): readonly string[] {
-  const isChecked = !files.some((path) => UNCHECKED.some((prefix) => path.startsWith(prefix)));
-  return isChecked ? ["--sanitize-ops", "--sanitize-resources"] : [];
+  const isUnchecked = (path: string) =>
+    UNCHECKED.some((prefix) => path.startsWith(prefix)) || usesRealIo(path);
+  return files.some(isUnchecked) ? [] : ["--sanitize-ops", "--sanitize-resources"];
 }

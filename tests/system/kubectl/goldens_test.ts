@@ -21,8 +21,6 @@ import { untilPasses } from "../../until.ts";
 const DIRECTORY = join(projectRoot(), "tests/golden/kubectl");
 const VERSIONS = ["1.32", "1.36"] as const;
 const WAIT_MILLIS = 60_000;
-/** Each attempt takes a tenth of a second of CPU time, which other tests need. */
-const WAIT_PAUSE_MILLIS = 400;
 
 /** `await TEXT FILE` waits until a command in the background has written the text. */
 const AWAIT = `await() {
@@ -161,7 +159,7 @@ async function perform(
     const result = await once();
     assert.equal(result.code, 0, `${step.command}\n${result.stdout}${result.stderr}`);
     return result;
-  }, WAIT_PAUSE_MILLIS);
+  }, 150);
 }
 
 function compare(name: string, outputs: readonly string[][][]): void {
