@@ -84,7 +84,7 @@ const containers = [{
   resources: { requests: { cpu: "10m", memory: "10Mi" } },
 }];
 
-/** Creates a Deployment or a DaemonSet, and waits until so many of its pods are ready. */
+/** Creates a Deployment or a DaemonSet, and waits until this many of its pods are ready. */
 async function rollOut(client: Client, resource: Resource, name: string, count: number) {
   const labels = { app: name };
   await client.create<KubeObject>(resource, {
@@ -226,7 +226,7 @@ export async function scaleWatches(sizes: readonly number[], writes: number): Pr
   return all;
 }
 
-/** Reads so many events, and closes the watch. */
+/** Reads this many events, and closes the watch. */
 async function take(watch: AsyncIterable<readonly unknown[]>, events: number): Promise<void> {
   for await (const batch of watch) if ((events -= batch.length) <= 0) return;
   throw new Error(`a watch ended ${events} events early`);

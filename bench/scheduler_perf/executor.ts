@@ -36,7 +36,7 @@ const HOLLOW_NODE = { cpu: "4", memory: "32Gi", pods: 110, leaseIntervalMillis: 
 
 /** A run's connection to the cluster. */
 export interface Reach {
-  /** Makes the workload's objects. */
+  /** Creates the workload's objects. */
   readonly client: Client;
   /** The scheduler's, which the harness watches too, as upstream's does. */
   readonly informers: InformerSet;
