@@ -16,12 +16,10 @@ export const UNCHECKED: readonly string[] = [
   "agents/up/snapshots/archive_test.ts",
   // Timers of a workload outlast it.
   "bench/scheduler_perf/",
-  // Timers of members that lose their power.
-  "store/member/member_test.ts",
 ];
 
 const REAL_IO =
-  /\b(Deno\.(serve|connect\w*|Command)|new Worker|freePort|systemClock|denoDeps)\b|\b(listen\w*|createServer|fetch|setInterval)\(|[sS]ocket|Grpc/;
+  /\b(Deno\.(serve|connect\w*|Command)|new Worker|freePort|systemClock|denoDeps)\b|\b(listen\w*|createServer|fetch|setInterval|setTimeout)\(|[sS]ocket|Grpc/;
 
 /** True if a test file, or a file of `tests/` that it imports, uses real I/O or the real clock. */
 function usesRealIo(path: string): boolean {
@@ -29,7 +27,7 @@ function usesRealIo(path: string): boolean {
   for (const next of paths) {
     const file = readSourceTree().find(({ path }) => path === next);
     if (file === undefined) continue;
-    if (next === "tests/until.ts" || REAL_IO.test(file.code)) return true;
+    if (REAL_IO.test(file.code)) return true;
     for (const { target, typeOnly } of file.imports) {
       if (!typeOnly && target.startsWith("tests/")) paths.add(target);
     }

@@ -6,7 +6,7 @@ import { projectRoot, readSourceTree } from "../source_tree.ts";
 import { affectedTests } from "./affected.ts";
 import { hasPart } from "./alone.ts";
 import { failedTests, formatFailures, recordFailure } from "./failures.ts";
-import { UNCHECKED } from "./leaks.ts";
+import { sanitizerFlags, UNCHECKED } from "./leaks.ts";
 import {
   EMULATED,
   formatDurations,
@@ -34,6 +34,12 @@ Deno.test("the lists of the runner name existing tests", () => {
     [],
   );
   assert.equal(isSystemTest(files.get("tests/runner/runner_test.ts")!), false);
+});
+
+Deno.test("leaks are checked in tests without real I/O", () => {
+  assert.equal(sanitizerFlags(["agents/apiserver/time_slice_test.ts"]).length, 0);
+  assert.equal(sanitizerFlags(["store/member/member_test.ts"]).length, 0);
+  assert.equal(sanitizerFlags(["scheduler/model_test.ts"]).length, 2);
 });
 
 const MARK = "[alone" + "]";

@@ -80,7 +80,7 @@ function replace<T extends object, K extends keyof T>(prototype: T, name: K, met
 export const BUGS: readonly Bug[] = [
   {
     name: "a controller plans before it sees what it wrote",
-    seed: 1,
+    seed: 9,
     patch: () => replace(Expectations.prototype, "isSettled", () => true),
   },
   {
@@ -102,7 +102,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "a stateful set leaves pods of an old revision",
-    seed: 1,
+    seed: 3,
     controller: "statefulset-controller",
     change: without((write) => write.kind === "delete" && write.resource.plural === "pods"),
   },
@@ -128,7 +128,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "a namespace is let go before it is empty",
-    seed: 2,
+    seed: 3,
     controller: "namespace-controller",
     change: (controller) => ({
       ...controller,
@@ -139,7 +139,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "a claim stays protected for ever",
-    seed: 1,
+    seed: 2,
     controller: "pvc-protection-controller",
     change: without(({ kind }) => kind === "update"),
   },
@@ -153,7 +153,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "an endpoint slice forgets no pod",
-    seed: 3,
+    seed: 7,
     controller: "endpoint-slice-controller",
     change: without((write) => write.kind === "update" && write.object.endpoints?.length < 3),
   },
