@@ -119,8 +119,9 @@ function apply(parts: ApplyParts): ApplyOutcome {
   const { managers, read, unread } = managersOf(parts, shape, base);
   read((entry) => concerns(entry, manager, EMPTY_SET));
   const last = managers.get(id);
-  const merged = mergeValues(shape, base, config);
-  const fields = difference(fieldsOf(shape, config), UNOWNED);
+  let needsMerge = live !== null;
+  const fields = difference(fieldsOf(shape, config, () => needsMerge = true), UNOWNED);
+  const merged = needsMerge ? mergeValues(shape, base, config) : config;
   setFields(managers, { ...manager, time, fields });
   // Usually a manager applies the same fields again.
   const isPruned = last !== undefined && !isEmptySet(difference(last.fields, fields));

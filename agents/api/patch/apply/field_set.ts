@@ -40,6 +40,16 @@ export function fieldElement(name: string): string {
   return element;
 }
 
+const labels = new TextCache<string>({ entries: 4096, chars: 128 * 1024 });
+
+/** `"f:name":` */
+function labelOf(element: string): string {
+  if (element[0] !== "f") return `${JSON.stringify(element)}:`;
+  let label = labels.get(element);
+  if (label === undefined) labels.set(element, label = `${JSON.stringify(element)}:`);
+  return label;
+}
+
 /** Creates a node, or returns the shared one for a node without children. */
 export function fieldNode(owned: boolean, children: ReadonlyMap<string, FieldSet>): FieldSet {
   if (children.size === 0) return owned ? LEAF_SET : EMPTY_SET;
@@ -57,7 +67,7 @@ class Branch implements FieldSet {
     // Joining makes a flat string; the text of a parent would otherwise visit every piece again.
     const pieces = [this.owned ? '{".":{},' : "{"];
     for (const element of sortTexts([...this.children.keys()])) {
-      pieces.push(JSON.stringify(element), ":", textOf(this.children.get(element)!), ",");
+      pieces.push(labelOf(element), textOf(this.children.get(element)!), ",");
     }
     pieces[pieces.length - 1] = "}";
     return this.#text = pieces.join("");

@@ -120,8 +120,12 @@ export function located<T>(element: string, run: () => T): T {
   }
 }
 
-/** The fields that a value has. Errors: throws BadValue. */
-export function fieldsOf(shape: Shape, value: Json): FieldSet {
+/**
+ * The fields that a value has.
+ * @param onIrregular called for each null member and each duplicate item, which a merge does not copy
+ * Errors: throws BadValue.
+ */
+export function fieldsOf(shape: Shape, value: Json, onIrregular?: () => void): FieldSet {
   const kind = resolveShape(shape, value);
   if (kind === "leaf") {
     // A list or an object that should be merged and does not exist owns nothing.
@@ -135,7 +139,8 @@ export function fieldsOf(shape: Shape, value: Json): FieldSet {
       const inner = memberShape(shape, name);
       if (inner === undefined) throw new BadValue(`.${name}`, "field not declared in schema");
       const element = fieldElement(name);
-      const fields = located(element, () => fieldsOf(inner, child));
+      if (child === null) onIrregular?.();
+      const fields = located(element, () => fieldsOf(inner, child, onIrregular));
       const isEmpty = child === null || (isObject(child) && Object.keys(child).length === 0);
       const owned = isEmpty || fields.owned || shape.kind !== "map" || !shape.isField(name);
       const node = owned === fields.owned ? fields : fieldNode(owned, fields.children);
@@ -145,9 +150,10 @@ export function fieldsOf(shape: Shape, value: Json): FieldSet {
   }
   const list = shape as Associative;
   for (const [element, items] of itemsByElement(list, value)) {
+    if (items.length > 1) onIrregular?.();
     const parts = items.length > 1
       ? LEAF_SET.children
-      : located(element, () => fieldsOf(list.item, items[0])).children;
+      : located(element, () => fieldsOf(list.item, items[0], onIrregular)).children;
     children.set(element, fieldNode(true, parts));
   }
   return fieldNode(false, children);

@@ -83,14 +83,15 @@ export function checkConfig(target: CallTarget, call: ApplyCall): CheckedConfig 
   if (typeof config !== "object" || config === null || Array.isArray(config)) {
     throw badRequest("error decoding patch: the configuration is not an object");
   }
-  const object = copyJson(config) as KubeObject;
+  const object = { ...config } as KubeObject;
   const expected = apiVersionOf(resource);
   if (object.apiVersion !== expected || object.kind !== resource.kind) {
     throw badRequest(
       `invalid object type: ${object.apiVersion ?? ""}, Kind=${object.kind ?? ""}`,
     );
   }
-  object.metadata ??= {};
+  // Only the metadata is changed here; the audit log has the configuration as it was sent.
+  object.metadata = copyJson(object.metadata) ?? {};
   if (object.metadata.managedFields) throw badRequest("metadata.managedFields must be nil");
   delete object.metadata.managedFields;
   // Written by generators for an unset time; the server sets it.
