@@ -3,12 +3,17 @@
  * The load is the Go program in `bench/clients`. Each sample starts new servers, and the sides
  * alternate. Writes tables and bench/results/clients.json.
  */
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { boolean, file, integer } from "../store/base/flags/flag_types.ts";
 import { buildGo } from "../tests/system/clients/go_build.ts";
 import { run } from "../tests/system/cluster.ts";
-import { ensureTools, requireTool } from "../tests/system/tools.ts";
-import { describeKubernetes, type Kubernetes, versionOf } from "./apiserver/kubernetes.ts";
+import { ensureTools } from "../tests/system/tools.ts";
+import {
+  describeKubernetes,
+  type Kubernetes,
+  testKubernetes,
+  versionOf,
+} from "./apiserver/kubernetes.ts";
 import { type ClientScale, type Group, groupsOf } from "./clients/rows.ts";
 import { type Target, withServer } from "./clients/servers.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
@@ -153,18 +158,15 @@ if (import.meta.main) {
     "alone": [boolean, "false", "measure no peer"],
   }, rows);
   await ensureTools(console.log);
-  const findPeer = (): Kubernetes => {
-    const apiserver = values.kubeApiserver ?? requireTool("kube-apiserver");
-    const scheduler = join(dirname(apiserver), "kube-scheduler");
-    return { apiserver, scheduler, etcd: values.etcd ?? requireTool("etcd-3.5") };
-  };
   const { warmUp, requests, halfLoad, oneClient, nodes, scheduled, running } = values;
   const scale = { warmUp, requests, halfLoad, oneClient, nodes, scheduled, running };
   const items = await benchClients({
     scale: values.quick ? QUICK : scale,
     samples: values.samples,
     only: values.only,
-    peer: values.alone ? undefined : findPeer(),
+    peer: values.alone
+      ? undefined
+      : testKubernetes(values.kubeApiserver ?? undefined, values.etcd ?? undefined),
     say: console.log,
   });
   console.log(`written to ${await writeResult("clients", items, values.json ?? undefined)}`);

@@ -12,11 +12,6 @@ export const PAGES = ["README.md", "bench/README.md"] as const;
 const HEADLINES: readonly (readonly [result: string, row: string, what: string, cpu?: "CPU"])[] = [
   ["up", "time to ready, 3 hollow nodes", "`up`, until the cluster is ready"],
   ["up", "resident memory, 3 hollow nodes", "memory of that whole cluster"],
-  [
-    "up",
-    "kubectl apply of 1000 replicas on 100 hollow nodes, all Running",
-    "`kubectl apply` of 1,000 pods, until all are Running",
-  ],
   ["store_kubernetes", "create a pod", "store: pods of 2 to 10 kB created, over TLS"],
   [
     "store_kubernetes",

@@ -1,7 +1,8 @@
 /**
  * Claim: a cluster is ready in under 3 s, runs 1,000 replicas in under 5 s and idles at next to
  * nothing. Writes a table and bench/results/up.json. Measures `balsa up` from outside, over HTTPS,
- * with the real kubectl for the apply.
+ * with the real kubectl for the apply. The peer for the start and the memory is only kube-apiserver
+ * with etcd.
  */
 import { deployments } from "../agents/api/resources.ts";
 import { freePort } from "../tests/free_port.ts";
@@ -13,7 +14,13 @@ import {
   type TestCluster,
 } from "../tests/system/cluster.ts";
 import { ensureTools } from "../tests/system/tools.ts";
-import { integer } from "../store/base/flags/flag_types.ts";
+import { boolean, integer } from "../store/base/flags/flag_types.ts";
+import {
+  describeKubernetes,
+  type Kubernetes,
+  testKubernetes,
+  withKubernetes,
+} from "./apiserver/kubernetes.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { cpuShare, residentBytes } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
@@ -21,6 +28,8 @@ import { hollowNodes } from "./hollow_nodes.ts";
 
 const READY_RUNS = 5;
 const SETTLE_MILLIS = 5_000;
+const READY_ROW = "time to ready, 3 hollow nodes";
+const memoryRow = (nodes: number): string => `resident memory, ${nodes} hollow nodes`;
 
 export interface UpBenchOptions {
   readonly idleSeconds: number;
@@ -28,13 +37,42 @@ export interface UpBenchOptions {
   readonly readyRuns: number;
   /** Cluster sizes to measure when idle. */
   readonly idleNodes: readonly number[];
+  /** Absent = no comparison. */
+  readonly peer?: Kubernetes;
 }
 
 /** Runs every part and returns the measurements. */
 export async function benchUp(options: UpBenchOptions): Promise<DataItem[]> {
   const items = [await timeToReady(options.readyRuns), await applyReplicas(options.replicas)];
   for (const nodes of options.idleNodes) items.push(...await idle(nodes, options.idleSeconds));
-  return items;
+  if (options.peer === undefined) return items;
+  const peer = await measurePeer(options.peer, options);
+  const name = `only ${await describeKubernetes(options.peer)}`;
+  return items.map(({ data, labels, unit }) => {
+    const Peer = peer.get(labels.Name);
+    if (Peer === undefined) return { data, labels, unit };
+    const Ratio = (data.Perc50 ?? data.Average) / Peer;
+    return { data: { ...data, Peer, Ratio }, labels: { ...labels, Peer: name }, unit };
+  });
+}
+
+/** @returns the peer's values by the name of their row */
+async function measurePeer(
+  peer: Kubernetes,
+  { readyRuns, idleSeconds }: UpBenchOptions,
+): Promise<ReadonlyMap<string, number>> {
+  const samples: number[] = [];
+  let bytes = 0;
+  for (let run = 1; run <= readyRuns; run++) {
+    const started = performance.now();
+    await withKubernetes(peer, async ({ pids }) => {
+      samples.push(performance.now() - started);
+      if (run < readyRuns) return;
+      await new Promise((resolve) => setTimeout(resolve, SETTLE_MILLIS + idleSeconds * 1000));
+      for (const pid of pids) bytes += residentBytes(pid);
+    });
+  }
+  return new Map([[READY_ROW, summarize(samples).Perc50], [memoryRow(3), bytes / 2 ** 20]]);
 }
 
 /** `balsa up` on an empty directory until it reports that it is ready, in ms. */
@@ -49,7 +87,7 @@ async function timeToReady(runs: number): Promise<DataItem> {
   return {
     data: summarize(samples),
     unit: "ms",
-    labels: { Name: "time to ready, 3 hollow nodes" },
+    labels: { Name: READY_ROW },
   };
 }
 
@@ -112,7 +150,7 @@ async function idle(nodes: number, seconds: number): Promise<DataItem[]> {
     {
       data: { Average: bytes / 2 ** 20 },
       unit: "MiB",
-      labels: { Name: `resident memory, ${nodes} hollow nodes` },
+      labels: { Name: memoryRow(nodes) },
     },
   ];
 }
@@ -141,6 +179,7 @@ if (import.meta.main) {
       "seconds over which CPU and memory of an idle cluster count",
     ],
     "replicas": [integer(1), "1000", "pods of the Deployment that is applied"],
+    "alone": [boolean, "false", "measure no peer"],
     "json": jsonFlag("up"),
   });
   await ensureTools(console.log);
@@ -149,12 +188,14 @@ if (import.meta.main) {
     replicas: values.replicas,
     readyRuns: READY_RUNS,
     idleNodes: [3, 1000],
+    peer: values.alone ? undefined : testKubernetes(),
   });
   printTable([
-    ["what", "median", "unit"],
+    ["what", "median", "peer", "unit"],
     ...items.map(({ data, labels, unit }) => [
       labels.Name,
       (data.Perc50 ?? data.Average).toFixed(1),
+      data.Peer?.toFixed(1) ?? "",
       unit,
     ]),
   ]);

@@ -1,6 +1,6 @@
 /** The peer: a new kube-apiserver with its etcd, which syncs its writes; without controllers. */
 import { generateKeyPairSync } from "node:crypto";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { namespaces } from "../../agents/api/resources.ts";
 import {
   issueCertificate,
@@ -9,6 +9,7 @@ import {
 } from "../../agents/apiserver/auth/certificates.ts";
 import { createHttpsClient } from "../../agents/client/https.ts";
 import { freePort } from "../../tests/free_port.ts";
+import { requireTool } from "../../tests/system/tools.ts";
 import { etcdVersion } from "../store_servers.ts";
 import type { Side } from "./rows.ts";
 
@@ -33,6 +34,14 @@ export const SCHEDULER_FLAGS = [
   ...["--leader-elect=false", "--secure-port=0"],
   ...["--kube-api-qps=5000", "--kube-api-burst=5000"],
 ];
+
+/** The programs of the tests, except for those that are given. */
+export function testKubernetes(
+  apiserver: string = requireTool("kube-apiserver"),
+  etcd: string = requireTool("etcd-3.5"),
+): Kubernetes {
+  return { apiserver, scheduler: join(dirname(apiserver), "kube-scheduler"), etcd };
+}
 
 /** `kube-apiserver 1.34.3, etcd 3.5.16` */
 export async function describeKubernetes({ apiserver, etcd }: Kubernetes): Promise<string> {
@@ -141,7 +150,7 @@ async function untilReady({ server, ca, token }: Side): Promise<void> {
       if (performance.now() > deadline) {
         throw new Error(`kube-apiserver is not ready after ${START_MILLIS / 1000} s`);
       }
-      await new Promise((resolve) => setTimeout(resolve, 300));
+      await new Promise((resolve) => setTimeout(resolve, 50));
     }
   } finally {
     client.close();

@@ -23,6 +23,7 @@ import { benchSoak } from "../../bench/soak.ts";
 import { benchStore, QUICK as QUICK_STORE } from "../../bench/store.ts";
 import { benchStoreKubernetes, QUICK as QUICK_PHASES } from "../../bench/store_kubernetes.ts";
 import { balsaSide, etcdSide } from "../../bench/store_servers.ts";
+import { testKubernetes } from "../../bench/apiserver/kubernetes.ts";
 import { benchUp } from "../../bench/up.ts";
 import { benchWorkloads } from "../../bench/workloads.ts";
 import { pods } from "../../agents/api/resources.ts";
@@ -42,8 +43,14 @@ function check(items: readonly DataItem[], rows: number): void {
   }
 }
 
-systemTest("bench up", ["kubectl-1.36"], async () => {
-  check(await benchUp({ idleSeconds: 2, replicas: 20, readyRuns: 1, idleNodes: [3, 50] }), 6);
+systemTest("bench up", ["kubectl-1.36", "kube-apiserver", "etcd-3.5"], async () => {
+  const sizes = { idleSeconds: 2, replicas: 20, readyRuns: 1, idleNodes: [3, 50] };
+  const items = await benchUp({ ...sizes, peer: testKubernetes() });
+  check(items, 6);
+  assert.deepEqual(items.filter(({ data }) => data.Peer > 0).map(({ unit }) => unit), [
+    "ms",
+    "MiB",
+  ]);
 });
 
 systemTest(
