@@ -17,7 +17,8 @@ Deno.test("tokens are added and removed with the file, and kept while it is inva
     if (text === null) await Deno.remove(path);
     else await Deno.writeTextFile(path, text);
     const lines = said.length;
-    await until(() => (check(), said.length > lines));
+    // No further check starts after the line: it could read the next text before `lines` is set.
+    await until(() => said.length > lines || (check(), false));
     return names();
   };
   assert.deepEqual(names(), ["ann"]);
