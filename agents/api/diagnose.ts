@@ -24,13 +24,20 @@ export function isReady(node: KubeObject): boolean {
   return isConditionTrue(node.status?.conditions, "Ready");
 }
 
+/** True if a hollow kubelet has registered the node. */
+export function isSimulated({ status }: KubeObject): boolean {
+  return status?.nodeInfo?.containerRuntimeVersion?.startsWith("hollow:") ?? false;
+}
+
 export function nodeProblem(node: KubeObject): Problem {
   const ready = findCondition(node.status?.conditions, "Ready");
   const { message = "it has not reported yet" } = ready ?? {};
   return {
     ...since(ready),
     what: `node ${node.metadata.name} is not ready: ${message}`,
-    advice: "start its agent; balsa check on that machine shows the reason",
+    advice: isSimulated(node)
+      ? "it was simulated: start balsa up with the --hollow flags that created it, or delete it"
+      : "start its agent; balsa check on that machine shows the reason",
   };
 }
 

@@ -2,6 +2,7 @@
  * PURE. The VXLAN tunnel (RFC 7348) between nodes. Every node computes the addresses of all tunnel
  * endpoints from the list of nodes, so that nothing is learnt or exchanged.
  */
+import { isSimulated } from "../../api/diagnose.ts";
 import { addressesOf } from "../../api/kinds/core/node_addresses.ts";
 import { parseAddress } from "../../api/ip.ts";
 import type { Node } from "../../api/types.ts";
@@ -43,8 +44,6 @@ export function choosesTunnel(
 ): boolean {
   if (wanted !== "auto") return wanted === "vxlan";
   const isOwn = ({ metadata }: Node) => metadata.name === ownName;
-  const isSimulated = ({ status }: Node) =>
-    status?.nodeInfo?.containerRuntimeVersion?.startsWith("hollow:") ?? false;
   return nodes.some((node) => isOwn(node) && usesTunnel(node)) ||
     nodes.every((node) => isOwn(node) || isSimulated(node) || usesTunnel(node));
 }

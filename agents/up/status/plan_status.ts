@@ -1,7 +1,14 @@
 /** PURE. A summary of a cluster's state: its problems, and their solutions. */
 import { escapeControls } from "../../../store/base/process_output.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { isReady, nodeProblem, podProblem, type Problem, stateOf } from "../../api/diagnose.ts";
+import {
+  isReady,
+  isSimulated,
+  nodeProblem,
+  podProblem,
+  type Problem,
+  stateOf,
+} from "../../api/diagnose.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";
 import { CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
 import type { CheckResult } from "../machine/plan_check.ts";
@@ -106,13 +113,22 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
       ...short(nodes.filter((node) => !isReady(node)).map(nodeProblem), "nodes are not ready"),
       ...short(clockProblems(facts), "clocks differ"),
       ...short(pods.flatMap(podProblem), "pods don't run"),
-      ...checks.filter(({ state }) => state !== "ok").map(({ detail, subject }) => ({
-        what: `this machine's ${subject}`,
-        advice: detail,
-      })),
+      ...machineProblems(facts),
       ...snapshotProblem(facts),
     ],
   };
+}
+
+/** Subjects of `balsa check` that matter only for containers. */
+const OF_CONTAINERS: readonly string[] = ["kernel", "cgroups"];
+
+function machineProblems({ checks, nodes }: ClusterFacts): readonly Problem[] {
+  const isHollow = nodes.length > 0 && nodes.every(isSimulated);
+  return checks
+    .filter(({ state, subject }) =>
+      state !== "ok" && !(isHollow && OF_CONTAINERS.includes(subject))
+    )
+    .map(({ detail, subject }) => ({ what: `this machine's ${subject}`, advice: detail }));
 }
 
 function short(problems: readonly Problem[], summary: string): readonly Problem[] {

@@ -153,3 +153,15 @@ Deno.test("control characters of objects do not reach the terminal, as text or a
   for (const line of [...lines, ...json.split("\n")]) assert.doesNotMatch(line, /[\p{Cc}\u202e]/u);
   assert.deepEqual(JSON.parse(json), JSON.parse(JSON.stringify(status)));
 });
+
+Deno.test("simulated nodes need no cgroups, and get advice of their own", () => {
+  const { metadata, status } = node("hollow-9", "Unknown");
+  const nodeInfo = { containerRuntimeVersion: "hollow://1.0" };
+  const hollow = { metadata, status: { ...status, nodeInfo } } as KubeObject;
+  const checks = [{ state: "warning", subject: "cgroups", detail: "version 1" }] as const;
+  const { problems } = planStatus({ ...GOOD, checks, nodes: [hollow] });
+  assert.equal(problems.length, 1);
+  assert.match(problems[0].advice, /start balsa up with the --hollow flags that created it/);
+  const mixed = planStatus({ ...GOOD, checks, nodes: [hollow, node("one")] });
+  assert.equal(mixed.problems[1].what, "this machine's cgroups");
+});
