@@ -1,5 +1,6 @@
 /** Several policies and seeds on one trace, on every core. Results don't depend on how many. */
 import type { TimedObject } from "./controllers/timeline.ts";
+import { SeenScores } from "./policies/checked_scores.ts";
 import { divertConsole } from "./policies/divert_console.ts";
 import { loadPolicy, type PolicySource } from "./policies/load_policy.ts";
 import { stepWithin, Suspended } from "./policies/time_limit.ts";
@@ -51,19 +52,17 @@ export async function runTask(
   watch?: DecisionWatch,
 ): Promise<RunResult> {
   using _console = divertConsole(experiment.isQuiet);
-  let clamped: number | undefined;
-  const onClamped = experiment.isStrict ? undefined : (score: number) => void (clamped ??= score);
+  const seen = experiment.isStrict ? undefined : new SeenScores();
   const { stepLimitMillis = STEP_LIMIT_MILLIS } = experiment;
   const drive = source.kind === "module" ? stepWithin.bind(null, stepLimitMillis) : undefined;
   const attempt = async (): Promise<RunResult> => {
-    const policy = await loadPolicy(source, onClamped);
+    const policy = await loadPolicy(source, seen);
     return await runPolicy(experiment, { policy, seed, watch, drive })
       .catch((error) => error instanceof Suspended ? attempt() : Promise.reject(error));
   };
   const result = await attempt();
-  if (clamped === undefined) return result;
-  const warning = `policy ${source.name}: scores such as ${clamped} were clamped to 0..100, ` +
-    "which makes different nodes equal; scale the scores to that range";
+  if (!seen?.warning) return result;
+  const warning = `policy ${source.name}: ${seen.warning}`;
   return { ...result, warnings: [...result.warnings ?? [], warning] };
 }
 

@@ -1,4 +1,4 @@
-/** Finds scores outside of 0..100, which the scheduler clamps without notice. */
+/** Finds scores that the scheduler changes without notice: it clamps and truncates them. */
 import { createCustomPolicy, type SchedulingPolicy } from "../../../../scheduler/mod.ts";
 
 type Plugin = ReturnType<typeof createCustomPolicy>;
@@ -6,20 +6,52 @@ type Plugin = ReturnType<typeof createCustomPolicy>;
 /** Rounding errors up to this size don't count. */
 const ROUNDING = 1e-6;
 
+/** The scores that a run has seen so far. */
+export class SeenScores {
+  #clamped: number | undefined;
+  #highest = 0;
+  #hasFraction = false;
+
+  add(score: number, isInRange: boolean): void {
+    if (!isInRange) this.#clamped ??= score;
+    if (score > this.#highest) this.#highest = score;
+    if (score > 0 && score < 1) this.#hasFraction = true;
+  }
+
+  /** null = none. */
+  get warning(): string | null {
+    const isTruncated = this.#hasFraction && this.#highest <= 1;
+    if (this.#clamped === undefined && !isTruncated) return null;
+    const change = this.#clamped === undefined
+      ? "all scores were between 0 and 1, and were truncated to integers of 0..100"
+      : `scores such as ${this.#clamped} were clamped to 0..100`;
+    return `${change}, which makes different nodes equal; scale the scores to that range`;
+  }
+}
+
+/** Adds the place in the policy's code to an error that JavaScript has raised there. */
+function describe(error: Error): string {
+  const isRaised = error instanceof TypeError || error instanceof ReferenceError;
+  const place = isRaised && /([^/\n]+):(\d+):\d+\)?$/m.exec(error.stack ?? "");
+  return place ? `${error.message} (${place[1]}, line ${place[2]})` : error.message;
+}
+
 /**
  * @param onProblem called if the policy fails
- * @param onClamped called for a number out of range; absent = that is a failure, too
+ * @param seen receives each score; absent = one out of range is a failure, too
  */
 export function createCheckedPolicy(
   { filter, score, scoreRows }: SchedulingPolicy,
   onProblem: (message: string) => void,
-  onClamped?: (score: number) => void,
+  seen?: SeenScores,
 ): Plugin {
   const check = (value: number): number => {
     const isNumber = typeof value === "number" && !Number.isNaN(value);
-    if (isNumber && value >= -ROUNDING && value <= 100 + ROUNDING) return value;
-    if (isNumber && onClamped) onClamped(value);
-    else throw new Error(`score must be a number from 0 to 100, not ${Deno.inspect(value)}`);
+    const isInRange = isNumber && value >= -ROUNDING && value <= 100 + ROUNDING;
+    if (isNumber && seen) seen.add(value, isInRange);
+    else if (!isInRange) {
+      throw new Error(`score must be a number from 0 to 100, not ${Deno.inspect(value)}`);
+    }
     return value;
   };
   // `scoreRows` also scores the nodes that a filter rejected; those scores are not used.
@@ -31,7 +63,7 @@ export function createCheckedPolicy(
       scoreRows(pod, nodes, scores, from, to);
       for (let row = from; row < to; row++) if (verdicts[row] === 0) check(scores[row]);
     }),
-  }, ({ message }) => onProblem(message));
+  }, (error) => onProblem(describe(error)));
   if (scoreRows === undefined) return plugin;
   return {
     ...plugin,

@@ -1,6 +1,6 @@
 /** Policies by name, from a scheduler's configuration, or written by the user. */
 import { basename, extname, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import {
   CUSTOM_POLICY,
   type ProfileConfig,
@@ -8,7 +8,7 @@ import {
 } from "../../../../scheduler/mod.ts";
 import { readTextFile } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { createCheckedPolicy } from "./checked_scores.ts";
+import { createCheckedPolicy, type SeenScores } from "./checked_scores.ts";
 import { divertConsole } from "./divert_console.ts";
 import { importAfresh } from "./import_afresh.ts";
 import { GPU_FILTERS, POLICIES, type Policy, withGpuShare } from "./policies.ts";
@@ -79,12 +79,12 @@ export function nameApart(sources: readonly PolicySource[]): PolicySource[] {
 
 /**
  * Each call evaluates a module again: call it for each run, so that no state is carried over.
- * @param onClamped called for each score outside of 0..100; absent = such a score is a failure
+ * @param seen receives each score; absent = one outside of 0..100 is a failure
  * Errors: rejects with StartupError if a module is not a policy.
  */
 export async function loadPolicy(
   source: PolicySource,
-  onClamped?: (score: number) => void,
+  seen?: SeenScores,
 ): Promise<Policy> {
   const { name } = source;
   switch (source.kind) {
@@ -101,7 +101,7 @@ export async function loadPolicy(
         name,
         description: "",
         profile: ({ onProblem, isPreemptive = false }) => ({
-          plugins: [createCheckedPolicy(policy, onProblem, onClamped)],
+          plugins: [createCheckedPolicy(policy, onProblem, seen)],
           filters: policy.filter ? [...GPU_FILTERS, CUSTOM_POLICY] : GPU_FILTERS,
           scores: policy.score || policy.scoreRows ? [{ name: CUSTOM_POLICY, weight: 1 }] : [],
           ties: "first",
@@ -113,7 +113,7 @@ export async function loadPolicy(
 }
 
 async function importPolicy(url: string): Promise<SchedulingPolicy> {
-  const path = new URL(url).pathname;
+  const path = fileURLToPath(url);
   let module: { readonly default?: SchedulingPolicy };
   try {
     module = await importAfresh(url);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { EMPTY_NODE, EMPTY_SPEC } from "../../../../scheduler/mod.ts";
 import { run, typicalPodsIn } from "../run.ts";
+import { SeenScores } from "./checked_scores.ts";
 import { findPolicySource, loadPolicy } from "./load_policy.ts";
 
 const directory = await Deno.makeTempDir();
@@ -138,4 +139,24 @@ Deno.test("a scheduler configuration without settings is the default policy, wit
   }));
   assert.deepEqual({ ...plain, policy: "default" }, byDefault);
   assert.equal(plain.unschedulable, 2);
+});
+
+Deno.test("an error of JavaScript in a policy names its file and line", async () => {
+  const code = "export default {\n  score: (pod: unknown, node: any) =>\n    node.gpus.length,\n};";
+  const { problem } = await placementsWith(await pathOf("my policy.ts", code));
+  assert.match(problem, /reading 'length'\) \(my policy\.ts, line 3\)$/);
+});
+
+Deno.test("scores that are all between 0 and 1 get a warning, unless they are integers", async () => {
+  const warningOf = async (name: string, score: string) => {
+    const seen = new SeenScores();
+    const path = await pathOf(name, `export default { score: (pod, node) => ${score} }`);
+    const policy = await loadPolicy(await findPolicySource(path), seen);
+    run({ workload: { nodes, pods }, policy, seed: 1, typicalPods: [] });
+    return seen.warning;
+  };
+  const share = "node.freeCpuMilli / node.cpuMilli";
+  assert.match(await warningOf("share.js", share) ?? "", /^all scores were between 0 and 1/);
+  assert.equal(await warningOf("percent.js", `100 * ${share}`), null);
+  assert.equal(await warningOf("binary.js", "node.podCount === 0 ? 1 : 0"), null);
 });

@@ -18,6 +18,7 @@ export async function describeCommand(
   const { workload, skipped } = await loadWorkload(source);
   const description = { ...describeTrace(workload), skippedRows: skipped.length };
   for (const line of describeSkipped(skipped)) console.error(line);
+  for (const assumption of workload.assumptions ?? []) console.error(`note: ${assumption}`);
   console.log(
     output === "json" ? JSON.stringify(description, null, 2) : formatDescription(description),
   );

@@ -2,10 +2,13 @@
  * The openb trace: a production cluster's GPU nodes and pods.
  * Source: Alibaba's cluster-trace-gpu-v2023; hkust-adsl/kubernetes-scheduler-simulator, data/.
  */
+import { basename } from "node:path";
 import { GPU_MILLI, type ScalarAmount } from "../../../../scheduler/mod.ts";
 import { type Row, type TableLayout, Unreadable } from "./table.ts";
-import { eachRow, type TraceFormat } from "./trace_format.ts";
+import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import { MEBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";
+
+const MIG_COLUMN = "nvidia_com_mig_";
 
 export const OPENB_NODES: TableLayout = {
   name: "openb_node_list",
@@ -43,7 +46,7 @@ export const openb: TraceFormat = {
   tables: [OPENB_NODES, OPENB_PODS],
   async read(input) {
     const { builder } = input;
-    await eachRow(input, OPENB_NODES, (row) => {
+    await eachCheckedRow(input, OPENB_NODES, (row) => {
       const count = row.whole("gpu");
       builder.addNode(nodeOf(
         row.name("sn"),
@@ -55,7 +58,7 @@ export const openb: TraceFormat = {
         count > 0 ? { gpus: { count, model: row.text("model") } } : {},
       ));
     });
-    await eachRow(input, OPENB_PODS, (row) => {
+    await eachCheckedRow(input, OPENB_PODS, (row) => {
       const pod = podOf(row);
       builder.addPod(pod);
       if (pod.priority !== undefined) builder.preempt();
@@ -63,9 +66,30 @@ export const openb: TraceFormat = {
   },
 };
 
+/** Users write these tables themselves, so a column with another name is reported. */
+function eachCheckedRow(
+  input: TraceInput,
+  table: TableLayout,
+  onRow: (row: Row) => void,
+): Promise<void> {
+  let checked = "";
+  return eachRow(input, table, (row, path) => {
+    const others = path === checked ? [] : row.columnsBeyond(table);
+    const ignored = others.filter((name) => !name.startsWith(MIG_COLUMN));
+    if (ignored.length > 0) {
+      input.builder.notes.add(
+        `${basename(path)}: ignored ${ignored.join(", ")}; the known columns are ` +
+          table.columns.join(", "),
+      );
+    }
+    checked = path;
+    onRow(row);
+  });
+}
+
 /** Columns such as `nvidia.com/mig-1g.5gb`, which users can add to the trace's. */
 function migAmounts(row: Row): readonly ScalarAmount[] {
-  return [...row.columnsLike("nvidia_com_mig_")].flatMap(([profile, column]) => {
+  return [...row.columnsLike(MIG_COLUMN)].flatMap(([profile, column]) => {
     const amount = row.optionalWhole(column) ?? 0;
     const name = `nvidia.com/mig-${profile.replaceAll("_", ".")}`;
     return amount === 0 ? [] : [{ name, amount }];

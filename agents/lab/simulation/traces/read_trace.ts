@@ -52,8 +52,8 @@ export async function readTrace(
   const { format, files } = await findTrace(paths);
   const builder = new WorkloadBuilder(options);
   await format.read({ files, builder, machines, workload });
-  const { assumptions } = format;
-  return { ...builder.finish(), ...(assumptions && { assumptions }) };
+  const assumptions = [...format.assumptions ?? [], ...builder.notes];
+  return { ...builder.finish(), ...(assumptions.length > 0 && { assumptions }) };
 }
 
 /**

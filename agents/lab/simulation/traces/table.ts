@@ -74,6 +74,11 @@ export class Row {
     }
   }
 
+  /** The named columns of the file that a table does not have. */
+  columnsBeyond({ columns }: TableLayout): string[] {
+    return [...this.#columns.keys()].filter((name) => name !== "" && !columns.includes(name));
+  }
+
   /** An integer. */
   whole(column: string): number {
     return this.optionalWhole(column) ?? fail(`${column} is empty`);

@@ -73,6 +73,9 @@ export class WorkloadBuilder {
 
   readonly skip = (row: SkippedRow): void => void this.#skipped.push(row);
 
+  /** Input that is ignored, in addition to the format's assumptions. */
+  readonly notes = new Set<string>();
+
   /** Adds a node that exists from the start. */
   addNode(node: NodeRow): void {
     if (this.#keepsName(node.name)) this.#nodes.push(node);
