@@ -156,6 +156,7 @@ Deno.test("the cheapest set follows the prices, and its steps leave no pod witho
 
 Deno.test("a node without a price of its own costs its resources; a wrong table is rejected", () => {
   assert.equal(priceOf(node("constructor", 2), parsePrices("resources: {cpu: 1, memory: 0.5}")), 6);
+  assert.throws(() => parsePrices("resources: {CPU: 1}"), /resources\.CPU: no node has this/);
   assert.throws(() => parsePrices("instancetypes: {}"), /instancetypes/);
   assert.throws(() => parsePrices("nodes: {a: -1}"), /nodes\.a/);
 });

@@ -11,7 +11,13 @@ const table = z.strictObject({
   nodes: perHour.default({}),
   instanceTypes: perHour.default({}),
   /** Per core, per GiB, or per device. */
-  resources: perHour.optional(),
+  resources: perHour.superRefine((prices, context) => {
+    for (const name of Object.keys(prices).filter((name) => !isResource(name))) {
+      const message =
+        "no node has this resource; use cpu, memory, or a name such as nvidia.com/gpu";
+      context.addIssue({ code: "custom", path: [name], message });
+    }
+  }).optional(),
 });
 
 export type Prices = z.infer<typeof table>;
@@ -23,6 +29,11 @@ export const HOURS_PER_MONTH = 730;
 
 const INSTANCE_TYPE = "node.kubernetes.io/instance-type";
 const IN_BYTES = /^(memory|ephemeral-storage|hugepages-.*)$/;
+
+/** Extended resources have a domain. */
+function isResource(name: string): boolean {
+  return name === "cpu" || name === "pods" || IN_BYTES.test(name) || name.includes("/");
+}
 
 /** Errors: throws SyntaxError. */
 export function parsePrices(text: string): Prices {

@@ -151,3 +151,18 @@ Deno.test("with priorities, every pod that fits an empty node eventually ends", 
     }
   }
 });
+
+Deno.test("a pod counts once, also if its ReplicaSet and Deployment are in the manifests", () => {
+  const template = "template: {spec: {containers: [{name: c, image: i}]}}";
+  const of = (kind: string) => `ownerReferences: [{kind: ${kind}, name: web}]`;
+  const objects = [
+    `kind: Deployment\nmetadata: {name: web}\nspec: {replicas: 3, ${template}}`,
+    `kind: ReplicaSet\nmetadata: {name: web, ${
+      of("Deployment")
+    }}\nspec: {replicas: 2, ${template}}`,
+    `kind: Pod\nmetadata: {name: p, ${of("ReplicaSet")}}\nspec: {containers: [{name: c}]}`,
+  ];
+  const podsOfFirst = (count: number) =>
+    readManifests([{ name: "dump.yaml", text: objects.slice(0, count).join("\n---\n") }]).pods;
+  assert.deepEqual([1, 2, 3].map((count) => podsOfFirst(count).length), [3, 2, 1]);
+});

@@ -84,11 +84,16 @@ export function toWorkload(
   const pods: SimulatedPod[] = [];
   const skipped: SkippedRow[] = [];
   const specs = new SpecPool();
+  const owners = ownersIn(objects);
   for (const { object, file, line } of objects) {
     const skip = (reason: string) => skipped.push({ file, line, reason });
     if (object.kind === "Node") addNode(object as Node, { nodes, nodeChanges, skip });
     else if (object.kind === "Pod") addPods(pods, object as Pod, ONE, specs, skip);
     else if (isController(object.kind)) {
+      // A dump of a cluster also has the pods or the ReplicaSets, which count instead.
+      if (owners.has(placeOf(object.metadata.namespace, object.kind, object.metadata.name))) {
+        continue;
+      }
       const { pod, ...copies } = podsOf(object as Replicated);
       addPods(pods, pod, copies, specs, skip);
     } else skip(`a ${object.kind ?? "document without kind"} has no part in scheduling`);
@@ -96,6 +101,18 @@ export function toWorkload(
   pods.sort((a, b) => a.arrivalMillis - b.arrivalMillis);
   nodeChanges.sort((a, b) => a.atMillis - b.atMillis);
   return { nodes, ...(nodeChanges.length > 0 && { nodeChanges }), pods, skipped };
+}
+
+/** The places of the owners of all pods and controllers. */
+function ownersIn(objects: readonly ManifestObject[]): ReadonlySet<string> {
+  return new Set(objects.flatMap(({ object: { kind, metadata } }) => {
+    const owners = kind === "Pod" || isController(kind) ? metadata.ownerReferences ?? [] : [];
+    return owners.map((owner) => placeOf(metadata.namespace, owner.kind, owner.name));
+  }));
+}
+
+function placeOf(namespace = "default", kind = "", name = ""): string {
+  return `${namespace}/${kind}/${name}`;
 }
 
 /** Adds a node that exists from the start, or is added and removed. */
