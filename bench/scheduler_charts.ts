@@ -24,7 +24,7 @@ export function chartGroups({ nodes, warmUp, requests }: ChartSizes): readonly G
     return { id, name, unit: "pods/s" };
   };
   return [
-    { sizes, isSeparate: true, isOfScheduler: true, rows: [row("charts", "scheduler process")] },
+    { sizes, isOfScheduler: true, rows: [row("charts", "scheduler process")] },
     { sizes, ownOnly: true, rows: [row("charts-up", "whole `up`")] },
   ];
 }

@@ -20,8 +20,8 @@ export interface Group {
   readonly rows: readonly (Choice & { readonly unit?: string })[];
   readonly sizes: Omit<ClientScale, "scheduled" | "running">;
   readonly isAudited?: boolean;
-  /** True if Balsa's API server and store run without the other components. */
-  readonly isSeparate?: boolean;
+  /** A controller of Balsa that would write the measured objects. */
+  readonly without?: string;
   /** True if only a scheduler process is measured; both sides then use Balsa's API server. */
   readonly isOfScheduler?: boolean;
   /** True if the rows need a whole cluster, which the peer is not. */
@@ -64,7 +64,11 @@ export function groupsOf({ scheduled, running, ...sizes }: ClientScale): readonl
         { id: "custom-status", name: "apply the status of a custom resource" },
       ],
     },
-    { sizes, isSeparate: true, rows: [{ id: "deployment", name: "apply a new Deployment" }] },
+    {
+      sizes,
+      without: "deployment-controller",
+      rows: [{ id: "deployment", name: "apply a new Deployment" }],
+    },
     { sizes, isAudited: true, rows: [{ id: "create-audited", name: "create a pod, with audit" }] },
     scheduling("schedule", "pods"),
     scheduling("replicas", "pods of a Deployment"),

@@ -40,7 +40,8 @@ export async function withServer<T>(
   const flags = group.isAudited ? writeAuditPolicy(dataDir) : [];
   if (peer !== undefined && !group.isOfScheduler) return await withKubernetes(peer, use, flags);
   const stop = async (running: { stop(): Promise<unknown> }) => void await running.stop();
-  if (!group.isSeparate) {
+  if (!group.isOfScheduler) {
+    if (group.without !== undefined) flags.push(`--controllers=*,-${group.without}`);
     flags.push(...HOLLOW, "--hollow-nodes", "0", "--cluster-cidr", CLUSTER_CIDR);
     const cluster = stack.adopt(await startCluster({ dataDir, port: freePort(), flags }), stop);
     return await use({ kubeconfig: cluster.kubeconfig, pids: [cluster.pid] });
@@ -51,8 +52,7 @@ export async function withServer<T>(
     ...["--datastore-endpoint", `http://127.0.0.1:${store.port}`, "--port", String(freePort())],
     ...["--pki-dir", join(dataDir, "pki"), "--kubeconfig", kubeconfig],
   );
-  const apiserver = stack.adopt(await startBalsa(["apiserver", ...flags]), stop);
-  if (!group.isOfScheduler) return await use({ kubeconfig, pids: [apiserver.pid, store.pid] });
+  stack.adopt(await startBalsa(["apiserver", ...flags]), stop);
   const scheduler = stack.adopt(await startScheduler(kubeconfig, peer), stop);
   return await use({ kubeconfig, pids: [scheduler.pid] });
 }
