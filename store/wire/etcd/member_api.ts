@@ -142,7 +142,7 @@ export interface AuthApi {
   role(name: string, caller: Identity | null): Promise<
     { readonly kind: "permissions"; readonly permissions: readonly Permission[] } | StoreFailure
   >;
-  /** Whether the caller has root's permissions (members, alarms, auth, defragment). */
+  /** Checks that the caller has root's permissions (members, alarms, auth, defragment). */
   requireAdmin(caller: Identity | null): StoreFailure | null;
 }
 
