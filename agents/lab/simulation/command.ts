@@ -1,7 +1,7 @@
 /** Runs the experiments of `balsa simulate`, prints their results and writes them to files. */
 import { StartupError } from "../../machine/startup_error.ts";
 import { compare } from "./compare.ts";
-import { describeSkipped } from "./describe_skipped.ts";
+import { printOmissions } from "./describe_skipped.ts";
 import { runWorkloadExperiment, tasksOf, type WorkloadExperiment } from "./experiment.ts";
 import { problemOf } from "./figures.ts";
 import { formatTable } from "./format_table.ts";
@@ -58,8 +58,7 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
     );
   }
   const { workload, skipped, cluster } = await load(options);
-  for (const line of describeSkipped(skipped)) console.error(line);
-  for (const assumption of workload.assumptions ?? []) console.error(`note: ${assumption}`);
+  printOmissions(workload, skipped);
   if (options.demand !== null && !workload.nodes.some(({ gpus }) => gpus !== undefined)) {
     throw new StartupError(
       "--demand is a percentage of the GPUs, but no node of the workload has any",

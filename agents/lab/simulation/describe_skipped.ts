@@ -1,5 +1,5 @@
 /** Rows of a trace that were left out, for the terminal. */
-import type { SkippedRow } from "./workload.ts";
+import type { SkippedRow, Workload } from "./workload.ts";
 
 /** Maximum number of listed rows; the rest are counted. */
 const MAX_NAMED = 5;
@@ -10,4 +10,13 @@ export function describeSkipped(skipped: readonly SkippedRow[]): string[] {
   );
   const more = skipped.length - lines.length;
   return more > 0 ? [...lines, `${more} more rows were skipped`] : lines;
+}
+
+/** Prints the skipped rows, the ignored columns and the assumptions of a trace. */
+export function printOmissions(
+  { assumptions = [] }: Workload,
+  skipped: readonly SkippedRow[],
+): void {
+  for (const line of describeSkipped(skipped)) console.error(line);
+  for (const assumption of assumptions) console.error(`note: ${assumption}`);
 }

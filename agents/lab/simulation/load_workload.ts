@@ -141,9 +141,10 @@ export async function withNodes(trace: LoadedTrace, path: string | null): Promis
   if (path === null) return trace;
   const builder = new WorkloadBuilder();
   await readNodes(path, builder);
-  const { nodes, skipped } = builder.finish();
+  const { nodes, skipped, assumptions } = builder.finish();
   return {
     ...trace,
+    ...(assumptions && { assumptions: [...trace.assumptions ?? [], ...assumptions] }),
     nodes: [...trace.nodes, ...nodes],
     skipped: [...skipped, ...trace.skipped],
   };

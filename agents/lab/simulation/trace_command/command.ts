@@ -1,7 +1,7 @@
 /** `balsa trace`: describes traces, and generates new ones. */
 import { fileProblem } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { describeSkipped } from "../describe_skipped.ts";
+import { printOmissions } from "../describe_skipped.ts";
 import { loadWorkload, type WorkloadSource } from "../load_workload.ts";
 import { EventEncoder } from "../recording/format.ts";
 import { toEvents } from "../recording/from_workload.ts";
@@ -17,8 +17,7 @@ export async function describeCommand(
 ): Promise<0> {
   const { workload, skipped } = await loadWorkload(source);
   const description = { ...describeTrace(workload), skippedRows: skipped.length };
-  for (const line of describeSkipped(skipped)) console.error(line);
-  for (const assumption of workload.assumptions ?? []) console.error(`note: ${assumption}`);
+  printOmissions(workload, skipped);
   console.log(
     output === "json" ? JSON.stringify(description, null, 2) : formatDescription(description),
   );
@@ -41,7 +40,7 @@ export async function synthesiseCommand(
 
 async function load(source: WorkloadSource): Promise<Workload> {
   const { workload, skipped } = await loadWorkload(source);
-  for (const line of describeSkipped(skipped)) console.error(line);
+  printOmissions(workload, skipped);
   if (workload.pods.some(({ gang, tenant, isSpot }) => gang || tenant || isSpot)) {
     console.error("note: the new file has priorities, but no gangs, tenants and spot pods");
   }

@@ -1,6 +1,7 @@
 /** Tests that the tables which users write themselves have no column that is ignored silently. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { loadWorkload } from "../load_workload.ts";
 import type { SkippedRow } from "../workload.ts";
 import { readQuotas } from "./quotas.ts";
 import { readTrace } from "./read_trace.ts";
@@ -27,6 +28,9 @@ Deno.test("unknown columns of a table of pods are named, with the known ones", a
   const { assumptions = [] } = await traceWith("arrival,Duration", "5,60");
   assert.equal(assumptions.length, 1);
   assert.match(assumptions[0], /^pods\.csv: ignored arrival, duration; .*creation_time/);
+  const [nodes, pods] = ["nodes.csv", "pods.csv"].map((name) => join(directory, name));
+  const { workload } = await loadWorkload({ kind: "tables", nodes, pods });
+  assert.deepEqual(workload.assumptions, assumptions);
   assert.equal((await traceWith("creation_time,", "5,")).assumptions, undefined);
 });
 

@@ -132,6 +132,7 @@ export class WorkloadBuilder {
     const byTime = <T>(items: T[], timeOf: (item: T) => number) =>
       items.sort((a, b) => timeOf(a) - timeOf(b));
     return {
+      ...(this.notes.size > 0 && { assumptions: [...this.notes] }),
       nodes: this.#nodes,
       ...(this.#nodeChanges.length > 0 && {
         nodeChanges: byTime(this.#nodeChanges, ({ atMillis }) => atMillis),
