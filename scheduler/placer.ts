@@ -7,16 +7,17 @@
 
 import { BatchDecider } from "./decide/batch.ts";
 import { decide, FIRST_OF_EQUALS, pickRank } from "./decide/decide.ts";
-import type { Outcome } from "./decide/decide.ts";
+import type { DecideInput, Outcome } from "./decide/decide.ts";
 import { explain } from "./decide/message.ts";
 import { DeviceLedger } from "./devices/ledger.ts";
+import { EXTENDER_HINT, Extenders } from "./extenders/extenders.ts";
 import { PodGroups } from "./groups/pod_groups.ts";
 import type { Plugin, PostFilterResult } from "./plugins/plugin.ts";
 import { buildProfile } from "./plugins/profile.ts";
 import type { Profile } from "./plugins/profile.ts";
 import { NO_PREEMPTION } from "./preemption/preempt.ts";
-import { Preemptor } from "./preemption/preemptor.ts";
-import type { TriedPreemption } from "./preemption/preemptor.ts";
+import { Preemptor, withMessage } from "./preemption/preemptor.ts";
+import type { RefusedPod, TriedPreemption } from "./preemption/preemptor.ts";
 import type { QueuedPod } from "./queue/queued_pod.ts";
 import { TemplateTable } from "./rows/intern.ts";
 import { NodeTable } from "./rows/node_table.ts";
@@ -34,6 +35,8 @@ export class Placer {
   readonly devices: DeviceLedger;
   readonly profiles: ReadonlyMap<string, Profile>;
   readonly preemptor: Preemptor;
+  /** Null = there are none. */
+  readonly extenders: Extenders | null;
   readonly #batch = new BatchDecider();
   readonly #shareColumns: boolean;
   /** Plugins of all profiles that reserve: a pod may leave whose profile is not known any more. */
@@ -41,9 +44,13 @@ export class Placer {
   #seed: number;
 
   /** Errors: throws on a profile that `buildProfile` rejects. */
-  constructor({ profiles = [{}], matchDevice, watch, shareColumns, seed }: SchedulerConfig) {
+  constructor(config: SchedulerConfig) {
+    const { profiles = [{}], matchDevice, watch, shareColumns, seed, extenderVerbs } = config;
     this.devices = new DeviceLedger(matchDevice, () => this.table.reconsider());
-    const built = profiles.map((it) => buildProfile(it, this.devices));
+    this.extenders = extenderVerbs === undefined ? null : new Extenders(this.table, extenderVerbs);
+    const built = profiles
+      .map((it) => extenderVerbs ? { ...it, plugins: [...it.plugins ?? [], EXTENDER_HINT] } : it)
+      .map((it) => buildProfile(it, this.devices));
     this.profiles = new Map(built.map((profile) => [profile.schedulerName, profile]));
     this.preemptor = new Preemptor(this.table, watch, this.groups);
     this.#reserving = built.flatMap(({ reserves }) => reserves.filter((it) => it.unreserve));
@@ -51,16 +58,36 @@ export class Placer {
     this.#seed = seed ?? 1;
   }
 
-  decide({ pod, profile }: QueuedPod): Outcome {
+  /** With extenders, `needsCall` must have returned false in the same state. */
+  decide(entry: Pick<QueuedPod, "pod" | "profile">): Outcome {
     this.#seed = (Math.imul(this.#seed, 1664525) + 1013904223) >>> 0;
-    const input = {
+    const input = this.#inputOf(entry);
+    return this.extenders?.decide(input) ??
+      (this.#shareColumns ? this.#batch.decide(input) : decide(input, this.#batch.scratch));
+  }
+
+  /**
+   * @param mayPreempt true if a preemption follows if the pod fits nowhere
+   * @returns true if the decision has to wait for `extenders.request`
+   */
+  needsCall(entry: QueuedPod, mayPreempt: boolean): boolean {
+    return this.extenders !== null && this.#needsCall(entry, mayPreempt);
+  }
+
+  #needsCall(entry: QueuedPod, mayPreempt: boolean): boolean {
+    const candidatesOf = (outcome: Outcome) =>
+      this.preemptor.findCandidates(this.#refused(entry, outcome, ""));
+    return this.extenders!.needsCall(this.#inputOf(entry), mayPreempt ? candidatesOf : null);
+  }
+
+  #inputOf({ pod, profile }: Pick<QueuedPod, "pod" | "profile">): DecideInput {
+    return {
       table: this.table,
       profile,
       pod,
       nominations: this.nominated.byNode,
       seed: profile.ties === "first" ? FIRST_OF_EQUALS : this.#seed,
     };
-    return this.#shareColumns ? this.#batch.decide(input) : decide(input, this.#batch.scratch);
   }
 
   /** @returns 0..count-1, which breaks a tie. */
@@ -69,7 +96,7 @@ export class Placer {
   }
 
   /** Assigns a pod to a node, with its plugins' reservations. @returns the pod as placed */
-  reserve({ pod, profile }: QueuedPod, nodeName: string): PodRow {
+  reserve({ pod, profile }: Pick<QueuedPod, "pod" | "profile">, nodeName: string): PodRow {
     const { reserves } = profile;
     let placed = pod;
     for (let i = 0; i < reserves.length; i++) {
@@ -115,14 +142,22 @@ export class Placer {
     return this.#findVictims(entry, outcome, "");
   }
 
-  #findVictims({ pod, profile }: QueuedPod, outcome: Outcome, message: string): TriedPreemption {
-    return this.preemptor.findPreemption({
+  #findVictims(entry: QueuedPod, outcome: Outcome, message: string): TriedPreemption {
+    const tried = this.preemptor.findPreemption(this.#refused(entry, outcome, message));
+    const reviewed = this.extenders?.review(entry.pod, tried.preemption);
+    const { decision } = outcome;
+    if (!reviewed || decision.kind !== "unschedulable") return tried;
+    return withMessage(reviewed, decision.diagnosis, message);
+  }
+
+  #refused({ pod, profile }: QueuedPod, outcome: Outcome, message: string): RefusedPod {
+    return {
       pod,
       schedulerName: profile.schedulerName,
       outcome,
       nominations: this.nominated.byNode,
       seed: this.#seed,
       message,
-    });
+    };
   }
 }

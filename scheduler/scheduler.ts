@@ -10,6 +10,7 @@ import type { ClusterEvent } from "./rows/cluster_event.ts";
 import { rejectorsOf } from "./decide/decide.ts";
 import type { Outcome } from "./decide/decide.ts";
 import { NO_NODES_MESSAGE } from "./decide/message.ts";
+import type { Extenders } from "./extenders/extenders.ts";
 import { type EndedCycle, GroupCycles } from "./groups/group_cycles.ts";
 import type { GroupPolicy, PodGroups } from "./groups/pod_groups.ts";
 import type { DeviceLedger } from "./devices/ledger.ts";
@@ -26,6 +27,9 @@ import type { Profile } from "./plugins/profile.ts";
 import { SchedulingQueue } from "./queue/queue.ts";
 import type { QueuedPod } from "./queue/queued_pod.ts";
 import type { SchedulerConfig } from "./scheduler_config.ts";
+
+/** A pod that no plugin rejected is retried by time. */
+const NO_PLUGINS: ReadonlySet<string> = new Set();
 
 /**
  * The scheduler.
@@ -56,6 +60,8 @@ export class Scheduler {
   readonly templates: TemplateTable;
   readonly profiles: ReadonlyMap<string, Profile>;
   readonly queue: SchedulingQueue;
+  /** Null = none. While it has a `request`, `plan` decides nothing, until `respond` is called. */
+  readonly extenders: Pick<Extenders, "request" | "respond"> | null;
   readonly #placer: Placer;
   readonly #groups: PodGroups;
   readonly #cycles: GroupCycles;
@@ -69,9 +75,15 @@ export class Scheduler {
     const placer = this.#placer = new Placer(config);
     ({ table: this.table, devices: this.devices, templates: this.templates } = placer);
     this.profiles = placer.profiles;
+    this.extenders = placer.extenders;
     this.#groups = placer.groups;
     this.queue = new SchedulingQueue(this.table, config.queue, this.#groups);
     this.#cycles = new GroupCycles(this.#groups, this.queue, placer, config.watch);
+  }
+
+  /** For a `PolicyDriver`, which places its pods without the queue. */
+  get placer(): Placer {
+    return this.#placer;
   }
 
   // ---- state of the cluster
@@ -234,6 +246,7 @@ export class Scheduler {
 
   #notify(event: ClusterEvent, nowMs: number): void {
     this.#cycles.missEvent();
+    this.#placer.extenders?.missEvent();
     this.queue.notify(event, nowMs);
   }
 
@@ -264,24 +277,40 @@ export class Scheduler {
     this.queue.tick(nowMs);
     this.devices.nowMs = nowMs;
     const actions: Action[] = [];
-    for (let left = limit; left > 0;) {
+    const { extenders } = this.#placer;
+    for (let left = limit; left > 0 && !extenders?.request;) {
       if (this.#cycles.isRunning) {
         const { count, ended } = this.#cycles.advance(left, nowMs);
-        if (ended !== undefined) actions.push(...this.#endCycle(ended, nowMs));
+        if (ended !== undefined) {
+          actions.push(...this.#endCycle(ended, nowMs));
+          extenders?.end();
+        }
         left -= count;
         continue;
       }
-      const entry = this.#takeOfPartial() ?? this.queue.pop();
+      const entry = this.#resume() ?? this.#takeOfPartial() ?? this.queue.pop();
       if (entry === undefined) break;
       if (entry.pod.terminating) this.#skipped.push(entry);
       else if (this.#needsCycle(entry.pod)) {
         this.#cycles.begin(entry);
+      } else if (this.#placer.needsCall(entry, entry.profile.preemption)) {
+        this.queue.suspend(entry);
       } else {
         actions.push(this.#decideOne(entry, nowMs));
+        extenders?.end();
         left--;
       }
     }
     return actions;
+  }
+
+  /** @returns the pod whose attempt waited for an extender, unless it has left the queue */
+  #resume(): QueuedPod | undefined {
+    const { extenders } = this.#placer;
+    if (extenders === null) return undefined;
+    const entry = this.queue.resume(extenders.lastUid);
+    if (entry === undefined) extenders.end();
+    return entry;
   }
 
   #needsCycle(pod: PodRow): boolean {
@@ -301,7 +330,7 @@ export class Scheduler {
     }
     this.#groups.wait(pod);
     this.#notifyDeleted(pod, nowMs);
-    this.queue.failed(nominate(entry, ""), new Set(), nowMs);
+    this.queue.failed(nominate(entry, ""), NO_PLUGINS, nowMs);
   }
 
   /** @returns terminating pods that were not tried, since the last call */
@@ -334,6 +363,12 @@ export class Scheduler {
   }
 
   #decideOne(entry: QueuedPod, nowMs: number): Action {
+    const error = this.#placer.extenders?.error;
+    if (error) {
+      this.#requeue(entry, "", NO_PLUGINS, nowMs);
+      const failure = { message: error, nominatedNode: "", victims: [], isError: true } as const;
+      return { kind: "reject", entry, ...failure };
+    }
     const outcome = this.#placer.decide(entry);
     const { decision } = outcome;
     switch (decision.kind) {
@@ -403,7 +438,8 @@ export class Scheduler {
   ): void {
     const nominated = nominate(entry, nodeName);
     if (nominated !== entry) this.#endNomination(entry.pod, nowMs);
-    this.queue.failed(nominated, rejectedBy, nowMs, hold);
+    const isInconclusive = hold === "" && this.#placer.extenders?.isInconclusive;
+    this.queue.failed(nominated, isInconclusive ? NO_PLUGINS : rejectedBy, nowMs, hold);
     this.#placer.nominated.set(nominated.pod, nodeName);
   }
 

@@ -1,8 +1,10 @@
 /** The configuration of a scheduler. */
 
 import type { DeviceMatcher } from "./devices/device_row.ts";
+import type { ExtenderVerbs } from "./extenders/request.ts";
 import type { ProfileConfig } from "./plugins/profile.ts";
 import type { QueueConfig } from "./queue/queue.ts";
+import type { PodRow } from "./rows/pod_row.ts";
 
 /** Times a sample of the scheduler's work; the scheduler itself reads no clock. */
 export interface SchedulerWatch {
@@ -24,4 +26,9 @@ export interface SchedulerConfig {
   readonly seed?: number;
   /** Receives the durations of preemptions, and is the clock of group cycles. */
   readonly watch?: SchedulerWatch;
+  /**
+   * The verbs of the extenders that are interested in a pod, or null; absent = no extenders. The
+   * caller performs the calls: see `Scheduler.extenders`.
+   */
+  readonly extenderVerbs?: (pod: PodRow) => ExtenderVerbs | null;
 }

@@ -1,7 +1,7 @@
 /**
  * KubeSchedulerConfiguration (kubescheduler.config.k8s.io/v1) to profiles and queue settings.
- * Unsupported settings, such as extenders and unknown plugins, are rejected by name. Upstream's
- * limits on work (percentageOfNodesToScore, parallelism, qps) have no effect here.
+ * Unsupported settings, such as unknown plugins, are rejected by name. Upstream's limits on work
+ * (percentageOfNodesToScore, parallelism, qps) have no effect here.
  * Source: Kubernetes v1.36 scheduler apis/config/v1 and apis/config/validation.
  */
 import * as z from "zod";
@@ -25,6 +25,7 @@ import {
   type ProcessPart,
   processPart,
 } from "./config/process_part.ts";
+import { type ExtenderConfig, EXTENDERS, ignoredResourcesOf } from "./extenders/extender_config.ts";
 
 export type { SchedulerConfig } from "../../scheduler/mod.ts";
 
@@ -32,12 +33,18 @@ export type ConfigResult =
   | {
     readonly kind: "ok";
     readonly config: SchedulerConfig;
+    readonly extenders: readonly ExtenderConfig[];
     /** Settings of a scheduler that runs as its own process. */
     readonly process: ProcessPart;
     /** The same settings as a KubeSchedulerConfiguration, with its defaults. */
     readonly document: SchedulerDocument;
   }
   | { readonly kind: "error"; readonly problems: readonly string[] };
+
+export interface ParseOptions {
+  /** True if the caller calls the extenders, or reports that it does not. Default: rejected. */
+  readonly allowsExtenders?: boolean;
+}
 
 const profileSchema = z.strictObject({
   schedulerName: z.string().min(1).optional(),
@@ -58,7 +65,7 @@ const document = z.strictObject({
   podMaxBackoffSeconds: z.int().min(1).default(10),
   percentageOfNodesToScore: z.int().min(0).max(100).optional(),
   parallelism: z.int().min(1).optional(),
-  extenders: z.array(z.unknown()).max(0, "are not supported").optional(),
+  extenders: EXTENDERS.default([]),
   leaderElection: leaderElection.nullish(),
   clientConnection: clientConnection.nullish(),
   enableProfiling: z.boolean().optional(),
@@ -175,6 +182,28 @@ function readProfiles(raw: readonly unknown[], problems: string[]): ReadProfile[
   });
 }
 
+/** The resources that extenders manage alone replace `ignoredResources`, as in upstream. */
+function withExtenders(profile: ProfileConfig, list: readonly ExtenderConfig[]): ProfileConfig {
+  const ignoredResources = ignoredResourcesOf(list);
+  if (ignoredResources.length === 0) return profile;
+  const NodeResourcesFit = { ...profile.args?.NodeResourcesFit, ignoredResources };
+  return { ...profile, args: { ...profile.args, NodeResourcesFit } };
+}
+
+function problemsOfExtenders(
+  list: readonly ExtenderConfig[],
+  profiles: readonly ProfileConfig[],
+  { allowsExtenders = false }: ParseOptions,
+): string[] {
+  if (list.length > 0 && !allowsExtenders) {
+    return ["extenders: only the scheduler of a running cluster calls them; remove them here"];
+  }
+  const sharesGpus = profiles.some(({ filters }) => filters?.includes("GpuShare"));
+  return sharesGpus && list.some(({ bindVerb }) => bindVerb)
+    ? ["extenders: bindVerb excludes the plugin GpuShare, whose bindings add an annotation"]
+    : [];
+}
+
 function profilesOf(raw: unknown): readonly unknown[] {
   const profiles = (raw as { readonly profiles?: unknown } | null)?.profiles;
   return Array.isArray(profiles) ? profiles : [];
@@ -185,10 +214,13 @@ function profilesOf(raw: unknown): readonly unknown[] {
  * Errors: none; problems are returned.
  * @param text undefined = no file, all defaults.
  */
-export function parseSchedulerConfig(text: string | undefined): ConfigResult {
+export function parseSchedulerConfig(
+  text: string | undefined,
+  options: ParseOptions = {},
+): ConfigResult {
   if (text === undefined) {
     const document = effectiveDocument(NOTHING_GIVEN);
-    return { kind: "ok", config: {}, process: processPart(), document };
+    return { kind: "ok", config: {}, extenders: [], process: processPart(), document };
   }
   let raw: unknown;
   try {
@@ -200,14 +232,17 @@ export function parseSchedulerConfig(text: string | undefined): ConfigResult {
   const result = document.safeParse(raw);
   if (!result.success) note(result.error, { problems, at: "" });
   const read = readProfiles(profilesOf(raw), problems);
+  const extenders = result.data?.extenders ?? [];
+  const profiles = read.map(({ profile }) => withExtenders(profile, extenders));
+  problems.push(...problemsOfExtenders(extenders, profiles, options));
   if (!result.success || problems.length > 0) return { kind: "error", problems };
   const { podInitialBackoffSeconds, podMaxBackoffSeconds } = result.data;
   const firstBackoffMs = podInitialBackoffSeconds * 1000;
   const longestBackoffMs = podMaxBackoffSeconds * 1000;
-  const profiles = read.map(({ profile }) => profile);
   return {
     kind: "ok",
     config: { profiles, queue: { firstBackoffMs, longestBackoffMs } },
+    extenders,
     process: processPart(result.data.leaderElection, result.data.clientConnection),
     document: effectiveDocument({ ...result.data, profiles: read.map(({ input }) => input) }),
   };

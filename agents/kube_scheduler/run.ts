@@ -21,6 +21,9 @@ import { createPreparation } from "./binding/preparation.ts";
 import type { Preparation } from "./binding/binding_batches.ts";
 import { DeviceBinder } from "./devices/device_binder.ts";
 import { DeviceWatch } from "./devices/device_watch.ts";
+import { ExtenderCalls } from "./extenders/extender_calls.ts";
+import type { ExtenderConfig } from "./extenders/extender_config.ts";
+import { ExtenderError } from "./extenders/extender_connection.ts";
 import type { SchedulerDocument } from "./config/effective.ts";
 import { publishConfiguration } from "./config/published.ts";
 import type { Pod, PodGroup } from "../api/types.ts";
@@ -61,6 +64,8 @@ export interface KubeSchedulerOptions {
   readonly config?: SchedulerConfig;
   /** The same as a KubeSchedulerConfiguration, published for `balsa explain`. */
   readonly document?: SchedulerDocument;
+  /** Their TLS files have been read into the members for data. */
+  readonly extenders?: readonly ExtenderConfig[];
   /** Path of a custom policy. */
   readonly policy?: string | null;
   readonly log?: SchedulerLog;
@@ -99,6 +104,7 @@ class Runner implements RunningKubeScheduler {
   readonly #waiting: WaitingBatches;
   readonly #metrics = new SchedulerMetrics();
   readonly #policy: FollowedPolicy | null;
+  readonly #extenders: ExtenderCalls | null;
   #wakeUp: Cancel | undefined;
   #wakeUpMillis = Infinity;
   #writes = 0;
@@ -119,7 +125,13 @@ class Runner implements RunningKubeScheduler {
     const devices = new DeviceWatch(this.#informers);
     const matchDevice = devices.selector.matches;
     const { watch } = this.#metrics;
-    this.scheduler = new Scheduler({ seed, matchDevice, watch, ...options.config });
+    this.#extenders = !options.extenders?.length ? null : new ExtenderCalls(options.extenders, {
+      ...{ client: this.#client, clock: this.#clock, informers: this.#informers, log: this.#log },
+      scheduler: () => this.scheduler,
+      wake: () => this.#wake(0),
+    });
+    const extenderVerbs = this.#extenders?.verbsOf;
+    this.scheduler = new Scheduler({ seed, matchDevice, watch, extenderVerbs, ...options.config });
     this.#deviceBinder = new DeviceBinder(options.client, options.clock, this.#informers);
     this.#reporter = new PodReporter(options, {
       pods: this.#informers.of<Pod>(pods).lister,
@@ -163,6 +175,7 @@ class Runner implements RunningKubeScheduler {
     this.#handlers.stop();
     this.#reporter.stop();
     this.#policy?.stop();
+    this.#extenders?.stop();
     if (this.#ownsInformers) this.#informers.stop();
     if (this.#writes > 0) await new Promise<void>((resolve) => this.#ended = resolve);
   }
@@ -218,9 +231,11 @@ class Runner implements RunningKubeScheduler {
       actions.push(...planned);
       more = planned.length >= CHUNK || this.scheduler.isTryingGroup ||
         this.scheduler.queue.peek() !== undefined;
+      if (this.scheduler.extenders?.request) more = false;
       nowMillis = this.#clock.nowMillis();
     }
     this.#perform(actions, startedMillis);
+    if (this.#extenders !== null) this.#write(this.#extenders.perform());
     if (more) return this.#wake(0);
     const next = Math.min(this.scheduler.queue.nextTickMs(), this.#waiting.dueMillis);
     if (next !== Infinity) this.#wake(Math.max(0, next - nowMillis));
@@ -326,10 +341,12 @@ class Runner implements RunningKubeScheduler {
       ...(gpus && { annotations: gpuAnnotations(gpus) }),
     }));
     const begun = this.#metrics.now();
-    const outcomes = await this.#client.bindMany(bindings).catch((error: unknown) => {
-      if (!(error instanceof ApiError)) throw error;
-      return bindings.map(() => error);
-    });
+    const outcomes = await (this.#extenders ?? this.#client).bindMany(bindings).catch(
+      (error: unknown) => {
+        if (!(error instanceof ApiError)) throw error;
+        return bindings.map(() => error);
+      },
+    );
     const millis = this.#clock.nowMillis() - startedMillis;
     const bindMillis = this.#metrics.now() - begun;
     this.#metrics.passed(actions, { point: "Bind", millis: bindMillis, errors: outcomes });
@@ -339,7 +356,8 @@ class Runner implements RunningKubeScheduler {
       this.#onAttempt(result, millis);
       this.#metrics.attempted(actions[i].entry, result, millis);
       const { entry: { pod, profile }, nodeName } = actions[i];
-      if (outcome !== null) this.#refused(actions[i], `${BINDER}: ${outcome.message}`);
+      if (outcome instanceof ExtenderError) this.#refused(actions[i], outcome.message);
+      else if (outcome !== null) this.#refused(actions[i], `${BINDER}: ${outcome.message}`);
       else {
         this.#metrics.bound(actions[i].entry, this.#clock.nowMillis());
         this.#reporter.announceBound(pod, profile.schedulerName, nodeName);

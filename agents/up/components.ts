@@ -134,13 +134,14 @@ function describeControllers(controllers: readonly string[]): string {
 }
 
 async function startScheduler(
-  { clientOf, log, scheduler: { config, document, policy } }: ControlPlane,
+  { clientOf, log, scheduler: { config, document, extenders, policy } }: ControlPlane,
 ): Promise<Started> {
   const running = await runKubeScheduler({
     client: clientOf("kube-scheduler"),
     clock: systemClock,
     config,
     document,
+    extenders,
     policy,
     log: (message, fields) => log("warn", message, fields),
   });

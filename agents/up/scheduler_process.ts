@@ -44,10 +44,12 @@ export async function bringUpScheduler(
   await checkPolicyFile(config.policy);
   const kubeconfig = config.kubeconfig ?? loaded.process.kubeconfig;
   const election = mergeElection(config, loaded.process.election);
+  // Extenders receive whole pods.
+  const trimmers = loaded.extenders.length === 0 ? TRIMMERS : undefined;
   return await bringUpElected({
     name,
     port: 10_259,
-    options: { ...await readKubeconfig(kubeconfig), trimmers: TRIMMERS },
+    options: { ...await readKubeconfig(kubeconfig), trimmers },
     election,
     serving: config.serving,
     documents: (work) => ({
@@ -67,6 +69,7 @@ export async function bringUpScheduler(
         clock,
         config: loaded.config,
         document: loaded.document,
+        extenders: loaded.extenders,
         policy: config.policy,
         log: (message, fields) => log("warn", message, fields),
       }),

@@ -123,7 +123,7 @@ export class GroupCycles {
       for (let count = 1;; count++) {
         const { done, value } = current.steps.next();
         if (done) return { count, ...this.#end(current, value, nowMs) };
-        if (!isOneStep && count >= limit) return { count };
+        if ((!isOneStep && count >= limit) || this.#placer.extenders?.request) return { count };
       }
     });
   }

@@ -77,7 +77,9 @@ export function* placeGroup(
   try {
     for (const entry of entries) {
       if (drafts.length > 0) yield;
-      drafts.push(place(entry, placer.decide(narrow(entry)), placer));
+      const narrowed = narrow(entry);
+      while (placer.needsCall(narrowed, false)) yield;
+      drafts.push(place(entry, placer.decide(narrowed), placer));
     }
     const lacking = missing - drafts.filter(({ isPlaced }) => isPlaced).length;
     starts = lacking <= 0;
@@ -136,6 +138,7 @@ function* findVictims(
       yield;
       // Pods that were placed since may have changed the verdicts of the draft's outcome.
       const narrowed = narrow(entry);
+      while (placer.needsCall(narrowed, true)) yield;
       const outcome = placer.decide(narrowed);
       const { decision } = outcome;
       if (decision.kind === "noNodes") continue;

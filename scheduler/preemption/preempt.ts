@@ -19,6 +19,8 @@ export interface PreemptInput extends TriedInput {
   readonly memory?: TrialMemory;
   /** Where among the nodes the search starts; any 32-bit number. Default 0. */
   readonly seed?: number;
+  /** Receives every candidate that the search compares. */
+  readonly candidates?: Candidate[];
 }
 
 /** The inputs of a preemption without victims. */
@@ -114,6 +116,7 @@ function tryRows(input: PreemptInput): Preemption {
     const cost = tried.costOf(input, row);
     if (cost === NO_CANDIDATE) continue;
     candidates++;
+    input.candidates?.push(candidateOf(tried, row));
     if (cost !== bestCost) {
       isHarmless ||= candidateOf(tried, row).violations === 0;
       if (best < 0 || tried.isLess(cost, bestCost)) [best, bestCost] = [row, cost];

@@ -5,7 +5,7 @@
  * Source: RunPostFilterPlugins of the Kubernetes v1.36 scheduling framework.
  */
 
-import type { Outcome } from "../decide/decide.ts";
+import type { Diagnosis, Outcome } from "../decide/decide.ts";
 import { explain } from "../decide/message.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow } from "../rows/pod_row.ts";
@@ -13,7 +13,7 @@ import type { SchedulerWatch } from "../scheduler_config.ts";
 import type { Nominations } from "../rows/nominations.ts";
 import { preempt, preemptWithoutVictims } from "./preempt.ts";
 import type { Preemption } from "./preempt.ts";
-import type { DisruptionBudget, WholeGroups } from "./trial.ts";
+import type { Candidate, DisruptionBudget, WholeGroups } from "./trial.ts";
 import type { TrialMemory } from "./tried_rows.ts";
 
 /** The result of a preemption, and its message. */
@@ -32,6 +32,17 @@ export interface RefusedPod {
   readonly seed: number;
   /** Message of the plugin that ran before, "" = none. */
   readonly message: string;
+}
+
+/** @param before message of the plugin that ran before, "" = none */
+export function withMessage(
+  preemption: Preemption,
+  diagnosis: Diagnosis,
+  before: string,
+): TriedPreemption {
+  const { message } = preemption;
+  const all = before === "" || message === "" ? message : `${before}, ${message}`;
+  return { preemption, message: explain(diagnosis, all) };
 }
 
 export class Preemptor {
@@ -72,7 +83,15 @@ export class Preemptor {
     return tried;
   }
 
-  #try({ pod, outcome, nominations, seed, message: before }: RefusedPod): TriedPreemption {
+  /** @returns the nodes among which `findPreemption` would choose, with their victims */
+  findCandidates(refused: RefusedPod): readonly Candidate[] {
+    const candidates: Candidate[] = [];
+    this.#try(refused, candidates);
+    return candidates;
+  }
+
+  #try(refused: RefusedPod, candidates?: Candidate[]): TriedPreemption {
+    const { pod, outcome, nominations, seed, message: before } = refused;
     const { decision, filtering, helpable } = outcome;
     if (decision.kind !== "unschedulable") throw new Error("preempt: the pod was not refused");
     const table = this.#table;
@@ -88,10 +107,9 @@ export class Preemptor {
       // The victims of a row can then depend on other rows.
       memory: groups === undefined ? this.#trials : undefined,
       seed,
+      candidates,
     });
-    const { message } = preemption;
-    const all = before === "" || message === "" ? message : `${before}, ${message}`;
-    const tried = { preemption, message: explain(decision.diagnosis, all) };
+    const tried = withMessage(preemption, decision.diagnosis, before);
     if (preemption.nodeName === "") this.#refused.set(outcome, tried);
     return tried;
   }

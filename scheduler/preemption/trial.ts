@@ -239,7 +239,8 @@ function tryUnits(
   return { row, victims, violations, costs: costsOf(victims, violations) };
 }
 
-function costsOf(victims: readonly PodRow[], violations: number): readonly number[] {
+/** @param victims most important first */
+export function costsOf(victims: readonly PodRow[], violations: number): readonly number[] {
   if (victims.length === 0) return [];
   const highest = priorityOf(victims[0]);
   let sum = 0;

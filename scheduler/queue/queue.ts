@@ -259,6 +259,18 @@ export class SchedulingQueue {
     this.#activate({ ...entry, attempts: entry.attempts - 1 }, nowMs, ARRIVALS.failed);
   }
 
+  /** Takes back a popped pod whose attempt waits for an extender; metrics don't count this. */
+  suspend(entry: QueuedPod): void {
+    this.#active.add({ ...entry, attempts: entry.attempts - 1 });
+  }
+
+  /** @returns an active pod, removed for an attempt; undefined if it is not active any more */
+  resume(uid: string): QueuedPod | undefined {
+    const entry = this.#active.get(uid);
+    this.#active.remove(uid);
+    return entry === undefined ? undefined : { ...entry, attempts: entry.attempts + 1 };
+  }
+
   /** True if any pod waits for events. */
   get hasParked(): boolean {
     return this.#parked.waitingCount > 0;

@@ -111,7 +111,7 @@ profiles:
 
 Deno.test("all unsupported settings are rejected by name, in one error", () => {
   const result = parseSchedulerConfig(`${HEAD}
-extenders: [{urlPrefix: "http://x"}]
+extenders: [{urlPrefix: 1}]
 podMaxBackoffSeconds: 0
 profiles: [{plugins: {score: {enabled: [{name: Luck}]}}}]
 `);
@@ -119,7 +119,7 @@ profiles: [{plugins: {score: {enabled: [{name: Luck}]}}}]
     kind: "error",
     problems: [
       "podMaxBackoffSeconds: Too small: expected number to be >=1",
-      "extenders: are not supported",
+      "extenders[0].urlPrefix: must be an http or https URL",
       "profiles[0].plugins.score.enabled[0]: there is no plugin Luck",
     ],
   });

@@ -4,6 +4,7 @@
  * connection.
  * Source: apis/config/v1/defaults.go and default_plugins.go of Kubernetes v1.36.
  */
+import { describeExtender, type ExtenderConfig } from "../extenders/extender_config.ts";
 import { multiPoint, type Plugins } from "./plugin_sets.ts";
 
 /** A profile in a configuration file. */
@@ -17,6 +18,7 @@ export interface GivenConfig {
   readonly podInitialBackoffSeconds: number;
   readonly podMaxBackoffSeconds: number;
   readonly profiles: readonly GivenProfile[];
+  readonly extenders?: readonly ExtenderConfig[];
 }
 
 /** A KubeSchedulerConfiguration, ready to be written as JSON. */
@@ -51,6 +53,7 @@ export function effectiveDocument(given: GivenConfig): SchedulerDocument {
     podInitialBackoffSeconds: given.podInitialBackoffSeconds,
     podMaxBackoffSeconds: given.podMaxBackoffSeconds,
     profiles: given.profiles.map(effectiveProfile),
+    ...(given.extenders?.length ? { extenders: given.extenders.map(describeExtender) } : {}),
   };
 }
 

@@ -59,6 +59,11 @@ export async function findExplanation(
  * defaults apply.
  */
 export async function runningConfig(client: Pick<Client, "get">): Promise<SchedulerConfig> {
-  const parsed = parseSchedulerConfig(await publishedConfiguration(client));
-  return parsed.kind === "ok" ? parsed.config : {};
+  const text = await publishedConfiguration(client);
+  const parsed = parseSchedulerConfig(text, { allowsExtenders: true });
+  if (parsed.kind === "error") return {};
+  for (const { urlPrefix } of parsed.extenders) {
+    console.error(`warning: the result ignores the scheduler's extender ${urlPrefix}`);
+  }
+  return parsed.config;
 }

@@ -60,7 +60,8 @@ export function isWhole(name: string): boolean {
   return COUNTED.includes(name) || isExtended(name);
 }
 
-function isExtended(name: string): boolean {
+/** True for the name of an extended resource, such as `example.com/gpu`. */
+export function isExtended(name: string): boolean {
   if (isNative(name) || name.startsWith("requests.")) return false;
   return checkQualifiedName(`requests.${name}`).length === 0;
 }

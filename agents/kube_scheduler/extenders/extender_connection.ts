@@ -1,0 +1,118 @@
+/**
+ * HTTP to one extender: a POST of JSON for each verb, on kept-alive connections.
+ * Source: makeTransport and send of pkg/scheduler/extender.go (v1.36).
+ */
+import * as http from "node:http";
+import * as https from "node:https";
+import type * as z from "zod";
+import { proxyFromEnvironment } from "../../client/kubeconfig/environment_proxy.ts";
+import { openAgent } from "../../client/transport/http1.ts";
+import type { Clock } from "../../machine/clock.ts";
+import { type ExtenderConfig, withoutCredentials } from "./extender_config.ts";
+
+/** A response can repeat the Node objects of a large cluster. */
+const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
+const MAX_IDLE_SOCKETS = 25;
+
+/** A failed call, or an error that the extender returned. */
+export class ExtenderError extends Error {}
+
+/** True if the certificate is not verified; as in upstream, also by `enableHTTPS` without a CA. */
+export function isUnverified({ enableHTTPS, tlsConfig: tls }: ExtenderConfig): boolean {
+  return tls?.insecure === true || (enableHTTPS && !tls?.caData);
+}
+
+export class ExtenderConnection {
+  /** For messages. */
+  readonly name: string;
+  readonly #config: ExtenderConfig;
+  readonly #clock: Clock;
+  readonly #agent: http.Agent;
+  #isClosed = false;
+
+  /** @param config its TLS files have been read into the members for data */
+  constructor(config: ExtenderConfig, clock: Clock) {
+    this.name = withoutCredentials(config.urlPrefix);
+    this.#config = config;
+    this.#clock = clock;
+    const server = new URL(config.urlPrefix).origin;
+    this.#agent = openAgent({
+      server,
+      ca: config.tlsConfig?.caData || undefined,
+      serverName: config.tlsConfig?.serverName || undefined,
+      insecure: isUnverified(config),
+      proxy: proxyFromEnvironment(server, (name) => Deno.env.get(name)),
+    }, { keepAlive: true, maxFreeSockets: MAX_IDLE_SOCKETS });
+  }
+
+  /** Fails the calls in progress. */
+  close(): void {
+    this.#isClosed = true;
+    this.#agent.destroy();
+  }
+
+  /** Errors: rejects with ExtenderError. */
+  async call<Result>(verb: string, args: object, schema: z.ZodType<Result>): Promise<Result> {
+    if (this.#isClosed) throw new ExtenderError("the scheduler is stopping");
+    const url = `${this.#config.urlPrefix.replace(/\/+$/, "")}/${verb}`;
+    const shown = withoutCredentials(url);
+    const { status, text } = await this.#post(url, JSON.stringify(args), true).catch((error) => {
+      throw new ExtenderError(`Post "${shown}": ${error.message}`);
+    });
+    if (status !== 200) {
+      throw new ExtenderError(`failed ${verb} with extender at URL ${shown}, code ${status}`);
+    }
+    const invalid = (problem: string) =>
+      new ExtenderError(`invalid response of the extender at URL ${shown}: ${problem}`);
+    let json: unknown;
+    try {
+      json = JSON.parse(text);
+    } catch {
+      throw invalid("not JSON");
+    }
+    const { data, error } = schema.safeParse(json);
+    if (error === undefined) return data;
+    const [{ path, message }] = error.issues;
+    throw invalid(path.length === 0 ? message : `${path.join(".")}: ${message}`);
+  }
+
+  #post(url: string, body: string, mayRetry: boolean): Promise<{ status: number; text: string }> {
+    const { httpTimeout, tlsConfig: tls } = this.#config;
+    const { promise, resolve, reject } = Promise.withResolvers<{ status: number; text: string }>();
+    const bytes = new TextEncoder().encode(body);
+    const outgoing = (/^https:/i.test(url) ? https : http).request(url, {
+      method: "POST",
+      agent: this.#agent,
+      headers: { "content-type": "application/json", "content-length": bytes.length },
+      ...(tls?.certData ? { cert: tls.certData, key: tls.keyData } : {}),
+    }, (incoming) => {
+      mayRetry = false;
+      readText(incoming).then((text) => resolve({ status: incoming.statusCode!, text }), reject);
+    });
+    const cancel = this.#clock.after(httpTimeout, () => {
+      mayRetry = false;
+      reject(new Error(`no response within ${httpTimeout} ms (httpTimeout)`));
+      outgoing.destroy();
+    });
+    outgoing.on("error", (error: Error & { code?: string }) => {
+      // The extender can have closed an idle connection while the request was being sent.
+      const isStale = mayRetry && outgoing.reusedSocket && error.code === "ECONNRESET";
+      if (isStale && !this.#isClosed) this.#post(url, body, false).then(resolve, reject);
+      else reject(error);
+    });
+    outgoing.end(bytes);
+    return promise.finally(cancel);
+  }
+}
+
+async function readText(incoming: http.IncomingMessage): Promise<string> {
+  const decoder = new TextDecoder();
+  let text = "";
+  let size = 0;
+  for await (const chunk of incoming) {
+    size += chunk.length;
+    if (size > MAX_RESPONSE_BYTES) throw new Error("the response exceeds 256 MiB");
+    text += decoder.decode(chunk, { stream: true });
+  }
+  return text + decoder.decode();
+}
