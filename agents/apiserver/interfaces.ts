@@ -41,6 +41,12 @@ export interface KubeletPort {
     request: KubeletRequest,
     signal: AbortSignal,
   ): Promise<ReadableStream<Uint8Array> | null>;
+  /**
+   * The text of `/metrics` at a port of such a pod.
+   * @returns null for all other pods and ports
+   * Errors: throws ApiError if the component does not run in this process.
+   */
+  serverMetrics?(pod: KubeObject, port: number): string | null;
   exec(request: KubeletRequest, streams: ExecStreams): Promise<ExecOutcome>;
   attach(request: KubeletRequest, streams: ExecStreams): Promise<ExecOutcome>;
   /** Opens a connection to one port of a pod. */

@@ -37,6 +37,7 @@ import { renewGrants } from "./server/agent_rights.ts";
 import { restartable, runWhileLeading, type Work } from "./server/leading.ts";
 import { runUnlessHeld } from "./server/yielding.ts";
 import { ComponentLogs } from "./server_pods/component_logs.ts";
+import { ComponentMetrics } from "./server_pods/component_metrics.ts";
 import { showServer } from "./server_pods/run_server_pods.ts";
 import { serveLogs } from "./server_pods/serve_logs.ts";
 import { linkConfiguration } from "./snapshots/link_configuration.ts";
@@ -237,7 +238,8 @@ async function startControlPlane(
     }));
   const { api, onAuthority, url } = server.value;
   serverLog("info", `serving at ${url}`);
-  kubelets.serverLogs = serveLogs(logs, server.value);
+  const proxied = new ComponentMetrics();
+  Object.assign(kubelets, { serverLogs: serveLogs(logs, server.value) }, proxied.serve(url));
   parts.push({ name: "API server", stop: () => api.close() });
   const clients = clientsOf(server.value);
   for (const component of wanted) {
@@ -252,7 +254,7 @@ async function startControlPlane(
         own("info", started.detail);
         if (config.candidate === null) detail = started.detail;
         lines = started.metrics ?? lines;
-        return started;
+        return proxied.add(component.user, started);
       };
       const work = await restartable(() => inTurn(running, component.user, start));
       if (component.usesAuthority) onAuthority(() => work.restart());

@@ -1,7 +1,7 @@
 /** Tests of `balsa up` as a test bed for other schedulers and for benchmark tools. */
 import assert from "node:assert/strict";
 import type { KubeObject } from "../../agents/api/meta.ts";
-import { events, nodes, pods, replicaSets } from "../../agents/api/resources.ts";
+import { events, leases, nodes, pods, replicaSets } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { until } from "../until.ts";
 import { clientOf, HOLLOW, Kubectl, type TestCluster, withCluster } from "./cluster.ts";
@@ -203,6 +203,28 @@ systemTest(
         "only kube-scheduler binds pods while it holds the Lease": yieldToKubeScheduler,
       };
       for (const [name, step] of Object.entries(steps)) await test.step(name, () => step(world));
+    }),
+);
+
+systemTest(
+  "test bed: the scheduler's pod serves its metrics through the proxy, unless it is paused",
+  ["kubectl-1.36"],
+  () =>
+    withWorld([], async (world) => {
+      const { client, kubectl } = world;
+      const get = "get --raw /api/v1/namespaces/kube-system/pods/" +
+        "https:kube-scheduler-hollow-0:10259/proxy/metrics";
+      await createPods(world, "one", 1);
+      const bound = /^scheduler_schedule_attempts_total{.*"scheduled".*} 1$/m;
+      assert.doesNotMatch(await kubectl.until(get, (text) => bound.test(text)), /^apiserver_/m);
+      assert.match(await kubectl.ok("get --raw /debug/pprof/heap"), /./);
+
+      const renewTime = new Date().toISOString().replace("Z", "000Z");
+      const body = { spec: { holderIdentity: "other", leaseDurationSeconds: 600, renewTime } };
+      const lease = { namespace: "kube-system", name: "kube-scheduler" };
+      await client.patch(leases, lease, { type: "application/merge-patch+json", body });
+      await kubectl.until(get, (text) => text === "");
+      assert.match(await kubectl.refused(get), /this kube-scheduler is paused/);
     }),
 );
 

@@ -40,6 +40,16 @@ export class CacheMetrics {
     [0.0001, 0.0005, 0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5],
   );
 
+  readonly #watchLists = new Histogram(
+    "apiserver_watch_list_duration_seconds",
+    "Time until the client of a watch-list took the last of its initial events.",
+    [0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 2, 4, 6, 8, 10, 15, 20, 30, 45, 60],
+  );
+
+  watchListed(labels: Record<"group" | "version" | "resource" | "scope", string>, millis: number) {
+    this.#watchLists.observe(formatLabels(labels), millis / 1000);
+  }
+
   listed(prefix: string, { storage, isIndexed = false, fetched, returned }: ListCounts): void {
     const labels = `${labelsOf(prefix)},storage="${storage}"`;
     const withIndex = `${labels},index="${isIndexed ? "f:spec.nodeName" : ""}"`;
@@ -67,7 +77,7 @@ export class CacheMetrics {
   lines(): string[] {
     return [
       ...[this.#lists, this.#fetched, this.#evaluated, this.#returned],
-      ...[this.#storeLists, this.#starts, this.#dispatches],
+      ...[this.#storeLists, this.#starts, this.#dispatches, this.#watchLists],
     ].flatMap((series) => series.lines());
   }
 }

@@ -34,6 +34,19 @@ apiTest("metrics: count lists by storage and index, and delivered events", async
   }
 });
 
+apiTest("metrics: a watch-list is timed when its client has the initial events", async (api) => {
+  const line =
+    'apiserver_watch_list_duration_seconds_count{group="",version="v1",resource="pods",' +
+    'scope="namespace"} 1';
+  const isTimed = async () => (await api.ask("GET", "/metrics")).text.split("\n").includes(line);
+  await api.ask("POST", PODS, podNamed("a"));
+  await readEvents(await api.ask("GET", `${PODS}?watch=true`), 1);
+  assert(!await isTimed());
+  const query = "sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true";
+  await readEvents(await api.ask("GET", `${PODS}?watch=true&${query}`), 2);
+  assert(await isTimed());
+});
+
 Deno.test("caches: are loaded from a stream, decrypted, or in pages if the stream fails", async () => {
   const keys = [{ name: "k", secret: btoa("k".repeat(32)) }];
   const read = parseEncryption(JSON.stringify({

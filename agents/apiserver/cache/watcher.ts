@@ -68,6 +68,7 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
   #waiter: Waiter | null = null;
   #isClosed = false;
   #onClosed: (() => void) | null = null;
+  #onTaken: { readonly event: WatchEvent; readonly callback: () => void } | null = null;
   /** Number of events at the start of the watch, which the reader could not read yet. */
   #allowance = Infinity;
   /** The state to be sent first; null after it was sent. */
@@ -183,6 +184,11 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
     else this.#onClosed = callback;
   }
 
+  /** Calls back once, when the reader takes an event. */
+  onTaken(event: WatchEvent, callback: () => void): void {
+    this.#onTaken = { event, callback };
+  }
+
   next(): Promise<IteratorResult<readonly WatchEvent[]>> {
     if (this.#first !== null) return this.#nextOfFirst(this.#first.state, this.#first.slice);
     if (this.#pending.length > 0) {
@@ -276,6 +282,10 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
     this.#pending = [];
     this.#pendingBytes = 0;
     this.#options.onDelivered?.(events.length, performance.now() - this.#pendingSinceMillis);
+    if (this.#onTaken !== null && events.includes(this.#onTaken.event)) {
+      this.#onTaken.callback();
+      this.#onTaken = null;
+    }
     return events;
   }
 

@@ -30,6 +30,7 @@ import {
 import { dealHand, type FairLevel, type Waiting } from "./plan_fair_queue.ts";
 import { boundSeats, lendSeats } from "./plan_limits.ts";
 import { reportDangling } from "../bootstrap/dangling.ts";
+import { dumpLevels } from "./dump_levels.ts";
 import { formatFlowMetrics } from "./flow_metrics.ts";
 
 export interface FlowOptions {
@@ -132,6 +133,11 @@ export class FlowControl {
   /** Lines of /metrics. */
   metrics(): string[] {
     return formatFlowMetrics(this.#levels);
+  }
+
+  /** A table of the priority levels. */
+  dump(): string {
+    return dumpLevels(this.#levels);
   }
 
   close(): void {

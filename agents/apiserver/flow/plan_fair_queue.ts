@@ -57,6 +57,11 @@ export class FairLevel<T> {
     }
   }
 
+  /** Number of queues in which requests wait. */
+  get activeQueues(): number {
+    return this.#queues.filter(({ waiting }) => waiting.length > 0).length;
+  }
+
   /**
    * Takes free seats if no request is waiting.
    * @returns false if there are none

@@ -21,6 +21,7 @@ import {
   jsonResponse,
   textResponse,
 } from "../requests/message.ts";
+import defer * as profiles from "./profiles/profiles.ts";
 
 /** Clients before 1.30 only support v2beta1: they use the discovery documents of each group. */
 const AGGREGATED =
@@ -50,7 +51,9 @@ export const SERVER_VERSION = {
 } as const;
 
 export interface PathParts {
-  readonly deps: Pick<Dependencies, "limits" | "served" | "tokens">;
+  readonly deps: Pick<Dependencies, "clock" | "limits" | "served" | "tokens">;
+  /** The source of the paths for debugging; absent = they are not served. */
+  readonly debugged?: { dump(): string };
   /** The documents of extension API servers. */
   readonly aggregation: Pick<Aggregation, "documents" | "generation" | "forward">;
   /** `10.0.0.1:6443`, for clients that request the server's address. */
@@ -61,7 +64,7 @@ export interface PathParts {
   readonly metrics: () => string;
 }
 
-/** A Promise only if another server has to respond. */
+/** A Promise only if another server has to respond, or for a profile. */
 export type PathResponse = ApiResponse | Promise<ApiResponse> | null;
 
 type PathHandler = (request: ApiRequest, parameters: Record<string, string>) => PathResponse;
@@ -79,6 +82,16 @@ export function createPaths(parts: PathParts): (request: ApiRequest) => PathResp
     return bytesResponse(200, bytes, contentType);
   });
   get("/debug/limits", () => jsonResponse(200, { items: parts.deps.limits.reached() }));
+  const { debugged } = parts;
+  if (debugged !== undefined) {
+    get("/debug/api_priority_and_fairness/dump_priority_levels", () => {
+      return textResponse(200, debugged.dump(), "text/plain; charset=utf-8");
+    });
+    get("/debug/pprof/:kind", ({ method, query }, { kind }) => {
+      if (method !== "GET") return textResponse(405, "", "text/plain");
+      return profiles.serveProfile(kind, query, parts.deps.clock);
+    });
+  }
   get("/openid/v1/jwks", () => ({
     ...jsonResponse(200, parts.deps.tokens.jwks),
     contentType: "application/jwk-set+json",

@@ -200,6 +200,7 @@ export function joinKubelets(local: KubeletPort | undefined, remote: KubeletPort
   return {
     logs: async (request, signal) =>
       await local?.serverLogs?.(request, signal) ?? await of(request).logs(request, signal),
+    serverMetrics: (pod, port) => local?.serverMetrics?.(pod, port) ?? null,
     exec: async (request, streams) => await of(request).exec(request, streams),
     attach: async (request, streams) => await of(request).attach(request, streams),
     portForward: async (request, port) => await of(request).portForward(request, port),

@@ -12,6 +12,7 @@ import type { Prepare, Watcher } from "../cache/watcher.ts";
 import { formatResourceVersion, parseResourceVersion } from "../registry.ts";
 import type { Dependencies } from "../dependencies.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
+import { selectedName } from "../requests/request_info.ts";
 import { waitFresh } from "../storage/store_errors.ts";
 import { cacheOf } from "../cache/lookup.ts";
 import { waitForVersion } from "./get.ts";
@@ -28,6 +29,7 @@ export async function watchObjects(
   options: WatchOptions,
   prepare?: Prepare,
 ): Promise<Watcher> {
+  const startedMillis = deps.clock.nowMillis();
   refuseBadOptions(options);
   const selection = selectionOf(target, options);
   const start = await watchStart(deps.watchCache, options);
@@ -50,6 +52,15 @@ export async function watchObjects(
     throw tooOldResourceVersion(options.resourceVersion ?? "", outcome.oldestRevision);
   }
   const { watcher } = outcome;
+  if (initialEnd !== undefined) {
+    const { name, namespace, resource: { group, plural: resource, version } } = target;
+    const isOne = (name || selectedName(options.fieldSelector)) !== "";
+    const scope = isOne ? "resource" : namespace === "" ? "cluster" : "namespace";
+    watcher.onTaken(initialEnd, () => {
+      const millis = deps.clock.nowMillis() - startedMillis;
+      deps.watchCache.metrics.watchListed({ group, version, resource, scope }, millis);
+    });
+  }
   if (options.timeoutSeconds !== undefined && options.timeoutSeconds > 0) {
     const stopTimer = deps.clock.after(options.timeoutSeconds * 1000, () => watcher.close());
     watcher.onClosed(stopTimer);

@@ -27,6 +27,8 @@ export interface Backend {
    * Errors: rejects if there is no response.
    */
   connect(): Promise<Duplex>;
+  /** @returns null unless the backend is a component in a server's process */
+  serverMetrics?(): string | null;
 }
 
 interface Wanted {
@@ -54,6 +56,7 @@ export function findBackend(
   }
   return {
     host: `${pod.status?.podIP ?? pod.metadata.name}:${port}`,
+    serverMetrics: () => kubelets.serverMetrics?.(pod, port) ?? null,
     async connect() {
       const node = cachedObject(deps.watchCache, nodes, { namespace: "", name: nodeName }) ?? null;
       const query = new URLSearchParams();

@@ -16,6 +16,7 @@ import {
   type ApiResponse,
   bytesResponse,
   type ByteStream,
+  textResponse,
   upgradedResponse,
 } from "../../requests/message.ts";
 import type { ResourceRoute } from "../route.ts";
@@ -38,6 +39,8 @@ export async function proxyRequest(
   const isRead = request.method === "GET" || request.method === "HEAD";
   // Relative links of a page need a base path that ends with a slash.
   if (request.path === base && isRead) return movedTo(`${base}/`, request);
+  const metrics = isRead && request.path === `${base}/metrics` && backend.serverMetrics?.();
+  if (metrics) return textResponse(200, metrics, "text/plain; version=0.0.4");
   const place = { base, backend: backend.host, host: request.host ?? "" };
   try {
     const outgoing = await open(backend, base, request, bodyHeaders(request));
