@@ -7,12 +7,14 @@
 import { deployments } from "../agents/api/resources.ts";
 import { freePort } from "../tests/free_port.ts";
 import {
+  balsa,
   clientOf,
   Kubectl,
   makeDataDir,
   startCluster,
   type TestCluster,
 } from "../tests/system/cluster.ts";
+import { startTestApi } from "../tests/system/envtest.ts";
 import { ensureTools } from "../tests/system/tools.ts";
 import { boolean, integer } from "../store/base/flags/flag_types.ts";
 import {
@@ -29,6 +31,7 @@ import { hollowNodes } from "./hollow_nodes.ts";
 const READY_RUNS = 5;
 const SETTLE_MILLIS = 5_000;
 const READY_ROW = "time to ready, 3 hollow nodes";
+const ENVTEST_ROW = "time to a test API, started and polled as by envtest";
 const memoryRow = (nodes: number): string => `resident memory, ${nodes} hollow nodes`;
 
 export interface UpBenchOptions {
@@ -44,6 +47,8 @@ export interface UpBenchOptions {
 /** Runs every part and returns the measurements. */
 export async function benchUp(options: UpBenchOptions): Promise<DataItem[]> {
   const items = [await timeToReady(options.readyRuns), await applyReplicas(options.replicas)];
+  const data = await timeToTestApi(options.readyRuns, (assets) => balsa("envtest", assets));
+  items.push({ data, unit: "ms", labels: { Name: ENVTEST_ROW } });
   for (const nodes of options.idleNodes) items.push(...await idle(nodes, options.idleSeconds));
   if (options.peer === undefined) return items;
   const peer = await measurePeer(options.peer, options);
@@ -72,7 +77,31 @@ async function measurePeer(
       for (const pid of pids) bytes += residentBytes(pid);
     });
   }
-  return new Map([[READY_ROW, summarize(samples).Perc50], [memoryRow(3), bytes / 2 ** 20]]);
+  const testApi = await timeToTestApi(readyRuns, async (assets) => {
+    await Deno.symlink(peer.etcd, `${assets}/etcd`);
+    await Deno.symlink(peer.apiserver, `${assets}/kube-apiserver`);
+  });
+  return new Map([
+    [READY_ROW, summarize(samples).Perc50],
+    [ENVTEST_ROW, testApi.Perc50],
+    [memoryRow(3), bytes / 2 ** 20],
+  ]);
+}
+
+/** @param fill writes a directory for KUBEBUILDER_ASSETS */
+async function timeToTestApi(runs: number, fill: (assets: string) => Promise<unknown>) {
+  const assets = await makeDataDir();
+  try {
+    await fill(assets);
+    const samples: number[] = [];
+    for (let i = 0; i < runs; i++) {
+      await using api = await startTestApi(assets);
+      samples.push(api.startMillis);
+    }
+    return summarize(samples);
+  } finally {
+    await Deno.remove(assets, { recursive: true });
+  }
 }
 
 /** `balsa up` on an empty directory until it reports that it is ready, in ms. */

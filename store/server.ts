@@ -1,5 +1,6 @@
 /** One member as a command, under etcd's flag names. */
 import { denoDeps } from "./deno_runtime.ts";
+import { withoutSync } from "./disk/unsynced_disk.ts";
 import type { Log } from "./interfaces.ts";
 import { ETCD_VERSION, EtcdApi } from "./member/etcd/etcd_api.ts";
 import type { TlsFiles } from "./member/config.ts";
@@ -50,6 +51,10 @@ function warnOfSharedDirectory(directory: string, log: Log): void {
 export async function startServer(settings: ServerSettings): Promise<RunningServer> {
   const { socketThreads } = readThreadLimits();
   const deps = { ...denoDeps({ logLevel: settings.logLevel }), socketThreads };
+  if (settings.unsafeNoFsync) {
+    deps.disk = withoutSync(deps.disk);
+    deps.log("warn", "--unsafe-no-fsync: a crash of the machine can lose or damage the data");
+  }
   const { clientTls } = settings;
   const tls = clientTls === null ? null : clientTlsOf(clientTls);
   tryAddresses(settings);

@@ -31,6 +31,8 @@ export interface ServerSettings {
   readonly clientTls: TlsFiles | null;
   readonly http: AccessOptions & { readonly gateway: boolean };
   readonly logLevel: LogLevel;
+  /** True if writes are not synced. Default false. */
+  readonly unsafeNoFsync?: boolean;
 }
 
 /** The store's own settings from the command line. */
@@ -73,6 +75,7 @@ export const MEMBER_FLAGS = {
   "auto-compaction-mode": [choice(["periodic", "revision"]), "periodic", "unit of --auto-compaction-retention: time or revisions"],
   "auto-compaction-retention": [retention, "0", "history that automatic compaction keeps: hours, a duration such as 30m, or revisions; 0 = all"],
   "max-request-bytes": [integer(1024, 64 * 1024 * 1024), "1572864", "largest client request in bytes"],
+  "unsafe-no-fsync": [boolean, "false", "never sync the disk, for tests: a crash of the machine can lose or damage the data"],
   "log-level": [choice(["debug", "info", "warn", "error"]), "info", "lowest level that is logged"],
 } as const satisfies FlagTable;
 
@@ -211,6 +214,7 @@ export function settingsOf(flags: ServerFlags): ServerSettings {
       hostWhitelist: flags.hostWhitelist,
     },
     logLevel: flags.logLevel,
+    unsafeNoFsync: flags.unsafeNoFsync,
   };
 }
 

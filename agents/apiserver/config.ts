@@ -15,6 +15,7 @@ import type { EncryptionRule } from "./encryption/config.ts";
 import { type ApiSwitch, switchProblem } from "./runtime_config.ts";
 import type { AuditPolicy } from "./requests/plan_level.ts";
 import type { Reloadable } from "./reloadable.ts";
+import type { GivenPki } from "./auth/ca.ts";
 import type { SignInClient } from "./auth/jwt/code_flow.ts";
 import type { JwtIssuer } from "./auth/jwt/issuer.ts";
 import type { OidcConfig } from "./auth/oidc.ts";
@@ -32,6 +33,10 @@ export interface ApiServerConfig {
   readonly port: number;
   /** Directory of keys and certificates. */
   readonly pkiDirectory: string;
+  /** Reads those that flags name; called at the start and each minute. Default none. */
+  readonly readGivenPki?: () => Promise<GivenPki>;
+  /** True if /debug/pprof is served. Default false. */
+  readonly profiling?: boolean;
   /** Names and addresses of the server for clients, in addition to `advertiseAddress`. */
   readonly serverNames: readonly string[];
   /**

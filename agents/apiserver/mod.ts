@@ -165,8 +165,8 @@ export async function createApiServer(
     ...guards,
     pages: { has: isPage, answer: (request) => servePage(request, signIn, issuers) },
     paths: createPaths({
-      deps,
-      aggregation,
+      ...{ deps, aggregation },
+      debugged: config.profiling ? guards.flow : undefined,
       serverAddress: () => formatHostPort(config.advertiseAddress, listener?.port ?? config.port),
       metrics: createMetrics(deps, [guards, aggregation, manifests, threads ?? {}, ports]),
       checks: healthChecks(ports.store, encrypted, () => isClosing),
@@ -251,8 +251,8 @@ function closeOutgoing(
 }
 
 function pkiOptionsOf(config: ApiServerConfig, clusterIp: string) {
-  const { pkiDirectory: directory, sharesPki: isShared } = config;
-  return { directory, serverNames: serverNames(config, clusterIp), isShared };
+  const { pkiDirectory: directory, readGivenPki: readGiven, sharesPki: isShared } = config;
+  return { directory, serverNames: serverNames(config, clusterIp), isShared, readGiven };
 }
 
 /** All names and addresses by which clients can reach the server. */

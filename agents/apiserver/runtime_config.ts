@@ -21,6 +21,28 @@ const versionOf = ({ group, version }: Resource) => group === "" ? version : `${
 const ALL: readonly Resource[] = [...resources, ...optionalResources, ...virtualResources];
 const OPTIONAL: ReadonlySet<Resource> = new Set(optionalResources);
 
+/** Versions that kube-apiserver can serve, and this server can't. Test suites often enable them. */
+const UNSERVED: ReadonlySet<string> = new Set([
+  "admissionregistration.k8s.io/v1alpha1",
+  "admissionregistration.k8s.io/v1beta1",
+  "certificates.k8s.io/v1alpha1",
+  "certificates.k8s.io/v1beta1",
+  "coordination.k8s.io/v1alpha2",
+  "coordination.k8s.io/v1beta1",
+  "internal.apiserver.k8s.io/v1alpha1",
+  "networking.k8s.io/v1beta1",
+  "resource.k8s.io/v1alpha3",
+  "resource.k8s.io/v1beta1",
+  "resource.k8s.io/v1beta2",
+  "storage.k8s.io/v1beta1",
+  "storagemigration.k8s.io/v1beta1",
+]).difference(new Set(ALL.map(versionOf)));
+
+/** True if the setting is valid for kube-apiserver, but has no effect here. */
+export function isUnserved([name]: ApiSwitch): boolean {
+  return UNSERVED.has(name.split("/", 2).join("/"));
+}
+
 /** The resources that are served with these switches, and those that are disabled. */
 export function planServed(switches: readonly ApiSwitch[]): {
   readonly on: readonly Resource[];
@@ -42,7 +64,7 @@ export function planServed(switches: readonly ApiSwitch[]): {
 /** @returns why the setting is invalid, null if it is valid */
 export function switchProblem([name, isOn]: ApiSwitch): string | null {
   if (/^v1(\/|$)/.test(name) && !isOn) return "is not possible: the core API is required";
-  if (LEVELS.some(([level]) => level === name)) return null;
+  if (LEVELS.some(([level]) => level === name) || isUnserved([name, isOn])) return null;
   if (ALL.some((one) => [versionOf(one), `${versionOf(one)}/${one.plural}`].includes(name))) {
     return null;
   }

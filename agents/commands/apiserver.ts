@@ -1,4 +1,5 @@
 /** `balsa apiserver`: one of any number of API servers on one datastore. */
+import { join } from "node:path";
 import { defineCommand } from "./command.ts";
 import { unpaired } from "../flags/unpaired.ts";
 import {
@@ -7,19 +8,32 @@ import {
   securityProblems,
   settingsOf,
 } from "../flags/api_server_flags.ts";
-import { DATASTORE_FLAGS, KEY_FLAGS, KUBELET_CLIENT_FLAGS } from "../flags/apiserver_flags.ts";
+import {
+  ETCD_FLAGS,
+  GIVEN_PKI_FLAGS,
+  KEY_FLAGS,
+  KUBELET_CLIENT_FLAGS,
+  TEST_FLAGS,
+} from "../flags/apiserver_flags.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
+
+const { port, ...otherServerFlags } = API_SERVER_SECTIONS["API server"];
+
+const PRIVILEGED = "--allow-privileged=false is not supported; label namespaces with " +
+  "pod-security.kubernetes.io/enforce=baseline instead";
 
 export const command = defineCommand({
   description:
     "Runs an API server on an external datastore: an etcd, or members of `deno task store`. Several\n" +
     "API servers can share a datastore; copy the same --pki-dir to each.",
   sections: {
-    "Datastore": DATASTORE_FLAGS,
-    "Keys": KEY_FLAGS,
+    "Datastore": ETCD_FLAGS,
+    "Keys": { ...KEY_FLAGS, ...GIVEN_PKI_FLAGS },
     "Kubelets": KUBELET_CLIENT_FLAGS,
     ...API_SERVER_SECTIONS,
+    "API server": { "port secure-port": port, ...otherServerFlags },
+    "Tests": TEST_FLAGS,
   },
   check: (flags) => [
     ...unpaired({
@@ -30,12 +44,19 @@ export const command = defineCommand({
       "--kubelet-client-certificate": flags.kubeletClientCertificate,
       "--kubelet-client-key": flags.kubeletClientKey,
     }),
+    ...unpaired({
+      "--tls-cert-file": flags.tlsCertFile,
+      "--tls-private-key-file": flags.tlsPrivateKeyFile,
+    }),
+    ...flags.allowPrivileged ? [] : [PRIVILEGED],
     ...securityProblems(flags),
   ],
   async run(flags) {
     const { bringUpApiServer } = await import("../up/api_server_process.ts");
     const config = {
       ...flags,
+      pkiDirectory: flags.pkiDirectory ??
+        (flags.certDir === null ? ".balsa/pki" : join(flags.certDir, "balsa-pki")),
       sharesPki: true,
       kubelet: sectionOf(KUBELET_CLIENT_FLAGS, flags),
       settings: settingsOf(flags),

@@ -46,6 +46,10 @@ export const COMMANDS: CommandList = {
     summary: "Run an API server on an external etcd or Balsa store",
     load: () => import("./apiserver.ts"),
   },
+  envtest: {
+    summary: "Write a replacement for the etcd and kube-apiserver that envtest starts",
+    load: () => import("./envtest.ts"),
+  },
   "controller-manager": {
     summary: "Run the controller manager as its own process, with leader election",
     load: () => import("./controller_manager.ts"),

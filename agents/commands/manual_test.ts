@@ -85,11 +85,23 @@ function formatAliases(pages: readonly Page[]): string {
     ),
     ...flags.flatMap((flag) =>
       flag.names.slice(1).filter((name) => name.length > 1)
-        .map((name) => `- \`--${name}\`: ${nameOf(flag)}\n`)
+        .map((name) => `- \`--${name}\`: ${nameOf(flag)}${onlyIn(pages, flag, name)}\n`)
     ).sort(),
   ];
   const about = "Commands that have the name on the right also accept the one on the left.";
   return `\n## Aliases\n\n${about}\n\n${[...new Set(lines)].join("")}`;
+}
+
+/** @returns the commands that have an alias, unless all commands with its flag do */
+function onlyIn(pages: readonly Page[], { names: [name] }: Flag, alias: string): string {
+  const having = (wanted: readonly string[]) =>
+    pages.filter(({ groups }) =>
+      groups.some(({ flags }) =>
+        flags.some(({ names }) => names[0] === name && wanted.every((one) => names.includes(one)))
+      )
+    ).map(({ title }) => `\`${title}\``);
+  const some = having([alias]);
+  return some.length === having([]).length ? "" : `, only in ${some.join(", ")}`;
 }
 
 /** Removes the line breaks that the formatter adds. */

@@ -9,6 +9,7 @@ import {
   randomFrom,
   validateConfig,
 } from "../apiserver/mod.ts";
+import { isUnserved } from "../apiserver/runtime_config.ts";
 import {
   type ApiServerSettings,
   type SecurityConfig,
@@ -49,6 +50,7 @@ export interface ServingConfig {
   readonly tokenAuthFile: string | null;
   /** Directory of keys and certificates. */
   readonly pkiDirectory: string;
+  readonly readGivenPki?: ApiServerConfig["readGivenPki"];
   /** True if other API servers use `pkiDirectory` too. */
   readonly sharesPki: boolean;
   /** How to reach kubelets of other machines; null = defaults. */
@@ -96,13 +98,14 @@ export async function prepareApiServer(
     advertiseAddress,
     hostname: Deno.hostname().toLowerCase(),
     pkiDirectory: config.pkiDirectory,
+    readGivenPki: config.readGivenPki,
     serverNames: [...place.names, ...config.serverNames],
     sharesPki: config.sharesPki,
     ...config.settings,
     ...await readSecurity(config.security, { every: systemClock.every, log, counters }),
     kubelet: await readKubeletClient(config.kubelet),
   };
-  refuseInvalid(server);
+  checkConfig(server, log);
   checkAddress({ address: config.bind, port: config.port }, {
     address: "--bind-address",
     port: "--port",
@@ -159,12 +162,15 @@ function stoppingFirst(api: ApiServer, stop: () => void): ApiServer {
  * Problems contain names of configuration members; this replaces them with the flags that users
  * know.
  */
-function refuseInvalid(server: ApiServerConfig): void {
+function checkConfig(server: ApiServerConfig, log: Log): void {
   const problems = validateConfig(server).map((problem) => {
     const flag = flagsOf(SETTING_FLAGS).find(({ member }) => problem.startsWith(`${member}:`));
     return flag === undefined ? problem : problem.replace(flag.member, `--${flag.names[0]}`);
   });
   if (problems.length > 0) throw new StartupError(problems.join("\n"));
+  for (const [name, isOn] of server.runtimeConfig.filter(isUnserved)) {
+    if (isOn) log("warn", `--runtime-config ${name} has no effect: this server does not serve it`);
+  }
 }
 
 async function create(

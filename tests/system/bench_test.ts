@@ -46,8 +46,9 @@ function check(items: readonly DataItem[], rows: number): void {
 systemTest("bench up", ["kubectl-1.36", "kube-apiserver", "etcd-3.5"], async () => {
   const sizes = { idleSeconds: 2, replicas: 20, readyRuns: 1, idleNodes: [3, 50] };
   const items = await benchUp({ ...sizes, peer: testKubernetes() });
-  check(items, 6);
+  check(items, 7);
   assert.deepEqual(items.filter(({ data }) => data.Peer > 0).map(({ unit }) => unit), [
+    "ms",
     "ms",
     "MiB",
   ]);

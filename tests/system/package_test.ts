@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { projectRoot } from "../source_tree.ts";
+import { startTestApi } from "./envtest.ts";
 import { checkUp } from "./node_checks.ts";
 import { RUNTIME_NEEDS } from "./runtime/start.ts";
 import { requireTool, systemTest } from "./tools.ts";
@@ -67,6 +68,9 @@ systemTest(
         "0 function true\n",
       );
       await Deno.stat(join(library, "types/scheduler/mod.d.ts"));
+
+      const assets = await run([join(prefix, "bin/balsa"), "envtest", "assets"], directory);
+      await (await startTestApi(assets.trim()))[Symbol.asyncDispose]();
 
       const way = { command: [join(prefix, "bin/balsa")] };
       const up = { command: [...way.command, "up"] };

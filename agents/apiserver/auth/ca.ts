@@ -38,7 +38,17 @@ export interface Pki {
   readonly serviceAccountKey: string;
 }
 
+/** Keys and certificates that the user provides; each replaces or extends Balsa's own. */
+export interface GivenPki {
+  readonly server?: PemPair;
+  /** PEM of CAs of client certificates that are trusted in addition to the cluster's. */
+  readonly clientCa?: string;
+  readonly serviceAccountKey?: string;
+}
+
 export interface PkiOptions {
+  /** Called each time the directory is read. Errors: rejects with StartupError. */
+  readonly readGiven?: () => Promise<GivenPki>;
   /** Directory of the files; created if missing. */
   readonly directory: string;
   /** Extra DNS names and addresses of the server. */
@@ -74,12 +84,17 @@ const SERVER_NAMES = [
  */
 export async function openPki(options: PkiOptions): Promise<Pki> {
   const { directory } = options;
+  const given = await options.readGiven?.() ?? {};
   await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
   // The operating system releases the lock if this process crashes.
   const turn = await Deno.open(`${directory}/lock`, { create: true, write: true, mode: 0o600 });
   await turn.lock(true);
   try {
-    return await readOrMake(options);
+    const own = await readOrMake(options);
+    const { server = own.server, serviceAccountKey = own.serviceAccountKey, clientCa } = given;
+    const certificate = `${own.ca.certificate.trimEnd()}\n${clientCa}`;
+    const ca = clientCa === undefined ? own.ca : { ...own.ca, certificate };
+    return { ...own, ca, server, serviceAccountKey };
   } finally {
     turn.close();
   }

@@ -15,11 +15,14 @@ const SOURCES = resolve(import.meta.dirname!, "../../..");
 
 /**
  * The Deno, sources and packages of this process.
- * @param args arguments of `balsa`
+ * @param args arguments of the task
  */
-export function startCommand(args: readonly string[]): StartCommand {
+export function startCommand(
+  args: readonly string[],
+  task: "balsa" | "store" = "balsa",
+): StartCommand {
   const { tasks } = JSON.parse(Deno.readTextFileSync(join(SOURCES, "deno.json")));
-  const { command, environment } = parseTask(tasks.balsa, SOURCES, args);
+  const { command, environment } = parseTask(tasks[task], SOURCES, args);
   // Deno would otherwise ask its download site for newer versions at each start.
   return { command, environment: { ...environment, DENO_NO_UPDATE_CHECK: "1" } };
 }
