@@ -11,6 +11,7 @@ import {
 } from "../flags/api_server_flags.ts";
 import { CLOUD_FLAGS, cloudProblems } from "../flags/cloud_flags.ts";
 import { HOLLOW_FLAGS, hollowOf, hollowProblems } from "../flags/hollow_flags.ts";
+import { LOCAL_PROGRAM_FLAGS, localProgramProblems } from "../flags/local_program_flags.ts";
 import { nodeSettingsOf } from "../flags/node_flags.ts";
 import { namedFilesOf } from "../flags/named_files.ts";
 import { SCHEDULE_FLAGS } from "../flags/snapshot_flags.ts";
@@ -29,6 +30,7 @@ export const command = defineCommand({
     "Configuration": CONFIG_FLAGS,
     "Cloud": CLOUD_FLAGS,
     "Simulated nodes": HOLLOW_FLAGS,
+    "Local programs": LOCAL_PROGRAM_FLAGS,
     ...API_SERVER_SECTIONS,
   },
   check: (flags) => [
@@ -47,6 +49,7 @@ export const command = defineCommand({
       .map((one) => `--cluster-cidr: ${one}`),
     ...cloudProblems(flags),
     ...hollowProblems(flags),
+    ...localProgramProblems(flags.localPrograms),
     ...securityProblems(flags),
   ],
   async run(flags) {
@@ -59,6 +62,7 @@ export const command = defineCommand({
       ...sectionOf(SCHEDULE_FLAGS, flags),
       ...sectionOf(API_SERVER_SECTIONS["API server"], flags),
       tokenAuthFile: flags.tokenAuthFile,
+      localPrograms: flags.localPrograms,
       kubeconfig: flags.kubeconfig ?? join(dataDir, "kubeconfig"),
       nodes: { ...machine, hollow: hollowOf(flags) },
       group: null,

@@ -15,6 +15,7 @@ import {
   optional,
   port,
 } from "../../store/base/flags/flag_types.ts";
+import type { LocalProgram } from "../api/kinds/pod/local_programs.ts";
 import type { ApiServerConfig } from "../apiserver/config.ts";
 import {
   AUDIT_FLAGS,
@@ -112,6 +113,8 @@ export interface SecurityConfig {
   readonly encryptionReload: boolean;
   /** Null = default configuration of the plugins. */
   readonly admissionFile: string | null;
+  /** Containers that run as programs of this machine. */
+  readonly localPrograms?: readonly LocalProgram[];
   /** Public keys that verify service account tokens, in addition to the signing key. */
   readonly tokenKeyFiles: readonly string[];
   /** `iss` of service account tokens; an OpenID Connect provider must not use them. */

@@ -1,4 +1,5 @@
 /** Kubelet admission: collects the state of the node, and runs the checks of `admit_*.ts`. */
+import { programProblems } from "../api/kinds/pod/local_programs.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { refusalOf, withoutEffect } from "./admit_pod.ts";
 import { refusalByRoom } from "./admit_room.ts";
@@ -6,7 +7,7 @@ import type { CompleteConfig } from "./config.ts";
 import { takesDevicesByName } from "./devices/plan_claims.ts";
 import { allocatedPod, type KnownPod } from "./known_pod.ts";
 import type { PodApi } from "./pod_api.ts";
-import { isTerminal, type Observed } from "./pod_state.ts";
+import { isTerminal, type Observed, type PodEnding } from "./pod_state.ts";
 import type { PodSyncParts } from "./pod_sync_parts.ts";
 import { refusalUnderPressure } from "./pressure/plan_pressure.ts";
 import { readSecurityModules } from "./security_modules.ts";
@@ -19,6 +20,9 @@ interface AdmissionDeps {
   /** All pods of this node. */
   readonly pods: () => readonly KnownPod[];
 }
+
+const WITHOUT_EFFECT_ON_PROGRAMS = "A local program runs instead of the image, on the network of " +
+  "the machine: resource limits, seccomp profiles, groups and NetworkPolicies have no effect";
 
 /** Rejects a pod that this node can't run; one that is already running is kept. */
 export async function admit(
@@ -34,13 +38,15 @@ export async function admit(
       mountsImages: mountsImages(config.identity.runtime),
       takesDevicesByName: takesDevicesByName(config.identity.runtime),
     };
-    const refusal = parts.shutdownRefusal() ?? refusalOf(pod, machine) ??
+    const refusal = parts.shutdownRefusal() ?? refusalByPrograms(pod, config) ??
+      refusalOf(pod, machine) ??
       refusalUnderPressure(pod, parts.pressure()) ??
       await api.refusalByPlacement(pod, parts.node()) ??
       refusalByRoom(pod, admittedOthers(pod, pods()), parts.node().status?.allocatable ?? {});
     // It may have been evicted meanwhile.
     memory.eviction ??= refusal;
-    const message = withoutEffect(pod, machine);
+    const runsProgram = config.programs !== undefined && refusal === null;
+    const message = runsProgram ? WITHOUT_EFFECT_ON_PROGRAMS : withoutEffect(pod, machine);
     if (message !== null) {
       parts.events.record({
         about: pod,
@@ -51,6 +57,12 @@ export async function admit(
     }
   }
   memory.isAdmitted = true;
+}
+
+function refusalByPrograms(pod: KubeObject, { programs }: CompleteConfig): PodEnding | null {
+  const problems = programs === undefined ? [] : programProblems(pod, programs);
+  if (problems.length === 0) return null;
+  return { reason: "LocalProgramForbidden", message: `Pod was rejected: ${problems.join("; ")}` };
 }
 
 /** The other pods that this kubelet or an earlier one has admitted. */

@@ -1,4 +1,5 @@
 /** Configuration of the kubelet. */
+import type { LocalProgram } from "../api/kinds/pod/local_programs.ts";
 import type { Client } from "../client/client.ts";
 import type { Clock } from "../machine/clock.ts";
 import type { Log } from "../machine/log.ts";
@@ -41,6 +42,11 @@ export interface KubeletConfig extends Pick<VolumeContext, "mountForFiles"> {
   readonly allowedSysctls?: readonly string[];
   /** User ids of a pod with `hostUsers: false`. Default 65,536. */
   readonly idsPerPod?: number;
+  /**
+   * Set if the runtime is that of local programs. The kubelet then admits only their pods, needs no
+   * root, and leaves the machine alone: no plugins, evictions or files of /var/log.
+   */
+  readonly programs?: readonly LocalProgram[];
   /** Further lines of /metrics. */
   readonly metrics?: () => readonly string[];
   readonly log: Log;

@@ -63,6 +63,7 @@ export class PerformContexts {
       csi,
       mountVolume: (plugin, work) => metrics.mountVolume(plugin, work),
       mountForFiles: this.#config.mountForFiles,
+      runsPrograms: this.#config.programs !== undefined,
       onDiskVolume: ({ name }) => {
         const message = `Volume "${name}" is on the node's disk, because it was set up without a ` +
           "tmpfs; recreate the pod to move it to memory";

@@ -151,6 +151,7 @@ class Kubelet implements RunningKubelet {
       runtime,
       logRoot,
       root,
+      hidesMachineLogs: this.#config.programs !== undefined,
       nowMillis: () => clock.nowMillis(),
       observe: (pod) => this.#sync.observe(pod),
       containers: () => this.#sync.containers(),
@@ -192,27 +193,31 @@ class Kubelet implements RunningKubelet {
     // A malformed file, or a path that is too long for a socket, must not keep pods from running.
     const warn = (message: string) => (error: Error) => this.#warn(message, error);
     const { csi, deviceClaims, devices, tasks, userNamespaces } = this.#parts;
-    await csi.restore().catch(warn("failed to find a volume that a CSI driver has mounted"));
-    await userNamespaces.restore();
-    await deviceClaims.start().catch(warn("failed to restore the prepared ResourceClaims"));
-    await devices.start().catch(warn("failed to restore or serve device plugins"));
+    const ownsMachine = this.#config.programs === undefined;
+    if (ownsMachine) {
+      await csi.restore().catch(warn("failed to find a volume that a CSI driver has mounted"));
+      await userNamespaces.restore();
+      await deviceClaims.start().catch(warn("failed to restore the prepared ResourceClaims"));
+      await devices.start().catch(warn("failed to restore or serve device plugins"));
+    }
     await this.#node.register();
     await this.#sync.start();
+    const repeat = (failure: string, millis: number, work: () => Promise<void>) =>
+      tasks.repeat(`failed to ${failure}`, millis, work);
+    repeat("list the containers of this node", RELIST_MILLIS, () => this.#sync.relistIfDue());
+    repeat("remove the files of deleted pods", CLEAN_MILLIS, () => this.#sync.removeLeftovers());
+    repeat("rotate a log", ROTATE_MILLIS, () => this.#sync.rotateLogs());
+    repeat("renew the node lease", LEASE_MILLIS, () => this.#node.renewLease());
+    repeat("report the node status", STATUS_MILLIS, () => this.#node.report());
+    if (!ownsMachine) return;
     this.#stopPodsApi = await servePodsApi(
       this.#config.root,
       this.#sync.informer,
       this.#config.clock,
     )
       .catch(warn("failed to serve the pods API"));
-    const repeat = (failure: string, millis: number, work: () => Promise<void>) =>
-      tasks.repeat(`failed to ${failure}`, millis, work);
-    repeat("list the containers of this node", RELIST_MILLIS, () => this.#sync.relistIfDue());
-    repeat("remove the files of deleted pods", CLEAN_MILLIS, () => this.#sync.removeLeftovers());
     repeat("check memory and disk pressure", PRESSURE_MILLIS, () => this.#pressure.look());
     repeat("make room", COLLECT_MILLIS, () => this.#pressure.collectImages());
-    repeat("rotate a log", ROTATE_MILLIS, () => this.#sync.rotateLogs());
-    repeat("renew the node lease", LEASE_MILLIS, () => this.#node.renewLease());
-    repeat("report the node status", STATUS_MILLIS, () => this.#node.report());
     repeat("register a plugin", PLUGINS_MILLIS, () => this.#plugins.sync());
     this.#followStaticPods();
     this.#shutdown.start();

@@ -30,6 +30,8 @@ export interface KubeletServerOptions {
   readonly logRoot: string;
   /** Directory on the disk that pods write to. */
   readonly root: string;
+  /** True if `/logs/` is not served. */
+  readonly hidesMachineLogs?: boolean;
   readonly nowMillis: () => number;
   /** The runtime's state of one pod as of the last look. */
   readonly observe: (pod: KubeObject) => Observed;
@@ -67,11 +69,11 @@ export class KubeletServer implements NodeServer {
   }
 
   async describe(): Promise<NodeDescription> {
-    const { node, root } = this.#options;
+    const { hidesMachineLogs, node, root } = this.#options;
     return {
       node: node(),
       startedAtMillis: this.#startedAtMillis,
-      logDirectory: LOG_DIRECTORY,
+      logDirectory: hidesMachineLogs ? null : LOG_DIRECTORY,
       // A machine that can't be read reports less.
       machine: await readMachineState(root).catch(() => null),
     };

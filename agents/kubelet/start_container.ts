@@ -183,7 +183,7 @@ async function configOf(
   const expandAll = (list: readonly string[] = []) => list.map((text) => expand(text, values));
   const mounts = [
     ...await mountsOf(spec, volumes, {
-      partsDirectory: partsDirectory(podDirectory(context.root, pod)),
+      partsDirectory: context.runsPrograms ? null : partsDirectory(podDirectory(context.root, pod)),
       expandPath: (text) => expandSubPath(text, values),
       readOnly: readOnlyVolumes(pod),
       own: ownVolumes(pod),

@@ -1,4 +1,5 @@
 /** Sends the status of pods to the API server, with the events that follow from its changes. */
+import { LOCAL_POD_IP } from "../api/kinds/pod/local_programs.ts";
 import { type Clock, within } from "../machine/clock.ts";
 import type { CompleteConfig } from "./config.ts";
 import { newBackOffs } from "./container_status.ts";
@@ -30,7 +31,7 @@ export class StatusReporter {
 
   /** Posts the pod's status if it differs from the API server's. */
   async report(known: KnownPod, observed: Observed): Promise<void> {
-    const { clock, facts, identity } = this.#config;
+    const { clock, facts, identity, programs } = this.#config;
     const { memory, pod } = known;
     if (pod.metadata.deletionTimestamp !== undefined && observed === NO_RUNTIME_STATE) return;
     const status = podStatus(pod, observed, memory, {
@@ -38,6 +39,9 @@ export class StatusReporter {
       hostIPs: facts.addresses,
       runtimeName: identity.runtime.name,
     });
+    if (programs !== undefined && status.podIP !== undefined) {
+      Object.assign(status, { podIP: LOCAL_POD_IP, podIPs: [{ ip: LOCAL_POD_IP }] });
+    }
     const hasEnded = endedConditions(pod, status).length > 0;
     if (!hasEnded && isSubset(status, pod.status ?? {})) return;
     const { message, reason } = status;

@@ -2,6 +2,7 @@
 import { join, resolve } from "node:path";
 import { shellWord } from "../api/text/shell_word.ts";
 import { accountUser, programUser } from "../api/component_users.ts";
+import type { LocalProgram } from "../api/kinds/pod/local_programs.ts";
 import type { UserInfo } from "../api/meta.ts";
 import type { Client } from "../client/client.ts";
 import { systemClock } from "../machine/clock.ts";
@@ -18,6 +19,7 @@ import { noteDatastore } from "./datastore_access.ts";
 import type { DatastoreTlsFlags } from "./datastore_tls.ts";
 import { addToKubeconfig, type KubeconfigOptions, readKubeconfigFile } from "./kubeconfig_file.ts";
 import { checkAddress } from "./listen_address.ts";
+import { checkLocalPrograms, removeLocalPrograms, startLocalPrograms } from "./local_programs.ts";
 import { KubeletDirectory, type NodesConfig, type NodesContext, startNodes } from "./nodes.ts";
 import { runManifests } from "./manifests/run_manifests.ts";
 import { checkClock } from "./machine/check_clock.ts";
@@ -77,12 +79,15 @@ export interface UpConfig
   readonly namedFiles: ReadonlyMap<string, string>;
   /** Path of a custom scheduling policy. */
   readonly policy?: string | null;
+  /** Containers that run as programs of this machine. */
+  readonly localPrograms?: readonly LocalProgram[];
 }
 
 /** Parsed and validated files; nothing is started if one of them is invalid. */
 interface Prepared {
   readonly startServer: Awaited<ReturnType<typeof prepareApiServer>>;
   readonly scheduler: LoadedSchedulerConfig & { readonly policy: string | null };
+  readonly localPrograms: readonly LocalProgram[];
 }
 
 /**
@@ -103,7 +108,8 @@ export async function bringUp(
   const running = await runParts(async (parts) => {
     const logs = new ComponentLogs(join(config.dataDir, "logs"));
     parts.push({ name: "logs", stop: () => logs.close() });
-    const server = await startControlPlane({ config, prepared, parts, progress, log, logs });
+    const starting = { config, prepared, parts, progress, log, logs };
+    const server = await startControlPlane(starting);
     // A server's output is usually a log, which must not contain the code.
     if (config.candidate === null) links.push(["browser", server.signInLink()]);
     const { context, isCurrent } = await writeAccess(config, server.access());
@@ -121,6 +127,7 @@ export async function bringUp(
       parts.push({ name: "nodes", stop: () => nodes.stop() });
       return { value: nodes.first, detail: nodes.detail };
     });
+    await startPrograms(starting, server);
     const own = config.candidate ?? Deno.hostname().toLowerCase();
     const showing = { client: server.clientOf("control-plane"), clock: systemClock, log };
     await renewGrants(showing.client).catch(({ message }: Error) =>
@@ -175,7 +182,9 @@ async function prepare(config: UpConfig, log: Log): Promise<Prepared> {
   };
   await checkPolicyFile(scheduler.policy);
   await checkClock(join(serving.pkiDirectory, "ca.crt"), systemClock.nowMillis());
-  const startServer = await prepareApiServer({ ...config, ...serving }, log);
+  const localPrograms = await checkLocalPrograms(config.localPrograms ?? []);
+  const security = { ...config.security, localPrograms };
+  const startServer = await prepareApiServer({ ...config, ...serving, security }, log);
   if (etcdPort !== null) {
     checkAddress({ address: "127.0.0.1", port: etcdPort }, { port: "--etcd-port" });
   }
@@ -189,7 +198,7 @@ async function prepare(config: UpConfig, log: Log): Promise<Prepared> {
   const files = { datastoreCafile, datastoreCertfile, datastoreKeyfile };
   await noteDatastore(dataDir, { datastoreEndpoint, ...files });
   await readKubeconfigFile(config.kubeconfig);
-  return { startServer, scheduler };
+  return { startServer, scheduler, localPrograms };
 }
 
 interface Starting {
@@ -199,6 +208,17 @@ interface Starting {
   readonly progress: Progress;
   readonly log: Log;
   readonly logs: ComponentLogs;
+}
+
+async function startPrograms(
+  { config: { dataDir }, parts, prepared: { localPrograms }, progress }: Starting,
+  context: NodesContext,
+): Promise<void> {
+  if (localPrograms.length === 0) {
+    return await removeLocalPrograms(dataDir, context.clientOf("local-programs"));
+  }
+  const start = () => startLocalPrograms(localPrograms, dataDir, context);
+  parts.push({ name: "programs", stop: (await progress.step("programs", start)).value });
 }
 
 /** @returns the connection data for nodes and the administrator */

@@ -33,13 +33,16 @@ export async function readSecurity(
   config: SecurityConfig,
   deps: ReloadDeps,
 ): Promise<SecurityPart> {
+  const { admission, ...others } = await readAdmission(config);
+  const { localPrograms = [] } = config;
   return {
     ...await readAuthentication(config, deps),
     audit: await readAudit(config),
     authorizers: await readAuthorizers(config.webhooks, deps),
     tokenWebhook: await readTokenWebhook(config.webhooks),
     encryption: await readEncryption(config, deps),
-    ...await readAdmission(config),
+    admission: localPrograms.length === 0 ? admission : { ...admission, localPrograms },
+    ...others,
   };
 }
 

@@ -14,6 +14,7 @@ import { defaultTolerationSeconds } from "./default_toleration_seconds.ts";
 import { limitRanger } from "./limit_ranger.ts";
 import { namespaceLifecycle } from "./namespace_lifecycle.ts";
 import { nodeRestriction } from "./node_restriction.ts";
+import { localPrograms } from "./nodes/local_programs.ts";
 import { podResizeValidator } from "./nodes/pod_resize.ts";
 import { runtimeClass } from "./nodes/runtime_class.ts";
 import { taintNodesByCondition } from "./nodes/taint_nodes.ts";
@@ -95,6 +96,7 @@ const rowsOf = ({ podSecurity: security, settings }: AdmissionSwitches): readonl
   { plugin: podTopologyLabels },
   { plugin: nodeDeclaredFeatureValidator },
   { plugin: podResizeValidator },
+  ...settings.localPrograms?.length ? [{ plugin: localPrograms(settings.localPrograms) }] : [],
   { plugin: mutatingPolicies },
   { plugin: mutatingWebhooks },
   { plugin: validatingPolicies },

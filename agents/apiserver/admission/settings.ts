@@ -2,6 +2,7 @@
  * Settings of admission plugins other than PodSecurity.
  * Source: kube-apiserver's --admission-control-config-file (v1.36).
  */
+import type { LocalProgram } from "../../api/kinds/pod/local_programs.ts";
 import type { LimitedResource } from "../../api/quota/limited.ts";
 import type { WebhookEndpoint } from "../outgoing/remote_webhook.ts";
 
@@ -58,6 +59,8 @@ export interface AdmissionSettings {
   readonly limitedResources: readonly LimitedResource[];
   /** The `staticManifestsDir` of each plugin that has one. */
   readonly manifestDirectories?: ManifestDirectories;
+  /** Of `up --local-program`; no file sets them. */
+  readonly localPrograms?: readonly LocalProgram[];
 }
 
 export const DEFAULT_ADMISSION: AdmissionSettings = {

@@ -3,6 +3,7 @@
  * trusted.
  * Source: apiserver's util/webhook/client.go (v1.36).
  */
+import { LOCAL_POD_IP, LOOPBACK } from "../../api/kinds/pod/local_programs.ts";
 import { endpointSlices, services } from "../../api/resources.ts";
 import type { WebhookClientConfig } from "../../api/schema/generated/admissionregistration_v1.ts";
 import { Histogram } from "../../runtime/series.ts";
@@ -49,10 +50,13 @@ export class WebhookCaller {
   );
   readonly #poster = new Poster(RESPONSE_LIMIT_BYTES);
   readonly #credentialsFor: CredentialsFor;
+  readonly #hasLocalPrograms: boolean;
   #nextEndpoint = 0;
 
-  constructor(credentialsFor: CredentialsFor = () => NO_CREDENTIALS) {
+  /** @param hasLocalPrograms true if pods can be programs of this machine */
+  constructor(credentialsFor: CredentialsFor = () => NO_CREDENTIALS, hasLocalPrograms = false) {
     this.#credentialsFor = credentialsFor;
+    this.#hasLocalPrograms = hasLocalPrograms;
   }
 
   /**
@@ -153,8 +157,8 @@ export class WebhookCaller {
         const ready = (object.endpoints ?? []).filter((one: { conditions?: { ready?: boolean } }) =>
           one.conditions?.ready !== false
         );
-        return ready.map((one: { addresses: string[] }) => ({
-          hostname: one.addresses[0],
+        return ready.map(({ addresses: [address] }: { addresses: string[] }) => ({
+          hostname: this.#hasLocalPrograms && address === LOCAL_POD_IP ? LOOPBACK : address,
           port: found.port,
         }));
       });

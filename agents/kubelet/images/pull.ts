@@ -2,6 +2,7 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { orAborted } from "../hooks.ts";
 import { type PerformContext, recordContainer } from "../perform_context.ts";
+import { DEFAULT_ID } from "../programs/plan_sandbox.ts";
 import type { ImageCredentials, ImageFacts } from "../runtime_port.ts";
 import { StartError } from "../start_error.ts";
 import { credentialsFor } from "./credentials.ts";
@@ -16,6 +17,7 @@ export async function ensureImage(
 ): Promise<ImageFacts> {
   const { events, nowMillis, pullRecords, runtime, signal } = context;
   const { image, name } = spec;
+  if (context.runsPrograms) return { id: image, uid: DEFAULT_ID, username: "" };
   const policy = spec.imagePullPolicy ?? "IfNotPresent";
   const logins = async () => credentialsFor(image, await pullSecrets(pod, context));
   const present = policy === "Always" ? null : await runtime.findImage(image);

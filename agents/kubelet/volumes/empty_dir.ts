@@ -11,7 +11,7 @@ export const emptyDir: VolumeKind = {
     const { directory, source } = volume;
     switch (source.medium ?? "") {
       case "":
-        await setUpOnDisk(volume);
+        await setUpOnDisk(volume, context);
         return directory;
       case "Memory":
         await setUpInMemory(volume, context);
@@ -23,13 +23,13 @@ export const emptyDir: VolumeKind = {
   tearDown: ({ directory }) => unmountMemory(directory),
 };
 
-async function setUpOnDisk({ directory, pod }: PodVolume): Promise<void> {
+async function setUpOnDisk({ directory, pod }: PodVolume, context: VolumeContext): Promise<void> {
   // Later changes by containers are kept.
   if (await Deno.stat(directory).then(() => true, () => false)) return;
   const draft = `${directory}.new`;
   await Deno.mkdir(draft, { recursive: true });
   await Deno.chmod(draft, 0o777);
-  const group = pod.spec.securityContext?.fsGroup;
+  const group = context.runsPrograms ? undefined : pod.spec.securityContext?.fsGroup;
   if (group !== undefined) await giveToGroup(draft, group, { isReadOnly: false });
   await Deno.rename(draft, directory);
 }

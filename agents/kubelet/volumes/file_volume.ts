@@ -20,8 +20,13 @@ export function fileVolume(
     const { files, renewAtMillis = Infinity } = await contentsOf(volume, context);
     await Deno.mkdir(directory, { recursive: true });
     const { mountForFiles: mount = mountForFiles, onDiskVolume } = context;
-    if (isInMemory && !await mount(directory)) onDiskVolume?.(volume);
     const mountPoints = nestedMountPoints(pod, volume.name);
+    if (context.runsPrograms) {
+      const owned = files.map((file) => ({ ...file, owner: undefined }));
+      await writeFiles(directory, owned, undefined, mountPoints);
+      return renewAtMillis;
+    }
+    if (isInMemory && !await mount(directory)) onDiskVolume?.(volume);
     await writeFiles(directory, files, pod.spec.securityContext?.fsGroup, mountPoints);
     return renewAtMillis;
   };

@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { propagationOf } from "../runtime_config.ts";
 import type { ContainerConfig } from "../runtime_port.ts";
 import type { MountedImage, Source } from "./contract.ts";
-import { mountPart } from "./sub_path.ts";
+import { mountPart, namesOfPart } from "./sub_path.ts";
 
 export interface MountOptions {
-  /** Directory of the mounts of subPaths. */
-  readonly partsDirectory: string;
+  /** Directory of the mounts of subPaths; null = containers can't change their volumes. */
+  readonly partsDirectory: string | null;
   readonly expandPath: (text: string) => string;
   /** Volumes that nothing may be written to. */
   readonly readOnly?: ReadonlySet<string>;
@@ -43,11 +43,10 @@ export async function mountsOf(
         ? mount.mountPath
         : `/${mount.mountPath}`;
       if (typeof content !== "string") return imageMount(content, containerPath, subPath);
-      const part = join(partsDirectory, mount.name, container.name, String(index));
-      if (subPath) await mountPart(content, subPath, part);
+      const part = partsDirectory && join(partsDirectory, mount.name, container.name, `${index}`);
       return {
         containerPath,
-        hostPath: subPath ? part : content,
+        hostPath: subPath ? await pathOfPart(content, subPath, part) : content,
         readonly: mount.readOnly === true || readOnly.has(mount.name),
         propagation: propagationOf(mount),
         selinuxRelabel: own.has(mount.name),
@@ -55,6 +54,13 @@ export async function mountsOf(
       };
     }),
   );
+}
+
+/** @param target mount point; null = the subPath is used where it is */
+async function pathOfPart(volume: string, subPath: string, target: string | null): Promise<string> {
+  if (target === null) return join(volume, ...await namesOfPart(volume, subPath));
+  await mountPart(volume, subPath, target);
+  return target;
 }
 
 /** The runtime rejects a subPath that leaves the image. */
