@@ -21,6 +21,8 @@ export interface LocalProgramsOptions
   readonly programs: readonly LocalProgram[];
   /** For volumes and logs. */
   readonly directory: string;
+  /** Default: `LOCAL_NODE`. */
+  readonly nodeName?: string;
 }
 
 export interface RunningPrograms {
@@ -64,7 +66,7 @@ export async function runLocalPrograms(options: LocalProgramsOptions): Promise<R
   const kubelet = await runKubelet({
     ...{ apiServer, client, clock, log, programs, root, runtime },
     identity: {
-      name: LOCAL_NODE,
+      name: options.nodeName ?? LOCAL_NODE,
       runtime: await runtime.version(),
       kubeletVersion: KUBELET_VERSION,
       taints: [LOCAL_TAINT],

@@ -1,0 +1,165 @@
+/**
+ * Virtual time for unmodified schedulers. The API server is their only source of events, so the
+ * workload's clock skips to the next arrival or end whenever both are idle.
+ */
+import type { Handler } from "../../../apiserver/pipeline/pipeline.ts";
+import { sleep, systemClock } from "../../../machine/clock.ts";
+import { settle } from "../../../machine/manual_clock.ts";
+import { ForkStore } from "../../cluster/fork_store.ts";
+import type { Driven, Pace } from "../pace.ts";
+import { OpenRoom } from "./open_room.ts";
+import { ProcessActivity } from "./process_activity.ts";
+import { SkippingClock } from "./skipping_clock.ts";
+
+export interface VirtualLimits {
+  /** Real time that an idle scheduler gets to bind a pod that has room. */
+  readonly patienceMillis: number;
+  /** Real time for which the scheduler can be busy without an interruption. */
+  readonly busyMillis: number;
+}
+
+/** Two cycles of a scheduler that has one per second, as Volcano does. */
+export const PATIENCE_MILLIS = 2_500;
+/** A scheduler that never bound a pod after a sleep gets no more patience after this many tries. */
+const MAX_FUTILE_WAITS = 4;
+const POLL_MILLIS = 1;
+/** Step of the clock while nothing is due, and only a timeout can end the phase. */
+const EMPTY_STEP_MILLIS = 1_000;
+
+/** The scheduler did not become idle. */
+export class NeverIdle extends Error {}
+
+export class VirtualPace implements Pace {
+  readonly clock = new SkippingClock();
+  /** Synchronous, so that no write is in progress when the event loop has nothing to do. */
+  readonly store = new ForkStore({ entries: new Map(), revision: 1, nowMillis: 0 }, Date.now);
+  readonly #limits: VirtualLimits;
+  #started = 0;
+  #ended = 0;
+  /** Waits of `patienceMillis` that ended with a binding, and those that did not. */
+  #lateWaits = 0;
+  #futileWaits = 0;
+
+  constructor(limits: VirtualLimits) {
+    this.#limits = limits;
+  }
+
+  nowMicros(): number {
+    return Math.round(this.clock.nowMillis() * 1000);
+  }
+
+  /** A watch counts until its response begins. */
+  intercept(handle: Handler): Handler {
+    return async (request) => {
+      this.#started++;
+      try {
+        return await handle(request);
+      } finally {
+        this.#ended++;
+      }
+    };
+  }
+
+  /** Continues until the last pod has ended. Errors: also rejects with NeverIdle. */
+  async drive(
+    perform: () => Promise<void>,
+    driven: Driven,
+    onNote: (note: string) => void,
+  ): Promise<void> {
+    const activity = new ProcessActivity(driven.pids());
+    const room = new OpenRoom();
+    using stack = new DisposableStack();
+    for (const stop of follow(driven, room)) stack.defer(stop);
+    this.clock.hold();
+    stack.defer(() => this.clock.release());
+    let state = "running";
+    const performed = perform();
+    performed.then(() => state = "done", () => state = "failed");
+    for (;;) {
+      await this.#untilDecided(activity, room);
+      const { nextMillis } = this.clock;
+      if (state === "failed" || (state === "done" && nextMillis === Infinity)) break;
+      this.clock.skip(
+        nextMillis === Infinity ? this.clock.nowMillis() + EMPTY_STEP_MILLIS : nextMillis,
+      );
+    }
+    this.#notes().forEach(onNote);
+    await performed;
+  }
+
+  async #untilDecided(activity: ProcessActivity, room: OpenRoom): Promise<void> {
+    await this.#untilIdle(activity);
+    while ((this.#lateWaits > 0 || this.#futileWaits < MAX_FUTILE_WAITS) && room.hasCandidate) {
+      const { bindings } = room;
+      const endMillis = performance.now() + this.#limits.patienceMillis;
+      while (room.bindings === bindings && performance.now() < endMillis) {
+        await sleep(systemClock, POLL_MILLIS);
+      }
+      await this.#untilIdle(activity);
+      if (room.bindings > bindings) this.#lateWaits++;
+      else {
+        this.#futileWaits++;
+        break;
+      }
+    }
+    room.dismiss();
+  }
+
+  /**
+   * Idle: no thread of the scheduler ran, and the server neither received nor wrote anything, while
+   * the event loop made several turns. A write to a loopback socket wakes its reader before it
+   * returns, so no message can be under way then.
+   */
+  async #untilIdle(activity: ProcessActivity): Promise<void> {
+    const { busyMillis } = this.#limits;
+    const endMillis = performance.now() + busyMillis;
+    for (let before: string | null = null;;) {
+      await settle();
+      const threads = this.#started === this.#ended ? activity.sleepingState() : null;
+      const now = threads === null ? null : `${this.#started} ${this.store.revision} ${threads}`;
+      if (now !== null && now === before) return;
+      before = now;
+      if (performance.now() > endMillis) {
+        throw new NeverIdle(
+          `the scheduler was never idle for ${busyMillis / 1000} s, so virtual time can't advance`,
+        );
+      }
+      if (now === null) await sleep(systemClock, POLL_MILLIS);
+    }
+  }
+
+  #notes(): string[] {
+    const [late, futile] = [this.#lateWaits, this.#futileWaits];
+    const notes = [];
+    if (late > 0) {
+      notes.push(
+        `${late} times, the scheduler bound a pod after one of its own timers; ` +
+          "that wait is not part of the virtual time",
+      );
+    }
+    if (futile > 0) {
+      const times = late === 0 && futile >= MAX_FUTILE_WAITS ? `at least ${futile}` : futile;
+      notes.push(
+        `${times} times, the scheduler left a pod waiting although a node had room for its requests`,
+      );
+    }
+    return notes;
+  }
+}
+
+/** @returns functions that stop it */
+function follow({ isIgnored, nodes, pods }: Driven, room: OpenRoom): (() => void)[] {
+  return [
+    nodes.addHandler((changes) => {
+      for (const { type, object } of changes) {
+        room.setNode(object.metadata.name!, type === "delete" ? null : object);
+      }
+    }),
+    pods.addHandler((changes) => {
+      for (const { type, object } of changes) {
+        if (isIgnored?.(object)) continue;
+        room.setPod(object.metadata.uid!, type === "delete" ? null : object);
+      }
+    }),
+  ];
+}
