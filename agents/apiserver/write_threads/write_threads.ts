@@ -5,6 +5,7 @@
  */
 import { namespaces, resourceQuotas, services } from "../../api/resources.ts";
 import { formatLabels, formatMetric } from "../../runtime/metrics_text.ts";
+import { STATEFUL_ADMISSION } from "../admission/plugins.ts";
 import { quotasIn } from "../admission/quota/quota_gate.ts";
 import { cacheOf, keyOf } from "../cache/lookup.ts";
 import type { StoredObject } from "../cache/stored_object.ts";
@@ -33,8 +34,6 @@ const GROUPS = new Set([
   "events.k8s.io",
 ]);
 const MAIN_THREAD_RESOURCES = new Set([namespaces, resourceQuotas, services]);
-/** Plugins that count requests or call a server. */
-const MAIN_THREAD_PLUGINS = ["EventRateLimit", "ImagePolicyWebhook"];
 
 export interface Written {
   readonly answer: VerbResponse;
@@ -48,7 +47,7 @@ export function openWriteThreads(
   limits: PoolLimits,
 ): WriteThreads | null {
   const { enabled, disabled, settings } = admission;
-  const needsMainThread = MAIN_THREAD_PLUGINS.some((name) => enabled.includes(name)) ||
+  const needsMainThread = STATEFUL_ADMISSION.some((name) => enabled.includes(name)) ||
     settings.limitedResources.length > 0 ||
     Object.keys(settings.manifestDirectories ?? {}).length > 0;
   if (needsMainThread) return null;
