@@ -1,0 +1,98 @@
+/** Tests of virtual time with schedulers that sleep on timers, ignore pods, or never rest. */
+import assert from "node:assert/strict";
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Change, Informer } from "../../../client/informer.ts";
+import { sleep, systemClock } from "../../../machine/clock.ts";
+import { OpenRoom } from "./open_room.ts";
+import { SkippingClock } from "./skipping_clock.ts";
+import { NeverIdle, VirtualPace } from "./virtual_pace.ts";
+
+const DAY_MILLIS = 86_400_000;
+const NODE = { metadata: { name: "a" }, status: { allocatable: { cpu: "2", pods: "110" } } };
+
+function podOf(uid: string, cpu: string, spec: object = {}): KubeObject {
+  return { metadata: { uid }, spec: { containers: [{ resources: { requests: { cpu } } }], ...spec } };
+}
+
+Deno.test("a held clock fires periodic timers once per skip, and keeps timers when released", async () => {
+  const clock = new SkippingClock();
+  const fired: string[] = [];
+  const cancel = clock.every(60_000, () => fired.push("periodic"));
+  clock.after(DAY_MILLIS, () => fired.push("day"));
+  clock.hold();
+  assert.equal(clock.nowMillis() % 1000, 0);
+  const later = sleep(clock, clock.nextMillis - clock.nowMillis() + 5);
+  clock.skip(clock.nextMillis);
+  assert.deepEqual(fired, ["day", "periodic"]);
+  clock.release();
+  await later;
+  assert.ok(clock.nowMillis() > Date.now() + DAY_MILLIS - 60_000);
+  cancel();
+});
+
+Deno.test("a waiting pod is a candidate when it gets room on a node that it accepts", () => {
+  const room = new OpenRoom();
+  room.setNode("a", NODE);
+  room.setPod("1", podOf("1", "2", { nodeName: "a" }));
+  room.setPod("2", podOf("2", "1", { nodeSelector: { disk: "ssd" } }));
+  room.setPod("3", podOf("3", "3"));
+  room.setPod("1", { ...podOf("1", "2", { nodeName: "a" }), status: { phase: "Succeeded" } });
+  assert.equal(room.hasCandidate, false);
+  room.setPod("4", podOf("4", "2", { nodeName: "a" }));
+  room.setPod("5", podOf("5", "1"));
+  assert.equal(room.hasCandidate, false);
+  room.dismiss();
+  room.setPod("4", null);
+  assert.equal(room.hasCandidate, true);
+  room.dismiss();
+  assert.equal(room.hasCandidate, false);
+});
+
+/** Creates a pod per virtual day. @returns the notes, and the virtual waiting time of each pod */
+async function replay(
+  pace: VirtualPace,
+  { bindsAfterMillis, pids = [] }: { bindsAfterMillis: number | null; pids?: number[] },
+) {
+  let publish = (_: Change[]) => {};
+  const informerOf = (add: (handler: typeof publish) => void) =>
+    ({ addHandler: (handler: typeof publish) => (add(handler), () => {}) }) as unknown as Informer;
+  const nodes = informerOf((handler) => handler([{ type: "add", object: NODE }]));
+  const pods = informerOf((handler) => publish = handler);
+  const [notes, waited]: [string[], number[]] = [[], []];
+  const perform = async () => {
+    for (const uid of "123456") {
+      const createdMillis = pace.clock.nowMillis();
+      publish([{ type: "add", object: podOf(uid, "1m") }]);
+      if (bindsAfterMillis !== null) {
+        systemClock.after(bindsAfterMillis, () => {
+          waited.push(pace.clock.nowMillis() - createdMillis);
+          publish([{ type: "add", object: podOf(uid, "1m", { nodeName: "a" }) }]);
+        });
+      }
+      await sleep(pace.clock, DAY_MILLIS);
+    }
+  };
+  await pace.drive(perform, { nodes, pods, pids: () => pids }, (note) => notes.push(note));
+  return { notes: notes.join(), waited };
+}
+
+Deno.test("the clock waits for a scheduler that binds pods on a timer", async () => {
+  const pace = new VirtualPace({ patienceMillis: 60_000, busyMillis: 60_000 });
+  const { waited } = await replay(pace, { bindsAfterMillis: 30 });
+  assert.deepEqual(waited, [0, 0, 0, 0, 0, 0]);
+});
+
+Deno.test("a scheduler that leaves pods waiting is reported, and not waited for again", async () => {
+  const pace = new VirtualPace({ patienceMillis: 5, busyMillis: 60_000 });
+  const { notes } = await replay(pace, { bindsAfterMillis: null });
+  assert.match(notes, /^at least 4 times, the scheduler left a pod waiting/);
+});
+
+Deno.test("the clock does not advance while a process of the scheduler computes", async () => {
+  const options = { args: ["-c", "echo; while :; do :; done"], stdout: "piped" } as const;
+  await using child = new Deno.Command("sh", options).spawn();
+  for await (const _ of child.stdout) break;
+  const pace = new VirtualPace({ patienceMillis: 0, busyMillis: 100 });
+  await assert.rejects(replay(pace, { bindsAfterMillis: null, pids: [child.pid] }), NeverIdle);
+  assert.ok(pace.clock.nowMillis() < Date.now() + DAY_MILLIS / 2);
+});
