@@ -3,6 +3,7 @@
  * Source: proc(5), the state in /proc/PID/task/TID/stat; sched-stats.rst of Linux for `schedstat`.
  */
 import { readdirSync, readFileSync } from "node:fs";
+import { withDescendants } from "../../../machine/process_usage.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 
 export class ProcessActivity {
@@ -16,7 +17,7 @@ export class ProcessActivity {
     if (read("/proc/self/schedstat") === "") {
       throw new StartupError("virtual time needs /proc/PID/schedstat, which this system lacks");
     }
-    this.#pids = pids.flatMap(withDescendants);
+    this.#pids = withDescendants(pids);
   }
 
   /**
@@ -31,11 +32,6 @@ export class ProcessActivity {
     }
     return threads.map((thread) => read(`${thread}/schedstat`)).join("");
   }
-}
-
-function withDescendants(pid: number): number[] {
-  const children = threadsOf(pid).flatMap((thread) => read(`${thread}/children`).match(/\d+/g) ?? []);
-  return [pid, ...children.map(Number).flatMap(withDescendants)];
 }
 
 /** Empty for a process that has ended. */

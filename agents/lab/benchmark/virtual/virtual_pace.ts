@@ -5,6 +5,7 @@
 import type { Handler } from "../../../apiserver/pipeline/pipeline.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { settle } from "../../../machine/manual_clock.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
 import { ForkStore } from "../../cluster/fork_store.ts";
 import type { Driven, Pace } from "../pace.ts";
 import { OpenRoom } from "./open_room.ts";
@@ -18,16 +19,13 @@ export interface VirtualLimits {
   readonly busyMillis: number;
 }
 
-/** Two cycles of a scheduler that has one per second, as Volcano does. */
-export const PATIENCE_MILLIS = 2_500;
+/** The patience covers two cycles of a scheduler that has one per second, as Volcano does. */
+const LIMITS: VirtualLimits = { patienceMillis: 2_500, busyMillis: 600_000 };
 /** A scheduler that never bound a pod after a sleep gets no more patience after this many tries. */
 const MAX_FUTILE_WAITS = 4;
 const POLL_MILLIS = 1;
 /** Step of the clock while nothing is due, and only a timeout can end the phase. */
 const EMPTY_STEP_MILLIS = 1_000;
-
-/** The scheduler did not become idle. */
-export class NeverIdle extends Error {}
 
 export class VirtualPace implements Pace {
   readonly clock = new SkippingClock();
@@ -40,13 +38,11 @@ export class VirtualPace implements Pace {
   #lateWaits = 0;
   #futileWaits = 0;
 
-  constructor(limits: VirtualLimits) {
+  constructor(limits: VirtualLimits = LIMITS) {
     this.#limits = limits;
   }
 
-  nowMicros(): number {
-    return Math.round(this.clock.nowMillis() * 1000);
-  }
+  readonly nowMicros = (): number => Math.round(this.clock.nowMillis() * 1000);
 
   /** A watch counts until its response begins. */
   intercept(handle: Handler): Handler {
@@ -60,7 +56,7 @@ export class VirtualPace implements Pace {
     };
   }
 
-  /** Continues until the last pod has ended. Errors: also rejects with NeverIdle. */
+  /** Continues until the last pod has ended. Errors: also rejects with StartupError. */
   async drive(
     perform: () => Promise<void>,
     driven: Driven,
@@ -120,7 +116,7 @@ export class VirtualPace implements Pace {
       if (now !== null && now === before) return;
       before = now;
       if (performance.now() > endMillis) {
-        throw new NeverIdle(
+        throw new StartupError(
           `the scheduler was never idle for ${busyMillis / 1000} s, so virtual time can't advance`,
         );
       }

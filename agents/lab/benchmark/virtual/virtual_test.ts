@@ -5,7 +5,7 @@ import type { Change, Informer } from "../../../client/informer.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { OpenRoom } from "./open_room.ts";
 import { SkippingClock } from "./skipping_clock.ts";
-import { NeverIdle, VirtualPace } from "./virtual_pace.ts";
+import { VirtualPace } from "./virtual_pace.ts";
 
 const DAY_MILLIS = 86_400_000;
 const NODE = { metadata: { name: "a" }, status: { allocatable: { cpu: "2", pods: "110" } } };
@@ -93,6 +93,6 @@ Deno.test("the clock does not advance while a process of the scheduler computes"
   await using child = new Deno.Command("sh", options).spawn();
   for await (const _ of child.stdout) break;
   const pace = new VirtualPace({ patienceMillis: 0, busyMillis: 100 });
-  await assert.rejects(replay(pace, { bindsAfterMillis: null, pids: [child.pid] }), NeverIdle);
+  await assert.rejects(replay(pace, { bindsAfterMillis: null, pids: [child.pid] }), /never idle/);
   assert.ok(pace.clock.nowMillis() < Date.now() + DAY_MILLIS / 2);
 });
