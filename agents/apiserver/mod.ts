@@ -404,7 +404,7 @@ async function openDependencies(
     ...{ capacity, limits, writeMetrics: new WriteMetrics() },
     admission: openAdmission(config, addresses, authorizer),
     manifests: ports.manifests,
-    webhooks: new WebhookCaller(config.webhookCredentials),
+    webhooks: new WebhookCaller(config.webhookCredentials, "localPrograms" in config.admission),
     eventLeases: new LeasePool({ store, clock, ttlSeconds: config.eventTtlSeconds }),
     authorizer,
     calls: new CallPipeline(ports.records, authorizer, clock),
