@@ -53,11 +53,16 @@ const HASH = "local";
 const POLL_MILLIS = 100;
 const ROOT_CA = "kube-root-ca.crt";
 /** Source: plugin/pkg/admission/serviceaccount, which the cluster of a benchmark does not run. */
-const TOKEN_MOUNT = { name: "api-access", mountPath: "/var/run/secrets/kubernetes.io/serviceaccount" };
+const TOKEN_MOUNT = {
+  name: "api-access",
+  mountPath: "/var/run/secrets/kubernetes.io/serviceaccount",
+};
 const TOKEN_SOURCES = [
   { serviceAccountToken: { path: "token", expirationSeconds: 3607 } },
   { configMap: { name: ROOT_CA } },
-  { downwardAPI: { items: [{ path: "namespace", fieldRef: { fieldPath: "metadata.namespace" } }] } },
+  {
+    downwardAPI: { items: [{ path: "namespace", fieldRef: { fieldPath: "metadata.namespace" } }] },
+  },
 ];
 
 /** Resolves when the program runs, or has failed. Errors: rejects with StartupError, ApiError. */
@@ -68,7 +73,14 @@ export async function startDeployed(options: DeployedOptions): Promise<DeployedP
   }
   const [namespace, deployment] = options.deployment.split("/");
   const args = [...first, ...options.args];
-  const programs = await checkPrograms([{ namespace, deployment, container: null, path, args, env }]);
+  const programs = await checkPrograms([{
+    namespace,
+    deployment,
+    container: null,
+    path,
+    args,
+    env,
+  }]);
   const client = cluster.clientOf("local-programs");
   const pod = await createPod(client, programs[0], cluster.own.api.pki.ca.certificate);
   await createEndpoints(client, pod);
@@ -114,7 +126,10 @@ async function createPod(client: Client, program: LocalProgram, ca: string): Pro
     .catch(({ message }: Error) => {
       throw new StartupError(`--install: ${message} in the namespace ${namespace}`);
     });
-  await client.create(configMaps, { metadata: { namespace, name: ROOT_CA }, data: { "ca.crt": ca } })
+  await client.create(configMaps, {
+    metadata: { namespace, name: ROOT_CA },
+    data: { "ca.crt": ca },
+  })
     .catch((error) => {
       if (!(error instanceof ApiError) || error.code !== 409) throw error;
     });
@@ -131,7 +146,10 @@ async function createPod(client: Client, program: LocalProgram, ca: string): Pro
     spec: {
       ...spec,
       nodeName: `${LOCAL_NODE}.${deployment}`,
-      volumes: [...spec.volumes ?? [], { name: TOKEN_MOUNT.name, projected: { sources: TOKEN_SOURCES } }],
+      volumes: [...spec.volumes ?? [], {
+        name: TOKEN_MOUNT.name,
+        projected: { sources: TOKEN_SOURCES },
+      }],
       // A probe that times out under the load must not restart the program.
       containers: spec.containers.map(({ livenessProbe: _, ...container }: Spec) => ({
         ...container,
@@ -150,10 +168,12 @@ async function createEndpoints(client: Client, { metadata, spec }: KubeObject): 
   for (const service of (await client.list<KubeObject>(services, { namespace })).items) {
     const selector = Object.entries(service.spec.selector ?? {});
     if (selector.length === 0 || selector.some(([key, value]) => labels[key] !== value)) continue;
-    const ports = (service.spec.ports ?? []).flatMap(({ name = "", protocol, targetPort }: Spec) => {
-      const port = named.find((one) => one.name === targetPort)?.containerPort ?? targetPort;
-      return typeof port === "number" ? [{ name, protocol, port }] : [];
-    });
+    const ports = (service.spec.ports ?? []).flatMap(
+      ({ name = "", protocol, targetPort }: Spec) => {
+        const port = named.find((one) => one.name === targetPort)?.containerPort ?? targetPort;
+        return typeof port === "number" ? [{ name, protocol, port }] : [];
+      },
+    );
     const name = service.metadata.name!;
     await client.create(endpointSlices, {
       metadata: { namespace, name, labels: { "kubernetes.io/service-name": name } },

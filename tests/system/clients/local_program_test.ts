@@ -62,7 +62,12 @@ async function registerWebhook(cluster: TestCluster): Promise<void> {
       admissionReviewVersions: ["v1"],
       sideEffects: "None",
       clientConfig: { caBundle, service: { namespace: "tools", name: "operator", path: "/deny" } },
-      rules: [{ apiGroups: ["batch"], apiVersions: ["v1"], operations: ["*"], resources: ["jobs"] }],
+      rules: [{
+        apiGroups: ["batch"],
+        apiVersions: ["v1"],
+        operations: ["*"],
+        resources: ["jobs"],
+      }],
     }],
   };
   assert.match(await kubectl(cluster, "create -f -", JSON.stringify(configuration)), /created/);

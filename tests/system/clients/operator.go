@@ -3,7 +3,7 @@
 package main
 
 import (
-	"context"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -12,8 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/cert"
 )
@@ -41,14 +39,21 @@ func describe() {
 }
 
 func storeCertificate() {
-	secrets := kubernetes.NewForConfigOrDie(must(rest.InClusterConfig())).CoreV1().Secrets("tools")
-	secret := must(secrets.Get(context.Background(), "certs", metav1.GetOptions{}))
-	if len(secret.Data) > 0 {
+	config := must(rest.InClusterConfig())
+	client := must(rest.HTTPClientFor(config))
+	url := config.Host + "/api/v1/namespaces/tools/secrets/certs"
+	var secret map[string]any
+	json.NewDecoder(must(client.Get(url)).Body).Decode(&secret)
+	if secret["data"] != nil {
 		return
 	}
 	public, private, err := cert.GenerateSelfSignedCertKey("operator.tools.svc", nil, nil)
-	secret.Data = map[string][]byte{"tls.crt": must(public, err), "tls.key": private}
-	must(secrets.Update(context.Background(), secret, metav1.UpdateOptions{}))
+	secret["data"] = map[string][]byte{"tls.crt": must(public, err), "tls.key": private}
+	request := must(http.NewRequest("PUT", url, bytes.NewReader(must(json.Marshal(secret)))))
+	request.Header.Set("Content-Type", "application/json")
+	if response := must(client.Do(request)); response.StatusCode != http.StatusOK {
+		panic(response.Status)
+	}
 }
 
 func deny(writer http.ResponseWriter, request *http.Request) {

@@ -11,7 +11,10 @@ const DAY_MILLIS = 86_400_000;
 const NODE = { metadata: { name: "a" }, status: { allocatable: { cpu: "2", pods: "110" } } };
 
 function podOf(uid: string, cpu: string, spec: object = {}): KubeObject {
-  return { metadata: { uid }, spec: { containers: [{ resources: { requests: { cpu } } }], ...spec } };
+  return {
+    metadata: { uid },
+    spec: { containers: [{ resources: { requests: { cpu } } }], ...spec },
+  };
 }
 
 Deno.test("a held clock fires periodic timers once per skip, and keeps timers when released", async () => {
