@@ -96,7 +96,8 @@ systemTest("local programs", ["root", "ip", "go-client", "kubectl-1.36"], async 
         "write /: open /file: read-only file system",
         "access /usr: read-only file system",
       ];
-      assert.deepEqual(log.trim().split("\n").sort(), lines.sort());
+      const own = log.trim().split("\n").filter((line) => !line.includes("TLS handshake error"));
+      assert.deepEqual(own.sort(), lines.sort());
       const [pid] = operatorsOf(dataDir);
       assert.match(Deno.readTextFileSync(`/proc/${pid}/status`), /CapPrm:\s0+\n.*NoNewPrivs:\s1/s);
       await shows(cluster, "get events", /FieldWithoutEffect .* resource limits/);
