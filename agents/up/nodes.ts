@@ -1,7 +1,9 @@
 /** The nodes of `balsa up`: this machine if it has a container runtime, otherwise hollow nodes. */
 import type { Duplex } from "node:stream";
 import { nodeUser } from "../api/component_users.ts";
-import type { UserInfo } from "../api/meta.ts";
+import { isSimulated } from "../api/diagnose.ts";
+import type { KubeObject, UserInfo } from "../api/meta.ts";
+import { nodes as nodeResource } from "../api/resources.ts";
 import type {
   ByteDuplex,
   ExecOutcome,
@@ -13,6 +15,7 @@ import type { Client } from "../client/client.ts";
 import { type Clock, systemClock } from "../machine/clock.ts";
 import type { HollowNodesConfig } from "../flags/hollow_flags.ts";
 import type { RuntimeChoice } from "../flags/up_flags.ts";
+import { isKwokNode } from "../kubelet/hollow/plan_adoption.ts";
 import { countNodes, type HollowConfig } from "../kubelet/hollow/plan_hollow.ts";
 import {
   joinKwokObjects,
@@ -76,15 +79,20 @@ export async function startNodes(
     stops.push(...machine.parts.map(({ stop }) => stop));
     details.push(...machine.details);
   } else details.push(...search.reasons);
+  let names: readonly string[] = [];
   if (countNodes(hollow) > 0 || hollow.replacesKwok) {
     const fleet = await startHollow(hollow, context);
     context.kubelets.addFleet(fleet);
-    first ??= fleet.names[0] ?? null;
+    names = fleet.names;
+    first ??= names[0] ?? null;
     stops.push(() => fleet.stop());
-    const { length } = fleet.names;
+    const { length } = names;
     const named = `${length} simulated (hollow) node${length === 1 ? "" : "s"}`;
     if (length > 0) details.push(`${named}: pods become Running, no container starts`);
   }
+  const { items } = await context.clientOf("hollow-nodes").list(nodeResource, {});
+  const warning = describeOmitted(items, names);
+  if (warning !== null) context.log("warn", warning);
   return {
     first,
     detail: details.join("; ") || "none",
@@ -93,6 +101,24 @@ export async function startNodes(
       await Promise.all(stops.map((stop) => stop()));
     },
   };
+}
+
+/**
+ * PURE. Describes the simulated nodes of an earlier start that the present flags omit.
+ * @param running names of the configured nodes
+ * @returns null if there are none
+ */
+export function describeOmitted(
+  stored: readonly KubeObject[],
+  running: readonly string[],
+): string | null {
+  const known = new Set(running);
+  const omitted = stored.filter((node) => isSimulated(node) && !isKwokNode(node))
+    .map(({ metadata }) => metadata.name!).filter((name) => !known.has(name));
+  if (omitted.length === 0) return null;
+  const more = omitted.length > 1 ? ` and ${omitted.length - 1} more` : "";
+  return `simulated nodes of an earlier start become NotReady: ${omitted[0]}${more}; repeat its ` +
+    "--hollow-nodes and --hollow-group, or remove them with kubectl delete node";
 }
 
 /** Thousands of nodes can have the same problem: it is logged once a minute, with one of them. */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { parse } from "yaml";
 import { freePort } from "../free_port.ts";
-import { balsa, balsaInside, makeDataDir, run, startCluster } from "./cluster.ts";
+import { balsa, balsaInside, HOLLOW, makeDataDir, run, startCluster } from "./cluster.ts";
 import { withNetworkPair } from "./network_pair.ts";
 import { checkStop, requireTool, systemTest } from "./tools.ts";
 
@@ -100,6 +100,18 @@ systemTest(
       }
     }),
 );
+
+systemTest("a restart that omits --hollow-nodes warns of the nodes that stop", [], async () => {
+  await using stack = new AsyncDisposableStack();
+  const dataDir = stack.adopt(await makeDataDir(), (it) => Deno.remove(it, { recursive: true }));
+  const outputOf = async (...flags: string[]) => {
+    const cluster = await startCluster({ dataDir, port: freePort(), flags: [...HOLLOW, ...flags] });
+    assert.equal(await cluster.stop(), 0);
+    return cluster.printed();
+  };
+  assert.doesNotMatch(await outputOf("--hollow-nodes", "5"), /NotReady/);
+  assert.match(await outputOf(), /become NotReady: hollow-3 and 1 more; repeat its --hollow-nodes/);
+});
 
 systemTest(
   "the commands that balsa up prints work unchanged in any directory",
