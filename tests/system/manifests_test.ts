@@ -85,7 +85,8 @@ systemTest(
       await kubectl.ok(`delete node ${own}`);
 
       const status = await balsa("status", "-o", "json", "--data-dir", cluster.dataDir);
-      const { nodes, problems, servers } = JSON.parse(status.stdout);
+      const { dataDir, nodes, problems, servers } = JSON.parse(status.stdout);
+      assert.equal(dataDir, cluster.dataDir);
       assert.deepEqual({ nodes, servers }, {
         nodes: { total: 2, ready: 2 },
         servers: { total: 1, answering: 1 },

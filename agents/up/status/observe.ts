@@ -1,6 +1,6 @@
 /** Observes a cluster from one of its servers, for `balsa status`. Changes nothing. */
 import { connect } from "node:net";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import type { RemoteStoreConfig } from "../../../store/client.ts";
 import { connectTls, isCertificateError } from "../../../store/base/tls/client.ts";
 import type { KubeObject } from "../../api/meta.ts";
@@ -71,6 +71,7 @@ export function observeStatus(
         const servers = await observeServers(dataDir);
         const { urls, ...times } = await clocks();
         goesOn = await show(planStatus({
+          dataDir: resolve(dataDir),
           servers,
           nodes: ownNodes.informer.lister.list(),
           pods: ownPods.informer.lister.list(),

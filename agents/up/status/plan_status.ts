@@ -28,6 +28,8 @@ export interface ServerLimit extends Problem {
 }
 
 export interface ClusterFacts {
+  /** Absolute path. */
+  readonly dataDir: string;
   /**
    * True if this machine's server responds; if not, nodes and pods are in their last known state.
    */
@@ -52,6 +54,7 @@ export interface ClusterFacts {
 }
 
 export interface ClusterStatus {
+  readonly dataDir: string;
   readonly servers: { readonly total: number; readonly answering: number };
   readonly nodes: { readonly total: number; readonly ready: number };
   /** Number of pods by kubectl's column STATUS: Running, Pending, CrashLoopBackOff, … */
@@ -97,6 +100,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
   const counts: Record<string, number> = {};
   for (const state of states) counts[state] = (counts[state] ?? 0) + 1;
   return {
+    dataDir: facts.dataDir,
     servers: { total: servers.length, answering: servers.filter((one) => one.answers).length },
     nodes: { total: nodes.length, ready: nodes.filter(isReady).length },
     pods: counts,
@@ -198,7 +202,7 @@ export function formatStatusJson(status: ClusterStatus): string {
 
 /** @returns lines of text; control characters in names and messages are escaped */
 export function formatStatus(status: ClusterStatus): readonly string[] {
-  const { certificates, lastSnapshot, nodes, pods, problems, servers } = status;
+  const { certificates, dataDir, lastSnapshot, nodes, pods, problems, servers } = status;
   const states = Object.entries(pods).sort(([, a], [, b]) => b - a)
     .map(([state, count]) => `${count} ${state}`);
   const rows = [
@@ -212,6 +216,7 @@ export function formatStatus(status: ClusterStatus): readonly string[] {
     ["pods", states.join(", ") || "none"],
     ["certificates", certificates],
     ["snapshot", lastSnapshot === null ? "none" : `last at ${lastSnapshot}`],
+    ["directory", dataDir],
   ];
   return [
     ...rows.map(([name, text]) => `${name.padEnd(12)}  ${text}`),

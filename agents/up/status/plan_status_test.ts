@@ -24,6 +24,7 @@ const waiting = (reason: string) => ({
 const SERVER = { name: "a", url: "https://10.0.0.1:2379", answers: true };
 const SILENT = { name: "b", url: "https://10.0.0.2:2379", answers: false };
 const GOOD: ClusterFacts = {
+  dataDir: "/var/lib/balsa",
   isResponding: true,
   servers: [SERVER],
   nodes: [node("one")],
@@ -43,6 +44,7 @@ Deno.test("a healthy cluster fits on a screen", () => {
     "pods          1 Running, 1 Pending",
     "certificates  the first expires in 300 days",
     "snapshot      last at 2026-06-09T23:00:00Z",
+    "directory     /var/lib/balsa",
     "",
     "all is well",
   ]);
