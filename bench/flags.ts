@@ -1,4 +1,5 @@
 /** The flags of a bench: one table each, of the same kind as those of the product's commands. */
+import { formatColumns } from "../store/base/columns.ts";
 import {
   type FlagTable,
   formatFlags,
@@ -46,6 +47,5 @@ export function readFlags<const Table extends FlagTable>(
 
 /** One line each. */
 export function formatChoices(choices: readonly Choice[]): string {
-  const width = Math.max(...choices.map(({ id }) => id.length));
-  return choices.map(({ id, name }) => `  ${id.padEnd(width)}  ${name}`.trimEnd()).join("\n");
+  return formatColumns(choices.map(({ id, name }) => ["", id, name])).join("\n");
 }

@@ -3,6 +3,7 @@
  * precision; the tables are generated from these files alone.
  */
 import { join } from "node:path";
+import { formatColumns } from "../store/base/columns.ts";
 
 export interface DataItem {
   /** Average, Perc50, Perc90, Perc99, Min, Max, … in `unit`. */
@@ -71,8 +72,5 @@ async function gitCommit(): Promise<string> {
 
 /** Prints rows as an aligned table. */
 export function printTable(rows: readonly (readonly string[])[]): void {
-  const widths = rows[0].map((_, column) => Math.max(...rows.map((row) => row[column].length)));
-  for (const row of rows) {
-    console.log(row.map((cell, column) => cell.padEnd(widths[column])).join("  ").trimEnd());
-  }
+  console.log(formatColumns(rows).join("\n"));
 }

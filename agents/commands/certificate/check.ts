@@ -1,4 +1,5 @@
 /** `balsa certificate check`: lists the expiry of certificates. */
+import { formatColumns } from "../../../store/base/columns.ts";
 import { defineCommand } from "../command.ts";
 import { ADMIN_FLAGS } from "../../flags/server_flags.ts";
 
@@ -14,14 +15,14 @@ export const command = defineCommand({
     const { findDataDirectory } = await import("../../up/data_directory.ts");
     const { readCertificates } = await import("../../up/machine/certificates.ts");
     const found = await readCertificates(await findDataDirectory(dataDir));
-    const width = Math.max(...found.map(({ name }) => name.length));
     const days = ({ expiresMillis }: { readonly expiresMillis: number }) =>
       Math.floor((expiresMillis - Date.now()) / DAY_MILLIS);
-    for (const one of found) {
-      const expires = new Date(one.expiresMillis).toISOString().slice(0, 10);
-      const left = days(one) < 0 ? "expired" : `${days(one)} days left`;
-      console.log(`${one.name.padEnd(width)}  ${expires}  ${left}`);
-    }
+    const rows = found.map((one) => [
+      one.name,
+      new Date(one.expiresMillis).toISOString().slice(0, 10),
+      days(one) < 0 ? "expired" : `${days(one)} days left`,
+    ]);
+    for (const line of formatColumns(rows)) console.log(line);
     return found.some((one) => days(one) < 30) ? 1 : 0;
   },
 });

@@ -1,4 +1,5 @@
 /** `balsa member list`: the servers of a cluster. */
+import { formatColumns } from "../../../store/base/columns.ts";
 import { defineCommand } from "../command.ts";
 import { ADMIN_FLAGS } from "../../flags/server_flags.ts";
 
@@ -9,13 +10,11 @@ export const command = defineCommand({
     const { findDataDirectory } = await import("../../up/data_directory.ts");
     const { listMembers } = await import("../../up/server/administration.ts");
     const members = await listMembers(await findDataDirectory(dataDir));
-    const width = Math.max(4, ...members.map(({ name }) => name.length));
-    console.log(`${"NAME".padEnd(width)}  ID                STATE     ADDRESS`);
-    for (const { id, name, peerUrls, isLearner } of members) {
+    const rows = members.map(({ id, name, peerUrls, isLearner }) => {
       const state = name === "" ? "not started" : isLearner ? "joining" : "member";
-      const columns = [name.padEnd(width), id.toString(16).padEnd(16), state.padEnd(8)];
-      console.log([...columns, peerUrls.join(",")].join("  "));
-    }
+      return [name, id.toString(16), state, peerUrls.join(",")];
+    });
+    console.log(formatColumns([["NAME", "ID", "STATE", "ADDRESS"], ...rows]).join("\n"));
     return 0;
   },
 });

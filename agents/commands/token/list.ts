@@ -1,5 +1,5 @@
 /** `balsa token list`: lists the join tokens. */
-import { escapeControls } from "../../../store/base/process_output.ts";
+import { formatColumns } from "../../../store/base/columns.ts";
 import { defineCommand } from "../command.ts";
 import { ADMIN_FLAGS } from "../../flags/server_flags.ts";
 
@@ -10,12 +10,9 @@ export const command = defineCommand({
     const { administer } = await import("../../up/server/administration.ts");
     const { listTokens } = await import("../../up/server/tokens.ts");
     const tokens = await administer(dataDir, ({ client }) => listTokens(client));
-    if (tokens.length === 0) console.log("no tokens; balsa token create creates one");
-    else console.log("ID      ROLE    EXPIRES               DESCRIPTION");
-    for (const { id, role, expires, description } of tokens) {
-      const cells = [id, role.padEnd(6), (expires || "never").padEnd(20), description];
-      console.log(escapeControls(cells.join("  ")));
-    }
+    const rows = tokens.map((one) => [one.id, one.role, one.expires || "never", one.description]);
+    if (rows.length === 0) console.log("no tokens; balsa token create creates one");
+    else console.log(formatColumns([["ID", "ROLE", "EXPIRES", "DESCRIPTION"], ...rows]).join("\n"));
     return 0;
   },
 });

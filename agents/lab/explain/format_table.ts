@@ -1,5 +1,6 @@
 /** An explanation as text for a terminal. */
 import type { NodeAccount } from "../../../scheduler/mod.ts";
+import { formatColumns } from "../../../store/base/columns.ts";
 import { escapeControls } from "../../machine/log.ts";
 import type { Explanation } from "./explanation.ts";
 import {
@@ -17,14 +18,8 @@ import {
 /** Number of nodes in the table; JSON and HTML contain all. */
 const SHOWN_NODES = 20;
 
-function aligned(cells: readonly (readonly string[])[]): string[] {
-  const rows = cells.map((row) => row.map(escapeControls));
-  const widths = rows[0].map((_, column) => Math.max(...rows.map((row) => row[column].length)));
-  return rows.map((row) => row.map((cell, i) => cell.padEnd(widths[i])).join("  ").trimEnd());
-}
-
 function section(title: string, header: string[], rows: readonly string[][]): string[] {
-  return rows.length === 0 ? [] : ["", title, ...aligned([header, ...rows])];
+  return rows.length === 0 ? [] : ["", title, ...formatColumns([header, ...rows])];
 }
 
 function rest(nodes: readonly NodeAccount[]): string[] {

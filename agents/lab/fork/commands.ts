@@ -5,7 +5,8 @@ import { StartupError } from "../../machine/startup_error.ts";
 import { describeFork } from "./describe_fork.ts";
 import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
 import { forkNames, forksDirectory, keysPath, kubeconfigPath } from "./fork_files.ts";
-import { formatColumns, formatResult, type ReportFormat } from "./format_report.ts";
+import { formatColumns } from "../../../store/base/columns.ts";
+import { formatResult, type ReportFormat } from "./format_report.ts";
 import { chooseFork, openFork, type RemoteFork } from "./remote.ts";
 import type { ForkDiff, ForkInfo } from "./reports.ts";
 

@@ -1,4 +1,5 @@
 /** PURE. Reports as text, YAML, JSON or self-contained HTML. */
+import { formatColumns } from "../../../store/base/columns.ts";
 import { escapeControls } from "../../machine/log.ts";
 import defer * as yaml from "../../api/text/yaml.ts";
 import { escapeXml } from "../simulation/report/line_chart.ts";
@@ -54,22 +55,14 @@ export function formatOmissions(omissions: readonly Omission[]): string {
   return [`${LEFT_OUT}:`, ...lines].join("\n");
 }
 
-/** Aligns cells; the last column is not padded. */
-export function formatColumns(rows: Section["rows"]): string[] {
-  const cells = rows.map((row) => row.map(oneLine));
-  const widths = cells[0].map((_, at) =>
-    cells.reduce((most, row) => Math.max(most, row[at].length), 0)
-  );
-  return cells.map((row) => row.map((cell, at) => cell.padEnd(widths[at])).join("  ").trimEnd());
-}
-
 function oneLine(text: string): string {
   return escapeControls(text.replaceAll("\n", " "));
 }
 
 function formatText({ title, summary, sections, omissions }: Report): string {
   const tables = sections.map(({ title, columns, rows }) => {
-    const lines = formatColumns([columns.map((it) => it.toUpperCase()), ...rows]);
+    const cells = rows.map((row) => row.map(oneLine));
+    const lines = formatColumns([columns.map((it) => it.toUpperCase()), ...cells]);
     return [`${title}:`, ...lines.map((line) => `  ${line}`)].join("\n");
   });
   const head = [title, ...summary].map(oneLine).join("\n");
