@@ -4,6 +4,14 @@
  * Source: prometheus/client_model's io/prometheus/client/metrics.proto.
  */
 import { ProtoWriter } from "../../store/base/protobuf.ts";
+import {
+  formatLabels,
+  parseLabels,
+  parseSample,
+  parseValue,
+  type Sample,
+  unescapeText,
+} from "./metrics_text.ts";
 import { type NativeBuckets, ZERO_THRESHOLD } from "./native_buckets.ts";
 import { withNativeBuckets } from "./series.ts";
 
@@ -75,8 +83,6 @@ function prefersProtobuf(accept: string): boolean {
 }
 
 const HEAD = /^# (HELP|TYPE) (\S+) ?(.*)$/s;
-const SAMPLE = /^([\w:]+)(?:\{(.*)\})? (\S+)(?: (\S+))?$/s;
-const LABEL = /(\w+)="((?:[^"\\]|\\.)*)"/gs;
 
 function parseFamilies(text: string): Map<string, Family> {
   const families = new Map<string, Family>();
@@ -86,39 +92,29 @@ function parseFamilies(text: string): Map<string, Family> {
   };
   for (const line of text.split("\n")) {
     const [, keyword, about, rest] = HEAD.exec(line) ?? [];
-    if (keyword === "HELP") familyOf(about).help = unescape(rest);
+    if (keyword === "HELP") familyOf(about).help = unescapeText(rest);
     if (keyword === "TYPE") familyOf(about).type = rest as Family["type"];
-    const sample = SAMPLE.exec(line);
+    const sample = parseSample(line);
     if (sample === null) continue;
-    const [, base, part] = /^(.*)_(bucket|sum|count)$/.exec(sample[1]) ?? [];
+    const [, base, part] = /^(.*)_(bucket|sum|count)$/.exec(sample.name) ?? [];
     const whole = families.get(base);
     if (whole?.type === "histogram" || whole?.type === "summary") addSample(whole, sample, part);
-    else addSample(familyOf(sample[1]), sample, "");
+    else addSample(familyOf(sample.name), sample, "");
   }
   return families;
 }
 
 /** @param part the suffix of the sample's name, if it is a part of a histogram or a summary */
-function addSample(family: Family, sample: readonly string[], part: string): void {
-  const [, , all = "", text, time = "0"] = sample;
+function addSample(family: Family, sample: Sample, part: string): void {
   const stepName = part === "bucket" ? "le" : family.type === "summary" ? "quantile" : "";
-  const pairs = [...all.matchAll(LABEL)];
-  const step = pairs.find(([, name]) => name === stepName);
-  const labels = pairs.filter((pair) => pair !== step).map(([pair]) => pair).join();
+  const { [stepName]: step, ...others } = parseLabels(sample.labels);
+  const labels = formatLabels(others);
   const series = family.series.get(labels) ?? { value: 0, count: 0, atMillis: 0, steps: [] };
   family.series.set(labels, series);
-  series.atMillis = Number(time);
-  if (step !== undefined) series.steps.push([numberOf(step[2]), numberOf(text)]);
-  else if (part === "count") series.count = numberOf(text);
-  else series.value = numberOf(text);
-}
-
-function numberOf(text: string): number {
-  return Number(text.replace(/Inf$/, "Infinity"));
-}
-
-function unescape(text: string): string {
-  return text.replace(/\\(.)/g, (_, char) => char === "n" ? "\n" : char);
+  series.atMillis = sample.atMillis ?? 0;
+  if (step !== undefined) series.steps.push([parseValue(step), sample.value]);
+  else if (part === "count") series.count = sample.value;
+  else series.value = sample.value;
 }
 
 function writeFamily(
@@ -133,10 +129,10 @@ function writeFamily(
   integer(out, 3, typeNumber);
   for (const [labels, one] of series) {
     nested(out, 4, () => {
-      for (const [, label, value] of labels.matchAll(LABEL)) {
+      for (const [label, value] of Object.entries(parseLabels(labels))) {
         nested(out, 1, () => {
           out.stringField(1, label);
-          out.stringField(2, unescape(value));
+          out.stringField(2, value);
         });
       }
       nested(out, valueField, () => writeValue(out, type, one, buckets.get(`${name}{${labels}}`)));

@@ -37,3 +37,30 @@ export function formatLabels(labels: Readonly<Record<string, string>>): string {
 function escape(value: string): string {
   return value.replace(/[\\"\n]/g, (char) => char === "\n" ? "\\n" : `\\${char}`);
 }
+
+/** The inverse of `escape`, also for help texts. */
+export function unescapeText(text: string): string {
+  return text.replace(/\\(.)/g, (_, char) => char === "n" ? "\n" : char);
+}
+
+const SAMPLE = /^([\w:]+)(?:\{(.*)\})? (\S+)(?: (-?\d+))?\s*$/s;
+const LABEL = /\b(\w+)="((?:[^"\\]|\\.)*)"/gs;
+
+/** @returns null for a comment or a malformed line */
+export function parseSample(line: string): Sample & { readonly name: string } | null {
+  const match = SAMPLE.exec(line);
+  if (match === null) return null;
+  const [, name, labels = "", value, time] = match;
+  const atMillis = time === undefined ? undefined : Number(time);
+  return { name, labels, value: parseValue(value), atMillis };
+}
+
+export function parseValue(text: string): number {
+  return Number(text.replace(/Inf$/, "Infinity"));
+}
+
+/** The inverse of `formatLabels`. */
+export function parseLabels(labels: string): Record<string, string> {
+  const pairs = Array.from(labels.matchAll(LABEL), ([, name, text]) => [name, unescapeText(text)]);
+  return Object.fromEntries(pairs);
+}

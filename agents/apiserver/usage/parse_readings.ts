@@ -1,8 +1,9 @@
 /**
  * Parses the lines of a kubelet's `/metrics/resource` that metrics.k8s.io needs. Other lines are
  * ignored, so parsing can't fail.
- * Source: the Prometheus text format 0.0.4; names of pkg/kubelet/metrics/collectors (v1.36).
+ * Source: names of pkg/kubelet/metrics/collectors (v1.36).
  */
+import { parseLabels, parseSample } from "../../runtime/metrics_text.ts";
 
 /** The resource usage of a node or container up to a time. */
 export interface Reading {
@@ -22,7 +23,6 @@ export interface NodeReadings {
   readonly pods: ReadonlyMap<string, ReadonlyMap<string, Reading>>;
 }
 
-const LINE = /^([a-z_]+)(?:\{([^}]*)\})? (\S+)(?: (\d+))?$/;
 const FIELDS: Readonly<Record<string, "cpuSeconds" | "memoryBytes" | "startSeconds">> = {
   cpu_usage_seconds_total: "cpuSeconds",
   memory_working_set_bytes: "memoryBytes",
@@ -34,9 +34,9 @@ export function parseReadings(text: string, nowMillis: number): NodeReadings {
   const node = newReading(nowMillis);
   const pods = new Map<string, Map<string, Reading>>();
   for (const line of text.split("\n")) {
-    const match = line.startsWith("#") ? null : LINE.exec(line);
-    if (match === null) continue;
-    const [, name, labels = "", value, at] = match;
+    const sample = parseSample(line);
+    if (sample === null) continue;
+    const { name, labels, value, atMillis } = sample;
     const split = name.indexOf("_");
     const field = FIELDS[name.slice(split + 1)];
     if (field === undefined) continue;
@@ -47,8 +47,8 @@ export function parseReadings(text: string, nowMillis: number): NodeReadings {
       ? containerOf(pods, labels, nowMillis)
       : undefined;
     if (reading === undefined) continue;
-    reading[field] = Number(value);
-    if (field === "cpuSeconds" && at !== undefined) reading.atMillis = Number(at);
+    reading[field] = Number.isFinite(value) ? value : NaN;
+    if (field === "cpuSeconds" && atMillis !== undefined) reading.atMillis = atMillis;
   }
   return { node, pods };
 }
@@ -62,8 +62,7 @@ function containerOf(
   labels: string,
   nowMillis: number,
 ): Reading | undefined {
-  const label = (name: string) => new RegExp(`(?:^|,)${name}="([^"]*)"`).exec(labels)?.[1];
-  const [container, namespace, pod] = ["container", "namespace", "pod"].map(label);
+  const { container, namespace, pod } = parseLabels(labels);
   if (container === undefined || namespace === undefined || pod === undefined) return undefined;
   const key = `${namespace}/${pod}`;
   let containers = pods.get(key);

@@ -1,4 +1,5 @@
 /** PURE. Usage from the documents of kubelets and GPU exporters, and rates between two readings. */
+import { parseLabels, parseSample } from "../../../../runtime/metrics_text.ts";
 import {
   ALL_MEASURES,
   isCounter,
@@ -15,24 +16,18 @@ import {
 export type Reading = Partial<Record<Measure, Point>>;
 
 const BY_METRIC = new Map<string, Measure>(ALL_MEASURES.map((one) => [MEASURES[one].metric, one]));
-const SAMPLE = /^(\w+)\{(.*)\} (\S+)(?: (\d+))?\s*$/;
-const LABEL = /(\w+)="((?:[^"\\]|\\.)*)"/g;
 
-/**
- * Sums the series of a pod, or all series for a node. Ignores other lines.
- * Source: the Prometheus text format 0.0.4.
- */
+/** Sums the series of a pod, or all series for a node. Ignores other lines. */
 export function readMetrics(text: string, subject: Subject, nowMillis: number): Reading {
   const reading: Reading = {};
   let gpus = 0;
   for (const line of text.split("\n")) {
     const measure = BY_METRIC.get(line.slice(0, line.indexOf("{")));
-    const [, , labels, amount, time] = measure && SAMPLE.exec(line) || [];
-    const value = Number(amount);
-    if (measure === undefined || !Number.isFinite(value)) continue;
+    const sample = measure && parseSample(line);
+    if (measure === undefined || !sample || !Number.isFinite(sample.value)) continue;
+    const { labels, value, atMillis: own = nowMillis } = sample;
     if (subject.namespace !== "" && !isOfPod(measure, labels, subject)) continue;
     const [atMillis, sum] = reading[measure] ?? [0, 0];
-    const own = time === undefined ? nowMillis : Number(time);
     reading[measure] = [Math.max(atMillis, own), sum + value * MEASURES[measure].scale];
     if (measure === "gpu") gpus++;
   }
@@ -42,12 +37,10 @@ export function readMetrics(text: string, subject: Subject, nowMillis: number): 
 
 /** cAdvisor also has series for the whole pod and its sandbox, which would be counted twice. */
 function isOfPod(measure: Measure, text: string, subject: Subject): boolean {
-  const labels = new Map([...text.matchAll(LABEL)].map(([, name, value]) => [name, value]));
-  if (labels.get("pod") !== subject.name || labels.get("namespace") !== subject.namespace) {
-    return false;
-  }
-  if (isOfNetwork(measure)) return labels.get("interface") !== "lo";
-  return isOfGpu(measure) || !["", "POD"].includes(labels.get("container") ?? "");
+  const { container = "", interface: device, namespace, pod } = parseLabels(text);
+  if (pod !== subject.name || namespace !== subject.namespace) return false;
+  if (isOfNetwork(measure)) return device !== "lo";
+  return isOfGpu(measure) || !["", "POD"].includes(container);
 }
 
 /** The node's part of a kubelet's `/stats/summary`. */
