@@ -52,6 +52,12 @@ class StateReader implements SnapshotViewer {
   #inBase = true;
   #ended = false;
   #open = true;
+  #rebuilt = new Uint8Array(0);
+  /** The encoder copies each record immediately, so one buffer serves all. */
+  readonly #reuse = (length: number): Uint8Array => {
+    if (this.#rebuilt.length < length) this.#rebuilt = new Uint8Array(length);
+    return this.#rebuilt.subarray(0, length);
+  };
 
   constructor(state: MachineState) {
     const { kv, leases, auth, alarms } = state;
@@ -94,7 +100,7 @@ class StateReader implements SnapshotViewer {
       this.#ended = true;
       return;
     }
-    const record = history.viewOf(version);
+    const record = history.recordOf(version, this.#reuse);
     const isDeleted = versions.isTombstone(version);
     this.#encoder.record(record, history.subOf(version), { isDeleted, isBase: this.#inBase });
   }

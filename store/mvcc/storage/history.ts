@@ -18,7 +18,7 @@ import {
   type Segment,
   Stream,
 } from "./arena.ts";
-import { LargeRecords } from "./large_records.ts";
+import { type Allocate, LargeRecords } from "./large_records.ts";
 import { RecordFields } from "./record.ts";
 import type { VersionTable } from "./version_table.ts";
 
@@ -70,15 +70,9 @@ export class History {
     return fields.read(arena.bytesAt(address), arena.offsetOf(address), arena.lengthAt(address));
   }
 
-  /** @returns a version's record, which is an encoded KeyValue; its bytes never change */
-  recordOf(version: number): Uint8Array {
-    if (this.large.has(version)) return this.large.recordOf(version);
-    return this.arena.viewAt(this.#versions.addressOf(version));
-  }
-
-  /** As `recordOf`, but valid only until the next call. */
-  viewOf(version: number): Uint8Array {
-    if (this.large.has(version)) return this.large.viewOf(version);
+  /** @returns a version's encoded KeyValue; its bytes never change, unless `allocate` reuses them */
+  recordOf(version: number, allocate?: Allocate): Uint8Array {
+    if (this.large.has(version)) return this.large.recordOf(version, allocate);
     return this.arena.viewAt(this.#versions.addressOf(version));
   }
 

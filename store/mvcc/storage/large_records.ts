@@ -18,6 +18,9 @@ const PAGE_MASK = (1 << PAGE_BITS) - 1;
 /** A whole record, or the address of its delta. A view would double the objects that V8 marks. */
 type Stored = ArrayBufferLike | number;
 
+/** Returns memory of this length, for a record that is rebuilt from its delta. */
+export type Allocate = (length: number) => Uint8Array;
+
 const encoder = new DeltaEncoder();
 
 export class LargeRecords {
@@ -32,7 +35,6 @@ export class LargeRecords {
   readonly #replaced: number[] = [];
   /** Hold the versions between a delta and the next whole record, alternately. */
   readonly #between = [new Uint8Array(0), new Uint8Array(0)];
-  #viewed = new Uint8Array(0);
 
   constructor(segmentBytes: number) {
     this.#deltas = new Arena(segmentBytes);
@@ -92,23 +94,14 @@ export class LargeRecords {
     return this.#deltas.segmentOf(stored).words[this.#deltas.offsetOf(stored) >>> 2];
   }
 
-  /** @returns bytes that never change */
-  recordOf(version: number): Uint8Array {
-    const stored = this.#get(version)!;
-    if (typeof stored !== "number") return new Uint8Array(stored);
-    const record = new Uint8Array(this.lengthOf(version));
-    this.#rebuild(stored, record, 0);
-    return record;
-  }
-
-  /** As `recordOf`, but valid only until the next call. */
-  viewOf(version: number): Uint8Array {
+  /** @returns bytes that never change, unless `allocate` reuses its memory */
+  recordOf(version: number, allocate?: Allocate): Uint8Array {
     const stored = this.#get(version)!;
     if (typeof stored !== "number") return new Uint8Array(stored);
     const length = this.lengthOf(version);
-    if (this.#viewed.length < length) this.#viewed = new Uint8Array(length);
-    this.#rebuild(stored, this.#viewed, 0);
-    return this.#viewed.subarray(0, length);
+    const record = allocate?.(length) ?? new Uint8Array(length);
+    this.#rebuild(stored, record, 0);
+    return record;
   }
 
   /** Writes the record at a position; `into` has room for `lengthOf`. */
