@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { parse } from "yaml";
 import type { Client } from "../../agents/client/client.ts";
 import { createHttpsClient, type HttpsClientOptions } from "../../agents/client/https.ts";
+import { startCommand } from "../../agents/up/machine/start_command.ts";
 import { freePort } from "../free_port.ts";
 import { projectRoot } from "../source_tree.ts";
 import { untilPasses } from "../until.ts";
@@ -55,15 +56,8 @@ export interface StartWay {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** As the tasks of deno.json, with types left out. */
-export const SOURCES: StartWay = {
-  command: [
-    ...[Deno.execPath(), "run", "-A", "--unstable-net", "--unstable-lazy-dynamic-imports"],
-    "--v8-flags=--max-semi-space-size=8",
-    ...["--no-config", "--import-map=deno.json", "--lock=agents/deno.lock", "--frozen"],
-    join(projectRoot(), "agents/main.ts"),
-  ],
-};
+/** With the flags of the task `balsa`. */
+export const SOURCES: StartWay = { command: startCommand([]).command };
 
 /** An empty directory for one test's data. */
 export function makeDataDir(): Promise<string> {

@@ -6,8 +6,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { freePort } from "../free_port.ts";
-import { projectRoot } from "../source_tree.ts";
-import { startBalsa, startCluster } from "./cluster.ts";
+import { SOURCES, startBalsa, startCluster } from "./cluster.ts";
 import { RUNTIME_NEEDS, TEST_IMAGE } from "./runtime/start.ts";
 import { requireTool, systemTest } from "./tools.ts";
 import {
@@ -116,8 +115,7 @@ systemTest(
     await withMachines(async ({ dataDir, runtime, running }) => {
       const directory = join(dataDir, "server");
       running.push(await startBalsa(["server", "--data-dir", directory], inside("client")));
-      const main = join(projectRoot(), "agents/main.ts");
-      const balsa = [Deno.execPath(), "run", "-A", "--no-check", main];
+      const balsa = SOURCES.command;
       const printed = await runOn("client", [...balsa, "token", "create", "--data-dir", directory]);
       const joining = printed.trim().split(/\s+/).slice(1);
       const agent = [

@@ -3,9 +3,7 @@
  * route. A machine can be disconnected, or get another address.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
-import { projectRoot } from "../../source_tree.ts";
-import { makeDataDir, run } from "../cluster.ts";
+import { makeDataDir, run, SOURCES } from "../cluster.ts";
 import { must } from "../service_network.ts";
 import { requireTool } from "../tools.ts";
 
@@ -58,8 +56,7 @@ export class Machines {
 
   /** The same for a command of `balsa`. */
   balsa(name: string, ...args: readonly string[]): Promise<string> {
-    const main = join(projectRoot(), "agents/main.ts");
-    return this.run(name, Deno.execPath(), "run", "-A", "--no-check", main, ...args);
+    return this.run(name, ...SOURCES.command, ...args);
   }
 
   /** Pulls the machine's cable out, or plugs it in. */
