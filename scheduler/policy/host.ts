@@ -1,0 +1,104 @@
+/**
+ * The boundary between `PolicyDriver` and its host: a simulation, or the scheduler of a fork or a
+ * cluster. The host reports jobs, ends of pods and changes of nodes, calls `step`, and performs the
+ * effects. The driver adds the pods of its jobs to the scheduler's table and removes them; the host
+ * maintains the nodes and all other pods there, and never passes a job's pod to `setPending`.
+ */
+import type { Profile } from "../plugins/profile.ts";
+import type { PodRow } from "../rows/pod_row.ts";
+import type { Job, QueuePolicy } from "./queue_policy.ts";
+
+export interface JobInput {
+  readonly name: string;
+  readonly tenant: string;
+  /** At least one. */
+  readonly pods: readonly PodRow[];
+  /** Default: all. */
+  readonly minPods?: number;
+  readonly arrivalMillis: number;
+  /** Infinity = unknown. */
+  readonly estimateMillis: number;
+  /** For oracles; absent = unknown. */
+  readonly durationMillis?: number;
+  /** Default: the profile of the driver. */
+  readonly profile?: Profile;
+  /** Set if its pods are in the table already, as after a restart of the scheduler. */
+  readonly runningSinceMillis?: number;
+}
+
+/** The time that interruptions cost a job. During a delay it has its nodes and makes no progress. */
+export interface Costs {
+  /** True if a job that the policy evicts or migrates writes a checkpoint, and loses no work. */
+  readonly savesOnEviction: boolean;
+  /** Work between two periodic checkpoints; Infinity = there are none. */
+  readonly checkpointEveryMillis: number;
+  /** Delay for each checkpoint. That of an eviction is added to the next start. */
+  readonly checkpointMillis: number;
+  /** Delay of each start but the first. */
+  readonly restartMillis: number;
+  /** Delay of a migration or a resize. */
+  readonly migrationMillis: number;
+}
+
+export const DEFAULT_COSTS: Costs = {
+  savesOnEviction: true,
+  checkpointEveryMillis: Infinity,
+  checkpointMillis: 0,
+  restartMillis: 0,
+  migrationMillis: 0,
+};
+
+export interface DriverOptions {
+  readonly policy: QueuePolicy;
+  /** Filters and scores of placements; they include the policy's `filter`, `score`, `placement`. */
+  readonly profile: Profile;
+  readonly costs?: Costs;
+}
+
+export interface PlacedPod {
+  /** With `gpus`, if it has some. */
+  readonly pod: PodRow;
+  readonly nodeName: string;
+}
+
+/** An action of the policy that has been checked and applied to the table. */
+export interface Effect {
+  readonly kind: "start" | "evict" | "migrate" | "resize";
+  readonly job: Job;
+  /** Pods that leave their nodes. They have to be gone before later bindings to these nodes. */
+  readonly stopped: readonly PlacedPod[];
+  /** Pods to bind, all or none. A pod that was stopped stands for its replacement. */
+  readonly started: readonly PlacedPod[];
+  /** Work that the job has to repeat. */
+  readonly lostMillis: number;
+}
+
+export interface StepResult {
+  /** In order. They are valid also if the policy failed afterwards. */
+  readonly effects: readonly Effect[];
+  /** The error of the policy, with the time and the place in its code; "" = none. */
+  readonly problem: string;
+}
+
+/** The methods of `PolicyDriver` for its host. Changes reach the policy in the next `step`. */
+export interface Driver {
+  submit(input: JobInput, nowMillis: number): Job;
+  /** The job that a pod belongs to. */
+  jobOf(uid: string): Job | undefined;
+  /** A pod has finished, or was deleted for good. A job ends with its last pod. */
+  removePod(uid: string, nowMillis: number): void;
+  /** A new pod takes the place of a stopped one, also on its node if it has been placed again. */
+  replacePod(uid: string, pod: PodRow): void;
+  /** A running job lost a node, a pod or a binding: all its pods leave the table. */
+  interrupt(job: Job, nowMillis: number): Effect;
+  /** A node was added to the table, changed or removed. */
+  nodeChanged(name: string): void;
+  /** Calls the policy, also without changes: other pods may have left. It does not throw. */
+  step(nowMillis: number): StepResult;
+  /** The time for which the policy requested a `step`; Infinity = none. */
+  readonly wakeMillis: number;
+  /** The time at which a running job will have done an amount of work, with its delays. */
+  finishMillis(job: Job, workMillis: number): number;
+  /** Why a job is pending, for its pods' condition and for `explain`. */
+  describe(job: Job): string;
+}
