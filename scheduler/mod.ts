@@ -97,3 +97,26 @@ export type { QueuedPod } from "./queue/queued_pod.ts";
 export { Scheduler } from "./scheduler.ts";
 export type { SchedulerConfig, SchedulerWatch } from "./scheduler_config.ts";
 export { matchesLabels, matchesNodeTerm } from "./rows/selector.ts";
+export { DEFAULT_COSTS } from "./policy/host.ts";
+export type {
+  Costs,
+  Driver,
+  DriverOptions,
+  Effect,
+  JobInput,
+  PlacedPod,
+  StepResult,
+} from "./policy/host.ts";
+export type {
+  Amounts,
+  Change as PolicyChange,
+  Cluster,
+  GpuIndexes,
+  Job,
+  Node as ClusterNode,
+  NodeNames,
+  NodeScore,
+  QueuePolicy,
+  Rank,
+  Reservation,
+} from "./policy/queue_policy.ts";

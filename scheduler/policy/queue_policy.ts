@@ -205,4 +205,6 @@ export interface QueuePolicy extends SchedulingPolicy {
   readonly placement?: string;
   /** True if it reads `durationMillis`. An oracle runs only in simulations. */
   readonly oracle?: boolean;
+  /** Called once after the last `schedule`. */
+  readonly close?: () => void;
 }

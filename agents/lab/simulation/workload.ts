@@ -1,5 +1,5 @@
 /** The input of a simulation: nodes, and pods that arrive and leave. */
-import type { NodeRow, PodSpecRow } from "../../../scheduler/mod.ts";
+import type { Costs, NodeRow, PodSpecRow } from "../../../scheduler/mod.ts";
 
 export interface SimulatedPod {
   readonly name: string;
@@ -8,10 +8,14 @@ export interface SimulatedPod {
   readonly arrivalMillis: number;
   /** Time from binding to end; null = the pod never ends. */
   readonly durationMillis: number | null;
+  /** The duration that policies expect; absent = unknown. */
+  readonly estimateMillis?: number;
   /** Name of a pod that must end first: then a Job creates the next one. */
   readonly after?: string;
   /** Pods of a gang start together, and restart together if one of them loses its node. */
   readonly gang?: string;
+  /** Pods of its gang that a policy has to run at least; absent = all. */
+  readonly minPods?: number;
   /** Owner of the quota that the pod counts against. */
   readonly tenant?: string;
   /** True if the pod uses spare capacity: it has a low priority and counts against no quota. */
@@ -42,6 +46,8 @@ export interface Workload {
   readonly quotas?: ReadonlyMap<string, Quota>;
   /** True if policies that only score nodes preempt too, as priorities are part of the workload. */
   readonly isPreemptive?: boolean;
+  /** Of checkpoints, restarts and migrations; absent = `DEFAULT_COSTS`. */
+  readonly costs?: Partial<Costs>;
   /** Values that the trace does not publish, and their replacements. */
   readonly assumptions?: readonly string[];
   /** True if the seed sampled these pods from a trace; otherwise all seeds share one workload. */
