@@ -120,3 +120,13 @@ export type {
   Rank,
   Reservation,
 } from "./policy/queue_policy.ts";
+export { Backlog } from "./policy/backlog.ts";
+export { type Baseline, BASELINES } from "./policy/baselines.ts";
+export { PolicyDriver } from "./policy/driver.ts";
+export { sortByName } from "./policy/node_order.ts";
+export { GPU_FILTERS, PLACEMENTS, profileOf, withGpuShare } from "./policy/placements.ts";
+export type { Placement, PlacementInput } from "./policy/placements.ts";
+export { describeError, PolicyError } from "./policy/policy_error.ts";
+export { doneAt, finishOf, NO_PROGRESS, started, stopped } from "./policy/progress.ts";
+export type { Progress } from "./policy/progress.ts";
+export { isQueuePolicy, toPolicy } from "./policy/to_policy.ts";

@@ -130,6 +130,7 @@ function filterRun(
   return {
     local: true,
     fits: requests.ephemeralBytes === 0 && scalars.length === 0 ? requests : undefined,
+    scalars,
     filter(verdicts, range, mark) {
       if (requestsNothing) return rejectFull(table, verdicts, range, mark);
       rejectUnfit(table, requests, verdicts, range, mark);

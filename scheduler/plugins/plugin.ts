@@ -8,7 +8,7 @@
 
 import type { ClusterEvent } from "../rows/cluster_event.ts";
 import type { NodeTable } from "../rows/node_table.ts";
-import type { PodRow, PodSpecRow } from "../rows/pod_row.ts";
+import type { PodRow, PodSpecRow, ScalarAmount } from "../rows/pod_row.ts";
 import type { RowRange } from "../rows/selector.ts";
 
 /** Highest normalised score of one plugin for one node. */
@@ -104,6 +104,8 @@ export interface FilterRun {
   explain?(row: number): string;
   /** Set if the run checks only free cpu, memory and the number of pods. */
   readonly fits?: TwoAmounts;
+  /** The extended resources that it checks; devices can provide those that are backed. */
+  readonly scalars?: readonly (ScalarAmount & { readonly isBacked: boolean })[];
   /** Of a run that is not local; absent = equal pods can't share it. */
   classing?(): Classing;
   /** Updates the run for a pod that was added to (1) or removed from (-1) a row. */

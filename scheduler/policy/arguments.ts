@@ -1,0 +1,81 @@
+/** Validates the arguments of a policy's calls. All functions throw `PolicyError`. */
+import type { NodeTable } from "../rows/node_table.ts";
+import type { JobRecord } from "./job.ts";
+import { NO_REST } from "./lane.ts";
+import { PolicyError, show } from "./policy_error.ts";
+import type { Target } from "./seating.ts";
+
+export function fail(call: string, job: JobRecord | null, reason: string): never {
+  throw new PolicyError(`${call}${job === null ? "" : ` of job ${job.input.name}`}: ${reason}`);
+}
+
+export function toRow(call: string, job: JobRecord | null, table: NodeTable, name: unknown): number {
+  if (typeof name !== "string") {
+    fail(call, job, `expected the name of a node, such as node.name, not ${show(name)}`);
+  }
+  const row = table.rowOf(name);
+  return row >= 0 ? row : fail(call, job, `there is no node ${show(name)}`);
+}
+
+export function toPodCount(call: string, job: JobRecord, count: unknown): number {
+  const most = job.pods.length;
+  const least = Math.min(job.view.minPods, most);
+  if (Number.isInteger(count) && least <= Number(count) && Number(count) <= most) {
+    return Number(count);
+  }
+  const range = least === most ? `exactly ${most}` : `${least} to ${most}`;
+  return fail(call, job, `it runs with ${range} pod${most === 1 ? "" : "s"}, not ${show(count)}`);
+}
+
+export function toTargets(
+  call: string,
+  job: JobRecord,
+  table: NodeTable,
+  { nodes, gpus }: { readonly nodes: unknown; readonly gpus: unknown },
+): Target[] {
+  const names: unknown[] = Array.isArray(nodes)
+    ? nodes
+    : new Array(job.seats.length || job.pods.length).fill(nodes);
+  toPodCount(call, job, names.length);
+  const rows = Array.from(names, (name) => toRow(call, job, table, name));
+  if (gpus === undefined || gpus === null) return rows.map((row) => ({ row }));
+  const lists = Array.isArray(gpus) && Array.isArray(gpus[0]) ? gpus : [gpus];
+  if (lists.length !== rows.length) {
+    fail(call, job, `expected a list of GPUs for each of ${rows.length} pods, not ${show(gpus)}`);
+  }
+  return rows.map((row, at) => ({ row, gpus: toGpus(call, job, at, lists[at]) }));
+}
+
+function toGpus(call: string, job: JobRecord, at: number, list: unknown): number[] | undefined {
+  const count = job.pods[at].template.spec.gpu?.count ?? 0;
+  const isValid = Array.isArray(list) && list.length === count && new Set(list).size === count &&
+    [...list].every((place) => Number.isInteger(place) && place >= 0);
+  if (isValid) return count === 0 ? undefined : [...list];
+  return fail(
+    call,
+    job,
+    count === 0
+      ? `its pod requests no GPU that a scheduler can choose, so omit ${show(list)}`
+      : `expected ${count} different indexes of GPUs, not ${show(list)}`,
+  );
+}
+
+export function toRank(
+  call: string,
+  job: JobRecord,
+  value: unknown,
+): { readonly rank: number; readonly rest: readonly number[] } {
+  if (isNumber(value)) return { rank: value, rest: NO_REST };
+  if (Array.isArray(value) && value.length > 0 && [...value].every(isNumber)) {
+    return { rank: value[0], rest: value.slice(1) };
+  }
+  return fail(call, job, `a rank is a number or an array of numbers, not ${show(value)}`);
+}
+
+export function toText(call: string, job: JobRecord | null, what: string, value: unknown): string {
+  return typeof value === "string" ? value : fail(call, job, `${what} is a string, not ${show(value)}`);
+}
+
+export function isNumber(value: unknown): value is number {
+  return typeof value === "number" && !Number.isNaN(value);
+}

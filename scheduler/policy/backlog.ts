@@ -1,0 +1,198 @@
+/**
+ * Jobs that the scheduler has rejected, kept outside of its queue so that a long queue is cheap.
+ * Equal jobs share a lane. When pods leave, only their rows are filtered, once per lane, and only
+ * the first job of a lane is tried again. The order is by priority, then by arrival.
+ */
+import { type Filtering, filterRows, prepareFilters } from "../decide/decide.ts";
+import { CUSTOM_POLICY } from "../plugins/custom_policy.ts";
+import { GANG_SCHEDULING } from "../plugins/gang_scheduling.ts";
+import { FEASIBLE, UNRESOLVABLE, verdictOrdinal } from "../plugins/plugin.ts";
+import type { Profile } from "../plugins/profile.ts";
+import type { NodeTable } from "../rows/node_table.ts";
+import type { PodRow } from "../rows/pod_row.ts";
+import { isBefore, Lane, LaneItem } from "./lane.ts";
+import { groupByTemplate, keyOf } from "./parts.ts";
+
+/** @returns the plugins that rejected the pods; null = they have started */
+export type Attempt = (pods: readonly PodRow[]) => ReadonlySet<string> | null;
+
+class WaitingJob extends LaneItem {
+  readonly pods: readonly PodRow[];
+
+  constructor(id: number, pods: readonly PodRow[]) {
+    super(id);
+    this.pods = pods;
+    this.rank = -pods[0].template.spec.priority;
+  }
+}
+
+class EqualJobs extends Lane<WaitingJob> {
+  key = "";
+  /** For each template, the filters that depend on one row alone. */
+  filterings: readonly Filtering[] = [];
+  /** The generation of the nodes that `filterings` is for. */
+  structure = -1;
+  rejectedBy: ReadonlySet<string> = new Set();
+  /** True if any change might help, not only room on a node; null = not known yet. */
+  isRestless: boolean | null = null;
+  /** The values of the backlog's counters at the last rejection. */
+  nodeChanges = 0;
+  changes = 0;
+  releases = 0;
+}
+
+export class Backlog {
+  readonly #table: NodeTable;
+  readonly #profile: Profile;
+  readonly #lanes = new Map<string, EqualJobs>();
+  /** Jobs that have not been tried, the first last. */
+  #fresh: WaitingJob[] = [];
+  /** Rows that pods have left since the end of the last `schedule`. */
+  readonly #released: number[] = [];
+  #verdicts = new Uint32Array(0);
+  readonly #range = { from: 0, to: 0 };
+  #nextId = 0;
+  #nodeChanges = 0;
+  #changes = 0;
+  #releases = 0;
+  #hasRestless = false;
+  /** True if no lane has been checked since a change that might help it. */
+  #isStale = false;
+
+  constructor(table: NodeTable, profile: Profile) {
+    this.#table = table;
+    this.#profile = profile;
+  }
+
+  /** @param pods a pod, or all pods of a gang */
+  add(pods: readonly PodRow[]): void {
+    this.#fresh.push(new WaitingJob(this.#nextId++, pods));
+  }
+
+  /** A pod has left a node. */
+  release(nodeName: string): void {
+    const row = this.#table.rowOf(nodeName);
+    if (row >= 0 && this.#released.at(-1) !== row) this.#released.push(row);
+    this.#releases++;
+    this.#changes++;
+    this.#isStale = true;
+  }
+
+  nodeChanged(): void {
+    this.#nodeChanges++;
+    this.#isStale = true;
+  }
+
+  /** The first job of each lane. */
+  *heads(): Iterable<readonly PodRow[]> {
+    for (const { head } of this.#lanes.values()) yield head!.pods;
+  }
+
+  /** Tries each job that might fit, in order. `attempt` can call `release` and `add`. */
+  schedule(attempt: Attempt): void {
+    let open: EqualJobs[] = [];
+    let sorted = 0;
+    for (;;) {
+      if (this.#fresh.length > sorted) this.#fresh.sort((a, b) => isBefore(a, b) ? 1 : -1);
+      open = this.#openAmong(this.#isStale ? this.#lanes.values() : open);
+      this.#isStale = false;
+      let job = this.#fresh.at(-1);
+      let from: EqualJobs | undefined;
+      for (const lane of open) {
+        if (job === undefined || isBefore(lane.head!, job)) [job, from] = [lane.head!, lane];
+      }
+      if (job === undefined) break;
+      if (from === undefined) this.#fresh.pop();
+      sorted = this.#fresh.length;
+      this.#try(job, from, attempt);
+    }
+    this.#released.length = 0;
+  }
+
+  #openAmong(lanes: Iterable<EqualJobs>): EqualJobs[] {
+    const open: EqualJobs[] = [];
+    for (const lane of lanes) if (lane.head !== null && this.#mightFit(lane)) open.push(lane);
+    return open;
+  }
+
+  #try(job: WaitingJob, from: EqualJobs | undefined, attempt: Attempt): void {
+    const rejectedBy = attempt(job.pods);
+    if (rejectedBy === null) {
+      this.#changes++;
+      this.#isStale ||= this.#hasRestless;
+      from?.remove(job);
+      if (from?.head === null) this.#lanes.delete(from.key);
+      return;
+    }
+    const lane = from ?? this.#park(job);
+    lane.rejectedBy = rejectedBy;
+    lane.isRestless = null;
+    this.#hasRestless ||= this.#isRestless(lane);
+    lane.nodeChanges = this.#nodeChanges;
+    lane.changes = this.#changes;
+    lane.releases = this.#releases;
+  }
+
+  #park(job: WaitingJob): EqualJobs {
+    const key = keyOf(job.pods);
+    let lane = this.#lanes.get(key);
+    if (lane === undefined) this.#lanes.set(key, lane = new EqualJobs());
+    lane.key = key;
+    lane.add(job);
+    return lane;
+  }
+
+  #mightFit(lane: EqualJobs): boolean {
+    if (lane.nodeChanges !== this.#nodeChanges) return true;
+    if (this.#isRestless(lane)) return lane.changes !== this.#changes;
+    if (lane.releases === this.#releases) return false;
+    const range = this.#range;
+    for (const row of this.#released) {
+      range.from = row;
+      range.to = row + 1;
+      for (const filtering of lane.filterings) {
+        filterRows(this.#table, filtering, this.#verdicts, range);
+        const verdict = this.#verdicts[row];
+        if (verdict === FEASIBLE) return true;
+        if ((verdict & UNRESOLVABLE) === 0 && this.#hasVictim(row, -lane.head!.rank)) return true;
+      }
+    }
+    return false;
+  }
+
+  #hasVictim(row: number, priority: number): boolean {
+    const { preemption, groupPreemption } = this.#profile;
+    return (preemption || groupPreemption) && this.#table.lowestPriority < priority &&
+      this.#table.podsAt(row).some(({ template }) => template.spec.priority < priority);
+  }
+
+  /** Also brings the lane's filters up to date. */
+  #isRestless(lane: EqualJobs): boolean {
+    if (lane.structure !== this.#table.structureGeneration) this.#prepare(lane);
+    return lane.isRestless ??= this.#dependsOnMore(lane);
+  }
+
+  #dependsOnMore({ rejectedBy, filterings }: EqualJobs): boolean {
+    const isLocal = (name: string) =>
+      filterings.some(({ filters }) =>
+        filters.some(({ mark }) => this.#profile.filters[verdictOrdinal(mark) - 1].name === name)
+      );
+    for (const name of rejectedBy) {
+      // A custom filter can accept a node because a pod was added to it.
+      if (name === CUSTOM_POLICY || (name !== GANG_SCHEDULING && !isLocal(name))) return true;
+    }
+    return false;
+  }
+
+  #prepare(lane: EqualJobs): void {
+    const table = this.#table;
+    if (this.#verdicts.length < table.rows) this.#verdicts = new Uint32Array(table.capacity);
+    lane.filterings = groupByTemplate(lane.head!.pods).map(([pod]) => {
+      const cycle = { table, pod, spec: pod.template.spec, verdicts: this.#verdicts };
+      const filtering = prepareFilters(this.#profile, cycle);
+      return { ...filtering, filters: filtering.filters.filter(({ run }) => run.local) };
+    });
+    lane.structure = table.structureGeneration;
+    lane.isRestless = null;
+  }
+}

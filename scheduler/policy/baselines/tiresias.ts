@@ -1,0 +1,42 @@
+/**
+ * Least attained service with two levels, which needs no estimates. A job drops to the lower level
+ * when it has used 3,200 GPU seconds. Jobs of the upper level evict those of the lower one, and
+ * each level goes by arrival. A job without GPUs is charged for its CPUs.
+ * Source: Gu et al., "Tiresias: A GPU Cluster Manager for Distributed Deep Learning", NSDI 2019
+ * (Tiresias-L, without promotion of starving jobs).
+ */
+import type { Job, QueuePolicy } from "../queue_policy.ts";
+
+const THRESHOLD_GPU_SECONDS = 3200;
+
+/** Run time that a job has left in the upper level. */
+function creditMillis({ requests, ranMillis }: Job): number {
+  const units = (requests.gpuMilli || requests.cpuMilli) / 1000;
+  return Math.ceil(1000 * THRESHOLD_GPU_SECONDS / units - ranMillis);
+}
+
+const levelOf = (job: Job) => creditMillis(job) > 0 ? 0 : 1;
+const compare = (a: Job, b: Job) => levelOf(a) - levelOf(b) || a.id - b.id;
+
+export default function tiresias(): QueuePolicy {
+  return {
+    order: levelOf,
+    schedule(cluster) {
+      for (const job of cluster.contenders()) {
+        if (cluster.start(job)) continue;
+        const behind = cluster.running().filter((other) => compare(job, other) < 0);
+        if (behind.length === 0) {
+          cluster.startFitting();
+          break;
+        }
+        const victims = cluster.victims(job, behind.sort((a, b) => compare(b, a)));
+        if (victims === null) continue;
+        for (const victim of victims) cluster.evict(victim);
+        cluster.start(job);
+      }
+      const credits = cluster.first() ? cluster.running().map(creditMillis) : [];
+      const next = credits.reduce((least, it) => it > 0 && it < least ? it : least, Infinity);
+      cluster.wake(cluster.nowMillis + next);
+    },
+  };
+}

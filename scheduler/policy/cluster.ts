@@ -1,0 +1,264 @@
+/** The `Cluster` that a policy gets. It validates each call, and forwards it. */
+import { policyNode } from "../plugins/custom_policy.ts";
+import { addTo, capacityOf, emptySum, requestsOf } from "./amounts.ts";
+import { fail, isNumber, toPodCount, toRank, toRow, toTargets, toText } from "./arguments.ts";
+import { type JobRecord, recordOf } from "./job.ts";
+import type { Jobs } from "./jobs.ts";
+import { show } from "./policy_error.ts";
+import type { Amounts, Change, Cluster, GpuIndexes, Job, Node } from "./queue_policy.ts";
+import type { NodeNames, NodeScore, Rank, Reservation } from "./queue_policy.ts";
+import { findVictims } from "./victims.ts";
+
+/** The state of the driver that calls read and change. */
+export interface Session {
+  changes: readonly Change[];
+  wakeMillis: number;
+  /** True while `schedule` runs, but not one of the policy's other functions. */
+  isOpen: boolean;
+  readonly byPod: ReadonlyMap<string, JobRecord>;
+  /** Calls the policy's `order` for a job that has become pending. */
+  readonly reorder: (job: JobRecord) => void;
+}
+
+type States = readonly Job["state"][];
+
+const PENDING: States = ["pending"];
+const WAITING: States = ["pending", "held"];
+const RUNNING: States = ["running"];
+const ALIVE: States = ["pending", "held", "running"];
+
+export class PolicyCluster implements Cluster {
+  readonly #jobs: Jobs;
+  readonly #session: Session;
+  #capacity: Amounts = emptySum();
+  #structure = -1;
+
+  constructor(jobs: Jobs, session: Session) {
+    this.#jobs = jobs;
+    this.#session = session;
+  }
+
+  get nowMillis(): number {
+    return this.#jobs.context.nowMillis;
+  }
+
+  get changes(): readonly Change[] {
+    return this.#session.changes;
+  }
+
+  get capacity(): Amounts {
+    const { nodes, structureGeneration } = this.#jobs.seating.table;
+    if (this.#structure === structureGeneration) return this.#capacity;
+    this.#structure = structureGeneration;
+    const sum = emptySum();
+    for (const node of nodes) if (node !== undefined) addTo(sum, capacityOf(node), 1);
+    return this.#capacity = Object.freeze(sum);
+  }
+
+  pending(queue?: string): Iterable<Job> {
+    return viewsOf(this.#jobs.queues.inOrder(this.#queue("pending", queue), false));
+  }
+
+  first(queue?: string): Job | undefined {
+    return this.#jobs.queues.first(this.#queue("first", queue))?.view;
+  }
+
+  fitting(queue?: string): Iterable<Job> {
+    const { queues, seating } = this.#jobs;
+    const fits = (job: JobRecord) => seating.fits(job, job.whole, this.nowMillis + job.lengthMillis);
+    return viewsOf(queues.fitting(this.#queue("fitting", queue), this.nowMillis, fits));
+  }
+
+  contenders(queue?: string): Iterable<Job> {
+    return viewsOf(this.#jobs.queues.inOrder(this.#queue("contenders", queue), true));
+  }
+
+  queues(): string[] {
+    return this.#jobs.queues.names();
+  }
+
+  running(): Job[] {
+    const running: Job[] = [];
+    for (const { view } of this.#jobs.running) running.push(view);
+    return running;
+  }
+
+  job(id: number): Job | undefined {
+    return this.#jobs.byId.get(id)?.view;
+  }
+
+  nodes(): Node[] {
+    return this.#jobs.seating.order.refresh().rows.map((row) => this.#nodeAt(row));
+  }
+
+  node(name: string): Node {
+    return this.#nodeAt(toRow("node", null, this.#jobs.seating.table, name));
+  }
+
+  usage(tenant?: string): Amounts {
+    const { usage } = this.#jobs;
+    if (tenant === undefined) return usage.values().reduce((a, b) => addTo(a, b, 1), emptySum());
+    return { ...usage.get(toText("usage", null, "a tenant", tenant)) ?? emptySum() };
+  }
+
+  fits(given: Job, nodes?: NodeNames, gpus?: GpuIndexes): boolean {
+    const job = this.#job("fits", given, ALIVE);
+    const jobs = this.#jobs;
+    if (nodes !== undefined) {
+      return jobs.objection(job, toTargets("fits", job, jobs.seating.table, { nodes, gpus })) === "";
+    }
+    const pods = job.state === "running" ? job.pods.slice(0, job.seats.length) : job.whole;
+    return jobs.lifted(job, () => jobs.seating.fits(job, pods, jobs.untilOf(job)));
+  }
+
+  filter(job: Job): string[] {
+    return this.#evaluate(this.#job("filter", job, ALIVE)).map(({ node }) => node);
+  }
+
+  scores(job: Job): NodeScore[] {
+    return this.#evaluate(this.#job("scores", job, ALIVE)).sort((a, b) => b.score - a.score);
+  }
+
+  victims(given: Job, candidates: Iterable<Job>): Job[] | null {
+    const job = this.#job("victims", given, WAITING);
+    if (typeof candidates?.[Symbol.iterator] !== "function") {
+      fail("victims", job, `expected a list of running jobs, not ${show(candidates)}`);
+    }
+    const running = new Set<JobRecord>();
+    for (const candidate of candidates) running.add(this.#job("victims", candidate, RUNNING));
+    const victims = findVictims(this.#jobs.seating, job, [...running], this.#jobs.untilOf(job));
+    return victims?.map(({ view }) => view) ?? null;
+  }
+
+  start(given: Job, pods?: number): boolean {
+    const job = this.#job("start", given, WAITING);
+    return this.#jobs.start(job, pods === undefined ? pods : toPodCount("start", job, pods));
+  }
+
+  startFitting(queue?: string): Job[] {
+    const name = this.#queue("startFitting", queue);
+    const started: Job[] = [];
+    // A start can make a rejected job fit, for example by pod affinity.
+    for (let isRepeated = true; isRepeated;) {
+      let isRejected = isRepeated = false;
+      const start = (job: JobRecord) => this.#jobs.start(job) || !(isRejected = true);
+      for (const { view } of this.#jobs.queues.fitting(name, this.nowMillis, start)) {
+        started.push(view);
+        isRepeated ||= isRejected;
+      }
+    }
+    return started;
+  }
+
+  bind(given: Job, nodes: NodeNames, gpus?: GpuIndexes): void {
+    const job = this.#job("bind", given, WAITING);
+    const targets = toTargets("bind", job, this.#jobs.seating.table, { nodes, gpus });
+    const reason = this.#jobs.bind(job, targets);
+    if (reason !== "") fail("bind", job, reason);
+  }
+
+  evict(given: Job): void {
+    const job = this.#job("evict", given, RUNNING);
+    this.#jobs.evict(job);
+    this.#session.reorder(job);
+  }
+
+  migrate(given: Job, nodes: NodeNames, gpus?: GpuIndexes): void {
+    const job = this.#job("migrate", given, RUNNING);
+    const targets = toTargets("migrate", job, this.#jobs.seating.table, { nodes, gpus });
+    const reason = this.#jobs.migrate(job, targets);
+    if (reason !== "") fail("migrate", job, reason);
+  }
+
+  resize(given: Job, pods: number): boolean {
+    const job = this.#job("resize", given, RUNNING);
+    return this.#jobs.resize(job, toPodCount("resize", job, pods));
+  }
+
+  reserve(given: Job): Reservation | null {
+    const job = this.#job("reserve", given, WAITING);
+    const { seating } = this.#jobs;
+    return seating.reservations.reserve(job, seating.partsOf(job), this.nowMillis);
+  }
+
+  unreserve(job: Job): void {
+    this.#jobs.seating.reservations.cancel(this.#job("unreserve", job));
+    this.#jobs.queues.actions++;
+  }
+
+  hold(given: Job): void {
+    const job = this.#job("hold", given, PENDING);
+    this.#jobs.queues.remove(job);
+    job.state = "held";
+  }
+
+  release(job: Job): void {
+    this.#jobs.enqueue(this.#job("release", job, ["held"]));
+  }
+
+  rank(given: Job, rank: Rank, queue?: string): void {
+    const job = this.#job("rank", given);
+    const position = toRank("rank", job, rank);
+    const name = this.#queue("rank", queue) ?? job.queue;
+    this.#jobs.queues.move(job, position, name);
+  }
+
+  wake(atMillis: number): void {
+    this.#checkOpen("wake");
+    if (!isNumber(atMillis) || atMillis <= this.nowMillis) {
+      fail("wake", null, `expected a time after nowMillis, ${this.nowMillis}, not ${show(atMillis)}`);
+    }
+    this.#session.wakeMillis = atMillis;
+  }
+
+  #checkOpen(call: string): void {
+    if (!this.#session.isOpen) fail(call, null, "it can be called only from `schedule`");
+  }
+
+  #queue(call: string, queue: unknown): string | undefined {
+    this.#checkOpen(call);
+    return queue === undefined ? queue : toText(call, null, "the name of a queue", queue);
+  }
+
+  /** @param states default: any */
+  #job(call: string, value: unknown, states?: States): JobRecord {
+    this.#checkOpen(call);
+    const job = recordOf(value);
+    if (job === undefined || job.context !== this.#jobs.context) {
+      fail(call, null, `expected a job of this cluster, not ${show(value)}`);
+    }
+    if (states?.includes(job.state) === false) {
+      fail(call, job, `it is ${job.state}, not ${states.join(" or ")}`);
+    }
+    return job;
+  }
+
+  /** @returns the feasible nodes by name */
+  #evaluate(job: JobRecord): NodeScore[] {
+    const jobs = this.#jobs;
+    const { seating } = jobs;
+    const { rows, totals } = jobs.lifted(job, () => seating.evaluate(job, jobs.untilOf(job)));
+    const { ranks } = seating.order.refresh();
+    return rows.toSorted((a, b) => ranks[a] - ranks[b])
+      .map((row) => ({ node: seating.table.nodeName(row), score: totals[row] }));
+  }
+
+  #nodeAt(row: number): Node {
+    const { table } = this.#jobs.seating;
+    const { name, labels, freeGpuMilli, gpuModel } = policyNode(table, row);
+    const capacity = capacityOf(table.nodes[row]!);
+    const free = { ...capacity };
+    const jobs = new Set<Job>();
+    for (const { uid, template } of table.podsAt(row)) {
+      addTo(free, requestsOf(template.spec), -1);
+      const job = this.#session.byPod.get(uid);
+      if (job !== undefined) jobs.add(job.view);
+    }
+    const sorted = [...jobs].sort((a, b) => a.id - b.id);
+    return { name, labels, capacity, free, freeGpuMilli, gpuModel, jobs: sorted };
+  }
+}
+
+function* viewsOf(jobs: Iterable<JobRecord>): Generator<Job> {
+  for (const { view } of jobs) yield view;
+}

@@ -1,0 +1,96 @@
+/**
+ * Counts how many equal pods fit into the free resources of a node: its slots. Other constraints
+ * are ignored, so the result is an upper bound; the scheduler's filters decide.
+ */
+import type { GpuDemand } from "../gpus/gpu_row.ts";
+import type { NodeTable } from "../rows/node_table.ts";
+import type { PodSpecRow, ScalarAmount } from "../rows/pod_row.ts";
+
+/** Has a calculator for one row at a time: `load` it, `add` the pods that leave, read `slots`. */
+export class Demand {
+  readonly gpu: GpuDemand | undefined;
+  /** Free thousandths of each GPU of the loaded row, up to `gpuCount`. */
+  readonly gpus: Int32Array;
+  gpuCount = 0;
+  readonly #table: NodeTable;
+  readonly #cpuMilli: number;
+  readonly #memoryBytes: number;
+  readonly #ephemeralBytes: number;
+  readonly #scalars: readonly ScalarAmount[];
+  readonly #freeScalars: Float64Array;
+  #freeCpu = 0;
+  #freeMemory = 0;
+  #freeEphemeral = 0;
+  #freePods = 0;
+
+  /** @param scalars the extended resources that nodes have to provide themselves */
+  constructor(table: NodeTable, { requests, gpu }: PodSpecRow, scalars: readonly ScalarAmount[]) {
+    this.#table = table;
+    this.gpu = gpu;
+    this.gpus = new Int32Array(gpu === undefined ? 0 : table.gpus.width);
+    this.#cpuMilli = requests.cpuMilli;
+    this.#memoryBytes = requests.memoryBytes;
+    this.#ephemeralBytes = requests.ephemeralBytes;
+    this.#scalars = scalars;
+    this.#freeScalars = new Float64Array(scalars.length);
+  }
+
+  load(row: number): this {
+    const table = this.#table;
+    const { hot } = table;
+    this.#freeCpu = hot.cpuAllocatable[row] - hot.cpuRequested[row];
+    this.#freeMemory = hot.memoryAllocatable[row] - hot.memoryRequested[row];
+    this.#freeEphemeral = table.ephemeralAllocatable[row] - table.ephemeralRequested[row];
+    this.#freePods = table.podsAllowed[row] - table.podCount[row];
+    for (let i = 0; i < this.#scalars.length; i++) {
+      const column = table.scalars.get(this.#scalars[i].name);
+      this.#freeScalars[i] = column ? column.allocatable[row] - column.requested[row] : 0;
+    }
+    if (this.gpus.length === 0) return this;
+    const { free, width, count } = table.gpus;
+    this.gpuCount = count[row];
+    for (let place = 0; place < this.gpuCount; place++) this.gpus[place] = free[row * width + place];
+    return this;
+  }
+
+  /**
+   * Frees the resources of a pod (1), or takes them (-1).
+   * @param places of its GPUs
+   */
+  add({ requests, gpu }: PodSpecRow, sign: number, places: readonly number[]): void {
+    this.#freeCpu += sign * requests.cpuMilli;
+    this.#freeMemory += sign * requests.memoryBytes;
+    this.#freeEphemeral += sign * requests.ephemeralBytes;
+    this.#freePods += sign;
+    for (let i = 0; i < this.#scalars.length; i++) {
+      const own = requests.scalars.find(({ name }) => name === this.#scalars[i].name);
+      this.#freeScalars[i] += sign * (own?.amount ?? 0);
+    }
+    if (this.gpuCount === 0 || gpu === undefined) return;
+    for (let i = 0; i < places.length; i++) this.gpus[places[i]] += sign * gpu.milli;
+  }
+
+  /** @param gpus replaces the loaded ones */
+  slots(gpus: Int32Array = this.gpus): number {
+    let slots = this.#freePods;
+    if (this.#cpuMilli > 0) slots = Math.min(slots, this.#freeCpu / this.#cpuMilli);
+    if (this.#memoryBytes > 0) slots = Math.min(slots, this.#freeMemory / this.#memoryBytes);
+    if (this.#ephemeralBytes > 0) {
+      slots = Math.min(slots, this.#freeEphemeral / this.#ephemeralBytes);
+    }
+    for (let i = 0; i < this.#scalars.length; i++) {
+      slots = Math.min(slots, this.#freeScalars[i] / this.#scalars[i].amount);
+    }
+    if (slots < 1) return 0;
+    if (this.gpu === undefined) return Math.floor(slots);
+    const { milli, count } = this.gpu;
+    let shares = 0;
+    let usable = 0;
+    for (let place = 0; place < this.gpuCount; place++) {
+      if (gpus[place] < milli) continue;
+      shares += (gpus[place] / milli) | 0;
+      usable++;
+    }
+    return usable < count ? 0 : Math.floor(Math.min(slots, shares / count));
+  }
+}

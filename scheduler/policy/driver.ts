@@ -1,0 +1,216 @@
+/** Runs a queue policy for a host: see `host.ts`. */
+import type { Placer } from "../placer.ts";
+import type { Profile } from "../plugins/profile.ts";
+import type { PodRow } from "../rows/pod_row.ts";
+import { fail, toRank, toText } from "./arguments.ts";
+import { PolicyCluster, type Session } from "./cluster.ts";
+import { DEFAULT_COSTS, type Driver, type DriverOptions } from "./host.ts";
+import type { Effect, JobInput, StepResult } from "./host.ts";
+import { JobRecord, recordOf } from "./job.ts";
+import { Jobs } from "./jobs.ts";
+import { describeError, show } from "./policy_error.ts";
+import { finishOf } from "./progress.ts";
+import type { Change, Job, QueuePolicy } from "./queue_policy.ts";
+import { Seating } from "./seating.ts";
+
+const TIMER: Change = { kind: "timer" };
+
+export class PolicyDriver implements Driver {
+  readonly #policy: QueuePolicy;
+  readonly #profile: Profile;
+  readonly #jobs: Jobs;
+  readonly #session: Session;
+  readonly #cluster: PolicyCluster;
+  readonly #byPod = new Map<string, JobRecord>();
+  #changes: Change[] = [];
+  /** Elastic jobs whose running pods have ended while others were left. */
+  readonly #emptied = new Set<JobRecord>();
+  #nextId = 0;
+
+  constructor(placer: Placer, { policy, profile, costs = DEFAULT_COSTS }: DriverOptions) {
+    this.#policy = policy;
+    this.#profile = profile;
+    const context = { nowMillis: 0, isOracle: policy.oracle === true };
+    this.#jobs = new Jobs(new Seating(placer), context, costs);
+    this.#session = {
+      changes: [],
+      wakeMillis: Infinity,
+      isOpen: false,
+      byPod: this.#byPod,
+      reorder: (job) => this.#reorder(job, false),
+    };
+    this.#cluster = new PolicyCluster(this.#jobs, this.#session);
+  }
+
+  get wakeMillis(): number {
+    return this.#session.wakeMillis;
+  }
+
+  /** The first of each group of equal pending jobs. */
+  heads(): (readonly PodRow[])[] {
+    return this.#jobs.queues.heads().map(({ whole }) => whole);
+  }
+
+  submit(input: JobInput, nowMillis: number): Job {
+    const jobs = this.#at(nowMillis);
+    const job = new JobRecord(this.#nextId++, input, jobs.context, input.profile ?? this.#profile);
+    jobs.byId.set(job.id, job);
+    for (const { uid } of input.pods) this.#byPod.set(uid, job);
+    if (input.runningSinceMillis !== undefined) jobs.adopt(job, input.runningSinceMillis);
+    if (job.state === "pending") jobs.enqueue(job);
+    this.#changes.push({ kind: "arrival", job: job.view });
+    return job.view;
+  }
+
+  jobOf(uid: string): Job | undefined {
+    return this.#byPod.get(uid)?.view;
+  }
+
+  removePod(uid: string, nowMillis: number): void {
+    const job = this.#byPod.get(uid);
+    if (job === undefined) return;
+    const jobs = this.#at(nowMillis);
+    this.#byPod.delete(uid);
+    job.pods.splice(job.pods.findIndex((pod) => pod.uid === uid), 1);
+    const seat = job.seats.find(({ pod }) => pod.uid === uid);
+    if (seat !== undefined) jobs.leave(job, [seat]);
+    if (job.pods.length === 0) {
+      jobs.end(job);
+      this.#changes.push({ kind: "end", job: job.view });
+    } else if (job.state !== "running") this.#recount(job);
+    else if (job.seats.length === 0) this.#emptied.add(job);
+  }
+
+  replacePod(uid: string, pod: PodRow): void {
+    const job = this.#byPod.get(uid);
+    if (job === undefined) return;
+    this.#byPod.delete(uid);
+    this.#byPod.set(pod.uid, job);
+    job.pods[job.pods.findIndex((it) => it.uid === uid)] = pod;
+    job.seats = job.seats.map((seat) =>
+      seat.pod.uid === uid ? this.#jobs.reseat(seat, pod, seat.step.atMillis) : seat
+    );
+    if (job.state !== "running") this.#recount(job);
+  }
+
+  interrupt(view: Job, nowMillis: number): Effect {
+    const job = recordOf(view)!;
+    if (job.state !== "running") {
+      return { kind: "evict", job: view, stopped: [], started: [], lostMillis: 0 };
+    }
+    this.#changes.push({ kind: "interruption", job: view });
+    return this.#at(nowMillis).stop(job, "failure");
+  }
+
+  nodeChanged(node: string): void {
+    const { table, timelines } = this.#jobs.seating;
+    if (table.rowOf(node) < 0) timelines.forget(node);
+    this.#changes.push({ kind: "node", node });
+  }
+
+  step(nowMillis: number): StepResult {
+    const jobs = this.#at(nowMillis);
+    const session = this.#session;
+    if (this.#emptied.size > 0) this.#requeueEmptied();
+    if (session.wakeMillis <= nowMillis) {
+      session.wakeMillis = Infinity;
+      this.#changes.push(TIMER);
+    }
+    const changes = session.changes = this.#changes;
+    this.#changes = [];
+    const effects = jobs.effects = [];
+    let problem = "";
+    try {
+      this.#schedule(changes);
+    } catch (error) {
+      problem = `${describeError(error)}, at nowMillis ${nowMillis}`;
+    }
+    session.isOpen = false;
+    for (const change of changes) if (change.kind === "end") jobs.byId.delete(change.job.id);
+    return { effects, problem };
+  }
+
+  finishMillis(job: Job, workMillis: number): number {
+    return finishOf(recordOf(job)!.progress, workMillis);
+  }
+
+  describe(view: Job): string {
+    const job = recordOf(view)!;
+    if (job.state === "held") return "the scheduling policy holds the job";
+    if (job.state !== "pending") return "";
+    const { seating, queues } = this.#jobs;
+    const reservation = seating.reservations.of(job);
+    const reason = this.#whyNot(job);
+    if (reservation !== undefined) {
+      const names = [...new Set(reservation.nodes)];
+      const more = names.length > 3 ? ` and ${names.length - 3} more nodes` : "";
+      return `the scheduling policy has reserved ${names.slice(0, 3).join(", ")}${more} ` +
+        `for the job${reason && `: ${reason}`}`;
+    }
+    const first = queues.first(job.queue);
+    const behind = first === null || first === job ? "" : ` behind ${first.input.name}`;
+    return reason || `the job fits, but the scheduling policy lets it wait${behind}`;
+  }
+
+  /** @returns why a pending job does not fit; "" = it fits */
+  #whyNot(job: JobRecord): string {
+    const { seating } = this.#jobs;
+    if (seating.fits(job, job.whole, this.#jobs.untilOf(job))) return "";
+    if (seating.fits(job, job.whole, -Infinity)) return "the job would delay a reservation";
+    return seating.diagnose(job) || `the ${job.whole.length} pods of the job don't fit together`;
+  }
+
+  #at(nowMillis: number): Jobs {
+    this.#jobs.context.nowMillis = nowMillis;
+    return this.#jobs;
+  }
+
+  #recount(job: JobRecord): void {
+    this.#jobs.dequeue(job);
+    job.recount();
+    if (job.state === "pending") this.#jobs.enqueue(job);
+  }
+
+  #requeueEmptied(): void {
+    for (const job of this.#emptied) {
+      if (job.state !== "running") continue;
+      this.#jobs.stop(job, "resize");
+      this.#changes.push({ kind: "interruption", job: job.view });
+    }
+    this.#emptied.clear();
+  }
+
+  #schedule(changes: readonly Change[]): void {
+    for (const change of changes) {
+      if (change.kind !== "arrival" && change.kind !== "interruption") continue;
+      this.#reorder(recordOf(change.job)!, change.kind === "arrival");
+    }
+    this.#session.isOpen = true;
+    if (this.#policy.schedule === undefined) return void this.#cluster.startFitting();
+    const result: unknown = this.#policy.schedule(this.#cluster);
+    if (typeof result !== "object" || result === null) return;
+    if ("then" in result || "next" in result) {
+      fail("schedule", null, "it must be an ordinary function, not asynchronous or a generator");
+    }
+    if (Array.isArray(result) && result.some((it) => recordOf(it) === undefined)) {
+      fail("schedule", null, `it returned ${show(result)}; call the methods of its argument to act`);
+    }
+  }
+
+  #reorder(job: JobRecord, isNew: boolean): void {
+    const policy = this.#policy;
+    if (policy.order === undefined && (policy.queue === undefined || !isNew)) return;
+    const session = this.#session;
+    const { isOpen } = session;
+    session.isOpen = false;
+    try {
+      const position = policy.order ? toRank("order", job, policy.order(job.view)) : job;
+      const queue = isNew && policy.queue
+        ? toText("queue", job, "the name of a queue", policy.queue(job.view))
+        : job.queue;
+      this.#jobs.queues.move(job, position, queue);
+    } finally {
+      session.isOpen = isOpen;
+    }
+  }
+}

@@ -1,0 +1,234 @@
+/** The jobs of a driver and their transitions. Callers have checked the arguments. */
+import type { PodRow } from "../rows/pod_row.ts";
+import { addTo, emptySum, requestsOf, type Sum } from "./amounts.ts";
+import type { Costs, Effect, PlacedPod } from "./host.ts";
+import type { JobContext, JobRecord, Seat } from "./job.ts";
+import { doneAt, finishOf, type Progress, started, stopped, type StopReason } from "./progress.ts";
+import { Queues } from "./queues.ts";
+import type { Seating, Target } from "./seating.ts";
+
+/** Replaces an unknown estimate, so that such jobs are expected to end in the order of starts. */
+const UNKNOWN_MILLIS = 1e14;
+
+const NO_PODS: readonly PlacedPod[] = [];
+
+export class Jobs {
+  readonly seating: Seating;
+  readonly queues: Queues;
+  readonly context: JobContext;
+  readonly byId = new Map<number, JobRecord>();
+  readonly running = new Set<JobRecord>();
+  /** Since the beginning of the step. */
+  effects: Effect[] = [];
+  readonly #costs: Costs;
+  /** By tenant; null = no policy has read it. */
+  #usage: Map<string, Sum> | null = null;
+
+  constructor(seating: Seating, context: JobContext, costs: Costs) {
+    this.seating = seating;
+    this.queues = new Queues(seating);
+    this.context = context;
+    this.#costs = costs;
+  }
+
+  get usage(): ReadonlyMap<string, Sum> {
+    if (this.#usage === null) {
+      this.#usage = new Map();
+      for (const job of this.running) this.#charge(job, job.seats, 1);
+    }
+    return this.#usage;
+  }
+
+  /** The expected end of a job if it starts or migrates now. */
+  untilOf(job: JobRecord, pods = job.seats.length || job.pods.length): number {
+    return this.context.nowMillis + this.#lengthOf(job, this.#resumed(job, pods, "migrate"));
+  }
+
+  /** Adds a job that is not running to its queue. */
+  enqueue(job: JobRecord): void {
+    job.state = "pending";
+    job.lengthMillis = this.#lengthOf(job, started(job.progress, 0, 1, this.#costs), 0);
+    this.queues.add(job);
+  }
+
+  dequeue(job: JobRecord): void {
+    this.queues.remove(job);
+    this.seating.reservations.cancel(job);
+  }
+
+  /** @returns false if it does not fit */
+  start(job: JobRecord, count = job.whole.length): boolean {
+    const isWhole = count === job.whole.length;
+    const pods = isWhole ? job.whole : job.whole.slice(0, count);
+    const until = isWhole ? this.context.nowMillis + job.lengthMillis : this.untilOf(job, count);
+    const seats = this.seating.seat(job, pods, until);
+    if (seats !== null) this.#begin(job, seats);
+    return seats !== null;
+  }
+
+  /** @returns the reason if it does not fit, otherwise "" */
+  bind(job: JobRecord, targets: readonly Target[]): string {
+    const seats = this.seating.seatAt(job, job.whole, targets, this.untilOf(job, targets.length));
+    if (typeof seats === "string") return seats;
+    this.#begin(job, seats);
+    return "";
+  }
+
+  /** Registers a job whose pods are in the table. */
+  adopt(job: JobRecord, sinceMillis: number): void {
+    const placed = job.pods.filter(({ uid }) => this.seating.table.pod(uid) !== undefined);
+    if (placed.length === 0) return;
+    job.progress = started(job.progress, sinceMillis, placed.length / job.pods.length, this.#costs);
+    const untilMillis = sinceMillis + this.#lengthOf(job, job.progress, sinceMillis);
+    this.#run(job, placed.map(({ uid }) => this.seating.adopt(uid, untilMillis)));
+  }
+
+  evict(job: JobRecord): void {
+    this.#emit(this.stop(job, "evict"));
+  }
+
+  /** Takes a running job off its nodes, and puts it into its queue. */
+  stop(job: JobRecord, reason: "evict" | "failure" | "resize"): Effect {
+    const { seats } = job;
+    this.leave(job, seats);
+    const lostMillis = this.#advance(job, stopped(job.progress, this.#now, reason, this.#costs));
+    this.running.delete(job);
+    job.recount();
+    this.enqueue(job);
+    return { kind: "evict", job: job.view, stopped: seats, started: NO_PODS, lostMillis };
+  }
+
+  /** @returns the reason if it does not fit, otherwise "" */
+  migrate(job: JobRecord, targets: readonly Target[]): string {
+    const reason = this.objection(job, targets);
+    if (reason !== "") return reason;
+    const before = job.seats;
+    const untilMillis = this.untilOf(job, targets.length);
+    this.leave(job, before);
+    const seats = this.seating.seatAt(job, job.pods, targets, untilMillis);
+    if (typeof seats === "string") {
+      // Only a filter whose results change by themselves gets here.
+      this.seating.putBack(before);
+      this.#run(job, before);
+      return seats;
+    }
+    const lostMillis = this.#advance(job, this.#resumed(job, seats.length, "migrate"));
+    this.#run(job, seats);
+    this.#emit({ kind: "migrate", job: job.view, stopped: before, started: seats, lostMillis });
+    return "";
+  }
+
+  /** @returns false if the additional pods don't fit */
+  resize(job: JobRecord, count: number): boolean {
+    if (count === job.seats.length) return true;
+    const progress = this.#resumed(job, count, "resize");
+    const untilMillis = this.#now + this.#lengthOf(job, progress);
+    const seated = new Set(job.seats.map(({ pod }) => pod.uid));
+    const more = job.pods.filter(({ uid }) => !seated.has(uid))
+      .slice(0, Math.max(0, count - seated.size));
+    const added = more.length === 0 ? [] : this.seating.seat(job, more, untilMillis);
+    if (added === null) return false;
+    const removed = job.seats.slice(count);
+    this.leave(job, removed);
+    job.seats = job.seats.map((seat) => this.reseat(seat, seat.pod, untilMillis));
+    job.progress = progress;
+    this.#run(job, added);
+    this.#emit({ kind: "resize", job: job.view, stopped: removed, started: added, lostMillis: 0 });
+    return true;
+  }
+
+  /** Replaces the pod of a seat, or changes its expected end. */
+  reseat(seat: Seat, pod: PodRow, untilMillis: number): Seat {
+    this.seating.lift([seat]);
+    const { gpus } = seat.pod;
+    this.seating.table.addPod(gpus === undefined ? pod : { ...pod, gpus }, seat.nodeName);
+    return this.seating.adopt(pod.uid, untilMillis);
+  }
+
+  /** Takes some pods of a job off their nodes. */
+  leave(job: JobRecord, seats: readonly Seat[]): void {
+    this.seating.unseat(seats);
+    this.#charge(job, seats, -1);
+    job.seats = seats.length === job.seats.length
+      ? []
+      : job.seats.filter((seat) => !seats.includes(seat));
+  }
+
+  end(job: JobRecord): void {
+    this.dequeue(job);
+    if (this.running.delete(job)) job.progress = stopped(job.progress, this.#now, "end", this.#costs);
+    job.state = "ended";
+  }
+
+  /** @returns why a job, running or not, does not fit on some targets; "" = it fits */
+  objection(job: JobRecord, targets: readonly Target[]): string {
+    const untilMillis = this.untilOf(job, targets.length);
+    return this.lifted(job, () => {
+      const seats = this.seating.seatAt(job, job.pods, targets, untilMillis);
+      if (typeof seats === "string") return seats;
+      this.seating.unseat(seats);
+      return "";
+    });
+  }
+
+  /** Runs a function while a job is off its nodes. */
+  lifted<T>(job: JobRecord, run: () => T): T {
+    this.seating.lift(job.seats);
+    try {
+      return run();
+    } finally {
+      this.seating.putBack(job.seats);
+    }
+  }
+
+  get #now(): number {
+    return this.context.nowMillis;
+  }
+
+  #begin(job: JobRecord, seats: Seat[]): void {
+    this.dequeue(job);
+    job.progress = this.#resumed(job, seats.length, "migrate");
+    this.#run(job, seats);
+    this.#emit({ kind: "start", job: job.view, stopped: NO_PODS, started: seats, lostMillis: 0 });
+  }
+
+  #run(job: JobRecord, seats: Seat[]): void {
+    job.state = "running";
+    job.seats = job.seats.concat(seats);
+    this.running.add(job);
+    this.#charge(job, seats, 1);
+  }
+
+  #emit(effect: Effect): void {
+    this.effects.push(effect);
+    this.queues.actions++;
+  }
+
+  /** @returns the work that is lost */
+  #advance(job: JobRecord, progress: Progress): number {
+    const lostMillis = doneAt(job.progress, this.#now) - progress.doneMillis;
+    job.progress = progress;
+    return lostMillis;
+  }
+
+  /** The progress of a job that continues now with a number of pods, after a stop if it runs. */
+  #resumed(job: JobRecord, pods: number, reason: StopReason): Progress {
+    const { progress } = job;
+    const before = progress.rate === 0 ? progress : stopped(progress, this.#now, reason, this.#costs);
+    // A gang whose pods end one by one does not slow down.
+    return started(before, this.#now, pods / job.pods.length, this.#costs);
+  }
+
+  /** It is positive, so that a job always occupies the moment of its start. */
+  #lengthOf({ input }: JobRecord, progress: Progress, fromMillis = this.#now): number {
+    return Math.max(1, finishOf(progress, Math.min(input.estimateMillis, UNKNOWN_MILLIS)) - fromMillis);
+  }
+
+  #charge({ input: { tenant } }: JobRecord, seats: readonly Seat[], sign: 1 | -1): void {
+    if (this.#usage === null || seats.length === 0) return;
+    const sum = this.#usage.get(tenant) ?? emptySum();
+    for (const { pod } of seats) addTo(sum, requestsOf(pod.template.spec), sign);
+    if (Object.values(sum).every((amount) => amount === 0)) this.#usage.delete(tenant);
+    else this.#usage.set(tenant, sum);
+  }
+}

@@ -1,0 +1,189 @@
+/**
+ * The slots for one kind of pod on every row, updated from the rows that changed. Their sum shows
+ * without a search that a job does not fit, which is the usual case in a long queue.
+ */
+import { filterRows, prepareFilters } from "../decide/decide.ts";
+import { FEASIBLE, verdictOrdinal } from "../plugins/plugin.ts";
+import type { Profile } from "../plugins/profile.ts";
+import type { NodeTable } from "../rows/node_table.ts";
+import type { PodRow, PodTemplate } from "../rows/pod_row.ts";
+import { RowSet } from "../rows/row_set.ts";
+import { Demand } from "./demand.ts";
+import { ALL_JOBS, type Timelines } from "./timelines.ts";
+
+/** Filters whose verdicts don't depend on the pods of any node. */
+export const FIXED_FILTERS: ReadonlySet<string> = new Set([
+  "NodeUnschedulable",
+  "NodeName",
+  "TaintToleration",
+  "NodeAffinity",
+  "NodeDeclaredFeatures",
+]);
+
+/** Rows times rooms that are kept without a job that needs them. */
+const MAX_CELLS = 2 ** 22;
+
+/** Call `refresh` before reading it. */
+export class Room {
+  demand!: Demand;
+  /** 1 for the rows that the pod could run on. */
+  admits = new Uint8Array(0);
+  /** Rows that have a slot now. */
+  open = new RowSet(0);
+  /** Slots of all rows now. */
+  total = 0;
+  readonly #table: NodeTable;
+  readonly #timelines: Timelines;
+  readonly #profile: Profile;
+  readonly #pod: PodRow;
+  #slots = new Int32Array(0);
+  /** Slots that no reservation needs at any time. */
+  #lasting = new Int32Array(0);
+  #lastingTotal = 0;
+  #structure = -1;
+  #seen = 0;
+  #seenTimelines = 0;
+  #emptyTotal = 0;
+  /** Number of pods without a job for which `#emptyTotal` holds. */
+  #foreignPods = -1;
+
+  constructor(table: NodeTable, timelines: Timelines, profile: Profile, pod: PodRow) {
+    this.#table = table;
+    this.#timelines = timelines;
+    this.#profile = profile;
+    this.#pod = pod;
+  }
+
+  refresh(): this {
+    const table = this.#table;
+    const { changes } = this.#timelines;
+    if (this.#structure !== table.structureGeneration) this.#build();
+    else if (this.#seen === table.generation && this.#seenTimelines === changes.generation) {
+      return this;
+    } else if (
+      !table.eachChange(this.#seen, this.#count) || !changes.each(this.#seenTimelines, this.#count)
+    ) {
+      for (let row = 0; row < table.rows; row++) this.#count(row);
+    }
+    this.#seen = table.generation;
+    this.#seenTimelines = changes.generation;
+    return this;
+  }
+
+  /** @returns the slots of a row from now until a time, without those of reservations */
+  slotsUntil(row: number, untilMillis: number): number {
+    const lasting = this.#lasting[row];
+    if (lasting === this.#slots[row] || this.#timelines.isAfterAll(untilMillis)) return lasting;
+    return this.#timelines.slotsUntil(this.demand, row, untilMillis);
+  }
+
+  /** True if all rows together have that many slots from now until a time. */
+  has(count: number, untilMillis: number): boolean {
+    if (this.total < count) return false;
+    if (this.#lastingTotal >= count) return true;
+    if (this.#timelines.startBefore(untilMillis) === -Infinity) return true;
+    if (this.#timelines.isAfterAll(untilMillis)) return false;
+    let left = count;
+    for (let row = this.open.next(0); row >= 0 && left > 0; row = this.open.next(row + 1)) {
+      left -= this.slotsUntil(row, untilMillis);
+    }
+    return left <= 0;
+  }
+
+  /** Slots of all rows after all jobs have ended. It needs no `refresh`. */
+  get emptyTotal(): number {
+    const table = this.#table;
+    if (this.#structure !== table.structureGeneration) this.refresh();
+    const foreignPods = table.placedCount - this.#timelines.pods;
+    if (foreignPods === this.#foreignPods) return this.#emptyTotal;
+    this.#foreignPods = foreignPods;
+    this.#emptyTotal = 0;
+    let last = 0;
+    const note = (_atMillis: number, slots: number) => (last = slots) >= 0;
+    for (let row = 0; row < table.rows; row++) {
+      if (this.admits[row] === 0) continue;
+      this.#timelines.sweep(this.demand, row, ALL_JOBS, note);
+      this.#emptyTotal += last;
+    }
+    return this.#emptyTotal;
+  }
+
+  #build(): void {
+    const table = this.#table;
+    const { rows, gpus } = table;
+    const pod = this.#pod;
+    const { spec } = pod.template;
+    const verdicts = new Uint32Array(rows);
+    const all = prepareFilters(this.#profile, { table, pod, spec, verdicts });
+    const filters = all.filters.filter(({ mark }) =>
+      FIXED_FILTERS.has(this.#profile.filters[verdictOrdinal(mark) - 1].name)
+    );
+    if (rows > 0) {
+      filterRows(table, { ...all, filters, onlyNodes: null }, verdicts, { from: 0, to: rows });
+    }
+    const scalars = all.filters.flatMap(({ run }) => run.scalars ?? []);
+    this.demand = new Demand(table, spec, scalars.filter(({ isBacked }) => !isBacked));
+    this.admits = new Uint8Array(rows);
+    this.open = new RowSet(rows);
+    this.#slots = new Int32Array(rows);
+    this.#lasting = new Int32Array(rows);
+    this.total = this.#lastingTotal = 0;
+    this.#foreignPods = -1;
+    this.#structure = table.structureGeneration;
+    for (let row = 0; row < rows; row++) {
+      if (verdicts[row] !== FEASIBLE || (spec.gpu && !gpus.hasModel(row, spec.gpu))) continue;
+      this.admits[row] = 1;
+      this.#count(row);
+    }
+  }
+
+  readonly #count = (row: number): void => {
+    if (this.admits[row] === 0) return;
+    const slots = this.demand.load(row).slots();
+    const lasting = slots > 0 && this.#timelines.isReserved(row)
+      ? this.#timelines.slotsUntil(this.demand, row, Infinity)
+      : slots;
+    this.total += slots - this.#slots[row];
+    this.#lastingTotal += lasting - this.#lasting[row];
+    this.#slots[row] = slots;
+    this.#lasting[row] = lasting;
+    this.open.put(row, slots > 0);
+  };
+}
+
+/** Pods that differ only in what a room ignores, such as their labels, share one. */
+export class Rooms {
+  readonly #table: NodeTable;
+  readonly #timelines: Timelines;
+  readonly #keys = new WeakMap<PodTemplate, string>();
+  readonly #rooms = new Map<Profile, Map<string, Room>>();
+
+  constructor(table: NodeTable, timelines: Timelines) {
+    this.#table = table;
+    this.#timelines = timelines;
+  }
+
+  of(pod: PodRow, profile: Profile): Room {
+    let rooms = this.#rooms.get(profile);
+    if (rooms === undefined) this.#rooms.set(profile, rooms = new Map());
+    const key = this.#keyOf(pod.template);
+    let room = rooms.get(key);
+    if (room === undefined) {
+      if (rooms.size * Math.max(1024, this.#table.rows) > MAX_CELLS) {
+        rooms.delete(rooms.keys().next().value!);
+      }
+      rooms.set(key, room = new Room(this.#table, this.#timelines, profile, pod));
+    }
+    return room;
+  }
+
+  #keyOf(template: PodTemplate): string {
+    let key = this.#keys.get(template);
+    if (key !== undefined) return key;
+    const { requests, gpu, tolerations, requiredFeatures } = template.spec;
+    const { requiredNode, nodeSelector, requiredNodeTerms } = template.spec;
+    const places = [requiredNode, nodeSelector, requiredNodeTerms, tolerations, requiredFeatures];
+    this.#keys.set(template, key = JSON.stringify([requests, gpu, places]));
+    return key;
+  }
+}

@@ -1,0 +1,69 @@
+/** Validates the default export of a policy module. */
+import { PLACEMENTS } from "./placements.ts";
+import { PolicyError, show } from "./policy_error.ts";
+import type { QueuePolicy } from "./queue_policy.ts";
+
+const TYPES: Readonly<Record<keyof QueuePolicy, string>> = {
+  filter: "function",
+  score: "function",
+  scoreRows: "function",
+  order: "function",
+  queue: "function",
+  schedule: "function",
+  close: "function",
+  placement: "string",
+  oracle: "boolean",
+};
+
+/** True if the policy needs a `PolicyDriver`. Otherwise it only filters and scores. */
+export function isQueuePolicy({ order, queue, schedule, placement }: QueuePolicy): boolean {
+  return (order ?? queue ?? schedule ?? placement) !== undefined;
+}
+
+/**
+ * @param exported a policy, or a function or class that creates one
+ * Errors: throws PolicyError with a message that continues the name of the file.
+ */
+export function toPolicy(exported: unknown): QueuePolicy {
+  const created = typeof exported === "function" ? create(exported as () => unknown) : exported;
+  const policy = (typeof created === "object" && created || {}) as Record<string, unknown>;
+  for (const name of membersOf(policy)) {
+    if (name.startsWith("_") || name === "constructor" || policy[name] === undefined) continue;
+    if (!Object.hasOwn(TYPES, name)) {
+      throw new PolicyError(
+        `has the unknown member ${name}; a policy can have ${Object.keys(TYPES).join(", ")}, ` +
+          "and its own members if their names begin with _",
+      );
+    }
+    const type = TYPES[name as keyof QueuePolicy];
+    const actual: string = typeof policy[name];
+    if (actual !== type) {
+      throw new PolicyError(`has ${show(policy[name])} as ${name}, which must be a ${type}`);
+    }
+  }
+  const { filter, score, scoreRows, placement } = policy as QueuePolicy;
+  if (placement !== undefined && (score ?? scoreRows) !== undefined) {
+    throw new PolicyError("has both a placement and a score; remove one of them");
+  }
+  const names = PLACEMENTS.map(({ name }) => name);
+  if (placement !== undefined && !names.includes(placement)) {
+    throw new PolicyError(`has the unknown placement ${placement}; use one of ${names.join(", ")}`);
+  }
+  if (isQueuePolicy(policy) || (filter ?? score ?? scoreRows) !== undefined) return policy;
+  throw new PolicyError(
+    "has no default export with a function filter, score, scoreRows, order or schedule",
+  );
+}
+
+function create(factory: () => unknown): unknown {
+  const isClass = /^class\b/.test(Function.prototype.toString.call(factory));
+  if (isClass) return Reflect.construct(factory, []);
+  // A function with parameters is a score or a `schedule`, which needs its name.
+  return factory.length === 0 ? factory() : undefined;
+}
+
+/** Includes the methods of classes. */
+function membersOf(object: object | null): string[] {
+  if (object === null || object === Object.prototype) return [];
+  return [...Object.getOwnPropertyNames(object), ...membersOf(Object.getPrototypeOf(object))];
+}
