@@ -4,6 +4,7 @@
  * pod and that node.
  */
 import type { GpuDemand } from "../gpus/gpu_row.ts";
+import { gpuDemandIn } from "../gpus/whole_gpus.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { Labels, PodSpecRow } from "../rows/pod_row.ts";
 import { MAX_NODE_SCORE, type Plugin } from "./plugin.ts";
@@ -15,7 +16,7 @@ export interface PolicyPod {
   readonly priority: number;
   readonly cpuMilli: number;
   readonly memoryBytes: number;
-  /** null = it requests no GPU, or whole ones as an extended resource. */
+  /** null = it requests no GPU. Each `nvidia.com/gpu` is a GPU of 1000 thousandths. */
   readonly gpu: GpuDemand | null;
 }
 
@@ -166,7 +167,7 @@ export function policyPod(spec: PodSpecRow): PolicyPod {
     priority: spec.priority,
     cpuMilli: spec.requests.cpuMilli,
     memoryBytes: spec.requests.memoryBytes,
-    gpu: spec.gpu ?? null,
+    gpu: gpuDemandIn(spec) ?? null,
   };
 }
 

@@ -7,6 +7,7 @@ import { exp } from "../portable_math.ts";
 import { Fragmentation, NOTHING_TAKEN, type Taken } from "../gpus/fragmentation.ts";
 import { type TypicalPod, typicalPodsOf } from "../gpus/fragmentation.ts";
 import { GPU_MILLI } from "../gpus/gpu_row.ts";
+import { gpuDemandIn } from "../gpus/whole_gpus.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodSpecRow } from "../rows/pod_row.ts";
 import type { GpuShareArgs } from "./gpu_share.ts";
@@ -65,7 +66,7 @@ class PlacedPods {
     const pods = Array.from({ length: table.rows }, (_, row) => table.podsAt(row)).flat();
     this.#fragmentation = new Fragmentation(typicalPodsOf(pods.map(({ template: { spec } }) => ({
       cpuMilli: spec.nonzeroCpuMilli,
-      gpu: spec.gpu ?? null,
+      gpu: gpuDemandIn(spec) ?? null,
     }))));
     this.#count = count;
     return this.#fragmentation;
@@ -75,10 +76,12 @@ class PlacedPods {
 function choose(
   fragmentation: Fragmentation,
   table: NodeTable,
-  { gpu, nonzeroCpuMilli: cpuMilli }: PodSpecRow,
+  spec: PodSpecRow,
   row: number,
 ): FragmentationChoice {
   const { gpus } = table;
+  const gpu = gpuDemandIn(spec);
+  const cpuMilli = spec.nonzeroCpuMilli;
   if (gpus.width === 0) return { score: MAX_NODE_SCORE / 2, gpus: [] };
   const at = row * gpus.width;
   const count = gpus.count[row];

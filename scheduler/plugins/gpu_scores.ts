@@ -5,6 +5,7 @@
  */
 import { GPU_MILLI, type GpuDemand, isShare } from "../gpus/gpu_row.ts";
 import type { GpuTable } from "../gpus/gpu_table.ts";
+import { gpuDemandIn } from "../gpus/whole_gpus.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodSpecRow } from "../rows/pod_row.ts";
 import { MAX_NODE_SCORE, type Plugin } from "./plugin.ts";
@@ -18,13 +19,16 @@ interface Largest {
   readonly gpuMilli: number;
 }
 
+type Request = Pick<PodSpecRow, "gpu" | "nonzeroCpuMilli">;
+
 /** The score of one row for one pod, 0..100. */
-type RowScore = (table: NodeTable, spec: PodSpecRow, row: number, largest: Largest) => number;
+type RowScore = (table: NodeTable, spec: Request, row: number, largest: Largest) => number;
 
 function plugin(name: string, scoreRow: RowScore): () => Plugin {
   return () => ({
     name,
-    prepareScore({ table, spec }) {
+    prepareScore({ table, spec: own }) {
+      const spec = { gpu: gpuDemandIn(own), nonzeroCpuMilli: own.nonzeroCpuMilli };
       const largest = largestOf(table);
       return {
         local: true,
@@ -59,7 +63,7 @@ function largestOf(table: NodeTable): Largest {
 /** Amounts that a pod leaves free on a row, half CPU, half GPU, 0..1 of the largest node. */
 function leftover(
   { cpuAllocatable, cpuRequested, gpus }: NodeTable,
-  spec: PodSpecRow,
+  spec: Request,
   row: number,
   largest: Largest,
 ) {
@@ -68,7 +72,7 @@ function leftover(
   return cpu / largest.cpuMilli * 0.5 + gpu / largest.gpuMilli * 0.5;
 }
 
-function gpuMilliOf({ gpu }: PodSpecRow): number {
+function gpuMilliOf({ gpu }: Request): number {
   return gpu === undefined ? 0 : gpu.count * gpu.milli;
 }
 

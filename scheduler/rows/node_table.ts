@@ -6,6 +6,7 @@
 
 import { AttachmentIndex } from "./attachment_index.ts";
 import { GpuTable } from "../gpus/gpu_table.ts";
+import { gpuDemandIn, gpuOfferIn } from "../gpus/whole_gpus.ts";
 import { ABSENT, Interner } from "./intern.ts";
 import { HotColumns, isHuge } from "../kernels/place_pod.ts";
 import type { NodeRow, Taint } from "./node_row.ts";
@@ -158,7 +159,7 @@ export class NodeTable implements LabelColumns {
       for (const name of image.names) this.#imageRows(name).set(row, image.sizeBytes);
     }
     this.attachments.node(row, node, 1);
-    this.gpus.setNode(row, node.gpus);
+    this.gpus.setNode(row, gpuOfferIn(node));
     this.structureGeneration++;
     this.#changed(row);
     if (known === undefined) this.#adoptWaiting(node.name, row);
@@ -470,7 +471,8 @@ export class NodeTable implements LabelColumns {
       countHolder(this.ports, { thing: `${protocol}/${port}`, row, way: ip }, sign);
     }
     this.index.change(pod, row, sign);
-    if (spec.gpu !== undefined) this.gpus.change(pod, spec.gpu, row, sign);
+    const gpu = gpuDemandIn(spec);
+    if (gpu !== undefined) this.gpus.change(pod, gpu, row, sign);
     if (spec.volumes !== NO_VOLUMES) this.attachments.change(spec.volumes, row, sign);
     this.#changed(row);
   }

@@ -1,8 +1,10 @@
-/** PURE. The time that each pod of a run was pending, and the work that evictions discarded. */
+/** PURE. The history of each pod of a run: when it waited, ran and ended, and its discarded work. */
 import { GPU_MILLI } from "../../../scheduler/mod.ts";
+import { type JobResult, jobResultOf } from "./job_results.ts";
 import { gpuMilliOf } from "./resample.ts";
-import { meanOf } from "./statistics.ts";
-import type { SimulatedPod } from "./workload.ts";
+import { meanOf, type Spread, spreadOf } from "./statistics.ts";
+import { TimelineRecorder } from "./timeline.ts";
+import type { SimulatedPod, Workload } from "./workload.ts";
 
 export interface SpotResult {
   /** Fraction of the spot pods that started and were evicted at least once. */
@@ -14,57 +16,179 @@ export interface SpotResult {
   readonly lostGpuHours: number;
 }
 
+/** One value per pod of the workload; NaN = it did not happen. */
+export interface PodColumns {
+  readonly arrivalMillis: Float64Array;
+  /** Of its first start. */
+  readonly startMillis: Float64Array;
+  readonly endMillis: Float64Array;
+  /** Total time that it was pending before its last start. */
+  readonly waitedMillis: Float64Array;
+  /** Number of times that it left a node without ending. */
+  readonly stops: Uint32Array;
+}
+
+export interface TimesResult {
+  /** The time that each pod was pending, for those that started. */
+  readonly waitingSeconds: Spread;
+  /** From the arrival of a pod to its end, for those that ended. */
+  readonly completionSeconds: Spread;
+  /** Absent without spot pods. */
+  readonly spot?: SpotResult;
+  /** Absent if the workload is untimed. */
+  readonly jobs?: JobResult;
+}
+
 const MILLIS_PER_HOUR = 3_600_000;
+
+const [ABSENT, PENDING, RUNNING, ENDED] = [0, 1, 2, 3];
+const STATE_NAMES = ["had not arrived", "was pending", "was running", "had ended"];
 
 /** Pods are identified by their index in the workload. */
 export class PodTimes {
-  readonly #pods: readonly SimulatedPod[];
-  /** Time of the last arrival, binding or restart. */
+  readonly #workload: Workload;
+  readonly #columns: PodColumns;
+  readonly #states: Uint8Array;
+  /** Time of the last arrival, binding or stop. */
   readonly #sinceMillis: Float64Array;
-  /** NaN = the pod never started. */
-  readonly #waitedMillis: Float64Array;
-  readonly #evicted = new Set<number>();
-  #lostMilliMillis = 0;
+  readonly #timeline: TimelineRecorder | null;
+  /** In the order of the ends. */
+  readonly #completionSeconds: number[] = [];
+  /** Thousandths times milliseconds. */
+  #lostGpu = 0;
+  #lostCpu = 0;
+  #problem = "";
 
-  constructor(pods: readonly SimulatedPod[]) {
-    this.#pods = pods;
-    this.#sinceMillis = new Float64Array(pods.length);
-    this.#waitedMillis = new Float64Array(pods.length).fill(NaN);
+  constructor(workload: Workload) {
+    const { length } = workload.pods;
+    const column = () => new Float64Array(length).fill(NaN);
+    this.#workload = workload;
+    this.#columns = {
+      arrivalMillis: column(),
+      startMillis: column(),
+      endMillis: column(),
+      waitedMillis: column(),
+      stops: new Uint32Array(length),
+    };
+    this.#states = new Uint8Array(length);
+    this.#sinceMillis = new Float64Array(length);
+    this.#timeline = workload.isUntimed ? null : new TimelineRecorder(workload);
   }
 
-  pend(at: number, nowMillis: number): void {
+  arrive(at: number, nowMillis: number): void {
+    this.#change(at, this.#states[at] === ABSENT, PENDING, nowMillis, "arrived");
+    this.#columns.arrivalMillis[at] = nowMillis;
+  }
+
+  start(at: number, nowMillis: number, nodeName: string): void {
+    const { startMillis, waitedMillis } = this.#columns;
+    waitedMillis[at] = (waitedMillis[at] || 0) + nowMillis - this.#sinceMillis[at];
+    if (Number.isNaN(startMillis[at])) startMillis[at] = nowMillis;
+    this.#change(at, this.#states[at] === PENDING, RUNNING, nowMillis, "started");
+    this.#timeline?.start(at, nowMillis, nodeName);
+  }
+
+  /**
+   * The pod leaves its node, and is pending again.
+   * @param lostMillis run time that it has to repeat; default: all since its last start
+   */
+  stop(at: number, nowMillis: number, lostMillis = nowMillis - this.#sinceMillis[at]): void {
+    const pod = this.#workload.pods[at];
+    this.#columns.stops[at]++;
+    this.#lostGpu += gpuMilliOf(pod) * lostMillis;
+    this.#lostCpu += pod.spec.requests.cpuMilli * lostMillis;
+    this.#change(at, this.#states[at] === RUNNING, PENDING, nowMillis, "stopped");
+    this.#timeline?.stop(at, nowMillis);
+  }
+
+  /** A pod of an elastic job can end while it is pending. */
+  end(at: number, nowMillis: number): void {
+    const isSpare = this.#states[at] === PENDING && this.#workload.pods[at].minPods !== undefined;
+    this.#change(at, this.#states[at] === RUNNING || isSpare, ENDED, nowMillis, "ended");
+    this.#columns.endMillis[at] = nowMillis;
+    this.#completionSeconds.push((nowMillis - this.#columns.arrivalMillis[at]) / 1000);
+    this.#timeline?.stop(at, nowMillis);
+  }
+
+  #change(at: number, isValid: boolean, state: number, nowMillis: number, verb: string): void {
+    if (!isValid) {
+      this.#problem ||= `pod ${this.#workload.pods[at].name} ${verb} at ${nowMillis / 1000} s, ` +
+        `although it ${STATE_NAMES[this.#states[at]]}`;
+    }
+    this.#states[at] = state;
     this.#sinceMillis[at] = nowMillis;
   }
 
-  start(at: number, nowMillis: number): void {
-    this.#waitedMillis[at] = (this.#waitedMillis[at] || 0) + nowMillis - this.#sinceMillis[at];
-    this.#sinceMillis[at] = nowMillis;
+  /**
+   * Checks that each pod is accounted for when no event is left.
+   * @param pending number of pods that the run reports as pending
+   * @param running number of pods on nodes
+   * @returns "" = they are
+   */
+  problem(pending: number, running: number): string {
+    const problem = this.#problem || this.#findLostPod() || this.#compareCounts(pending, running);
+    return problem && `internal error of the simulation: ${problem}`;
   }
 
-  evict(at: number, nowMillis: number): void {
-    this.#evicted.add(at);
-    this.#lostMilliMillis += gpuMilliOf(this.#pods[at]) * (nowMillis - this.#sinceMillis[at]);
+  #findLostPod(): string {
+    const { pods } = this.#workload;
+    // A gang can run as long as its longest pod.
+    const endless = new Set(pods.filter((it) => it.durationMillis === null).map((it) => it.gang));
+    for (const [at, { name, after, gang, durationMillis }] of pods.entries()) {
+      // A pod that follows another one does not arrive unless that one ends.
+      if (this.#states[at] === ABSENT && after === undefined) return `pod ${name} never arrived`;
+      if (this.#states[at] !== RUNNING || durationMillis === null) continue;
+      if (gang === undefined || !endless.has(gang)) return `pod ${name} started, but never ended`;
+    }
+    return "";
+  }
+
+  #compareCounts(pending: number, running: number): string {
+    const counts = [0, 0, 0, 0];
+    for (const state of this.#states) counts[state]++;
+    if (counts[PENDING] === pending && counts[RUNNING] === running) return "";
+    return `${counts[PENDING]} pods should be pending and ${counts[RUNNING]} running, ` +
+      `but there are ${pending} and ${running}`;
+  }
+
+  result(): TimesResult {
+    const spot = this.#spot();
+    const jobs = this.#timeline && jobResultOf(this.#workload.pods, this.#columns, {
+      lostGpuHours: this.#lostGpuHours(),
+      lostCpuHours: this.#lostCpu / 1000 / MILLIS_PER_HOUR,
+      timeline: this.#timeline.result(),
+    });
+    return {
+      waitingSeconds: spreadOf(this.#waitingSeconds(() => true)),
+      completionSeconds: spreadOf(this.#completionSeconds),
+      ...(spot && { spot }),
+      ...(jobs && { jobs }),
+    };
+  }
+
+  #lostGpuHours(): number {
+    return this.#lostGpu / GPU_MILLI / MILLIS_PER_HOUR;
   }
 
   /** @returns one value for each pod that started */
-  waitingSeconds(isCounted: (pod: SimulatedPod) => boolean = () => true): number[] {
+  #waitingSeconds(isCounted: (pod: SimulatedPod) => boolean): number[] {
     const seconds: number[] = [];
-    this.#waitedMillis.forEach((millis, at) => {
-      if (!Number.isNaN(millis) && isCounted(this.#pods[at])) seconds.push(millis / 1000);
+    this.#columns.waitedMillis.forEach((millis, at) => {
+      if (!Number.isNaN(millis) && isCounted(this.#workload.pods[at])) seconds.push(millis / 1000);
     });
     return seconds;
   }
 
-  /** @returns undefined without spot pods */
-  spot(): SpotResult | undefined {
-    if (!this.#pods.some(({ isSpot }) => isSpot)) return undefined;
-    const waiting = this.waitingSeconds(({ isSpot = false }) => isSpot);
-    const evicted = [...this.#evicted].filter((at) => this.#pods[at].isSpot).length;
+  #spot(): SpotResult | undefined {
+    const { pods } = this.#workload;
+    if (!pods.some(({ isSpot }) => isSpot)) return undefined;
+    const waiting = this.#waitingSeconds(({ isSpot = false }) => isSpot);
+    const evicted = pods.filter(({ isSpot }, at) => isSpot && this.#columns.stops[at] > 0).length;
     return {
       evicted: evicted / Math.max(1, waiting.length),
       waitingSeconds: meanOf(waiting),
-      guaranteedWaitingSeconds: meanOf(this.waitingSeconds(({ isSpot }) => !isSpot)),
-      lostGpuHours: this.#lostMilliMillis / GPU_MILLI / MILLIS_PER_HOUR,
+      guaranteedWaitingSeconds: meanOf(this.#waitingSeconds(({ isSpot }) => !isSpot)),
+      lostGpuHours: this.#lostGpuHours(),
     };
   }
 }
