@@ -130,3 +130,5 @@ export { describeError, PolicyError } from "./policy/policy_error.ts";
 export { doneAt, finishOf, NO_PROGRESS, started, stopped } from "./policy/progress.ts";
 export type { Progress } from "./policy/progress.ts";
 export { isQueuePolicy, toPolicy } from "./policy/to_policy.ts";
+export { findFeasibleNode } from "./explain/feasible_node.ts";
+export { gpuDemandIn, gpuOfferIn, NVIDIA_GPU } from "./gpus/whole_gpus.ts";

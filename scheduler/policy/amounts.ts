@@ -1,5 +1,6 @@
 /** Resources of pods and nodes as policies see them. */
 import { GPU_MILLI } from "../gpus/gpu_row.ts";
+import { gpuDemandIn, gpuOfferIn } from "../gpus/whole_gpus.ts";
 import type { NodeRow } from "../rows/node_row.ts";
 import type { PodRow, PodSpecRow, Resources } from "../rows/pod_row.ts";
 import type { Amounts } from "./queue_policy.ts";
@@ -20,8 +21,8 @@ export function addTo(sum: Sum, amounts: Amounts, times: number): Sum {
 export function requestsOf(spec: PodSpecRow): Amounts {
   let amounts = BY_SPEC.get(spec);
   if (amounts === undefined) {
-    const { requests, gpu } = spec;
-    BY_SPEC.set(spec, amounts = amountsOf(requests, gpu === undefined ? 0 : gpu.count * gpu.milli));
+    const gpu = gpuDemandIn(spec);
+    BY_SPEC.set(spec, amounts = amountsOf(spec.requests, gpu === undefined ? 0 : gpu.count * gpu.milli));
   }
   return amounts;
 }
@@ -33,18 +34,14 @@ export function requestsOfAll(pods: readonly PodRow[]): Amounts {
   return Object.freeze(sum);
 }
 
-export function capacityOf({ allocatable, gpus }: NodeRow): Amounts {
-  return amountsOf(allocatable, (gpus?.count ?? 0) * GPU_MILLI);
+export function capacityOf(node: NodeRow): Amounts {
+  return amountsOf(node.allocatable, (gpuOfferIn(node)?.count ?? 0) * GPU_MILLI);
 }
 
-/** @param gpuMilli of GPUs that can be shared; without them, extended resources count */
 function amountsOf(resources: Resources, gpuMilli: number): Amounts {
   const { cpuMilli, memoryBytes, ephemeralBytes, scalars } = resources;
   const sum: Sum = { cpuMilli, memoryBytes, gpuMilli };
   if (ephemeralBytes > 0) sum["ephemeral-storage"] = ephemeralBytes;
-  for (const { name, amount } of scalars) {
-    if (amount > 0) sum[name] = amount;
-    if (gpuMilli === 0 && name.endsWith("/gpu")) sum.gpuMilli += amount * GPU_MILLI;
-  }
+  for (const { name, amount } of scalars) if (amount > 0) sum[name] = amount;
   return Object.freeze(sum);
 }

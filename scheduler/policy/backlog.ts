@@ -56,7 +56,7 @@ export class Backlog {
   #changes = 0;
   #releases = 0;
   #hasRestless = false;
-  /** True if no lane has been checked since a change that might help it. */
+  /** True after a change that might help any lane. */
   #isStale = false;
 
   constructor(table: NodeTable, profile: Profile) {
@@ -116,6 +116,12 @@ export class Backlog {
   }
 
   #try(job: WaitingJob, from: EqualJobs | undefined, attempt: Attempt): void {
+    // An equal job has been rejected, and nothing has helped it since. With random ties the
+    // attempt is made anyway, because each decision advances the seed.
+    if (from === undefined && this.#lanes.size > 0 && this.#profile.ties === "first") {
+      const equal = this.#lanes.get(keyOf(job.pods));
+      if (equal !== undefined) return equal.add(job);
+    }
     const rejectedBy = attempt(job.pods);
     if (rejectedBy === null) {
       this.#changes++;

@@ -126,7 +126,8 @@ export class PolicyCluster implements Cluster {
     }
     const running = new Set<JobRecord>();
     for (const candidate of candidates) running.add(this.#job("victims", candidate, RUNNING));
-    const victims = findVictims(this.#jobs.seating, job, [...running], this.#jobs.untilOf(job));
+    const allowed = [...running].filter(({ view }) => view.isEvictable);
+    const victims = findVictims(this.#jobs.seating, job, allowed, this.#jobs.untilOf(job));
     return victims?.map(({ view }) => view) ?? null;
   }
 
@@ -158,13 +159,13 @@ export class PolicyCluster implements Cluster {
   }
 
   evict(given: Job): void {
-    const job = this.#job("evict", given, RUNNING);
+    const job = evictable("evict", this.#job("evict", given, RUNNING));
     this.#jobs.evict(job);
     this.#session.reorder(job);
   }
 
   migrate(given: Job, nodes: NodeNames, gpus?: GpuIndexes): void {
-    const job = this.#job("migrate", given, RUNNING);
+    const job = evictable("migrate", this.#job("migrate", given, RUNNING));
     const targets = toTargets("migrate", job, this.#jobs.seating.table, { nodes, gpus });
     const reason = this.#jobs.migrate(job, targets);
     if (reason !== "") fail("migrate", job, reason);
@@ -172,7 +173,8 @@ export class PolicyCluster implements Cluster {
 
   resize(given: Job, pods: number): boolean {
     const job = this.#job("resize", given, RUNNING);
-    return this.#jobs.resize(job, toPodCount("resize", job, pods));
+    const count = toPodCount("resize", job, pods);
+    return this.#jobs.resize(count < job.seats.length ? evictable("resize", job) : job, count);
   }
 
   reserve(given: Job): Reservation | null {
@@ -257,6 +259,10 @@ export class PolicyCluster implements Cluster {
     const sorted = [...jobs].sort((a, b) => a.id - b.id);
     return { name, labels, capacity, free, freeGpuMilli, gpuModel, jobs: sorted };
   }
+}
+
+function evictable(call: string, job: JobRecord): JobRecord {
+  return job.view.isEvictable ? job : fail(call, job, "no controller would replace its pods");
 }
 
 function* viewsOf(jobs: Iterable<JobRecord>): Generator<Job> {

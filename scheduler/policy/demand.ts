@@ -2,7 +2,7 @@
  * Counts how many equal pods fit into the free resources of a node: its slots. Other constraints
  * are ignored, so the result is an upper bound; the scheduler's filters decide.
  */
-import type { GpuDemand } from "../gpus/gpu_row.ts";
+import { GPU_MILLI, type GpuDemand } from "../gpus/gpu_row.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodSpecRow, ScalarAmount } from "../rows/pod_row.ts";
 
@@ -57,7 +57,8 @@ export class Demand {
    * Frees the resources of a pod (1), or takes them (-1).
    * @param places of its GPUs
    */
-  add({ requests, gpu }: PodSpecRow, sign: number, places: readonly number[]): void {
+  add(spec: PodSpecRow, sign: number, places: readonly number[]): void {
+    const { requests } = spec;
     this.#freeCpu += sign * requests.cpuMilli;
     this.#freeMemory += sign * requests.memoryBytes;
     this.#freeEphemeral += sign * requests.ephemeralBytes;
@@ -66,8 +67,9 @@ export class Demand {
       const own = requests.scalars.find(({ name }) => name === this.#scalars[i].name);
       this.#freeScalars[i] += sign * (own?.amount ?? 0);
     }
-    if (this.gpuCount === 0 || gpu === undefined) return;
-    for (let i = 0; i < places.length; i++) this.gpus[places[i]] += sign * gpu.milli;
+    if (this.gpuCount === 0) return;
+    const milli = spec.gpu?.milli ?? GPU_MILLI;
+    for (let i = 0; i < places.length; i++) this.gpus[places[i]] += sign * milli;
   }
 
   /** @param gpus replaces the loaded ones */

@@ -1,6 +1,7 @@
 /** Runs the filters and scores of a profile for one pod on chosen rows. */
 import { type Filtering, filterRow, filterRows, HOLE } from "../decide/decide.ts";
 import { prepareFilters, prepareScores, reasonsOf, uniformTotal } from "../decide/decide.ts";
+import { GPU_MILLI } from "../gpus/gpu_row.ts";
 import type { Placer } from "../placer.ts";
 import { type Cycle, FEASIBLE, normaliseScores, verdictOrdinal } from "../plugins/plugin.ts";
 import type { Profile } from "../plugins/profile.ts";
@@ -62,7 +63,7 @@ export class RowEvaluator {
     const cycle = this.#cycleOf(pod);
     const { spec: { gpu }, table } = cycle;
     if (this.#placer.nominated.byNode.size > 0) return false;
-    if (gpu && (gpu.slices || table.gpus.slices.length > 0 || gpu.count > 1 && gpu.milli < 1000)) {
+    if (gpu && (gpu.slices || table.gpus.slices.length > 0 || gpu.count > 1 && gpu.milli < GPU_MILLI)) {
       return false;
     }
     const { filters, rejection, onlyNodes } = prepareFilters(profile, cycle);

@@ -20,6 +20,8 @@ export interface JobInput {
   readonly estimateMillis: number;
   /** For oracles; absent = unknown. */
   readonly durationMillis?: number;
+  /** Default: true. */
+  readonly isEvictable?: boolean;
   /** Default: the profile of the driver. */
   readonly profile?: Profile;
   /** Set if its pods are in the table already, as after a restart of the scheduler. */
@@ -87,7 +89,7 @@ export interface Driver {
   jobOf(uid: string): Job | undefined;
   /** A pod has finished, or was deleted for good. A job ends with its last pod. */
   removePod(uid: string, nowMillis: number): void;
-  /** A new pod takes the place of a stopped one, also on its node if it has been placed again. */
+  /** A new or changed pod takes the place of another, also on its node. */
   replacePod(uid: string, pod: PodRow): void;
   /** A running job lost a node, a pod or a binding: all its pods leave the table. */
   interrupt(job: Job, nowMillis: number): Effect;

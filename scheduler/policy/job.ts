@@ -24,6 +24,7 @@ export interface Part {
 
 /** A running pod, with its expected end. */
 export interface Seat extends PlacedPod {
+  pod: PodRow;
   readonly step: Step;
 }
 
@@ -135,6 +136,10 @@ class JobView implements Job {
     );
   }
 
+  get isEvictable(): boolean {
+    return this.#job.input.isEvictable ?? true;
+  }
+
   get state(): Job["state"] {
     return this.#job.state;
   }
@@ -165,11 +170,11 @@ class JobView implements Job {
 
   toJSON(): Omit<Job, "durationMillis"> {
     const { id, name, tenant, priority, labels, pods, minPods, requests, podRequests } = this;
-    const { arrivalMillis, estimateMillis, state, nodes, gpus } = this;
+    const { arrivalMillis, estimateMillis, isEvictable, state, nodes, gpus } = this;
     const { startMillis, ranMillis, doneMillis, remainingMillis } = this;
     return {
       ...{ id, name, tenant, priority, labels, pods, minPods, requests, podRequests },
-      ...{ arrivalMillis, estimateMillis, state, nodes, gpus },
+      ...{ arrivalMillis, estimateMillis, isEvictable, state, nodes, gpus },
       ...{ startMillis, ranMillis, doneMillis, remainingMillis },
     };
   }

@@ -36,6 +36,8 @@ export interface Job {
   readonly estimateMillis: number;
   /** True run time; Infinity = endless. Reading it is an error unless the policy is an oracle. */
   readonly durationMillis: number;
+  /** False for a pod without a controller: it can't be evicted, migrated or shrunk. */
+  readonly isEvictable: boolean;
   readonly state: "pending" | "held" | "running" | "ended";
   /** Node of each running pod. */
   readonly nodes: readonly string[];
@@ -138,7 +140,8 @@ export interface Cluster {
   scores(job: Job): NodeScore[];
   /**
    * Running jobs that have to leave for a pending job to fit. Candidates are taken in the given
-   * order until it fits; then those that can stay are dropped, the last first.
+   * order until it fits; then those that can stay are dropped, the last first. Jobs that are not
+   * evictable are skipped.
    * @returns [] if it fits already, null if all candidates are not enough
    */
   victims(job: Job, candidates: Iterable<Job>): Job[] | null;
@@ -205,6 +208,6 @@ export interface QueuePolicy extends SchedulingPolicy {
   readonly placement?: string;
   /** True if it reads `durationMillis`. An oracle runs only in simulations. */
   readonly oracle?: boolean;
-  /** Called once after the last `schedule`. */
+  /** Called once at the end. */
   readonly close?: () => void;
 }

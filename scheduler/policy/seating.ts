@@ -3,6 +3,7 @@
  * scheduler's filters check every placement, and it must not delay a reservation.
  */
 import { explain, NO_NODES_MESSAGE } from "../decide/message.ts";
+import { GPU_MILLI } from "../gpus/gpu_row.ts";
 import type { Placer } from "../placer.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow } from "../rows/pod_row.ts";
@@ -116,9 +117,11 @@ export class Seating {
 
   /** Takes pods off their nodes for a question; their devices stay reserved. */
   lift(seats: readonly Seat[]): void {
-    for (const { pod, step } of seats) {
-      this.table.removePod(pod.uid);
-      this.timelines.remove(step);
+    for (const seat of seats) {
+      // The host can have replaced the row.
+      seat.pod = this.table.pod(seat.pod.uid)?.pod ?? seat.pod;
+      this.table.removePod(seat.pod.uid);
+      this.timelines.remove(seat.step);
     }
   }
 
@@ -197,7 +200,7 @@ export class Seating {
     if (room.slotsUntil(row, -Infinity) === 0) return "Insufficient resources";
     // Whole GPUs are interchangeable, so a reservation needs no particular ones.
     const isClear = room.slotsUntil(row, untilMillis) > 0 &&
-      (gpus.length === 0 || gpu!.milli === 1000 ||
+      (gpus.length === 0 || gpu!.milli === GPU_MILLI ||
         gpus.every((place) => this.#unreservedGpus(room, row, untilMillis).includes(place)));
     return isClear ? "" : "it would delay a reservation";
   }
@@ -216,7 +219,7 @@ export class Seating {
     const { row } = target;
     const { gpu } = room.demand;
     let { gpus } = target;
-    if (gpus === undefined && gpu && gpu.milli < 1000 && this.timelines.isReserved(row)) {
+    if (gpus === undefined && gpu && gpu.milli < GPU_MILLI && this.timelines.isReserved(row)) {
       const usable = this.#unreservedGpus(room, row, untilMillis);
       if (usable.length >= gpu.count) gpus = usable.slice(0, gpu.count);
     }

@@ -15,7 +15,10 @@ interface Tenant {
   next: number;
 }
 
-const NONE: readonly number[] = [];
+/** The pods of each job. */
+type Jobs = readonly (readonly number[])[];
+
+const NONE: Jobs = [];
 
 export class Admission {
   readonly #pods: readonly SimulatedPod[];
@@ -43,21 +46,21 @@ export class Admission {
     return gang === undefined ? [at] : [...this.#gangs.get(gang)!.pods];
   }
 
-  /** @returns the pods that are admitted now */
-  arrive(at: number): readonly number[] {
+  /** @returns the jobs that are admitted now */
+  arrive(at: number): Jobs {
     const { gang } = this.#pods[at];
     if (gang !== undefined && --this.#gangs.get(gang)!.missing > 0) return NONE;
     const job = this.jobOf(at);
     const tenant = this.#tenantOf(at);
-    if (tenant === undefined) return job;
+    if (tenant === undefined) return [job];
     // A job that exceeds the whole quota stays pending, without blocking later ones.
     if (!this.#fits(job, { ...tenant, gpuMilli: 0, cpuMilli: 0 })) return NONE;
     tenant.queue.push(job);
     return this.#admit(tenant);
   }
 
-  /** @returns the pods that are admitted now */
-  end(at: number): readonly number[] {
+  /** @returns the jobs that are admitted now */
+  end(at: number): Jobs {
     const { gang } = this.#pods[at];
     if (gang !== undefined) this.#gangs.get(gang)!.pods.delete(at);
     const tenant = this.#tenantOf(at);
@@ -72,13 +75,12 @@ export class Admission {
     return tenant === undefined || isSpot ? undefined : this.#tenants.get(tenant);
   }
 
-  #admit(tenant: Tenant): readonly number[] {
-    const admitted: number[] = [];
+  #admit(tenant: Tenant): Jobs {
+    const admitted: (readonly number[])[] = [];
     while (tenant.next < tenant.queue.length && this.#fits(tenant.queue[tenant.next], tenant)) {
-      for (const at of tenant.queue[tenant.next++]) {
-        this.#charge(tenant, at, 1);
-        admitted.push(at);
-      }
+      const job = tenant.queue[tenant.next++];
+      for (const at of job) this.#charge(tenant, at, 1);
+      admitted.push(job);
     }
     return admitted;
   }

@@ -1,14 +1,14 @@
 /** The end times of placed pods, earliest first; ties are ordered by arrival. */
 
 export class Departures {
-  /** End time of each pod, by its index in the workload; NaN = it has none. */
+  /** End time of each pod, by its index in the workload; Infinity = it has none. */
   readonly #endMillis: Float64Array;
   /** A binary heap of pods, by the end time that they had when they were added. */
   readonly #pods: number[] = [];
   readonly #dueMillis: number[] = [];
 
   constructor(pods: number) {
-    this.#endMillis = new Float64Array(pods).fill(NaN);
+    this.#endMillis = new Float64Array(pods).fill(Infinity);
   }
 
   /** Infinity = none. */
@@ -19,8 +19,11 @@ export class Departures {
     return this.#dueMillis[0] ?? Infinity;
   }
 
-  add(pod: number, atMillis: number): void {
+  /** Replaces the end time of a pod; Infinity = none. */
+  set(pod: number, atMillis: number): void {
+    if (this.#endMillis[pod] === atMillis) return;
     this.#endMillis[pod] = atMillis;
+    if (atMillis === Infinity) return;
     this.#pods.push(pod);
     this.#dueMillis.push(atMillis);
     for (let at = this.#pods.length - 1; at > 0;) {
@@ -31,17 +34,13 @@ export class Departures {
     }
   }
 
-  remove(pod: number): void {
-    this.#endMillis[pod] = NaN;
-  }
-
-  *takeUntil(nowMillis: number): Iterable<number> {
-    while (this.nextMillis <= nowMillis) {
-      const pod = this.#pods[0];
-      this.#pop();
-      this.#endMillis[pod] = NaN;
-      yield pod;
-    }
+  /** @returns the next pod that ends until a time, -1 = none */
+  take(nowMillis: number): number {
+    if (this.nextMillis > nowMillis) return -1;
+    const pod = this.#pods[0];
+    this.#pop();
+    this.#endMillis[pod] = Infinity;
+    return pod;
   }
 
   #pop(): void {
@@ -50,7 +49,7 @@ export class Departures {
     this.#dueMillis.pop();
     for (let at = 0;;) {
       let first = at;
-      for (const child of [2 * at + 1, 2 * at + 2]) {
+      for (let child = 2 * at + 1; child <= 2 * at + 2; child++) {
         if (child < this.#pods.length && this.#isBefore(child, first)) first = child;
       }
       if (first === at) return;

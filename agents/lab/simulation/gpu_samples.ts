@@ -61,7 +61,9 @@ export class GpuSampler {
   /** Measures the nodes that changed since the last call. */
   refresh(): void {
     const { table } = this.#scheduler;
-    table.eachChange(this.#seen, (row) => this.#check(row));
+    if (!table.eachChange(this.#seen, (row) => this.#check(row))) {
+      for (let row = 0; row < table.rows; row++) this.#check(row);
+    }
     this.#seen = table.generation;
   }
 
@@ -83,7 +85,7 @@ export class GpuSampler {
 
   /** @returns one sample per percent up to the highest demand. */
   samples(): GpuSample[] {
-    const highest = Math.max(-1, ...this.#sums.keys());
+    const highest = this.#sums.keys().reduce((most, it) => Math.max(most, it), -1);
     let sum = this.#first;
     return Array.from({ length: highest + 1 }, (_, demandPercent) => {
       sum = this.#sumAt(demandPercent) ?? sum;

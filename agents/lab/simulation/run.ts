@@ -5,12 +5,15 @@
 import {
   type Account,
   account,
-  type Action,
   EMPTY_POD,
+  gpuDemandIn,
+  gpuOfferIn,
   type PodRow,
   type PodSpecRow,
   type PodTemplate,
+  type Profile,
   Scheduler,
+  sortByName,
   type TypicalPod,
   typicalPodsOf,
 } from "../../../scheduler/mod.ts";
@@ -18,11 +21,14 @@ import { Admission } from "./admission.ts";
 import { boundsOf } from "./bounds.ts";
 import { type ClusterMeans, ClusterMeter } from "./cluster_meter.ts";
 import { Departures } from "./departures.ts";
+import type { Dispatcher, RunState } from "./dispatcher.ts";
 import { type GpuSample, GpuSampler } from "./gpu_samples.ts";
-import { PodTimes, type SpotResult } from "./pod_times.ts";
+import { PlacementDispatcher } from "./placement_dispatcher.ts";
+import { PodTimes, type TimesResult } from "./pod_times.ts";
 import type { Policy } from "./policies/policies.ts";
+import { QueueDispatcher } from "./queue_dispatcher.ts";
 import { gpuMilliOf } from "./resample.ts";
-import { type Spread, spreadOf } from "./statistics.ts";
+import { findOverlooked } from "./run_checks.ts";
 import type { NodeChange, SimulatedPod, Workload } from "./workload.ts";
 
 export interface RunInput {
@@ -33,6 +39,8 @@ export interface RunInput {
   readonly watch?: DecisionWatch;
   /** Calls `step` until it returns false. @returns why it stopped earlier, "" = it did not */
   readonly drive?: (step: () => boolean) => string;
+  /** Called now and then with the completed fraction of the run. */
+  readonly onProgress?: (fraction: number) => void;
 }
 
 /** Receives the details of decisions about some pods. */
@@ -43,17 +51,13 @@ export interface DecisionWatch {
   readonly onAccount: (at: number, account: Account) => void;
 }
 
-export interface RunResult {
+export interface RunResult extends TimesResult {
   readonly policy: string;
   readonly seed: number;
   readonly pods: number;
   readonly unschedulable: number;
-  /** Pods evicted for ones with a higher priority; each arrives again. */
+  /** Pods evicted by the policy or for a higher priority; each is pending again. */
   readonly preemptions: number;
-  /** The time that each pod was pending, for those that started. */
-  readonly waitingSeconds: Spread;
-  /** From the arrival of a pod to its end, for those that ended. */
-  readonly completionSeconds: Spread;
   readonly means: ClusterMeans;
   readonly mostNodesUsed: number;
   readonly energyKwh: number;
@@ -68,13 +72,15 @@ export interface RunResult {
   /** See `Workload`; absent = false. */
   readonly isSampled?: boolean;
   readonly isUntimed?: boolean;
-  /** Absent without spot pods. */
-  readonly spot?: SpotResult;
   /** See `boundsOf`. */
   readonly bounds?: Readonly<Record<string, number>>;
 }
 
 const PROFILE = "default-scheduler";
+const PROGRESS_STEPS = 4096;
+/** Limits of steps by a policy's timer: between two other events, and after the last of them. */
+const MAX_TIMER_STEPS = 10_000_000;
+const MAX_IDLE_STEPS = 100_000;
 
 const typicalByPods = new WeakMap<Workload["pods"], readonly TypicalPod[]>();
 
@@ -82,19 +88,26 @@ const typicalByPods = new WeakMap<Workload["pods"], readonly TypicalPod[]>();
 export function typicalPodsIn({ pods }: Workload): readonly TypicalPod[] {
   const typical = typicalByPods.get(pods) ?? typicalPodsOf(pods.map(({ spec }) => ({
     cpuMilli: spec.nonzeroCpuMilli,
-    gpu: spec.gpu ?? null,
+    gpu: gpuDemandIn(spec) ?? null,
   })));
   typicalByPods.set(pods, typical);
   return typical;
 }
 
 export function run(input: RunInput): RunResult {
-  return new Run(input).toEnd();
+  try {
+    return new Run(input).toEnd();
+  } finally {
+    input.policy.close?.();
+  }
 }
 
-class Run {
+class Run implements RunState {
+  readonly workload: Workload;
+  readonly scheduler: Scheduler;
+  readonly profile: Profile;
   readonly #input: RunInput;
-  readonly #scheduler: Scheduler;
+  readonly #dispatcher: Dispatcher;
   readonly #meter: ClusterMeter;
   readonly #sampler: GpuSampler | null;
   readonly #departures: Departures;
@@ -102,41 +115,51 @@ class Run {
   readonly #templates = new Map<PodSpecRow, PodTemplate>();
   readonly #admission: Admission;
   readonly #times: PodTimes;
-  readonly #completed: number[] = [];
-  readonly #unplaced = new Set<string>();
   readonly #placements: string[];
   /** Pods that arrive after the end of another one, by the name of that one. */
   readonly #waiting = new Set<number>();
   readonly #followers = new Map<string, number[]>();
   /** Arrival times of pods that waited for another pod's end. */
   readonly #arrivals = new Map<number, number>();
-  /** Pods that lost their node, and are not in the queue again yet. */
-  readonly #stopped: number[] = [];
   /** Indexes of the next pod and of the next change of a node. */
   #next = 0;
   #change = 0;
+  #steps = 0;
+  #arrived = 0;
+  #ended = 0;
   #preemptions = 0;
   #problem = "";
+  /** True if the run has ended although events were left. */
+  #isAborted = false;
+  /** Steps in a row that only the policy's timer has caused. */
+  #timerSteps = 0;
+  /** The measurements from when only the timer was left; null = more is left. */
+  #idle: Pick<RunResult, "means" | "energyKwh"> | null = null;
 
   constructor(input: RunInput) {
     const { workload, policy, seed, typicalPods } = input;
     this.#input = input;
+    this.workload = workload;
     this.#placements = new Array(workload.pods.length).fill("");
     this.#departures = new Departures(workload.pods.length);
     this.#admission = new Admission(workload);
-    this.#times = new PodTimes(workload.pods);
-    // Without changes, a retry has the same result.
-    const queue = { patienceMs: Infinity };
+    this.#times = new PodTimes(workload);
     const onProblem = (message: string) => void (this.#problem ||= message);
     const profile = policy.profile({ typicalPods, onProblem, isPreemptive: workload.isPreemptive });
-    this.#scheduler = new Scheduler({ profiles: [profile], seed, queue });
-    for (const node of workload.nodes) this.#scheduler.setNode(node, 0);
+    this.scheduler = new Scheduler({ profiles: [profile], seed });
+    this.profile = this.scheduler.profiles.get(PROFILE)!;
+    // Queue policies break ties by name, which is faster if the rows have that order.
+    const nodes = policy.queue ? sortByName(workload.nodes, ({ name }) => name) : workload.nodes;
+    for (const node of nodes) this.scheduler.setNode(node, 0);
+    this.#dispatcher = policy.queue
+      ? new QueueDispatcher(this, policy.queue())
+      : new PlacementDispatcher(this);
     const everyNode = [...workload.nodes, ...workload.nodeChanges?.map(({ node }) => node) ?? []];
-    const hasGpus = everyNode.some((node) => (node?.gpus?.count ?? 0) > 0);
+    const hasGpus = everyNode.some((node) => node && (gpuOfferIn(node)?.count ?? 0) > 0);
     if (workload.pods.some(({ after }) => after !== undefined)) this.#findFollowers(workload.pods);
-    this.#sampler = hasGpus ? new GpuSampler(this.#scheduler, typicalPods) : null;
+    this.#sampler = hasGpus ? new GpuSampler(this.scheduler, typicalPods) : null;
     const start = workload.pods[0]?.arrivalMillis ?? 0;
-    this.#meter = new ClusterMeter(this.#scheduler, start, this.#sampler);
+    this.#meter = new ClusterMeter(this.scheduler, start, this.#sampler);
   }
 
   #findFollowers(pods: readonly SimulatedPod[]): void {
@@ -154,173 +177,185 @@ class Run {
   toEnd(): RunResult {
     const { drive } = this.#input;
     if (drive === undefined) { while (this.#step()); }
-    else this.#problem = drive(() => this.#step()) || this.#problem;
+    else this.#abortFor(drive(() => this.#step()));
     return this.#result();
   }
 
-  /** Processes the next arrival, and all else that is due. @returns false if nothing is left */
+  /** @param problem "" = none */
+  #abortFor(problem: string): void {
+    if (problem === "") return;
+    this.#problem = problem;
+    this.#isAborted = true;
+  }
+
+  /**
+   * Processes all that is due next. A queue policy gets all changes of a moment together, other
+   * policies one arrival and one change of a node at a time.
+   * @returns false if nothing is left
+   */
   #step(): boolean {
-    const { pods, nodeChanges = [] } = this.#input.workload;
-    while (this.#waiting.has(this.#next)) this.#next++;
-    const arrival = pods[this.#next]?.arrivalMillis ?? Infinity;
+    const { pods, nodeChanges = [] } = this.workload;
     const changed = nodeChanges[this.#change]?.atMillis ?? Infinity;
-    const now = Math.min(arrival, changed, this.#departures.nextMillis, this.#retryMillis());
-    if (now === Infinity) return false;
+    const event = Math.min(this.#nextArrivalMillis(), changed, this.#departures.nextMillis);
+    const now = Math.min(event, this.#dispatcher.wakeMillis);
+    if (now === Infinity || !this.#countTimer(now, event)) return false;
+    const isBatch = this.#input.policy.queue !== undefined;
     this.#meter.advance(now);
-    if (changed === now) this.#changeNode(nodeChanges[this.#change++], now);
+    while (nodeChanges[this.#change]?.atMillis === now) {
+      this.#changeNode(nodeChanges[this.#change++], now);
+      if (!isBatch) break;
+    }
     const arrived: number[] = [];
-    for (const at of this.#departures.takeUntil(now)) {
+    for (let at; (at = this.#departures.take(now)) >= 0;) {
       this.#depart(at, now);
       if (this.#followers.size > 0) arrived.push(...this.#followers.get(pods[at].name) ?? []);
     }
     for (const at of arrived) this.#arrivals.set(at, now);
-    if (arrival === now) arrived.push(this.#next++);
+    while (this.#nextArrivalMillis() === now) {
+      arrived.push(this.#next++);
+      if (!isBatch) break;
+    }
     for (const at of arrived) this.#arrive(at, now);
-    this.#schedule(now);
+    this.#abortFor(this.#dispatcher.schedule(now));
     this.#meter.refresh();
     for (const at of arrived) this.#sampler?.arrived(gpuMilliOf(pods[at]));
-    return true;
+    const steps = ++this.#steps;
+    if (!isBatch && (steps & (steps - 1)) === 0) this.#problem ||= this.#findOverlooked();
+    if (steps % PROGRESS_STEPS === 0) {
+      this.#input.onProgress?.((this.#arrived + this.#ended) / (2 * pods.length));
+    }
+    return !this.#isAborted;
   }
 
-  /** Time of the next retry for pending pods. */
-  #retryMillis(): number {
-    return this.#unplaced.size === 0 ? Infinity : this.#scheduler.queue.nextTickMs();
+  #nextArrivalMillis(): number {
+    while (this.#waiting.size > 0 && this.#waiting.has(this.#next)) this.#next++;
+    return this.workload.pods[this.#next]?.arrivalMillis ?? Infinity;
   }
 
   /**
-   * Evictions free resources immediately, so the pod that caused them is retried. Its victims
-   * return only after that: otherwise they could take the room again, without end.
+   * A policy that always requests another call would never let the run end.
+   * @param event time of the next arrival, end or change of a node
+   * @returns false if the run ends here
    */
-  #schedule(now: number): void {
-    for (;;) {
-      const actions = this.#scheduler.plan(now, Infinity);
-      for (const action of actions) this.#perform(action, now);
-      if (actions.some((it) => it.kind === "reject" && it.victims.length > 0)) continue;
-      if (this.#stopped.length === 0) return;
-      this.#submit(this.#stopped.splice(0), now);
+  #countTimer(now: number, event: number): boolean {
+    this.#timerSteps = now === event ? 0 : this.#timerSteps + 1;
+    if (event !== Infinity) {
+      this.#idle = null;
+      if (this.#timerSteps <= MAX_TIMER_STEPS) return true;
+      this.#abortFor(
+        `the policy's timer fired ${MAX_TIMER_STEPS} times until ${now / 1000} s, and no job ` +
+          "arrived or ended meanwhile; wake it less often, and let jobs make progress",
+      );
+      return false;
     }
+    if (this.#idle === null) this.#timerSteps = 0;
+    this.#idle ??= this.#measure();
+    return this.#pendingCount > 0 && this.#timerSteps < MAX_IDLE_STEPS;
+  }
+
+  get #pendingCount(): number {
+    return this.#arrived - this.#ended - this.scheduler.table.placedCount;
   }
 
   /** Pods of a removed node are scheduled again. */
   #changeNode({ name, node }: NodeChange, now: number): void {
-    const { table } = this.#scheduler;
-    if (node !== null) this.#scheduler.setNode(node, now);
-    else if (table.rowOf(name) >= 0) {
-      const pods = [...table.podsAt(table.rowOf(name))];
-      this.#scheduler.removeNode(name, now);
-      for (const pod of pods) this.#startOver(this.#runningWith(pod), now);
-    }
+    const { table } = this.scheduler;
+    const row = table.rowOf(name);
+    const lost = node === null && row >= 0 ? [...table.podsAt(row)] : [];
+    if (node === null) this.scheduler.removeNode(name, now);
+    else this.scheduler.setNode(node, now);
+    this.#dispatcher.nodeChanged(name, lost, now);
     this.#meter.checkAgain();
   }
 
   #arrive(at: number, now: number): void {
-    const uid = String(at);
     const { watch, seed } = this.#input;
     if (watch?.watched.has(at)) {
-      const { table, nominations, profiles } = this.#scheduler;
-      const profile = profiles.get(PROFILE)!;
-      watch.onAccount(at, account({ table, profile, pod: this.#rowOf(at), nominations, seed }));
+      const { profile, scheduler: { table, nominations } } = this;
+      watch.onAccount(at, account({ table, profile, pod: this.rowOf(at), nominations, seed }));
     }
-    this.#unplaced.add(uid);
-    this.#times.pend(at, now);
-    this.#submit(this.#admission.arrive(at), now);
-  }
-
-  /** @param pods whole jobs */
-  #submit(pods: readonly number[], now: number): void {
-    let last: string | undefined;
-    for (const at of pods) {
-      const { gang } = this.#podAt(at);
-      if (gang !== undefined && gang !== last) {
-        this.#scheduler.setGroup(gang, { minCount: this.#admission.jobOf(at).length }, now);
-      }
-      last = gang;
-      this.#scheduler.setPending(this.#rowOf(at), PROFILE, now);
-    }
+    this.#arrived++;
+    this.#times.arrive(at, now);
+    for (const job of this.#admission.arrive(at)) this.#dispatcher.submit(job, now);
   }
 
   #depart(at: number, now: number): void {
-    this.#completed.push(now - this.#arrivalOf(at));
-    this.#scheduler.removePod(String(at), now);
-    this.#submit(this.#admission.end(at), now);
+    this.#ended++;
+    this.#times.end(at, now);
+    this.#dispatcher.end(at, now);
+    for (const job of this.#admission.end(at)) this.#dispatcher.submit(job, now);
   }
 
-  #perform(action: Action, now: number): void {
-    if (action.kind === "reject") {
-      for (const victim of action.victims) this.#evict(victim, now);
-      return;
-    }
-    const { pod } = action.entry;
-    const at = Number(pod.uid);
-    const { durationMillis } = this.#podAt(at);
-    this.#scheduler.setAssigned(pod, action.nodeName, now);
-    this.#unplaced.delete(pod.uid);
-    this.#placements[at] = action.nodeName;
-    this.#times.start(at, now);
-    if (durationMillis !== null) this.#departures.add(at, now + durationMillis);
+  start(at: number, now: number, nodeName: string): void {
+    this.#placements[at] = nodeName;
+    this.#times.start(at, now, nodeName);
+    if (this.#idle !== null) this.#idle = this.#measure();
   }
 
-  #evict(pod: PodRow, now: number): void {
-    const pods = this.#runningWith(pod);
-    this.#preemptions += pods.length;
-    for (const at of pods) this.#times.evict(at, now);
-    this.#startOver(pods, now);
+  stop(at: number, now: number, isEviction: boolean, lostMillis?: number): void {
+    if (isEviction) this.#preemptions++;
+    this.#times.stop(at, now, lostMillis);
   }
 
-  /** @returns the pods of a pod's job; none if they have been restarted already */
-  #runningWith({ uid }: PodRow): readonly number[] {
-    return this.#unplaced.has(uid) ? [] : this.#admission.jobOf(Number(uid));
+  setEnd(at: number, atMillis: number): void {
+    this.#departures.set(at, atMillis);
   }
 
-  /** Replaces the pods of a job, like its controller would. */
-  #startOver(pods: readonly number[], now: number): void {
-    for (const at of pods) {
-      this.#departures.remove(at);
-      this.#scheduler.removePod(String(at), now);
-      this.#unplaced.add(String(at));
-      this.#times.pend(at, now);
-      this.#stopped.push(at);
-    }
+  jobOf(at: number): readonly number[] {
+    return this.#admission.jobOf(at);
   }
 
-  #arrivalOf(at: number): number {
-    return this.#arrivals.get(at) ?? this.#podAt(at).arrivalMillis;
+  arrivalOf(at: number): number {
+    return this.#arrivals.get(at) ?? this.workload.pods[at].arrivalMillis;
   }
 
-  #podAt(at: number): SimulatedPod {
-    return this.#input.workload.pods[at];
-  }
-
-  #rowOf(at: number): PodRow {
-    const { name, spec, gang = "" } = this.#podAt(at);
+  rowOf(at: number): PodRow {
+    const { name, spec, gang = "" } = this.workload.pods[at];
     let template = this.#templates.get(spec);
     if (template === undefined) {
-      template = this.#scheduler.templates.intern(spec);
+      template = this.scheduler.templates.intern(spec);
       this.#templates.set(spec, template);
     }
     return { ...EMPTY_POD, uid: String(at), name, template, group: gang };
   }
 
+  /** @returns a description of a pending pod that fits, "" = none */
+  #findOverlooked(): string {
+    const single = [...this.#dispatcher.heads()].filter((pods) => pods.length === 1).flat();
+    const found = findOverlooked(this.scheduler, this.profile, single);
+    if (found === "" || this.#input.policy.queue !== undefined) return found;
+    return `internal error of the simulation: ${found}`;
+  }
+
+  #measure(): Pick<RunResult, "means" | "energyKwh"> {
+    const meter = this.#meter;
+    const means = this.workload.isUntimed ? meter.current() : meter.means();
+    return { means, energyKwh: meter.energyKwh };
+  }
+
   #result(): RunResult {
     const { policy, seed, workload } = this.#input;
-    const spot = this.#times.spot();
+    const isComplete = !this.#isAborted && this.#problem === "";
+    const overlooked = isComplete ? this.#findOverlooked() : "";
+    // Only a queue policy knows whether it would ever start a job that fits.
+    const warning = policy.queue && overlooked && `policy ${policy.name}: at the end, ${overlooked}`;
+    const lost = isComplete &&
+      this.#times.problem(this.#pendingCount, this.scheduler.table.placedCount);
     const result = {
       policy: policy.name,
       seed,
       pods: workload.pods.length,
-      unschedulable: this.#unplaced.size,
+      unschedulable: this.#pendingCount,
       preemptions: this.#preemptions,
-      waitingSeconds: spreadOf(this.#times.waitingSeconds()),
-      completionSeconds: spreadOf(this.#completed.map((millis) => millis / 1000)),
-      means: workload.isUntimed ? this.#meter.current() : this.#meter.means(),
+      ...this.#times.result(),
+      ...(workload.isUntimed ? null : this.#idle) ?? this.#measure(),
       mostNodesUsed: this.#meter.mostNodesUsed,
-      energyKwh: this.#meter.energyKwh,
-      problem: this.#problem,
+      problem: this.#problem || lost || (policy.queue ? "" : overlooked),
+      ...(warning && { warnings: [warning] }),
       placements: this.#placements,
       samples: this.#sampler?.samples() ?? [],
       isSampled: workload.isSampled ?? false,
       isUntimed: workload.isUntimed ?? false,
-      ...(spot && { spot }),
     };
     return { ...result, bounds: boundsOf(workload, result) };
   }

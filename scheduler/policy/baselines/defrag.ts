@@ -15,7 +15,7 @@ function makeRoom(cluster: Cluster, job: Job): void {
   const used = (node: Node) => node.capacity[resource] - node.free[resource];
   for (const { name } of cluster.nodes().sort((a, b) => used(a) - used(b))) {
     for (const other of cluster.node(name).jobs) {
-      if (other.pods > 1 || other.requests[resource] === 0) continue;
+      if (other.pods > 1 || !other.isEvictable || other.requests[resource] === 0) continue;
       // Each move makes the load more uneven, so no job moves back and forth.
       const least = used(cluster.node(name));
       const target = cluster.scores(other)

@@ -3,8 +3,12 @@ import { basename, extname, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import {
   CUSTOM_POLICY,
+  isQueuePolicy,
+  PolicyError,
   type ProfileConfig,
-  type SchedulingPolicy,
+  profileOf,
+  type QueuePolicy,
+  toPolicy,
 } from "../../../../scheduler/mod.ts";
 import { readTextFile } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
@@ -27,7 +31,7 @@ export type PolicySource =
 export async function findPolicySource(text: string): Promise<PolicySource> {
   const source = await locatePolicy(text);
   using _console = divertConsole();
-  await loadPolicy(source);
+  (await loadPolicy(source)).close?.();
   return source;
 }
 
@@ -95,35 +99,38 @@ export async function loadPolicy(
       const profile = { ...source.profile, filters, schedulerName: undefined };
       return { name, description: "", profile: () => profile };
     }
-    case "module": {
-      const policy = await importPolicy(source.url);
-      return {
-        name,
-        description: "",
-        profile: ({ onProblem, isPreemptive = false }) => ({
-          plugins: [createCheckedPolicy(policy, onProblem, seen)],
-          filters: policy.filter ? [...GPU_FILTERS, CUSTOM_POLICY] : GPU_FILTERS,
-          scores: policy.score || policy.scoreRows ? [{ name: CUSTOM_POLICY, weight: 1 }] : [],
-          ties: "first",
-          preemption: isPreemptive,
-        }),
-      };
-    }
+    case "module":
+      return fromModule(name, await importPolicy(source.url), seen);
   }
 }
 
-async function importPolicy(url: string): Promise<SchedulingPolicy> {
+/** For `seen`, see `loadPolicy`. */
+export function fromModule(name: string, policy: QueuePolicy, seen?: SeenScores): Policy {
+  const hasQueue = isQueuePolicy(policy);
+  const hasScore = (policy.score ?? policy.scoreRows) !== undefined;
+  return {
+    name,
+    description: "",
+    profile: ({ onProblem, typicalPods, isPreemptive = false }) => ({
+      ...(hasQueue && !hasScore ? profileOf(policy, { typicalPods }) : {
+        scores: hasScore ? [{ name: CUSTOM_POLICY, weight: 1 }] : [],
+        ties: "first",
+        preemption: isPreemptive,
+      }),
+      plugins: [createCheckedPolicy(policy, onProblem, seen)],
+      filters: policy.filter ? [...GPU_FILTERS, CUSTOM_POLICY] : GPU_FILTERS,
+    }),
+    ...(hasQueue && { queue: () => policy }),
+    close: () => policy.close?.(),
+  };
+}
+
+async function importPolicy(url: string): Promise<QueuePolicy> {
   const path = fileURLToPath(url);
-  let module: { readonly default?: SchedulingPolicy };
   try {
-    module = await importAfresh(url);
+    return toPolicy((await importAfresh<{ readonly default?: unknown }>(url)).default);
   } catch (error) {
-    throw new StartupError(`--policy ${path} can't be loaded: ${(error as Error).message}`);
+    const reason = error instanceof PolicyError ? "" : "can't be loaded: ";
+    throw new StartupError(`--policy ${path} ${reason}${(error as Error).message}`);
   }
-  const policy = module.default;
-  const functions = [policy?.filter, policy?.score, policy?.scoreRows];
-  if (functions.some((it) => typeof it === "function")) return policy!;
-  throw new StartupError(
-    `--policy ${path} has no default export with a function filter, score or scoreRows`,
-  );
 }

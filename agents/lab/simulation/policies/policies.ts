@@ -25,6 +25,8 @@ export interface Policy {
   readonly profile: (input: PolicyInput) => ProfileConfig;
   /** Called once per run; absent = the policy only filters and scores nodes. */
   readonly queue?: () => QueuePolicy;
+  /** Called at the end of each run. */
+  readonly close?: () => void;
 }
 
 export const POLICIES: readonly Policy[] = [

@@ -1,0 +1,80 @@
+/** Schedules for a queue policy: it is the host of a `PolicyDriver` in virtual time. */
+import { DEFAULT_COSTS, type Effect, PolicyDriver } from "../../../scheduler/mod.ts";
+import type { PodRow, QueuePolicy } from "../../../scheduler/mod.ts";
+import type { Dispatcher, RunState } from "./dispatcher.ts";
+
+export class QueueDispatcher implements Dispatcher {
+  readonly #run: RunState;
+  readonly #driver: PolicyDriver;
+
+  constructor(run: RunState, policy: QueuePolicy) {
+    const costs = { ...DEFAULT_COSTS, ...run.workload.costs };
+    this.#run = run;
+    this.#driver = new PolicyDriver(run.scheduler.placer, { policy, profile: run.profile, costs });
+  }
+
+  get wakeMillis(): number {
+    return this.#driver.wakeMillis;
+  }
+
+  submit(job: readonly number[], nowMillis: number): void {
+    const { pods } = this.#run.workload;
+    const { name, gang, tenant, minPods, spec } = pods[job[0]];
+    // A pod with a scheduling gate is pending for the whole run.
+    if (job.some((at) => pods[at].spec.schedulingGates.length > 0)) return;
+    let estimateMillis = 0;
+    for (const at of job) {
+      const own = pods[at].estimateMillis ?? pods[at].durationMillis ?? Infinity;
+      estimateMillis = Math.max(estimateMillis, own);
+    }
+    this.#driver.submit({
+      name: gang ?? name,
+      tenant: tenant ?? spec.namespace,
+      pods: job.map((at) => this.#run.rowOf(at)),
+      minPods,
+      arrivalMillis: this.#run.arrivalOf(job[job.length - 1]),
+      estimateMillis,
+      durationMillis: this.#longestOf(job),
+    }, nowMillis);
+  }
+
+  end(at: number, nowMillis: number): void {
+    this.#driver.removePod(String(at), nowMillis);
+  }
+
+  nodeChanged(name: string, lost: readonly PodRow[], nowMillis: number): void {
+    const driver = this.#driver;
+    driver.nodeChanged(name);
+    for (const job of new Set(lost.map(({ uid }) => driver.jobOf(uid)!))) {
+      this.#perform(driver.interrupt(job, nowMillis), nowMillis, false);
+    }
+  }
+
+  schedule(nowMillis: number): string {
+    const { effects, problem } = this.#driver.step(nowMillis);
+    for (const effect of effects) this.#perform(effect, nowMillis, effect.kind === "evict");
+    return problem;
+  }
+
+  heads(): Iterable<readonly PodRow[]> {
+    return this.#driver.heads();
+  }
+
+  #perform({ job, stopped, started, lostMillis }: Effect, now: number, isEviction: boolean): void {
+    const run = this.#run;
+    for (const { pod } of stopped) run.stop(Number(pod.uid), now, isEviction, lostMillis);
+    for (const { pod, nodeName } of started) run.start(Number(pod.uid), now, nodeName);
+    const pods = run.jobOf(Number((started[0] ?? stopped[0]).pod.uid));
+    // The pods of an elastic job share its work, and end together.
+    const shared = job.minPods < job.pods ? this.#longestOf(pods) : null;
+    for (const at of pods) {
+      const work = shared ?? run.workload.pods[at].durationMillis ?? Infinity;
+      run.setEnd(at, job.state === "running" ? this.#driver.finishMillis(job, work) : Infinity);
+    }
+  }
+
+  #longestOf(job: readonly number[]): number {
+    const { pods } = this.#run.workload;
+    return job.reduce((most, at) => Math.max(most, pods[at].durationMillis ?? Infinity), 0);
+  }
+}
