@@ -3,7 +3,7 @@ import { policyNode } from "../plugins/custom_policy.ts";
 import { addTo, capacityOf, emptySum, requestsOf } from "./amounts.ts";
 import { fail, isNumber, toPodCount, toRank, toRow, toTargets, toText } from "./arguments.ts";
 import { type JobRecord, recordOf } from "./job.ts";
-import type { Jobs } from "./jobs.ts";
+import { type Jobs, UNKNOWN_MILLIS } from "./jobs.ts";
 import { show } from "./policy_error.ts";
 import type { Amounts, Change, Cluster, GpuIndexes, Job, Node } from "./queue_policy.ts";
 import type { NodeNames, NodeScore, Rank, Reservation } from "./queue_policy.ts";
@@ -180,7 +180,9 @@ export class PolicyCluster implements Cluster {
   reserve(given: Job): Reservation | null {
     const job = this.#job("reserve", given, WAITING);
     const { seating } = this.#jobs;
-    return seating.reservations.reserve(job, seating.partsOf(job), this.nowMillis);
+    const found = seating.reservations.reserve(job, seating.partsOf(job), this.nowMillis);
+    const isKnown = found === null || found.startMillis < UNKNOWN_MILLIS / 2;
+    return isKnown ? found : { ...found, startMillis: Infinity };
   }
 
   unreserve(job: Job): void {

@@ -8,7 +8,7 @@ import { Queues } from "./queues.ts";
 import type { Seating, Target } from "./seating.ts";
 
 /** Replaces an unknown estimate, so that such jobs are expected to end in the order of starts. */
-const UNKNOWN_MILLIS = 1e14;
+export const UNKNOWN_MILLIS = 1e14;
 
 const NO_PODS: readonly PlacedPod[] = [];
 

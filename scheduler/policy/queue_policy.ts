@@ -84,6 +84,7 @@ export type NodeNames = string | readonly string[];
 export type GpuIndexes = readonly number[] | readonly (readonly number[])[];
 
 export interface Reservation {
+  /** Infinity = after the end of a job without an estimate. */
   readonly startMillis: number;
   /** Node of each pod. */
   readonly nodes: readonly string[];
@@ -177,7 +178,7 @@ export interface Cluster {
   release(job: Job): void;
   /** Sets the rank of a job, and optionally moves it to another queue. */
   rank(job: Job, rank: Rank, queue?: string): void;
-  /** Requests a call of `schedule` at a later time. It replaces the previous request. */
+  /** Requests a call of `schedule` at a later time. It replaces the previous one; Infinity = none. */
   wake(atMillis: number): void;
 }
 

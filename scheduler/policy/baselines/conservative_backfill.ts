@@ -14,8 +14,9 @@ export default function conservativeBackfill(): QueuePolicy {
       const { nowMillis, changes } = cluster;
       const reserve = (job: Job) => starts.set(job, cluster.reserve(job)?.startMillis ?? Infinity);
       for (const job of starts.keys()) if (job.state !== "pending") starts.delete(job);
-      // After a lost node, or a job that exceeds its estimate, the plan can't be kept.
-      const isBroken = changes.some(({ kind }) => kind === "node" || kind === "interruption") ||
+      // The plan is void if a node or a pod without a job changes, or a job exceeds its estimate.
+      const isBroken = changes.length === 0 ||
+        changes.some(({ kind }) => kind === "node" || kind === "interruption") ||
         starts.values().some((startMillis) => startMillis < nowMillis);
       if (isBroken) {
         for (const job of starts.keys()) cluster.unreserve(job);
@@ -23,7 +24,7 @@ export default function conservativeBackfill(): QueuePolicy {
         for (const job of cluster.pending()) reserve(job);
       } else {
         const isEarly = changes.some((it) => it.kind === "end" && it.job.remainingMillis > 0);
-        if (isEarly) { for (const job of starts.keys()) reserve(job); }
+        for (const job of isEarly ? starts.keys() : []) reserve(job);
         for (const change of changes) {
           if (change.kind === "arrival" && change.job.state === "pending") reserve(change.job);
         }
@@ -34,10 +35,7 @@ export default function conservativeBackfill(): QueuePolicy {
         else nextMillis = Math.min(nextMillis, startMillis);
       }
       // A reservation can begin where another one ended before that one moved forward.
-      cluster.wake(nextMillis < nowMillis + MAX_WAKE_MILLIS ? nextMillis : Infinity);
+      cluster.wake(nextMillis);
     },
   };
 }
-
-/** A later reservation waits for a job without an estimate. */
-const MAX_WAKE_MILLIS = 1e13;

@@ -1,0 +1,185 @@
+/**
+ * Claim: an event of a simulation costs what it changes, not the length of the queue. Each run has
+ * its own process, so its time includes compilation, but not reading or generating the workload.
+ */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { cpuUsage } from "node:process";
+import { loadWorkload } from "../agents/lab/simulation/load_workload.ts";
+import { POLICIES } from "../agents/lab/simulation/policies/policies.ts";
+import { SeededRandom } from "../agents/lab/simulation/random.ts";
+import { run, typicalPodsIn } from "../agents/lab/simulation/run.ts";
+import type { SimulatedPod, Workload } from "../agents/lab/simulation/workload.ts";
+import { EMPTY_NODE, EMPTY_SPEC, type PodSpecRow } from "../scheduler/mod.ts";
+import { file, integer, list, name } from "../store/base/flags/flag_types.ts";
+import { readFlags } from "./flags.ts";
+import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+
+type Case =
+  | { readonly kind: "openb"; readonly policy: string; readonly directory: string }
+  /** @param load null = all jobs arrive within a minute */
+  | {
+    readonly kind: "generated";
+    readonly policy: string;
+    readonly nodes: number;
+    readonly jobs: number;
+    readonly load: number | null;
+  };
+
+interface Measured {
+  readonly seconds: number;
+  readonly cpuSeconds: number;
+  readonly peakMb: number;
+  readonly waitingSeconds: number;
+  readonly gpuAllocated: number;
+}
+
+/** GPUs of a job, and how many of 100 jobs have that size. Above 8, a job is a gang. */
+const SIZES = [[1, 55], [2, 15], [4, 12], [8, 12], [16, 3], [32, 2], [64, 1]] as const;
+const GIB = 2 ** 30;
+
+/**
+ * Nodes have 8 GPUs. Durations are log-uniform from a minute to a day, estimates are one to five
+ * times as long, and arrivals are a Poisson process.
+ */
+function generate(nodeCount: number, jobCount: number, load: number | null): Workload {
+  const random = new SeededRandom(1);
+  const uniform = () => (random.next() + 0.5) / 2 ** 32;
+  const allocatable = { ...EMPTY_NODE.allocatable, cpuMilli: 96_000, memoryBytes: 768 * GIB };
+  const offer = { allocatable, allowedPods: 110, gpus: { count: 8, model: "A100" } };
+  const nodes = Array.from({ length: nodeCount }, (_, at) => {
+    return { ...EMPTY_NODE, name: `n${at}`, ...offer };
+  });
+  const specOf = (count: number, cpus: number): PodSpecRow => {
+    const [cpuMilli, memoryBytes] = [1000 * cpus * count, 8 * GIB * cpus * count];
+    const requests = { ...EMPTY_SPEC.requests, cpuMilli, memoryBytes };
+    const gpu = { count, milli: 1000, models: [] };
+    return { ...EMPTY_SPEC, requests, nonzeroCpuMilli: cpuMilli, nonzeroMemoryBytes: memoryBytes, gpu };
+  };
+  const kinds = SIZES.flatMap(([gpus, percent]) => {
+    const specs = [4, 8, 12].map((cpus) => specOf(Math.min(gpus, 8), cpus));
+    return Array.from({ length: percent }, () => ({ gpus, specs }));
+  });
+  const meanGpus = kinds.reduce((sum, { gpus }) => sum + gpus, 0) / kinds.length;
+  const meanMillis = 60_000 * (1440 - 1) / Math.log(1440);
+  const gapMillis = load === null ? 60_000 / jobCount : meanGpus * meanMillis / (load * 8 * nodeCount);
+  const pods: SimulatedPod[] = [];
+  for (let job = 0, now = 0; job < jobCount; job++) {
+    now -= gapMillis * Math.log(uniform());
+    const { gpus, specs } = kinds[random.below(kinds.length)];
+    const spec = specs[random.below(specs.length)];
+    const durationMillis = Math.round(60_000 * 1440 ** uniform());
+    const estimateMillis = Math.round(durationMillis * (1 + 4 * uniform()));
+    const [arrivalMillis, gang] = [Math.round(now), gpus > 8 ? `g${job}` : undefined];
+    for (let left = gpus; left > 0; left -= 8) {
+      pods.push({ name: `p${pods.length}`, spec, arrivalMillis, durationMillis, estimateMillis, gang });
+    }
+  }
+  return { nodes, pods };
+}
+
+/** openb's default pods on its first four G2 nodes with 8 GPUs: about 3,000 pods wait. */
+async function readOpenb(directory: string): Promise<Workload> {
+  const find = (name: string) =>
+    [join(directory, "data/csv", name)].find((it) => existsSync(it)) ?? join(directory, name);
+  const { workload } = await loadWorkload({
+    kind: "tables",
+    nodes: find("openb_node_list_gpu_node.csv"),
+    pods: find("openb_pod_list_default.csv"),
+  });
+  const nodes = workload.nodes.filter(({ gpus }) => gpus?.model === "G2" && gpus.count === 8);
+  return { ...workload, nodes: nodes.slice(0, 4) };
+}
+
+async function measureHere(it: Case): Promise<Measured> {
+  const workload = it.kind === "openb"
+    ? await readOpenb(it.directory)
+    : generate(it.nodes, it.jobs, it.load);
+  const policy = POLICIES.find(({ name }) => name === it.policy)!;
+  const [started, before] = [performance.now(), cpuUsage()];
+  const result = run({ workload, policy, seed: 1, typicalPods: typicalPodsIn(workload) });
+  const { user, system } = cpuUsage(before);
+  if (result.problem !== "") throw new Error(result.problem);
+  return {
+    seconds: (performance.now() - started) / 1000,
+    cpuSeconds: (user + system) / 1e6,
+    peakMb: Number(/VmHWM:\s*(\d+)/.exec(Deno.readTextFileSync("/proc/self/status"))![1]) * 1024 / 1e6,
+    waitingSeconds: result.waitingSeconds.mean,
+    gpuAllocated: result.means.gpuAllocated,
+  };
+}
+
+/** @returns the run with the median time */
+async function measure(it: Case, samples: number): Promise<Measured> {
+  const runs: Measured[] = [];
+  while (runs.length < samples) {
+    const { success, stdout } = await new Deno.Command(Deno.execPath(), {
+      args: ["run", "-A", "--v8-flags=--max-semi-space-size=8", import.meta.filename!],
+      env: { BALSA_BENCH_CASE: JSON.stringify(it) },
+      stderr: "inherit",
+    }).output();
+    if (!success) Deno.exit(1);
+    runs.push(JSON.parse(new TextDecoder().decode(stdout)));
+  }
+  const { Perc50 } = summarize(runs.map(({ seconds }) => seconds));
+  return runs.find(({ seconds }) => seconds === Perc50)!;
+}
+
+const count = (value: number) => value.toLocaleString("en-US");
+
+function timeItem(Name: string, { seconds, cpuSeconds, waitingSeconds }: Measured): DataItem {
+  const data = { Average: seconds, CpuSeconds: cpuSeconds, WaitingSeconds: waitingSeconds };
+  return { data, unit: "s", labels: { Name } };
+}
+
+async function measureGrowth(policy: string, jobs: number, samples: number): Promise<DataItem> {
+  const base = { kind: "generated", policy, nodes: 100, load: null } as const;
+  const short = await measure({ ...base, jobs }, samples);
+  const long = await measure({ ...base, jobs: 10 * jobs }, samples);
+  const Name = `${policy}: time for a queue of ${count(10 * jobs)} jobs on 100 nodes, ` +
+    `relative to ${count(jobs)}`;
+  const data = { Average: long.seconds / short.seconds, Long: long.seconds };
+  return { data: { ...data, CpuRatio: long.cpuSeconds / short.cpuSeconds }, unit: "×", labels: { Name } };
+}
+
+async function main(): Promise<void> {
+  const options = readFlags("queues", {
+    "data": [file, "", "directory with openb's tables, as for the bench simulation"],
+    "jobs": [integer(0), "1000000", "jobs of the large run; 0 = leave it out"],
+    "nodes": [integer(8), "10000", "nodes of the large run"],
+    "queue": [integer(0), "20000", "jobs of the shorter queue; 0 = leave both out"],
+    "policies": [list(name), "best-fit,sjf,easy-backfill", "policies for openb and the queues"],
+    "samples": [integer(1), "3", "runs of each row, except the large run"],
+  });
+  const { data: directory, jobs, nodes, queue, policies, samples } = options;
+  const items: DataItem[] = [];
+  for (const policy of directory === null ? [] : policies) {
+    const measured = await measure({ kind: "openb", policy, directory: directory! }, samples);
+    items.push(timeItem(`${policy}: openb's 8,152 pods on four nodes`, measured));
+  }
+  for (const policy of queue === 0 ? [] : policies) {
+    items.push(await measureGrowth(policy, queue, samples));
+  }
+  if (jobs > 0) {
+    const policy = "easy-backfill";
+    const large = await measure({ kind: "generated", policy, nodes, jobs, load: 0.95 }, 1);
+    items.push(
+      timeItem(`${policy}: ${count(jobs)} jobs on ${count(nodes)} nodes at load 0.95`, large),
+      { data: { Average: large.peakMb }, unit: "MB", labels: { Name: "peak memory of that run" } },
+    );
+  }
+  printTable(items.map(({ data: { Average, ...more }, unit, labels }) => [
+    labels.Name,
+    `${Average.toFixed(2)} ${unit}`,
+    Object.entries(more).map(([name, value]) => `${name} ${value.toFixed(2)}`).join(", "),
+  ]).concat([["", "", ""]]));
+  if (directory !== null && jobs >= 1_000_000 && queue > 0) {
+    console.log(await writeResult("queues", items));
+  }
+}
+
+if (import.meta.main) {
+  const given = Deno.env.get("BALSA_BENCH_CASE");
+  if (given === undefined) await main();
+  else console.log(JSON.stringify(await measureHere(JSON.parse(given))));
+}
