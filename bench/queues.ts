@@ -11,7 +11,7 @@ import { SeededRandom } from "../agents/lab/simulation/random.ts";
 import { run, typicalPodsIn } from "../agents/lab/simulation/run.ts";
 import type { SimulatedPod, Workload } from "../agents/lab/simulation/workload.ts";
 import { EMPTY_NODE, EMPTY_SPEC, type PodSpecRow } from "../scheduler/mod.ts";
-import { file, integer, list, name } from "../store/base/flags/flag_types.ts";
+import { choice, file, integer, list } from "../store/base/flags/flag_types.ts";
 import { readFlags } from "./flags.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
 
@@ -127,8 +127,8 @@ async function measure(it: Case, samples: number): Promise<Measured> {
 
 const count = (value: number) => value.toLocaleString("en-US");
 
-function timeItem(Name: string, { seconds, cpuSeconds, waitingSeconds }: Measured): DataItem {
-  const data = { Average: seconds, CpuSeconds: cpuSeconds, WaitingSeconds: waitingSeconds };
+function timeItem(Name: string, it: Measured): DataItem {
+  const data = { Average: it.seconds, CpuSeconds: it.cpuSeconds, WaitingSeconds: it.waitingSeconds, GpuAllocated: it.gpuAllocated };
   return { data, unit: "s", labels: { Name } };
 }
 
@@ -142,15 +142,16 @@ async function measureGrowth(policy: string, jobs: number, samples: number): Pro
   return { data: { ...data, CpuRatio: long.cpuSeconds / short.cpuSeconds }, unit: "×", labels: { Name } };
 }
 
-async function main(): Promise<void> {
-  const options = readFlags("queues", {
-    "data": [file, "", "directory with openb's tables, as for the bench simulation"],
-    "jobs": [integer(0), "1000000", "jobs of the large run; 0 = leave it out"],
-    "nodes": [integer(8), "10000", "nodes of the large run"],
-    "queue": [integer(0), "20000", "jobs of the shorter queue; 0 = leave both out"],
-    "policies": [list(name), "best-fit,sjf,easy-backfill", "policies for openb and the queues"],
-    "samples": [integer(1), "3", "runs of each row, except the large run"],
-  });
+export interface QueuesOptions {
+  readonly data: string | null;
+  readonly jobs: number;
+  readonly nodes: number;
+  readonly queue: number;
+  readonly policies: readonly string[];
+  readonly samples: number;
+}
+
+export async function benchQueues(options: QueuesOptions): Promise<DataItem[]> {
   const { data: directory, jobs, nodes, queue, policies, samples } = options;
   const items: DataItem[] = [];
   for (const policy of directory === null ? [] : policies) {
@@ -168,12 +169,28 @@ async function main(): Promise<void> {
       { data: { Average: large.peakMb }, unit: "MB", labels: { Name: "peak memory of that run" } },
     );
   }
-  printTable(items.map(({ data: { Average, ...more }, unit, labels }) => [
-    labels.Name,
-    `${Average.toFixed(2)} ${unit}`,
-    Object.entries(more).map(([name, value]) => `${name} ${value.toFixed(2)}`).join(", "),
-  ]).concat([["", "", ""]]));
-  if (directory !== null && jobs >= 1_000_000 && queue > 0) {
+  return items;
+}
+
+async function main(): Promise<void> {
+  const options = readFlags("queues", {
+    "data": [file, "", "directory with openb's tables, as for the bench simulation"],
+    "jobs": [integer(0), "1000000", "jobs of the large run; 0 = leave it out"],
+    "nodes": [integer(8), "10000", "nodes of the large run"],
+    "queue": [integer(0), "20000", "jobs of the shorter queue; 0 = leave both out"],
+    "policies": [list(choice(POLICIES.map(({ name }) => name), "NAME")), "best-fit,sjf,easy-backfill", "policies for openb and the queues"],
+    "samples": [integer(1), "3", "runs of each row, except the large run"],
+  });
+  const items = await benchQueues(options);
+  printTable([
+    ["what", "result", "details"],
+    ...items.map(({ data: { Average, ...more }, unit, labels }) => [
+      labels.Name,
+      `${Average.toFixed(2)} ${unit}`,
+      Object.entries(more).map(([name, value]) => `${name} ${value.toFixed(2)}`).join(", "),
+    ]),
+  ]);
+  if (options.data !== null && options.jobs >= 1_000_000 && options.queue > 0) {
     console.log(await writeResult("queues", items));
   }
 }

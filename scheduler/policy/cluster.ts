@@ -139,15 +139,17 @@ export class PolicyCluster implements Cluster {
   startFitting(queue?: string): Job[] {
     const name = this.#queue("startFitting", queue);
     const started: Job[] = [];
+    let startedAtRejection = Infinity;
+    const start = (job: JobRecord) => {
+      if (this.#jobs.start(job)) return true;
+      startedAtRejection = Math.min(startedAtRejection, started.length);
+      return false;
+    };
     // A start can make a rejected job fit, for example by pod affinity.
-    for (let isRepeated = true; isRepeated;) {
-      let isRejected = isRepeated = false;
-      const start = (job: JobRecord) => this.#jobs.start(job) || !(isRejected = true);
-      for (const { view } of this.#jobs.queues.fitting(name, this.nowMillis, start)) {
-        started.push(view);
-        isRepeated ||= isRejected;
-      }
-    }
+    do {
+      startedAtRejection = Infinity;
+      for (const job of this.#jobs.queues.fitting(name, this.nowMillis, start)) started.push(job.view);
+    } while (startedAtRejection < started.length);
     return started;
   }
 

@@ -74,6 +74,7 @@ export class Room {
   slotsUntil(row: number, untilMillis: number): number {
     const lasting = this.#lasting[row];
     if (lasting === this.#slots[row] || this.#timelines.isAfterAll(untilMillis)) return lasting;
+    if (this.#timelines.startBefore(untilMillis) === -Infinity) return this.#slots[row];
     return this.#timelines.slotsUntil(this.demand, row, untilMillis);
   }
 
