@@ -54,7 +54,13 @@ function generate(nodeCount: number, jobCount: number, load: number | null): Wor
     const [cpuMilli, memoryBytes] = [1000 * cpus * count, 8 * GIB * cpus * count];
     const requests = { ...EMPTY_SPEC.requests, cpuMilli, memoryBytes };
     const gpu = { count, milli: 1000, models: [] };
-    return { ...EMPTY_SPEC, requests, nonzeroCpuMilli: cpuMilli, nonzeroMemoryBytes: memoryBytes, gpu };
+    return {
+      ...EMPTY_SPEC,
+      requests,
+      nonzeroCpuMilli: cpuMilli,
+      nonzeroMemoryBytes: memoryBytes,
+      gpu,
+    };
   };
   const kinds = SIZES.flatMap(([gpus, percent]) => {
     const specs = [4, 8, 12].map((cpus) => specOf(Math.min(gpus, 8), cpus));
@@ -62,7 +68,9 @@ function generate(nodeCount: number, jobCount: number, load: number | null): Wor
   });
   const meanGpus = kinds.reduce((sum, { gpus }) => sum + gpus, 0) / kinds.length;
   const meanMillis = 60_000 * (1440 - 1) / Math.log(1440);
-  const gapMillis = load === null ? 60_000 / jobCount : meanGpus * meanMillis / (load * 8 * nodeCount);
+  const gapMillis = load === null
+    ? 60_000 / jobCount
+    : meanGpus * meanMillis / (load * 8 * nodeCount);
   const pods: SimulatedPod[] = [];
   for (let job = 0, now = 0; job < jobCount; job++) {
     now -= gapMillis * Math.log(uniform());
@@ -72,7 +80,14 @@ function generate(nodeCount: number, jobCount: number, load: number | null): Wor
     const estimateMillis = Math.round(durationMillis * (1 + 4 * uniform()));
     const [arrivalMillis, gang] = [Math.round(now), gpus > 8 ? `g${job}` : undefined];
     for (let left = gpus; left > 0; left -= 8) {
-      pods.push({ name: `p${pods.length}`, spec, arrivalMillis, durationMillis, estimateMillis, gang });
+      pods.push({
+        name: `p${pods.length}`,
+        spec,
+        arrivalMillis,
+        durationMillis,
+        estimateMillis,
+        gang,
+      });
     }
   }
   return { nodes, pods };
@@ -103,7 +118,8 @@ async function measureHere(it: Case): Promise<Measured> {
   return {
     seconds: (performance.now() - started) / 1000,
     cpuSeconds: (user + system) / 1e6,
-    peakMb: Number(/VmHWM:\s*(\d+)/.exec(Deno.readTextFileSync("/proc/self/status"))![1]) * 1024 / 1e6,
+    peakMb: Number(/VmHWM:\s*(\d+)/.exec(Deno.readTextFileSync("/proc/self/status"))![1]) * 1024 /
+      1e6,
     waitingSeconds: result.waitingSeconds.mean,
     gpuAllocated: result.means.gpuAllocated,
   };
@@ -128,7 +144,12 @@ async function measure(it: Case, samples: number): Promise<Measured> {
 const count = (value: number) => value.toLocaleString("en-US");
 
 function timeItem(Name: string, it: Measured): DataItem {
-  const data = { Average: it.seconds, CpuSeconds: it.cpuSeconds, WaitingSeconds: it.waitingSeconds, GpuAllocated: it.gpuAllocated };
+  const data = {
+    Average: it.seconds,
+    CpuSeconds: it.cpuSeconds,
+    WaitingSeconds: it.waitingSeconds,
+    GpuAllocated: it.gpuAllocated,
+  };
   return { data, unit: "s", labels: { Name } };
 }
 
@@ -139,7 +160,11 @@ async function measureGrowth(policy: string, jobs: number, samples: number): Pro
   const Name = `${policy}: time for a queue of ${count(10 * jobs)} jobs on 100 nodes, ` +
     `relative to ${count(jobs)}`;
   const data = { Average: long.seconds / short.seconds, Long: long.seconds };
-  return { data: { ...data, CpuRatio: long.cpuSeconds / short.cpuSeconds }, unit: "×", labels: { Name } };
+  return {
+    data: { ...data, CpuRatio: long.cpuSeconds / short.cpuSeconds },
+    unit: "×",
+    labels: { Name },
+  };
 }
 
 export interface QueuesOptions {
@@ -178,7 +203,11 @@ async function main(): Promise<void> {
     "jobs": [integer(0), "1000000", "jobs of the large run; 0 = leave it out"],
     "nodes": [integer(8), "10000", "nodes of the large run"],
     "queue": [integer(0), "20000", "jobs of the shorter queue; 0 = leave both out"],
-    "policies": [list(choice(POLICIES.map(({ name }) => name), "NAME")), "best-fit,sjf,easy-backfill", "policies for openb and the queues"],
+    "policies": [
+      list(choice(POLICIES.map(({ name }) => name), "NAME")),
+      "best-fit,sjf,easy-backfill",
+      "policies for openb and the queues",
+    ],
     "samples": [integer(1), "3", "runs of each row, except the large run"],
   });
   const items = await benchQueues(options);

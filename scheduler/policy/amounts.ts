@@ -22,7 +22,10 @@ export function requestsOf(spec: PodSpecRow): Amounts {
   let amounts = BY_SPEC.get(spec);
   if (amounts === undefined) {
     const gpu = gpuDemandIn(spec);
-    BY_SPEC.set(spec, amounts = amountsOf(spec.requests, gpu === undefined ? 0 : gpu.count * gpu.milli));
+    BY_SPEC.set(
+      spec,
+      amounts = amountsOf(spec.requests, gpu === undefined ? 0 : gpu.count * gpu.milli),
+    );
   }
   return amounts;
 }

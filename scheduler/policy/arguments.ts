@@ -9,7 +9,12 @@ export function fail(call: string, job: JobRecord | null, reason: string): never
   throw new PolicyError(`${call}${job === null ? "" : ` of job ${job.input.name}`}: ${reason}`);
 }
 
-export function toRow(call: string, job: JobRecord | null, table: NodeTable, name: unknown): number {
+export function toRow(
+  call: string,
+  job: JobRecord | null,
+  table: NodeTable,
+  name: unknown,
+): number {
   if (typeof name !== "string") {
     fail(call, job, `expected the name of a node, such as node.name, not ${show(name)}`);
   }
@@ -73,7 +78,9 @@ export function toRank(
 }
 
 export function toText(call: string, job: JobRecord | null, what: string, value: unknown): string {
-  return typeof value === "string" ? value : fail(call, job, `${what} is a string, not ${show(value)}`);
+  return typeof value === "string"
+    ? value
+    : fail(call, job, `${what} is a string, not ${show(value)}`);
 }
 
 export function isNumber(value: unknown): value is number {

@@ -36,5 +36,9 @@ export const BASELINES: readonly Baseline[] = [
     description: "least attained service in two levels, with evictions (Tiresias-L)",
     create: tiresias,
   },
-  { name: "defrag", description: "migrates small jobs to make room for the oldest", create: defrag },
+  {
+    name: "defrag",
+    description: "migrates small jobs to make room for the oldest",
+    create: defrag,
+  },
 ];

@@ -65,7 +65,8 @@ export class PolicyCluster implements Cluster {
 
   fitting(queue?: string): Iterable<Job> {
     const { queues, seating } = this.#jobs;
-    const fits = (job: JobRecord) => seating.fits(job, job.whole, this.nowMillis + job.lengthMillis);
+    const fits = (job: JobRecord) =>
+      seating.fits(job, job.whole, this.nowMillis + job.lengthMillis);
     return viewsOf(queues.fitting(this.#queue("fitting", queue), this.nowMillis, fits));
   }
 
@@ -105,7 +106,8 @@ export class PolicyCluster implements Cluster {
     const job = this.#job("fits", given, ALIVE);
     const jobs = this.#jobs;
     if (nodes !== undefined) {
-      return jobs.objection(job, toTargets("fits", job, jobs.seating.table, { nodes, gpus })) === "";
+      return jobs.objection(job, toTargets("fits", job, jobs.seating.table, { nodes, gpus })) ===
+        "";
     }
     const pods = job.state === "running" ? job.pods.slice(0, job.seats.length) : job.whole;
     return jobs.lifted(job, () => jobs.seating.fits(job, pods, jobs.untilOf(job)));
@@ -148,7 +150,9 @@ export class PolicyCluster implements Cluster {
     // A start can make a rejected job fit, for example by pod affinity.
     do {
       startedAtRejection = Infinity;
-      for (const job of this.#jobs.queues.fitting(name, this.nowMillis, start)) started.push(job.view);
+      for (const job of this.#jobs.queues.fitting(name, this.nowMillis, start)) {
+        started.push(job.view);
+      }
     } while (startedAtRejection < started.length);
     return started;
   }
@@ -212,7 +216,11 @@ export class PolicyCluster implements Cluster {
   wake(atMillis: number): void {
     this.#checkOpen("wake");
     if (!isNumber(atMillis) || atMillis <= this.nowMillis) {
-      fail("wake", null, `expected a time after nowMillis, ${this.nowMillis}, not ${show(atMillis)}`);
+      fail(
+        "wake",
+        null,
+        `expected a time after nowMillis, ${this.nowMillis}, not ${show(atMillis)}`,
+      );
     }
     this.#session.wakeMillis = atMillis;
   }

@@ -49,7 +49,9 @@ export class Demand {
     if (this.gpus.length === 0) return this;
     const { free, width, count } = table.gpus;
     this.gpuCount = count[row];
-    for (let place = 0; place < this.gpuCount; place++) this.gpus[place] = free[row * width + place];
+    for (let place = 0; place < this.gpuCount; place++) {
+      this.gpus[place] = free[row * width + place];
+    }
     return this;
   }
 

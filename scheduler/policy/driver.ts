@@ -193,7 +193,11 @@ export class PolicyDriver implements Driver {
       fail("schedule", null, "it must be an ordinary function, not asynchronous or a generator");
     }
     if (Array.isArray(result) && result.some((it) => recordOf(it) === undefined)) {
-      fail("schedule", null, `it returned ${show(result)}; call the methods of its argument to act`);
+      fail(
+        "schedule",
+        null,
+        `it returned ${show(result)}; call the methods of its argument to act`,
+      );
     }
   }
 

@@ -63,7 +63,9 @@ export class RowEvaluator {
     const cycle = this.#cycleOf(pod);
     const { spec: { gpu }, table } = cycle;
     if (this.#placer.nominated.byNode.size > 0) return false;
-    if (gpu && (gpu.slices || table.gpus.slices.length > 0 || gpu.count > 1 && gpu.milli < GPU_MILLI)) {
+    if (
+      gpu && (gpu.slices || table.gpus.slices.length > 0 || gpu.count > 1 && gpu.milli < GPU_MILLI)
+    ) {
       return false;
     }
     const { filters, rejection, onlyNodes } = prepareFilters(profile, cycle);

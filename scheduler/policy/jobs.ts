@@ -156,7 +156,9 @@ export class Jobs {
 
   end(job: JobRecord): void {
     this.dequeue(job);
-    if (this.running.delete(job)) job.progress = stopped(job.progress, this.#now, "end", this.#costs);
+    if (this.running.delete(job)) {
+      job.progress = stopped(job.progress, this.#now, "end", this.#costs);
+    }
     job.state = "ended";
   }
 
@@ -214,14 +216,19 @@ export class Jobs {
   /** The progress of a job that continues now with a number of pods, after a stop if it runs. */
   #resumed(job: JobRecord, pods: number, reason: StopReason): Progress {
     const { progress } = job;
-    const before = progress.rate === 0 ? progress : stopped(progress, this.#now, reason, this.#costs);
+    const before = progress.rate === 0
+      ? progress
+      : stopped(progress, this.#now, reason, this.#costs);
     // A gang whose pods end one by one does not slow down.
     return started(before, this.#now, pods / job.pods.length, this.#costs);
   }
 
   /** It is positive, so that a job always occupies the moment of its start. */
   #lengthOf({ input }: JobRecord, progress: Progress, fromMillis = this.#now): number {
-    return Math.max(1, finishOf(progress, Math.min(input.estimateMillis, UNKNOWN_MILLIS)) - fromMillis);
+    return Math.max(
+      1,
+      finishOf(progress, Math.min(input.estimateMillis, UNKNOWN_MILLIS)) - fromMillis,
+    );
   }
 
   #charge({ input: { tenant } }: JobRecord, seats: readonly Seat[], sign: 1 | -1): void {

@@ -49,7 +49,12 @@ export function finishOf(progress: Progress, workMillis: number): number {
  * The time for periodic checkpoints is spread evenly over the run.
  * @param share of its pods that run
  */
-export function started(before: Progress, nowMillis: number, share: number, costs: Costs): Progress {
+export function started(
+  before: Progress,
+  nowMillis: number,
+  share: number,
+  costs: Costs,
+): Progress {
   return {
     startMillis: nowMillis,
     ranMillis: before.ranMillis,

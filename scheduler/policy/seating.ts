@@ -178,7 +178,11 @@ export class Seating {
       if (decision.kind !== "placed") return -1;
       if (room.slotsUntil(decision.row, untilMillis) > 0) return decision.row;
     }
-    const { rows, totals } = this.#evaluator.evaluate(pod, profile, candidatesOf(room, untilMillis));
+    const { rows, totals } = this.#evaluator.evaluate(
+      pod,
+      profile,
+      candidatesOf(room, untilMillis),
+    );
     let best = -1;
     for (const row of rows) {
       const lead = best < 0 ? 1 : totals[row] - totals[best] || ranks[best] - ranks[row];
@@ -211,7 +215,9 @@ export class Seating {
     this.timelines.slotsUntil(demand, row, untilMillis, free);
     const { gpus } = this.table;
     return [...free.keys()]
-      .filter((it) => free[it] >= demand.gpu!.milli && gpus.takes(row * gpus.width + it, demand.gpu!))
+      .filter((it) =>
+        free[it] >= demand.gpu!.milli && gpus.takes(row * gpus.width + it, demand.gpu!)
+      )
       .sort((a, b) => free[a] - free[b]);
   }
 

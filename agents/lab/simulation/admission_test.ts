@@ -73,9 +73,9 @@ Deno.test("a gang starts only when all its pods fit", async () => {
   assert.deepEqual([result.waitingSeconds.mean, result.waitingSeconds.most], [2 * 90 / 3, 90]);
 });
 
-Deno.test("with every policy, evicting one pod of a spot gang restarts all of them", async () => {
+Deno.test("with every policy that only scores, evicting one pod of a spot gang restarts all of them", async () => {
   const trace = await gfs(["spot,1,A10,1,2,2,0,7200,Spot", "urgent,2,A10,1,1,1,3600,600,HP"]);
-  for (const { name } of POLICIES) {
+  for (const { name } of POLICIES.filter(({ queue }) => queue === undefined)) {
     const { preemptions, spot, completionSeconds } = runWith(trace, name);
     assert.deepEqual(
       [preemptions, completionSeconds.most, spot],

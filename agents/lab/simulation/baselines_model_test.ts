@@ -263,7 +263,9 @@ function easy(world: World): void {
   const left = (job: ModelJob) => Math.max(0, job.estimate - job.ran);
   const freeAfter = (seconds: number) =>
     total - sum(world.running.filter((job) => left(job) > seconds), widthOf);
-  const shadow = Math.min(...world.running.map(left).filter((it) => freeAfter(it) >= widthOf(head)));
+  const shadow = Math.min(
+    ...world.running.map(left).filter((it) => freeAfter(it) >= widthOf(head)),
+  );
   let extra = freeAfter(shadow) - widthOf(head);
   for (const job of others) {
     if (job.estimate <= shadow) world.start(job);
@@ -281,7 +283,10 @@ Deno.test("conservative-backfill equals the published algorithm on a pool", () =
     const plan = (job: ModelJob) => {
       const others = world.jobs.filter((it) => it !== job && it.planned !== undefined);
       const usedAt = (time: number) =>
-        sum(others.filter((it) => it.planned! <= time && time < it.planned! + it.estimate), widthOf);
+        sum(
+          others.filter((it) => it.planned! <= time && time < it.planned! + it.estimate),
+          widthOf,
+        );
       const fitsFrom = (from: number) =>
         [from, ...others.map((it) => it.planned!)]
           .filter((time) => from <= time && time < from + job.estimate)
@@ -304,7 +309,12 @@ Deno.test("with a policy that only scores, pods are retried in the order of arri
       for (const job of world.pending) world.start(job);
     });
     const workload = { nodes, pods: inputs.flatMap(podsOf) };
-    const { placements, waitingSeconds, problem } = run({ workload, policy, seed, typicalPods: [] });
+    const { placements, waitingSeconds, problem } = run({
+      workload,
+      policy,
+      seed,
+      typicalPods: [],
+    });
     const starts = inputs.map(({ name }) => expected[name][0].split(" "));
     const waited = sum([...inputs.entries()], ([at, it]) => (+starts[at][0] - it.at) * it.pods);
     assert.deepEqual(

@@ -338,7 +338,8 @@ class Run implements RunState {
     const isComplete = !this.#isAborted && this.#problem === "";
     const overlooked = isComplete ? this.#findOverlooked() : "";
     // Only a queue policy knows whether it would ever start a job that fits.
-    const warning = policy.queue && overlooked && `policy ${policy.name}: at the end, ${overlooked}`;
+    const warning = policy.queue && overlooked &&
+      `policy ${policy.name}: at the end, ${overlooked}`;
     const lost = isComplete &&
       this.#times.problem(this.#pendingCount, this.scheduler.table.placedCount);
     const result = {

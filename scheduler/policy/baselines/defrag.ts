@@ -9,7 +9,8 @@ import type { Cluster, Job, Node, QueuePolicy } from "../queue_policy.ts";
 function makeRoom(cluster: Cluster, job: Job): void {
   const { capacity } = cluster;
   const usage = cluster.usage();
-  const isShort = ([name, amount]: [string, number]) => amount > capacity[name] - (usage[name] ?? 0);
+  const isShort = ([name, amount]: [string, number]) =>
+    amount > capacity[name] - (usage[name] ?? 0);
   if (Object.entries(job.requests).some(isShort)) return;
   const resource = job.requests.gpuMilli > 0 ? "gpuMilli" : "cpuMilli";
   const used = (node: Node) => node.capacity[resource] - node.free[resource];
