@@ -295,23 +295,25 @@ function randomTrace(random: SeededRandom, gpus: readonly number[]) {
   return { nodes, jobs };
 }
 
-Deno.test("with exact estimates, a reserved job starts no later than it was first promised", () => {
+Deno.test("with exact estimates, a reserved job starts no later than its first reservation", () => {
   for (let seed = 1; seed <= 60; seed++) {
     const { nodes, jobs } = randomTrace(new SeededRandom(seed), [0, 1, 1, 2]);
     for (const name of ["easy-backfill", "conservative-backfill"]) {
-      const promised = new Map<string, number>();
+      const reserved = new Map<string, number>();
       const inner = baseline(name);
       const schedule = (cluster: Cluster) => {
-        inner.schedule!(cluster);
-        for (const job of cluster.pending()) {
-          if (!promised.has(job.name)) {
-            promised.set(job.name, cluster.reserve(job)!.startMillis / 1000);
+        const reserve = Object.getPrototypeOf(cluster).reserve.bind(cluster);
+        cluster.reserve = (job) => {
+          const reservation = reserve(job);
+          if (reservation && !reserved.has(job.name)) {
+            reserved.set(job.name, reservation.startMillis / 1000);
           }
-          if (name === "easy-backfill") break;
-        }
+          return reservation;
+        };
+        inner.schedule!(cluster);
       };
       const { starts } = record({ schedule }, nodes, jobs);
-      for (const [job, seconds] of promised) {
+      for (const [job, seconds] of reserved) {
         assert(starts[job] <= seconds, `${name}, seed ${seed}: ${job} ${starts[job]} > ${seconds}`);
       }
     }
