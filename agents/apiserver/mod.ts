@@ -48,7 +48,7 @@ import { joinKubelets, RemoteKubelets } from "./kubelets/remote_kubelets.ts";
 import { listen, type Listener } from "./serving/listen.ts";
 import { createMetrics } from "./metrics.ts";
 import { CallPipeline, openRecords, type Records } from "./pipeline/call_pipeline.ts";
-import { createPipeline, type Handler } from "./pipeline/pipeline.ts";
+import { createPipeline, type Handler, type Pipeline } from "./pipeline/pipeline.ts";
 import { withSessions } from "./pipeline/sessions.ts";
 import { createPort } from "./in_process.ts";
 import { rowOfPrefix } from "./registry.ts";
@@ -101,6 +101,8 @@ export interface ApiServerPorts {
   readonly capacity?: Capacity;
   /** Absent = only the calling thread is used. */
   readonly threads?: Omit<ThreadLimits, "syncsInBackground"> & { readonly busy?: Busy };
+  /** Wraps the handler of the listener's requests once, e.g. to measure them. */
+  readonly intercept?: (handle: Handler) => Handler;
 }
 
 export interface ApiServer {
@@ -183,7 +185,7 @@ export async function createApiServer(
     createSignInCode: () => signIn.createCode(ADMINISTRATOR),
     renewPki: async () => await renewal?.look(),
     async listen() {
-      const listening = await listen({ ...listenerOptions(config, ports, pki), pipeline });
+      const listening = await listen(listenerOptions(config, ports, { ...pki, pipeline }));
       listener = listening;
       const use = (next: Pki) => showPki(pki = next, listening, deps);
       renewal = followPki(pkiOptions, pki, { clock, log, use });
@@ -228,14 +230,16 @@ async function introduce(
   };
 }
 
-/** The address of the listener, and its certificates. */
+/** The address of the listener, its certificates, and the handler of its requests. */
 function listenerOptions(
   { bindAddress, port }: ApiServerConfig,
-  { clock, log, threads }: ApiServerPorts,
-  { ca, server }: Pki,
+  { clock, intercept, log, threads }: ApiServerPorts,
+  { ca, pipeline: steps, server }: Pki & { readonly pipeline: Pipeline },
 ) {
   const socketThreads = threads?.socketThreads;
-  return { bindAddress, port, server, clientCa: ca.certificate, clock, log, socketThreads };
+  const pipeline = intercept === undefined ? steps : { ...steps, handle: intercept(steps.handle) };
+  const clientCa = ca.certificate;
+  return { bindAddress, port, server, clientCa, pipeline, clock, log, socketThreads };
 }
 
 /** Closes the connections to authentication, authorization and admission webhooks. */

@@ -3,14 +3,14 @@
  * the API rejects a request or pods are not scheduled within five minutes.
  * Source: executor.go of kube-scheduler's scheduler_perf (v1.36).
  */
-import type { KubeObject } from "../../agents/api/meta.ts";
-import type { Resource } from "../../agents/api/resource.ts";
-import { findResource, namespaces, nodes, pods, resources } from "../../agents/api/resources.ts";
-import { ApiError } from "../../agents/api/status.ts";
-import type { Client } from "../../agents/client/client.ts";
-import { systemClock } from "../../agents/machine/clock.ts";
-import type { InformerSet } from "../../agents/client/informer_set.ts";
-import { type HollowNodes, runHollowNodes } from "../../agents/kubelet/hollow/run.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Resource } from "../../../api/resource.ts";
+import { findResource, namespaces, nodes, pods, resources } from "../../../api/resources.ts";
+import { ApiError } from "../../../api/status.ts";
+import type { Client } from "../../../client/client.ts";
+import { systemClock } from "../../../machine/clock.ts";
+import type { InformerSet } from "../../../client/informer_set.ts";
+import { type HollowNodes, runHollowNodes } from "../../../kubelet/hollow/run.ts";
 import type { DataItem } from "../result.ts";
 import { type Meters, readingItems } from "./meters.ts";
 import { Progress } from "./progress.ts";

@@ -4,9 +4,9 @@
  * Source: test/integration/scheduler_perf/operations.go of Kubernetes v1.36.
  */
 import { dirname, join } from "node:path";
-import { parseYaml } from "../../agents/api/text/yaml.ts";
-import { parseDuration } from "../../agents/api/time.ts";
-import { readTextFile } from "../../agents/machine/text_file.ts";
+import { parseYaml } from "../../../api/text/yaml.ts";
+import { parseDuration } from "../../../api/time.ts";
+import { readTextFile } from "../../../machine/text_file.ts";
 import type { Count, CreatePods, Operation, Template, TestCase } from "./workload.ts";
 
 const NANOS_PER_MILLI = 1e6;

@@ -1,6 +1,6 @@
 /** The number of scheduled pods by namespace, from the scheduler's own informer. */
-import type { KubeObject } from "../../agents/api/meta.ts";
-import type { Change, Informer } from "../../agents/client/informer.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Change, Informer } from "../../../client/informer.ts";
 
 type Stage = "waiting" | "attempted" | "scheduled";
 

@@ -2,7 +2,7 @@
  * A scheduling workload: nodes and pods to create, in order, and the phases to measure.
  * Source: opcodes and names of kube-scheduler's scheduler_perf (v1.36).
  */
-import type { KubeObject } from "../../agents/api/meta.ts";
+import type { KubeObject } from "../../../api/meta.ts";
 
 /** An object as it is sent, without the parts that the harness fills in. */
 export type Template = Pick<KubeObject, "apiVersion" | "kind"> & Record<string, unknown> & {

@@ -1,0 +1,122 @@
+/**
+ * The cluster of a run: an API server on a durable store in this thread, or a given cluster. Nodes
+ * are objects only, as in upstream's scheduler_perf, unless the workload's pods have to run.
+ */
+import { join, resolve } from "node:path";
+import { programUser } from "../../api/component_users.ts";
+import { nodes } from "../../api/resources.ts";
+import {
+  type ApiServer,
+  type ApiServerPorts,
+  createApiServer,
+  DEFAULT_CONFIG,
+  issueClient,
+  randomFrom,
+  writeKubeconfig,
+} from "../../apiserver/mod.ts";
+import type { Client } from "../../client/client.ts";
+import { createHttpsClient } from "../../client/https.ts";
+import { createInProcessClient } from "../../client/in_process.ts";
+import { loadKubeconfig } from "../../client/kubeconfig.ts";
+import type { Clock } from "../../machine/clock.ts";
+import { stderrLog } from "../../machine/log.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { openStore } from "../../../store/mod.ts";
+
+export interface Cluster extends AsyncDisposable {
+  /** An administrator's client for a component of the run, such as `kubelet`. */
+  clientOf(component: string): Client;
+  /** @returns the path of an administrator's kubeconfig for one program */
+  kubeconfigOf(program: string): Promise<string>;
+  /** null for a given cluster. */
+  readonly own: { readonly api: ApiServer; readonly url: string } | null;
+}
+
+export type ServerOptions = Pick<ApiServerPorts, "intercept" | "threads"> & {
+  readonly clock: Clock;
+};
+
+/** No controller creates accounts or untaints nodes; templates have priorities without classes. */
+export const DISABLED_ADMISSION = ["ServiceAccount", "TaintNodesByCondition", "Priority"];
+/** A whole workload might wait for the one reader of a watch. */
+const WATCH_QUEUE = 1_000_000;
+const MASTERS = ["system:masters"];
+
+const absent = () => Promise.reject(new Error("the nodes of a benchmark have no kubelets"));
+const NO_KUBELETS = { logs: absent, exec: absent, attach: absent, portForward: absent };
+
+/** Starts an API server that does not listen yet. @param directory receives its data */
+export async function startServer(
+  directory: string,
+  options: ServerOptions,
+): Promise<AsyncDisposable & { readonly api: ApiServer }> {
+  await using stack = new AsyncDisposableStack();
+  const store = await openStore({ dataDirectory: join(directory, "store") });
+  stack.defer(() => store.close());
+  const api = await createApiServer({
+    ...DEFAULT_CONFIG,
+    port: 0,
+    pkiDirectory: join(directory, "pki"),
+    watchQueue: WATCH_QUEUE,
+    disabledAdmission: DISABLED_ADMISSION,
+  }, {
+    ...options,
+    store,
+    log: stderrLog("warn"),
+    random: randomFrom((bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>)),
+    kubelets: NO_KUBELETS,
+  });
+  stack.defer(() => api.close());
+  const parts = stack.move();
+  return { api, [Symbol.asyncDispose]: () => parts.disposeAsync() };
+}
+
+/** @param directory private; receives the data and the kubeconfigs */
+export async function startCluster(directory: string, options: ServerOptions): Promise<Cluster> {
+  await using stack = new AsyncDisposableStack();
+  const { api } = stack.use(await startServer(directory, options));
+  const url = `https://127.0.0.1:${await api.listen()}`;
+  const parts = stack.move();
+  return {
+    own: { api, url },
+    clientOf: (name) => createInProcessClient({ port: api.port, user: programUser(name, MASTERS) }),
+    async kubeconfigOf(program) {
+      const subject = { commonName: `benchmark:${program}`, organizations: MASTERS };
+      const client = await issueClient(api.pki.ca, subject, options.clock.nowMillis());
+      const path = join(directory, `${program}.kubeconfig`);
+      await writeKubeconfig(path, { server: url, ca: api.pki.ca.certificate, client });
+      return path;
+    },
+    [Symbol.asyncDispose]: () => parts.disposeAsync(),
+  };
+}
+
+/**
+ * Connects to a cluster without nodes: in any other, the scheduler could move real pods to the
+ * workload's nodes, and the workload's pods to real nodes.
+ * Errors: rejects with StartupError.
+ */
+export async function joinCluster(path: string): Promise<Cluster> {
+  const connection = await loadKubeconfig({ path });
+  if (connection.kind !== "ok") throw new StartupError(`--kubeconfig: ${connection.message}`);
+  const { server } = connection.options;
+  using stack = new DisposableStack();
+  const client = createHttpsClient({ ...connection.options, userAgent: "balsa-benchmark" });
+  stack.defer(() => client.close());
+  const { items } = await client.list(nodes, { limit: 1 }).catch(({ message }: Error) => {
+    throw new StartupError(`--kubeconfig: can't list the nodes of ${server}: ${message}`);
+  });
+  if (items.length > 0) {
+    throw new StartupError(
+      `--kubeconfig: ${server} has the node ${items[0].metadata.name}; ` +
+        "a benchmark needs a cluster without nodes, such as a new kube-apiserver",
+    );
+  }
+  const parts = stack.move();
+  return {
+    own: null,
+    clientOf: () => client,
+    kubeconfigOf: () => Promise.resolve(resolve(path)),
+    [Symbol.asyncDispose]: () => Promise.resolve(parts.dispose()),
+  };
+}

@@ -1,0 +1,33 @@
+/** The input of one run: one scheduler on one workload, in a cluster of its own. Plain data. */
+import type { Profile } from "./profiles/profile.ts";
+import type { Selected } from "./workloads/workload.ts";
+
+/** A scheduler, with the programs and files of this machine that its profile names. */
+export interface SchedulerSetup {
+  /** Name in the report. */
+  readonly label: string;
+  readonly profile: Profile;
+  /** The command of each program of the profile, by its name, without the profile's arguments. */
+  readonly commands: Readonly<Record<string, readonly string[]>>;
+  /** Files and directories of manifests that are applied before the programs start. */
+  readonly manifests: readonly string[];
+  /** Requests per second that the profile grants to each program; null = their own defaults. */
+  readonly qps: number | null;
+}
+
+export type ClusterChoice =
+  | { readonly kind: "own" }
+  /** @param pids of its control plane, if that runs on this machine */
+  | { readonly kind: "given"; readonly kubeconfig: string; readonly pids: readonly number[] };
+
+export interface RunPlan {
+  readonly scheduler: SchedulerSetup;
+  readonly workload: Selected;
+  readonly cluster: ClusterChoice;
+  /** Selects the `Pace`. */
+  readonly time: "real" | "virtual";
+  /** Time without progress after which the run ends, although pods are waiting. */
+  readonly timeoutMillis: number;
+  /** Existing directory for the programs' logs, which outlive the run. */
+  readonly logDirectory: string;
+}
