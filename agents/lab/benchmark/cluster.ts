@@ -4,7 +4,8 @@
  */
 import { join, resolve } from "node:path";
 import { programUser } from "../../api/component_users.ts";
-import { nodes } from "../../api/resources.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { nodes, pods } from "../../api/resources.ts";
 import {
   type ApiServer,
   type ApiServerPorts,
@@ -112,6 +113,7 @@ export async function joinCluster(path: string): Promise<Cluster> {
         "a benchmark needs a cluster without nodes, such as a new kube-apiserver",
     );
   }
+  await checkAdmission(client, server);
   const parts = stack.move();
   return {
     own: null,
@@ -119,4 +121,20 @@ export async function joinCluster(path: string): Promise<Cluster> {
     kubeconfigOf: () => Promise.resolve(resolve(path)),
     [Symbol.asyncDispose]: () => Promise.resolve(parts.dispose()),
   };
+}
+
+/** Errors: rejects with StartupError if the server's admission needs controllers. */
+async function checkAdmission(client: Client, server: string): Promise<void> {
+  const metadata = { name: "benchmark-check" };
+  const spec = { priority: 1, containers: [{ name: "main", image: "pause" }] };
+  const pod = { apiVersion: "v1", kind: "Pod", metadata: { ...metadata, namespace: "default" }, spec };
+  const node: KubeObject = { apiVersion: "v1", kind: "Node", metadata };
+  const problem = await client.create(pods, pod, { dryRun: true })
+    .then(() => client.create(nodes, node, { dryRun: true }))
+    .then(({ spec }) => spec?.taints?.length ? "it taints new nodes" : null, (it) => it.message);
+  if (problem === null) return;
+  throw new StartupError(
+    `--kubeconfig: ${server} can't run workloads: ${problem}; ` +
+      `start it with --disable-admission-plugins=${DISABLED_ADMISSION.join(",")}`,
+  );
 }

@@ -1,42 +1,42 @@
 /** The output of one run. Plain data; times count from the start of the measured phase. */
 
-/** A measured pod. */
+/** A measured pod that was bound. */
 export interface PodTimes {
   /** Creation of the pod, or of its Job: a queue such as Kueue holds back Jobs, not pods. */
   readonly createdMicros: number;
-  /** null = it was not bound. */
-  readonly boundMicros: number | null;
+  readonly boundMicros: number;
 }
 
 /** Requests of one kind that the scheduler's programs sent. */
 export interface RequestCount {
-  /** `POST pods/binding` */
+  /** `create pods/binding` */
   readonly kind: string;
   readonly count: number;
   /** Responses with status 409. */
   readonly conflicts: number;
   /** Responses with other errors, except for 404. */
   readonly failures: number;
-  /** Sum of the times from the request's head to its response. */
+  /** Sum of the real times from the start of a request's handling to its response. */
   readonly serverMicros: number;
 }
 
 export interface Requests {
   readonly kinds: readonly RequestCount[];
-  /** Requests per second at which a program seems to be limited; null = none is. */
-  readonly limitPerSecond: number | null;
+  /** A rate at which a program sent evenly spaced requests for most of the phase; null = none. */
+  readonly steadyPerSecond: number | null;
 }
 
 /** CPU time in the measured phase, and memory; null = unknown on this system or for this cluster. */
 export interface Usage {
   readonly schedulerCpuSeconds: number | null;
   readonly schedulerPeakBytes: number | null;
-  /** API server, store, controllers, simulated nodes, load and meters. */
+  /** API server, store, Job controller, simulated nodes, load and meters. */
   readonly controlPlaneCpuSeconds: number | null;
-  /** Time in which the API server's thread was running. */
+  /** Of the API server's thread. */
   readonly serverBusySeconds: number | null;
   /** Of all other processes of the machine. */
   readonly otherCpuSeconds: number | null;
+  readonly cores: number;
 }
 
 /** Bindings that broke one rule. */
@@ -48,7 +48,7 @@ export interface Violation {
   readonly example: string;
 }
 
-/** Means over the measured phase if pods end, otherwise the state at its end. */
+/** Means over the measured phase for a trace with times, otherwise the state at its end. */
 export interface Placement {
   readonly usedNodes: number;
   readonly cpuPercent: number;
@@ -63,13 +63,13 @@ export interface Placement {
 
 export interface Measurements {
   readonly nodes: number;
-  /** From the start of the run until the API server responded and all nodes existed. */
+  /** From the start of the run's thread until the API server responded and the nodes existed. */
   readonly readyMillis: number;
-  /** Length of the measured phase, in the time of the `Pace`. */
-  readonly elapsedMicros: number;
-  /** The same in real time. */
+  /** Real length of the measured phase. */
   readonly wallMicros: number;
+  /** Sorted by binding. */
   readonly pods: readonly PodTimes[];
+  readonly unboundPods: number;
   /** null for a given cluster. */
   readonly requests: Requests | null;
   readonly usage: Usage;
@@ -78,3 +78,7 @@ export interface Measurements {
   /** Facts that limit the result, such as an end with waiting pods. */
   readonly notes: readonly string[];
 }
+
+export type RunOutcome =
+  | { readonly kind: "measured"; readonly measurements: Measurements }
+  | { readonly kind: "failed"; readonly reason: string };

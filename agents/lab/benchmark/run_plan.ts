@@ -1,4 +1,5 @@
 /** The input of one run: one scheduler on one workload, in a cluster of its own. Plain data. */
+import type { KubeObject } from "../../api/meta.ts";
 import type { Profile } from "./profiles/profile.ts";
 import type { Selected } from "./workloads/workload.ts";
 
@@ -9,10 +10,10 @@ export interface SchedulerSetup {
   readonly profile: Profile;
   /** The command of each program of the profile, by its name, without the profile's arguments. */
   readonly commands: Readonly<Record<string, readonly string[]>>;
-  /** Files and directories of manifests that are applied before the programs start. */
-  readonly manifests: readonly string[];
-  /** Requests per second that the profile grants to each program; null = their own defaults. */
-  readonly qps: number | null;
+  /** Objects of `--install`, which are applied before the programs start. */
+  readonly manifests: readonly KubeObject[];
+  /** Requests per second that the profile grants to each program. */
+  readonly qps: number;
 }
 
 export type ClusterChoice =

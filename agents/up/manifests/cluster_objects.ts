@@ -1,11 +1,10 @@
 /** Applies, finds and deletes the objects that manifests name. */
-import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom_resource_definition.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { customResourceDefinitions, findKind } from "../../api/resources.ts";
-import { placeholderOf } from "../../api/row.ts";
+import { customResourceDefinitions } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
+import { findServedKind } from "../../client/find_resource.ts";
 import { HELM_API, HELM_CHART_DEFINITION } from "../helm/plan_release.ts";
 import type { ObjectReference } from "./plan_manifests.ts";
 
@@ -49,18 +48,9 @@ async function resourceOf(
   client: Client,
   { apiVersion, kind }: Pick<ObjectReference, "apiVersion" | "kind">,
 ): Promise<Resource> {
-  const [version, group = ""] = apiVersion.split("/").reverse();
-  const own = findKind(group, version, kind);
-  if (own !== undefined) return own;
-  const { items } = await client.list<CustomResourceDefinition>(customResourceDefinitions);
-  const found = items.find(({ spec }) =>
-    spec?.group === group && spec.names.kind === kind &&
-    spec.versions.some(({ name, served }) => name === version && served)
-  );
+  const found = await findServedKind(client, { apiVersion, kind });
   if (found === undefined) throw new Unusable(`the cluster has no kind ${kind} of ${apiVersion}`);
-  const { names, scope } = found.spec!;
-  const place = scope === "Cluster" ? "Cluster" : "Namespaced";
-  return placeholderOf({ group, version, kind, plural: names.plural, scope: place });
+  return found;
 }
 
 /** @returns null if it no longer exists, or was replaced by another client */

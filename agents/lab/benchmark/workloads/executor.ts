@@ -1,81 +1,103 @@
 /**
- * Runs one workload: its operations in order, with the selected measurements. Errors: rejects when
- * the API rejects a request or pods are not scheduled within five minutes.
+ * Runs one workload: its operations in order.
  * Source: executor.go of kube-scheduler's scheduler_perf (v1.36).
  */
 import type { KubeObject } from "../../../api/meta.ts";
-import type { Resource } from "../../../api/resource.ts";
-import { findResource, namespaces, nodes, pods, resources } from "../../../api/resources.ts";
-import { ApiError } from "../../../api/status.ts";
+import { pods } from "../../../api/resources.ts";
 import type { Client } from "../../../client/client.ts";
-import { systemClock } from "../../../machine/clock.ts";
 import type { InformerSet } from "../../../client/informer_set.ts";
 import { type HollowNodes, runHollowNodes } from "../../../kubelet/hollow/run.ts";
-import type { DataItem } from "../result.ts";
-import { type Meters, readingItems } from "./meters.ts";
-import { Progress } from "./progress.ts";
-import { ThroughputCollector } from "./throughput.ts";
+import { type Clock, sleep } from "../../../machine/clock.ts";
+import type { Addressing } from "../profiles/addressing.ts";
+import { nodeDefault } from "./cases/nodes.ts";
+import { inParallel, ObjectWriter } from "./object_writer.ts";
+import type { Progress } from "./progress.ts";
+import { createTraceNodes, namespacesOf, replayTrace } from "./replay.ts";
+import { jobOf } from "./job_objects.ts";
 import {
   type Churn,
+  type Count,
+  type CreateJobs,
   type CreateNodes,
   type CreatePods,
   type DeletePods,
   type Operation,
+  type Replay,
   resolveCount,
   type Selected,
   type Template,
 } from "./workload.ts";
-import { nodeDefault } from "./workloads/nodes.ts";
-import { EVENT_NODES } from "../hollow_nodes.ts";
 
-/** Creations under way at the same time. */
-const IN_FLIGHT = 256;
 const HOSTNAME = "kubernetes.io/hostname";
 /** As the default node; leases as long as their holders may leave them. */
 const HOLLOW_NODE = { cpu: "4", memory: "32Gi", pods: 110, leaseIntervalMillis: 39_000 } as const;
+/** Fixed, so that the results of all versions include the same Events. */
+export const EVENT_NODES = 10;
 
-/** A run's connection to the cluster. */
-export interface Reach {
+/** The pods of one operation, which it waits for. */
+export interface Phase {
+  readonly namespaces: readonly string[];
+  readonly pods: number;
+  readonly isMeasured: boolean;
+}
+
+export interface ExecutorDeps {
   /** Creates the workload's objects. */
   readonly client: Client;
-  /** The scheduler's, which the harness watches too, as upstream's does. */
   readonly informers: InformerSet;
+  readonly clock: Clock;
+  readonly progress: Progress;
+  readonly addressing: Addressing;
+  /** Called once, when the first nodes exist and before anything else is created. */
+  readonly onNodes?: () => Promise<void>;
+  /** Surrounds each phase. @param perform creates its pods, and waits until they are bound */
+  readonly observe: (phase: Phase, perform: () => Promise<void>) => Promise<void>;
 }
 
 export class Executor {
-  readonly #reach: Reach;
+  readonly #deps: ExecutorDeps;
   readonly #selected: Selected;
-  readonly #meters: Meters;
-  readonly #progress: Progress;
-  readonly #items: DataItem[] = [];
+  readonly #writer: ObjectWriter;
   /** Pods that no operation has waited for yet, by namespace. */
   readonly #pending = new Map<string, number>();
-  readonly #namespaces = new Set<string>();
   readonly #background: Promise<void>[] = [];
   readonly #fleets: HollowNodes[] = [];
   #isOver = false;
+  #hasAnnounced = false;
   #nodeCount = 0;
 
-  constructor(reach: Reach, selected: Selected, meters: Meters) {
-    this.#reach = reach;
+  constructor(deps: ExecutorDeps, selected: Selected) {
+    this.#deps = deps;
     this.#selected = selected;
-    this.#meters = meters;
-    this.#progress = new Progress(reach.informers.of(pods));
+    this.#writer = new ObjectWriter(deps.client, deps.addressing);
   }
 
-  async run(): Promise<readonly DataItem[]> {
+  /** Nodes that were created so far. */
+  get nodeCount(): number {
+    return this.#nodeCount;
+  }
+
+  /** Errors: rejects with ApiError, NotServed, and Stalled if pods are not scheduled. */
+  async run(): Promise<void> {
     try {
-      let index = 0;
-      for (const operation of this.#selected.testCase.operations) {
-        await this.#perform(operation, index++);
+      for (const [index, operation] of this.#selected.testCase.operations.entries()) {
+        const { opcode } = operation;
+        if (opcode !== "createNodes" && opcode !== "replay" && this.#nodeCount > 0) {
+          await this.#announceNodes();
+        }
+        await this.#perform(operation, index);
       }
     } finally {
       this.#isOver = true;
       await Promise.all(this.#background);
       await Promise.all(this.#fleets.map((fleet) => fleet.stop()));
-      this.#progress.close();
     }
-    return this.#items;
+  }
+
+  async #announceNodes(): Promise<void> {
+    if (this.#hasAnnounced) return;
+    this.#hasAnnounced = true;
+    await this.#deps.onNodes?.();
   }
 
   async #perform(operation: Operation, index: number): Promise<void> {
@@ -85,12 +107,16 @@ export class Executor {
       case "createNamespaces": {
         const count = this.#count(operation.count);
         for (let i = 0; i < count; i++) {
-          await this.#createNamespace(`${operation.prefix}-${i}`, operation.template);
+          await this.#writer.createNamespace(`${operation.prefix}-${i}`, operation.template);
         }
         return;
       }
       case "createPods":
         return this.#createPods(operation, operation.namespace ?? `namespace-${index}`);
+      case "createJobs":
+        return this.#createJobs(operation, `namespace-${index}`);
+      case "replay":
+        return this.#replay(operation);
       case "createPodSets": {
         const count = this.#count(operation.count);
         for (let i = 0; i < count; i++) {
@@ -99,15 +125,15 @@ export class Executor {
         return;
       }
       case "createAny":
-        if (operation.namespace) await this.#createNamespace(operation.namespace);
-        await this.#create(operation.template, { namespace: operation.namespace });
+        if (operation.namespace) await this.#writer.createNamespace(operation.namespace);
+        await this.#createAny(operation.template, operation.namespace);
         return;
       case "churn":
         return this.#churn(operation, `namespace-${index}`);
       case "barrier":
         return this.#barrier(operation.stageRequirement ?? "Scheduled", operation.namespaces);
       case "sleep":
-        return pause(operation.durationMillis);
+        return sleep(this.#deps.clock, operation.durationMillis);
       case "deletePods":
         return this.#deletePods(operation);
     }
@@ -129,11 +155,11 @@ export class Executor {
         [HOSTNAME]: name,
         ...(label === undefined ? {} : { [label.key]: label.values[i % label.values.length] }),
       };
-      await this.#create(template, { name, labels });
+      await this.#writer.create(template, { name, labels });
       if (attachable === undefined) return;
       const { driver: driverName, count } = attachable;
       const driver = { name: driverName, nodeID: name, allocatable: { count } };
-      await this.#create(
+      await this.#writer.create(
         {
           apiVersion: "storage.k8s.io/v1",
           kind: "CSINode",
@@ -146,68 +172,91 @@ export class Executor {
   }
 
   async #startHollowNodes(count: number): Promise<void> {
-    const { client } = this.#reach;
+    const { client, clock } = this.#deps;
     const config = { ...HOLLOW_NODE, nodes: count, eventNodes: EVENT_NODES };
-    const fleet = runHollowNodes({ client, clock: systemClock, config });
+    const fleet = runHollowNodes({ client, clock, config });
     this.#fleets.push(fleet);
     await fleet.ready;
   }
 
   async #createPods(operation: CreatePods, namespace: string): Promise<void> {
-    await this.#createNamespace(namespace);
-    const template = operation.template ?? this.#selected.testCase.podTemplate;
-    if (template === undefined) throw new Error("neither operation nor case has a pod template");
+    const { addressing, observe, progress } = this.#deps;
+    await this.#writer.createNamespace(namespace);
+    const given = operation.template ?? this.#selected.testCase.podTemplate;
+    if (given === undefined) throw new Error("neither operation nor case has a pod template");
     const count = this.#count(operation.count);
-    const before = this.#progress.present.get(namespace) ?? 0;
-    const { reported } = this.#meters;
-    const collector = operation.collectMetrics ? this.#startCollecting(namespace) : undefined;
-    const { volume } = operation;
-    const gangSize = operation.gangSize === undefined ? 0 : this.#count(operation.gangSize);
-    for (let i = 0; gangSize > 0 && i * gangSize < count; i++) {
-      await this.#createGang(namespace, i, Math.min(gangSize, count - i * gangSize));
-    }
-    await inParallel(count, async (i) => {
-      const group = gangSize > 0 ? gangName(Math.floor(i / gangSize)) : undefined;
-      // As upstream makes them: each pod right after its own volume and claim.
-      if (volume !== undefined) await this.#createVolume(volume, namespace, i);
-      await this.#createPod(template, namespace, { claim: volume && `pvc-${i}`, group });
-    });
+    const wanted = (progress.present.get(namespace) ?? 0) + count;
+    const { collectMetrics: isMeasured = false, volume } = operation;
+    const size = operation.gangSize === undefined ? 0 : this.#count(operation.gangSize);
+    const create = async () => {
+      const templates = size === 0 ? [addressing.pod(given, namespace)] : [];
+      for (let i = 0; size > 0 && i * size < count; i++) {
+        const gang = { name: `gang-${i}`, size: Math.min(size, count - i * size) };
+        templates.push(await this.#writer.createGang(given, namespace, gang));
+      }
+      await this.#paced(count, isMeasured, async (i) => {
+        const template = templates[size === 0 ? 0 : Math.floor(i / size)];
+        // As upstream makes them: each pod right after its own volume and claim.
+        if (volume !== undefined) await this.#createVolume(volume, namespace, i);
+        await this.#writer.create(volume ? withClaim(template, `pvc-${i}`) : template, { namespace });
+      });
+    };
     if (operation.skipWaitToCompletion) {
-      this.#pending.set(namespace, before + count);
+      await create();
+      this.#pending.set(namespace, wanted);
       return;
     }
-    await this.#progress.whenScheduled(namespace, before + count);
-    // The watch delivers the last bindings shortly before the scheduler receives its responses.
-    await this.#meters.whenReported(reported + count);
-    if (collector === undefined) return;
-    await pause(0);
-    this.#stopCollecting(collector, namespace);
+    await observe({ namespaces: [namespace], pods: count, isMeasured }, async () => {
+      await create();
+      await progress.whenScheduled(namespace, wanted);
+    });
   }
 
-  async #createPod(
-    template: Template,
-    namespace: string,
-    { claim, group }: { readonly claim?: string; readonly group?: string },
-  ): Promise<void> {
-    if (claim === undefined && group === undefined) {
-      await this.#create(template, { namespace });
-      return;
-    }
-    const spec: Record<string, unknown> = { ...template.spec as object };
-    if (claim !== undefined) {
-      spec.volumes = [{ name: "vol", persistentVolumeClaim: { claimName: claim } }];
-    }
-    if (group !== undefined) spec.schedulingGroup = { podGroupName: group };
-    await this.#create({ ...template, spec }, { namespace });
+  async #createJobs(operation: CreateJobs, namespace: string): Promise<void> {
+    const { addressing, observe, progress } = this.#deps;
+    await this.#writer.createNamespace(namespace);
+    const count = this.#count(operation.count);
+    const size = this.#count(operation.podsPerJob);
+    const runMillis = 1000 * this.#count(operation.runSeconds);
+    const single = addressing.pod(operation.template, namespace);
+    await observe({ namespaces: [namespace], pods: count * size, isMeasured: true }, async () => {
+      await this.#paced(count, true, async (i) => {
+        const name = `job-${i}`;
+        const pod = operation.isGang
+          ? await this.#writer.createGang(operation.template, namespace, { name, size })
+          : single;
+        const job = addressing.job(jobOf(pod, size, runMillis), namespace);
+        await this.#writer.create(job, { namespace, name });
+      });
+      await progress.whenBound([namespace], count * size);
+    });
   }
 
-  async #createGang(namespace: string, index: number, minCount: number): Promise<void> {
-    await this.#create({
-      apiVersion: "scheduling.k8s.io/v1beta1",
-      kind: "PodGroup",
-      metadata: {},
-      spec: { schedulingPolicy: { gang: { minCount } } },
-    }, { namespace, name: gangName(index) });
+  async #replay(operation: Replay): Promise<void> {
+    const { observe, progress } = this.#deps;
+    const { trace } = operation;
+    this.#nodeCount += trace.nodes.length;
+    await createTraceNodes(trace, this.#writer, this.#deps.clock);
+    await this.#announceNodes();
+    const namespaces = namespacesOf(trace);
+    for (const name of namespaces) await this.#writer.createNamespace(name);
+    await observe({ namespaces, pods: trace.pods.length, isMeasured: true }, async () => {
+      await replayTrace(operation, { ...this.#deps, writer: this.#writer });
+      await progress.whenBound(namespaces, trace.pods.length);
+    });
+  }
+
+  /** Calls `work` for each index, at the workload's rate if it is measured. */
+  #paced(count: number, isMeasured: boolean, work: (i: number) => Promise<void>): Promise<void> {
+    const { perSecond } = this.#selected;
+    if (!isMeasured || perSecond === undefined) return inParallel(count, work);
+    const { clock } = this.#deps;
+    const startMillis = clock.nowMillis();
+    return inParallel(count, async (i) => {
+      const leftMillis = startMillis + i * 1000 / perSecond - clock.nowMillis();
+      if (leftMillis > 0) await sleep(clock, leftMillis);
+      await work(i);
+    });
   }
 
   /** A claim and a volume that are bound to each other already. */
@@ -228,49 +277,33 @@ export class Executor {
     const csi = spec.csi && { csi: { ...spec.csi, volumeHandle: name } };
     const bound = { status: { phase: "Bound" } };
     const claimSpec = { ...claim.spec as object, volumeName: name };
-    await this.#create(
+    await this.#writer.create(
       { ...claim, spec: claimSpec, ...bound },
       { namespace, name: claimName },
       true,
     );
-    await this.#create(
+    await this.#writer.create(
       { ...volume, spec: { ...spec, ...csi, claimRef }, ...bound },
       { name },
       true,
     );
   }
 
-  #startCollecting(namespace: string): ThroughputCollector {
-    const collector = new ThroughputCollector(performance.now());
-    this.#progress.onBound = (where, count) => {
-      if (where === namespace) collector.add(count, performance.now());
-    };
-    this.#meters.start();
-    return collector;
-  }
-
-  #stopCollecting(collector: ThroughputCollector, namespace: string): void {
-    this.#progress.onBound = () => {};
-    const name = `${this.#selected.name}/${namespace}`;
-    const reading = this.#meters.stop();
-    this.#items.push(collector.toItem(name), ...readingItems(name, reading, this.#nodeCount));
-  }
-
   async #churn(operation: Churn, namespace: string): Promise<void> {
-    await this.#createNamespace(namespace);
+    await this.#writer.createNamespace(namespace);
     const { mode, number = 0, templates, intervalMillis } = operation;
     const alive: KubeObject[][] = templates.map(() => []);
     const turn = async (template: Template, at: number) => {
       const old = alive[at];
       if (mode === "recreate" && old.length === number) {
-        for (const object of old.splice(0)) await this.#delete(object);
+        for (const object of old.splice(0)) await this.#writer.delete(object);
       } else if (number === 0 || old.length < number) {
-        old.push(await this.#create(template, { namespace }));
+        old.push(await this.#createAny(template, namespace));
       }
     };
     this.#background.push((async () => {
       for (;;) {
-        await pause(intervalMillis);
+        await sleep(this.#deps.clock, intervalMillis);
         if (this.#isOver) return;
         for (let i = 0; i < templates.length; i++) await turn(templates[i], i);
       }
@@ -280,9 +313,9 @@ export class Executor {
   async #barrier(stage: "Scheduled" | "Attempted", names?: readonly string[]): Promise<void> {
     for (const [namespace, count] of [...this.#pending]) {
       if (names !== undefined && !names.includes(namespace)) continue;
-      if (stage === "Attempted") await this.#progress.whenAttempted(namespace, count);
+      if (stage === "Attempted") await this.#deps.progress.whenAttempted(namespace, count);
       else {
-        await this.#progress.whenScheduled(namespace, count);
+        await this.#deps.progress.whenScheduled(namespace, count);
         this.#pending.delete(namespace);
       }
     }
@@ -290,106 +323,34 @@ export class Executor {
 
   async #deletePods(operation: DeletePods): Promise<void> {
     const { namespace, deletePodsPerSecond: rate = 0 } = operation;
-    const doomed = this.#reach.informers.of(pods).lister.list(namespace);
+    const doomed = this.#deps.informers.of(pods).lister.list(namespace);
     if (rate === 0) {
-      await this.#reach.client.deleteCollection(pods, { namespace });
+      await this.#deps.client.deleteCollection(pods, { namespace });
       return;
     }
     const deleting = (async () => {
       for (const pod of doomed) {
-        await pause(1000 / rate);
+        await sleep(this.#deps.clock, 1000 / rate);
         if (this.#isOver) return;
-        await this.#delete(pod);
+        await this.#writer.delete(pod);
       }
     })();
     if (operation.skipWaitToCompletion) this.#background.push(deleting);
     else await deleting;
   }
 
-  async #createNamespace(name: string, template?: Template): Promise<void> {
-    if (this.#namespaces.has(name)) return;
-    this.#namespaces.add(name);
-    const base = template ?? { apiVersion: "v1", kind: "Namespace", metadata: {} };
-    await this.#reach.client.create(namespaces, {
-      ...base,
-      metadata: { ...base.metadata, name },
-    } as KubeObject);
+  #createAny(template: Template, namespace?: string): Promise<KubeObject> {
+    const { addressing } = this.#deps;
+    const object = template.kind === "Pod" ? addressing.pod(template, namespace ?? "") : template;
+    return this.#writer.create(object, { namespace });
   }
 
-  /** @param setsStatus writes the status too, which a create ignores for some kinds. */
-  async #create(
-    template: Template,
-    { name, namespace, labels }: {
-      readonly name?: string;
-      readonly namespace?: string;
-      readonly labels?: Readonly<Record<string, string>>;
-    },
-    setsStatus = false,
-  ): Promise<KubeObject> {
-    const resource = resourceOf(template);
-    const metadata: Record<string, unknown> = { ...template.metadata };
-    if (name !== undefined) metadata.name = name;
-    if (labels !== undefined) metadata.labels = labels;
-    if (resource.namespaced) metadata.namespace = namespace;
-    const object: KubeObject = { ...template, metadata };
-    const created = await this.#reach.client.create(resource, object);
-    if (!setsStatus) return created;
-    return this.#reach.client.update(resource, { ...created, status: object.status }, {
-      subresource: "status",
-    });
-  }
-
-  async #delete(object: KubeObject): Promise<void> {
-    const { namespace, name } = object.metadata;
-    try {
-      await this.#reach.client.delete(resourceOf(object), { namespace, name: name! });
-    } catch (error) {
-      if (!(error instanceof ApiError) || error.code !== 404) throw error;
-    }
-  }
-
-  #count(count: CreatePods["count"]): number {
+  #count(count: Count): number {
     return resolveCount(count, this.#selected.workload.params);
   }
 }
 
-function gangName(index: number): string {
-  return `gang-${index}`;
-}
-
-/** Resources found so far, by version and kind. */
-const found = new Map<string, Resource>();
-
-/** Errors: throws when the API server serves no such kind. */
-function resourceOf({ apiVersion = "", kind = "" }: KubeObject | Template): Resource {
-  const key = `${apiVersion}/${kind}`;
-  let resource = found.get(key);
-  if (resource === undefined) found.set(key, resource = findByKind(apiVersion, kind));
-  return resource;
-}
-
-function findByKind(apiVersion: string, kind: string): Resource {
-  if (kind === pods.kind) return pods;
-  if (kind === nodes.kind) return nodes;
-  const [version, group = ""] = apiVersion.split("/").reverse();
-  const row = resources.find((candidate) =>
-    candidate.kind === kind && candidate.group === group && candidate.version === version
-  );
-  if (row === undefined) throw new NotServed(`the API serves no ${kind} of ${apiVersion}`);
-  return findResource(group, version, row.plural) ?? row;
-}
-
-/** A workload that needs a kind which the API server does not have. */
-export class NotServed extends Error {}
-
-async function inParallel(count: number, work: (index: number) => Promise<unknown>): Promise<void> {
-  let next = 0;
-  const lane = async () => {
-    while (next < count) await work(next++);
-  };
-  await Promise.all(Array.from({ length: Math.min(IN_FLIGHT, count) }, lane));
-}
-
-function pause(millis: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, millis));
+function withClaim(pod: Template, claimName: string): Template {
+  const volumes = [{ name: "vol", persistentVolumeClaim: { claimName } }];
+  return { ...pod, spec: { ...pod.spec as object, volumes } };
 }

@@ -1,32 +1,47 @@
-/** The number of scheduled pods by namespace, from the scheduler's own informer. */
+/** The number of scheduled pods by namespace, from an informer. */
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Change, Informer } from "../../../client/informer.ts";
+import type { Cancel, Clock } from "../../../machine/clock.ts";
 
 type Stage = "waiting" | "attempted" | "scheduled";
 
-interface Milestone {
-  readonly isMet: () => boolean;
-  readonly resolve: () => void;
+export interface ProgressOptions {
+  readonly clock: Clock;
+  /** A wait fails if its count does not change for this long. */
+  readonly timeoutMillis: number;
+  /** True while waiting pods can expect room, because others will end. Default: never. */
+  readonly isMakingRoom?: () => boolean;
+  /** True for pods that are not of the workload. Default: none. */
+  readonly isIgnored?: (pod: KubeObject) => boolean;
 }
 
-const TIMEOUT_MILLIS = 300_000;
+/** Pods were not scheduled in time. */
+export class Stalled extends Error {}
+
+const CHECK_MILLIS = 1000;
 
 export class Progress {
+  readonly #options: ProgressOptions;
   readonly #scheduled = new Map<string, number>();
   readonly #attempted = new Map<string, number>();
+  readonly #present = new Map<string, number>();
+  /** Includes pods that no longer exist. */
+  readonly #bound = new Map<string, number>();
   readonly #stop: () => void;
-  #milestones: Milestone[] = [];
-  #present = new Map<string, number>();
+  /** The check of each wait, with its timer. */
+  readonly #waits = new Map<() => void, Cancel>();
 
   /** Called with the number of pods of a namespace that were seen bound together. */
   onBound: (namespace: string, count: number) => void = () => {};
 
-  constructor(informer: Informer) {
+  constructor(informer: Informer, options: ProgressOptions) {
+    this.#options = options;
     this.#stop = informer.addHandler((changes) => this.#observe(changes));
   }
 
   close(): void {
     this.#stop();
+    for (const cancel of this.#waits.values()) cancel();
   }
 
   /** Pods that exist now, by namespace. */
@@ -34,36 +49,42 @@ export class Progress {
     return this.#present;
   }
 
-  /** Resolves once that many pods have a node. Errors: rejects after five minutes. */
+  /** Resolves once that many pods have a node. Errors: rejects with Stalled. */
   whenScheduled(namespace: string, count: number): Promise<void> {
     const reached = () => this.#scheduled.get(namespace) ?? 0;
-    return this.#when(
-      () => reached() >= count,
-      () => `${reached()} of ${count} pods of ${namespace} are scheduled`,
-    );
+    return this.#when(reached, count, `of ${namespace} are scheduled`);
   }
 
   /** As `whenScheduled`, for pods that were tried at least. */
   whenAttempted(namespace: string, count: number): Promise<void> {
     const reached = () =>
       (this.#scheduled.get(namespace) ?? 0) + (this.#attempted.get(namespace) ?? 0);
-    return this.#when(
-      () => reached() >= count,
-      () => `${reached()} of ${count} pods of ${namespace} were attempted`,
-    );
+    return this.#when(reached, count, `of ${namespace} were attempted`);
   }
 
-  #when(isMet: () => boolean, describe: () => string): Promise<void> {
-    if (isMet()) return Promise.resolve();
+  /** As `whenScheduled`; pods still count after their deletion. */
+  whenBound(namespaces: readonly string[], count: number): Promise<void> {
+    const reached = () => namespaces.reduce((sum, name) => sum + (this.#bound.get(name) ?? 0), 0);
+    return this.#when(reached, count, "were bound");
+  }
+
+  #when(reached: () => number, count: number, text: string): Promise<void> {
+    const { clock, timeoutMillis, isMakingRoom } = this.#options;
+    let [last, changedMillis] = [reached(), clock.nowMillis()];
+    if (last >= count) return Promise.resolve();
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Error(describe())), TIMEOUT_MILLIS);
-      this.#milestones.push({
-        isMet,
-        resolve: () => {
-          clearTimeout(timer);
-          resolve();
-        },
-      });
+      const check = () => {
+        const [now, nowMillis] = [reached(), clock.nowMillis()];
+        if (now !== last || isMakingRoom?.()) [last, changedMillis] = [now, nowMillis];
+        if (now < count && nowMillis - changedMillis < timeoutMillis) return;
+        this.#waits.get(check)!();
+        this.#waits.delete(check);
+        if (now >= count) return resolve();
+        reject(
+          new Stalled(`${now} of ${count} pods ${text}, and no more for ${timeoutMillis / 1000} s`),
+        );
+      };
+      this.#waits.set(check, clock.every(CHECK_MILLIS, check));
     });
   }
 
@@ -74,19 +95,18 @@ export class Progress {
       // A deleted pod is reported in its last state.
       const before = type === "add" ? undefined : stageOf(old ?? object);
       const stage = type === "delete" ? undefined : stageOf(object);
-      if (before === stage) continue;
+      if (before === stage || this.#options.isIgnored?.(object)) continue;
       if (before === undefined) add(this.#present, namespace, 1);
       if (stage === undefined) add(this.#present, namespace, -1);
       this.#tally(before, namespace, -1);
       this.#tally(stage, namespace, 1);
       if (stage === "scheduled") add(bound, namespace, 1);
     }
-    for (const [namespace, count] of bound) this.onBound(namespace, count);
-    if (this.#milestones.length === 0) return;
-    const met = this.#milestones.filter((milestone) => milestone.isMet());
-    if (met.length === 0) return;
-    this.#milestones = this.#milestones.filter((milestone) => !met.includes(milestone));
-    for (const milestone of met) milestone.resolve();
+    for (const [namespace, count] of bound) {
+      add(this.#bound, namespace, count);
+      this.onBound(namespace, count);
+    }
+    for (const check of this.#waits.keys()) check();
   }
 
   #tally(stage: Stage | undefined, namespace: string, by: number): void {

@@ -1,8 +1,10 @@
 /**
  * A scheduling workload: nodes and pods to create, in order, and the phases to measure.
- * Source: opcodes and names of kube-scheduler's scheduler_perf (v1.36).
+ * Source: opcodes and names of kube-scheduler's scheduler_perf (v1.36), except for `createJobs` and
+ * `replay`.
  */
 import type { KubeObject } from "../../../api/meta.ts";
+import type { Workload as Trace } from "../../simulation/workload.ts";
 
 /** An object as it is sent, without the parts that the harness fills in. */
 export type Template = Pick<KubeObject, "apiVersion" | "kind"> & Record<string, unknown> & {
@@ -53,6 +55,27 @@ export interface CreatePods {
   readonly gangSize?: Count;
 }
 
+/** Measured; waits until all pods of the Jobs are bound. */
+export interface CreateJobs {
+  readonly opcode: "createJobs";
+  readonly count: Count;
+  readonly podsPerJob: Count;
+  /** Time from a pod's start to its end. */
+  readonly runSeconds: Count;
+  /** True if the pods of a Job should start together or not at all. */
+  readonly isGang: boolean;
+  /** Of the pods. */
+  readonly template: Template;
+}
+
+/** Creates the nodes of a trace, then its pods at their times; measured. */
+export interface Replay {
+  readonly opcode: "replay";
+  readonly trace: Trace;
+  /** All times of the trace are divided by it. */
+  readonly speed: number;
+}
+
 export interface CreatePodSets {
   readonly opcode: "createPodSets";
   readonly count: Count;
@@ -101,6 +124,8 @@ export type Operation =
   | CreateNodes
   | CreateNamespaces
   | CreatePods
+  | CreateJobs
+  | Replay
   | CreatePodSets
   | CreateAny
   | Churn
@@ -132,6 +157,21 @@ export interface Selected {
   readonly workload: Workload;
   /** `SchedulingBasic/5000Nodes_10000Pods` */
   readonly name: string;
+  /** Measured pods or Jobs that are created per second; absent = as many as possible. */
+  readonly perSecond?: number;
+}
+
+/** True if pods start and end, which needs the Job controller and simulated kubelets. */
+export function runsPods({ operations }: TestCase): boolean {
+  return operations.some(({ opcode }) => opcode === "createJobs" || opcode === "replay");
+}
+
+/** True if a case has a measured phase. */
+export function isMeasured(testCase: TestCase): boolean {
+  return runsPods(testCase) || testCase.operations.some((operation) => {
+    const pods = operation.opcode === "createPodSets" ? operation.createPods : operation;
+    return pods.opcode === "createPods" && pods.collectMetrics && !pods.skipWaitToCompletion;
+  });
 }
 
 /** Errors: throws on a parameter that the workload does not name. */

@@ -2,6 +2,7 @@
 import type { TestCase } from "../workload.ts";
 import { AFFINITY } from "./affinity.ts";
 import { GANGS } from "./gangs.ts";
+import { BURSTS } from "./bursts.ts";
 import { PLAIN } from "./plain.ts";
 import { SPREADING, VOLUMES } from "./spreading.ts";
 
@@ -12,3 +13,6 @@ export const TEST_CASES: readonly TestCase[] = [
   ...VOLUMES,
   ...GANGS,
 ];
+
+/** Also the cases that need a Job controller and kubelets. */
+export const ALL_CASES: readonly TestCase[] = [...TEST_CASES, ...BURSTS];

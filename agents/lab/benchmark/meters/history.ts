@@ -1,0 +1,65 @@
+/**
+ * Records the changes of pods and nodes when the API server publishes them. It only takes the time:
+ * everything else is computed after the run, so that it costs the run no CPU time.
+ */
+import type { KubeObject } from "../../../api/meta.ts";
+import { jobs, nodes, pods } from "../../../api/resources.ts";
+import type { Node, Pod } from "../../../api/types.ts";
+import type { Change } from "../../../client/informer.ts";
+import type { InformerSet } from "../../../client/informer_set.ts";
+import { isFinished } from "../../../kube_scheduler/encode.ts";
+
+export type HistoryEvent =
+  & { readonly atMicros: number }
+  & (
+    | { readonly kind: "node"; readonly node: Node }
+    | { readonly kind: "nodeGone"; readonly name: string }
+    /** @param createdMicros of the pod, or of its Job */
+    | { readonly kind: "bound"; readonly pod: Pod; readonly createdMicros: number }
+    /** A bound pod has finished, or was deleted before that. */
+    | { readonly kind: "ended" | "deleted"; readonly pod: Pod }
+  );
+
+export class History {
+  readonly events: HistoryEvent[] = [];
+  /** By the uid of a pod or a Job. */
+  readonly #createdMicros = new Map<string, number>();
+
+  constructor(informers: InformerSet, nowMicros: () => number) {
+    const follow = <T extends KubeObject>(
+      resource: typeof pods,
+      record: (change: Change<T>, atMicros: number) => void,
+    ) =>
+      informers.of<T>(resource).addHandler((changes) => {
+        const atMicros = nowMicros();
+        for (const change of changes) record(change, atMicros);
+      });
+    follow<Pod>(pods, (change, atMicros) => this.#recordPod(change, atMicros));
+    follow<Node>(nodes, ({ type, object: node }, atMicros) => {
+      if (type !== "delete") this.events.push({ kind: "node", node, atMicros });
+      else this.events.push({ kind: "nodeGone", name: node.metadata.name!, atMicros });
+    });
+    follow(jobs, ({ type, object }, atMicros) => {
+      if (type === "add") this.#createdMicros.set(object.metadata.uid!, atMicros);
+    });
+  }
+
+  #recordPod({ type, object: pod, old }: Change<Pod>, atMicros: number): void {
+    const { uid, ownerReferences } = pod.metadata;
+    if (type === "add") this.#createdMicros.set(uid!, atMicros);
+    if (!pod.spec.nodeName) return;
+    if (type === "delete") {
+      if (!isFinished(pod)) this.events.push({ kind: "deleted", pod, atMicros });
+      return;
+    }
+    if (!old?.spec.nodeName) {
+      const ofJob = this.#createdMicros.get(ownerReferences?.[0]?.uid ?? "");
+      const createdMicros = ofJob ?? this.#createdMicros.get(uid!)!;
+      this.events.push({ kind: "bound", pod, createdMicros, atMicros });
+    }
+    if (isFinished(pod) && !(old !== undefined && isFinished(old))) {
+      const kind = pod.metadata.deletionTimestamp === undefined ? "ended" : "deleted";
+      this.events.push({ kind, pod, atMicros });
+    }
+  }
+}

@@ -1,0 +1,203 @@
+/**
+ * PURE. Replays the bindings of a run through the filters of Balsa's scheduler, and measures the
+ * placement as `balsa simulate` does. Volumes and devices are not checked.
+ */
+import {
+  type Labels,
+  NO_VOLUMES,
+  type PodRow,
+  rejectionsAt,
+  type Resources,
+  Scheduler,
+} from "../../../../scheduler/mod.ts";
+import type { Pod } from "../../../api/types.ts";
+import { encodeNode } from "../../../kube_scheduler/encode.ts";
+import { PodEncoder } from "../../../kube_scheduler/pod_encoder.ts";
+import { ClusterMeter } from "../../simulation/cluster_meter.ts";
+import type { Placement, Violation } from "../measurements.ts";
+import { gangOf } from "../profiles/addressing.ts";
+import { GPU } from "../workloads/trace_objects.ts";
+import type { HistoryEvent } from "./history.ts";
+
+export interface AuditInput {
+  readonly events: readonly HistoryEvent[];
+  readonly namespaces: ReadonlyMap<string, Labels>;
+  /** The measured phase; later events are ignored. */
+  readonly fromMicros: number;
+  readonly toMicros: number;
+  /** True = means over the phase; false = the state at its end. */
+  readonly isTimed: boolean;
+  readonly isPlaceholder: (pod: Pod) => boolean;
+}
+
+/**
+ * Schedulers send bindings concurrently, so the server can store them in another order than that of
+ * the decisions. A binding breaks these rules only if it still does after the following bindings.
+ */
+const DEPEND_ON_ORDER: ReadonlySet<string> = new Set(["PodTopologySpread", "InterPodAffinity"]);
+const NOTHING = {
+  selectors: { services: () => [], controller: () => undefined },
+  claims: () => undefined,
+};
+
+export function audit(input: AuditInput): { placement: Placement; violations: Violation[] } {
+  const replay = new Replay(input);
+  for (const event of input.events) if (event.atMicros <= input.toMicros) replay.apply(event);
+  return replay.finish();
+}
+
+interface GangState {
+  readonly size: number;
+  bound: number;
+  isReported: boolean;
+}
+
+class Replay {
+  readonly #input: AuditInput;
+  readonly #scheduler = new Scheduler();
+  readonly #encoder = new PodEncoder(this.#scheduler.templates, NOTHING);
+  readonly #violations = new Map<string, Violation>();
+  readonly #gangs = new Map<string, GangState>();
+  #suspects: { readonly uid: string; readonly rule: string }[] = [];
+  #verdicts = new Uint32Array(0);
+  /** Created when the phase begins; its times are microseconds. */
+  #meter: ClusterMeter | undefined;
+  readonly #nodeGpus = new Map<string, number>();
+  #gpus = { offered: 0, used: 0, shareMicros: 0, atMicros: 0 };
+  #preemptions = 0;
+
+  constructor(input: AuditInput) {
+    this.#input = input;
+    this.#gpus.atMicros = input.fromMicros;
+    for (const [name, labels] of input.namespaces) this.#scheduler.setNamespace(name, labels);
+  }
+
+  apply(event: HistoryEvent): void {
+    const { table } = this.#scheduler;
+    if (event.atMicros >= this.#input.fromMicros) this.#advance(event.atMicros);
+    if (event.kind !== "bound") this.#checkSuspects();
+    switch (event.kind) {
+      case "node": {
+        const row = encodeNode(event.node);
+        table.setNode(row);
+        return this.#offer(row.name, gpusOf(row.allocatable));
+      }
+      case "nodeGone":
+        table.removeNode(event.name);
+        return this.#offer(event.name, 0);
+      case "bound":
+        return this.#bind(event.pod);
+      case "ended":
+      case "deleted":
+        return this.#remove(event.pod, event.kind === "deleted");
+    }
+  }
+
+  finish(): ReturnType<typeof audit> {
+    const { fromMicros, toMicros, isTimed } = this.#input;
+    const meter = this.#advance(toMicros);
+    this.#checkSuspects();
+    for (const [name, gang] of this.#gangs) this.#checkGang(name, gang, "the run ended");
+    const state = isTimed ? meter.means() : meter.current();
+    const { offered, used, shareMicros } = this.#gpus;
+    const gpuShare = isTimed && toMicros > fromMicros
+      ? shareMicros / (toMicros - fromMicros)
+      : used / offered;
+    return {
+      placement: {
+        usedNodes: state.nodesUsed,
+        cpuPercent: 100 * state.cpuAllocated,
+        memoryPercent: 100 * state.memoryAllocated,
+        gpuPercent: offered === 0 ? null : 100 * gpuShare,
+        imbalancePercent: 100 * state.imbalance,
+        preemptions: this.#preemptions,
+      },
+      violations: [...this.#violations.values()],
+    };
+  }
+
+  #advance(atMicros: number): ClusterMeter {
+    this.#meter ??= new ClusterMeter(this.#scheduler, this.#input.fromMicros, null);
+    this.#meter.refresh();
+    this.#meter.advance(atMicros);
+    const gpus = this.#gpus;
+    if (gpus.offered > 0) gpus.shareMicros += gpus.used / gpus.offered * (atMicros - gpus.atMicros);
+    gpus.atMicros = atMicros;
+    return this.#meter;
+  }
+
+  #offer(node: string, gpus: number): void {
+    this.#gpus.offered += gpus - (this.#nodeGpus.get(node) ?? 0);
+    this.#nodeGpus.set(node, gpus);
+    this.#meter?.checkAgain();
+  }
+
+  #bind(pod: Pod): void {
+    const nodeName = pod.spec.nodeName!;
+    const row = { ...this.#encoder.assigned(pod, NO_VOLUMES), group: "" };
+    for (const [rule, reason] of this.#rejections(row, nodeName)) {
+      if (DEPEND_ON_ORDER.has(rule)) this.#suspects.push({ uid: row.uid, rule });
+      else this.#report(rule, describe(row, nodeName, reason));
+    }
+    this.#scheduler.table.addPod(row, nodeName);
+    this.#gpus.used += gpusOf(row.template.spec.requests);
+    const gang = gangOf(pod);
+    if (gang === undefined) return;
+    const state = this.#gangs.get(gang.name) ?? { size: gang.size, bound: 0, isReported: false };
+    state.bound++;
+    this.#gangs.set(gang.name, state);
+  }
+
+  #remove(pod: Pod, isDeleted: boolean): void {
+    const { table } = this.#scheduler;
+    const placed = table.pod(pod.metadata.uid!);
+    if (placed === undefined) return;
+    table.removePod(placed.pod.uid);
+    this.#gpus.used -= gpusOf(placed.pod.template.spec.requests);
+    if (isDeleted && this.#meter !== undefined && !this.#input.isPlaceholder(pod)) {
+      this.#preemptions++;
+    }
+    const name = gangOf(pod)?.name;
+    if (name !== undefined) this.#checkGang(name, this.#gangs.get(name)!, "its first pod ended");
+  }
+
+  #checkGang(name: string, gang: GangState, moment: string): void {
+    if (gang.bound >= gang.size || gang.isReported) return;
+    gang.isReported = true;
+    this.#report("Gang", `${name} had ${gang.bound} of ${gang.size} pods bound when ${moment}`);
+  }
+
+  #checkSuspects(): void {
+    const { table } = this.#scheduler;
+    for (const { uid, rule } of this.#suspects.splice(0)) {
+      const { pod, nodeName } = table.pod(uid)!;
+      table.removePod(uid);
+      const reason = this.#rejections(pod, nodeName).get(rule);
+      table.addPod(pod, nodeName);
+      if (reason !== undefined) this.#report(rule, describe(pod, nodeName, reason));
+    }
+  }
+
+  /** @returns the reasons by plugin; none for a node that was deleted during the binding */
+  #rejections(pod: PodRow, nodeName: string): Map<string, string> {
+    const { table, profiles } = this.#scheduler;
+    const row = table.rowOf(nodeName);
+    if (row < 0) return new Map();
+    if (this.#verdicts.length < table.rows) this.#verdicts = new Uint32Array(2 * table.rows);
+    const cycle = { table, pod, spec: pod.template.spec, verdicts: this.#verdicts };
+    return rejectionsAt(row, profiles.get("default-scheduler")!, cycle);
+  }
+
+  #report(rule: string, example: string): void {
+    const known = this.#violations.get(rule) ?? { rule, count: 0, example };
+    this.#violations.set(rule, { ...known, count: known.count + 1 });
+  }
+}
+
+function describe({ name, template }: PodRow, nodeName: string, reason: string): string {
+  return `${template.spec.namespace}/${name} on ${nodeName}: ${reason}`;
+}
+
+function gpusOf({ scalars }: Resources): number {
+  return scalars.find(({ name }) => name === GPU)?.amount ?? 0;
+}

@@ -1,0 +1,67 @@
+/** PURE. Addresses the pods, Jobs and gangs of a workload to the scheduler of a profile. */
+import type { KubeObject } from "../../../api/meta.ts";
+import { applyMergePatch } from "../../../api/patch/merge_patch.ts";
+import type { Template } from "../workloads/workload.ts";
+import type { Profile } from "./profile.ts";
+import { expand, type Variables } from "./variables.ts";
+
+export interface Gang {
+  readonly name: string;
+  readonly size: number;
+}
+
+/** `NAME/SIZE` on the pods of a gang, so that gangs are checked also if a scheduler has none. */
+const GANG = "balsa.dev/gang";
+
+/** @returns the gang of a pod, with its namespace in the name */
+export function gangOf({ metadata: { namespace, annotations } }: KubeObject): Gang | undefined {
+  const [name, size] = annotations?.[GANG]?.split("/") ?? [];
+  return size === undefined ? undefined : { name: `${namespace}/${name}`, size: Number(size) };
+}
+
+export function patched<T>(object: T, patch: object): T {
+  const outcome = applyMergePatch(object, patch);
+  if (outcome.kind !== "patched") throw new TypeError("a merge patch must be an object");
+  return outcome.value as T;
+}
+
+export class Addressing {
+  readonly #profile: Profile;
+
+  constructor(profile: Profile) {
+    this.#profile = profile;
+  }
+
+  pod(template: Template, namespace: string, gang?: Gang): Template {
+    const single = patched(template, expand(this.#profile.pod, { namespace }));
+    if (gang === undefined) return single;
+    const marked = patched(single, {
+      metadata: { annotations: { [GANG]: `${gang.name}/${gang.size}` } },
+    });
+    const variables = gangVariables(template, namespace, gang);
+    return patched(marked, expand(this.#profile.gang?.pod ?? {}, variables));
+  }
+
+  job(template: Template, namespace: string): Template {
+    return patched(template, expand(this.#profile.job, { namespace }));
+  }
+
+  namespaceObjects(namespace: string): readonly Template[] {
+    return expand(this.#profile.namespaceObjects, { namespace });
+  }
+
+  gangObjects(pod: Template, namespace: string, gang: Gang): readonly Template[] {
+    return expand(this.#profile.gang?.objects ?? [], gangVariables(pod, namespace, gang));
+  }
+
+  /** True for a pod that the scheduler created to reserve room for a gang. */
+  isPlaceholder({ metadata }: KubeObject): boolean {
+    const mark = this.#profile.gang?.placeholderAnnotation;
+    return mark !== undefined && metadata.annotations?.[mark] !== undefined;
+  }
+}
+
+function gangVariables(pod: Template, namespace: string, { name, size }: Gang): Variables {
+  const requests = (pod as KubeObject).spec?.containers?.[0]?.resources?.requests ?? {};
+  return { namespace, gang: name, size, requests: JSON.stringify(requests) };
+}

@@ -1,0 +1,171 @@
+/** The built-in profiles: plain data, which `balsa benchmark --print-profile` prints as YAML. */
+import type { ProfileDraft } from "./profile.ts";
+
+const BALSA_SCHEDULER = {
+  name: "balsa",
+  args: ["scheduler", "--kubeconfig=${kubeconfig}", "--leader-elect=false", "--secure-port=0"],
+};
+
+export const BALSA: ProfileDraft = {
+  name: "balsa",
+  description: "Balsa's scheduler as a separate process, over HTTPS; it has no rate limit",
+  tested: "by Balsa's tests",
+  programs: [BALSA_SCHEDULER],
+  gang: {
+    objects: [{
+      apiVersion: "scheduling.k8s.io/v1beta1",
+      kind: "PodGroup",
+      metadata: { name: "${gang}" },
+      spec: { schedulingPolicy: { gang: { minCount: "${size:number}" } } },
+    }],
+    pod: { spec: { schedulingGroup: { podGroupName: "${gang}" } } },
+  },
+};
+
+const KUBE_SCHEDULER: ProfileDraft = {
+  name: "kube-scheduler",
+  description: "kube-scheduler with its default plugins, or a program that takes its flags",
+  tested: "with 1.34.3, by Balsa's tests",
+  programs: [{
+    name: "kube-scheduler",
+    args: [
+      ...["--kubeconfig=${kubeconfig}", "--leader-elect=false", "--secure-port=0"],
+      ...["--kube-api-qps=${qps}", "--kube-api-burst=${burst}"],
+    ],
+  }],
+};
+
+const PROGRAM: ProfileDraft = {
+  name: "program",
+  description: "any program that reads KUBECONFIG and binds the pods of default-scheduler",
+  tested: "by Balsa's tests",
+  programs: [{ name: "program" }],
+};
+
+const KUEUE_API = "kueue.x-k8s.io/v1beta2";
+const IN_QUEUE = { metadata: { labels: { "kueue.x-k8s.io/queue-name": "benchmark" } } };
+
+const KUEUE: ProfileDraft = {
+  name: "kueue",
+  description: "Kueue with one queue as large as the cluster; Balsa's scheduler binds the pods",
+  tested: "never run",
+  install: "manifests.yaml of a release of Kueue",
+  patches: {
+    "ConfigMap/kueue-manager-config": {
+      data: {
+        "controller_manager_config.yaml": `apiVersion: config.${KUEUE_API}
+kind: Configuration
+health: {healthProbeBindAddress: ":8081"}
+metrics: {bindAddress: "0"}
+leaderElection: {leaderElect: false}
+controller:
+  groupKindConcurrency: {Job.batch: 5, Pod: 5, Workload.kueue.x-k8s.io: 10}
+clientConnection: {qps: \${qps}, burst: \${burst}}
+integrations: {frameworks: [batch/job, pod]}
+`,
+      },
+    },
+  },
+  programs: [
+    { name: "kueue", deployment: "kueue-system/kueue-controller-manager" },
+    BALSA_SCHEDULER,
+  ],
+  objects: [
+    { apiVersion: KUEUE_API, kind: "ResourceFlavor", metadata: { name: "benchmark" } },
+    {
+      apiVersion: KUEUE_API,
+      kind: "ClusterQueue",
+      metadata: { name: "benchmark" },
+      spec: {
+        namespaceSelector: {},
+        resourceGroups: [{
+          coveredResources: ["cpu", "memory", "nvidia.com/gpu"],
+          flavors: [{
+            name: "benchmark",
+            resources: [
+              { name: "cpu", nominalQuota: "${cpu}" },
+              { name: "memory", nominalQuota: "${memory}" },
+              { name: "nvidia.com/gpu", nominalQuota: "${gpus}" },
+            ],
+          }],
+        }],
+      },
+    },
+  ],
+  namespaceObjects: [{
+    apiVersion: KUEUE_API,
+    kind: "LocalQueue",
+    metadata: { name: "benchmark" },
+    spec: { clusterQueue: "benchmark" },
+  }],
+  pod: IN_QUEUE,
+  job: IN_QUEUE,
+  gang: {
+    pod: {
+      metadata: {
+        labels: { "kueue.x-k8s.io/pod-group-name": "${gang}" },
+        annotations: { "kueue.x-k8s.io/pod-group-total-count": "${size}" },
+      },
+    },
+  },
+};
+
+const VOLCANO_FLAGS = [
+  ...["--kubeconfig=${kubeconfig}", "--leader-elect=false"],
+  ...["--kube-api-qps=${qps}", "--kube-api-burst=${burst}"],
+];
+
+const VOLCANO: ProfileDraft = {
+  name: "volcano",
+  description: "Volcano's scheduler with its default configuration, and its controllers",
+  tested: "never run",
+  install: "Volcano's CustomResourceDefinitions, such as the directory config/crd/volcano/bases",
+  programs: [
+    { name: "vc-scheduler", args: VOLCANO_FLAGS },
+    { name: "vc-controller-manager", args: VOLCANO_FLAGS },
+  ],
+  pod: { spec: { schedulerName: "volcano" } },
+  gang: {
+    objects: [{
+      apiVersion: "scheduling.volcano.sh/v1beta1",
+      kind: "PodGroup",
+      metadata: { name: "${gang}" },
+      spec: { minMember: "${size:number}", queue: "default" },
+    }],
+    pod: { metadata: { annotations: { "scheduling.k8s.io/group-name": "${gang}" } } },
+  },
+};
+
+const YUNIKORN: ProfileDraft = {
+  name: "yunikorn",
+  description: "YuniKorn's scheduler with its default queues, without its admission controller",
+  tested: "never run",
+  setup: [{
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: { name: "yunikorn-configs", namespace: "default" },
+    data: { "kubernetes.qps": "${qps}", "kubernetes.burst": "${burst}", "log.level": "WARN" },
+  }],
+  programs: [{ name: "yunikorn-scheduler", env: { NAMESPACE: "default" } }],
+  pod: {
+    metadata: { labels: { applicationId: "${namespace}" } },
+    spec: { schedulerName: "yunikorn" },
+  },
+  gang: {
+    pod: {
+      metadata: {
+        labels: { applicationId: "${namespace}-${gang}" },
+        annotations: {
+          "yunikorn.apache.org/task-group-name": "all",
+          "yunikorn.apache.org/task-groups":
+            '[{"name": "all", "minMember": ${size}, "minResource": ${requests}}]',
+        },
+      },
+    },
+    placeholderAnnotation: "yunikorn.apache.org/placeholder",
+  },
+};
+
+export const BUILT_IN_PROFILES: readonly ProfileDraft[] = [
+  ...[BALSA, KUBE_SCHEDULER, KUEUE, VOLCANO, YUNIKORN, PROGRAM],
+];

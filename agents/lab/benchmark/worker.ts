@@ -1,0 +1,36 @@
+/** The thread of one run, so that no run profits from the heap or the compiled code of another. */
+import { ApiError } from "../../api/status.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import type { RunOutcome } from "./measurements.ts";
+import { runOnce } from "./run.ts";
+import type { RunPlan } from "./run_plan.ts";
+import { NotServed } from "./workloads/object_writer.ts";
+import { Stalled } from "./workloads/progress.ts";
+
+const scope = self as unknown as Worker;
+const stopped = Promise.withResolvers<Error>();
+
+// An error of a background task ends the run in order, so that no program outlives it.
+addEventListener("unhandledrejection", (event) => {
+  event.preventDefault();
+  stopped.resolve(event.reason);
+});
+addEventListener("error", (event) => {
+  event.preventDefault();
+  stopped.resolve(event.error);
+});
+
+scope.onmessage = async ({ data }: MessageEvent<RunPlan | "stop">) => {
+  if (data === "stop") return stopped.resolve(new StartupError("the run was stopped"));
+  const outcome = await runOnce(data, stopped.promise).then(
+    (measurements): RunOutcome => ({ kind: "measured", measurements }),
+    (error): RunOutcome => ({ kind: "failed", reason: reasonOf(error) }),
+  );
+  scope.postMessage(outcome);
+};
+
+function reasonOf(error: Error): string {
+  if (error instanceof SuppressedError) return reasonOf(error.suppressed);
+  const isExpected = [StartupError, ApiError, NotServed, Stalled].some((it) => error instanceof it);
+  return isExpected ? error.message : error?.stack ?? String(error);
+}

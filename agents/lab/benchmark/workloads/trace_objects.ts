@@ -1,0 +1,83 @@
+/**
+ * PURE. The Nodes and Pods of a trace, as any scheduler understands them: GPUs are whole
+ * `nvidia.com/gpu`, and their models are labels.
+ */
+import { GPU_MILLI, type NodeRow, type PodSpecRow } from "../../../../scheduler/mod.ts";
+import { nodeObject } from "../../cluster/node_objects.ts";
+import { podSpecOf } from "../../fork/recorded_spec.ts";
+import type { Workload as Trace } from "../../simulation/workload.ts";
+import type { Template } from "./workload.ts";
+
+export const GPU = "nvidia.com/gpu";
+const MODEL = "nvidia.com/gpu.product";
+const DNS_NAME = /^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$/;
+
+/** Names in traces need not be valid names of objects; the digest keeps the others distinct. */
+export function objectName(name: string): string {
+  if (DNS_NAME.test(name) && !/\.[.-]|-\./.test(name)) return name;
+  let [low, high] = [0, 0];
+  for (let at = 0; at < name.length; at++) {
+    low = Math.imul(low ^ name.charCodeAt(at), 0x01000193) >>> 0;
+    high = (Math.imul(high, 31) + low) >>> 0;
+  }
+  const readable = name.toLowerCase().replace(/[^a-z0-9]+/g, "-").replace(/^-/, "").slice(0, 40);
+  return `${readable}x${high.toString(36)}-${low.toString(36)}`;
+}
+
+function labelValue(text: string): string {
+  return /^[a-z0-9]([\w.-]{0,61}[a-z0-9])?$/i.test(text) ? text : objectName(text);
+}
+
+export function nodeTemplateOf({ gpus, ...row }: NodeRow, nowMillis: number): Template {
+  const name = objectName(row.name);
+  const scalars = [...row.allocatable.scalars, ...gpus ? [{ name: GPU, amount: gpus.count }] : []];
+  const labels = Object.entries({ ...row.labels, ...gpus?.model ? { [MODEL]: gpus.model } : {} })
+    .map(([key, value]) => [key, value === "" ? value : labelValue(value)]);
+  const allocatable = { ...row.allocatable, scalars };
+  const plain = { ...row, name, labels: Object.fromEntries(labels), allocatable };
+  return nodeObject(plain, nowMillis) as Template;
+}
+
+export function podTemplateOf(row: PodSpecRow): Template {
+  const { gpu, requests } = row;
+  const scalars = [...requests.scalars, ...gpu ? [{ name: GPU, amount: gpu.count }] : []];
+  const values = gpu?.models.map(labelValue) ?? [];
+  const model = { key: MODEL, operator: "In", values } as const;
+  const requiredNodeTerms = values.length === 0
+    ? row.requiredNodeTerms
+    : (row.requiredNodeTerms ?? [{ expressions: [], fields: [] }])
+      .map((term) => ({ ...term, expressions: [...term.expressions, model] }));
+  const plain = { ...row, requests: { ...requests, scalars }, requiredNodeTerms };
+  // The priority needs no class, and no component would remove a gate.
+  const { priorityClassName: _, ...spec } = podSpecOf({ ...plain, schedulingGates: [] }, "Never");
+  return {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { labels: row.labels },
+    spec: { ...spec, terminationGracePeriodSeconds: 0 },
+  };
+}
+
+/** The ways in which the objects differ from the trace. */
+export function assumptionsOf({ pods }: Trace): string[] {
+  const counted = (text: string, count: number) => count === 0 ? [] : [`${count} pods ${text}`];
+  const having = (test: (spec: PodSpecRow) => boolean) =>
+    pods.filter(({ spec }) => test(spec)).length;
+  return [
+    ...counted(
+      "request a share of a GPU, and get a whole one",
+      having(({ gpu }) => gpu !== undefined && gpu.milli < GPU_MILLI),
+    ),
+    ...counted(
+      "are created without their volumes, devices or scheduling gates",
+      having(({ volumes: { boundTerms, waitingTerms, attachments }, devices, schedulingGates }) =>
+        [boundTerms, waitingTerms, attachments, devices.claims, schedulingGates]
+          .some(({ length }) => length > 0)
+      ),
+    ),
+    ...counted(
+      "are created at their arrival time, without waiting for the end of another pod",
+      pods.filter(({ after }) => after !== undefined).length,
+    ),
+  ];
+}

@@ -1,0 +1,70 @@
+/**
+ * CPU time and memory of running processes, as Linux accounts for them.
+ * Errors: all functions throw if the process does not exist, or the system has no /proc.
+ * Source: proc(5), fields of /proc/stat, /proc/PID/stat and /proc/PID/status.
+ */
+
+/** Clock ticks per second on every Linux that Deno runs on. */
+const TICKS_PER_SECOND = 100;
+
+/** @returns seconds of user and system time, all threads. */
+export function cpuSeconds(pid: number): number {
+  return readCpu(`/proc/${pid}/stat`);
+}
+
+/** @returns the same of the thread that the process began with, the one that runs JavaScript */
+export function mainThreadSeconds(pid: number): number {
+  return readCpu(`/proc/${pid}/task/${pid}/stat`);
+}
+
+/** @returns the same of the calling thread */
+export function ownThreadSeconds(): number {
+  return readCpu("/proc/thread-self/stat");
+}
+
+/** @returns the same of all processes of the machine */
+export function machineCpuSeconds(): number {
+  const [user, nice, system] = Deno.readTextFileSync("/proc/stat").split(/\s+/, 4).slice(1);
+  return (Number(user) + Number(nice) + Number(system)) / TICKS_PER_SECOND;
+}
+
+/** @returns bytes of memory that the process holds now. */
+export function residentBytes(pid: number): number {
+  return readBytes(pid, /^VmRSS:\s+(\d+) kB$/m);
+}
+
+/** @returns the most that it ever held */
+export function peakResidentBytes(pid: number): number {
+  return readBytes(pid, /^VmHWM:\s+(\d+) kB$/m);
+}
+
+/** @returns the processes, and all their descendants */
+export function withDescendants(pids: readonly number[]): number[] {
+  const parents: [pid: number, parent: number][] = [];
+  for (const { name } of Deno.readDirSync("/proc")) {
+    if (!/^\d+$/.test(name)) continue;
+    try {
+      parents.push([Number(name), Number(readStat(`/proc/${name}/stat`)[1])]);
+    } catch {
+      // It has exited.
+    }
+  }
+  const found = new Set(pids);
+  for (const known of found) for (const [pid, parent] of parents) if (parent === known) found.add(pid);
+  return [...found];
+}
+
+function readCpu(path: string): number {
+  const fields = readStat(path);
+  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+}
+
+/** @returns the fields after the name, which can contain spaces */
+function readStat(path: string): string[] {
+  const stat = Deno.readTextFileSync(path);
+  return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+}
+
+function readBytes(pid: number, field: RegExp): number {
+  return Number(field.exec(Deno.readTextFileSync(`/proc/${pid}/status`))?.[1] ?? 0) * 1024;
+}
