@@ -1,7 +1,5 @@
 /** The simulated nodes of all benchmarks. */
-
-/** Fixed, so that the results of all commits include the same Events. */
-export const EVENT_NODES = 10;
+import { EVENT_NODES } from "../agents/lab/benchmark/workloads/executor.ts";
 
 /** Flags of `balsa up`. */
 export function hollowNodes(count: number): string[] {

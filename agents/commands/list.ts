@@ -168,6 +168,10 @@ export const COMMANDS: CommandList = {
     summary: "Compare scheduling policies on a trace, a recording or a cluster, in virtual time",
     load: () => import("./simulate.ts"),
   },
+  benchmark: {
+    summary: "Measure Balsa's scheduler and any other on the same workloads, and write a report",
+    load: () => import("./benchmark.ts"),
+  },
   "trace describe": {
     summary: "Summarise the nodes and pods of a trace",
     load: () => import("./trace/describe.ts"),

@@ -3,16 +3,23 @@
  * thread if they use HTTPS.
  */
 import type { UserInfo } from "../../agents/api/meta.ts";
+import { pods } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
-import { systemClock } from "../../agents/machine/clock.ts";
+import { sleep, systemClock } from "../../agents/machine/clock.ts";
 import { InformerSet } from "../../agents/client/informer_set.ts";
 import { runKubeScheduler } from "../../agents/kube_scheduler/run.ts";
 import { stderrLog } from "../../agents/machine/log.ts";
 import type { DataItem } from "../result.ts";
-import { Executor } from "./executor.ts";
-import type { Meters } from "./meters.ts";
-import type { Selected } from "./workload.ts";
+import { Addressing } from "../../agents/lab/benchmark/profiles/addressing.ts";
+import { BALSA } from "../../agents/lab/benchmark/profiles/built_in.ts";
+import { parseProfile } from "../../agents/lab/benchmark/profiles/profile.ts";
+import { Progress } from "../../agents/lab/benchmark/workloads/progress.ts";
+import { Executor } from "../../agents/lab/benchmark/workloads/executor.ts";
+import { type Meters, readingItems } from "./meters.ts";
+import { ThroughputCollector } from "./throughput.ts";
+import type { Selected } from "../../agents/lab/benchmark/workloads/workload.ts";
 
+const TIMEOUT_MILLIS = 300_000;
 const ADMIN: UserInfo = { name: "bench", groups: ["system:masters", "system:authenticated"] };
 const SCHEDULER: UserInfo = {
   name: "system:kube-scheduler",
@@ -38,9 +45,45 @@ export async function runClients(
   informers.start();
   const scheduler = await starting;
   try {
-    return await new Executor({ client: clientOf(ADMIN), informers }, selected, meters).run();
+    return await measure(selected, clientOf(ADMIN), informers, meters);
   } finally {
     await scheduler.stop();
     informers.stop();
   }
+}
+
+/** @param informers the scheduler's, which the harness watches too, as upstream's does */
+async function measure(
+  selected: Selected,
+  client: Client,
+  informers: InformerSet,
+  meters: Meters,
+): Promise<readonly DataItem[]> {
+  const clock = systemClock;
+  const progress = new Progress(informers.of(pods), { clock, timeoutMillis: TIMEOUT_MILLIS });
+  const items: DataItem[] = [];
+  const executor: Executor = new Executor({
+    ...{ client, informers, clock, progress, addressing: new Addressing(parseProfile(BALSA)) },
+    async observe({ namespaces: [namespace], pods: count, isMeasured }, perform) {
+      const { reported } = meters;
+      const collector = new ThroughputCollector(performance.now());
+      progress.onBound = (where, count) => {
+        if (where === namespace) collector.add(count, performance.now());
+      };
+      if (isMeasured) meters.start();
+      await perform();
+      // The watch delivers the last bindings shortly before the scheduler receives its responses.
+      await meters.whenReported(reported + count);
+      if (!isMeasured) return;
+      await sleep(clock, 0);
+      const name = `${selected.name}/${namespace}`;
+      items.push(collector.toItem(name), ...readingItems(name, meters.stop(), executor.nodeCount));
+    },
+  }, selected);
+  try {
+    await executor.run();
+  } finally {
+    progress.close();
+  }
+  return items;
 }

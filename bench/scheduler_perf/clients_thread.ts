@@ -4,9 +4,9 @@
 import type { ApiServer } from "../../agents/apiserver/mod.ts";
 import type { DataItem } from "../result.ts";
 import type { ClientsNews, ClientsTask } from "./clients_worker.ts";
-import { NotServed } from "./executor.ts";
+import { NotServed } from "../../agents/lab/benchmark/workloads/object_writer.ts";
 import { StallMeter } from "./meters.ts";
-import type { Selected } from "./workload.ts";
+import type { Selected } from "../../agents/lab/benchmark/workloads/workload.ts";
 
 /** Errors: rejects with NotServed, or with the error that ended the run. */
 export async function runClientsThread(

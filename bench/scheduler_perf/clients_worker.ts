@@ -2,9 +2,9 @@
 import { createHttpsClient, type HttpsClientOptions } from "../../agents/client/https.ts";
 import type { DataItem } from "../result.ts";
 import { runClients } from "./clients.ts";
-import { NotServed } from "./executor.ts";
+import { NotServed } from "../../agents/lab/benchmark/workloads/object_writer.ts";
 import { Meters } from "./meters.ts";
-import type { Selected } from "./workload.ts";
+import type { Selected } from "../../agents/lab/benchmark/workloads/workload.ts";
 
 export type ClientsTask =
   & Required<Pick<HttpsClientOptions, "server" | "ca" | "certificate" | "privateKey">>

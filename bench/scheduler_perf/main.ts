@@ -11,13 +11,13 @@ import { jsonFlag, readFlags } from "../flags.ts";
 import { type BenchResult, type DataItem, printTable, writeResult } from "../result.ts";
 import { runClients } from "./clients.ts";
 import { runClientsThread } from "./clients_thread.ts";
-import { NotServed } from "./executor.ts";
+import { NotServed } from "../../agents/lab/benchmark/workloads/object_writer.ts";
 import { Meters } from "./meters.ts";
 import { medianSample } from "./samples.ts";
-import { startServer } from "./server.ts";
-import { readPerformanceConfig } from "./performance_config.ts";
-import { type Selected, selectWorkloads, type TestCase } from "./workload.ts";
-import { TEST_CASES } from "./workloads/mod.ts";
+import { startServer } from "../../agents/lab/benchmark/cluster.ts";
+import { readPerformanceConfig } from "../../agents/lab/benchmark/workloads/performance_config.ts";
+import { type Selected, selectWorkloads, type TestCase } from "../../agents/lab/benchmark/workloads/workload.ts";
+import { TEST_CASES } from "../../agents/lab/benchmark/workloads/cases/mod.ts";
 
 /**
  * How everything talks to the API server: by direct calls in its thread, or over HTTPS on loopback
@@ -30,19 +30,17 @@ export async function runWorkload(
   selected: Selected,
   client: ClientKind,
 ): Promise<readonly DataItem[]> {
-  const server = await startServer();
-  const { api } = server;
-  try {
-    if (client === "https") {
-      const items = await runClientsThread(selected, { api, port: await api.listen() });
-      return withLabels(items, { Client: client, ClientThread: "own" });
-    }
-    const clientOf = (user: UserInfo) => createInProcessClient({ port: api.port, user });
-    const items = await runClients(selected, clientOf, new Meters());
-    return withLabels(items, { Client: client });
-  } finally {
-    await server.close();
+  await using stack = new AsyncDisposableStack();
+  const directory = await Deno.makeTempDir({ prefix: "balsa-scheduler-perf-" });
+  stack.defer(() => Deno.remove(directory, { recursive: true }));
+  const { api } = stack.use(await startServer(directory));
+  if (client === "https") {
+    const items = await runClientsThread(selected, { api, port: await api.listen() });
+    return withLabels(items, { Client: client, ClientThread: "own" });
   }
+  const clientOf = (user: UserInfo) => createInProcessClient({ port: api.port, user });
+  const items = await runClients(selected, clientOf, new Meters());
+  return withLabels(items, { Client: client });
 }
 
 function withLabels(items: readonly DataItem[], more: DataItem["labels"]): readonly DataItem[] {

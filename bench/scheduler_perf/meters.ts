@@ -2,7 +2,7 @@
  * Measurements of a run other than throughput: attempts, event loop stalls, memory and CPU time.
  */
 import { type DataItem, summarize } from "../result.ts";
-import { cpuSeconds } from "../process_usage.ts";
+import { cpuSeconds, peakResidentBytes } from "../../agents/machine/process_usage.ts";
 
 const TICK_MILLIS = 2;
 /** An attempt that is not reported by then counts as lost. */
@@ -98,15 +98,9 @@ export class Meters {
       attemptMillis: this.#attempts,
       cpuSeconds: cpuSeconds(Deno.pid) - this.#cpuBefore,
       longestStallMillis,
-      peakMemoryBytes: peakMemoryBytes(),
+      peakMemoryBytes: peakResidentBytes(Deno.pid),
     };
   }
-}
-
-/** The most memory that this process ever held. */
-function peakMemoryBytes(): number {
-  const status = Deno.readTextFileSync("/proc/self/status");
-  return Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1] ?? 0) * 1024;
 }
 
 /**

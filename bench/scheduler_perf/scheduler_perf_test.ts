@@ -3,11 +3,11 @@
  */
 import assert from "node:assert/strict";
 import { runWorkload } from "./main.ts";
-import { readPerformanceConfig } from "./performance_config.ts";
+import { readPerformanceConfig } from "../../agents/lab/benchmark/workloads/performance_config.ts";
 import { medianSample } from "./samples.ts";
 import { ThroughputCollector } from "./throughput.ts";
-import { resolveCount, selectWorkloads } from "./workload.ts";
-import { TEST_CASES } from "./workloads/mod.ts";
+import { resolveCount, selectWorkloads } from "../../agents/lab/benchmark/workloads/workload.ts";
+import { TEST_CASES } from "../../agents/lab/benchmark/workloads/cases/mod.ts";
 
 /** Small enough for a unit test: at most this many nodes and pods in all. */
 const TINY = 60;

@@ -19,10 +19,10 @@ import type { Client } from "../../client/client.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { loadKubeconfig } from "../../client/kubeconfig.ts";
-import type { Clock } from "../../machine/clock.ts";
+import { systemClock } from "../../machine/clock.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { openStore } from "../../../store/mod.ts";
+import { openStore, type Store } from "../../../store/mod.ts";
 
 export interface Cluster extends AsyncDisposable {
   /** An administrator's client for a component of the run, such as `kubelet`. */
@@ -34,7 +34,8 @@ export interface Cluster extends AsyncDisposable {
 }
 
 export type ServerOptions = Pick<ApiServerPorts, "intercept" | "threads"> & {
-  readonly clock: Clock;
+  /** Absent = a durable one. */
+  readonly store?: Store;
 };
 
 /** No controller creates accounts or untaints nodes; templates have priorities without classes. */
@@ -49,10 +50,10 @@ const NO_KUBELETS = { logs: absent, exec: absent, attach: absent, portForward: a
 /** Starts an API server that does not listen yet. @param directory receives its data */
 export async function startServer(
   directory: string,
-  options: ServerOptions,
+  options: ServerOptions = {},
 ): Promise<AsyncDisposable & { readonly api: ApiServer }> {
   await using stack = new AsyncDisposableStack();
-  const store = await openStore({ dataDirectory: join(directory, "store") });
+  const store = options.store ?? await openStore({ dataDirectory: join(directory, "store") });
   stack.defer(() => store.close());
   const api = await createApiServer({
     ...DEFAULT_CONFIG,
@@ -63,6 +64,7 @@ export async function startServer(
   }, {
     ...options,
     store,
+    clock: systemClock,
     log: stderrLog("warn"),
     random: randomFrom((bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>)),
     kubelets: NO_KUBELETS,
@@ -83,7 +85,7 @@ export async function startCluster(directory: string, options: ServerOptions): P
     clientOf: (name) => createInProcessClient({ port: api.port, user: programUser(name, MASTERS) }),
     async kubeconfigOf(program) {
       const subject = { commonName: `benchmark:${program}`, organizations: MASTERS };
-      const client = await issueClient(api.pki.ca, subject, options.clock.nowMillis());
+      const client = await issueClient(api.pki.ca, subject, systemClock.nowMillis());
       const path = join(directory, `${program}.kubeconfig`);
       await writeKubeconfig(path, { server: url, ca: api.pki.ca.certificate, client });
       return path;

@@ -1,25 +1,42 @@
-/** The passing of time in a run. All parts of the cluster, the load and the meters use it. */
+/**
+ * The passing of time for the workload, its nodes and the meters. The API server and the
+ * scheduler's programs always have the machine's clock.
+ */
+import type { Store } from "../../../store/mod.ts";
+import type { KubeObject } from "../../api/meta.ts";
 import type { Handler } from "../../apiserver/pipeline/pipeline.ts";
+import type { Informer } from "../../client/informer.ts";
 import { type Clock, systemClock } from "../../machine/clock.ts";
-import type { RunPlan } from "./run_plan.ts";
+
+/** The scheduler and the cluster in a measured phase. */
+export interface Driven {
+  /** Of the scheduler's programs. */
+  readonly pids: () => readonly number[];
+  readonly pods: Informer;
+  readonly nodes: Informer;
+  /** True for pods that are not of the workload. */
+  readonly isIgnored?: (pod: KubeObject) => boolean;
+}
 
 export interface Pace {
   readonly clock: Clock;
+  /** The API server's store; absent = a durable one. */
+  readonly store?: Store;
   /** Monotonic time of `clock`, from any origin. */
   nowMicros(): number;
   /** Wraps the handler of all requests over HTTPS, which only the scheduler's programs send. */
   intercept(handle: Handler): Handler;
-  /** Awaits work that sleeps on `clock`. Errors: those of `work`. */
-  drive<T>(work: Promise<T>): Promise<T>;
+  /**
+   * Runs a measured phase, which sleeps on `clock`.
+   * @param onNote receives facts that limit the result
+   * Errors: those of `perform`.
+   */
+  drive(perform: () => Promise<void>, driven: Driven, onNote: (note: string) => void): Promise<void>;
 }
 
-const REAL_TIME: Pace = {
+export const REAL_TIME: Pace = {
   clock: systemClock,
   nowMicros: () => Math.round(performance.now() * 1000),
   intercept: (handle) => handle,
-  drive: (work) => work,
+  drive: (perform) => perform(),
 };
-
-export function paceOf(_plan: RunPlan): Pace {
-  return REAL_TIME;
-}

@@ -1,13 +1,15 @@
 /** One run: cluster, nodes, scheduler, pods, measurements. */
-import { pods } from "../../api/resources.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { nodes, pods } from "../../api/resources.ts";
 import { InformerSet } from "../../client/informer_set.ts";
 import { readThreadLimits } from "../../../store/base/threads/cores.ts";
+import { systemClock } from "../../machine/clock.ts";
 import { joinCluster, startCluster } from "./cluster.ts";
 import type { Measurements } from "./measurements.ts";
 import { History } from "./meters/history.ts";
 import { Meters } from "./meters/meters.ts";
 import { RequestMeter } from "./meters/request_meter.ts";
-import { paceOf } from "./pace.ts";
+import { REAL_TIME } from "./pace.ts";
 import { startPodRunner } from "./pod_runner.ts";
 import { Addressing } from "./profiles/addressing.ts";
 import type { RunPlan } from "./run_plan.ts";
@@ -24,20 +26,20 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
   await using stack = new AsyncDisposableStack();
   const directory = await Deno.makeTempDir({ prefix: "balsa-benchmark-" });
   stack.defer(() => Deno.remove(directory, { recursive: true }));
-  const pace = paceOf(plan);
+  const pace = REAL_TIME;
   const { clock, nowMicros } = pace;
   const requests = new RequestMeter();
   const cluster = stack.use(
     plan.cluster.kind === "given"
       ? await joinCluster(plan.cluster.kubeconfig)
       : await startCluster(directory, {
-        clock,
-        threads: readThreadLimits(),
+        ...pace.store ? { store: pace.store } : { threads: readThreadLimits() },
         intercept: (handle) => requests.intercept(pace.intercept(handle)),
       }),
   );
   const client = cluster.clientOf("benchmark");
-  const informers = stack.adopt(new InformerSet({ client, clock }), (it) => it.stop());
+  const informers = new InformerSet({ client, clock: systemClock });
+  stack.defer(() => informers.stop());
   // The first handler, so that it has recorded a binding before a wait for it ends.
   const history = new History(informers, nowMicros);
   informers.start();
@@ -46,22 +48,20 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
     ? stack.use(await startPodRunner(cluster, informers, clock))
     : undefined;
   const addressing = new Addressing(plan.scheduler.profile);
-  const progress = new Progress(informers.of(pods), {
-    clock,
-    timeoutMillis: plan.timeoutMillis,
-    isMakingRoom: runner?.isMakingRoom,
-    isIgnored: (pod) => addressing.isPlaceholder(pod),
-  });
+  const isIgnored = (pod: KubeObject) => addressing.isPlaceholder(pod);
+  const waiting = { timeoutMillis: plan.timeoutMillis, isMakingRoom: runner?.isMakingRoom };
+  const progress = new Progress(informers.of(pods), { ...waiting, clock, isIgnored });
   stack.defer(() => progress.close());
   const failed = Promise.withResolvers<never>();
   void stopped.then(failed.reject);
-  const scheduler = stack.use(
-    new SchedulerUnderTest({ plan, cluster, clock, directory, onFailure: failed.reject }),
-  );
+  const scheduler = new SchedulerUnderTest({ plan, cluster, directory, onFailure: failed.reject });
+  stack.use(scheduler);
   const meters = new Meters({
-    ...{ plan, history, addressing, nowMicros },
-    requests: cluster.own === null ? null : requests,
-    pids: () => scheduler.pids,
+    ...{ plan, history, pace, requests: cluster.own === null ? null : requests },
+    driven: {
+      ...{ pods: informers.of(pods), nodes: informers.of(nodes), isIgnored },
+      pids: () => scheduler.pids,
+    },
   });
   let readyMillis = 0;
   const executor = new Executor({
@@ -71,7 +71,7 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
       readyMillis = Math.round(performance.now());
       await scheduler.start();
     },
-    observe: (phase, perform) => meters.observe(phase, () => pace.drive(perform())),
+    observe: (phase, perform) => meters.observe(phase, perform),
   }, plan.workload);
   await Promise.race([executor.run(), failed.promise]);
   await scheduler[Symbol.asyncDispose]();

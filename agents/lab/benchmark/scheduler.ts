@@ -6,7 +6,7 @@ import { ApiError } from "../../api/status.ts";
 import type { Node } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { encodeNode } from "../../kube_scheduler/encode.ts";
-import { type Clock, sleep, systemClock } from "../../machine/clock.ts";
+import { sleep, systemClock } from "../../machine/clock.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { Cluster } from "./cluster.ts";
 import { startDeployed } from "./deployed_program.ts";
@@ -22,7 +22,6 @@ import type { Template } from "./workloads/workload.ts";
 export interface SchedulerDeps {
   readonly plan: RunPlan;
   readonly cluster: Cluster;
-  readonly clock: Clock;
   /** Private, and removed after the run. */
   readonly directory: string;
   /** Called if a program ends. */
@@ -104,7 +103,7 @@ export class SchedulerUnderTest implements AsyncDisposable {
   }
 
   async #startProgram(given: ProgramProfile, shared: StartVariables): Promise<void> {
-    const { cluster, clock, directory, onFailure, plan: { scheduler } } = this.#deps;
+    const { cluster, directory, onFailure, plan: { scheduler } } = this.#deps;
     const { name, deployment } = given;
     const kubeconfig = await cluster.kubeconfigOf(name);
     const variables = { ...shared, kubeconfig };
@@ -118,8 +117,15 @@ export class SchedulerUnderTest implements AsyncDisposable {
     const logPath = this.#logOf(name);
     if (this.#isStopped) return;
     const program = deployment === undefined
-      ? startProgram({ command: [...command, ...args], env: { KUBECONFIG: kubeconfig, ...env }, logPath })
-      : await startDeployed({ cluster, clock, deployment, command, args, env, directory, logPath });
+      ? startProgram({
+        command: [...command, ...args],
+        env: { KUBECONFIG: kubeconfig, ...env },
+        logPath,
+      })
+      : await startDeployed({
+        ...{ cluster, deployment, command, args, env, directory, logPath },
+        clock: systemClock,
+      });
     this.#programs.push(program);
     if (this.#isStopped) return await program.stop();
     void program.failed.then((reason) => onFailure(new StartupError(`${name} ${reason}`)));

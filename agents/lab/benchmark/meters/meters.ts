@@ -2,7 +2,7 @@
 import { namespaces } from "../../../api/resources.ts";
 import type { Client } from "../../../client/client.ts";
 import type { Measurements, PodTimes, Usage } from "../measurements.ts";
-import type { Addressing } from "../profiles/addressing.ts";
+import type { Driven, Pace } from "../pace.ts";
 import type { RunPlan } from "../run_plan.ts";
 import type { Phase } from "../workloads/executor.ts";
 import { Stalled } from "../workloads/progress.ts";
@@ -17,10 +17,8 @@ export interface MeterDeps {
   readonly history: History;
   /** null for a given cluster. */
   readonly requests: RequestMeter | null;
-  readonly addressing: Addressing;
-  readonly nowMicros: () => number;
-  /** Of the scheduler's programs. */
-  readonly pids: () => readonly number[];
+  readonly pace: Pace;
+  readonly driven: Required<Driven>;
 }
 
 interface Span {
@@ -43,28 +41,28 @@ export class Meters {
   /** A measured phase can end with waiting pods. Errors: those of `perform`. */
   async observe(phase: Phase, perform: () => Promise<void>): Promise<void> {
     if (!phase.isMeasured) return await perform();
-    const { nowMicros, pids, plan, requests } = this.#deps;
+    const { driven, pace, plan, requests } = this.#deps;
     this.#started ??= {
-      readUsage: startUsageMeter(pids(), plan.cluster),
+      readUsage: startUsageMeter(driven.pids(), plan.cluster),
       wallMillis: performance.now(),
     };
     if (requests !== null) requests.isRunning = true;
-    const fromMicros = nowMicros();
+    const fromMicros = pace.nowMicros();
     try {
-      await perform();
+      await pace.drive(perform, driven, (note) => this.#notes.push(note));
     } catch (error) {
       if (!(error instanceof Stalled)) throw error;
       this.#notes.push(`${error.message}; CPU times and requests include that wait`);
     }
     if (requests !== null) requests.isRunning = false;
-    this.#spans.push({ phase, fromMicros, toMicros: nowMicros() });
+    this.#spans.push({ phase, fromMicros, toMicros: pace.nowMicros() });
     const wallMicros = Math.round(1000 * (performance.now() - this.#started.wallMillis));
     this.#ended = { wallMicros, usage: this.#started.readUsage() };
   }
 
   /** Errors: rejects with ApiError. */
   async read(client: Client): Promise<Omit<Measurements, "nodes" | "readyMillis">> {
-    const { addressing, history: { events }, plan, requests } = this.#deps;
+    const { driven, history: { events }, plan, requests } = this.#deps;
     const { wallMicros, usage } = this.#ended!;
     const { fromMicros } = this.#spans[0];
     const pods = this.#pods();
@@ -80,20 +78,22 @@ export class Meters {
         events,
         namespaces: new Map(items.map(({ metadata }) => [metadata.name!, metadata.labels ?? {}])),
         fromMicros,
-        toMicros: fromMicros + (pods.at(-1)?.boundMicros ?? 0),
+        toMicros: plan.time === "virtual"
+          ? this.#spans.at(-1)!.toMicros
+          : fromMicros + (pods.at(-1)?.boundMicros ?? 0),
         isTimed: plan.workload.testCase.operations
           .some((it) => it.opcode === "replay" && lengthMillisOf(it.trace) > 0),
-        isPlaceholder: (pod) => addressing.isPlaceholder(pod),
+        isPlaceholder: driven.isIgnored,
       }),
       notes: this.#notes,
     };
   }
 
   #pods(): PodTimes[] {
-    const { addressing, history } = this.#deps;
+    const { driven, history } = this.#deps;
     const { fromMicros: origin } = this.#spans[0];
     return history.events.flatMap((event) => {
-      if (event.kind !== "bound" || addressing.isPlaceholder(event.pod)) return [];
+      if (event.kind !== "bound" || driven.isIgnored(event.pod)) return [];
       const { atMicros, createdMicros, pod: { metadata: { namespace = "" } } } = event;
       const isMeasured = this.#spans.some(({ phase, fromMicros, toMicros }) =>
         createdMicros >= fromMicros && atMicros <= toMicros && phase.namespaces.includes(namespace)

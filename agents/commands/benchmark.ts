@@ -1,0 +1,114 @@
+/** `balsa benchmark`: measures schedulers on the same workloads. */
+import type { FlagValues } from "../../store/base/flags/flag_table.ts";
+import {
+  boolean,
+  file,
+  integer,
+  list,
+  name,
+  optional,
+  path,
+  repeatable,
+  single,
+} from "../../store/base/flags/flag_types.ts";
+import { positive } from "../flags/experiment_flags.ts";
+import { millis, pair } from "../flags/types.ts";
+import type { WorkloadSource } from "../lab/simulation/load_workload.ts";
+import { startCommand } from "../up/machine/start_command.ts";
+import { defineCommand } from "./command.ts";
+import { sourceOf, WORKLOAD_FLAGS } from "./workload_flags.ts";
+
+const parameter = single<readonly [string, number]>("NAME=NUMBER", (text) => {
+  const [, name, digits] = /^(\w+)=(\d{1,7})$/.exec(text) ?? [];
+  return name === undefined || Number(digits) === 0
+    ? { problem: "must be NAME=NUMBER, with a number from 1 to 9999999" }
+    : { value: [name, Number(digits)] };
+});
+
+// deno-fmt-ignore
+const sections = {
+  "Schedulers": {
+    "scheduler": [list(name), "balsa", "profiles to compare with the first one: a name, a YAML file, or NAME=PATH for a profile with another program, e.g. kube-scheduler=./mine", "schedulers"],
+    "program": [repeatable(pair), "", "path of a profile's program, e.g. kueue=./manager; repeatable (default: found on PATH)", "programs"],
+    "install": [repeatable(pair), "", "manifests that a profile needs, a file or a directory, e.g. kueue=manifests.yaml; repeatable"],
+    "qps": [integer(1, 1_000_000), "5000", "requests per second that profiles allow their programs"],
+    "list": [boolean, "false", "print the built-in profiles and the workloads"],
+    "print-profile": [optional(name), "", "print a built-in profile as YAML, as the start of your own"],
+  },
+  "Workloads": {
+    "workload": [list(name), "", "workloads, or cases with all their sizes (default: SchedulingBasic/5000Nodes_10000Pods)", "workloads"],
+    "config": [file, "", "take the workloads from this performance-config.yaml of scheduler_perf"],
+    "set": [list(parameter), "", "change parameters of the workloads, e.g. initNodes=200", "parameters"],
+    "rate": [optional(positive), "", "create this many measured pods or Jobs per second (default: as many as possible)"],
+  },
+  "Traces": {
+    "trace": WORKLOAD_FLAGS.trace,
+    "sample part": WORKLOAD_FLAGS["sample part"],
+    "machines": WORKLOAD_FLAGS.machines,
+    "nodes": [file, "", "nodes of a trace: CSV as in Alibaba's openb trace"],
+    "pods": WORKLOAD_FLAGS.pods,
+    "recording": WORKLOAD_FLAGS.recording,
+    "speed": [positive, "1", "factor by which a trace is replayed faster"],
+  },
+  "Runs": {
+    "repeat": [integer(1, 1000), "3", "runs of each scheduler on each workload, in alternation"],
+    "timeout": [millis, "30s", "end a run if no pod is bound for this long", "timeoutMillis"],
+    "kubeconfig": [file, "", "run once on this API server, which must have no nodes, controllers or scheduler; the objects stay there (default: a new cluster for each run)"],
+    "cluster-pids": [list(integer(1)), "", "processes of that API server and its store, to measure their CPU time"],
+  },
+  "Results": {
+    "out": [path, "benchmark", "directory for the report, its tables and figures, and the programs' logs"],
+    "pack": [boolean, "false", "add this version of Balsa, the profiles and digests to --out, for reviewers"],
+  },
+} as const;
+
+type Flags = FlagValues<typeof sections>;
+
+function hasTrace({ trace, nodes, pods, recording }: Flags): boolean {
+  return trace.length > 0 || (nodes ?? pods ?? recording) !== null;
+}
+
+function traceOf(flags: Flags): WorkloadSource | null {
+  const none = { workload: null, manifests: [], cluster: false, kubeconfig: null, snapshot: null };
+  return sourceOf({ ...flags, ...none });
+}
+
+function check(flags: Flags): string[] {
+  const { config, kubeconfig, machines, parameters, rate, sample, speed, workloads } = flags;
+  const hasCases = workloads.length > 0 || config !== null || !hasTrace(flags);
+  return [
+    hasTrace(flags) && traceOf(flags) === null &&
+    "name one trace: --trace, --nodes with --pods, or --recording",
+    !hasTrace(flags) && speed !== 1 && "--speed needs a trace",
+    flags.trace.length === 0 && (sample !== 100 || machines !== null) &&
+    "--sample and --machines need --trace",
+    !hasCases && (rate !== null || parameters.length > 0) &&
+    "--rate and --set don't apply to a trace; --speed does",
+    flags.schedulers.length === 0 && "--scheduler names no profile",
+    flags.timeoutMillis < 1000 && "--timeout must be at least 1s",
+    kubeconfig === null && flags.clusterPids.length > 0 && "--cluster-pids needs --kubeconfig",
+    kubeconfig !== null && (flags.schedulers.length > 1 || flags.repeat > 1) &&
+    "--kubeconfig allows one run, because its objects stay: name one scheduler, and --repeat 1",
+  ].filter((problem) => problem !== false);
+}
+
+export const command = defineCommand({
+  description:
+    "Runs schedulers on the same workloads, each run in a new cluster, and writes one report:\n" +
+    "throughput, latency, requests, CPU time, placement, and the control plane's own share.\n" +
+    "Examples:\n" +
+    "  balsa benchmark --scheduler balsa,kube-scheduler\n" +
+    "  balsa benchmark --scheduler kube-scheduler,kube-scheduler=./mine --workload JobBurst",
+  sections,
+  check,
+  async run(flags) {
+    const { benchmark, printChoices, printProfile } = await import("../lab/benchmark/command.ts");
+    if (flags.list) return await printChoices(flags.config);
+    if (flags.printProfile !== null) return printProfile(flags.printProfile);
+    const { command: balsa, environment } = startCommand([]);
+    const settings = Object.entries(environment).filter(([name]) => !Deno.env.has(name));
+    for (const [name, value] of settings) Deno.env.set(name, value);
+    const time = "real";
+    return await benchmark({ ...flags, balsa, time, source: traceOf(flags), args: Deno.args });
+  },
+});

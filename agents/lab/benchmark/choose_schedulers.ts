@@ -1,0 +1,130 @@
+/** Finds the profiles, programs and manifests that the flags name, before anything is started. */
+import { statSync } from "node:fs";
+import { basename, delimiter, join, resolve } from "node:path";
+import type { KubeObject } from "../../api/meta.ts";
+import { objectsIn } from "../../api/text/manifest_objects.ts";
+import { parseYaml } from "../../api/text/yaml.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { readTextFile } from "../../machine/text_file.ts";
+import { closest } from "../../../store/base/flags/flag_table.ts";
+import { filesBelow } from "../simulation/traces/read_trace.ts";
+import { named, readManifestFiles } from "../sources/files.ts";
+import { BUILT_IN_PROFILES } from "./profiles/built_in.ts";
+import { parseProfile, type Profile, type ProfileDraft } from "./profiles/profile.ts";
+import type { SchedulerSetup } from "./run_plan.ts";
+
+type Pairs = readonly (readonly [name: string, path: string])[];
+
+export interface SchedulerFlags {
+  /** `NAME`, `FILE`, or one of them with `=PATH`. */
+  readonly schedulers: readonly string[];
+  readonly programs: Pairs;
+  readonly install: Pairs;
+  readonly qps: number;
+  /** The command that starts this Balsa. */
+  readonly balsa: readonly string[];
+}
+
+const DATA_FILE = /\.(ya?ml|json)$/i;
+
+/** Errors: rejects with StartupError, TextFileError. */
+export async function chooseSchedulers(flags: SchedulerFlags): Promise<SchedulerSetup[]> {
+  const setups: SchedulerSetup[] = [];
+  for (const given of flags.schedulers) {
+    const [, source, path] = /^([^=]*)(?:=(.*))?$/s.exec(given)!;
+    const profile = await readProfile(source);
+    const paths = new Map(flags.programs);
+    if (path !== undefined) paths.set(profile.programs[0].name, path);
+    const commands = profile.programs.map(({ name }) => [
+      name,
+      name === "balsa" && !paths.has(name) ? flags.balsa : [findProgram(name, paths.get(name))],
+    ]);
+    const wanted = path === undefined ? profile.name : basename(path).replace(/[^\w.-]/g, "_");
+    let label = wanted;
+    for (let n = 2; setups.some((it) => it.label === label); n++) label = `${wanted}-${n}`;
+    const manifests = await readInstalled(profile, flags.install);
+    setups.push({ label, profile, commands: Object.fromEntries(commands), manifests, qps: flags.qps });
+  }
+  rejectUnused("--program", flags.programs, setups.flatMap((it) => Object.keys(it.commands)));
+  rejectUnused("--install", flags.install, setups.map(({ profile }) => profile.name));
+  return setups;
+}
+
+/** Errors: throws StartupError. */
+export function builtInProfile(name: string): ProfileDraft {
+  const found = BUILT_IN_PROFILES.find((it) => it.name === name.toLowerCase());
+  if (found !== undefined) return found;
+  const names = BUILT_IN_PROFILES.map(({ name }) => name);
+  const close = closest(name, names);
+  throw new StartupError(
+    `there is no profile ${name}${close === null ? "" : ` (did you mean ${close}?)`}`,
+    `name one of ${names.join(", ")}, a YAML file, or a program as in program=./mine`,
+  );
+}
+
+async function readProfile(source: string): Promise<Profile> {
+  if (!DATA_FILE.test(source)) return parseProfile(builtInProfile(source));
+  const text = await readTextFile(source);
+  return await named(source, () => {
+    const { value, duplicates: [duplicate] } = parseYaml(text);
+    if (duplicate !== undefined) throw new SyntaxError(`yaml: ${duplicate}`);
+    return parseProfile(value);
+  });
+}
+
+/** @param path a name without a slash is also searched on PATH. @returns an absolute path */
+function findProgram(name: string, path?: string): string {
+  const wanted = path ?? name;
+  const onPath = wanted.includes("/") ? [] : Deno.env.get("PATH")?.split(delimiter) ?? [];
+  const found = [...path === undefined ? [] : [path], ...onPath.map((it) => join(it, wanted))]
+    .find((candidate) => {
+      const facts = statOf(candidate);
+      return facts?.isFile() && (facts.mode & 0o111) !== 0;
+    });
+  if (found !== undefined) return resolve(found);
+  throw path === undefined
+    ? new StartupError(`there is no ${name} on PATH`, `name it with --program ${name}=PATH`)
+    : new StartupError(`the program ${name} was set to ${path}, which is not an executable file`);
+}
+
+function statOf(path: string) {
+  try {
+    return statSync(path);
+  } catch {
+    return undefined;
+  }
+}
+
+async function readInstalled(profile: Profile, install: Pairs): Promise<KubeObject[]> {
+  const { name, patches } = profile;
+  const paths = install.filter((it) => it[0] === name).map(([, path]) => path);
+  if (paths.length === 0 && profile.install !== undefined) {
+    throw new StartupError(`${name} needs ${profile.install}`, `add --install ${name}=PATH`);
+  }
+  const found = await Promise.all(paths.map(async (path) =>
+    statOf(path)?.isDirectory() ? (await filesBelow(path)).filter((it) => DATA_FILE.test(it)) : path
+  ));
+  const objects: KubeObject[] = [];
+  for (const { name: file, text } of await readManifestFiles(found.flat())) {
+    for (const { object, line } of await named("--install", () => [...objectsIn(file, text)])) {
+      if (!object.apiVersion || !object.kind || !object.metadata?.name) {
+        throw new StartupError(`${file}: line ${line}: an object needs apiVersion, kind and a name`);
+      }
+      objects.push(object);
+    }
+  }
+  if (paths.length > 0 && objects.length === 0) {
+    throw new StartupError(`--install ${name}: there are no objects in ${paths.join(", ")}`);
+  }
+  const keys = new Set(objects.map(({ kind, metadata }) => `${kind}/${metadata.name}`));
+  const missing = Object.keys(patches).find((key) => !keys.has(key));
+  if (missing === undefined) return objects;
+  throw new StartupError(`the profile ${name} patches ${missing}, which --install does not contain`);
+}
+
+function rejectUnused(flag: string, pairs: Pairs, known: readonly string[]): void {
+  const unused = pairs.find(([name]) => !known.includes(name));
+  if (unused === undefined) return;
+  const names = [...new Set(known)].join(", ");
+  throw new StartupError(`${flag} ${unused[0]} is not used by --scheduler, which has ${names}`);
+}

@@ -1,0 +1,110 @@
+/** Finds the workloads that the flags name: cases with parameters, and a trace. */
+import { StartupError } from "../../machine/startup_error.ts";
+import { closest } from "../../../store/base/flags/flag_table.ts";
+import { printOmissions } from "../simulation/describe_skipped.ts";
+import { loadWorkload, type WorkloadSource } from "../simulation/load_workload.ts";
+import { describeFile, type FileFacts, inputsOf } from "../simulation/report/provenance.ts";
+import { named } from "../sources/files.ts";
+import type { RunPlan } from "./run_plan.ts";
+import { ALL_CASES } from "./workloads/cases/mod.ts";
+import { readPerformanceConfig } from "./workloads/performance_config.ts";
+import { lengthMillisOf } from "./workloads/replay.ts";
+import { assumptionsOf } from "./workloads/trace_objects.ts";
+import { isMeasured, type Selected, selectWorkloads, type TestCase } from "./workloads/workload.ts";
+
+export interface WorkloadFlags extends Pick<RunPlan, "time"> {
+  readonly workloads: readonly string[];
+  /** A performance-config.yaml; null = the built-in cases. */
+  readonly config: string | null;
+  readonly parameters: readonly (readonly [name: string, value: number])[];
+  readonly rate: number | null;
+  /** null = no trace. */
+  readonly source: WorkloadSource | null;
+  readonly speed: number;
+}
+
+export interface ChosenWorkload {
+  readonly selected: Selected;
+  readonly assumptions: readonly string[];
+  readonly inputs: readonly FileFacts[];
+}
+
+const DEFAULT_WORKLOAD = "SchedulingBasic/5000Nodes_10000Pods";
+const MAX_REAL_HOURS = 6;
+const MILLIS_PER_HOUR = 3_600_000;
+
+/** Errors: rejects with StartupError, TextFileError. */
+export async function chooseWorkloads(flags: WorkloadFlags): Promise<ChosenWorkload[]> {
+  const { config, parameters, rate, source, workloads } = flags;
+  const cases = await casesOf(config);
+  const otherwise = config !== null ? cases.map(({ name }) => name) : source ? [] : [DEFAULT_WORKLOAD];
+  const found = (workloads.length > 0 ? workloads : otherwise).flatMap((it) => select(cases, it));
+  const unique = [...new Map(found.map((it) => [it.name, it])).values()];
+  const known = new Set(unique.flatMap(({ workload }) => Object.keys(workload.params)));
+  const unknown = parameters.find(([name]) => !known.has(name));
+  if (unknown !== undefined) {
+    throw new StartupError(`--set ${unknown[0]}: the parameters are ${[...known].join(", ")}`);
+  }
+  const inputs = config === null ? [] : [await describeFile(config)];
+  const chosen = unique.map(({ testCase, workload, name }): ChosenWorkload => {
+    const changes = parameters.filter(([name]) => Object.hasOwn(workload.params, name));
+    const selected = {
+      testCase,
+      workload: { ...workload, params: { ...workload.params, ...Object.fromEntries(changes) } },
+      // The name of a workload states its sizes, which no longer apply.
+      name: [name, ...changes.map((pair) => pair.join("="))].join(" "),
+      ...rate !== null && { perSecond: rate },
+    };
+    return { selected, assumptions: [], inputs };
+  });
+  return source === null ? chosen : [...chosen, await loadTrace(source, flags)];
+}
+
+/** The cases that can be measured; the others are reported. */
+export async function casesOf(config: string | null): Promise<readonly TestCase[]> {
+  if (config === null) return ALL_CASES;
+  const { problems, testCases } = await named("--config", () => readPerformanceConfig(config));
+  const unmeasured = testCases.filter((it) => !isMeasured(it))
+    .map(({ name }) => `${name}: no operation has collectMetrics`);
+  for (const problem of [...problems, ...unmeasured]) console.error(`left out: ${problem}`);
+  const cases = testCases.filter(isMeasured);
+  if (cases.length === 0) throw new StartupError(`--config ${config} has no case that can run`);
+  return cases;
+}
+
+function select(cases: readonly TestCase[], pattern: string): Selected[] {
+  const found = selectWorkloads(cases, pattern);
+  if (found.length > 0) return found;
+  const names = cases.flatMap(({ name, workloads }) =>
+    [name, ...workloads.map((it) => `${name}/${it.name}`)]
+  );
+  const close = closest(pattern, names);
+  const hint = close === null ? "--list prints them" : `did you mean ${close}?`;
+  throw new StartupError(`there is no workload ${pattern} (${hint})`);
+}
+
+async function loadTrace(
+  source: WorkloadSource,
+  { speed, time }: WorkloadFlags,
+): Promise<ChosenWorkload> {
+  const { workload: trace, skipped } = await loadWorkload(source);
+  const hours = lengthMillisOf(trace) / speed / MILLIS_PER_HOUR;
+  if (time === "real" && hours > MAX_REAL_HOURS) {
+    throw new StartupError(
+      `the pods of the trace arrive over ${Math.round(hours)} hours; at most ${MAX_REAL_HOURS} can be replayed`,
+      `--speed ${Math.ceil(hours * speed * 60)} makes that a minute`,
+    );
+  }
+  if (trace.nodes.length === 0) {
+    throw new StartupError("the trace has no node at its start, which the scheduler's start needs");
+  }
+  const assumptions = [...trace.assumptions ?? [], ...assumptionsOf(trace)];
+  printOmissions({ ...trace, assumptions }, skipped);
+  const workload = { name: "trace", params: { speed } };
+  const operations = [{ opcode: "replay", trace, speed }] as const;
+  return {
+    selected: { name: "trace", workload, testCase: { name: "trace", operations, workloads: [] } },
+    assumptions,
+    inputs: await Promise.all((await inputsOf(source)).files.map((path) => describeFile(path))),
+  };
+}

@@ -1,0 +1,171 @@
+/** `balsa benchmark`: runs each scheduler on each workload, one run at a time, and reports. */
+import { existsSync } from "node:fs";
+import { cpus } from "node:os";
+import { join } from "node:path";
+import { shellWord } from "../../api/text/shell_word.ts";
+import { formatYaml } from "../../api/text/yaml.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { copyProgram, writeDigests } from "../experiment/pack_files.ts";
+import { alignColumns } from "../simulation/format_table.ts";
+import { describeFile, describeProgram } from "../simulation/report/provenance.ts";
+import { writeFile } from "../simulation/report/write_results.ts";
+import { filesBelow } from "../simulation/traces/read_trace.ts";
+import { builtInProfile, chooseSchedulers, type SchedulerFlags } from "./choose_schedulers.ts";
+import { casesOf, chooseWorkloads, type WorkloadFlags } from "./choose_workloads.ts";
+import type { RunOutcome } from "./measurements.ts";
+import { BUILT_IN_PROFILES } from "./profiles/built_in.ts";
+import { describeRun } from "./report/metrics.ts";
+import { packFilesOf, reportOf } from "./report/report.ts";
+import { fileNameOf, type Results, type Run } from "./report/results.ts";
+import type { ClusterChoice, RunPlan, SchedulerSetup } from "./run_plan.ts";
+
+export interface BenchmarkOptions extends SchedulerFlags, WorkloadFlags {
+  readonly repeat: number;
+  readonly timeoutMillis: number;
+  /** null = a new cluster for each run. */
+  readonly kubeconfig: string | null;
+  readonly clusterPids: readonly number[];
+  readonly out: string;
+  readonly pack: boolean;
+  /** Of the command, for the report. */
+  readonly args: readonly string[];
+}
+
+/**
+ * @returns the exit code: 1 if a run failed, or the user stopped the command
+ * Errors: rejects with StartupError, TextFileError.
+ */
+export async function benchmark(options: BenchmarkOptions): Promise<0 | 1> {
+  const { kubeconfig, clusterPids: pids, out, time, timeoutMillis } = options;
+  const schedulers = await chooseSchedulers(options);
+  const workloads = await chooseWorkloads(options);
+  if (kubeconfig !== null && workloads.length > 1) {
+    throw new StartupError("--kubeconfig allows one run, because its objects stay: name one workload");
+  }
+  const absent = pids.find((pid) => !existsSync(`/proc/${pid}`));
+  if (absent !== undefined) throw new StartupError(`--cluster-pids: there is no process ${absent}`);
+  if (options.pack && existsSync(out) && (await filesBelow(out)).length > 0) {
+    throw new StartupError(`--out ${out} is not empty; --pack needs a new directory`);
+  }
+  const cluster: ClusterChoice = kubeconfig === null
+    ? { kind: "own" }
+    : { kind: "given", kubeconfig, pids };
+  const shared = { cluster, time, timeoutMillis };
+  const plans = workloads.flatMap(({ selected: workload }) =>
+    schedulers.map((scheduler) => ({ ...shared, workload, scheduler }))
+  );
+  const { runs, isStopped } = await runAll(plans, options);
+  const results: Results = {
+    command: ["balsa", ...options.args.map(shellWord)].join(" "),
+    program: await describeProgram(),
+    machine: { cpu: cpus()[0]?.model ?? "unknown", cores: navigator.hardwareConcurrency },
+    ...{ cluster: cluster.kind, time, qps: options.qps, runs },
+    schedulers: await Promise.all(schedulers.map((it) => describeScheduler(it, options.balsa))),
+    workloads: workloads.map(({ selected: { name, workload, perSecond }, ...facts }) => (
+      { name, parameters: { ...workload.params, ...perSecond && { perSecond } }, ...facts }
+    )),
+  };
+  const { files, summary, warnings } = reportOf(results);
+  for (const [name, text] of [...files, ...options.pack ? packFilesOf(results) : []]) {
+    await writeFile("--out", join(out, name), text);
+  }
+  if (options.pack) {
+    await copyProgram(out, results.program);
+    await writeDigests(out);
+  }
+  if (summary !== "") console.log(`\n${summary}\n`);
+  for (const warning of warnings) console.error(`warning: ${warning}`);
+  console.log(`report: ${join(out, "report.html")}`);
+  return isStopped || runs.some(({ outcome }) => outcome.kind === "failed") ? 1 : 0;
+}
+
+/** Every plan once, then every plan again, so that a slow minute affects all of them. */
+async function runAll(
+  plans: readonly Omit<RunPlan, "logDirectory">[],
+  { out, repeat: repeats, time }: BenchmarkOptions,
+): Promise<{ runs: Run[]; isStopped: boolean }> {
+  using stack = new DisposableStack();
+  const stopping = new AbortController();
+  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    const stop = () => stopping.abort();
+    Deno.addSignalListener(signal, stop);
+    stack.defer(() => Deno.removeSignalListener(signal, stop));
+  }
+  const runs: Run[] = [];
+  const remaining = new Set(plans);
+  for (let repeat = 1; repeat <= repeats; repeat++) {
+    for (const plan of remaining) {
+      const [workload, scheduler] = [plan.workload.name, plan.scheduler.label];
+      const logDirectory = join(out, "logs", `${fileNameOf(workload)}.${scheduler}.${repeat}`);
+      await Deno.mkdir(logDirectory, { recursive: true }).catch(({ message }) => {
+        throw new StartupError(`--out ${out} can't be written: ${message}`);
+      });
+      const outcome = await runInThread({ ...plan, logDirectory }, stopping.signal);
+      if (stopping.signal.aborted) {
+        console.error("stopped; the report has the runs so far");
+        return { runs, isStopped: true };
+      }
+      runs.push({ workload, scheduler, repeat, outcome });
+      const start = `${workload}, ${scheduler}, run ${repeat} of ${repeats}`;
+      if (outcome.kind === "measured") {
+        console.log(`${start}: ${describeRun(outcome.measurements, time)}`);
+      } else {
+        console.error(`${start} failed: ${outcome.reason}`);
+        remaining.delete(plan);
+      }
+    }
+  }
+  return { runs, isStopped: false };
+}
+
+async function runInThread(plan: RunPlan, signal: AbortSignal): Promise<RunOutcome> {
+  const worker = new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
+  const stop = () => worker.postMessage("stop");
+  signal.addEventListener("abort", stop);
+  try {
+    return await new Promise((resolve) => {
+      worker.onmessage = ({ data }: MessageEvent<RunOutcome>) => resolve(data);
+      worker.onerror = (event) => {
+        event.preventDefault();
+        resolve({ kind: "failed", reason: event.message });
+      };
+      worker.postMessage(plan);
+      if (signal.aborted) stop();
+    });
+  } finally {
+    signal.removeEventListener("abort", stop);
+    worker.terminate();
+  }
+}
+
+async function describeScheduler(
+  { label, profile, commands }: SchedulerSetup,
+  balsa: readonly string[],
+): Promise<Results["schedulers"][number]> {
+  const programs = Object.entries(commands).filter(([, command]) => command !== balsa)
+    .map(([name, [path]]) => describeFile(path, name));
+  return { label, profile, programs: await Promise.all(programs) };
+}
+
+/** Errors: rejects with StartupError, TextFileError. */
+export async function printChoices(config: string | null): Promise<0> {
+  console.log("Profiles:");
+  for (const { name, description, tested } of BUILT_IN_PROFILES) {
+    console.log(`  ${name}: ${description} (tested: ${tested})`);
+  }
+  console.log("\nWorkloads, with the parameters for --set:");
+  const lines = (await casesOf(config)).flatMap(({ name, workloads }) =>
+    workloads.map((it) => [`  ${name}/${it.name}`, it.params] as const)
+  );
+  const names = alignColumns(lines.map(([name]) => [name])).split("\n");
+  lines.forEach(([, params], at) => {
+    console.log(`${names[at]}  ${Object.entries(params).map((it) => it.join("=")).join(",")}`);
+  });
+  return 0;
+}
+
+/** Errors: throws StartupError. */
+export function printProfile(name: string): 0 {
+  console.log(formatYaml(builtInProfile(name)).trimEnd());
+  return 0;
+}

@@ -1,0 +1,113 @@
+/** PURE. The metrics of a report, with their definitions. A new one is a row here. */
+import { type Spread, spreadOf } from "../../simulation/statistics.ts";
+import type { Measurements, RequestCount } from "../measurements.ts";
+import type { RunPlan } from "../run_plan.ts";
+
+export interface Metric {
+  /** In JSON and CSV. */
+  readonly name: string;
+  /** With its unit. */
+  readonly title: string;
+  /** null = it describes the run, not the scheduler, and is not tested. */
+  readonly better: "higher" | "lower" | null;
+  readonly definition: string;
+  /** @returns null if it is unknown */
+  readonly of: (run: Measurements) => number | null;
+}
+
+type Row = readonly [Metric["name"], Metric["title"], Metric["better"], string, Metric["of"]];
+
+const latencies = new WeakMap<Measurements, Spread>();
+
+/** Of microseconds. */
+export function latencyOf(run: Measurements): Spread {
+  if (!latencies.has(run)) {
+    latencies.set(run, spreadOf(run.pods.map((it) => it.boundMicros - it.createdMicros)));
+  }
+  return latencies.get(run)!;
+}
+
+function ratio(amount: number | null | undefined, whole: number | null | undefined, factor = 1) {
+  return typeof amount === "number" && whole ? factor * amount / whole : null;
+}
+
+export function throughputOf({ pods }: Measurements): number {
+  return ratio(pods.length, pods.at(-1)?.boundMicros, 1e6) ?? 0;
+}
+
+export function sumOf({ requests }: Measurements, field: Exclude<keyof RequestCount, "kind">) {
+  return requests?.kinds.reduce((sum, kind) => sum + kind[field], 0) ?? null;
+}
+
+/** 0..100 */
+export function controlPlaneShareOf({ usage }: Measurements): number | null {
+  const { controlPlaneCpuSeconds: own, schedulerCpuSeconds: scheduler } = usage;
+  return own === null || scheduler === null ? null : ratio(own, own + scheduler, 100);
+}
+
+/** The unit of latencies: pods of a trace in virtual time can wait for days. */
+export const LATENCY_UNITS = {
+  real: { name: "ms", micros: 1e3 },
+  virtual: { name: "s", micros: 1e6 },
+} as const;
+
+function latencyRows(time: RunPlan["time"]): Row[] {
+  const { name: unit, micros } = LATENCY_UNITS[time];
+  const row = (key: keyof Spread, name: string, definition: string): Row => [
+    `latency_${name}_${unit}`,
+    `latency ${name}, ${unit}`,
+    "lower",
+    definition,
+    (run) => run.pods.length === 0 ? null : latencyOf(run)[key] / micros,
+  ];
+  return [
+    row(
+      "mean",
+      "mean",
+      "From the creation of a pod, or of its Job, to its binding; the server takes both times in " +
+        "microseconds when it publishes the change. In a burst, this is mostly time in the queue.",
+    ),
+    row("p50", "p50", "The median of the same."),
+    row("p99", "p99", "Its 99th percentile."),
+  ];
+}
+
+// deno-fmt-ignore
+const THROUGHPUT: Row = ["pods_per_second", "throughput, pods/s", "higher", "Bound pods, divided by the time from the start of the measured phase to the last binding.", throughputOf];
+
+// deno-fmt-ignore
+const ROWS: readonly Row[] = [
+  ["unbound_pods", "pods not bound", "lower", "Measured pods without a node at the end of the run.", (run) => run.unboundPods],
+  ["requests_per_pod", "requests per pod", "lower", "All requests of the scheduler's programs in the measured phase, including Events.", (run) => ratio(sumOf(run, "count"), run.pods.length)],
+  ["conflicts_per_pod", "conflicts per pod", "lower", "Those with status 409.", (run) => ratio(sumOf(run, "conflicts"), run.pods.length)],
+  ["scheduler_cpu_micros", "scheduler CPU, µs/pod", "lower", "User and system time of the scheduler's programs and their children in the measured phase.", (run) => ratio(run.usage.schedulerCpuSeconds, run.pods.length, 1e6)],
+  ["scheduler_peak_mib", "scheduler memory, MiB", "lower", "The sum of their peak resident memory.", (run) => ratio(run.usage.schedulerPeakBytes, 2 ** 20)],
+  ["nodes_used", "nodes used", null, "Nodes with a pod. Like the next four: at the last binding, or the mean over the time of a trace.", (run) => run.placement.usedNodes],
+  ["cpu_allocated_percent", "CPU allocated, %", "higher", "Requests of bound pods, of the capacity of all nodes.", (run) => run.placement.cpuPercent],
+  ["memory_allocated_percent", "memory allocated, %", "higher", "The same for memory.", (run) => run.placement.memoryPercent],
+  ["gpu_allocated_percent", "GPU allocated, %", "higher", "The same for nvidia.com/gpu.", (run) => run.placement.gpuPercent],
+  ["imbalance_percent", "imbalance, points", null, "Standard deviation of the nodes' allocated shares of CPU; low = spread, high = packed.", (run) => run.placement.imbalancePercent],
+  ["preemptions", "preemptions", "lower", "Bound pods that were deleted before their end, by the scheduler or by the workload.", (run) => run.placement.preemptions],
+  ["violations", "violated constraints", "lower", "Bindings that a filter of Balsa's scheduler rejects (resources, ports, taints, affinity, spreading; not volumes and devices), and gangs that were only partly bound when their first pod or the run ended.", (run) => run.violations.reduce((sum, { count }) => sum + count, 0)],
+  ["control_plane_cpu_micros", "control plane CPU, µs/pod", null, "API server, store, Job controller, simulated nodes, and the creation of the pods.", (run) => ratio(run.usage.controlPlaneCpuSeconds, run.pods.length, 1e6)],
+  ["control_plane_percent", "control plane's share, %", null, "Its part of the CPU time of control plane and scheduler together.", controlPlaneShareOf],
+  ["server_busy_percent", "API server busy, %", null, "CPU time of the API server's thread, of the real time of the measured phase.", (run) => ratio(run.usage.serverBusySeconds, run.wallMicros, 1e8)],
+  ["binding_server_micros", "binding in the server, µs", null, "Mean time from the handling of a binding request to its response, including the write to disk.", ({ requests }) => {
+    const bindings = requests?.kinds.find(({ kind }) => kind === "create pods/binding");
+    return ratio(bindings?.serverMicros, bindings?.count);
+  }],
+  ["ready_seconds", "cluster ready, s", null, "From the start of a run until the API server responds and the workload's first nodes exist.", (run) => run.readyMillis / 1000],
+];
+
+export function metricsOf(time: RunPlan["time"]): Metric[] {
+  return [...time === "real" ? [THROUGHPUT] : [], ...latencyRows(time), ...ROWS]
+    .map(([name, title, better, definition, of]) => ({ name, title, better, definition, of }));
+}
+
+/** One line for the progress output. */
+export function describeRun(run: Measurements, time: RunPlan["time"]): string {
+  const seconds = (micros: number) => `${(micros / 1e6).toFixed(1)} s`;
+  const rate = time === "real" ? `, ${Math.round(throughputOf(run))} pods/s` : "";
+  return `${run.nodes} nodes ready in ${seconds(run.readyMillis * 1000)}, ` +
+    `${run.pods.length} pods bound in ${seconds(run.wallMicros)}${rate}`;
+}

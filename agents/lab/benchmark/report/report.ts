@@ -1,0 +1,140 @@
+/** PURE. All files of a benchmark's report. They depend on nothing but its results. */
+import { formatYaml } from "../../../api/text/yaml.ts";
+import { toCsv } from "../../simulation/report/format_csv.ts";
+import { formatPage } from "../../simulation/report/format_html.ts";
+import { escapeXml } from "../../simulation/report/line_chart.ts";
+import { formatProgram } from "../../simulation/report/provenance_html.ts";
+import { tableAsHtml, tableAsLatex, tableAsText } from "../../simulation/report/tables.ts";
+import { compareSeries, comparisonTable, requestTable } from "./comparison.ts";
+import { figuresOf } from "./figures.ts";
+import { type Metric, metricsOf } from "./metrics.ts";
+import { fileNameOf, type Results, type Series, seriesOf } from "./results.ts";
+import { warningsOf } from "./warnings.ts";
+
+export interface Report {
+  /** Text by relative path. */
+  readonly files: ReadonlyMap<string, string>;
+  /** For the terminal. */
+  readonly summary: string;
+  readonly warnings: readonly string[];
+}
+
+const paragraph = (text: string) => `<p>${escapeXml(text)}</p>`;
+
+export function reportOf(results: Results): Report {
+  const metrics = metricsOf(results.time);
+  const files = dataFilesOf(results, metrics);
+  const [sections, summaries, warnings]: string[][] = [[], [], []];
+  for (const { name, parameters, assumptions } of results.workloads) {
+    const all = seriesOf(results, name);
+    const found = all.flatMap((series) => describeWarnings(series, results));
+    const failures = all.filter(({ failure }) => failure !== "")
+      .map(({ label, failure }) => `${label} failed: ${failure}`);
+    warnings.push(...found.map((text) => `${name}, ${text}`));
+    sections.push(
+      `<h2>${escapeXml(name)}</h2>`,
+      paragraph(Object.entries(parameters).map((pair) => pair.join(" = ")).join(", ")),
+      ...assumptions.map((text) => paragraph(`Note: ${text}.`)),
+      ...[...failures, ...found].map((text) => `<p class="worse">${escapeXml(text)}</p>`),
+    );
+    const compared = compareSeries(all, metrics);
+    if (compared.length === 0) continue;
+    const table = comparisonTable(name, all, compared);
+    const figures = figuresOf(name, all, compared, results.time);
+    const requests = requestTable(name, all);
+    const stem = fileNameOf(name);
+    files.set(`tables/${stem}.tex`, tableAsLatex(table).replaceAll("µ", "$\\mu$"));
+    for (const [kind, svg] of figures) files.set(`figures/${stem}.${kind}.svg`, `${svg}\n`);
+    summaries.push(tableAsText(table));
+    sections.push(tableAsHtml(table), ...figures.values(), requests ? tableAsHtml(requests) : "");
+  }
+  const page = [paragraph(describeSetup(results)), ...sections, ...appendixOf(results, metrics)];
+  files.set("report.html", formatPage("Schedulers compared", page));
+  return { files, summary: summaries.join("\n\n"), warnings };
+}
+
+/** Each kind once, with the figures of its first run. */
+function describeWarnings({ label, runs }: Series, results: Results): string[] {
+  const byKind = Map.groupBy(runs.flatMap((run) => warningsOf(run, results)), ({ kind }) => kind);
+  return [...byKind.values()].map((same) =>
+    `${label}${runs.length < 2 ? "" : ` (${same.length} of ${runs.length} runs)`}: ${same[0].text}`
+  );
+}
+
+function describeSetup({ cluster, machine, qps, time }: Results): string {
+  const place = cluster === "own"
+    ? `Each run had a new cluster, in ${time} time, and its scheduler was a separate process.`
+    : "The run used a given cluster: times are those of a watch, and requests were not counted.";
+  return `${place} Rate limit of the profiles: ${qps} requests per second. ` +
+    `Machine: ${machine.cores} cores, ${machine.cpu}.`;
+}
+
+/** `agents/docs/benchmarks.md` describes the formats. */
+function dataFilesOf(results: Results, metrics: readonly Metric[]): Map<string, string> {
+  const runs = results.runs.map(({ outcome, ...run }) => {
+    if (outcome.kind === "failed") return { ...run, failure: outcome.reason, pods: [] };
+    const { measurements } = outcome;
+    const values = Object.fromEntries(metrics.map(({ name, of }) => [name, of(measurements)]));
+    const warnings = warningsOf(measurements, results).map(({ text }) => text);
+    return { ...run, ...measurements, metrics: values, warnings };
+  });
+  const place = ["workload", "scheduler", "repeat"] as const;
+  const lines = runs.map((run) => [
+    ...place.map((key) => run[key]),
+    ...metrics.map(({ name }) => "metrics" in run ? run.metrics[name] ?? "" : ""),
+    "failure" in run ? run.failure : "",
+  ]);
+  const pods = runs.flatMap((run) =>
+    run.pods.map((pod) => [...place.map((key) => run[key]), pod.createdMicros, pod.boundMicros])
+  );
+  const json = { schemaVersion: 1, ...results, runs: runs.map(({ pods: _, ...run }) => run) };
+  return new Map([
+    ["results.json", `${JSON.stringify(json, null, 1)}\n`],
+    ["tables/runs.csv", toCsv([[...place, ...metrics.map(({ name }) => name), "failure"], ...lines])],
+    ["tables/pods.csv", toCsv([[...place, "created_micros", "bound_micros"], ...pods])],
+  ]);
+}
+
+function appendixOf(results: Results, metrics: readonly Metric[]): string[] {
+  const { command, program, schedulers, workloads } = results;
+  const inputs = [...schedulers.flatMap((it) => it.programs), ...workloads.flatMap((it) => it.inputs)]
+    .map(({ name, bytes, sha256 }) => [name, String(bytes), sha256]);
+  const definitions = metrics.map(({ name, title, definition }) =>
+    `<dt>${escapeXml(title)} (<code>${name}</code>)</dt><dd>${escapeXml(definition)}</dd>`
+  );
+  return [
+    `<h2>Metrics</h2><dl>${definitions.join("\n")}</dl>`,
+    `<h2>Programs and inputs</h2>${paragraph(formatProgram(program))}`,
+    inputs.length === 0 ? "" : tableAsHtml({
+      caption: "Programs of the profiles, and input files.",
+      head: ["file", "bytes", "SHA-256"],
+      rows: [...new Map(inputs.map((row) => [row.join(), row])).values()],
+    }),
+    "<h2>Profiles</h2>",
+    ...schedulers.map(({ label, profile }) =>
+      `<details><summary>${escapeXml(`${label}: ${profile.description}`)}</summary>` +
+      `<pre>${escapeXml(formatYaml(profile))}</pre></details>`
+    ),
+    `<h2>To repeat it</h2><code>${escapeXml(command)}</code>`,
+  ];
+}
+
+/** The files that `--pack` adds, other than Balsa and the digests. */
+export function packFilesOf({ command, program, schedulers }: Results): Map<string, string> {
+  const readme = `# Schedulers compared
+
+\`report.html\` has the results. Program: ${formatProgram(program)}.
+
+\`sha256sum --check SHA256SUMS\` checks the files. This command made them; \`./balsa\` starts the copy
+of Balsa in \`source/\`, and needs Deno ${program.deno} or Node. Name another \`--out\` to repeat it.
+
+    ./${command}
+
+\`profiles/\` has the profile of each scheduler. Their programs and the traces are not included; the
+report lists their digests. Times differ between runs and machines.
+`;
+  const profiles = schedulers.map(({ label, profile }) =>
+    [`profiles/${label}.yaml`, formatYaml(profile)] as const
+  );
+  return new Map([["README.md", readme], ...profiles]);
+}

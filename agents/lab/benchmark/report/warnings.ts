@@ -1,0 +1,76 @@
+/** PURE. Finds the reasons why a run might not show the speed or the quality of its scheduler. */
+import type { Measurements } from "../measurements.ts";
+import { controlPlaneShareOf, latencyOf, sumOf } from "./metrics.ts";
+import type { Results } from "./results.ts";
+
+export interface Warning {
+  /** Equal for the same warning of different runs. */
+  readonly kind: string;
+  readonly text: string;
+}
+
+/** A thread can't reach 100 %: it also waits for the disk, and for a core. */
+const BUSY_SHARE = 0.7;
+/** Pods that wait less are bound as they arrive, whatever the pace of the requests. */
+const BACKLOG_MICROS = 250_000;
+/** Below this, the kernel's ticks of 10 ms and the start of compilers dominate. */
+const MIN_PHASE_MICROS = 500_000;
+const OTHERS_SHARE = 0.2;
+
+export function warningsOf(run: Measurements, settings: Pick<Results, "qps" | "time">): Warning[] {
+  const failures = sumOf(run, "failures");
+  const failed = run.requests?.kinds.filter((it) => it.failures > 0).map(({ kind }) => kind);
+  return [
+    ...run.notes.map((text) => ({ kind: text.replace(/\d+/g, ""), text })),
+    ...run.violations.map(({ rule, count, example }) => (
+      { kind: rule, text: `${count} violations of ${rule}, such as ${example}` }
+    )),
+    ...failures ? [{ kind: "failures", text: `${failures} requests failed: ${failed!.join(", ")}` }] : [],
+    ...settings.time === "real" ? bottlenecksOf(run, settings.qps) : [],
+  ];
+}
+
+function bottlenecksOf(run: Measurements, qps: number): Warning[] {
+  const { usage, wallMicros } = run;
+  if (wallMicros < MIN_PHASE_MICROS) {
+    const text = `the measured phase took only ${Math.round(wallMicros / 1000)} ms; ` +
+      "use more pods for reliable speeds and CPU times";
+    return [{ kind: "short", text }];
+  }
+  const coresOf = (seconds: number | null) => (seconds ?? 0) * 1e6 / wallMicros;
+  const percent = (share: number) => `${Math.round(100 * share)} %`;
+  const [scheduler, server] = [usage.schedulerCpuSeconds, usage.serverBusySeconds].map(coresOf);
+  const others = coresOf(usage.otherCpuSeconds) / usage.cores;
+  const own = (scheduler + coresOf(usage.controlPlaneCpuSeconds)) / usage.cores;
+  const share = (controlPlaneShareOf(run) ?? 0) / 100;
+  const rate = run.requests?.steadyPerSecond ?? null;
+  const isIdle = scheduler < BUSY_SHARE && server < BUSY_SHARE;
+  const isLimited = rate !== null && latencyOf(run).p50 > BACKLOG_MICROS &&
+    (isIdle || Math.abs(rate / qps - 1) < 0.02);
+  const warnings: Warning[] = [];
+  const warn = (kind: string, text: string) => warnings.push({ kind, text });
+  if (isLimited) {
+    warn(
+      "limit",
+      `a client's rate limit was the bottleneck: ${Math.round(rate)} evenly spaced requests per ` +
+        "second while pods were waiting; raise --qps, or the limit in the program's configuration",
+    );
+  }
+  const atLeast = "the scheduler can be faster than this";
+  if (server >= BUSY_SHARE) {
+    warn("plane", `Balsa was the bottleneck: the API server was ${percent(server)} busy; ${atLeast}`);
+  } else if (own >= BUSY_SHARE && share > 0.5) {
+    warn(
+      "plane",
+      `the control plane was the bottleneck: it took ${percent(share)} of the CPU time, ` +
+        `and the cores were ${percent(own)} busy; ${atLeast}`,
+    );
+  }
+  if (others > OTHERS_SHARE) {
+    warn(
+      "others",
+      `other processes used ${percent(others)} of the machine; compare CPU times, not speeds`,
+    );
+  }
+  return warnings;
+}
