@@ -80,6 +80,11 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     name: "kube-scheduler's workloads end to end: pods bound a second",
   },
   {
+    id: "schedulers",
+    file: "schedulers.ts",
+    name: "balsa benchmark: schedulers side by side, and kube-scheduler also on kube-apiserver",
+  },
+  {
     id: "decisions",
     file: "scheduler_decisions.ts",
     name: "scheduling decisions alone, and a table of a million nodes",

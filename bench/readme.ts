@@ -3,7 +3,9 @@
  * has them all: the text between `<!-- bench:NAME -->` markers, from results/NAME.json.
  */
 import { join } from "node:path";
+import { formatNumber } from "./format_number.ts";
 import type { BenchResult, DataItem } from "./result.ts";
+import { formatSchedulers } from "./schedulers_table.ts";
 
 const ROOT = join(import.meta.dirname!, "..");
 export const PAGES = ["README.md", "bench/README.md"] as const;
@@ -87,6 +89,10 @@ function formatTable(result: BenchResult): string {
   if (has("decide")) return formatDecisions(result);
   if (has("GpuAllocated")) return formatSimulation(result);
   const { dataItems } = result;
+  if (dataItems.some(({ labels }) => "Scheduler" in labels)) {
+    const peer = dataItems.find(({ labels }) => "Peer" in labels)?.labels.Peer;
+    return `${formatSchedulers(dataItems)}\n${placeOf(result)}${peer ? ` Peer: ${peer}.` : ""}\n`;
+  }
   const isOfClients = ({ data }: DataItem) =>
     "OneClientPerc50" in data || "RequestedPercent" in data;
   if (dataItems.some(isOfClients)) return formatClients(result);
@@ -288,11 +294,6 @@ function formatSimulation(result: BenchResult): string {
   return `${head}\n${rows.join("\n")}\n\n${name}: ${large}.\n${controllers.join("")}\n${
     placeOf(result)
   }\n`;
-}
-
-function formatNumber(value: number): string {
-  if (value >= 100) return Math.round(value).toLocaleString("en-US");
-  return value.toPrecision(value >= 10 ? 3 : 2);
 }
 
 if (import.meta.main) {

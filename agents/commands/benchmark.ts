@@ -10,6 +10,7 @@ import {
   path,
   repeatable,
   single,
+  text,
 } from "../../store/base/flags/flag_types.ts";
 import { positive } from "../flags/experiment_flags.ts";
 import { millis, pair } from "../flags/types.ts";
@@ -18,8 +19,8 @@ import { startCommand } from "../up/machine/start_command.ts";
 import { defineCommand } from "./command.ts";
 import { sourceOf, WORKLOAD_FLAGS } from "./workload_flags.ts";
 
-const parameter = single<readonly [string, number]>("NAME=NUMBER", (text) => {
-  const [, name, digits] = /^(\w+)=(\d{1,7})$/.exec(text) ?? [];
+const parameter = single<readonly [string, number]>("NAME=NUMBER", (given) => {
+  const [, name, digits] = /^(\w+)=(\d{1,7})$/.exec(given) ?? [];
   return name === undefined || Number(digits) === 0
     ? { problem: "must be NAME=NUMBER, with a number from 1 to 9999999" }
     : { value: [name, Number(digits)] };
@@ -36,7 +37,7 @@ const sections = {
     "print-profile": [optional(name), "", "print a built-in profile as YAML, as the start of your own"],
   },
   "Workloads": {
-    "workload": [list(name), "", "workloads, or cases with all their sizes (default: SchedulingBasic/5000Nodes_10000Pods)", "workloads"],
+    "workload": [list(text), "", "workloads, or cases with all their sizes (default: SchedulingBasic/5000Nodes_10000Pods)", "workloads"],
     "config": [file, "", "take the workloads from this performance-config.yaml of scheduler_perf"],
     "set": [list(parameter), "", "change parameters of the workloads, e.g. initNodes=200", "parameters"],
     "rate": [optional(positive), "", "create this many measured pods or Jobs per second (default: as many as possible)"],

@@ -1,0 +1,115 @@
+/** Tests of the audit of bindings, and of the detection of rate limits. */
+import assert from "node:assert/strict";
+import type { Node, Pod } from "../../../api/types.ts";
+import { SeededRandom } from "../../simulation/random.ts";
+import type { HistoryEvent } from "./history.ts";
+import { audit } from "./plan_audit.ts";
+import { steadyRateOf } from "./plan_steady_rate.ts";
+
+const ZONE = "zone";
+const APP = { matchLabels: { app: "a" } };
+
+function node(name: string, spec: object = {}): HistoryEvent {
+  const allocatable = { cpu: "4", memory: "8Gi", pods: "110", "nvidia.com/gpu": "2" };
+  const object = { metadata: { name, labels: { [ZONE]: name } }, spec, status: { allocatable } };
+  return { kind: "node", node: object as Node, atMicros: -1 };
+}
+
+function pod(name: string, nodeName: string, more: Record<string, unknown> = {}): Pod {
+  const { requests = { cpu: "1" }, gang, ...spec } = more;
+  const annotations = gang === undefined ? {} : { "balsa.dev/gang": gang };
+  return {
+    metadata: { name, uid: name, namespace: "default", labels: APP.matchLabels, annotations },
+    spec: { nodeName, containers: [{ name: "c", image: "i", resources: { requests } }], ...spec },
+  } as Pod;
+}
+
+const bound = (pod: Pod, atMicros = 1): HistoryEvent => (
+  { kind: "bound", pod, atMicros, createdMicros: 0 }
+);
+
+function auditOf(events: readonly HistoryEvent[], isTimed = false) {
+  return audit({
+    events: [node("a"), node("b"), ...events],
+    namespaces: new Map([["default", {}]]),
+    ...{ fromMicros: 0, toMicros: 100, isTimed, isPlaceholder: () => false },
+  });
+}
+
+const countsOf = (events: readonly HistoryEvent[]) =>
+  Object.fromEntries(auditOf(events).violations.map(({ rule, count }) => [rule, count]));
+
+const SPREAD = {
+  topologySpreadConstraints: [
+    { maxSkew: 1, topologyKey: ZONE, whenUnsatisfiable: "DoNotSchedule", labelSelector: APP },
+  ],
+};
+const APART = {
+  affinity: {
+    podAntiAffinity: {
+      requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: ZONE, labelSelector: APP }],
+    },
+  },
+};
+const on = (nodes: string, more?: Record<string, unknown>) =>
+  [...nodes].map((name, at) => bound(pod(`p${at}`, name, more)));
+
+Deno.test("the audit counts the bindings that break each rule", () => {
+  assert.deepEqual(countsOf(on("aaaabbbb")), {});
+  assert.deepEqual(countsOf(on("aaaaaa")), { NodeResourcesFit: 2 });
+  assert.deepEqual(countsOf(on("ab", { nodeSelector: { [ZONE]: "a" } })), { NodeAffinity: 1 });
+  assert.deepEqual(countsOf(on("aba", APART)), { InterPodAffinity: 1 });
+  assert.deepEqual(countsOf(on("aaab", SPREAD)), { PodTopologySpread: 2 });
+  const tainted = node("c", { taints: [{ key: "k", effect: "NoSchedule" }] });
+  assert.deepEqual(countsOf([tainted, ...on("ac")]), { TaintToleration: 1 });
+  assert.equal(auditOf(on("aaaaa")).violations[0].example, "default/p4 on a: Insufficient cpu");
+});
+
+Deno.test("bindings that were stored in another order than decided break no spreading", () => {
+  assert.deepEqual(countsOf(on("aaabbb", SPREAD)), {});
+});
+
+Deno.test("a pod that has ended frees its node, and only a deletion counts as a preemption", () => {
+  const [first, second] = [pod("p0", "a"), pod("p1", "a")];
+  const { placement, violations } = auditOf([
+    ...on("aaaa"),
+    { kind: "ended", pod: first, atMicros: 2 },
+    { kind: "deleted", pod: second, atMicros: 2 },
+    ...["x", "y"].map((name) => bound(pod(name, "a"), 3)),
+  ]);
+  assert.deepEqual(violations, []);
+  assert.equal(placement.preemptions, 1);
+});
+
+Deno.test("a gang is violated if it is partly bound when a pod or the run ends", () => {
+  const [first, second] = ["p0", "p1"].map((name) => pod(name, "a", { gang: "g/2" }));
+  const ended: HistoryEvent = { kind: "ended", pod: first, atMicros: 2 };
+  assert.deepEqual(countsOf([bound(first), bound(second), ended]), {});
+  assert.deepEqual(countsOf([bound(first), ended, bound(second, 3)]), { Gang: 1 });
+  assert.deepEqual(countsOf([bound(first)]), { Gang: 1 });
+});
+
+Deno.test("placement is the final state, or the mean over the time of a trace", () => {
+  const requests = { cpu: "4", memory: "4Gi", "nvidia.com/gpu": "2" };
+  const events = [bound(pod("p", "a", { requests }), 50)];
+  const final = { usedNodes: 1, cpuPercent: 50, memoryPercent: 25, gpuPercent: 50 };
+  assert.deepEqual(auditOf(events).placement, { ...final, imbalancePercent: 50, preemptions: 0 });
+  assert.deepEqual(auditOf(events, true).placement, {
+    ...{ usedNodes: 0.5, cpuPercent: 25, memoryPercent: 12.5, gpuPercent: 25 },
+    ...{ imbalancePercent: 25, preemptions: 0 },
+  });
+});
+
+Deno.test("a token bucket is recognised after its burst, but not cycles or a varying speed", () => {
+  const random = new SeededRandom(1);
+  const rateOf = (timeOf: (at: number) => number) => {
+    const times = Array.from({ length: 500 }, (_, at) => timeOf(at)).sort((a, b) => a - b);
+    return steadyRateOf(times, times.at(-1)!);
+  };
+  const limited = rateOf((at) => Math.max(0, at - 100) * 20_000 + random.below(30_000));
+  assert.equal(Math.round(limited!), 50);
+  assert.equal(rateOf((at) => Math.floor(at / 50) * 1e6 + at), null, "a cycle per second");
+  assert.equal(rateOf((at) => 20_000 * at + 800_000 * Math.sin(at / 50)), null, "varying");
+  assert.equal(rateOf((at) => 1000 * at), null, "too short");
+  assert.equal(steadyRateOf([], 1e6), null);
+});

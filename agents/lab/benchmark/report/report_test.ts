@@ -1,0 +1,92 @@
+/** Tests of the report: its arithmetic, its comparisons and its warnings. */
+import assert from "node:assert/strict";
+import type { Measurements, Usage } from "../measurements.ts";
+import { BALSA } from "../profiles/built_in.ts";
+import { parseProfile } from "../profiles/profile.ts";
+import { ratesOf } from "./figures.ts";
+import { reportOf } from "./report.ts";
+import type { Results, Run } from "./results.ts";
+import { warningsOf } from "./warnings.ts";
+
+/** 100 pods, all created at the start, and bound at even intervals. */
+function measured(seconds: number, usage: Partial<Usage> = {}, steady: number | null = null) {
+  const kind = { kind: "create pods/binding", count: 110, conflicts: 10, failures: 0 };
+  return {
+    ...{ nodes: 5, readyMillis: 1500, wallMicros: seconds * 1e6, unboundPods: 0 },
+    pods: Array.from({ length: 100 }, (_, at) => ({ createdMicros: 0, boundMicros: (at + 1) * seconds * 1e4 })),
+    requests: { kinds: [{ ...kind, serverMicros: 22_000 }], steadyPerSecond: steady },
+    usage: {
+      ...{ schedulerCpuSeconds: 0.75, schedulerPeakBytes: 2 ** 27, controlPlaneCpuSeconds: 0.25 },
+      ...{ serverBusySeconds: 0.2, otherCpuSeconds: 0, cores: 2, ...usage },
+    },
+    placement: {
+      ...{ usedNodes: 5, cpuPercent: 50, memoryPercent: 25, gpuPercent: null },
+      ...{ imbalancePercent: 0, preemptions: 0 },
+    },
+    violations: [],
+    notes: [],
+  } satisfies Measurements;
+}
+
+function resultsOf(outcomes: Record<string, readonly (Measurements | string)[]>): Results {
+  const runs = Object.entries(outcomes).flatMap(([scheduler, all]) =>
+    all.map((it, at): Run => ({
+      ...{ workload: "A/b", scheduler, repeat: at + 1 },
+      outcome: typeof it === "string" ? { kind: "failed", reason: it } : { kind: "measured", measurements: it },
+    }))
+  );
+  return {
+    ...{ command: "balsa benchmark", cluster: "own", time: "real", qps: 5000, runs },
+    program: { version: "0", commit: null, sha256: "", deno: "2" },
+    machine: { cpu: "test", cores: 2 },
+    schedulers: Object.keys(outcomes).map((label) => ({ label, profile: parseProfile(BALSA), programs: [] })),
+    workloads: [{ name: "A/b", parameters: {}, assumptions: [], inputs: [] }],
+  };
+}
+
+Deno.test("the metrics of a run follow from its measurements", () => {
+  const { files } = reportOf(resultsOf({ a: [measured(2)] }));
+  assert.deepEqual(JSON.parse(files.get("results.json")!).runs[0].metrics, {
+    ...{ pods_per_second: 50, latency_mean_ms: 1010, latency_p50_ms: 1000, latency_p99_ms: 1980 },
+    ...{ unbound_pods: 0, requests_per_pod: 1.1, conflicts_per_pod: 0.1 },
+    ...{ scheduler_cpu_micros: 7500, scheduler_peak_mib: 128, nodes_used: 5 },
+    ...{ cpu_allocated_percent: 50, memory_allocated_percent: 25, gpu_allocated_percent: null },
+    ...{ imbalance_percent: 0, preemptions: 0, violations: 0, control_plane_cpu_micros: 2500 },
+    ...{ control_plane_percent: 25, server_busy_percent: 10, binding_server_micros: 200 },
+    ready_seconds: 1.5,
+  });
+  assert.equal(files.get("tables/pods.csv")!.split("\n")[1], "A/b,a,1,0,20000");
+  assert.deepEqual(ratesOf(measured(2), 5e6), [{ x: 0, y: 50 }, { x: 2, y: 50 }]);
+});
+
+Deno.test("schedulers are tested against the first one, and a failed one has no figures", () => {
+  const runs = (...seconds: number[]) => seconds.map((it) => measured(it));
+  const { files, summary } = reportOf(resultsOf({
+    first: runs(2, 2.02, 1.98),
+    slow: runs(4, 4.01, 4.02),
+    same: runs(2.02, 1.98, 2),
+    broken: [measured(1), "<exited>"],
+  }));
+  assert.match(summary, /first +slow +same +broken \(failed\)\n/);
+  assert.match(summary, /throughput, pods\/s +50.00 ±\S+ +24.94 ±\S+ - +50.00 ±\S+ = +-\n/);
+  assert.doesNotMatch(summary, /GPU/);
+  assert.match(files.get("report.html")!, /broken failed: &#60;exited&#62;/);
+  for (const [name, text] of files) assert.doesNotMatch(text, /NaN|undefined|Infinity/, name);
+});
+
+Deno.test("a warning names the bottleneck", () => {
+  const kindsOf = (run: Measurements, qps = 5000) =>
+    warningsOf(run, { qps, time: "real" }).map(({ kind }) => kind);
+  const busy = { schedulerCpuSeconds: 2 };
+  assert.deepEqual(kindsOf(measured(2)), []);
+  assert.deepEqual(kindsOf(measured(2, {}, 50)), ["limit"]);
+  assert.deepEqual(kindsOf(measured(2, busy, 50)), [], "a busy scheduler can be steady, too");
+  assert.deepEqual(kindsOf(measured(2, busy, 50), 50), ["limit"]);
+  const paced = measured(2, {}, 50);
+  const pods = paced.pods.map((it) => ({ ...it, createdMicros: it.boundMicros - 1000 }));
+  assert.deepEqual(kindsOf({ ...paced, pods }), [], "the pods arrive at that rate");
+  assert.deepEqual(kindsOf(measured(2, { serverBusySeconds: 1.8 })), ["plane"]);
+  assert.deepEqual(kindsOf(measured(2, { controlPlaneCpuSeconds: 3, serverBusySeconds: null })), ["plane"]);
+  assert.deepEqual(kindsOf(measured(2, { otherCpuSeconds: 2 })), ["others"]);
+  assert.deepEqual(kindsOf(measured(0.1)), ["short"]);
+});

@@ -1,0 +1,127 @@
+/**
+ * Claim: `balsa benchmark` measures schedulers, not the control plane. Runs the command as users do,
+ * and kube-scheduler also on a new kube-apiserver with etcd. Writes bench/results/schedulers.json.
+ */
+import { join } from "node:path";
+import { DISABLED_ADMISSION } from "../agents/lab/benchmark/cluster.ts";
+import { spreadOf } from "../agents/lab/simulation/statistics.ts";
+import { boolean, integer, list, name, repeatable } from "../store/base/flags/flag_types.ts";
+import { balsa } from "../tests/system/cluster.ts";
+import { ensureTools, requireTool } from "../tests/system/tools.ts";
+import {
+  describeKubernetes,
+  type Kubernetes,
+  testKubernetes,
+  withKubernetes,
+} from "./apiserver/kubernetes.ts";
+import { jsonFlag, readFlags } from "./flags.ts";
+import { type DataItem, writeResult } from "./result.ts";
+import { formatSchedulers } from "./schedulers_table.ts";
+
+export interface SchedulersOptions {
+  /** A name, optionally followed by a space and changes of its parameters. */
+  readonly workloads: readonly string[];
+  readonly schedulers: readonly string[];
+  /** Further flags of the command, for the programs and manifests of other schedulers. */
+  readonly flags: readonly string[];
+  readonly repeat: number;
+  /** Absent = no runs on kube-apiserver. */
+  readonly peer?: Kubernetes;
+  readonly say: (line: string) => void;
+}
+
+/** A run in the command's results.json. */
+interface Run {
+  readonly workload: string;
+  readonly scheduler: string;
+  readonly metrics: Readonly<Record<string, number | null>>;
+  readonly warnings: readonly string[];
+}
+
+const KUBE = "kube-scheduler";
+/** All schedulers run the workloads of Jobs; the others are for those that only bind pods. */
+const BINDERS = ["balsa", KUBE];
+const WORKLOADS = [
+  "SchedulingBasic/5000Nodes_10000Pods measurePods=5000",
+  "TopologySpreading/5000Nodes_5000Pods initPods=1000,measurePods=2000",
+  "SchedulingPodAntiAffinity/5000Nodes_2000Pods",
+  "JobBurst/1000Nodes_1000Jobs",
+  "GangBurst/250Nodes_160Gangs",
+];
+
+export async function benchSchedulers(options: SchedulersOptions): Promise<DataItem[]> {
+  const { flags, peer, repeat, say, schedulers } = options;
+  const kube = [`--program=${KUBE}=${requireTool(KUBE)}`];
+  const items: DataItem[] = [];
+  for (const workload of options.workloads) {
+    const [name, changes] = workload.split(" ");
+    const load = ["--workload", name, ...changes ? ["--set", changes] : []];
+    const isOfJobs = name.includes("Burst/");
+    const wanted = schedulers.filter((it) => isOfJobs || BINDERS.includes(it));
+    const programs = [...wanted.includes(KUBE) ? kube : [], ...isOfJobs ? flags : []];
+    const [own, others]: Run[][] = [[], []];
+    for (let round = 0; round < repeat; round++) {
+      own.push(...await runCommand([...load, `--scheduler=${wanted}`, ...programs], say));
+      if (peer === undefined || !wanted.includes(KUBE)) continue;
+      others.push(
+        ...await withKubernetes(peer, ({ kubeconfig, pids }) => {
+          const cluster = [`--kubeconfig=${kubeconfig}`, `--cluster-pids=${pids}`];
+          return runCommand([...load, `--scheduler=${KUBE}`, ...kube, ...cluster], say);
+        }, [`--disable-admission-plugins=${DISABLED_ADMISSION}`]),
+      );
+    }
+    items.push(...itemsOf(own, { Server: "Balsa" }));
+    if (peer === undefined) continue;
+    items.push(...itemsOf(others, { Server: "kube-apiserver", Peer: await describeKubernetes(peer) }));
+  }
+  return items;
+}
+
+async function runCommand(flags: readonly string[], say: SchedulersOptions["say"]): Promise<Run[]> {
+  const out = await Deno.makeTempDir({ prefix: "balsa-bench-schedulers-" });
+  try {
+    const { code, stderr, stdout } = await balsa("benchmark", "--repeat=1", `--out=${out}`, ...flags);
+    if (code !== 0) throw new Error(stderr);
+    say(`${stdout.split("\n\n")[0]}\n${stderr}`.trimEnd());
+    return JSON.parse(await Deno.readTextFile(join(out, "results.json"))).runs;
+  } finally {
+    await Deno.remove(out, { recursive: true });
+  }
+}
+
+/** One for each scheduler, with the median of each metric. */
+function itemsOf(all: readonly Run[], labels: DataItem["labels"]): DataItem[] {
+  return [...Map.groupBy(all, ({ scheduler }) => scheduler)].map(([Scheduler, runs]) => {
+    const medians = Object.keys(runs[0].metrics)
+      .filter((name) => runs.every(({ metrics }) => metrics[name] !== null))
+      .map((name) => [name, spreadOf(runs.map(({ metrics }) => metrics[name]!)).p50]);
+    const { pods_per_second: Average, ...data } = Object.fromEntries(medians);
+    const Warnings = runs[0].warnings.join("\n");
+    return {
+      data: { Average, Samples: runs.length, ...data },
+      unit: "pods/s",
+      labels: { Name: runs[0].workload, Scheduler, Warnings, ...labels },
+    };
+  });
+}
+
+if (import.meta.main) {
+  const values = readFlags("schedulers", {
+    "only": [list(name), "", "measure only the workloads whose names begin like this"],
+    "scheduler": [list(name), BINDERS.join(), "profiles; others run the bursts only", "schedulers"],
+    "program": [repeatable(name), "", "NAME=PATH, as in balsa benchmark", "programs"],
+    "install": [repeatable(name), "", "NAME=PATH, as in balsa benchmark"],
+    "samples": [integer(1), "1", "times that each row is measured; the median counts"],
+    "alone": [boolean, "false", "measure nothing on kube-apiserver"],
+    "json": jsonFlag("schedulers"),
+  }, WORKLOADS.map((id) => ({ id, name: "" })));
+  await ensureTools(console.log);
+  const { install, only, programs, samples: repeat, schedulers } = values;
+  const items = await benchSchedulers({
+    workloads: WORKLOADS.filter((it) => only.length === 0 || only.some((one) => it.startsWith(one))),
+    flags: [...programs.map((it) => `--program=${it}`), ...install.map((it) => `--install=${it}`)],
+    ...{ schedulers, repeat, peer: values.alone ? undefined : testKubernetes(), say: console.log },
+  });
+  console.log(`written to ${await writeResult("schedulers", items, values.json ?? undefined)}\n`);
+  console.log(formatSchedulers(items));
+}
