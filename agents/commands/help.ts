@@ -3,7 +3,6 @@ import { COMMANDS } from "./list.ts";
 
 /** Each first word of a command, once; `help_test.ts` checks that it fits on a screen. */
 export const OVERVIEW = `Usage: balsa COMMAND [flags]
-
 Run a cluster:
   up                  Start a Kubernetes-compatible cluster on this machine
   server, agent       Run a server or a node of a cluster of several machines
@@ -20,6 +19,7 @@ Ask about any Kubernetes cluster:
   fork                Copy a cluster into a simulation that kubectl can change
 Study scheduling policies:
   simulate            Compare policies on a workload, in virtual time
+  benchmark           Measure any scheduler's program, beside Balsa's
   trace, record       Describe, sample, generate or record a workload
   experiment          Run, score, pack and verify experiments
 Run one component as its own process:

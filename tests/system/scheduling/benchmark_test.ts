@@ -131,7 +131,7 @@ systemTest("benchmark: SIGTERM stops the programs, and removes the cluster", [],
       ...{ cwd: projectRoot(), env: { TMPDIR: directory }, stdout: "null", stderr: "null" },
     }).spawn();
     const clusters = () => [...Deno.readDirSync(directory)].filter((it) => it.name.startsWith("balsa-"));
-    await until("the program has started", () => existsSync(pidFile), 180_000);
+    await until(() => existsSync(pidFile), 20, 180_000);
     assert.equal(clusters().length, 1);
     child.kill("SIGTERM");
     assert.equal((await child.status).code, 1);
