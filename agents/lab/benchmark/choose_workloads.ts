@@ -8,7 +8,6 @@ import { named } from "../sources/files.ts";
 import type { RunPlan } from "./run_plan.ts";
 import { ALL_CASES } from "./workloads/cases/mod.ts";
 import { readPerformanceConfig } from "./workloads/performance_config.ts";
-import { lengthMillisOf } from "./workloads/replay.ts";
 import { assumptionsOf } from "./workloads/trace_objects.ts";
 import { isMeasured, type Selected, selectWorkloads, type TestCase } from "./workloads/workload.ts";
 
@@ -88,10 +87,12 @@ async function loadTrace(
   { speed, time }: WorkloadFlags,
 ): Promise<ChosenWorkload> {
   const { workload: trace, skipped } = await loadWorkload(source);
-  const hours = lengthMillisOf(trace) / speed / MILLIS_PER_HOUR;
+  const endMillis = trace.pods
+    .reduce((end, pod) => Math.max(end, pod.arrivalMillis + (pod.durationMillis ?? 0)), 0);
+  const hours = (endMillis - trace.pods[0].arrivalMillis) / speed / MILLIS_PER_HOUR;
   if (time === "real" && hours > MAX_REAL_HOURS) {
     throw new StartupError(
-      `the pods of the trace arrive over ${Math.round(hours)} hours; at most ${MAX_REAL_HOURS} can be replayed`,
+      `the trace lasts ${Math.round(hours)} hours; at most ${MAX_REAL_HOURS} can be replayed`,
       `--speed ${Math.ceil(hours * speed * 60)} makes that a minute`,
     );
   }

@@ -13,7 +13,7 @@ import { REAL_TIME } from "./pace.ts";
 import { startPodRunner } from "./pod_runner.ts";
 import { Addressing } from "./profiles/addressing.ts";
 import type { RunPlan } from "./run_plan.ts";
-import { SchedulerUnderTest } from "./scheduler.ts";
+import { SchedulerUnderTest, WARM_UP } from "./scheduler.ts";
 import { Executor } from "./workloads/executor.ts";
 import { Progress } from "./workloads/progress.ts";
 import { runsPods } from "./workloads/workload.ts";
@@ -48,7 +48,8 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
     ? stack.use(await startPodRunner(cluster, informers, clock))
     : undefined;
   const addressing = new Addressing(plan.scheduler.profile);
-  const isIgnored = (pod: KubeObject) => addressing.isPlaceholder(pod);
+  const isIgnored = (pod: KubeObject) =>
+    pod.metadata.namespace === WARM_UP || addressing.isPlaceholder(pod);
   const waiting = { timeoutMillis: plan.timeoutMillis, isMakingRoom: runner?.isMakingRoom };
   const progress = new Progress(informers.of(pods), { ...waiting, clock, isIgnored });
   stack.defer(() => progress.close());

@@ -33,7 +33,8 @@ const FIRST_KINDS = ["CustomResourceDefinition", "Namespace"];
 const APPLY = "application/apply-patch+yaml";
 const MIN_START_MILLIS = 60_000;
 const RETRY_MILLIS = 100;
-const WARM_UP = "benchmark-warm-up";
+/** Namespace of the first pod. */
+export const WARM_UP = "benchmark-warm-up";
 const FIRST_POD: Template = {
   apiVersion: "v1",
   kind: "Pod",
@@ -156,6 +157,10 @@ export class SchedulerUnderTest implements AsyncDisposable {
       if (!spec.nodeName) throw new NotYet(`it waits for ${spec.schedulerName}`);
     });
     await this.#client.delete(pods, place, { gracePeriodSeconds: 0 });
+    await this.#retry("the first pod was not deleted", async () => {
+      const [left] = (await this.#client.list(pods, { namespace: WARM_UP })).items;
+      if (left !== undefined) throw new NotYet(`it has the finalizers ${left.metadata.finalizers}`);
+    });
   }
 
   /** Retries in real time while a program starts: its webhooks and kinds are not served yet. */

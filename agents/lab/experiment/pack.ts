@@ -3,29 +3,16 @@ import { existsSync } from "node:fs";
 import { basename, dirname, extname, join, relative } from "node:path";
 import { stringify } from "yaml";
 import { StartupError } from "../../machine/startup_error.ts";
-import {
-  COMMIT_FILE,
-  describeFile,
-  inputsOf,
-  policyFiles,
-  SOURCE_ROOT,
-  sourceFiles,
-} from "../simulation/report/provenance.ts";
+import { inputsOf, policyFiles } from "../simulation/report/provenance.ts";
 import { writeFile } from "../simulation/report/write_results.ts";
 import { filesBelow } from "../simulation/traces/read_trace.ts";
 import { writeReport } from "./commands.ts";
-import { containerfileOf, readmeOf, startScriptOf } from "./pack_texts.ts";
+import { copyProgram, PACK, writeDigests } from "./pack_files.ts";
+import { containerfileOf, readmeOf } from "./pack_texts.ts";
 import { indexesOf, mergeParts } from "./parts.ts";
 import { PUBLISHED_METRICS } from "./published.ts";
 import { loadExperiment, runExperiment } from "./run_experiment.ts";
 import { type Experiment, mapPaths, readExperiment, sourceOf } from "./experiment_file.ts";
-
-export const PACK = {
-  experiment: "experiment.yaml",
-  results: "results",
-  digests: "SHA256SUMS",
-  source: "source",
-} as const;
 
 export interface PackOptions {
   /** A new or empty directory. */
@@ -59,13 +46,10 @@ export async function packCommand(experiment: Experiment, options: PackOptions):
     await Deno.copyFile(from, join(out, to));
   }
   const write = (name: string, text: string) => writeFile("--out", join(out, name), text);
-  const { commit, deno } = manifest.program;
-  if (commit !== null) await write(join(PACK.source, COMMIT_FILE), `${commit}\n`);
+  await copyProgram(out, manifest.program);
   await write(PACK.experiment, stringify(packed, { aliasDuplicateObjects: false }));
   await write("README.md", readmeOf(manifest, !inputsOnly));
-  await write("Containerfile", containerfileOf(deno));
-  await write("balsa", startScriptOf(deno));
-  await Deno.chmod(join(out, "balsa"), 0o755);
+  await write("Containerfile", containerfileOf(manifest.program.deno));
   // Loading the copies shows that they are complete.
   const loaded = await loadExperiment(await readExperiment(join(out, PACK.experiment), null));
   let code: 0 | 1 = 0;
@@ -73,12 +57,7 @@ export async function packCommand(experiment: Experiment, options: PackOptions):
     const runs = given?.runs ?? await runExperiment(loaded, indexesOf(loaded.manifest), cores);
     code = await writeReport({ manifest: loaded.manifest, runs }, join(out, PACK.results));
   }
-  const digests: string[] = [];
-  for (const path of await filesBelow(out)) {
-    digests.push(`${(await describeFile(path)).sha256}  ${relative(out, path)}\n`);
-  }
-  await write(PACK.digests, digests.join(""));
-  console.log(`${digests.length} files in ${out}; its README.md says how to use them`);
+  console.log(`${await writeDigests(out)} files in ${out}; its README.md says how to use them`);
   return code;
 }
 
@@ -87,11 +66,6 @@ async function planCopies(
   experiment: Experiment,
 ): Promise<{ copies: Map<string, string>; packed: Experiment }> {
   const copies = new Map<string, string>();
-  for (
-    const path of [...await sourceFiles(["agents", "scheduler", "store"]), "deno.json", "LICENSE"]
-  ) {
-    copies.set(join(PACK.source, path), join(SOURCE_ROOT, path));
-  }
   const policies = new Map<string, string>();
   for (const path of new Set(experiment.policies.filter((it) => extname(it) !== ""))) {
     const files = await policyFiles(path);

@@ -30,10 +30,10 @@ function burst(name: string, isGang: boolean, workloads: TestCase["workloads"]):
 export const BURSTS: readonly TestCase[] = [
   // All pods fit at the same time.
   burst("JobBurst", false, [
-    { name: "5Nodes", params: { initNodes: 5, jobs: 10, podsPerJob: 2, runSeconds: 600 } },
+    { name: "5Nodes", params: { initNodes: 5, jobs: 10, podsPerJob: 2, runSeconds: 120 } },
     {
       name: "1000Nodes_1000Jobs",
-      params: { initNodes: 1000, jobs: 1000, podsPerJob: 2, runSeconds: 600 },
+      params: { initNodes: 1000, jobs: 1000, podsPerJob: 2, runSeconds: 120 },
     },
   ]),
   // Gangs have to wait for others, and the capacity is not a multiple of their size.
