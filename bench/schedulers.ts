@@ -72,7 +72,9 @@ export async function benchSchedulers(options: SchedulersOptions): Promise<DataI
     }
     items.push(...itemsOf(own, { Server: "Balsa" }));
     if (peer === undefined) continue;
-    items.push(...itemsOf(others, { Server: "kube-apiserver", Peer: await describeKubernetes(peer) }));
+    items.push(
+      ...itemsOf(others, { Server: "kube-apiserver", Peer: await describeKubernetes(peer) }),
+    );
   }
   return items;
 }
@@ -80,7 +82,12 @@ export async function benchSchedulers(options: SchedulersOptions): Promise<DataI
 async function runCommand(flags: readonly string[], say: SchedulersOptions["say"]): Promise<Run[]> {
   const out = await Deno.makeTempDir({ prefix: "balsa-bench-schedulers-" });
   try {
-    const { code, stderr, stdout } = await balsa("benchmark", "--repeat=1", `--out=${out}`, ...flags);
+    const { code, stderr, stdout } = await balsa(
+      "benchmark",
+      "--repeat=1",
+      `--out=${out}`,
+      ...flags,
+    );
     if (code !== 0) throw new Error(stderr);
     say(`${stdout.split("\n\n")[0]}\n${stderr}`.trimEnd());
     return JSON.parse(await Deno.readTextFile(join(out, "results.json"))).runs;
@@ -118,7 +125,9 @@ if (import.meta.main) {
   await ensureTools(console.log);
   const { install, only, programs, samples: repeat, schedulers } = values;
   const items = await benchSchedulers({
-    workloads: WORKLOADS.filter((it) => only.length === 0 || only.some((one) => it.startsWith(one))),
+    workloads: WORKLOADS.filter((it) =>
+      only.length === 0 || only.some((one) => it.startsWith(one))
+    ),
     flags: [...programs.map((it) => `--program=${it}`), ...install.map((it) => `--install=${it}`)],
     ...{ schedulers, repeat, peer: values.alone ? undefined : testKubernetes(), say: console.log },
   });

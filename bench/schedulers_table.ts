@@ -38,7 +38,10 @@ export function formatSchedulers(items: readonly DataItem[]): string {
   );
   const pairs = items.filter((item) => !own.includes(item)).map((peer) => {
     const { Name, Scheduler } = peer.labels;
-    return [own.find(({ labels }) => labels.Name === Name && labels.Scheduler === Scheduler)!, peer];
+    return [
+      own.find(({ labels }) => labels.Name === Name && labels.Scheduler === Scheduler)!,
+      peer,
+    ];
   });
   if (pairs.length === 0) return all;
   const rankOf = (side: number, { data }: DataItem) =>

@@ -50,7 +50,9 @@ export function withDescendants(pids: readonly number[]): number[] {
     }
   }
   const found = new Set(pids);
-  for (const known of found) for (const [pid, parent] of parents) if (parent === known) found.add(pid);
+  for (const known of found) {
+    for (const [pid, parent] of parents) if (parent === known) found.add(pid);
+  }
   return [...found];
 }
 

@@ -16,7 +16,11 @@ import { Meters } from "./meters.ts";
 import { medianSample } from "./samples.ts";
 import { startServer } from "../../agents/lab/benchmark/cluster.ts";
 import { readPerformanceConfig } from "../../agents/lab/benchmark/workloads/performance_config.ts";
-import { type Selected, selectWorkloads, type TestCase } from "../../agents/lab/benchmark/workloads/workload.ts";
+import {
+  type Selected,
+  selectWorkloads,
+  type TestCase,
+} from "../../agents/lab/benchmark/workloads/workload.ts";
 import { TEST_CASES } from "../../agents/lab/benchmark/workloads/cases/mod.ts";
 
 /**

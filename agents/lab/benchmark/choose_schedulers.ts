@@ -43,7 +43,13 @@ export async function chooseSchedulers(flags: SchedulerFlags): Promise<Scheduler
     let label = wanted;
     for (let n = 2; setups.some((it) => it.label === label); n++) label = `${wanted}-${n}`;
     const manifests = await readInstalled(profile, flags.install);
-    setups.push({ label, profile, commands: Object.fromEntries(commands), manifests, qps: flags.qps });
+    setups.push({
+      label,
+      profile,
+      commands: Object.fromEntries(commands),
+      manifests,
+      qps: flags.qps,
+    });
   }
   rejectUnused("--program", flags.programs, setups.flatMap((it) => Object.keys(it.commands)));
   rejectUnused("--install", flags.install, setups.map(({ profile }) => profile.name));
@@ -101,14 +107,20 @@ async function readInstalled(profile: Profile, install: Pairs): Promise<KubeObje
   if (paths.length === 0 && profile.install !== undefined) {
     throw new StartupError(`${name} needs ${profile.install}`, `add --install ${name}=PATH`);
   }
-  const found = await Promise.all(paths.map(async (path) =>
-    statOf(path)?.isDirectory() ? (await filesBelow(path)).filter((it) => DATA_FILE.test(it)) : path
-  ));
+  const found = await Promise.all(
+    paths.map(async (path) =>
+      statOf(path)?.isDirectory()
+        ? (await filesBelow(path)).filter((it) => DATA_FILE.test(it))
+        : path
+    ),
+  );
   const objects: KubeObject[] = [];
   for (const { name: file, text } of await readManifestFiles(found.flat())) {
     for (const { object, line } of await named("--install", () => [...objectsIn(file, text)])) {
       if (!object.apiVersion || !object.kind || !object.metadata?.name) {
-        throw new StartupError(`${file}: line ${line}: an object needs apiVersion, kind and a name`);
+        throw new StartupError(
+          `${file}: line ${line}: an object needs apiVersion, kind and a name`,
+        );
       }
       objects.push(object);
     }
@@ -119,7 +131,9 @@ async function readInstalled(profile: Profile, install: Pairs): Promise<KubeObje
   const keys = new Set(objects.map(({ kind, metadata }) => `${kind}/${metadata.name}`));
   const missing = Object.keys(patches).find((key) => !keys.has(key));
   if (missing === undefined) return objects;
-  throw new StartupError(`the profile ${name} patches ${missing}, which --install does not contain`);
+  throw new StartupError(
+    `the profile ${name} patches ${missing}, which --install does not contain`,
+  );
 }
 
 function rejectUnused(flag: string, pairs: Pairs, known: readonly string[]): void {

@@ -36,7 +36,11 @@ const MILLIS_PER_HOUR = 3_600_000;
 export async function chooseWorkloads(flags: WorkloadFlags): Promise<ChosenWorkload[]> {
   const { config, parameters, rate, source, workloads } = flags;
   const cases = await casesOf(config);
-  const otherwise = config !== null ? cases.map(({ name }) => name) : source ? [] : [DEFAULT_WORKLOAD];
+  const otherwise = config !== null
+    ? cases.map(({ name }) => name)
+    : source
+    ? []
+    : [DEFAULT_WORKLOAD];
   const found = (workloads.length > 0 ? workloads : otherwise).flatMap((it) => select(cases, it));
   const unique = [...new Map(found.map((it) => [it.name, it])).values()];
   const known = new Set(unique.flatMap(({ workload }) => Object.keys(workload.params)));
@@ -74,9 +78,9 @@ export async function casesOf(config: string | null): Promise<readonly TestCase[
 function select(cases: readonly TestCase[], pattern: string): Selected[] {
   const found = selectWorkloads(cases, pattern);
   if (found.length > 0) return found;
-  const names = cases.flatMap(({ name, workloads }) =>
-    [name, ...workloads.map((it) => `${name}/${it.name}`)]
-  );
+  const names = cases.flatMap((
+    { name, workloads },
+  ) => [name, ...workloads.map((it) => `${name}/${it.name}`)]);
   const close = closest(pattern, names);
   const hint = close === null ? "--list prints them" : `did you mean ${close}?`;
   throw new StartupError(`there is no workload ${pattern} (${hint})`);

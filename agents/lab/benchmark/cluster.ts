@@ -129,7 +129,12 @@ export async function joinCluster(path: string): Promise<Cluster> {
 async function checkAdmission(client: Client, server: string): Promise<void> {
   const metadata = { name: "benchmark-check" };
   const spec = { priority: 1, containers: [{ name: "main", image: "pause" }] };
-  const pod = { apiVersion: "v1", kind: "Pod", metadata: { ...metadata, namespace: "default" }, spec };
+  const pod = {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { ...metadata, namespace: "default" },
+    spec,
+  };
   const node: KubeObject = { apiVersion: "v1", kind: "Node", metadata };
   const problem = await client.create(pods, pod, { dryRun: true })
     .then(() => client.create(nodes, node, { dryRun: true }))

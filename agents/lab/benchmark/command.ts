@@ -40,7 +40,9 @@ export async function benchmark(options: BenchmarkOptions): Promise<0 | 1> {
   const schedulers = await chooseSchedulers(options);
   const workloads = await chooseWorkloads(options);
   if (kubeconfig !== null && workloads.length > 1) {
-    throw new StartupError("--kubeconfig allows one run, because its objects stay: name one workload");
+    throw new StartupError(
+      "--kubeconfig allows one run, because its objects stay: name one workload",
+    );
   }
   const absent = pids.find((pid) => !existsSync(`/proc/${pid}`));
   if (absent !== undefined) throw new StartupError(`--cluster-pids: there is no process ${absent}`);

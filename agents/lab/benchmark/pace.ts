@@ -31,7 +31,11 @@ export interface Pace {
    * @param onNote receives facts that limit the result
    * Errors: those of `perform`.
    */
-  drive(perform: () => Promise<void>, driven: Driven, onNote: (note: string) => void): Promise<void>;
+  drive(
+    perform: () => Promise<void>,
+    driven: Driven,
+    onNote: (note: string) => void,
+  ): Promise<void>;
 }
 
 export const REAL_TIME: Pace = {

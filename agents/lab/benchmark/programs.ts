@@ -58,5 +58,7 @@ export async function describeLog(path: string): Promise<string> {
   const text = await Deno.readTextFile(path).catch(() => "");
   const lines = text.split("\n").filter((line) => line.trim() !== "").slice(-LAST_LINES);
   if (lines.length === 0) return `${path} is empty`;
-  return [`${path} ends with:`, ...lines.map((line) => line.slice(0, MAX_LINE_LENGTH))].join("\n  ");
+  return [`${path} ends with:`, ...lines.map((line) => line.slice(0, MAX_LINE_LENGTH))].join(
+    "\n  ",
+  );
 }

@@ -87,63 +87,109 @@ systemTest(
       );
       const flags = ["--scheduler", `program=${careless},${profile}`, "--set", "measurePods=40"];
       const { code, runs: [{ metrics, violations }, { failure }] } = await benchmark(
-        directory, ...TINY, ...flags,
+        directory,
+        ...TINY,
+        ...flags,
       );
       // 45 pods of 100m on a node with 4 CPUs.
-      assert.deepEqual(violations.map(({ rule, count }) => [rule, count]), [["NodeResourcesFit", 5]]);
+      assert.deepEqual(violations.map(({ rule, count }) => [rule, count]), [[
+        "NodeResourcesFit",
+        5,
+      ]]);
       assert.equal(metrics.nodes_used, 1);
-      assert(Math.abs(metrics.conflicts_per_pod - 1) <= 1 / 40 + 1e-9, `${metrics.conflicts_per_pod}`);
+      assert(
+        Math.abs(metrics.conflicts_per_pod - 1) <= 1 / 40 + 1e-9,
+        `${metrics.conflicts_per_pod}`,
+      );
       assert(metrics.scheduler_peak_mib > 20, "the memory of the child counts");
       assert.match(failure!, /^sh exited with code 3; .*sh\.log ends with:\n {2}limit 5000$/);
       assert.equal(code, 1);
     }),
 );
 
-systemTest("benchmark: replays a trace, reports waiting pods, and makes a pack", [], () =>
-  withDirectory(async (directory) => {
-    const nodes = write(directory, "n.csv", "sn,cpu_milli,memory_mib,gpu,model\nN_1,8000,8192,2,T4\n");
-    const pods = write(
-      directory,
-      "p.csv",
-      "name,cpu_milli,memory_mib,num_gpu,gpu_milli,gpu_spec,creation_time,deletion_time\n" +
-        "a,1000,100,2,1000,,0,300\nb,1000,100,1,500,T4,10,20\nc,1000,100,1,1000,A10,10,20\n",
-    );
-    const flags = ["--nodes", nodes, "--pods", pods, "--speed", "100", "--timeout", "5s", "--pack"];
-    const { code, out, runs: [{ metrics }], stderr } = await benchmark(directory, ...flags);
-    assert.equal(code, 0, stderr);
-    assert.match(stderr, /1 pods request a share of a GPU, and get a whole one/);
-    assert.match(stderr, /warning: trace, balsa: 2 of 3 pods were bound, and no more for 5 s/);
-    assert.equal(metrics.unbound_pods, 1);
-    assert(metrics.latency_p99_ms > 1000 && metrics.gpu_allocated_percent > 0, stderr);
-    const check = await run("sh", ["-c", 'cd "$0" && sha256sum --quiet --check SHA256SUMS', out]);
-    assert.equal(check.code, 0, check.stdout);
-    const packed = await run(join(out, "balsa"), ["benchmark", "--print-profile", "balsa"]);
-    assert.match(packed.stdout, /^name: balsa$/m, packed.stderr);
-  }));
+systemTest(
+  "benchmark: replays a trace, reports waiting pods, and makes a pack",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const nodes = write(
+        directory,
+        "n.csv",
+        "sn,cpu_milli,memory_mib,gpu,model\nN_1,8000,8192,2,T4\n",
+      );
+      const pods = write(
+        directory,
+        "p.csv",
+        "name,cpu_milli,memory_mib,num_gpu,gpu_milli,gpu_spec,creation_time,deletion_time\n" +
+          "a,1000,100,2,1000,,0,300\nb,1000,100,1,500,T4,10,20\nc,1000,100,1,1000,A10,10,20\n",
+      );
+      const flags = [
+        "--nodes",
+        nodes,
+        "--pods",
+        pods,
+        "--speed",
+        "100",
+        "--timeout",
+        "5s",
+        "--pack",
+      ];
+      const { code, out, runs: [{ metrics }], stderr } = await benchmark(directory, ...flags);
+      assert.equal(code, 0, stderr);
+      assert.match(stderr, /1 pods request a share of a GPU, and get a whole one/);
+      assert.match(stderr, /warning: trace, balsa: 2 of 3 pods were bound, and no more for 5 s/);
+      assert.equal(metrics.unbound_pods, 1);
+      assert(metrics.latency_p99_ms > 1000 && metrics.gpu_allocated_percent > 0, stderr);
+      const check = await run("sh", ["-c", 'cd "$0" && sha256sum --quiet --check SHA256SUMS', out]);
+      assert.equal(check.code, 0, check.stdout);
+      const packed = await run(join(out, "balsa"), ["benchmark", "--print-profile", "balsa"]);
+      assert.match(packed.stdout, /^name: balsa$/m, packed.stderr);
+    }),
+);
 
-systemTest("benchmark: SIGTERM stops the programs, and removes the cluster", [], () =>
-  withDirectory(async (directory) => {
-    const pidFile = join(directory, "pid");
-    const idle = write(directory, "idle", `#!/bin/sh\necho $$ > ${pidFile}.new\nmv ${pidFile}.new ${pidFile}\nexec sleep 600\n`);
-    const [program, ...args] = SOURCES.command;
-    const child = new Deno.Command(program, {
-      args: [...args, "benchmark", ...TINY, "--scheduler", `program=${idle}`, "--out", join(directory, "out")],
-      ...{ cwd: projectRoot(), env: { TMPDIR: directory }, stdout: "null", stderr: "null" },
-    }).spawn();
-    const clusters = () => [...Deno.readDirSync(directory)].filter((it) => it.name.startsWith("balsa-"));
-    await until(() => existsSync(pidFile), 20, 180_000);
-    assert.equal(clusters().length, 1);
-    child.kill("SIGTERM");
-    assert.equal((await child.status).code, 1);
-    assert(!existsSync(`/proc/${Deno.readTextFileSync(pidFile).trim()}`));
-    assert.deepEqual(clusters(), []);
-  }));
+systemTest(
+  "benchmark: SIGTERM stops the programs, and removes the cluster",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const pidFile = join(directory, "pid");
+      const idle = write(
+        directory,
+        "idle",
+        `#!/bin/sh\necho $$ > ${pidFile}.new\nmv ${pidFile}.new ${pidFile}\nexec sleep 600\n`,
+      );
+      const [program, ...args] = SOURCES.command;
+      const child = new Deno.Command(program, {
+        args: [
+          ...args,
+          "benchmark",
+          ...TINY,
+          "--scheduler",
+          `program=${idle}`,
+          "--out",
+          join(directory, "out"),
+        ],
+        ...{ cwd: projectRoot(), env: { TMPDIR: directory }, stdout: "null", stderr: "null" },
+      }).spawn();
+      const clusters = () =>
+        [...Deno.readDirSync(directory)].filter((it) => it.name.startsWith("balsa-"));
+      await until(() => existsSync(pidFile), 20, 180_000);
+      assert.equal(clusters().length, 1);
+      child.kill("SIGTERM");
+      assert.equal((await child.status).code, 1);
+      assert(!existsSync(`/proc/${Deno.readTextFileSync(pidFile).trim()}`));
+      assert.deepEqual(clusters(), []);
+    }),
+);
 
 systemTest("benchmark: a mistake is reported before anything starts", [], async () => {
   const mistakes: [string, RegExp][] = [
     ["--scheduler kube-schedular", /no profile kube-schedular \(did you mean kube-scheduler\?\)/],
     ["--scheduler program=./absent", /set to \.\/absent, which is not an executable file/],
-    ["--scheduler volcano --program vc-scheduler=sh --program vc-controller-manager=sh", /add --install volcano=PATH/],
+    [
+      "--scheduler volcano --program vc-scheduler=sh --program vc-controller-manager=sh",
+      /add --install volcano=PATH/,
+    ],
     ["--program kueue=sh", /--program kueue is not used by --scheduler, which has balsa/],
     ["--workload JobBursts", /no workload JobBursts \(did you mean JobBurst\?\)/],
     ["--set nodes=5", /--set nodes: the parameters are initNodes, initPods, measurePods/],
@@ -160,16 +206,25 @@ systemTest(
   "benchmark: rejects a kube-apiserver whose admission needs controllers, or that has nodes",
   ["kube-apiserver", "etcd-3.5"],
   () =>
-    withKubernetes(testKubernetes(), ({ kubeconfig, server, ca, token }) =>
-      withDirectory(async (directory) => {
-        const failureOf = async () =>
-          (await benchmark(directory, ...TINY, "--kubeconfig", kubeconfig)).runs[0].failure!;
-        assert.match(await failureOf(), /start it with --disable-admission-plugins=ServiceAccount,/);
-        const client = createHttpsClient({ server, ca, token });
-        await client.create(nodeResource, { metadata: { name: "real" } });
-        client.close();
-        assert.match(await failureOf(), /has the node real; a benchmark needs a cluster without nodes/);
-      })),
+    withKubernetes(
+      testKubernetes(),
+      ({ kubeconfig, server, ca, token }) =>
+        withDirectory(async (directory) => {
+          const failureOf = async () =>
+            (await benchmark(directory, ...TINY, "--kubeconfig", kubeconfig)).runs[0].failure!;
+          assert.match(
+            await failureOf(),
+            /start it with --disable-admission-plugins=ServiceAccount,/,
+          );
+          const client = createHttpsClient({ server, ca, token });
+          await client.create(nodeResource, { metadata: { name: "real" } });
+          client.close();
+          assert.match(
+            await failureOf(),
+            /has the node real; a benchmark needs a cluster without nodes/,
+          );
+        }),
+    ),
 );
 
 systemTest(
@@ -182,6 +237,9 @@ systemTest(
     });
     assert.deepEqual(items.map(({ labels }) => labels.Server), ["Balsa", "kube-apiserver"]);
     for (const { data } of items) assert(data.Average > 0 && data.control_plane_cpu_micros > 0);
-    assert.match(formatSchedulers(items), /\| JobBurst\/5Nodes \| [\d,.]+ \| [\d,.]+ \| [\d.]+× \|/);
+    assert.match(
+      formatSchedulers(items),
+      /\| JobBurst\/5Nodes \| [\d,.]+ \| [\d,.]+ \| [\d.]+× \|/,
+    );
   },
 );

@@ -90,7 +90,8 @@ const SCOPES: Partial<Record<keyof Profile, Variables>> = {
 /** Errors: throws SyntaxError with the path of each problem. */
 export function parseProfile(draft: unknown): Profile {
   const parsed = PROFILE.safeParse(draft, {
-    error: ({ code, input }) => code === "invalid_type" && input === undefined ? "is missing" : null,
+    error: ({ code, input }) =>
+      code === "invalid_type" && input === undefined ? "is missing" : null,
   });
   if (!parsed.success) {
     const problems = parsed.error.issues.map(({ path, message }) =>

@@ -68,7 +68,10 @@ Deno.test("a profile patches the pods of a gang, and keeps their other fields", 
 Deno.test("any name of a trace becomes a valid name, and different names stay different", () => {
   assert.equal(objectName("openb-node-0001"), "openb-node-0001");
   fc.assert(fc.property(fc.string({ maxLength: 90 }), (name) => {
-    assert.match(objectName(name), /^(?=.{1,63}$)[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/);
+    assert.match(
+      objectName(name),
+      /^(?=.{1,63}$)[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/,
+    );
     assert.notEqual(objectName(`${name}_`), objectName(`${name}/`));
   }));
 });

@@ -24,7 +24,10 @@ export interface ComparedMetric {
  * The first metric is one family of tests, and all others together are another, as in experiments.
  * @returns the metrics that are known for any scheduler
  */
-export function compareSeries(all: readonly Series[], metrics: readonly Metric[]): ComparedMetric[] {
+export function compareSeries(
+  all: readonly Series[],
+  metrics: readonly Metric[],
+): ComparedMetric[] {
   type Test = { readonly cell: Cell; readonly pValue: number; readonly isBetter: boolean };
   const families: Test[][] = [[], []];
   const compared = metrics.map((metric, index) => {
@@ -84,7 +87,8 @@ export function requestTable(workload: string, all: readonly Series[]): Table | 
   const cellOf = (kind: string, { runs }: Series) => {
     if (runs.length === 0) return "-";
     const found = runs.map(({ requests }) => requests?.kinds.find((it) => it.kind === kind));
-    const mean = (field: "count" | "conflicts") => Math.round(meanOf(found.map((it) => it?.[field] ?? 0)));
+    const mean = (field: "count" | "conflicts") =>
+      Math.round(meanOf(found.map((it) => it?.[field] ?? 0)));
     return mean("conflicts") === 0 ? `${mean("count")}` : `${mean("count")} (${mean("conflicts")})`;
   };
   return {

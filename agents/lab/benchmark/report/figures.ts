@@ -25,7 +25,12 @@ export function figuresOf(
   }));
   const longest = Math.max(...shown.map(({ run }) => run ? endOf(run) : 0));
   if (longest === 0) return new Map();
-  const lines = (title: string, xTitle: string, yTitle: string, of: (run: Measurements) => Points) =>
+  const lines = (
+    title: string,
+    xTitle: string,
+    yTitle: string,
+    of: (run: Measurements) => Points,
+  ) =>
     lineChart({
       ...{ title: `${title}: ${workload}`, xTitle, yTitle, fromZero: true },
       lines: shown.map(({ name, run }) => ({ name, points: run?.pods.length ? of(run) : [] })),
@@ -34,13 +39,19 @@ export function figuresOf(
   const unit = LATENCY_UNITS[time];
   const figures = new Map([
     ["bound", lines("Pods bound", axis, "pods", (run) => boundOverTime(run, micros))],
-    ["latency", lines("Creation to binding", unit.name, "% of pods", (it) => cdfOf(it, unit.micros))],
+    [
+      "latency",
+      lines("Creation to binding", unit.name, "% of pods", (it) => cdfOf(it, unit.micros)),
+    ],
   ]);
   if (time === "real") {
     const window = longest / WINDOWS;
     figures.set("throughput", lines("Throughput", axis, "pods/s", (it) => ratesOf(it, window)));
   }
-  const series = [["scheduler", "scheduler_cpu_micros"], ["control plane", "control_plane_cpu_micros"]]
+  const series = [["scheduler", "scheduler_cpu_micros"], [
+    "control plane",
+    "control_plane_cpu_micros",
+  ]]
     .flatMap(([name, wanted]) =>
       compared.filter(({ metric }) => metric.name === wanted)
         .map(({ cells }) => ({ name, bars: cells.map(({ estimate }) => estimate) }))
@@ -58,11 +69,16 @@ function endOf({ pods }: Measurements): number {
 /** Evenly spaced indexes, including the first and the last. */
 function indexesOf(length: number): number[] {
   const last = length - 1;
-  return [...new Set(Array.from({ length: POINTS + 1 }, (_, at) => Math.round(at * last / POINTS)))];
+  return [
+    ...new Set(Array.from({ length: POINTS + 1 }, (_, at) => Math.round(at * last / POINTS))),
+  ];
 }
 
 function boundOverTime({ pods }: Measurements, unitMicros: number): Points {
-  const points = indexesOf(pods.length).map((at) => ({ x: pods[at].boundMicros / unitMicros, y: at + 1 }));
+  const points = indexesOf(pods.length).map((at) => ({
+    x: pods[at].boundMicros / unitMicros,
+    y: at + 1,
+  }));
   return [{ x: 0, y: 0 }, ...points];
 }
 

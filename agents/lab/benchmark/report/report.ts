@@ -90,14 +90,20 @@ function dataFilesOf(results: Results, metrics: readonly Metric[]): Map<string, 
   const json = { schemaVersion: 1, ...results, runs: runs.map(({ pods: _, ...run }) => run) };
   return new Map([
     ["results.json", `${JSON.stringify(json, null, 1)}\n`],
-    ["tables/runs.csv", toCsv([[...place, ...metrics.map(({ name }) => name), "failure"], ...lines])],
+    [
+      "tables/runs.csv",
+      toCsv([[...place, ...metrics.map(({ name }) => name), "failure"], ...lines]),
+    ],
     ["tables/pods.csv", toCsv([[...place, "created_micros", "bound_micros"], ...pods])],
   ]);
 }
 
 function appendixOf(results: Results, metrics: readonly Metric[]): string[] {
   const { command, program, schedulers, workloads } = results;
-  const inputs = [...schedulers.flatMap((it) => it.programs), ...workloads.flatMap((it) => it.inputs)]
+  const inputs = [
+    ...schedulers.flatMap((it) => it.programs),
+    ...workloads.flatMap((it) => it.inputs),
+  ]
     .map(({ name, bytes, sha256 }) => [name, String(bytes), sha256]);
   const definitions = metrics.map(({ name, title, definition }) =>
     `<dt>${escapeXml(title)} (<code>${name}</code>)</dt><dd>${escapeXml(definition)}</dd>`

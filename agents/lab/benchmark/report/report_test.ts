@@ -13,7 +13,10 @@ function measured(seconds: number, usage: Partial<Usage> = {}, steady: number | 
   const kind = { kind: "create pods/binding", count: 110, conflicts: 10, failures: 0 };
   return {
     ...{ nodes: 5, readyMillis: 1500, wallMicros: seconds * 1e6, unboundPods: 0 },
-    pods: Array.from({ length: 100 }, (_, at) => ({ createdMicros: 0, boundMicros: (at + 1) * seconds * 1e4 })),
+    pods: Array.from(
+      { length: 100 },
+      (_, at) => ({ createdMicros: 0, boundMicros: (at + 1) * seconds * 1e4 }),
+    ),
     requests: { kinds: [{ ...kind, serverMicros: 22_000 }], steadyPerSecond: steady },
     usage: {
       ...{ schedulerCpuSeconds: 0.75, schedulerPeakBytes: 2 ** 27, controlPlaneCpuSeconds: 0.25 },
@@ -32,14 +35,20 @@ function resultsOf(outcomes: Record<string, readonly (Measurements | string)[]>)
   const runs = Object.entries(outcomes).flatMap(([scheduler, all]) =>
     all.map((it, at): Run => ({
       ...{ workload: "A/b", scheduler, repeat: at + 1 },
-      outcome: typeof it === "string" ? { kind: "failed", reason: it } : { kind: "measured", measurements: it },
+      outcome: typeof it === "string"
+        ? { kind: "failed", reason: it }
+        : { kind: "measured", measurements: it },
     }))
   );
   return {
     ...{ command: "balsa benchmark", cluster: "own", time: "real", qps: 5000, runs },
     program: { version: "0", commit: null, sha256: "", deno: "2" },
     machine: { cpu: "test", cores: 2 },
-    schedulers: Object.keys(outcomes).map((label) => ({ label, profile: parseProfile(BALSA), programs: [] })),
+    schedulers: Object.keys(outcomes).map((label) => ({
+      label,
+      profile: parseProfile(BALSA),
+      programs: [],
+    })),
     workloads: [{ name: "A/b", parameters: {}, assumptions: [], inputs: [] }],
   };
 }
@@ -86,7 +95,9 @@ Deno.test("a warning names the bottleneck", () => {
   const pods = paced.pods.map((it) => ({ ...it, createdMicros: it.boundMicros - 1000 }));
   assert.deepEqual(kindsOf({ ...paced, pods }), [], "the pods arrive at that rate");
   assert.deepEqual(kindsOf(measured(2, { serverBusySeconds: 1.8 })), ["plane"]);
-  assert.deepEqual(kindsOf(measured(2, { controlPlaneCpuSeconds: 3, serverBusySeconds: null })), ["plane"]);
+  assert.deepEqual(kindsOf(measured(2, { controlPlaneCpuSeconds: 3, serverBusySeconds: null })), [
+    "plane",
+  ]);
   assert.deepEqual(kindsOf(measured(2, { otherCpuSeconds: 2 })), ["others"]);
   assert.deepEqual(kindsOf(measured(0.1)), ["short"]);
 });

@@ -25,7 +25,9 @@ export function warningsOf(run: Measurements, settings: Pick<Results, "qps" | "t
     ...run.violations.map(({ rule, count, example }) => (
       { kind: rule, text: `${count} violations of ${rule}, such as ${example}` }
     )),
-    ...failures ? [{ kind: "failures", text: `${failures} requests failed: ${failed!.join(", ")}` }] : [],
+    ...failures
+      ? [{ kind: "failures", text: `${failures} requests failed: ${failed!.join(", ")}` }]
+      : [],
     ...settings.time === "real" ? bottlenecksOf(run, settings.qps) : [],
   ];
 }
@@ -58,7 +60,10 @@ function bottlenecksOf(run: Measurements, qps: number): Warning[] {
   }
   const atLeast = "the scheduler can be faster than this";
   if (server >= BUSY_SHARE) {
-    warn("plane", `Balsa was the bottleneck: the API server was ${percent(server)} busy; ${atLeast}`);
+    warn(
+      "plane",
+      `Balsa was the bottleneck: the API server was ${percent(server)} busy; ${atLeast}`,
+    );
   } else if (own >= BUSY_SHARE && share > 0.5) {
     warn(
       "plane",

@@ -198,7 +198,9 @@ export class Executor {
         const template = templates[size === 0 ? 0 : Math.floor(i / size)];
         // As upstream makes them: each pod right after its own volume and claim.
         if (volume !== undefined) await this.#createVolume(volume, namespace, i);
-        await this.#writer.create(volume ? withClaim(template, `pvc-${i}`) : template, { namespace });
+        await this.#writer.create(volume ? withClaim(template, `pvc-${i}`) : template, {
+          namespace,
+        });
       });
     };
     if (operation.skipWaitToCompletion) {

@@ -47,7 +47,9 @@ export async function replayTrace({ trace, speed }: Replay, deps: ReplayDeps): P
     const leftMillis = startMillis + nextMillis / speed - clock.nowMillis();
     if (leftMillis > 0) await sleep(clock, leftMillis);
     const dueMillis = Math.max(nextMillis, (clock.nowMillis() - startMillis) * speed);
-    while (nodeChanges[change]?.atMillis <= dueMillis) await changeNode(nodeChanges[change++], deps);
+    while (nodeChanges[change]?.atMillis <= dueMillis) {
+      await changeNode(nodeChanges[change++], deps);
+    }
     const first = pod;
     while (pods[pod]?.arrivalMillis <= dueMillis) pod++;
     await inParallel(pod - first, (i) => create(first + i));
