@@ -17,7 +17,7 @@ function node(name: string, spec: object = {}): HistoryEvent {
 
 function pod(name: string, nodeName: string, more: Record<string, unknown> = {}): Pod {
   const { requests = { cpu: "1" }, gang, ...spec } = more;
-  const annotations = gang === undefined ? {} : { "balsa.dev/gang": gang };
+  const annotations = gang === undefined ? undefined : { "balsa.dev/gang": String(gang) };
   return {
     metadata: { name, uid: name, namespace: "default", labels: APP.matchLabels, annotations },
     spec: { nodeName, containers: [{ name: "c", image: "i", resources: { requests } }], ...spec },
