@@ -4,7 +4,7 @@ import { COMMANDS } from "./list.ts";
 /** Each first word of a command, once; `help_test.ts` checks that it fits on a screen. */
 export const OVERVIEW = `Usage: balsa COMMAND [flags]
 Run a cluster:
-  up                  Start a Kubernetes-compatible cluster on this machine
+  up, envtest         Start a cluster on this machine, or an API for Go tests
   server, agent       Run a server or a node of a cluster of several machines
   install, uninstall  Add or remove the systemd service of a server or an agent
   check, cleanup      Check this machine; remove what a stopped cluster left

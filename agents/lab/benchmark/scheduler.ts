@@ -9,6 +9,7 @@ import { encodeNode } from "../../kube_scheduler/encode.ts";
 import { sleep, systemClock } from "../../machine/clock.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { Cluster } from "./cluster.ts";
+import { startDeployed } from "./deployed_program.ts";
 import { Addressing, patched } from "./profiles/addressing.ts";
 import type { ProgramProfile, StartVariables } from "./profiles/profile.ts";
 import { expand } from "./profiles/variables.ts";
@@ -104,7 +105,7 @@ export class SchedulerUnderTest implements AsyncDisposable {
 
   async #startProgram(given: ProgramProfile, shared: StartVariables): Promise<void> {
     const { cluster, directory, onFailure, plan: { scheduler } } = this.#deps;
-    const { name } = given;
+    const { name, deployment } = given;
     const kubeconfig = await cluster.kubeconfigOf(name);
     const variables = { ...shared, kubeconfig };
     if (this.#programs.length === 0) {
@@ -116,11 +117,13 @@ export class SchedulerUnderTest implements AsyncDisposable {
     const command = scheduler.commands[name];
     const logPath = this.#logOf(name);
     if (this.#isStopped) return;
-    const program = startProgram({
-      command: [...command, ...args],
-      env: { KUBECONFIG: kubeconfig, ...env },
-      logPath,
-    });
+    const program = deployment === undefined
+      ? startProgram({
+        command: [...command, ...args],
+        env: { KUBECONFIG: kubeconfig, ...env },
+        logPath,
+      })
+      : await startDeployed({ cluster, deployment, command, args, env, directory, logPath });
     this.#programs.push(program);
     if (this.#isStopped) return await program.stop();
     void program.failed.then((reason) => onFailure(new StartupError(`${name} ${reason}`)));

@@ -42,6 +42,74 @@ const PROGRAM: ProfileDraft = {
   programs: [{ name: "program" }],
 };
 
+const KUEUE_API = "kueue.x-k8s.io/v1beta2";
+const IN_QUEUE = { metadata: { labels: { "kueue.x-k8s.io/queue-name": "benchmark" } } };
+
+const KUEUE: ProfileDraft = {
+  name: "kueue",
+  description: "Kueue with one queue as large as the cluster; Balsa's scheduler binds the pods",
+  tested: "never run",
+  install: "manifests.yaml of a release of Kueue",
+  patches: {
+    "ConfigMap/kueue-manager-config": {
+      data: {
+        "controller_manager_config.yaml": `apiVersion: config.${KUEUE_API}
+kind: Configuration
+health: {healthProbeBindAddress: ":8081"}
+metrics: {bindAddress: "0"}
+leaderElection: {leaderElect: false}
+controller:
+  groupKindConcurrency: {Job.batch: 5, Pod: 5, Workload.kueue.x-k8s.io: 10}
+clientConnection: {qps: \${qps}, burst: \${burst}}
+integrations: {frameworks: [batch/job, pod]}
+`,
+      },
+    },
+  },
+  programs: [
+    { name: "kueue", deployment: "kueue-system/kueue-controller-manager" },
+    BALSA_SCHEDULER,
+  ],
+  objects: [
+    { apiVersion: KUEUE_API, kind: "ResourceFlavor", metadata: { name: "benchmark" } },
+    {
+      apiVersion: KUEUE_API,
+      kind: "ClusterQueue",
+      metadata: { name: "benchmark" },
+      spec: {
+        namespaceSelector: {},
+        resourceGroups: [{
+          coveredResources: ["cpu", "memory", "nvidia.com/gpu"],
+          flavors: [{
+            name: "benchmark",
+            resources: [
+              { name: "cpu", nominalQuota: "${cpu}" },
+              { name: "memory", nominalQuota: "${memory}" },
+              { name: "nvidia.com/gpu", nominalQuota: "${gpus}" },
+            ],
+          }],
+        }],
+      },
+    },
+  ],
+  namespaceObjects: [{
+    apiVersion: KUEUE_API,
+    kind: "LocalQueue",
+    metadata: { name: "benchmark" },
+    spec: { clusterQueue: "benchmark" },
+  }],
+  pod: IN_QUEUE,
+  job: IN_QUEUE,
+  gang: {
+    pod: {
+      metadata: {
+        labels: { "kueue.x-k8s.io/pod-group-name": "${gang}" },
+        annotations: { "kueue.x-k8s.io/pod-group-total-count": "${size}" },
+      },
+    },
+  },
+};
+
 const VOLCANO_FLAGS = [
   ...["--kubeconfig=${kubeconfig}", "--leader-elect=false"],
   ...["--kube-api-qps=${qps}", "--kube-api-burst=${burst}"],
@@ -99,5 +167,5 @@ const YUNIKORN: ProfileDraft = {
 };
 
 export const BUILT_IN_PROFILES: readonly ProfileDraft[] = [
-  ...[BALSA, KUBE_SCHEDULER, VOLCANO, YUNIKORN, PROGRAM],
+  ...[BALSA, KUBE_SCHEDULER, KUEUE, VOLCANO, YUNIKORN, PROGRAM],
 ];

@@ -20,6 +20,8 @@ const program = z.strictObject({
   args: z.array(word).default([]),
   /** In addition to KUBECONFIG and the environment of the command. */
   env: z.record(z.string(), word).default({}),
+  /** `NAMESPACE/NAME` of a Deployment of the manifests: the program runs as its container. */
+  deployment: z.string().regex(/^[^/]+\/[^/]+$/, "must be NAMESPACE/NAME").optional(),
 });
 
 const PROFILE = z.strictObject({
