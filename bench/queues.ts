@@ -29,6 +29,8 @@ type Case =
 interface Measured {
   readonly seconds: number;
   readonly cpuSeconds: number;
+  /** Without the threads that compile and collect garbage. */
+  readonly threadSeconds: number;
   readonly peakMb: number;
   readonly waitingSeconds: number;
   readonly gpuAllocated: number;
@@ -106,18 +108,23 @@ async function readOpenb(directory: string): Promise<Workload> {
   return { ...workload, nodes: nodes.slice(0, 4) };
 }
 
+function threadSeconds(): number {
+  return parseInt(Deno.readTextFileSync("/proc/thread-self/schedstat")) / 1e9;
+}
+
 async function measureHere(it: Case): Promise<Measured> {
   const workload = it.kind === "openb"
     ? await readOpenb(it.directory)
     : generate(it.nodes, it.jobs, it.load);
   const policy = POLICIES.find(({ name }) => name === it.policy)!;
-  const [started, before] = [performance.now(), cpuUsage()];
+  const [started, before, threadBefore] = [performance.now(), cpuUsage(), threadSeconds()];
   const result = run({ workload, policy, seed: 1, typicalPods: typicalPodsIn(workload) });
   const { user, system } = cpuUsage(before);
   if (result.problem !== "") throw new Error(result.problem);
   return {
     seconds: (performance.now() - started) / 1000,
     cpuSeconds: (user + system) / 1e6,
+    threadSeconds: threadSeconds() - threadBefore,
     peakMb: Number(/VmHWM:\s*(\d+)/.exec(Deno.readTextFileSync("/proc/self/status"))![1]) * 1024 /
       1e6,
     waitingSeconds: result.waitingSeconds.mean,
@@ -147,6 +154,7 @@ function timeItem(Name: string, it: Measured): DataItem {
   const data = {
     Average: it.seconds,
     CpuSeconds: it.cpuSeconds,
+    ThreadSeconds: it.threadSeconds,
     WaitingSeconds: it.waitingSeconds,
     GpuAllocated: it.gpuAllocated,
   };
@@ -161,7 +169,7 @@ async function measureGrowth(policy: string, jobs: number, samples: number): Pro
     `relative to ${count(jobs)}`;
   const data = { Average: long.seconds / short.seconds, Long: long.seconds };
   return {
-    data: { ...data, CpuRatio: long.cpuSeconds / short.cpuSeconds },
+    data: { ...data, ThreadRatio: long.threadSeconds / short.threadSeconds },
     unit: "×",
     labels: { Name },
   };

@@ -9,7 +9,7 @@ import { GANG_SCHEDULING } from "../plugins/gang_scheduling.ts";
 import { FEASIBLE, UNRESOLVABLE, verdictOrdinal } from "../plugins/plugin.ts";
 import type { Profile } from "../plugins/profile.ts";
 import type { NodeTable } from "../rows/node_table.ts";
-import type { PodRow } from "../rows/pod_row.ts";
+import type { PodRow, PodSpecRow } from "../rows/pod_row.ts";
 import { isBefore, Lane, LaneItem } from "./lane.ts";
 import { groupByTemplate, keyOf } from "./parts.ts";
 
@@ -32,6 +32,9 @@ class EqualJobs extends Lane<WaitingJob> {
   filterings: readonly Filtering[] = [];
   /** The generation of the nodes that `filterings` is for. */
   structure = -1;
+  /** Amounts that a row needs for any of its pods, for a check that is faster than the filters. */
+  cpuMilli = 0;
+  gpuMilli = 0;
   rejectedBy: ReadonlySet<string> = new Set();
   /** True if any change might help, not only room on a node; null = not known yet. */
   isRestless: boolean | null = null;
@@ -49,6 +52,9 @@ export class Backlog {
   #fresh: WaitingJob[] = [];
   /** Rows that pods have left since the end of the last `schedule`. */
   readonly #released: number[] = [];
+  /** The most that is free on one of them. */
+  #freeCpuMilli = 0;
+  #freeGpuMilli = 0;
   #verdicts = new Uint32Array(0);
   readonly #range = { from: 0, to: 0 };
   #nextId = 0;
@@ -91,10 +97,11 @@ export class Backlog {
   /** Tries each job that might fit, in order. `attempt` can call `release` and `add`. */
   schedule(attempt: Attempt): void {
     let open: EqualJobs[] = [];
-    let sorted = 0;
+    let sorted = 1;
     for (;;) {
       if (this.#fresh.length > sorted) this.#fresh.sort((a, b) => isBefore(a, b) ? 1 : -1);
-      open = this.#openAmong(this.#isStale ? this.#lanes.values() : open);
+      if (this.#isStale && this.#lanes.size > 0) open = this.#openAmong(this.#lanes.values());
+      else if (open.length > 0) open = this.#openAmong(open);
       this.#isStale = false;
       let job = this.#fresh.at(-1);
       let from: EqualJobs | undefined;
@@ -103,7 +110,7 @@ export class Backlog {
       }
       if (job === undefined) break;
       if (from === undefined) this.#fresh.pop();
-      sorted = this.#fresh.length;
+      sorted = Math.max(1, this.#fresh.length);
       this.#try(job, from, attempt);
     }
     this.#released.length = 0;
@@ -111,6 +118,16 @@ export class Backlog {
 
   #openAmong(lanes: Iterable<EqualJobs>): EqualJobs[] {
     const open: EqualJobs[] = [];
+    const { cpuAllocatable, cpuRequested, gpus } = this.#table;
+    this.#freeCpuMilli = this.#freeGpuMilli = 0;
+    for (const row of this.#released) {
+      this.#freeCpuMilli = Math.max(this.#freeCpuMilli, cpuAllocatable[row] - cpuRequested[row]);
+      let gpuMilli = 0;
+      for (let place = 0; place < gpus.width; place++) {
+        gpuMilli += Math.max(0, gpus.free[row * gpus.width + place]);
+      }
+      this.#freeGpuMilli = Math.max(this.#freeGpuMilli, gpuMilli);
+    }
     for (const lane of lanes) if (lane.head !== null && this.#mightFit(lane)) open.push(lane);
     return open;
   }
@@ -152,6 +169,12 @@ export class Backlog {
     if (lane.nodeChanges !== this.#nodeChanges) return true;
     if (this.#isRestless(lane)) return lane.changes !== this.#changes;
     if (lane.releases === this.#releases) return false;
+    const { preemption, groupPreemption } = this.#profile;
+    const priority = -lane.head!.rank;
+    const mayEvict = (preemption || groupPreemption) && this.#table.lowestPriority < priority;
+    if (!mayEvict && (lane.cpuMilli > this.#freeCpuMilli || lane.gpuMilli > this.#freeGpuMilli)) {
+      return false;
+    }
     const range = this.#range;
     for (const row of this.#released) {
       range.from = row;
@@ -160,16 +183,16 @@ export class Backlog {
         filterRows(this.#table, filtering, this.#verdicts, range);
         const verdict = this.#verdicts[row];
         if (verdict === FEASIBLE) return true;
-        if ((verdict & UNRESOLVABLE) === 0 && this.#hasVictim(row, -lane.head!.rank)) return true;
+        if (mayEvict && (verdict & UNRESOLVABLE) === 0 && this.#hasVictim(row, priority)) {
+          return true;
+        }
       }
     }
     return false;
   }
 
   #hasVictim(row: number, priority: number): boolean {
-    const { preemption, groupPreemption } = this.#profile;
-    return (preemption || groupPreemption) && this.#table.lowestPriority < priority &&
-      this.#table.podsAt(row).some(({ template }) => template.spec.priority < priority);
+    return this.#table.podsAt(row).some(({ template }) => template.spec.priority < priority);
   }
 
   /** Also brings the lane's filters up to date. */
@@ -193,7 +216,14 @@ export class Backlog {
   #prepare(lane: EqualJobs): void {
     const table = this.#table;
     if (this.#verdicts.length < table.rows) this.#verdicts = new Uint32Array(table.capacity);
-    lane.filterings = groupByTemplate(lane.head!.pods).map(([pod]) => {
+    const pods = groupByTemplate(lane.head!.pods).map(([pod]) => pod);
+    const leastOf = (filter: string, amountOf: (spec: PodSpecRow) => number) =>
+      this.#profile.filters.some(({ name }) => name === filter)
+        ? Math.min(...pods.map(({ template }) => amountOf(template.spec)))
+        : 0;
+    lane.cpuMilli = leastOf("NodeResourcesFit", ({ requests }) => requests.cpuMilli);
+    lane.gpuMilli = leastOf("GpuShare", ({ gpu }) => gpu === undefined ? 0 : gpu.count * gpu.milli);
+    lane.filterings = pods.map((pod) => {
       const cycle = { table, pod, spec: pod.template.spec, verdicts: this.#verdicts };
       const filtering = prepareFilters(this.#profile, cycle);
       return { ...filtering, filters: filtering.filters.filter(({ run }) => run.local) };

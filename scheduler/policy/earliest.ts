@@ -150,7 +150,8 @@ class FirstSlots {
     const table = this.#table;
     const { changes } = this.#timelines;
     const isKnown = this.#structure === table.structureGeneration &&
-      table.eachChange(this.#seen, this.#read) && changes.each(this.#seenTimelines, this.#read);
+      table.generation - this.#seen <= table.rows && table.eachChange(this.#seen, this.#read) &&
+      changes.each(this.#seenTimelines, this.#read);
     if (!isKnown) {
       this.#leaves = table.capacity;
       if (this.#times.length !== 2 * this.#leaves) this.#times = new Float64Array(2 * this.#leaves);

@@ -61,7 +61,8 @@ export class Room {
     else if (this.#seen === table.generation && this.#seenTimelines === changes.generation) {
       return this;
     } else if (
-      !table.eachChange(this.#seen, this.#count) || !changes.each(this.#seenTimelines, this.#count)
+      table.generation - this.#seen > table.rows || !table.eachChange(this.#seen, this.#count) ||
+      !changes.each(this.#seenTimelines, this.#count)
     ) {
       for (let row = 0; row < table.rows; row++) this.#count(row);
     }

@@ -77,6 +77,8 @@ export interface RunResult extends TimesResult {
 }
 
 const PROFILE = "default-scheduler";
+/** Up to this many nodes, built-in plugins decide faster without shared columns. */
+const FEW_NODES = 32;
 const PROGRESS_STEPS = 4096;
 /** Limits of steps by a policy's timer: between two other events, and after the last of them. */
 const MAX_TIMER_STEPS = 10_000_000;
@@ -146,7 +148,9 @@ class Run implements RunState {
     this.#times = new PodTimes(workload);
     const onProblem = (message: string) => void (this.#problem ||= message);
     const profile = policy.profile({ typicalPods, onProblem, isPreemptive: workload.isPreemptive });
-    this.scheduler = new Scheduler({ profiles: [profile], seed });
+    const isSmall = workload.nodes.length + (workload.nodeChanges?.length ?? 0) <= FEW_NODES;
+    const shareColumns = !isSmall || profile.plugins !== undefined;
+    this.scheduler = new Scheduler({ profiles: [profile], seed, shareColumns });
     this.profile = this.scheduler.profiles.get(PROFILE)!;
     // Queue policies break ties by name, which is faster if the rows have that order.
     const nodes = policy.queue ? sortByName(workload.nodes, ({ name }) => name) : workload.nodes;
