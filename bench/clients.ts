@@ -74,14 +74,15 @@ export async function benchGroups(
     if (rows.length === 0) continue;
     const group = { ...all, rows };
     const peerName = peer === undefined ? "" : await describePeer(group, peer);
-    const measure = (side?: Kubernetes) => {
+    const measure = (side: Kubernetes | undefined, ofPeer: readonly Sample[]) => {
       say(`${side === undefined ? "Balsa" : peerName}: ${rows.map(({ id }) => id).join(" ")}`);
-      return withServer(group, side, (target) => runLoad(program, group, target));
+      return withServer(group, side, (target) => runLoad(program, group, target, ofPeer));
     };
     const [ours, theirs]: Sample[][] = [[], []];
     for (let sample = 0; sample < options.samples; sample++) {
-      ours.push(...await measure());
-      if (peer !== undefined && !group.ownOnly) theirs.push(...await measure(peer));
+      const ofPeer = peer === undefined || group.ownOnly ? [] : await measure(peer, []);
+      theirs.push(...ofPeer);
+      ours.push(...await measure(undefined, ofPeer));
     }
     for (const { id, name, unit = "requests/s" } of rows) {
       const data = combine(
@@ -109,16 +110,20 @@ export function buildLoad(isQuick: boolean): Promise<string> {
   return buildGo("bench_clients", sources, isQuick ? "fast build" : "optimised");
 }
 
+/** @param ofPeer its results; latencies are then also measured at half of its rates */
 export async function runLoad(
   program: string,
   { rows, sizes }: Group,
   target: Target,
+  ofPeer: readonly Sample[] = [],
 ): Promise<Sample[]> {
+  const peerRates = Object.fromEntries(ofPeer.map(({ id, data }) => [id, data.Rate]));
   const { code, stdout, stderr } = await run(program, [
     ...[`-kubeconfig=${target.kubeconfig}`, `-pids=${target.pids}`],
     ...[`-rows=${rows.map(({ id }) => id)}`, `-nodes=${sizes.nodes}`],
     ...[`-warm-up=${sizes.warmUp}`, `-requests=${sizes.requests}`],
     ...[`-half-load=${sizes.halfLoad}`, `-one-client=${sizes.oneClient}`],
+    `-peer-rates=${JSON.stringify(peerRates)}`,
   ]);
   if (code !== 0) throw new Error(`the load failed: ${stderr}`);
   return stdout.trim().split("\n").map((line) => JSON.parse(line));
@@ -146,7 +151,10 @@ if (import.meta.main) {
     "samples": [integer(1), "1", "times that each row is measured; the median counts"],
     "warm-up": size("warmUp", "requests of each row before the measurement"),
     "requests": size("requests", "requests of each row at the maximum load"),
-    "half-load": size("halfLoad", "requests of each row at half of that rate"),
+    "half-load": size(
+      "halfLoad",
+      "requests of each row at half of that rate, and at half of the peer's",
+    ),
     "one-client": size("oneClient", "requests of each row that are sent one at a time"),
     "nodes": size("nodes", "nodes that pods are bound to, each with a watcher"),
     "scheduled": size("scheduled", "pods of the rows that schedule, on half as many nodes"),

@@ -144,7 +144,13 @@ export function clientTables(items: readonly DataItem[]): string[][][] {
   const requests = items.filter(({ data }) => "OneClientPerc50" in data);
   const charts = items.filter(({ data }) => "RequestedPercent" in data);
   const others = items.filter((item) => !requests.includes(item) && !charts.includes(item));
-  const latency = (name: string) => `${name}Perc50 / ${name}Perc99`;
+  const latencies = [
+    ["ms at half load: p50 / p99", "HalfLoad"],
+    ["at the peer's half load", "SameLoad"],
+    ["peer", "PeerHalfLoad"],
+    ["ms with one client: p50 / p99", "OneClient"],
+    ["peer", "PeerOneClient"],
+  ].filter(([, name]) => name !== "SameLoad" || items.some(({ data }) => "SameLoadPerc50" in data));
   return [
     table(
       ["CPU µs", "peer", "CPU ratio", "per second", "peer", "ratio"],
@@ -152,9 +158,9 @@ export function clientTables(items: readonly DataItem[]): string[][][] {
       ["CpuMicros", "PeerCpuMicros", "CpuRatio", "Rate", "PeerRate", "Ratio"],
     ),
     table(
-      ["ms at half load: p50 / p99", "peer", "ms with one client: p50 / p99", "peer"],
+      latencies.map(([head]) => head),
       requests,
-      ["HalfLoad", "PeerHalfLoad", "OneClient", "PeerOneClient"].map(latency),
+      latencies.map(([, name]) => `${name}Perc50 / ${name}Perc99`),
     ),
     table(
       ["pods/s", "CPU µs per pod"],

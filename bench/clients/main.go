@@ -24,6 +24,7 @@ var (
 	requests   = flag.Int("requests", 0, "requests of each row at the maximum load")
 	halfLoad   = flag.Int("half-load", 0, "requests of each row at half of that rate")
 	oneClient  = flag.Int("one-client", 0, "requests of each row that are sent one at a time")
+	peerRates  = flag.String("peer-rates", "{}", "the peer's maximum rate by row, as JSON")
 	nodes      = flag.Int("nodes", 0, "number of Nodes")
 )
 
@@ -47,12 +48,15 @@ func main() {
 		return
 	}
 	s.registerNodes(node)
+	var rates map[string]float64
+	check(json.Unmarshal([]byte(*peerRates), &rates))
 	for _, rows := range s.sequences() {
 		// A row needs the objects as the rows before it leave them.
 		for len(rows) > 0 && !isSelected(rows[len(rows)-1]) {
 			rows = rows[:len(rows)-1]
 		}
 		for _, row := range rows {
+			s.peerRate = rates[row.id]
 			if data := row.run(isSelected(row)); data != nil {
 				report(row.id, data)
 			}

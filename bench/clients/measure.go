@@ -22,7 +22,7 @@ type load struct {
 
 // objects returns the number of requests of a row, in all its phases.
 func objects() int {
-	return *warmUp + *requests + *halfLoad + *oneClient
+	return *warmUp + *requests + 2**halfLoad + *oneClient
 }
 
 // run sends all requests of a load. The result is nil unless they are measured.
@@ -48,6 +48,13 @@ func (s *server) run(l load, isMeasured bool) result {
 	data := s.cost(*requests, func() { phase(*requests, atMaximum) })
 	phase(*halfLoad, func(part []request) {
 		data.addLatency("HalfLoad", s.atRate(part, data["Rate"]/2))
+	})
+	phase(*halfLoad, func(part []request) {
+		if s.peerRate == 0 {
+			atMaximum(part)
+		} else {
+			data.addLatency("SameLoad", s.atRate(part, s.peerRate/2))
+		}
 	})
 	phase(*oneClient, func(part []request) { data.addLatency("OneClient", s.oneAtATime(part)) })
 	return data

@@ -38,7 +38,9 @@ type request struct {
 type server struct {
 	config  *rest.Config
 	clients []*rest.RESTClient
-	pids    []int
+	// The peer's maximum rate in the current row; 0 if there is none.
+	peerRate float64
+	pids     []int
 }
 
 func connect(config *rest.Config) *server {

@@ -166,6 +166,7 @@ systemTest(
     const [{ data, labels }] = items;
     assert.match(labels.Peer, /^kube-apiserver 1\.\d+\.\d+, etcd 3\.5/);
     assert(data.PeerCpuMicros > 0 && data.PeerHalfLoadPerc99 > 0, JSON.stringify(data));
+    assert(data.SameLoadPerc99 > 0, JSON.stringify(data));
     assert.equal(data.CpuRatio, data.PeerCpuMicros / data.CpuMicros);
   },
 );
