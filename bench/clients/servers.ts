@@ -1,5 +1,6 @@
 /** Starts a new server of either side for a group of rows, and removes it afterwards. */
 import { join } from "node:path";
+import { mustRun } from "../../agents/machine/program.ts";
 import { freePort } from "../../tests/free_port.ts";
 import {
   type BalsaProcess,
@@ -35,6 +36,8 @@ export async function withServer<T>(
   peer: Kubernetes | undefined,
   use: (target: Target) => Promise<T>,
 ): Promise<T> {
+  // The removal of the previous server's files would otherwise delay this server's syncs.
+  await mustRun(["sync"]);
   await using stack = new AsyncDisposableStack();
   const dataDir = stack.adopt(await makeDataDir(), (dir) => Deno.remove(dir, { recursive: true }));
   const flags = group.isAudited ? writeAuditPolicy(dataDir) : [];
