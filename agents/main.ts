@@ -5,12 +5,18 @@ import { type ExitCode, formatHelp } from "./commands/command.ts";
 import { describeFailure } from "./commands/failure.ts";
 import { formatCommands, OVERVIEW } from "./commands/help.ts";
 import { ALIASES, COMMANDS } from "./commands/list.ts";
+import { denoProblem } from "./machine/platform.ts";
 
 const HELP: readonly (string | undefined)[] = ["help", "--help", "-h"];
 const ACCEPTED = { ...COMMANDS, ...ALIASES };
 
 /** @returns the exit code */
 export async function main(words: readonly string[]): Promise<ExitCode> {
+  const problem = denoProblem(Deno.version.deno);
+  if (problem !== null) {
+    console.error(`balsa: ${problem}`);
+    return 1;
+  }
   const [word] = words;
   if (word === undefined) {
     console.error(OVERVIEW);

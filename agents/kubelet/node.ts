@@ -15,6 +15,7 @@ import { leases, nodes } from "../api/resources.ts";
 import { ApiError } from "../api/status.ts";
 import { formatMicroTime, formatTime, parseMillis } from "../api/time.ts";
 import type { Client } from "../client/client.ts";
+import { ARCHITECTURE } from "../machine/platform.ts";
 import { DECLARED_FEATURES } from "./declared_features.ts";
 import { extendedAllocatable, extendedCapacity } from "./extended_resources.ts";
 import { isSubset } from "./is_subset.ts";
@@ -80,7 +81,7 @@ export function readMachine(): MachineFacts {
     diskBytes: 0,
     kernelVersion: Deno.osRelease(),
     osImage: pretty?.[1] ?? "Linux",
-    architecture: Deno.build.arch === "aarch64" ? "arm64" : "amd64",
+    architecture: ARCHITECTURE,
     machineId: read("/etc/machine-id"),
     bootId: read("/proc/sys/kernel/random/boot_id"),
     isInUserNamespace: isUserNamespace(read("/proc/self/uid_map")),

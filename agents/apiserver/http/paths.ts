@@ -6,6 +6,7 @@ import { LinearRouter } from "hono/router/linear-router";
 import { hashText } from "../../api/schema/openapi_v3.ts";
 import { formatCheck, formatHealth, type HealthChecks } from "../../api/text/health.ts";
 import { HealthMetrics } from "../../api/text/health_metrics.ts";
+import { PLATFORM } from "../../machine/platform.ts";
 import { KUBERNETES_VERSION } from "../../machine/version.ts";
 import { negotiateMetrics } from "../../runtime/metrics_protobuf.ts";
 import type { Aggregation } from "../aggregation/services.ts";
@@ -47,7 +48,7 @@ export const SERVER_VERSION = {
   buildDate: "2026-01-01T00:00:00Z",
   goVersion: "none",
   compiler: "deno",
-  platform: "linux/amd64",
+  platform: PLATFORM,
 } as const;
 
 export interface PathParts {

@@ -4,6 +4,7 @@
  */
 import { cpuUsage } from "node:process";
 import { BALSA_VERSION, KUBERNETES_VERSION } from "../../machine/version.ts";
+import { PLATFORM } from "../../machine/platform.ts";
 import { droppedLines } from "../../machine/log.ts";
 import { formatLabels, formatMetric } from "../metrics_text.ts";
 import { clientLines } from "./client_metrics.ts";
@@ -24,7 +25,7 @@ const BUILD = formatLabels({
   git_version: KUBERNETES_VERSION,
   major: KUBERNETES_VERSION.split(".")[0].slice(1),
   minor: KUBERNETES_VERSION.split(".")[1],
-  platform: `${Deno.build.os}/${Deno.build.arch === "aarch64" ? "arm64" : "amd64"}`,
+  platform: PLATFORM,
   balsa_version: BALSA_VERSION,
 });
 
