@@ -31,7 +31,7 @@ export const DNS_FLAGS = {
   "bind-address address": [optional(dnsAddress), "", "IP address to listen on (default: the first of this machine that others can reach)", "address"],
   "port": [port, "53", "UDP and TCP port to listen on; 0 = any free port"],
   "cluster-domain": [name, "cluster.local", "DNS domain of Services"],
-  "resolv-conf": [path, "/etc/resolv.conf", "file with the name servers for all other names"],
+  "resolv-conf": [optional(path), "", "file with the name servers for all other names (default: /etc/resolv.conf, or those behind systemd-resolved)"],
 } as const satisfies FlagTable;
 
 // deno-fmt-ignore

@@ -6,14 +6,13 @@ import { machineAddress } from "../../kubelet/node.ts";
 import { announceServer } from "../../addons/dns/announce_server.ts";
 import { runDns } from "../../addons/dns/run.ts";
 import { DNS_PORT } from "../../addons/dns/forward/resolv_conf.ts";
-import { followText } from "../../machine/followed_file.ts";
+import { followResolvConf } from "../../machine/resolv_conf.ts";
 import type { DnsChoice } from "../../flags/dns_flags.ts";
 import type { Log } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { checkAddress } from "../listen_address.ts";
 
 const FLAG = "--cluster-dns";
-const RESOLV_CONF = "/etc/resolv.conf";
 
 export interface DnsContext {
   readonly clientOf: (component: string) => Client;
@@ -89,7 +88,7 @@ async function startServer(
       clock,
       listen,
       clusterDomain,
-      readResolvConf: followText(RESOLV_CONF),
+      readResolvConf: followResolvConf(),
       log,
     });
     await dns.ready;

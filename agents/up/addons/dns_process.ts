@@ -6,6 +6,7 @@ import { runDns } from "../../addons/dns/run.ts";
 import type { DnsFlags } from "../../flags/dns_flags.ts";
 import { machineAddress } from "../../kubelet/node.ts";
 import { followText } from "../../machine/followed_file.ts";
+import { findResolvConf, followResolvConf } from "../../machine/resolv_conf.ts";
 import { bringUpComponent, readKubeconfig, serveHealth } from "../component.ts";
 import { checkAddress } from "../listen_address.ts";
 import { readNamed } from "../named_file.ts";
@@ -19,7 +20,7 @@ export async function bringUpDns(
   print: (line: string) => void,
 ): Promise<RunningCluster> {
   const listen = { address: address ?? machineAddress(), port };
-  await readNamed("--resolv-conf", resolvConf);
+  await readNamed("--resolv-conf", resolvConf ?? findResolvConf());
   checkAddress(listen, { address: "--bind-address", port: "--port" });
   const http = { address: healthAddress, port: healthPort };
   checkAddress(http, { address: "--health-address", port: "--health-port" });
@@ -33,7 +34,7 @@ export async function bringUpDns(
         ...context,
         listen,
         clusterDomain: clusterDomain.toLowerCase(),
-        readResolvConf: followText(resolvConf),
+        readResolvConf: resolvConf === null ? followResolvConf() : followText(resolvConf),
       });
       parts.push({ name: "dns", stop: () => dns.stop() });
       const health = serveHealth(http, httpHandlerOf(dns), parts);

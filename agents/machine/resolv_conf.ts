@@ -1,0 +1,27 @@
+/** Chooses the resolv.conf with the name servers that pods use. Source: systemd-resolved(8). */
+import { followText } from "./followed_file.ts";
+
+/** That of the machine, and the one with the servers that systemd-resolved forwards to. */
+const PATHS = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"] as const;
+
+/**
+ * A pod can't reach a name server on the machine's loopback. systemd-resolved also responds from
+ * /etc/hosts, where the host name is a loopback address, and rejects names below `.local`.
+ */
+export function findResolvConf(paths: readonly string[] = PATHS): string {
+  return paths.find(hasRemoteServer) ?? paths[0];
+}
+
+/** As `followText`, for the file that `findResolvConf` chooses at each call. */
+export function followResolvConf(paths: readonly string[] = PATHS): () => Promise<string> {
+  const readers = new Map(paths.map((path) => [path, followText(path)]));
+  return () => readers.get(findResolvConf(paths))!();
+}
+
+function hasRemoteServer(path: string): boolean {
+  try {
+    return /^[ \t]*nameserver[ \t]+(?!127\.|::1\s*$)\S/m.test(Deno.readTextFileSync(path));
+  } catch {
+    return false;
+  }
+}
