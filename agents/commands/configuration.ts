@@ -55,10 +55,20 @@ export async function readConfiguration(
     // Loaded on demand: the YAML library takes longer to load than most commands.
     const { parseConfigText } = await import("../api/text/config_text.ts");
     try {
-      const document = parseConfigText(await readTextFile(source), { isOptional: true });
-      const found = readDocument(document, flags);
-      for (const problem of found.problems) problems.push(`${source}: ${problem}`);
-      for (const [name, texts] of found.values) values.set(name, { texts, source });
+      const text = await readTextFile(source);
+      const [written, typed] = [true, false].map((keepsText) =>
+        readDocument(parseConfigText(text, { isOptional: true, keepsText }), flags)
+      );
+      for (const problem of written.problems) problems.push(`${source}: ${problem}`);
+      for (const flag of flags) {
+        const spellings = [written, typed].flatMap(({ values }) => {
+          const texts = values.get(flag.names[0]);
+          return texts === undefined ? [] : [texts];
+        });
+        // YAML's meaning counts only if the flag rejects the text, as a boolean rejects `yes`.
+        const texts = spellings.find((one) => "value" in flag.type.parse(one)) ?? spellings[0];
+        if (texts !== undefined) values.set(flag.names[0], { texts, source });
+      }
     } catch (error) {
       problems.push(
         error instanceof TextFileError

@@ -78,3 +78,23 @@ Deno.test("a problem of a file names the file or the flag", () =>
     const [missing] = await command.examine(["--config", join(directory, "none")]);
     assert.match(missing, /^--config \S+none: no such file$/);
   }));
+
+Deno.test("a value keeps its spelling, unless only YAML's meaning is valid for its flag", () =>
+  withDirectory(async (directory) => {
+    const file = join(directory, "config.yaml");
+    await Deno.writeTextFile(
+      file,
+      "ingress: off\ndata-dir: 1.10\nhollow-labels: {spot: yes}\netcd-client-cert-auth: yes\n" +
+        "port: 6_443\npod-network: no\n",
+    );
+    const { values } = await readConfiguration(sections, ["--config", file], {});
+    assert.deepEqual(Object.fromEntries([...values].map(([name, { texts }]) => [name, texts])), {
+      "ingress": ["off"],
+      "data-dir": ["1.10"],
+      "hollow-labels": ["spot=yes"],
+      "etcd-client-cert-auth": ["true"],
+      "port": ["6443"],
+      // The error quotes this text.
+      "pod-network": ["no"],
+    });
+  }));

@@ -5,13 +5,17 @@ import { parseYaml } from "./yaml.ts";
 /**
  * Parses a configuration file's text. Fields with the value null are omitted, as in Go.
  * @param isOptional whether a text without a value, such as one with comments only, returns null
+ * @param keepsText as in `parseYaml`
  * Errors: throws SyntaxError, for a duplicate key too; its message contains no values.
  */
 export function parseConfigText(
   text: string,
-  { isOptional = false }: { readonly isOptional?: boolean } = {},
+  { isOptional = false, keepsText = false }: {
+    readonly isOptional?: boolean;
+    readonly keepsText?: boolean;
+  } = {},
 ): unknown {
-  const { value, duplicates: [duplicate] } = parseYaml(text);
+  const { value, duplicates: [duplicate] } = parseYaml(text, { keepsText });
   if (value === null && !isOptional) {
     throw new SyntaxError("the file is empty, or has comments only");
   }

@@ -39,14 +39,18 @@ const MAX_REPEATED = 400_000;
 
 /**
  * Parses a text with one document.
+ * @param options.keepsText true if scalars without a tag, such as `on` and `1.10`, stay strings
  * Errors: throws SyntaxError, whose message contains the line but no values.
  */
-export function parseYaml(text: string): ParsedYaml {
+export function parseYaml(
+  text: string,
+  { keepsText = false }: { readonly keepsText?: boolean } = {},
+): ParsedYaml {
   if (bracketDepth(text) > MAX_DEPTH) throw new SyntaxError("yaml: exceeded max depth");
   const lines = new LineCounter();
   try {
     const root = onlyDocument(text, lines);
-    return new Reader(root, lines, text).read();
+    return new Reader(root, lines, text, keepsText).read();
   } catch (error) {
     if (error instanceof RangeError) throw new SyntaxError("yaml: exceeded max depth");
     throw error;
@@ -123,7 +127,7 @@ class Reader {
   readonly #duplicates: string[] = [];
   #repeated = 0;
 
-  constructor(root: unknown, lines: LineCounter, text: string) {
+  constructor(root: unknown, lines: LineCounter, text: string, readonly keepsText: boolean) {
     this.#root = root;
     this.#lines = lines;
     this.#openEnd = text.endsWith("\n") ? -1 : text.length;
@@ -216,6 +220,7 @@ class Reader {
     const text = hasOpenEnd ? node.value.replace(/\n$/, "") : node.value;
     if (tag === undefined && !isPlain(node)) return text;
     const value = tag === undefined ? resolvePlain(text) : taggedValue(tag, text);
+    if (this.keepsText && tag === undefined && value !== null) return text;
     if (value === undefined) {
       return this.#fail(`the value is not of type ${tag!.replace(LONG_TAG, "!!")}`, node);
     }
