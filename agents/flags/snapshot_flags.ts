@@ -2,6 +2,7 @@
 import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
 import {
   boolean,
+  choice,
   file,
   integer,
   optional,
@@ -41,6 +42,7 @@ const S3_FLAGS = {
   "s3-endpoint etcd-s3-endpoint": [optional(endpoint), "", "address of the S3 service, e.g. https://minio.example.com:9000 (default: Amazon's)"],
   "s3-endpoint-ca etcd-s3-endpoint-ca": [file, "", "CA file to verify --s3-endpoint with (default: public CAs)"],
   "s3-region etcd-s3-region": [text, "us-east-1", "region of the bucket"],
+  "s3-bucket-lookup-type etcd-s3-bucket-lookup-type": [choice(["auto", "dns", "path"]), "auto", "dns = the bucket is in the host name, as Alibaba OSS and Tencent COS require; auto = dns for Amazon, else path"],
   "s3-credentials-file": [file, "", "file like ~/.aws/credentials, readable by its owner only (default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)"],
 } as const satisfies FlagTable;
 

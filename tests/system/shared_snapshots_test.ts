@@ -71,6 +71,7 @@ systemTest(
           s3Endpoint: null,
           s3EndpointCa: null,
           s3Region: "",
+          s3BucketLookupType: "auto",
           s3CredentialsFile: null,
         }, { clock, log: (_, message) => void problems.push(message) });
         await clock.advance(60_000);

@@ -3,7 +3,13 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { openPlace } from "./place.ts";
 
-const S3 = { s3Endpoint: null, s3EndpointCa: null, s3Region: "", s3CredentialsFile: null };
+const S3 = {
+  s3Endpoint: null,
+  s3EndpointCa: null,
+  s3Region: "",
+  s3BucketLookupType: "auto",
+  s3CredentialsFile: null,
+} as const;
 
 Deno.test("a file that another server removes does not hide the others", async () => {
   const directory = await Deno.makeTempDir({ prefix: "balsa-place-" });

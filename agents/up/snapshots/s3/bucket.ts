@@ -31,7 +31,7 @@ export async function openBucket(
   const service = new S3Service({
     name,
     clock,
-    base: bucketUrl(bucket, flags.s3Endpoint, flags.s3Region),
+    base: bucketUrl(bucket, flags.s3Endpoint, flags.s3Region, flags.s3BucketLookupType),
     region: flags.s3Region,
     credentials,
     ...(caFile === null ? {} : { ca: await readNamed("--s3-endpoint-ca", caFile) }),

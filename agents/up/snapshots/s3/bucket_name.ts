@@ -23,16 +23,22 @@ export function parseBucket(text: string): BucketName | null {
 }
 
 /**
- * The URL has the bucket in its path, which every service supports; Amazon's requires it in the
- * host name, which certificates allow if it is a DNS label.
  * @param endpoint null = Amazon's
+ * @param lookup the place of the bucket: `dns` = the host name; `auto` = the host name for Amazon,
+ *   if its certificate allows that name, and otherwise the path
  */
-export function bucketUrl(bucket: string, endpoint: string | null, region: string): string {
-  const path = `${encodeURIComponent(bucket)}/`;
-  if (endpoint !== null) return `${endpoint}/${path}`;
-  const host = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
-  const isHostName = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(bucket);
-  return isHostName ? `https://${bucket}.${host}/` : `https://${host}/${path}`;
+export function bucketUrl(
+  bucket: string,
+  endpoint: string | null,
+  region: string,
+  lookup: "auto" | "dns" | "path" = "auto",
+): string {
+  const origin = endpoint ??
+    `https://s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
+  const isLabel = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(bucket);
+  const name = encodeURIComponent(bucket);
+  const isInHost = lookup === "dns" || (lookup === "auto" && endpoint === null && isLabel);
+  return isInHost ? `${origin.replace("://", `://${name}.`)}/` : `${origin}/${name}/`;
 }
 
 /** A page of ListObjectsV2 with encoding-type=url. */

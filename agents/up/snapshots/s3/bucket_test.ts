@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type RequestListener } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
@@ -47,6 +48,7 @@ async function withService(
             s3Endpoint: url,
             s3EndpointCa: ca ?? null,
             s3Region: "here",
+            s3BucketLookupType: "auto",
             s3CredentialsFile: credentials,
           },
           directory,
@@ -169,6 +171,23 @@ Deno.test("a self-signed certificate is accepted as its own CA, and otherwise re
   await Deno.remove(directory, { recursive: true });
 });
 
+function md5Of(body: Uint8Array): string {
+  return createHash("md5").update(body).digest("base64");
+}
+
+Deno.test("an upload has the digest that a bucket with Object Lock requires", async () => {
+  const digests: unknown[] = [];
+  await withService((request, response) => {
+    digests.push(request.headers["content-md5"]);
+    request.resume().on("end", () => response.end());
+  }, async ({ directory, open }) => {
+    await Deno.writeTextFile(join(directory, FILE), "abc");
+    await (await open()).add(FILE);
+  });
+  // RFC 1321, A.5.
+  assert.deepEqual(digests, [Uint8Array.fromHex("900150983cd24fb0d6963f7d28e17f72").toBase64()]);
+});
+
 Deno.test("a large archive is stored in parts, and a failed upload leaves nothing", async () => {
   const parts = new Map<number, Uint8Array>();
   const calls: string[] = [];
@@ -183,6 +202,7 @@ Deno.test("a large archive is stored in parts, and a failed upload leaves nothin
     assert.equal(searchParams.get("uploadId"), "a&b");
     if (part > 0) {
       if (isFull) return response.writeHead(400).end("<Error><Code>QuotaExceeded</Code></Error>");
+      assert.equal(request.headers["content-md5"], md5Of(body));
       parts.set(part, body);
       return response.writeHead(200, { etag: `"tag${part}"` }).end();
     }

@@ -46,6 +46,8 @@ Deno.test("URLs of buckets", () => {
     assert.equal(found && `${found.bucket} ${found.prefix}`, wanted, text);
   }
   assert.equal(bucketUrl("a", "http://127.0.0.1:9000", "x"), "http://127.0.0.1:9000/a/");
+  assert.equal(bucketUrl("a", "https://oss.example", "x", "dns"), "https://a.oss.example/");
+  assert.equal(bucketUrl("a", null, "x", "path"), "https://s3.x.amazonaws.com/a/");
   assert.equal(bucketUrl("a", null, "eu-west-1"), "https://a.s3.eu-west-1.amazonaws.com/");
   assert.equal(bucketUrl("A_b", null, "cn-north-1"), "https://s3.cn-north-1.amazonaws.com.cn/A_b/");
   assert.equal(bucketUrl("a.b", null, "eu-west-1"), "https://s3.eu-west-1.amazonaws.com/a.b/");

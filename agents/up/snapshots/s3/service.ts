@@ -226,6 +226,8 @@ const ADVICE: Readonly<Record<string, string>> = {
   AuthorizationHeaderMalformed: "set --s3-region to the bucket's region",
   InvalidAccessKeyId: "check the access key",
   NoSuchBucket: "create the bucket, or correct its name",
+  PathStyleDomainForbidden: "set --s3-bucket-lookup-type to dns",
+  SecondLevelDomainForbidden: "set --s3-bucket-lookup-type to dns",
   NoSuchKey: "balsa snapshot list --snapshot-dir shows the existing ones",
   PermanentRedirect: "set --s3-region to the bucket's region",
   RequestTimeTooSkewed: "set this machine's clock",

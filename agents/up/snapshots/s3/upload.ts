@@ -3,8 +3,9 @@
  * failed upload leaves nothing in the bucket.
  * Source: "Multipart upload" of Amazon's S3 guide.
  */
+import { createHash } from "node:crypto";
 import { elementOf } from "./bucket_name.ts";
-import type { S3Service } from "./service.ts";
+import type { S3Call, S3Service } from "./service.ts";
 
 const MEBIBYTE = 1024 * 1024;
 /** Files up to this size are sent in one request. */
@@ -26,7 +27,7 @@ export async function uploadFile(service: S3Service, path: string, key: string):
   const { size } = await Deno.stat(path);
   const partBytes = planParts(size);
   if (partBytes === 0) {
-    await service.ask({ method: "PUT", key, body: await Deno.readFile(path) });
+    await service.ask({ method: "PUT", key, ...withDigest(await Deno.readFile(path)) });
     return;
   }
   const begun = await service.ask({ method: "POST", key, query: { uploads: "" } });
@@ -66,10 +67,15 @@ async function sendParts(
       filled += count;
     }
     const query = { partNumber: String(tags.length + 1), ...upload };
-    const { headers } = await service.ask({ method: "PUT", key, query, body });
+    const { headers } = await service.ask({ method: "PUT", key, query, ...withDigest(body) });
     tags.push(headers.etag ?? "");
   }
   return tags;
+}
+
+/** A bucket with Object Lock and a default retention rejects uploads without this digest. */
+function withDigest(body: Uint8Array): Pick<S3Call, "body" | "headers"> {
+  return { body, headers: { "content-md5": createHash("md5").update(body).digest("base64") } };
 }
 
 function escapeXml(text: string): string {
