@@ -5,7 +5,12 @@
 import type { KubeObject } from "../../api/meta.ts";
 import type { ImageCredentials } from "../runtime_port.ts";
 
-interface Entry extends ImageCredentials {
+export interface Login extends ImageCredentials {
+  /** Namespace, name and UID of its Secret; absent if that has no UID. */
+  readonly secret?: string;
+}
+
+interface Entry extends Login {
   /** Host, with a path that an image's begins with; parts of the host may be `*`. */
   readonly place: string;
 }
@@ -17,28 +22,40 @@ const DEFAULT_REGISTRY = "index.docker.io";
  * @param secrets of the types `kubernetes.io/dockerconfigjson` and `kubernetes.io/dockercfg`
  * Errors: throws with the name of an unreadable Secret, and never with its contents.
  */
-export function credentialsFor(image: string, secrets: readonly KubeObject[]): ImageCredentials[] {
+export function credentialsFor(image: string, secrets: readonly KubeObject[]): Login[] {
   const entries = secrets.flatMap(entriesOf).sort((a, b) => a.place < b.place ? 1 : -1);
   const name = fullName(image);
   const found = entries.filter(({ place }) => fits(place, name));
   const own = found.length > 0 || !name.startsWith("docker.io/")
     ? found
     : entries.filter(({ place }) => place === DEFAULT_REGISTRY);
-  return own.map(({ username, password }) => ({ username, password }));
+  return own.map(({ place: _, ...login }) => login);
 }
 
 function entriesOf({ data = {}, metadata }: KubeObject): Entry[] {
   try {
     const modern = data[".dockerconfigjson"];
     const text = atob(modern ?? data[".dockercfg"] ?? btoa("{}"));
+    type Registries = Record<string, Record<string, string>>;
     const parsed = JSON.parse(new TextDecoder().decode(bytesOf(text)));
     const registries: [string, Record<string, string>][] = Object.entries(
-      (modern === undefined ? parsed : parsed.auths) ?? {},
+      (modern === undefined ? parsed : inLowerCase<Registries>(parsed).auths) ?? {},
     );
-    return registries.map(([registry, login]) => ({ place: placeOf(registry), ...loginOf(login) }));
+    const { name, namespace, uid } = metadata;
+    return registries.map(([registry, login]) => ({
+      place: placeOf(registry),
+      ...loginOf(inLowerCase(login)),
+      ...uid ? { secret: `${namespace}/${name}/${uid}` } : {},
+    }));
   } catch {
     throw new Error(`secret "${metadata.name}" holds no Docker configuration`);
   }
+}
+
+/** Go reads the names of JSON fields in any case. */
+function inLowerCase<T>(fields: Readonly<Record<string, T>>): Record<string, T> {
+  const entries = Object.entries(fields).map(([name, value]) => [name.toLowerCase(), value]);
+  return Object.fromEntries(entries);
 }
 
 function bytesOf(binary: string): Uint8Array {

@@ -47,6 +47,29 @@ for (const [image, expected] of CASES) {
   });
 }
 
+Deno.test("the fields of a Docker configuration are read in any case", () => {
+  const config = { Auths: { "registry.example": { Username: "a", PASSWORD: "b" } } };
+  const data = { ".dockerconfigjson": btoa(JSON.stringify(config)) };
+  const found = credentialsFor("registry.example/app", [{ metadata: { name: "s" }, data }]);
+  assert.deepEqual(found, [{ username: "a", password: "b" }]);
+});
+
+Deno.test("a local image stays available with its Secret after the password was renewed", async () => {
+  await using machine = await PodMachine.start();
+  const image = "registry.example/app";
+  const logins = (uid: string, password: string) =>
+    credentialsFor(image, [{
+      ...secret({ "registry.example": { username: "a", password } }),
+      metadata: { namespace: "n", name: "s", uid },
+    }]);
+  const records = new PullRecords(`${machine.context.root}/records`);
+  await records.begin(image);
+  await records.end(image, { imageId: "i1", login: logins("1", "old")[0], imageIds: ["i1"] });
+  const allows = (uid: string) =>
+    records.allows("i1", image, () => Promise.resolve(logins(uid, "new")));
+  assert.deepEqual([await allows("1"), await allows("2")], [true, false]);
+});
+
 Deno.test("an invalid image pull Secret is reported by name, without its content", () => {
   const broken = { metadata: { name: "s" }, data: { ".dockerconfigjson": btoa("{secret") } };
   assert.throws(() => credentialsFor("a", [broken]), {

@@ -3,9 +3,9 @@ import type { KubeObject } from "../../api/meta.ts";
 import { orAborted } from "../hooks.ts";
 import { type PerformContext, recordContainer } from "../perform_context.ts";
 import { DEFAULT_ID } from "../programs/plan_sandbox.ts";
-import type { ImageCredentials, ImageFacts } from "../runtime_port.ts";
+import type { ImageFacts } from "../runtime_port.ts";
 import { StartError } from "../start_error.ts";
-import { credentialsFor } from "./credentials.ts";
+import { credentialsFor, type Login } from "./credentials.ts";
 
 type Spec = KubeObject["spec"];
 
@@ -50,7 +50,7 @@ export async function ensureImage(
 
 async function pull(
   image: string,
-  logins: () => Promise<readonly ImageCredentials[]>,
+  logins: () => Promise<readonly Login[]>,
   { pullRecords, runtime }: PerformContext,
 ): Promise<ImageFacts> {
   await pullRecords.begin(image);
@@ -72,9 +72,9 @@ async function pull(
  */
 async function pullAs(
   image: string,
-  logins: readonly ImageCredentials[],
+  logins: readonly Login[],
   runtime: PerformContext["runtime"],
-): Promise<ImageCredentials | null> {
+): Promise<Login | null> {
   if (logins.length === 0) {
     await runtime.pullImage(image);
     return null;
@@ -82,7 +82,7 @@ async function pullAs(
   const errors: unknown[] = [];
   for (const login of logins) {
     try {
-      await runtime.pullImage(image, login);
+      await runtime.pullImage(image, { username: login.username, password: login.password });
       return login;
     } catch (error) {
       errors.push(error);

@@ -1,15 +1,14 @@
 /**
  * Records which credentials pulled an image: a pod can use a local image if it was pulled without a
- * login or imported by hand, or if the pod has a login that pulled it. Others have to pull it from
+ * login or imported by hand, or if the pod has a login that pulled it, or the Secret that had it. Others have to pull it from
  * the registry.
  * Source: pkg/kubelet/images/pullmanager (v1.36).
  */
-import type { ImageCredentials } from "../runtime_port.ts";
-import { fullName } from "./credentials.ts";
+import { fullName, type Login } from "./credentials.ts";
 
 interface PulledAs {
   readonly byAnybody: boolean;
-  /** Digests of the logins that the registry accepted. */
+  /** Digests of the logins that the registry accepted, and of their Secrets. */
   readonly logins: readonly string[];
 }
 
@@ -38,7 +37,7 @@ export class PullRecords {
   async allows(
     imageId: string,
     image: string,
-    credentials: () => Promise<readonly ImageCredentials[]>,
+    credentials: () => Promise<readonly Login[]>,
   ): Promise<boolean> {
     const { begun, images, salt } = await this.#read();
     const record = images[imageId];
@@ -46,8 +45,8 @@ export class PullRecords {
     const pulled = record[fullName(image)];
     if (pulled === undefined) return false;
     if (pulled.byAnybody) return true;
-    const own = await Promise.all((await credentials()).map((one) => digest(salt, one)));
-    return own.some((one) => pulled.logins.includes(one));
+    const own = await Promise.all((await credentials()).map((one) => digestsOf(salt, one)));
+    return own.flat().some((one) => pulled.logins.includes(one));
   }
 
   /** Errors: rejects if the file can't be written. */
@@ -60,12 +59,12 @@ export class PullRecords {
     image: string,
     pulled: {
       readonly imageId: string;
-      readonly login: ImageCredentials | null;
+      readonly login: Login | null;
       readonly imageIds: readonly string[];
     } | null,
   ): Promise<void> {
     const { salt } = await this.#read();
-    const login = pulled?.login ? await digest(salt, pulled.login) : null;
+    const digests = pulled?.login ? await digestsOf(salt, pulled.login) : [];
     await this.#change(({ begun, images }) => {
       const at = begun.indexOf(image);
       const rest = { salt, begun: begun.filter((_, index) => index !== at) };
@@ -74,8 +73,8 @@ export class PullRecords {
       const name = fullName(image);
       const { byAnybody = false, logins = [] } = images[imageId]?.[name] ?? {};
       const now = {
-        byAnybody: byAnybody || login === null,
-        logins: login === null ? logins : [...new Set([...logins, login])],
+        byAnybody: byAnybody || pulled.login === null,
+        logins: [...new Set([...logins, ...digests])],
       };
       const kept = Object.entries(images).filter(([id]) => imageIds.includes(id));
       const own = { ...images[imageId], [name]: now };
@@ -126,7 +125,11 @@ async function readRecords(path: string): Promise<Records> {
   }
 }
 
-async function digest(salt: string, { username, password }: ImageCredentials): Promise<string> {
-  const bytes = new TextEncoder().encode(JSON.stringify([salt, username, password]));
-  return new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)).toHex();
+/** The Secret still counts after its password was renewed. */
+function digestsOf(salt: string, { password, secret, username }: Login): Promise<string[]> {
+  const proofs = [[salt, username, password], ...secret === undefined ? [] : [[salt, secret]]];
+  return Promise.all(proofs.map(async (proof) => {
+    const bytes = new TextEncoder().encode(JSON.stringify(proof));
+    return new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)).toHex();
+  }));
 }
