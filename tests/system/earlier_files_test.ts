@@ -63,7 +63,10 @@ async function snapshotRestores(at: At, modes: readonly object[]): Promise<void>
 
 async function installationIsKnown(at: At): Promise<void> {
   await balsaOk("config", "validate", "server", "--config", at("root/etc/balsa/server.yaml"));
-  assert.match(await balsaOk("uninstall", "server", "--root", at("root")), /removed \S+\.service/);
+  assert.match(
+    await balsaOk("uninstall", "server", "--root", at("root")),
+    /removed \S+\.service[^]*kept the cluster's data/,
+  );
 }
 
 async function experimentsAreRead(at: At): Promise<void> {

@@ -21,9 +21,14 @@ interface InstalledFile {
 const UNITS = "/etc/systemd/system";
 
 const ABOUT = {
-  server: { text: "Balsa server: Kubernetes control plane and store", lines: [] },
-  // Containers keep running while the agent restarts.
-  agent: { text: "Balsa agent: Kubernetes node", lines: ["KillMode=process", "Delegate=yes"] },
+  server: { text: "Balsa server: Kubernetes control plane and store", after: [], lines: [] },
+  agent: {
+    text: "Balsa agent: Kubernetes node",
+    // At a shutdown, they are stopped after the agent. systemd ignores units that don't exist.
+    after: ["containerd.service", "crio.service", "balsa-server.service"],
+    // Containers keep running while the agent restarts.
+    lines: ["KillMode=process", "Delegate=yes"],
+  },
 } as const;
 
 export function configPath(role: Role): string {
@@ -109,13 +114,13 @@ async function serviceCommand(role: Role): Promise<StartCommand> {
 
 /** @param start program and arguments, with any characters */
 export function formatUnit(role: Role, { command, environment }: StartCommand): string {
-  const { text, lines } = ABOUT[role];
+  const { after, lines, text } = ABOUT[role];
   const variables = Object.entries(environment);
   return [
     "[Unit]",
     `Description=${text}`,
     "Wants=network-online.target",
-    "After=network-online.target",
+    `After=${["network-online.target", ...after].join(" ")}`,
     "",
     "[Service]",
     ...variables.map(([name, value]) => `Environment=${quote(`${name}=${value}`)}`),
@@ -123,6 +128,7 @@ export function formatUnit(role: Role, { command, environment }: StartCommand): 
     "Restart=always",
     "RestartSec=2",
     "LimitNOFILE=1048576",
+    "TasksMax=infinity",
     `OOMScoreAdjust=${OOM_SCORE_ADJ}`,
     ...lines,
     "",

@@ -70,3 +70,9 @@ Deno.test("the service finds the downloaded packages, wherever they are stored",
     const unit = await Deno.readTextFile(join(root, "etc/systemd/system/balsa-agent.service"));
     assert.match(unit, new RegExp(`^Environment=DENO_DIR=${root}/cache/deno$`, "m"));
   }));
+
+Deno.test("an agent starts after the runtime and the local server, and has no limit of tasks", () => {
+  const unit = formatUnit("agent", { command: ["balsa"], environment: {} });
+  assert.match(unit, /^After=.* containerd.service crio.service balsa-server.service$/m);
+  assert.match(unit, /^TasksMax=infinity$/m);
+});
