@@ -7,12 +7,13 @@ export const command = defineCommand({
     "Checks this machine, before or after it joins a cluster, and prints each problem with its\n" +
     "solution. Exit code 1 if something must be fixed.",
   sections: { "Flags": CHECK_FLAGS },
-  async run({ dataDir, server }) {
+  async run({ cri, dataDir, server }) {
     const { findDataDirectory } = await import("../up/data_directory.ts");
+    const { checkNode } = await import("../up/machine/check_node.ts");
     const { planCheck } = await import("../up/machine/plan_check.ts");
     const { readFacts } = await import("../up/machine/read_facts.ts");
     const directory = dataDir ?? await findDataDirectory(null).catch(() => "/var/lib/balsa");
-    const results = planCheck(await readFacts(directory, server));
+    const results = [...planCheck(await readFacts(directory, server)), ...await checkNode(cri)];
     for (const { state, subject, detail } of results) {
       console.log(`${state.padEnd(7)}  ${subject.padEnd(12)}  ${detail}`);
     }

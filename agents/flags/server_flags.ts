@@ -142,4 +142,5 @@ export const INSTALL_FLAGS = {
 export const CHECK_FLAGS = {
   ...ADMIN_FLAGS,
   "server": [optional(serverUrl), "", "a server of the cluster, to compare clocks with"],
+  "cri": [optional(socket), "", "socket of the container runtime (default: the usual socket of CRI-O or containerd)"],
 } as const satisfies FlagTable;

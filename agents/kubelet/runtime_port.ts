@@ -197,6 +197,8 @@ export interface ContainerRuntime {
   features(): Promise<RuntimeFeatures>;
   /** Its cgroup driver; null if it does not report one. */
   cgroupDriver(): Promise<CgroupDriver | null>;
+  /** Directories in which it searches for CNI plugins; empty or absent if it does not report them. */
+  cniPluginDirectories?(): Promise<readonly string[]>;
   /**
    * Every sandbox, and every container that carries the kubelet's labels.
    * @param podUid those of this pod; others may be among them

@@ -30,14 +30,14 @@ export interface TestContainerd extends TestRuntime {
  */
 export async function startContainerd(
   inside: readonly string[] = [],
-  { hasNetwork = true, isNew = false }: RuntimeOptions = {},
+  { hasNetwork = true, isNew = false, pluginDirectory = "/usr/lib/cni" }: RuntimeOptions = {},
 ): Promise<TestContainerd> {
   const programs = programsOf(isNew);
   const directory = await Deno.makeTempDir({ prefix: "balsa-cri-" });
   // Accessible for other users, such as those of pods with user namespaces.
   await Deno.chmod(directory, 0o711);
   const socketPath = join(directory, "c.sock");
-  await writeConfig(directory, socketPath);
+  await writeConfig(directory, socketPath, pluginDirectory);
   if (hasNetwork) await writeNetwork(directory, inside.length > 0);
   let child = await spawn(programs, directory, inside);
   const ctr = (...args: string[]) =>
@@ -124,7 +124,7 @@ async function spawn(
   return child;
 }
 
-async function writeConfig(directory: string, socketPath: string): Promise<void> {
+async function writeConfig(directory: string, socketPath: string, plugins: string): Promise<void> {
   const cri = 'plugins."io.containerd.grpc.v1.cri"';
   await Deno.mkdir(join(directory, "cni"));
   const config = `version = 2
@@ -141,7 +141,7 @@ state = "${directory}/state"
   stream_server_address = "127.0.0.1"
   stream_server_port = "0"
   [${cri}.cni]
-    bin_dir = "/usr/lib/cni"
+    bin_dir = "${plugins}"
     conf_dir = "${directory}/cni"
   [${cri}.containerd.runtimes.runc]
     runtime_type = "io.containerd.runc.v2"

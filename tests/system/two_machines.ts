@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { type BalsaProcess, makeDataDir, run } from "./cluster.ts";
-import { startRuntime, type TestRuntime } from "./runtime/start.ts";
+import { type RuntimeOptions, startRuntime, type TestRuntime } from "./runtime/start.ts";
 import { must } from "./service_network.ts";
 import { requireTool } from "./tools.ts";
 
@@ -46,10 +46,13 @@ export interface Machines {
   readonly running: Pick<BalsaProcess, "stop">[];
 }
 
-export async function withMachines(work: (machines: Machines) => Promise<void>): Promise<void> {
+export async function withMachines(
+  work: (machines: Machines) => Promise<void>,
+  options: RuntimeOptions = {},
+): Promise<void> {
   const dataDir = await makeDataDir();
   await connectMachines();
-  const runtime = await startRuntime(inside("node"), { hasNetwork: false });
+  const runtime = await startRuntime(inside("node"), { ...options, hasNetwork: false });
   const running: Machines["running"] = [];
   const socket = `unix://${runtime.socketPath}`;
   const networkFlags = ["--cni-conf-dir", runtime.networkDirectory];

@@ -7,6 +7,7 @@ import { firstOf, formatAddress, parseBlock } from "../../api/ip.ts";
 import { type Interface, parseInterfaces } from "../../machine/network_interfaces.ts";
 import { nftRunner, TableWatch } from "../../machine/nft.ts";
 import { type Finished, runProgram } from "../../machine/program.ts";
+import { nullIfMissing } from "../../machine/text_file.ts";
 import { type KernelSettings, kernelSettings } from "./kernel_settings.ts";
 import { BRIDGE, type Family, type Route, type RouteChanges } from "./plan_pod_network.ts";
 import {
@@ -214,9 +215,10 @@ function parseRoutes(text: string, family: Family): readonly Route[] {
   });
 }
 
-async function foreignConfig(directory: string): Promise<string | null> {
-  await Deno.mkdir(directory, { recursive: true });
-  for await (const { name } of Deno.readDir(directory)) {
+/** @returns the file of another pod network; null = there is none */
+export async function foreignConfig(directory: string): Promise<string | null> {
+  const entries = await Array.fromAsync(Deno.readDir(directory)).catch(nullIfMissing);
+  for (const { name } of entries ?? []) {
     if (name !== CONFIG_FILE && /\.(conf|conflist|json)$/.test(name)) return join(directory, name);
   }
   return null;
@@ -234,6 +236,7 @@ async function writeConfig(directory: string, text: string): Promise<string | nu
   if (old === text) return null;
   // The runtime watches the directory and must never read an incomplete file.
   const draft = `${path}.new`;
+  await Deno.mkdir(directory, { recursive: true });
   await Deno.writeTextFile(draft, text, { mode: 0o644 });
   await Deno.rename(draft, path);
   return null;

@@ -175,12 +175,19 @@ class CriClient implements ContainerRuntime {
     } catch {
       // containerd before 2.0 does not support this call, but returns its configuration.
     }
-    const { info } = await this.#call<{ info: Record<string, string> }>(
-      "Status",
-      ["StatusRequest", "StatusResponse"],
-      { verbose: true },
-    );
-    return driverOfConfig(info.config);
+    return driverOfConfig((await this.#statusInfo()).config);
+  }
+
+  async cniPluginDirectories(): Promise<readonly string[]> {
+    const { cniconfig } = await this.#statusInfo();
+    return JSON.parse(cniconfig || "null")?.PluginDirs ?? [];
+  }
+
+  /** containerd's configuration, as JSON texts by name. */
+  async #statusInfo(): Promise<Readonly<Record<string, string | undefined>>> {
+    const messages = ["StatusRequest", "StatusResponse"] as const;
+    type Response = { info: Record<string, string> };
+    return (await this.#call<Response>("Status", messages, { verbose: true })).info;
   }
 
   async listSandboxes(podUid?: string, onUnreadable?: OnUnreadable): Promise<readonly Sandbox[]> {
@@ -428,15 +435,13 @@ class CriClient implements ContainerRuntime {
 
   async imagesInUse(): Promise<ReadonlySet<string>> {
     type Used = { image: { image: string } | null; imageRef: string; imageId: string };
-    const [{ containers }, { info }] = await Promise.all([
+    const [{ containers }, info] = await Promise.all([
       this.#call<{ containers: Used[] }>(
         "ListContainers",
         ["ListContainersRequest", "ListContainersResponse"],
         {},
       ),
-      this.#call<{ info: Record<string, string> }>("Status", ["StatusRequest", "StatusResponse"], {
-        verbose: true,
-      }),
+      this.#statusInfo(),
     ]);
     // containerd before 1.7 does not pin the sandbox image, but its name is available here.
     const sandboxImage = /"sandboxImage":"([^"]+)"/.exec(info.config ?? "")?.[1] ?? "";

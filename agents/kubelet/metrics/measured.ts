@@ -8,6 +8,7 @@ const OPERATIONS: Readonly<Record<Exclude<keyof ContainerRuntime, "close">, stri
   version: "version",
   problems: "status",
   features: "status",
+  cniPluginDirectories: "status",
   cgroupDriver: "runtime_config",
   listSandboxes: "list_podsandbox",
   listContainers: "list_containers",

@@ -18,6 +18,7 @@ import { type WireguardHost, wireguardHost } from "../../addons/network/wireguar
 import { withdrawWireguard } from "../../addons/network/withdraw_wireguard.ts";
 import type { Log } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { cniPluginProblem } from "./cni_plugins.ts";
 
 /** Default CNI configuration directory of CRI-O and containerd. */
 export const CNI_DIRECTORY = "/etc/cni/net.d";
@@ -62,7 +63,7 @@ export async function startPodNetwork(
   context: PodNetworkContext,
 ): Promise<() => Promise<void>> {
   const { client, clock, log, node, runtime } = context;
-  const host = networkHost(cniConfDir);
+  const host = requiringPlugins(networkHost(cniConfDir), runtime);
   const wireguard = wireguardHost(join(root, "wireguard.key"));
   const isEncrypted = podNetwork === "wireguard";
   if (!isEncrypted) {
@@ -93,6 +94,25 @@ export async function startPodNetwork(
   const isReady = () => runtime.problems().then((all) => all.length === 0, () => false);
   while (!await isReady() && clock.nowMillis() < deadline) await sleep(clock, POLL_MILLIS);
   return () => network.stop();
+}
+
+/**
+ * containerd reports a network as ready even if its plugins are missing. Without the configuration,
+ * the node stays NotReady, and gets no pods.
+ */
+function requiringPlugins(host: NetworkHost, runtime: ContainerRuntime): NetworkHost {
+  let hasPlugins = false;
+  return {
+    ...host,
+    async writeConfig(text) {
+      if (!hasPlugins && await host.foreignConfig() === null) {
+        const problem = await cniPluginProblem(runtime);
+        if (problem !== null) throw new Error(problem);
+        hasPlugins = true;
+      }
+      return await host.writeConfig(text);
+    },
+  };
 }
 
 /** A new node is registered with the annotation, so that other nodes that start now find it. */

@@ -1,5 +1,6 @@
 /** PURE. Problems of a machine, and their solutions, from facts about it. */
 import { CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
+import { isAtLeast } from "../../machine/platform.ts";
 
 export interface MachineFacts {
   /** Such as `6.1.0-18-amd64`. */
@@ -25,7 +26,7 @@ export interface CheckResult {
 }
 
 /** The first version with the features of cgroups v2 and nftables that pods and Services need. */
-const LEAST_KERNEL = [5, 4] as const;
+const MIN_KERNEL = "5.13";
 const GIBIBYTE = 1024 ** 3;
 /** Kubelets evict pods below this fraction. */
 const LEAST_FREE_SHARE = 0.1;
@@ -42,12 +43,10 @@ export function planCheck(facts: MachineFacts): readonly CheckResult[] {
 }
 
 function checkKernel({ kernel }: MachineFacts): CheckResult {
-  const [major, minor] = kernel.split(".").map((part) => parseInt(part));
-  const isGood = major > LEAST_KERNEL[0] || (major === LEAST_KERNEL[0] && minor >= LEAST_KERNEL[1]);
-  return isGood ? ok("kernel", `Linux ${kernel}`) : {
+  return isAtLeast(kernel, MIN_KERNEL) ? ok("kernel", `Linux ${kernel}`) : {
     state: "warning",
     subject: "kernel",
-    detail: `Linux ${kernel} is older than ${LEAST_KERNEL.join(".")}: upgrade it`,
+    detail: `Linux ${kernel} is older than ${MIN_KERNEL}: upgrade it`,
   };
 }
 

@@ -13,7 +13,7 @@ const GOOD: MachineFacts = {
 };
 
 const FAULTS: readonly (readonly [Partial<MachineFacts>, expected: string])[] = [
-  [{ kernel: "4.19.0" }, "warning kernel"],
+  [{ kernel: "5.10.0" }, "warning kernel"],
   [{ cgroups: 1 }, "warning cgroups"],
   [{ cgroups: null }, "problem cgroups"],
   [{ takenPorts: [6443] }, "problem ports"],

@@ -36,6 +36,8 @@ export interface RuntimeOptions {
   readonly hasNetwork?: boolean;
   /** Takes a newer containerd and runc if they are at hand. */
   readonly isNew?: boolean;
+  /** Directory of the CNI plugins of containerd; default: Debian's. */
+  readonly pluginDirectory?: string;
 }
 
 const isCrio = Deno.env.get("BALSA_TEST_CRI") === "crio";

@@ -1,0 +1,77 @@
+/** The checks of `balsa check` for a machine that runs pods. They change nothing. */
+import { foreignConfig } from "../../addons/network/host.ts";
+import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
+import { messageOf } from "../../machine/log.ts";
+import { isAtLeast } from "../../machine/platform.ts";
+import { runProgram } from "../../machine/program.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { cniPluginProblem } from "../addons/cni_plugins.ts";
+import { CNI_DIRECTORY } from "../addons/pod_network.ts";
+import { connectRuntime, usualSocket } from "../container_runtime.ts";
+import { USUAL_ROOT } from "../node_directories.ts";
+import type { CheckResult } from "./plan_check.ts";
+
+const PACKAGES = "containerd containernetworking-plugins nftables iproute2 iptables conntrack";
+const MIN_NFT = "1.0.6";
+
+/** The state and the consequence if a program is missing. */
+const PROGRAMS = [
+  ["nft", "--version", "problem", "pods have no network and no Services"],
+  ["ip", "-Version", "problem", "pods have no network"],
+  ["iptables", "--version", "warning", "pods with a hostPort can't start"],
+  ["conntrack", "--version", "warning", "UDP flows continue to deleted endpoints"],
+] as const;
+
+/** @param socket of the container runtime; null = the usual one, which a server does not need */
+export async function checkNode(socket: string | null): Promise<readonly CheckResult[]> {
+  const subject = "runtime";
+  let found;
+  try {
+    found = await connectRuntime(socket ?? await usualSocket(), USUAL_ROOT);
+  } catch (error) {
+    if (!(error instanceof StartupError)) throw error;
+    const detail = `${error.message}: ${error.advice}. A node needs these Debian packages: ` +
+      PACKAGES;
+    return [{ state: socket === null ? "warning" : "problem", subject, detail }];
+  }
+  const { identity: { name, version }, path, runtime } = found;
+  try {
+    return [
+      { state: "ok", subject, detail: `${name} ${version} at unix://${path}` },
+      await checkPlugins(runtime),
+      ...await Promise.all(PROGRAMS.map(checkProgram)),
+    ];
+  } finally {
+    runtime.close();
+  }
+}
+
+async function checkPlugins(runtime: ContainerRuntime): Promise<CheckResult> {
+  const subject = "CNI plugins";
+  const foreign = await foreignConfig(CNI_DIRECTORY);
+  if (foreign !== null) {
+    return { state: "ok", subject, detail: `not checked: pods use the network of ${foreign}` };
+  }
+  const problem = await cniPluginProblem(runtime);
+  if (problem !== null) return { state: "problem", subject, detail: problem };
+  const directories = await runtime.cniPluginDirectories?.() ?? [];
+  const detail = directories.length === 0
+    ? "not checked: the runtime does not report their directory"
+    : `in ${directories.join(", ")}`;
+  return { state: "ok", subject, detail };
+}
+
+async function checkProgram(
+  [subject, flag, state, consequence]: typeof PROGRAMS[number],
+): Promise<CheckResult> {
+  try {
+    const { stdout } = await runProgram([subject, flag]);
+    const version = /\d+(\.\d+)+/.exec(stdout)?.[0];
+    if (subject === "nft" && version !== undefined && !isAtLeast(version, MIN_NFT)) {
+      return { state, subject, detail: `${version} is older than ${MIN_NFT}: upgrade nftables` };
+    }
+    return { state: "ok", subject, detail: version ?? "installed" };
+  } catch (error) {
+    return { state, subject, detail: `${messageOf(error)}; without it, ${consequence}` };
+  }
+}
