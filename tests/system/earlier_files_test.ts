@@ -63,10 +63,7 @@ async function snapshotRestores(at: At, modes: readonly object[]): Promise<void>
 
 async function installationIsKnown(at: At): Promise<void> {
   await balsaOk("config", "validate", "server", "--config", at("root/etc/balsa/server.yaml"));
-  assert.match(
-    await balsaOk("uninstall", "server", "--root", at("root")),
-    /removed \S+\.service[^]*kept the cluster's data/,
-  );
+  assert.match(await balsaOk("uninstall", "server", "--root", at("root")), /removed \S+\.service/);
 }
 
 async function experimentsAreRead(at: At): Promise<void> {

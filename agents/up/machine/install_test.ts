@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { projectRoot } from "../../../tests/source_tree.ts";
+import { balsa } from "../../../tests/system/cluster.ts";
 import { configPath, formatUnit, install, uninstall } from "./install.ts";
 
 const UNIT = "/etc/systemd/system/balsa-server.service";
@@ -43,6 +44,13 @@ Deno.test("changed files are kept, before and after; an enabled service is not r
     await Deno.remove(wants, { recursive: true });
     assert.deepEqual(await uninstall("server", root), { removed: [], kept: [UNIT] });
     assert.equal(await Deno.readTextFile(config), "port: 1\n");
+  }));
+
+Deno.test("balsa uninstall names the data and the containers that it keeps", () =>
+  withRoot(async (root) => {
+    await install("agent", root);
+    const { stdout } = await balsa("uninstall", "agent", "--root", root);
+    assert.match(stdout, /kept .*\/var\/lib\/balsa-agent\nnext: balsa cleanup /);
   }));
 
 Deno.test("paths with any characters are one argument for systemd", () => {
