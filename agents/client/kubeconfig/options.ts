@@ -17,7 +17,11 @@ const EXEC_EXTENSION = "client.authentication.k8s.io/exec";
  * Errors: throws KubeconfigError if data is not base64.
  */
 export function fixedOptions({ cluster, user }: SelectedContext): HttpsClientOptions {
-  const reached = { server: cluster.server, ...given({ headers: impersonation(user) }) };
+  const disableCompression = cluster["disable-compression"] || undefined;
+  const reached = {
+    server: cluster.server,
+    ...given({ headers: impersonation(user), disableCompression }),
+  };
   // Credentials must not be sent over an unencrypted connection.
   if (new URL(cluster.server).protocol === "http:") return reached;
   const { username, password = "" } = user;

@@ -57,8 +57,11 @@ export class Http1Transport implements Transport {
     const timeoutMillis = this.#options.timeoutMillis ?? DEFAULT_TIMEOUT_MILLIS;
     const body = encodeBody(request);
     const outgoing = this.#open({ ...request, body }, shown, this.#requests, (response) => {
-      readText(response).then((text) => {
-        const value = parseResponse(response.statusCode ?? 0, text);
+      readBody(response).then((text) => {
+        const code = response.statusCode ?? 0;
+        const value = request.isPatient
+          ? text.parse(code, (name) => response.headers[name]?.toString())
+          : parseResponse(code, text.finish());
         this.#credentials.failed(value, shown);
         if (value instanceof ApiError) outcome.reject(value);
         else outcome.resolve(value as T);
@@ -83,8 +86,8 @@ export class Http1Transport implements Transport {
           resolve(readEvents(response, new EventLines<T>(trimmer), () => outgoing.destroy()));
           return;
         }
-        readText(response).then((text) => {
-          const failure = parseFailure(response.statusCode ?? 0, text);
+        readBody(response).then((text) => {
+          const failure = parseFailure(response.statusCode ?? 0, text.finish());
           this.#credentials.failed(failure, shown);
           reject(failure);
         }, reject);
@@ -109,6 +112,7 @@ export class Http1Transport implements Transport {
     const headers: Record<string, string | number | string[]> = {
       "user-agent": this.#options.userAgent ?? DEFAULT_USER_AGENT,
       ...(authorization === undefined ? {} : { authorization }),
+      ...(request.acceptsGzip ? { "accept-encoding": "gzip" } : {}),
       ...(body === undefined ? {} : {
         "content-type": request.mediaType ?? "application/json",
         "content-length": body.byteLength,
@@ -167,12 +171,12 @@ function withDial(agent: http.Agent, dial: (pair: Pair) => Promise<Duplex>): htt
 }
 
 /** Errors: rejects with ApiError if the connection fails. */
-function readText(response: http.IncomingMessage): Promise<string> {
+function readBody(response: http.IncomingMessage): Promise<BodyText> {
   return new Promise((resolve, reject) => {
     const text = new BodyText();
     response.on("data", (chunk: Uint8Array) => text.push(chunk));
     response.on("error", (error: Error) => reject(unreachable(error)));
-    response.on("end", () => resolve(text.finish()));
+    response.on("end", () => resolve(text));
   });
 }
 

@@ -231,20 +231,30 @@ export class Http2Transport implements Transport {
     return new Promise((resolve, reject) => {
       const stream = this.#open(client, request, shown, body);
       const text = new BodyText();
-      const stopTimer = this.#deadlines.add(() => {
+      const expire = () => {
         stream.reset();
         finish(this.#late());
         this.#leaveFailing(client, this.#late());
-      });
+      };
+      let stopTimer = this.#deadlines.add(expire);
       const finish = (outcome: Outcome | ApiError) => {
         stopTimer();
         client.ended();
         if (outcome instanceof ApiError) reject(outcome);
         else resolve(outcome);
       };
-      stream.onData = (bytes) => text.push(bytes);
+      stream.onData = (bytes) => {
+        text.push(bytes);
+        if (!request.isPatient) return;
+        const stopEarlier = stopTimer;
+        stopTimer = this.#deadlines.add(expire);
+        stopEarlier();
+      };
       stream.onEnd = () => {
-        const value = parseResponse(stream.headers.status, text.finish());
+        const { headers } = stream;
+        const value = request.isPatient
+          ? text.parse(headers.status, (name) => headers.get(name))
+          : parseResponse(headers.status, text.finish());
         this.#credentials.failed(value, shown);
         finish(value instanceof ApiError ? value : { kind: "answer", value });
         this.#leaveFailing(client, value);

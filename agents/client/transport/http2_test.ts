@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:tls";
+import { gzipSync } from "node:zlib";
 import { ErrorCode } from "../../../store/base/http2/frames.ts";
 import { Http2Server } from "../../../store/base/http2/server.ts";
 import type { Http2Stream } from "../../../store/base/http2/stream.ts";
@@ -271,3 +272,24 @@ Deno.test("http2 transport: an accept header of the options replaces the default
     reply(streams[0], {});
     await response;
   }, { headers: [["accept", "application/json;as=Table"]] }));
+
+Deno.test("a patient request is decompressed, and has no time limit while data arrives", () => {
+  const clock = new ManualClock();
+  return withServer(async ({ transport, streams }) => {
+    const request = { method: "GET", path: "/slow", isPatient: true, acceptsGzip: true };
+    const response = transport.send(request);
+    await until(() => streams.length === 1);
+    const [stream] = streams;
+    assert.equal(stream.headers.get("accept-encoding"), "gzip");
+    stream.respond(200, ["content-encoding", "gzip"]);
+    const body = gzipSync('{"a":1}');
+    for (const at of [0, 1, 2]) {
+      stream.write(body.subarray(at, at + 1));
+      // Its response follows that byte on the connection.
+      await transport.send({ method: "GET", path: "/at-once" });
+      await clock.advance(600);
+    }
+    stream.end(body.subarray(3));
+    assert.deepEqual(await response, { a: 1 });
+  }, { clock, timeoutMillis: 1000 });
+});

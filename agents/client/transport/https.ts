@@ -9,6 +9,7 @@ import { explainByClocks } from "../clock_difference.ts";
 import { unreachable } from "./response.ts";
 import { Http1Transport } from "./http1.ts";
 import { Http2Transport } from "./http2.ts";
+import { patient } from "./patient.ts";
 import type { Transport, TransportOptions, TransportRequest } from "./transport.ts";
 import type { Trimmer } from "./trimming.ts";
 
@@ -18,9 +19,11 @@ import type { Trimmer } from "./trimming.ts";
  */
 export function openTransport(options: TransportOptions): Transport {
   const { protocol } = new URL(options.server);
-  if (protocol === "http:") return new Http1Transport(options);
-  if (protocol === "https:") return new HttpsTransport(options);
-  throw new TypeError(`server must be an http or https URL, not "${options.server}"`);
+  if (protocol !== "http:" && protocol !== "https:") {
+    throw new TypeError(`server must be an http or https URL, not "${options.server}"`);
+  }
+  const transport = new (protocol === "http:" ? Http1Transport : HttpsTransport)(options);
+  return options.isPatient ? patient(transport, options) : transport;
 }
 
 class HttpsTransport implements Transport {

@@ -11,6 +11,7 @@ const DEFAULT_PORTS: Readonly<Record<string, number>> = {
   "http:": 80,
   "https:": 443,
   "socks5:": 1080,
+  "socks5h:": 1080,
 };
 /** A response to CONNECT has a status line and few fields. */
 const MAX_HEAD_BYTES = 16 * 1024;
@@ -46,8 +47,8 @@ export async function throughProxy(
   try {
     const socket = await connectProxy(url, opened);
     const reader = new SocketReader(socket);
-    if (url.protocol === "socks5:") await connectThroughSocks(socket, reader, url, host, port);
-    else await openTunnel(socket, reader, url, host, port);
+    const open = url.protocol.startsWith("socks5") ? connectThroughSocks : openTunnel;
+    await open(socket, reader, url, host, port);
     reader.release();
     return socket;
   } catch (error) {

@@ -36,7 +36,7 @@ export class RequestHeads {
   }
 
   encode(
-    { method, path, body, mediaType = "application/json" }: TransportRequest,
+    { method, path, body, mediaType = "application/json", acceptsGzip }: TransportRequest,
     authorization: string | undefined,
   ): Uint8Array {
     if (authorization !== this.#authorization) {
@@ -48,6 +48,7 @@ export class RequestHeads {
     out.append(known(this.#methods, ":method", method));
     appendStateless(out, [":path", this.#prefix + path]);
     out.append(this.#shared);
+    if (acceptsGzip) appendStateless(out, ["accept-encoding", "gzip"]);
     if (body !== undefined) out.append(known(this.#types, "content-type", mediaType));
     return out.copy();
   }

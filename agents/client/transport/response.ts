@@ -2,6 +2,7 @@
  * Encodes requests and decodes responses and watch events, for every transport. An error response
  * need not be a Status: proxies and load balancers send their own.
  */
+import { gunzipSync } from "node:zlib";
 import { parseExactJson } from "../../api/large_integers.ts";
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import { ApiError, serviceUnavailable, type Status, type StatusReason } from "../../api/status.ts";
@@ -30,6 +31,25 @@ export class BodyText {
   finish(): string {
     // Complete texts are decoded directly, without the cost of a streaming decoder per response.
     return decoder.decode(joinBytes(this.#pieces));
+  }
+
+  /**
+   * As `parseResponse`, with the response's `Content-Encoding` and `Retry-After`.
+   * @param header finds a header field by its lower-case name
+   */
+  parse(code: number, header: (name: string) => string | undefined): unknown | ApiError {
+    let bytes: Uint8Array = joinBytes(this.#pieces);
+    try {
+      if (header("content-encoding") === "gzip") bytes = gunzipSync(bytes);
+    } catch (error) {
+      return unreadable(code, `its body is not gzip: ${(error as Error).message}`);
+    }
+    const value = parseResponse(code, decoder.decode(bytes));
+    const seconds = value instanceof ApiError ? header("retry-after") ?? "" : "";
+    if (/^\d+$/.test(seconds)) {
+      ((value as ApiError).status.details ??= {}).retryAfterSeconds ??= Number(seconds);
+    }
+    return value;
   }
 }
 

@@ -31,7 +31,7 @@ export interface TransportOptions {
   readonly credentials?: CredentialSource;
   /** Expected name in the server's certificate, if it is not the host of `server`. */
   readonly serverName?: string;
-  /** `http://`, `https://` or `socks5://[USER:PASSWORD@]HOST[:PORT]`; absent = no proxy. */
+  /** `http://`, `https://` or `socks5[h]://[USER:PASSWORD@]HOST[:PORT]`; absent = no proxy. */
   readonly proxy?: string;
   /** Additional header fields of each request: lower-case names, one character per byte. */
   readonly headers?: readonly (readonly [name: string, value: string])[];
@@ -41,6 +41,10 @@ export interface TransportOptions {
   readonly maxConnections?: number;
   /** Default `balsa`. */
   readonly userAgent?: string;
+  /** For commands: reads are compressed and retried (`patient.ts`). Default false. */
+  readonly isPatient?: boolean;
+  /** Source: a kubeconfig's `disable-compression`. */
+  readonly disableCompression?: boolean;
 }
 
 export const DEFAULT_TIMEOUT_MILLIS = 60_000;
@@ -52,6 +56,9 @@ export interface TransportRequest {
   readonly body?: unknown;
   /** Media type of the body. Default application/json. */
   readonly mediaType?: string;
+  readonly acceptsGzip?: boolean;
+  /** True = the time limit starts again with each piece of the response. */
+  readonly isPatient?: boolean;
 }
 
 /** Time functions of the transport; tests control them. */
