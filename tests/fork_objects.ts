@@ -1,5 +1,6 @@
 /** Small clusters for the tests of forks and advice. */
 import type { KubeObject } from "../agents/api/meta.ts";
+import type { Resource } from "../agents/api/resource.ts";
 import { pods } from "../agents/api/resources.ts";
 import { encodeUtf8 } from "../agents/api/text/utf8.ts";
 import { Fork, FORK_USER } from "../agents/lab/fork/fork.ts";
@@ -49,6 +50,25 @@ export function cronJob(name: string, schedule: string, annotations: Fields = {}
     ...{ apiVersion: "batch/v1", kind: "CronJob", metadata: { name } },
     spec: { schedule, jobTemplate: { spec: { template } } },
   };
+}
+
+/** The objects of a fork's present state, as `kubectl get` would save them. */
+export async function dumpOf(fork: Fork, ...resources: Resource[]): Promise<KubeObject[]> {
+  const image = await fork.image();
+  return resources.flatMap((resource) => objectsOf(image, resource));
+}
+
+/** A Deployment, StatefulSet, DaemonSet or Job, in the namespace `default`. */
+export function workload(kind: string, name: string, replicas: number, spec: Fields, more = {}) {
+  const object: KubeObject = { ...deployment(name, replicas, spec, more), kind };
+  if (kind === "DaemonSet") delete object.spec.replicas;
+  if (kind !== "Job") return object;
+  const template = { spec: { ...spec, restartPolicy: "Never" } };
+  return { ...object, apiVersion: "batch/v1", spec: { parallelism: replicas, template, ...more } };
+}
+
+export function objectOf(apiVersion: string, kind: string, name: string, fields: Fields = {}) {
+  return { apiVersion, kind, ...fields, metadata: { name, ...fields.metadata as Fields } };
 }
 
 /** Runs a test with a fork of objects; forks that it passes to `keep` are closed, too. */

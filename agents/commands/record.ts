@@ -14,8 +14,8 @@ export const command = defineCommand({
       ...KUBECONFIG_FLAG,
     },
   },
-  async run({ kubeconfig }, [file]) {
+  async run({ kubeconfig, context }, [file]) {
     const { startRecording } = await import("../lab/simulation/recording/command.ts");
-    return await keepRunning((print) => startRecording({ file, kubeconfig }, print));
+    return await keepRunning((print) => startRecording({ file, kubeconfig, context }, print));
   },
 });

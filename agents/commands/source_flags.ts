@@ -9,7 +9,7 @@ export const CLUSTER_SOURCE_FLAGS = {
   ...KUBECONFIG_FLAG,
   "snapshot": [file, "", "read a snapshot of the store: a file of etcdctl snapshot save or balsa snapshot extract"],
   "recording": [file, "", "read a file of balsa record"],
-  "manifests": [repeatable(path), "", "read Kubernetes objects, as from kubectl get -o yaml: nodes, pods, Deployments, …; repeatable"],
+  "manifests": [repeatable(path), "", "read Kubernetes objects, as from kubectl get -o yaml: nodes, pods, Deployments, …; a file or a directory, repeatable"],
 } as const;
 
 export const SOURCE_FLAGS = {
@@ -28,8 +28,9 @@ export const NAMESPACE_FLAG = {
 } as const;
 
 export function checkSource(flags: Partial<SourceFlags>): string[] {
-  const { kubeconfig, snapshot, recording, manifests, from } = flags;
-  const named = Object.entries({ kubeconfig, snapshot, recording, manifests: manifests?.[0], from })
+  const { kubeconfig, context, snapshot, recording, manifests, from } = flags;
+  const live = kubeconfig ? { kubeconfig } : { context };
+  const named = Object.entries({ ...live, snapshot, recording, manifests: manifests?.[0], from })
     .filter(([, value]) => value).map(([flag]) => `--${flag}`);
   return named.length > 1 ? [`name one cluster, not ${named.join(" and ")}`] : [];
 }

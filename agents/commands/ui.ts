@@ -17,14 +17,15 @@ export const command = defineCommand({
       "port": [integer(0, 65_535), "0", "port on 127.0.0.1; 0 = any free port"],
     },
   },
-  async run({ kubeconfig, port, recording }) {
+  async run({ kubeconfig, context, port, recording }) {
     const { serveCluster, serveRecording } = await import("./ui_server.ts");
     if (recording !== null) {
-      if (kubeconfig) throw new StartupError("set either --kubeconfig or --recording, not both");
+      const other = kubeconfig ? "--kubeconfig" : context ? "--context" : null;
+      if (other !== null) throw new StartupError(`set either ${other} or --recording, not both`);
       return await keepRunning((print) => serveRecording(recording, port, print));
     }
     const { connectionOf } = await import("../lab/sources/source.ts");
-    const cluster = await connectionOf(kubeconfig);
+    const cluster = await connectionOf({ kubeconfig, context });
     return await keepRunning((print) => serveCluster(cluster, port, print));
   },
 });

@@ -21,6 +21,17 @@ Deno.test("each object has the first line of its document", () => {
   for (const [text, objects] of rows) assert.deepEqual(found(text), objects, text);
 });
 
+Deno.test("the items of a typed list get its kind and version", () => {
+  const typesIn = (text: string) =>
+    Array.from(objectsIn("f", text), ({ object }) => `${object.apiVersion} ${object.kind}`);
+  const items = "[{metadata: {name: a}}, {apiVersion: v2, kind: B}]";
+  assert.deepEqual(typesIn(`{apiVersion: v1, kind: NodeList, items: ${items}}`), [
+    "v1 Node",
+    "v2 B",
+  ]);
+  assert.deepEqual(typesIn("{apiVersion: v1, kind: PodList, items: null}"), []);
+});
+
 Deno.test("an error has its line number in the whole file", () => {
   assert.throws(() => found('{"a":1}\n{"b":[}\n'), /^SyntaxError: f: yaml: line 2: /);
   assert.throws(() => found("a: 1\n---\nb: [\n"), /^SyntaxError: f: yaml: line [34]: /);

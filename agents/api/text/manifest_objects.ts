@@ -12,12 +12,17 @@ export function* objectsIn(
   for (const { value, line } of documentsIn(file, text)) {
     const object = value as KubeObject & { readonly items?: readonly KubeObject[] };
     if (object === null || typeof object !== "object") continue;
-    if (!Array.isArray(object.items)) {
+    const { apiVersion, items } = object;
+    const [isList, kind] = /^(.*)List$/.exec(String(object.kind)) ?? [];
+    if (!Array.isArray(items) && !(isList && items === null)) {
       yield { object, line };
       continue;
     }
-    for (const item of object.items) {
-      if (item !== null && typeof item === "object") yield { object: item, line };
+    for (const item of items ?? []) {
+      if (item === null || typeof item !== "object") continue;
+      // The API server omits the type of the items in a list of one kind.
+      const isUntyped = kind && !item.kind && !item.apiVersion;
+      yield { object: isUntyped ? { ...item, apiVersion, kind } : item, line };
     }
   }
 }

@@ -3,7 +3,7 @@
  * omitted.
  */
 import { findCondition } from "../../api/conditions.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { KubeList, KubeObject } from "../../api/meta.ts";
 import {
   deviceClasses,
   deviceTaintRules,
@@ -24,6 +24,7 @@ import type {
 import type { Resource } from "../../api/resource.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
+import { resourceName } from "../../client/informer_set.ts";
 import { Scheduler } from "../../../scheduler/mod.ts";
 import type { PodRow, SchedulerConfig } from "../../../scheduler/mod.ts";
 import { DeviceSelector } from "../../kube_scheduler/devices/device_selector.ts";
@@ -51,6 +52,7 @@ import type {
   StorageClass,
   VolumeLookup,
 } from "../../kube_scheduler/encode_volumes.ts";
+import { listAt } from "../sources/list_all.ts";
 import type { ContextParts, GroupParts, PodState } from "./pod_context.ts";
 import { volumeClaimsOf } from "./pod_volumes.ts";
 import type { Node, Pod, PodDisruptionBudget, PodGroup, Selecting } from "../../api/types.ts";
@@ -85,10 +87,20 @@ export type ListingClient = Pick<Client, "list">;
 
 type Read = <T extends KubeObject>(resource: Resource | undefined) => Promise<readonly T[]>;
 
-function reader(client: ListingClient, revision: string): Read {
-  const options = { resourceVersion: revision, resourceVersionMatch: "Exact" } as const;
-  return async <T extends KubeObject>(resource: Resource | undefined) =>
-    resource === undefined ? [] : (await client.list<T>(resource, options)).items;
+/** @param unread collects the resources that are denied; absent = a denial is an error */
+function reader(client: ListingClient, revision: string, unread?: Set<string>): Read {
+  return async <T extends KubeObject>(resource: Resource | undefined) => {
+    if (resource === undefined) return [];
+    try {
+      return (await listAt(client, resource, revision)).items as readonly T[];
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.code !== 403 || resource === nodes) throw error;
+      // A server denies also what it does not serve, and roles of older clusters lack these rules.
+      if (unread === undefined && resource !== deviceTaintRules) throw error;
+      unread?.add(resourceName(resource));
+      return [];
+    }
+  };
 }
 
 function keyOf({ metadata: { namespace = "", name = "" } }: KubeObject): string {
@@ -162,24 +174,26 @@ export interface ClusterSnapshot {
  */
 export async function readSnapshot(
   client: ListingClient,
-  { at = "", config = {}, isLeftOut = () => false, areClaimsUnread }:
+  { at = "", config = {}, isLeftOut = () => false, areClaimsUnread, unread }:
     & Pick<VolumeLookup, "areClaimsUnread">
     & {
       readonly at?: string;
       readonly config?: SchedulerConfig;
       readonly isLeftOut?: (pod: Pod) => boolean;
+      /** Collects the resources that are denied; absent = a denial is an error. */
+      readonly unread?: Set<string>;
     } = {},
 ): Promise<ClusterSnapshot> {
-  const first = await client.list<Pod>(
-    pods,
-    at === "" ? {} : { resourceVersion: at, resourceVersionMatch: "Exact" },
-  );
+  const first = await listAt(client, pods, at) as KubeList<Pod>;
   const revision = at === "" ? first.metadata.resourceVersion ?? "" : at;
-  const read = reader(client, revision);
+  const read = reader(client, revision, unread);
   const selector = new DeviceSelector();
   const scheduler = new Scheduler({ matchDevice: selector.matches, ...config });
   const claims = await readDevices(read, scheduler, selector);
-  const volumes = { ...await readVolumes(read), areClaimsUnread };
+  const volumes = {
+    ...await readVolumes(read),
+    areClaimsUnread: areClaimsUnread ?? unread?.has("persistentvolumeclaims"),
+  };
   const storageOf = await readNodeStorage(read, volumes);
   for (const node of await read<Node>(nodes)) {
     scheduler.setNode(encodeNode(node, storageOf(node.metadata.name ?? "")), 0);
@@ -226,7 +240,8 @@ export async function readCluster(
 ): Promise<ExplainedCluster | null> {
   const isLeftOut = ({ metadata }: Pod) =>
     metadata.namespace === namespace && metadata.name === name;
-  const snapshot = await readSnapshot(client, { at, config, isLeftOut });
+  const unread = new Set<string>();
+  const snapshot = await readSnapshot(client, { at, config, isLeftOut, unread });
   const { scheduler, read, rowOf, revision, volumes } = snapshot;
   const wanted = snapshot.pods.find(isLeftOut);
   if (wanted === undefined) return null;
@@ -241,6 +256,7 @@ export async function readCluster(
     podState: podStateOf(wanted),
     volumes: volumeClaimsOf(wanted, volumes),
     group,
+    unread: [...unread],
     revision,
   };
 }
@@ -273,11 +289,7 @@ async function readDevices(
   { devices }: Scheduler,
   selector: DeviceSelector,
 ): Promise<ClaimLookup> {
-  const rules = await read<DeviceTaintRule>(deviceTaintRules).catch((error) => {
-    // Clusters before Kubernetes 1.37 have no rules.
-    if (error instanceof ApiError && error.code === 404) return [];
-    throw error;
-  });
+  const rules = await read<DeviceTaintRule>(deviceTaintRules);
   for (const slice of await read<ResourceSlice>(resourceSlices)) {
     const tainted = withRuleTaints(slice, rules);
     devices.setSlice(encodeSlice(tainted, (row, device) => selector.know(row, device)));

@@ -64,6 +64,8 @@ export interface PodContext {
   readonly volumes: readonly VolumeClaimAccount[];
   /** The result of preemption; null if it was not simulated. */
   readonly eviction: EvictionAccount | null;
+  /** Resources that could not be read; absent = none. */
+  readonly unread?: readonly string[];
 }
 
 /** The pod's group and its pods. */
@@ -149,14 +151,15 @@ export interface ContextParts {
   readonly volumes: readonly VolumeClaimAccount[];
   /** The pods of its group; null if it has none. */
   readonly group: GroupParts | null;
+  readonly unread?: readonly string[];
 }
 
 /** @returns other influences on the pod than nodes; the scheduler can't be used afterwards. */
 export function podContext(parts: ContextParts): PodContext {
-  const { scheduler, pod, schedulerName, podState, volumes } = parts;
+  const { scheduler, pod, schedulerName, podState, volumes, unread = [] } = parts;
   const heldBy = gatesOf(scheduler, pod, schedulerName);
   const claims = claimsOf(scheduler, pod);
-  const context = { heldBy, podState, claims, volumes };
+  const context = { heldBy, podState, claims, volumes, ...unread.length > 0 && { unread } };
   if (parts.group === null) {
     const isTried = heldBy.length === 0 && parts.nodeName === "" && !podState.isTerminating;
     const eviction = isTried ? tryEviction(scheduler, pod, schedulerName) : null;
@@ -171,7 +174,7 @@ export function podContext(parts: ContextParts): PodContext {
 
 /** @returns lines of text; none if there is nothing to report. */
 export function contextLines(
-  { claims, volumes, podState }: PodContext,
+  { claims, volumes, podState, unread }: PodContext,
   isPlaced: boolean,
 ): string[] {
   const lines = volumes.map(({ name, state }) => `PersistentVolumeClaim ${name} ${state}.`);
@@ -181,6 +184,7 @@ export function contextLines(
       : `has ${devices.join(", ")}; reserved for ${consumers}`;
     lines.push(`ResourceClaim ${name} ${state}.`);
   }
+  if (unread !== undefined) lines.push(`Not read, and so not considered: ${unread.join(", ")}.`);
   if (podState.isTerminating) lines.push("The pod is being deleted.");
   if (podState.phase === "Succeeded" || podState.phase === "Failed") {
     lines.push(`The pod has finished: ${podState.phase}.`);

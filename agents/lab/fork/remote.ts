@@ -94,7 +94,7 @@ export async function findSource(
   if (flags.from !== null) return { source: await openFork(flags.from), namespace: "default" };
   const source = sourceOf(flags);
   if (source.kind !== "cluster") return { source, namespace: "default" };
-  const connection = await connectionOf(source.kubeconfig);
+  const connection = await connectionOf(source);
   const { options, namespace } = connection;
   const isFork = typeof options.token === "string" && options.token.startsWith(TOKEN_PREFIX);
   return { source: isFork ? new RemoteFork(options) : connection, namespace };

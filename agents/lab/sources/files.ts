@@ -1,4 +1,5 @@
 /** Reads manifests and recordings. */
+import { join } from "node:path";
 import { StartupError } from "../../machine/startup_error.ts";
 import { fileProblem, readTextFile } from "../../machine/text_file.ts";
 import { type ReadEvents, readEvents } from "../simulation/recording/format.ts";
@@ -7,12 +8,43 @@ import type { ManifestFile } from "../simulation/traces/manifests.ts";
 const MAX_MANIFEST_BYTES = 1024 * 2 ** 20;
 const RECORDING_START_BYTES = 100;
 
-/** Errors: rejects with TextFileError. */
-export function readManifestFiles(names: readonly string[]): Promise<ManifestFile[]> {
-  return Promise.all(names.map(async (name) => ({
-    name,
-    text: await readTextFile(name, { limitBytes: MAX_MANIFEST_BYTES }),
-  })));
+/**
+ * @param paths files, and directories such as those of `kubectl cluster-info dump`
+ * Errors: rejects with TextFileError, StartupError.
+ */
+export async function readManifestFiles(paths: readonly string[]): Promise<ManifestFile[]> {
+  const files: ManifestFile[] = [];
+  for (const name of await manifestNames(paths)) {
+    files.push({ name, text: await readTextFile(name, { limitBytes: MAX_MANIFEST_BYTES }) });
+  }
+  return files;
+}
+
+/**
+ * Replaces each directory by the YAML and JSON files in it and below it, other than hidden ones.
+ * Errors: rejects with StartupError.
+ */
+export async function manifestNames(paths: readonly string[]): Promise<string[]> {
+  const lists = await Promise.all(paths.map(async (path) => {
+    if (!(await Deno.stat(path).catch(() => null))?.isDirectory) return [path];
+    const names = await namesBelow(path);
+    if (names.length > 0) return names;
+    throw new StartupError(`${path}: the directory has no .yaml, .yml or .json file`);
+  }));
+  return lists.flat();
+}
+
+async function namesBelow(directory: string): Promise<string[]> {
+  const entries = await Array.fromAsync(Deno.readDir(directory)).catch((error: Error) => {
+    throw new StartupError(`${directory}: ${fileProblem(error)}`);
+  });
+  const lists: string[][] = [];
+  for (const { name, isDirectory } of entries) {
+    if (name.startsWith(".")) continue;
+    if (isDirectory) lists.push(await namesBelow(join(directory, name)));
+    else if (/\.(ya?ml|json)$/i.test(name)) lists.push([join(directory, name)]);
+  }
+  return lists.flat().sort();
 }
 
 /** Errors: rejects with StartupError. */

@@ -1,11 +1,13 @@
 /** Lists many resources of a cluster at one revision, in pages. */
-import type { KubeObject } from "../../api/meta.ts";
+import type { KubeList, KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
+import { groupResourceOf } from "../../api/resource_names.ts";
 import { nodes } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
-import type { OpenCluster } from "./read_cluster.ts";
+import { ApiError, forbidden } from "../../api/status.ts";
+import type { Client } from "../../client/client.ts";
+import { converted, earlierVersionsOf } from "./earlier_versions.ts";
 
-type Lister = OpenCluster["client"];
+type Lister = Pick<Client, "list">;
 
 export interface ListRules {
   /** True if the failure of a list is acceptable; the resource is then `denied`. */
@@ -14,7 +16,7 @@ export interface ListRules {
   readonly definedBy?: (resource: Resource, items: readonly KubeObject[]) => readonly Resource[];
 }
 
-const PAGE_SIZE = 1_000;
+export const PAGE_SIZE = 1_000;
 /** Number of lists that are read at the same time. */
 const CONCURRENCY = 8;
 
@@ -35,10 +37,8 @@ export async function listAll(
   const work = async () => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       const resource = next;
-      const items = await listPages(client, resource, revision).catch((error) => {
-        if (!(error instanceof ApiError)) throw error;
-        if (error.code === 404) return [];
-        if (!isOptional?.(resource, error)) throw error;
+      const items = await listAtOrAfter(client, resource, revision).catch((error) => {
+        if (!(error instanceof ApiError) || !isOptional?.(resource, error)) throw error;
         denied.add(resource);
         return [];
       });
@@ -54,19 +54,51 @@ export async function listAll(
 }
 
 /** Reads the current state if the server no longer has the revision. */
-async function listPages(client: Lister, resource: Resource, resourceVersion: string) {
+async function listAtOrAfter(client: Lister, resource: Resource, revision: string) {
+  const first: FirstPage = (page) =>
+    page(revision).catch((error) => isRevisionGone(error) ? page("") : Promise.reject(error));
+  return (await listServed(client, resource, first)).items;
+}
+
+/**
+ * Lists one resource.
+ * @param revision "" = the current one
+ * Errors: rejects with ApiError.
+ */
+export function listAt(client: Lister, resource: Resource, revision: string): Promise<KubeList> {
+  return listServed(client, resource, (page) => page(revision));
+}
+
+type FirstPage = (page: (revision: string) => Promise<KubeList>) => Promise<KubeList>;
+
+/** Uses the newest version that the cluster serves. Objects that can't be converted are a 403. */
+async function listServed(client: Lister, resource: Resource, first: FirstPage): Promise<KubeList> {
+  for (const version of [resource.version, ...earlierVersionsOf(resource)]) {
+    const served = version === resource.version ? resource : { ...resource, version };
+    const list = await listPages(client, served, first).catch((error) =>
+      error instanceof ApiError && error.code === 404 ? null : Promise.reject(error)
+    );
+    if (list === null) continue;
+    if (served === resource) return list;
+    const items = list.items.map((object) => converted(resource, version, object));
+    if (items.every((it) => it !== null)) return { ...list, items };
+    throw forbidden(groupResourceOf(resource), "", `Balsa can't read the version ${version}`);
+  }
+  return { metadata: {}, items: [] };
+}
+
+async function listPages(client: Lister, resource: Resource, first: FirstPage): Promise<KubeList> {
   const page = (options: Parameters<Lister["list"]>[1]) =>
     client.list(resource, { limit: PAGE_SIZE, ...options });
   const pages = [
-    resourceVersion === ""
-      ? await page({})
-      : await page({ resourceVersion, resourceVersionMatch: "Exact" })
-        .catch((error) => isRevisionGone(error) ? page({}) : Promise.reject(error)),
+    await first((resourceVersion) =>
+      page(resourceVersion === "" ? {} : { resourceVersion, resourceVersionMatch: "Exact" })
+    ),
   ];
   for (let next; (next = pages.at(-1)!.metadata.continue);) {
     pages.push(await page({ continue: next }));
   }
-  return pages.flatMap(({ items }) => items ?? []);
+  return { metadata: pages[0].metadata, items: pages.flatMap(({ items }) => items ?? []) };
 }
 
 function isRevisionGone(error: unknown): boolean {

@@ -9,6 +9,7 @@ import type { Client } from "../../client/client.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { SkippedRow } from "../simulation/workload.ts";
+import { inCurrentVersion } from "./earlier_versions.ts";
 import { named, readManifestFiles } from "./files.ts";
 import { readSnapshotObjects } from "./snapshot.ts";
 import { type ClusterSource, connectionOf, type ConnectionSource } from "./source.ts";
@@ -32,15 +33,19 @@ export async function readCluster<T>(
 ): Promise<T> {
   if (source.kind === "snapshot") {
     const { revision, objects, skipped } = readSnapshotObjects(source.file);
-    return await read({ name: source.file, skipped, ...listingOf(objects, revision) });
+    return await read({
+      name: source.file,
+      skipped,
+      ...listingOf(objects.map(inCurrentVersion), revision),
+    });
   }
   if (source.kind === "manifests") {
     const files = await readManifestFiles(source.files);
     const parse = () => files.flatMap(({ name, text }) => [...objectsIn(name, text)]);
-    const objects = (await named("--manifests", parse)).map(({ object }) => object);
+    const objects = (await named("--manifests", parse)).map((it) => inCurrentVersion(it.object));
     return await read({ name: source.files.join(", "), skipped: [], ...listingOf(objects, 1) });
   }
-  const live = source.kind === "cluster" ? await connectionOf(source.kubeconfig) : source;
+  const live = source.kind === "cluster" ? await connectionOf(source) : source;
   const client = createHttpsClient(live.options);
   try {
     return await read({
@@ -69,6 +74,6 @@ function listingOf(saved: readonly KubeObject[], revision: number) {
   return { saved, client: { list } };
 }
 
-function groupOf({ apiVersion = "" }: KubeObject): string {
-  return apiVersion.includes("/") ? apiVersion.split("/")[0] : "";
+function groupOf({ apiVersion }: KubeObject): string {
+  return typeof apiVersion === "string" && apiVersion.includes("/") ? apiVersion.split("/")[0] : "";
 }

@@ -1,11 +1,20 @@
 /** The sources of clusters, and the flags that name them. Every command of the laboratory loads it. */
 import { type Connection, loadKubeconfig, usualFiles } from "../../client/kubeconfig/load.ts";
+import type { Credentials } from "../../client/transport/credentials.ts";
 import type { TransportOptions } from "../../client/transport/transport.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 
+export interface LiveCluster {
+  /** null = the usual one. */
+  readonly kubeconfig: string | null;
+  /** Absent or null = the current one. */
+  readonly context?: string | null;
+  /** Those of the user's exec plugin, if another process has run it. */
+  readonly credentials?: Credentials;
+}
+
 export type ClusterSource =
-  /** @param kubeconfig null = the usual one */
-  | { readonly kind: "cluster"; readonly kubeconfig: string | null }
+  | { readonly kind: "cluster" } & LiveCluster
   /** A live cluster whose kubeconfig has been read. */
   | { readonly kind: "connection"; readonly options: TransportOptions; readonly namespace: string }
   | { readonly kind: "snapshot"; readonly file: string }
@@ -17,8 +26,7 @@ export type Source = ClusterSource | { readonly kind: "recording"; readonly file
 export type ConnectionSource = Extract<Source, { kind: "connection" }>;
 
 /** The flags that name a cluster; at most one is set. */
-export interface SourceFlags {
-  readonly kubeconfig: string | null;
+export interface SourceFlags extends LiveCluster {
   readonly snapshot: string | null;
   readonly recording: string | null;
   readonly manifests: readonly string[];
@@ -29,22 +37,32 @@ export interface SourceFlags {
 const OWN_KUBECONFIG = ".balsa/kubeconfig";
 
 export function sourceOf(flags: Omit<SourceFlags, "from">): Source {
-  const { kubeconfig, snapshot, recording, manifests: files } = flags;
+  const { kubeconfig, context, credentials, snapshot, recording, manifests: files } = flags;
   if (snapshot !== null) return { kind: "snapshot", file: snapshot };
   if (recording !== null) return { kind: "recording", file: recording };
-  return files.length > 0 ? { kind: "manifests", files } : { kind: "cluster", kubeconfig };
+  if (files.length > 0) return { kind: "manifests", files };
+  return { kind: "cluster", kubeconfig, context, credentials };
 }
 
 /** @param path null = that of KUBECONFIG, of a cluster started here, or kubectl's default */
-export function findCluster(path: string | null): Promise<Connection> {
-  if (path !== null) return loadKubeconfig({ path });
+export async function findCluster(
+  path: string | null,
+  context: string | null = null,
+): Promise<Connection> {
   const files = Deno.env.get("KUBECONFIG") ? undefined : [OWN_KUBECONFIG, ...usualFiles()];
-  return loadKubeconfig({ files });
+  const found = await loadKubeconfig({
+    ...path === null ? { files } : { path },
+    context: context ?? undefined,
+  });
+  return found.kind === "ok" ? { ...found, options: { ...found.options, isPatient: true } } : found;
 }
 
 /** As `findCluster`. Errors: rejects with StartupError. */
-export async function connectionOf(path: string | null): Promise<ConnectionSource> {
-  const found = await findCluster(path);
+export async function connectionOf(
+  { kubeconfig, context, credentials }: LiveCluster,
+): Promise<ConnectionSource> {
+  const found = await findCluster(kubeconfig, context);
   if (found.kind === "problem") throw new StartupError(found.message);
-  return { ...found, kind: "connection" };
+  const given = credentials && { credentials: { current: () => credentials } };
+  return { ...found, kind: "connection", options: { ...found.options, ...given } };
 }

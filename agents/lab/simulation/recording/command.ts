@@ -2,14 +2,13 @@
 import { systemClock } from "../../../machine/clock.ts";
 import { createHttpsClient } from "../../../client/https.ts";
 import { fileProblem } from "../../../machine/text_file.ts";
-import { connectionOf } from "../../sources/source.ts";
+import { connectionOf, type LiveCluster } from "../../sources/source.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { EventEncoder } from "./format.ts";
 import { Recorder } from "./recorder.ts";
 
-export interface RecordOptions {
+export interface RecordOptions extends LiveCluster {
   readonly file: string;
-  readonly kubeconfig: string | null;
 }
 
 /**
@@ -18,10 +17,10 @@ export interface RecordOptions {
  * Errors: rejects with StartupError.
  */
 export async function startRecording(
-  { file: path, kubeconfig }: RecordOptions,
+  { file: path, ...cluster }: RecordOptions,
   print: (line: string) => void,
 ): Promise<{ readonly failed: Promise<Error>; readonly stop: () => Promise<void> }> {
-  const connection = await connectionOf(kubeconfig);
+  const connection = await connectionOf(cluster);
   const file = await openNew(path);
   const client = createHttpsClient(connection.options);
   const encoder = new EventEncoder();

@@ -6,6 +6,7 @@ import type { Clock } from "../../../machine/clock.ts";
 import type { Change } from "../../../client/informer.ts";
 import { InformerSet } from "../../../client/informer_set.ts";
 import { encodeNode, encodeSpec, isFinished } from "../../../kube_scheduler/encode.ts";
+import { PAGE_SIZE } from "../../sources/list_all.ts";
 import type { RecordedEvent } from "./format.ts";
 
 export interface RecorderOptions {
@@ -31,6 +32,7 @@ export class Recorder {
     this.#informers = new InformerSet({
       client,
       clock,
+      pageSize: PAGE_SIZE,
       onFailure: ({ plural }, { message }) => onFailure(`watch of ${plural}: ${message}`),
     });
     this.#informers.of<Node>(nodes).addHandler((changes) =>

@@ -1,0 +1,103 @@
+/** Tests of reading other clusters: busy, old and restricted servers, contexts, and dumps. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { node, objectOf, podSpec } from "../../../tests/fork_objects.ts";
+import * as rows from "../../api/resources.ts";
+import { findExplanation } from "../explain/find_explanation.ts";
+import { objectsOf } from "../fork/image.ts";
+import { readOrigin } from "../fork/read_origin.ts";
+import { readCluster } from "./read_cluster.ts";
+import type { ClusterSource } from "./source.ts";
+
+const pod = (name: string) =>
+  objectOf("v1", "Pod", name, { metadata: { namespace: "default", uid: name }, spec: podSpec(1) });
+const CLAIM = objectOf("resource.k8s.io/v1beta1", "ResourceClaim", "c", {
+  metadata: { namespace: "default", uid: "c" },
+  spec: { devices: { requests: [{ name: "r", deviceClassName: "gpu" }] } },
+});
+const EXACTLY = [{ name: "r", exactly: { deviceClassName: "gpu" } }];
+
+/** Kubernetes 1.33, which rejects each first request for pods, and sends them only in pages. */
+function oldServer(): (request: Request) => Response {
+  const rejected = new Set<string>();
+  return ({ url, headers }) => {
+    const { pathname: path, searchParams: query } = new URL(url);
+    const list = (items: object[], more = {}) => {
+      const text = JSON.stringify({ metadata: { resourceVersion: "5", ...more }, items });
+      if (headers.get("accept-encoding") !== "gzip") {
+        return new Response("no gzip", { status: 400 });
+      }
+      return new Response(new Uint8Array(gzipSync(text)), {
+        headers: { "content-encoding": "gzip" },
+      });
+    };
+    if (path === "/api/v1/nodes") return list([node("a", 4)]);
+    if (path.endsWith("/v1beta1/resourceclaims")) return list([CLAIM]);
+    if (path.endsWith("/v1alpha3/resourceslices")) return list([{ metadata: { name: "s" } }]);
+    if (path.endsWith("/devicetaintrules")) return new Response("denied", { status: 403 });
+    if (path !== "/api/v1/pods" || !query.has("limit")) return new Response("", { status: 404 });
+    if (!rejected.delete(url) && rejected.add(url)) {
+      return new Response("Too many requests", { status: 429, headers: { "retry-after": "0" } });
+    }
+    return query.has("continue") ? list([pod("second")]) : list([pod("first")], { continue: "x" });
+  };
+}
+
+async function withOldServer(test: (source: ClusterSource) => Promise<void>): Promise<void> {
+  const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, oldServer());
+  const kubeconfig = await Deno.makeTempFile();
+  const address = `http://127.0.0.1:${server.addr.port}`;
+  const servers = Object.entries({ old: address, other: `${address}/other` });
+  await Deno.writeTextFile(
+    kubeconfig,
+    JSON.stringify({
+      "current-context": "other",
+      clusters: servers.map(([name, server]) => ({ name, cluster: { server } })),
+      contexts: servers.map(([name]) => ({ name, context: { cluster: name } })),
+    }),
+  );
+  try {
+    await test({ kind: "cluster", kubeconfig, context: "old" });
+  } finally {
+    await server.shutdown();
+    await Deno.remove(kubeconfig);
+  }
+}
+
+Deno.test("a fork of a busy, older cluster has all pods, and converts or names earlier versions", () =>
+  withOldServer(async (source) => {
+    const { image, unread } = await readOrigin(source);
+    assert.equal(objectsOf(image, rows.pods).length, 2);
+    assert.deepEqual(objectsOf(image, rows.resourceClaims)[0].spec.devices.requests, EXACTLY);
+    assert(unread.has("resourceslices.resource.k8s.io"));
+  }));
+
+Deno.test("a pod of such a cluster is explained, with the resources that were not read", () =>
+  withOldServer(async (source) => {
+    const target = { namespace: "default", name: "second", at: "" };
+    const found = await readCluster(source, ({ client }) => findExplanation(client, target));
+    assert(found.kind === "explanation", JSON.stringify(found));
+    assert.equal(found.explanation.account.winner, "a");
+    assert.match(found.explanation.context.unread!.join(), /^devicetaintrules.*,resourceslices/);
+  }));
+
+Deno.test("a dump is read from its directory, with its typed lists and repeated objects", async () => {
+  const directory = await Deno.makeTempDir();
+  const source = { kind: "manifests", files: [directory] } as const;
+  const write = (path: string, kind: string, { kind: _, apiVersion, ...item }: typeof CLAIM) =>
+    Deno.writeTextFile(join(directory, path), JSON.stringify({ apiVersion, kind, items: [item] }));
+  try {
+    await assert.rejects(readOrigin(source), /the directory has no .yaml, .yml or .json file/);
+    await Deno.mkdir(join(directory, "default"));
+    await write("nodes.json", "NodeList", node("a", 4) as typeof CLAIM);
+    await write("default/claims.json", "ResourceClaimList", CLAIM);
+    for (const path of ["default/pods.json", "again.yaml"]) await write(path, "PodList", pod("p"));
+    await Deno.writeTextFile(join(directory, "default/logs.txt"), "{ not a manifest");
+    const { image } = await readOrigin(source);
+    assert.deepEqual([rows.nodes, rows.pods].map((it) => objectsOf(image, it).length), [1, 1]);
+    assert.deepEqual(objectsOf(image, rows.resourceClaims)[0].spec.devices.requests, EXACTLY);
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
+});
