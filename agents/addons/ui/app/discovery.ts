@@ -1,7 +1,10 @@
 /** The resources that a server offers, custom ones included, by the names that kubectl accepts. */
 import type { Session } from "./session.ts";
 
-const AGGREGATED = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
+/** Kubernetes 1.29 has only the beta version, with the same fields. */
+const AGGREGATED = ["v2", "v2beta1"]
+  .map((version) => `application/json;g=apidiscovery.k8s.io;v=${version};as=APIGroupDiscoveryList`)
+  .join(",");
 
 export interface ApiResource {
   readonly group: string;
@@ -18,14 +21,15 @@ interface DiscoveredResource {
   readonly resource: string;
   readonly responseKind?: { readonly kind: string };
   readonly scope: "Namespaced" | "Cluster";
-  readonly verbs: readonly string[];
+  /** null for the parent that the server invents for a subresource of an aggregated API. */
+  readonly verbs: readonly string[] | null;
   readonly shortNames?: readonly string[];
   readonly subresources?: readonly { readonly subresource: string }[];
 }
 
 interface DiscoveredGroup {
   readonly metadata?: { readonly name?: string };
-  readonly versions: readonly {
+  readonly versions?: readonly {
     readonly version: string;
     readonly resources?: readonly DiscoveredResource[];
   }[];
@@ -36,15 +40,15 @@ export function resourcesOf(groups: readonly DiscoveredGroup[]): ApiResource[] {
   const found = new Map<string, ApiResource>();
   for (const { metadata, versions } of groups) {
     const group = metadata?.name ?? "";
-    for (const { version, resources = [] } of versions) {
+    for (const { version, resources = [] } of versions ?? []) {
       for (const one of resources) {
         const resource = {
           group,
           version,
           plural: one.resource,
-          kind: one.responseKind?.kind ?? one.resource,
+          kind: one.responseKind?.kind || one.resource,
           isNamespaced: one.scope === "Namespaced",
-          verbs: one.verbs,
+          verbs: one.verbs ?? [],
           shortNames: one.shortNames ?? [],
           subresources: (one.subresources ?? []).map(({ subresource }) => subresource),
         };

@@ -55,7 +55,8 @@ export async function finishIssuerSignIn(session: Session): Promise<string | nul
   const error = answer.get("error");
   if (error !== null) {
     const description = answer.get("error_description");
-    return `${issuer}: ${error}${description === null ? "" : `: ${description}`}`;
+    const hint = error === "invalid_scope" ? "; the server's --oidc-scopes sets others" : "";
+    return `${issuer}: ${error}${description === null ? "" : `: ${description}`}${hint}`;
   }
   // A response from another issuer, which must not receive this issuer's code. Source: RFC 9207.
   if ((answer.get("iss") ?? issuer) !== issuer) return `${issuer}: another issuer has responded`;

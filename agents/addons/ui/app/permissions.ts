@@ -44,5 +44,16 @@ export async function rulesIn(session: Session, namespace: string): Promise<Reso
       },
     },
   );
-  return status.resourceRules;
+  return rulesOf(status);
+}
+
+/**
+ * PURE. An authorizer such as a cloud's webhook can't list its rules. Every action is offered then,
+ * and the server rejects those that it denies.
+ */
+export function rulesOf(
+  status: { readonly incomplete?: boolean; readonly resourceRules: ResourceRule[] | null },
+): ResourceRule[] {
+  const all = { verbs: ["*"], apiGroups: ["*"], resources: ["*"] };
+  return status.incomplete ? [all] : status.resourceRules ?? [];
 }

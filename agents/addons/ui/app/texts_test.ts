@@ -11,7 +11,7 @@ import {
   withoutStatus,
   yamlMessage,
 } from "./formats.ts";
-import { allows } from "./permissions.ts";
+import { allows, rulesOf } from "./permissions.ts";
 import { linkTo, parseRoute } from "./route.ts";
 
 Deno.test("a link round-trips to its page, with any text", () => {
@@ -107,6 +107,19 @@ Deno.test("resources are found by the names that kubectl accepts, in their prefe
   for (const name of ["pods", "Pod", "po", " PODS "]) assert.equal(findResource(all, name), all[0]);
   assert.equal(findResource(all, "pods.example.com"), all[1]);
   assert.equal(all[1].version, "v2");
+});
+
+Deno.test("a resource that has only subresources has no verbs", () => {
+  const parent = { resource: "pods", scope: "Namespaced" as const, verbs: null };
+  const versions = [{ version: "v1", resources: [{ ...parent, responseKind: { kind: "" } }] }];
+  const [{ verbs, kind }] = resourcesOf([{ metadata: { name: "example.com" }, versions }, {}]);
+  assert.deepEqual([verbs, kind], [[], "pods"]);
+});
+
+Deno.test("all actions are offered if the server can't list the user's rules", () => {
+  const access = { verb: "create", resource: { group: "", plural: "pods" }, subresource: "exec" };
+  assert(allows(rulesOf({ incomplete: true, resourceRules: [] }), access));
+  assert(!allows(rulesOf({ incomplete: false, resourceRules: null }), access));
 });
 
 Deno.test("an action is offered only if a rule allows it", () => {

@@ -8,7 +8,7 @@ import type * as OAuth from "oauth4webapi";
 import { basic } from "../../../client/transport/credentials.ts";
 import { encodeUtf8 } from "../../../api/text/utf8.ts";
 import type { JwtIssuer } from "./issuer.ts";
-import { type DiscoveryDocument, EARLY_SECONDS, httpsUrl, type Provider } from "./provider.ts";
+import { EARLY_SECONDS, httpsUrl, type Provider } from "./provider.ts";
 
 /** The web UI as a client of the issuers. */
 export interface SignInClient {
@@ -46,6 +46,25 @@ const USUAL_SCOPES = ["openid", "profile", "email", "groups", "offline_access"];
 /** For issuers that don't list theirs. */
 const STANDARD_SCOPES = ["openid", "profile", "email"];
 
+/**
+ * PURE. The scopes of a sign-in, and the parameters with which the issuer grants a refresh token.
+ * @param supported the issuer's; undefined = it does not list them
+ * @param given the administrator's; empty = the usual ones
+ */
+export function scopeParameters(
+  endpoint: URL,
+  supported: readonly string[] | undefined,
+  given: readonly string[],
+): Record<string, string> {
+  // Keycloak issues refresh tokens without this scope, and rejects it for users without its role.
+  const isKeycloak = endpoint.pathname.endsWith("/protocol/openid-connect/auth");
+  const usual = USUAL_SCOPES.filter((one) => !isKeycloak || one !== "offline_access")
+    .filter((one) => (supported ?? STANDARD_SCOPES).includes(one));
+  const scope = [...new Set(["openid", ...given.length > 0 ? given : usual])].join(" ");
+  const isGoogle = endpoint.hostname === "accounts.google.com";
+  return isGoogle ? { scope, access_type: "offline", prompt: "consent" } : { scope };
+}
+
 export class CodeFlow {
   readonly #provider: Provider;
   readonly #issuer: JwtIssuer;
@@ -65,7 +84,8 @@ export class CodeFlow {
       if (url?.protocol !== "https:") return null;
       url.searchParams.set("response_type", "code");
       url.searchParams.set("client_id", this.#issuer.audiences[0]);
-      url.searchParams.set("scope", this.#scopes(document).join(" "));
+      const parameters = scopeParameters(url, document.scopes_supported, this.#client.scopes);
+      for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value);
       return { issuer, url: url.href };
     } catch (error) {
       return { issuer, problem: (error as Error).message };
@@ -91,13 +111,6 @@ export class CodeFlow {
     const response = await oauth.refreshTokenGrantRequest(server, client, auth, token, options);
     const next = await tokensOf(oauth.processRefreshTokenResponse(server, client, response));
     return { ...next, refreshToken: next.refreshToken ?? token };
-  }
-
-  #scopes({ scopes_supported: supported }: DiscoveryDocument): readonly string[] {
-    const { scopes } = this.#client;
-    if (scopes.length > 0) return [...new Set(["openid", ...scopes])];
-    if (supported === undefined) return STANDARD_SCOPES;
-    return USUAL_SCOPES.filter((one) => one === "openid" || supported.includes(one));
   }
 
   async #prepare() {

@@ -68,13 +68,18 @@ export function queryOf(
   const part = isOfNetwork(measure) ? 'pod!=""' : 'container!="",container!="POD"';
   const nodes = ["node", "instance"].map((label) => `${label}=${own}`);
   const selectors = isOfGpu(measure)
-    ? namespace === "" ? [`Hostname=${own}`, ...nodes] : [ofPod("exported_"), ofPod("")]
+    ? namespace === ""
+      ? [`Hostname=${own}`, `hostname=${own}`, ...nodes]
+      : [ofPod("exported_"), ofPod("")]
     : namespace === ""
     ? ['id="/"', part].flatMap((which) => nodes.map((node) => `${node},${which}`))
     : [`${ofPod("")},${part}`];
   const alternatives = selectors.map((selector) => {
     const series = `${metric}{${selector}}`;
-    if (isCounter(measure)) return `sum(rate(${series}[${windowSeconds}s]))`;
+    const rate = `rate(${series}[${windowSeconds}s])`;
+    // Each pod of the host's network reports all its interfaces, and tunnels count traffic again.
+    if (isOfNetwork(measure) && namespace === "") return `max(${rate})`;
+    if (isCounter(measure)) return `sum(${rate})`;
     return `${measure === "gpu" ? "avg" : "sum"}(${series})`;
   });
   return `(${alternatives.join(" or ")}) * ${scale}`;

@@ -66,3 +66,10 @@ Deno.test("counters become rates, except after a reset or without a new measurem
 Deno.test("a name stays a string in PromQL", () => {
   assert.match(queryOf("cpu", { namespace: "a", name: '"} or up{' }, 60), /pod="\\"\} or up\{",/);
 });
+
+Deno.test("a node's traffic is that of its busiest interface, and its GPUs have either label", () => {
+  const node = { namespace: "", name: "n" };
+  assert.doesNotMatch(queryOf("received", node, 60), /sum\(/);
+  assert.match(queryOf("received", { ...node, namespace: "a" }, 60), /sum\(rate/);
+  assert.match(queryOf("gpu", node, 60), /\{Hostname="n"\}.*\{hostname="n"\}/);
+});
