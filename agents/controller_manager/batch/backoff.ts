@@ -43,6 +43,8 @@ export function untilReplacement(
   for (const pod of pods) {
     if (pod.status?.phase === "Succeeded") lastSuccess = Math.max(lastSuccess, endedMillis(pod));
     else if (hasFailed(pod, job)) failures.set(pod.metadata.uid ?? "", endedMillis(pod));
+    // After a restore of the store, a pod that had failed runs again.
+    else failures.delete(pod.metadata.uid ?? "");
   }
   const recent = [...failures].filter(([, millis]) => millis > lastSuccess)
     .sort((left, right) => left[1] - right[1]).slice(-MAX_REMEMBERED);

@@ -21,16 +21,18 @@ export interface VirtualApiDeps {
   readonly pkiDirectory: string;
   /** A node's response to `/metrics/resource`, if it is simulated and runs. */
   readonly resourceMetrics: (node: string) => string | null | undefined;
+  /** Admission plugins in addition to those that run in every virtual cluster. */
+  readonly admission?: readonly string[];
 }
 
-/** Webhooks and service accounts exist only in the real cluster. */
+/** Webhooks exist only in the real cluster, and a simulation has no service accounts. */
 const DISABLED_ADMISSION = [
   ...["MutatingAdmissionWebhook", "ValidatingAdmissionWebhook", "ServiceAccount"],
 ];
 
 export async function startApiServer(
   image: Image,
-  { clock, random, pkiDirectory, resourceMetrics }: VirtualApiDeps,
+  { clock, random, pkiDirectory, resourceMetrics, admission = [] }: VirtualApiDeps,
 ): Promise<VirtualApi> {
   const store = new ForkStore(image, () => clock.nowMillis());
   const none = () => Promise.reject(new Error("this node has no kubelet"));
@@ -39,7 +41,12 @@ export async function startApiServer(
     // For null, the server would call the node of the original.
     resourceMetrics: (name: string) => Promise.resolve(resourceMetrics(name) ?? ""),
   };
-  const config = { ...DEFAULT_CONFIG, pkiDirectory, disabledAdmission: DISABLED_ADMISSION };
+  const config = {
+    ...DEFAULT_CONFIG,
+    pkiDirectory,
+    enabledAdmission: admission,
+    disabledAdmission: DISABLED_ADMISSION.filter((name) => !admission.includes(name)),
+  };
   const server = await createApiServer(config, { store, clock, random, kubelets, log: () => {} });
   return { server, store };
 }

@@ -82,6 +82,24 @@ export class ForkStore implements Store {
     this.#write(old.map(([key]) => ({ kind: "deleteRange", key: encodeKey(key) })));
   }
 
+  /**
+   * Writes the values of earlier entries again, as new revisions.
+   * @param keys those to restore; a key that the entries lack is deleted
+   * @param isRecreated true if watchers are to see a deletion and a creation instead of an update
+   */
+  restore(
+    earlier: Image["entries"],
+    keys: readonly string[],
+    isRecreated: (key: string) => boolean,
+  ): void {
+    const deleted = keys.filter((key) => !earlier.has(key) || isRecreated(key));
+    this.#write(deleted.map((key) => ({ kind: "deleteRange", key: encodeKey(key) })));
+    this.#write(keys.flatMap((key): Write[] => {
+      const value = earlier.get(key)?.value;
+      return value === undefined ? [] : [{ kind: "put", key: encodeKey(key), value }];
+    }));
+  }
+
   range(request: RangeRequest): Promise<RangeResponse | StoreFailure> {
     return Promise.resolve(this.#range(request));
   }

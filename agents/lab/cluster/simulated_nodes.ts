@@ -33,6 +33,24 @@ export interface SimulatedNodesOptions {
   readonly usage?: RuledUsage;
 }
 
+/** The reason why a pod does not start. */
+export interface Obstacle {
+  readonly reason: string;
+  readonly message: string;
+  /** True = the pod fails; otherwise it waits. */
+  readonly isFinal?: boolean;
+}
+
+/** Rules that delay the start and the removal of pods. */
+export interface PodRules {
+  /** Called again whenever a pod has ended, and after `onChange`. */
+  obstacleOf(pod: KubeObject): Obstacle | null;
+  /** The earliest time at which a terminating pod is removed. */
+  removalMillis(pod: KubeObject): number;
+  /** @returns a function that removes the listener */
+  onChange(listener: () => void): Cancel;
+}
+
 interface SimulatedNode {
   readonly address: string;
   /** The node has failed: its pods do nothing, and it reports nothing. */
@@ -42,6 +60,7 @@ interface SimulatedNode {
 }
 
 export const BY_NODE = "node";
+const WITHOUT_OBSTACLE = { reason: undefined, message: undefined };
 const MERGE = "application/merge-patch+json";
 
 export class SimulatedNodes {
@@ -49,11 +68,21 @@ export class SimulatedNodes {
   readonly #nodes = new Map<string, SimulatedNode>();
   /** Timers for pods with a limited duration, by uid. */
   readonly #checks = new Map<string, Cancel>();
+  /** Pods that wait because of an obstacle, by uid. */
+  readonly #held = new Map<string, KubeObject>();
+  #rules: PodRules | null = null;
+  #unfollow: Cancel = () => {};
   #addresses = 0;
 
   constructor(options: SimulatedNodesOptions) {
     this.#options = options;
     options.pods.addHandler((changes) => this.#observe(changes));
+  }
+
+  /** Applies rules to all pods from now on. */
+  follow(rules: PodRules): void {
+    this.#rules = rules;
+    this.#unfollow = rules.onChange(() => this.#checkHeld());
   }
 
   /** Number of pods that will end by themselves. */
@@ -115,6 +144,7 @@ export class SimulatedNodes {
   }
 
   stop(): void {
+    this.#unfollow();
     this.#nodes.clear();
     for (const uid of this.#checks.keys()) this.#forget(uid);
   }
@@ -152,6 +182,31 @@ export class SimulatedNodes {
       if (type === "delete") this.#forget(object.metadata.uid!);
       else this.#check(object);
     }
+    const hasEnded = ({ type, object }: Change) => type === "delete" || isOver(object);
+    if (this.#held.size > 0 && changes.some(hasEnded)) this.#checkHeld();
+  }
+
+  #checkHeld(): void {
+    for (const pod of [...this.#held.values()]) this.#check(pod);
+  }
+
+  /** @returns true if the rules keep the pod from its next state */
+  #isHeld(pod: KubeObject, rules: PodRules): boolean {
+    const { metadata: { uid, deletionTimestamp }, status = {} } = pod;
+    const { clock } = this.#options;
+    if (deletionTimestamp !== undefined) {
+      const millis = rules.removalMillis(pod) - clock.nowMillis();
+      if (millis > 0) this.#checks.set(uid!, clock.after(millis, () => this.#check(pod)));
+      return millis > 0;
+    }
+    const obstacle = (status.phase ?? "Pending") === "Pending" ? rules.obstacleOf(pod) : null;
+    if (obstacle === null) return false;
+    const { reason, message, isFinal } = obstacle;
+    if (!isFinal) this.#held.set(uid!, pod);
+    if (isFinal || status.reason !== reason || status.message !== message) {
+      void this.#report(pod, { phase: isFinal ? "Failed" : "Pending", reason, message });
+    }
+    return true;
   }
 
   /** Advances a pod's state, if it is on a healthy node. */
@@ -162,7 +217,7 @@ export class SimulatedNodes {
     const uid = pod.metadata.uid!;
     this.#forget(uid);
     const seen = view === undefined ? pod : view(pod);
-    if (seen === null) return;
+    if (seen === null || (this.#rules !== null && this.#isHeld(pod, this.#rules))) return;
     const action = planPod(seen, {
       hostAddress: node.address,
       podAddress: pod.status?.podIP ?? this.#nextAddress(true),
@@ -181,13 +236,14 @@ export class SimulatedNodes {
         if (pod.metadata.deletionGracePeriodSeconds !== 0) void this.#remove(place, uid);
         return;
       case "report":
-        void this.#report(pod, action.status);
+        void this.#report(pod, { ...action.started && WITHOUT_OBSTACLE, ...action.status });
     }
   }
 
   #forget(uid: string): void {
     this.#checks.get(uid)?.();
     this.#checks.delete(uid);
+    this.#held.delete(uid);
   }
 
   async #remove(place: Place, uid: string): Promise<void> {
@@ -223,6 +279,10 @@ export class SimulatedNodes {
 interface Place {
   readonly namespace?: string;
   readonly name: string;
+}
+
+function isOver({ status }: KubeObject): boolean {
+  return status?.phase === "Succeeded" || status?.phase === "Failed";
 }
 
 /** Ignores the errors for a pod that was deleted or replaced. */

@@ -10,6 +10,8 @@ export interface Gaps {
   readonly denied: readonly Resource[];
   /** Names of schedulers whose configuration is unknown. */
   readonly schedulers: readonly string[];
+  /** Those of the source's objects. */
+  readonly gaps?: readonly Omission[];
 }
 
 /** The resources that decide most about where pods can run, in the order of their importance. */
@@ -20,7 +22,7 @@ export const DECISIVE: readonly Resource[] = [
 
 export function omissionsOf(
   objects: ReadonlyMap<Resource, readonly KubeObject[]>,
-  { denied, schedulers }: Gaps,
+  { denied, schedulers, gaps = [] }: Gaps,
 ): Omission[] {
   const namesOf = (...resources: Resource[]) =>
     resources.flatMap((it) => objects.get(it) ?? []).map(({ metadata }) => metadata.name!);
@@ -58,6 +60,7 @@ export function omissionsOf(
   };
   return [
     ...always,
+    ...gaps,
     ...denied.length > 0 ? [unread] : [],
     ...schedulers.length > 0 ? [unknown] : [],
   ];

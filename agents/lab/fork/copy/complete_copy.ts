@@ -1,0 +1,86 @@
+/** PURE. Completes the objects of a source so that a fork continues them, and names the gaps. */
+import type { Resource } from "../../../api/resource.ts";
+import * as rows from "../../../api/resources.ts";
+import { resourceName } from "../../../client/informer_set.ts";
+import { listed } from "../format_report.ts";
+import type { Omission } from "../reports.ts";
+import { type CopiedObjects, isImplied } from "./copied_objects.ts";
+import { missingOwnersOf, withImpliedReplicaSets, withImpliedRevisions } from "./implied_owners.ts";
+import { lackingResources, withImpliedReferences } from "./implied_references.ts";
+import { inferAdmission } from "./infer_admission.ts";
+
+export interface CopySource {
+  readonly objects: CopiedObjects;
+  /** Resources that could not be read. */
+  readonly denied?: readonly Resource[];
+  /** True for files: an object that is not in them can exist in the cluster. */
+  readonly isSaved?: boolean;
+  /** Fields that were removed from the objects. */
+  readonly unknownFields?: ReadonlySet<string>;
+  /** Kinds of the objects that were skipped. */
+  readonly unknownKinds?: ReadonlySet<string>;
+}
+
+/** The assumptions with which a fork continues a copy. */
+export interface CopyFacts {
+  /** Admission plugins in addition to the default ones. */
+  readonly admission: readonly string[];
+  /** IDs (`idOf`) of owners that presumably exist in the original. */
+  readonly missingOwners: ReadonlySet<string>;
+  /** Resources of which the copy has only the objects that others refer to, such as `configmaps`. */
+  readonly lacking: ReadonlySet<string>;
+}
+
+export function completeCopy(
+  source: CopySource,
+): { readonly objects: CopiedObjects; readonly facts: CopyFacts; readonly gaps: Omission[] } {
+  const { objects: given, denied = [], isSaved = false } = source;
+  const lacksSets = isSaved || denied.includes(rows.replicaSets);
+  const owned = withImpliedRevisions(lacksSets ? withImpliedReplicaSets(given) : given);
+  const facts = {
+    admission: inferAdmission(owned),
+    missingOwners: isSaved ? missingOwnersOf(owned) : new Set<string>(),
+    lacking: new Set(lackingResources(given).map(resourceName)),
+  };
+  return { objects: withImpliedReferences(owned), facts, gaps: gapsOf(source, owned, facts) };
+}
+
+function gapsOf(source: CopySource, objects: CopiedObjects, facts: CopyFacts): Omission[] {
+  const gap = (what: string, found: Iterable<string> = [], effect: string) => {
+    const names = [...new Set(found)];
+    return names.length === 0 ? [] : [{ what: `${what} (here: ${listed(names)})`, effect }];
+  };
+  const nodes = new Set(objects.get(rows.nodes)?.map(({ metadata }) => metadata.name));
+  const { admission, missingOwners, lacking } = facts;
+  const inferred = admission.length === 0 ? "" : `, and ${admission.join(", ")}, as inferred`;
+  return [
+    {
+      what: "the configuration of admission",
+      effect: `the default plugins run with their default settings${inferred}`,
+    },
+    ...gap(
+      "objects that pods refer to",
+      ["serviceaccounts", "configmaps"].filter((name) => lacking.has(name)),
+      "those that the copied pods and templates use are assumed to exist, and no others",
+    ),
+    ...gap(
+      "ReplicaSets that are not in the copy",
+      objects.get(rows.replicaSets)?.filter(isImplied).map(({ metadata }) => metadata.name!),
+      "their templates were reconstructed from their newest pods",
+    ),
+    ...gap(
+      "owners that are not in the copy",
+      missingOwners,
+      "their dependents stay, but are not replaced",
+    ),
+    ...gap(
+      "nodes that are not in the copy",
+      objects.get(rows.pods)?.map(({ spec }) => spec?.nodeName).filter((it) =>
+        it && !nodes.has(it)
+      ),
+      "their pods are deleted when time passes, and their replacements use the other nodes",
+    ),
+    ...gap("fields that Balsa does not know", source.unknownFields, "they have no effect"),
+    ...gap("kinds that Balsa does not know", source.unknownKinds, "their objects were skipped"),
+  ];
+}

@@ -1,0 +1,61 @@
+/**
+ * PURE. Infers the optional admission plugins of a cluster that affect scheduling, from their
+ * annotations and from the fields that pods have and their templates lack.
+ */
+import type { KubeObject } from "../../../api/meta.ts";
+import * as rows from "../../../api/resources.ts";
+import { controllerOf, type CopiedObjects, TEMPLATED } from "./copied_objects.ts";
+
+const PREFIX = "scheduler.alpha.kubernetes.io";
+const MEMORY_PRESSURE = "node.kubernetes.io/memory-pressure";
+/** GKE taints its GPU nodes, and relies on ExtendedResourceToleration. */
+const GKE_POOL = "cloud.google.com/gke-nodepool";
+
+export function inferAdmission(objects: CopiedObjects): string[] {
+  const pods = objects.get(rows.pods) ?? [];
+  const owners = TEMPLATED.filter((it) => it !== rows.daemonSets)
+    .flatMap((it) => objects.get(it) ?? []);
+  const templates = new Map(owners.map(({ metadata, spec }) => [metadata.uid, spec?.template]));
+  const added = pods.flatMap((pod) => {
+    const template = templates.get(controllerOf(pod)?.uid ?? "");
+    if (template === undefined) return [];
+    const own = tolerationKeys(template);
+    return tolerationKeys(pod).filter((key) => !own.includes(key)).map((key) => ({ pod, key }));
+  });
+  /** True if a namespace has the annotation, unless all pods of such namespaces contradict it. */
+  const isInUse = (annotation: string, isApplied: (pod: KubeObject, text: string) => boolean) => {
+    const texts = new Map((objects.get(rows.namespaces) ?? []).flatMap(({ metadata }) => {
+      const text = metadata.annotations?.[`${PREFIX}/${annotation}`];
+      return text ? [[metadata.name, text] as const] : [];
+    }));
+    const affected = pods.filter(({ metadata }) => texts.has(metadata.namespace));
+    return texts.size > 0 && (affected.length === 0 ||
+      affected.some((pod) => isApplied(pod, texts.get(pod.metadata.namespace)!)));
+  };
+  const evidence = {
+    ExtendedResourceToleration: added.some(({ pod, key }) => requestsDevice(pod, key)) ||
+      (objects.get(rows.nodes) ?? []).some(({ metadata }) => metadata.labels?.[GKE_POOL]),
+    PodNodeSelector: isInUse(
+      "node-selector",
+      ({ spec }, text) =>
+        text.split(",").every((pair) =>
+          spec?.nodeSelector?.[pair.split("=")[0].trim()] !== undefined
+        ),
+    ),
+    PodTolerationRestriction: added.some(({ key }) => key === MEMORY_PRESSURE) ||
+      isInUse(
+        "defaultTolerations",
+        (pod, text) => tolerationKeys(pod).some((key) => text.includes(JSON.stringify(key))),
+      ),
+  };
+  return Object.entries(evidence).filter(([, isOn]) => isOn).map(([name]) => name);
+}
+
+function tolerationKeys({ spec }: KubeObject): string[] {
+  return (spec?.tolerations ?? []).map(({ key = "" }) => key);
+}
+
+function requestsDevice({ spec }: KubeObject, resource: string): boolean {
+  return [...spec.containers ?? [], ...spec.initContainers ?? []]
+    .some(({ resources }) => resource.includes("/") && resources?.limits?.[resource] !== undefined);
+}

@@ -1,0 +1,44 @@
+/**
+ * Removes the fields of newer releases from copied objects. The first write would remove them from
+ * a workload but not from its ControllerRevision, and the difference would start a rollout.
+ */
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Resource } from "../../../api/resource.ts";
+import { controllerRevisions, pods, podTemplates } from "../../../api/resources.ts";
+import { checkAs } from "../../../api/schema/strict.ts";
+import { type CopiedObjects, TEMPLATED } from "./copied_objects.ts";
+
+/** Decoding all pods of a large cluster would delay its fork; they have their templates' fields. */
+const POD_SAMPLE = 100;
+
+/**
+ * Decodes an object in place.
+ * @param unknown collects the removed fields, such as `StatefulSet spec.template.spec.x`
+ * @returns the decoder's error; null = none
+ */
+export function prune(resource: Resource, object: KubeObject, unknown: Set<string>): string | null {
+  if (resource.isPlaceholder) return null;
+  const checked = checkAs(resource, object);
+  if (checked.kind === "error") return checked.message;
+  for (const message of checked.unknown) {
+    const path = message.replace(/^unknown field "|"$|\[\d+\]/g, "");
+    unknown.add(`${resource.kind} ${path}`);
+  }
+  const template = resource === controllerRevisions ? object.data?.spec?.template : undefined;
+  if (template?.$patch !== undefined) {
+    const { $patch } = template;
+    checkAs(podTemplates, { template });
+    template.$patch = $patch;
+  }
+  return null;
+}
+
+/** @returns the removed fields */
+export function pruneWorkloads(objects: CopiedObjects): Set<string> {
+  const unknown = new Set<string>();
+  for (const resource of [...TEMPLATED, controllerRevisions]) {
+    for (const object of objects.get(resource) ?? []) prune(resource, object, unknown);
+  }
+  for (const pod of objects.get(pods)?.slice(0, POD_SAMPLE) ?? []) prune(pods, pod, unknown);
+  return unknown;
+}

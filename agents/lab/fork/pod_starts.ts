@@ -1,0 +1,129 @@
+/**
+ * The obstacles that a kubelet would find before it starts a pod, as far as a fork has their data:
+ * its admission of pods that bypass the scheduler, missing ConfigMaps, and volumes that are attached
+ * to another node.
+ */
+import { isConditionTrue } from "../../api/conditions.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import * as rows from "../../api/resources.ts";
+import { parseMillis } from "../../api/time.ts";
+import { storagePrefix } from "../../apiserver/registry.ts";
+import type { Informer } from "../../client/informer.ts";
+import { refusalByPlacement } from "../../kubelet/admit_placement.ts";
+import { refusalByRoom } from "../../kubelet/admit_room.ts";
+import type { ForkStore } from "../cluster/fork_store.ts";
+import { BY_NODE, type Obstacle, type PodRules } from "../cluster/simulated_nodes.ts";
+import { controllerOf, isImplied } from "./copy/copied_objects.ts";
+import { requiredConfigMaps } from "./copy/implied_references.ts";
+import { findObject } from "./find_object.ts";
+import type { Image } from "./image.ts";
+
+const BY_CLAIM = "claim";
+const CONFIG_MAPS = storagePrefix(rows.configMaps);
+
+export class PodStarts implements PodRules {
+  readonly #store: ForkStore;
+  readonly #origin: Image;
+  readonly #pods: Informer;
+  /** Pods that were started, and whose status might not report it yet. */
+  readonly #starting = new Set<string>();
+
+  constructor(store: ForkStore, origin: Image, pods: Informer) {
+    this.#store = store;
+    this.#origin = origin;
+    this.#pods = pods;
+    pods.addIndex(BY_CLAIM, (pod) => claimsOf(pod).map((it) => `${pod.metadata.namespace}/${it}`));
+    pods.addHandler((changes) => {
+      for (const { type, object } of changes) {
+        if (type === "delete" || !isPending(object)) this.#starting.delete(object.metadata.uid!);
+      }
+    }, "skip");
+  }
+
+  obstacleOf(pod: KubeObject): Obstacle | null {
+    const obstacle = this.#refusal(pod) ?? this.#missingConfigMap(pod) ?? this.#multiAttach(pod);
+    if (obstacle === null) this.#starting.add(pod.metadata.uid!);
+    return obstacle;
+  }
+
+  /** A pod that was terminating in the original can need all of its grace period. */
+  removalMillis({ metadata }: KubeObject): number {
+    const original = findObject(this.#origin.entries, rows.pods, metadata)?.metadata;
+    if (original?.uid !== metadata.uid || original?.deletionTimestamp === undefined) return 0;
+    return parseMillis(metadata.deletionTimestamp);
+  }
+
+  onChange(listener: () => void): () => void {
+    return this.#store.listen((changes) => {
+      if (changes.some(({ key }) => key.startsWith(CONFIG_MAPS))) queueMicrotask(listener);
+    });
+  }
+
+  #refusal(pod: KubeObject): Obstacle | null {
+    if (isScheduled(pod)) return null;
+    const name = pod.spec.nodeName;
+    const node = findObject(this.#store.entries, rows.nodes, { name });
+    if (node === undefined) return null;
+    const others = this.#pods.lister.byIndex(BY_NODE, name).filter((it) =>
+      it.metadata.uid !== pod.metadata.uid &&
+      (this.#isStarted(it) || (isPending(it) && isScheduled(it)))
+    );
+    const refusal = refusalByPlacement(pod, node) ??
+      refusalByRoom(pod, others, node.status?.allocatable ?? {});
+    // Other controllers replace a rejected pod without a delay, so virtual time would never pass.
+    const isFinal = [undefined, "Job"].includes(controllerOf(pod)?.kind);
+    return refusal && { reason: refusal.reason, message: refusal.message, isFinal };
+  }
+
+  #missingConfigMap({ metadata: { namespace }, spec }: KubeObject): Obstacle | null {
+    for (const { name, keys, isVolume } of requiredConfigMaps(spec)) {
+      const found = findObject(this.#store.entries, rows.configMaps, { namespace, name });
+      const reason = isVolume ? "FailedMount" : "CreateContainerConfigError";
+      if (found === undefined) return { reason, message: `configmap "${name}" not found` };
+      const key = keys.find((it) => (found.data?.[it] ?? found.binaryData?.[it]) === undefined);
+      if (key === undefined || isImplied(found)) continue;
+      return { reason, message: `couldn't find key ${key} in ConfigMap ${namespace}/${name}` };
+    }
+    return null;
+  }
+
+  #multiAttach(pod: KubeObject): Obstacle | null {
+    const { entries } = this.#store;
+    const { namespace } = pod.metadata;
+    for (const name of claimsOf(pod)) {
+      const user = this.#pods.lister.byIndex(BY_CLAIM, `${namespace}/${name}`)
+        .find((it) => it.spec.nodeName !== pod.spec.nodeName && this.#isStarted(it));
+      if (user === undefined) continue;
+      const claim = findObject(entries, rows.persistentVolumeClaims, { namespace, name });
+      const volumeName = claim?.spec.volumeName;
+      const { spec } = findObject(entries, rows.persistentVolumes, { name: volumeName }) ?? {};
+      const attachable = spec?.csi ?? spec?.awsElasticBlockStore ?? spec?.gcePersistentDisk ??
+        spec?.azureDisk ?? spec?.cinder;
+      if (!attachable || spec.accessModes?.some((it: string) => it.endsWith("Many"))) continue;
+      const driver = findObject(entries, rows.csiDrivers, { name: attachable.driver });
+      if (driver?.spec?.attachRequired === false) continue;
+      const message = `Multi-Attach error for volume "${volumeName}" Volume is already used by ` +
+        `pod(s) ${user.metadata.name}`;
+      return { reason: "FailedAttachVolume", message };
+    }
+    return null;
+  }
+
+  #isStarted({ metadata, status }: KubeObject): boolean {
+    return status?.phase === "Running" || this.#starting.has(metadata.uid!);
+  }
+}
+
+function isPending({ status }: KubeObject): boolean {
+  return (status?.phase ?? "Pending") === "Pending";
+}
+
+function isScheduled({ status }: KubeObject): boolean {
+  return isConditionTrue(status?.conditions, "PodScheduled");
+}
+
+function claimsOf({ spec }: KubeObject): string[] {
+  return (spec.volumes ?? []).flatMap((it: KubeObject) =>
+    it.persistentVolumeClaim?.claimName ?? []
+  );
+}
