@@ -24,6 +24,7 @@ export const command = defineCommand({
         "",
         "scheduler configuration, if the scheduler has one (KubeSchedulerConfiguration file)",
       ],
+      "policy": [file, "", "include the filter and score of this policy, if the scheduler runs it"],
       ...outputFlag("json", "html"),
     },
   },
@@ -44,6 +45,7 @@ export const command = defineCommand({
       kubeconfig: flags.kubeconfig ?? undefined,
       namespace: flags.namespace ?? undefined,
       at: flags.at?.toString(),
+      policy: flags.policy ?? undefined,
       output: flags.output,
     };
     const result = await runExplain(name, target, text);

@@ -1,11 +1,11 @@
 /** `balsa simulate`: runs scheduling policies on a workload. */
 import type { FlagValues } from "../../store/base/flags/flag_table.ts";
-import { DEMAND_FLAG, EXPERIMENT_FLAGS, positive, QUOTAS_FLAG } from "../flags/experiment_flags.ts";
+import { COST_FLAGS, DEMAND_FLAG, EXPERIMENT_FLAGS, positive, QUOTAS_FLAG, TIME_FLAGS } from "../flags/experiment_flags.ts";
 import type { SimulateOptions } from "../lab/simulation/command.ts";
 import { defineCommand, type ExitCode } from "./command.ts";
 import {
+  checkWorkloadFlags,
   CONTROLLERS_FLAGS,
-  NAME_ONE_WORKLOAD,
   sourceOf,
   WORKLOAD_FLAGS,
 } from "./workload_flags.ts";
@@ -20,14 +20,20 @@ const sections = {
     ...SPEED_FLAG,
     ...QUOTAS_FLAG,
     ...DEMAND_FLAG,
+    ...TIME_FLAGS,
     ...CONTROLLERS_FLAGS,
   },
+  "Costs of interruptions": COST_FLAGS,
   ...EXPERIMENT_FLAGS,
 } as const;
 
 function check(flags: FlagValues<typeof sections>): string[] {
-  if (sourceOf(flags) === null) return [NAME_ONE_WORKLOAD];
-  return flags.speed !== 1 && flags.recording === null ? ["--speed needs --recording"] : [];
+  const timed = flags.load ? "--load" : flags.estimates ? "--estimates" : flags.podsCsv && "--pods-csv";
+  return [
+    ...checkWorkloadFlags(flags),
+    ...flags.speed !== 1 && flags.recording === null ? ["--speed needs --recording"] : [],
+    ...timed && flags.demand ? [`${timed} can't be combined with --demand, which has no times`] : [],
+  ];
 }
 
 async function run(
@@ -49,6 +55,7 @@ export const command = defineCommand({
     "clusters, and compares policies. The same files, flags and seeds give identical results.\n" +
     "Examples:\n" +
     "  balsa simulate --nodes nodes.csv --pods pods.csv --policy best-fit,fgd --demand 130\n" +
+    "  balsa simulate --trace KTH-SP2.swf --load 0.9 --policy fifo,easy-backfill --html report.html\n" +
     "  balsa simulate --recording monday.cbor --seeds 42..46 --all-metrics --moved 3",
   sections,
   check,

@@ -7,9 +7,11 @@ import {
   optional,
   path,
   repeatable,
+  single,
   text,
 } from "../../store/base/flags/flag_types.ts";
 import type { WorkloadSource } from "../lab/simulation/load_workload.ts";
+import { parsePeriod } from "../lab/simulation/traces/period.ts";
 import { percent } from "../flags/experiment_flags.ts";
 import { seconds } from "../flags/types.ts";
 import { CLUSTER_SOURCE_FLAGS } from "./source_flags.ts";
@@ -19,9 +21,15 @@ export const WORKLOAD_FLAGS = {
     repeatable(path),
     "",
     "files of a published trace, or their directory: Alibaba 2018, openb, GFS or ASI, " +
-    "Azure packing 2020, Google 2019, Philly, scheduler_perf; plain, gzip or zstd",
+    "Azure packing 2020, Google 2019, Philly, Helios, Acme, the Standard Workload Format (.swf), " +
+    "Slurm's sacct, scheduler_perf; plain, gzip or zstd",
   ],
   "sample part": [percent, "100", "use this % of the trace's nodes and pods, chosen at random"],
+  "period": [
+    optional(single("DAY..DAY", parsePeriod)),
+    "",
+    "use the pods of the trace that arrive on these days, e.g. 2020-09-01..2020-09-26",
+  ],
   "machines": [
     optional(integer(1, 1_000_000)),
     "",
@@ -30,12 +38,13 @@ export const WORKLOAD_FLAGS = {
   "workload": [
     optional(text),
     "",
-    "workload to use from a file with several, e.g. SchedulingBasic/500Nodes of scheduler_perf",
+    "workload to use from a file with several: a virtual cluster of Helios, a partition of " +
+    "Slurm, or e.g. SchedulingBasic/500Nodes of scheduler_perf",
   ],
   "nodes": [
     file,
     "",
-    "nodes of a trace: CSV as in Alibaba's openb trace; also for the pods of --manifests",
+    "nodes of a trace: CSV as in Alibaba's openb trace; also for the pods of --manifests or --trace",
   ],
   "pods": [file, "", "pods of a trace: CSV as in Alibaba's openb trace"],
   ...CLUSTER_SOURCE_FLAGS,
@@ -58,7 +67,13 @@ export const CONTROLLERS_FLAGS = {
   ],
 } as const;
 
-export const NAME_ONE_WORKLOAD =
+/** @returns the problems of the flags that name a workload */
+export function checkWorkloadFlags(flags: TableValues<typeof WORKLOAD_FLAGS>): string[] {
+  if (sourceOf(flags) === null) return [NAME_ONE_WORKLOAD];
+  return flags.period !== null && flags.trace.length === 0 ? ["--period needs --trace"] : [];
+}
+
+const NAME_ONE_WORKLOAD =
   "name one workload: --trace, --nodes with --pods, --manifests, --recording, --cluster, or --snapshot";
 
 /** @returns null if the flags name no workload, or several */
@@ -70,9 +85,9 @@ export function sourceOf(
   const sources: WorkloadSource[] = [];
   if (nodes !== null && pods !== null) sources.push({ kind: "tables", nodes, pods });
   if (trace.length > 0) {
-    const { sample, machines, workload } = flags;
-    const options = { part: sample / 100, seed: 1, machines, workload };
-    sources.push({ kind: "trace", paths: trace, options });
+    const { sample, machines, workload, period } = flags;
+    const options = { part: sample / 100, seed: 1, machines, workload, period };
+    sources.push({ kind: "trace", paths: trace, options, nodes });
   }
   if (manifests.length > 0) {
     sources.push({ kind: "manifests", files: manifests, nodes: pods === null ? nodes : null });

@@ -1,6 +1,7 @@
 /** Flags of the commands that run experiments. */
 import {
   boolean,
+  choice,
   file,
   integer,
   list,
@@ -8,8 +9,11 @@ import {
   path,
   single,
 } from "../../store/base/flags/flag_types.ts";
+import { parseFactors } from "../lab/simulation/estimates.ts";
+import { MAX_LOAD } from "../lab/simulation/workload_changes.ts";
 import { POLICIES } from "../lab/simulation/policies/policies.ts";
 import { parseSeeds } from "../lab/simulation/seeds.ts";
+import { millis } from "./types.ts";
 
 /** `42`, `42,43` or `42..51`. */
 export const seeds = list(single("N..N", parseSeeds));
@@ -34,6 +38,39 @@ export const DEMAND_FLAG = {
     "",
     "draw pods from the workload, in random order, until they request this % of all GPUs",
   ],
+} as const;
+
+export const TIME_FLAGS = {
+  "load": [
+    optional(single<number>("NUMBER", (text) => {
+      const value = text.endsWith("%") ? Number(text.slice(0, -1)) / 100 : Number(text);
+      return value > 0 && value <= MAX_LOAD
+        ? { value }
+        : { problem: `must be a share of the capacity up to ${MAX_LOAD}, such as 0.9` };
+    })),
+    "",
+    "change the times between arrivals, and use fewer nodes if necessary, until the pods request " +
+    "this share of the capacity over time, e.g. 0.9",
+  ],
+  "estimates": [
+    optional(single("FACTOR[..FACTOR]", parseFactors)),
+    "",
+    "estimate each duration as its true value times a random factor of this range, e.g. 1..4 " +
+    "(default: the trace's estimates, otherwise 1)",
+  ],
+} as const;
+
+export const COST_FLAGS = {
+  "on-eviction": [
+    optional(choice(["save", "lose"])),
+    "",
+    "a job that a queue policy evicts or migrates saves its work (the default), or loses that " +
+    "since its last checkpoint",
+  ],
+  "checkpoint-every": [optional(millis), "", "work between two checkpoints (default: none)"],
+  "checkpoint-cost": [optional(millis), "", "delay of a job for each checkpoint"],
+  "restart-cost": [optional(millis), "", "delay of a job at each start but the first"],
+  "migration-cost": [optional(millis), "", "delay of a job for each migration or resize"],
 } as const;
 
 const names = POLICIES.map(({ name }) => name);
@@ -71,6 +108,7 @@ export const EXPERIMENT_FLAGS = {
     ],
     "json": [file, "", "write all results to this file"],
     "csv": [file, "", "write one line per run to this file"],
+    "pods-csv": [file, "", "write one line per pod and run to this file, with its times and node"],
     "latex": [file, "", "write the comparison to this file as a LaTeX table"],
     "html": [file, "", "write a self-contained report with charts to this file"],
     "svg": [file, "", "write the charts to this directory"],

@@ -21,9 +21,11 @@ import { checkStop, systemTest } from "./tools.ts";
 /** The path of a file of the release. */
 type At = (name: string) => string;
 
-async function simulationsResume(at: At, isRepeated: boolean): Promise<void> {
+async function simulationsResume(at: At, isOldest: boolean): Promise<void> {
   const workload = ["--nodes", at("data/nodes.csv"), "--pods", at("data/pods.csv")];
   for (const [name, ...flags] of [["timed.jsonl"], ["demand.jsonl", "--demand", "110"]]) {
+    // No release had the metrics of jobs, which need times.
+    const isRepeated = isOldest || flags.length === 0;
     const simulate = ["simulate", ...workload, ...flags, "--policy", "default,best-fit"];
     const { code, stdout, stderr } = await balsa(...simulate, "--resume", at(name));
     assert.equal(code, 0, stderr);

@@ -1,7 +1,7 @@
 /** `balsa trace describe`: summarises a trace. */
 import { outputFlag } from "../../flags/types.ts";
 import { defineCommand } from "../command.ts";
-import { NAME_ONE_WORKLOAD, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.ts";
+import { checkWorkloadFlags, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.ts";
 
 export const command = defineCommand({
   description: "Summarises a trace: nodes, pods, their requests, arrival times and run times.\n" +
@@ -10,7 +10,7 @@ export const command = defineCommand({
     "Workload": WORKLOAD_FLAGS,
     "Results": outputFlag("json"),
   },
-  check: (flags) => sourceOf(flags) === null ? [NAME_ONE_WORKLOAD] : [],
+  check: checkWorkloadFlags,
   async run(flags) {
     const { describeCommand } = await import("../../lab/simulation/trace_command/command.ts");
     return await describeCommand(sourceOf(flags)!, flags.output);

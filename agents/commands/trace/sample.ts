@@ -1,7 +1,7 @@
 /** `balsa trace sample`: a part of a trace in a small file. */
 import { path, required } from "../../../store/base/flags/flag_types.ts";
 import { defineCommand } from "../command.ts";
-import { NAME_ONE_WORKLOAD, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.ts";
+import { checkWorkloadFlags, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.ts";
 
 export const command = defineCommand({
   description: "Writes a part of a trace to a file, as input for balsa simulate --trace.\n" +
@@ -10,7 +10,7 @@ export const command = defineCommand({
     "Workload": WORKLOAD_FLAGS,
     "Results": { "out": [required(path), "", "write the sample to this new file"] },
   },
-  check: (flags) => sourceOf(flags) === null ? [NAME_ONE_WORKLOAD] : [],
+  check: checkWorkloadFlags,
   async run(flags) {
     const { sampleCommand } = await import("../../lab/simulation/trace_command/command.ts");
     return await sampleCommand(sourceOf(flags)!, flags.out);

@@ -1,7 +1,7 @@
 /** `balsa trace synthesise`: a new trace that resembles another one. */
 import { integer, optional, path, required } from "../../../store/base/flags/flag_types.ts";
 import { defineCommand } from "../command.ts";
-import { NAME_ONE_WORKLOAD, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.ts";
+import { checkWorkloadFlags, sourceOf, WORKLOAD_FLAGS } from "../workload_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -21,7 +21,7 @@ export const command = defineCommand({
       "out": [required(path), "", "write the new trace to this new file"],
     },
   },
-  check: (flags) => sourceOf(flags) === null ? [NAME_ONE_WORKLOAD] : [],
+  check: checkWorkloadFlags,
   async run(flags) {
     const { synthesiseCommand } = await import("../../lab/simulation/trace_command/command.ts");
     const { count, nodeCount, seed, out } = flags;

@@ -10,23 +10,30 @@ import type { SchedulerDocument } from "./effective.ts";
 
 const LEASE = { namespace: "kube-system", name: "kube-scheduler" };
 const ANNOTATION = "balsa.dev/scheduler-configuration";
+/** The file name of its custom policy, or the name of a built-in one. */
+const POLICY = "balsa.dev/scheduler-policy";
 /** Attempts to update the Lease, which the leader also renews. */
 const TRIES = 5;
 
 type ReadingClient = Pick<Client, "get">;
 
-/** Errors: rejects with ApiError. */
+/**
+ * @param policy its path or name; absent or null = the scheduler has none
+ * Errors: rejects with ApiError.
+ */
 export async function publishConfiguration(
   client: Client,
   document: SchedulerDocument,
+  policy?: string | null,
 ): Promise<void> {
-  const text = JSON.stringify(document);
+  const own = { [ANNOTATION]: JSON.stringify(document), ...policy && { [POLICY]: policy.split("/").at(-1)! } };
   for (let left = TRIES;; left--) {
     try {
       const lease = await readLease(client);
-      const annotations = { ...lease?.metadata.annotations, [ANNOTATION]: text };
+      const { [POLICY]: before, ...others } = lease?.metadata.annotations ?? {};
+      const annotations: Record<string, string> = { ...others, ...own };
       if (lease === null) await client.create(leases, { metadata: { ...LEASE, annotations } });
-      else if (lease.metadata.annotations?.[ANNOTATION] !== text) {
+      else if (others[ANNOTATION] !== own[ANNOTATION] || before !== annotations[POLICY]) {
         await client.update(leases, { ...lease, metadata: { ...lease.metadata, annotations } });
       }
       return;
@@ -39,9 +46,18 @@ export async function publishConfiguration(
 }
 
 /** @returns a KubeSchedulerConfiguration as text, undefined if none is published or readable. */
-export async function publishedConfiguration(client: ReadingClient): Promise<string | undefined> {
+export function publishedConfiguration(client: ReadingClient): Promise<string | undefined> {
+  return readAnnotation(client, ANNOTATION);
+}
+
+/** @returns the name of the scheduler's policy, undefined if none is published or readable. */
+export function publishedPolicy(client: ReadingClient): Promise<string | undefined> {
+  return readAnnotation(client, POLICY);
+}
+
+async function readAnnotation(client: ReadingClient, name: string): Promise<string | undefined> {
   try {
-    return (await readLease(client))?.metadata.annotations?.[ANNOTATION];
+    return (await readLease(client))?.metadata.annotations?.[name];
   } catch (error) {
     if (error instanceof ApiError) return undefined;
     throw error;

@@ -1,19 +1,43 @@
 /** Experiment files: several workloads, with the policies and seeds to run on each. */
 import { dirname, extname, resolve } from "node:path";
 import { z } from "zod";
+import type { Parsed } from "../../../store/base/flags/flag_table.ts";
 import { parseConfigText } from "../../api/text/config_text.ts";
+import { parseDuration } from "../../api/time.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
+import { parseFactors } from "../simulation/estimates.ts";
 import { FIGURES } from "../simulation/figures.ts";
 import { loadWorkload, type WorkloadSource } from "../simulation/load_workload.ts";
 import { named } from "../sources/files.ts";
 import type { Sampling } from "../simulation/resample.ts";
 import { parseSeeds } from "../simulation/seeds.ts";
+import { parsePeriod } from "../simulation/traces/period.ts";
 import type { SkippedRow } from "../simulation/workload.ts";
+import { changeWorkload, MAX_LOAD } from "../simulation/workload_changes.ts";
 import { FRAGMENTATION_PAPER, fragmentationExperiment } from "./fragmentation_paper.ts";
 
 const text = z.string().min(1);
 const paths = z.union([text.transform((path) => [path]), z.array(text).min(1)]);
+
+/** A value in the syntax of its flag. It stays a text, because packs write the experiment again. */
+function textOf(parse: (text: string) => Parsed<unknown>): z.ZodType<string, string | number> {
+  return z.union([z.string(), z.number()]).transform(String).superRefine((given, context) => {
+    const parsed = parse(given);
+    if ("problem" in parsed) context.addIssue(parsed.problem);
+  });
+}
+
+/** @param text has been checked by `textOf` */
+function valueOf<T>(parse: (text: string) => Parsed<T>, text: string | undefined): T | null {
+  const parsed = text === undefined ? null : parse(text);
+  return parsed !== null && "value" in parsed ? parsed.value : null;
+}
+
+function parseMillis(text: string): Parsed<number> {
+  const nanos = parseDuration(text) ?? -1;
+  return nanos < 0 ? { problem: "must be a time such as 30s or 1m30s" } : { value: nanos / 1e6 };
+}
 
 const WORKLOAD = z.strictObject({
   // It becomes part of file names.
@@ -23,20 +47,32 @@ const WORKLOAD = z.strictObject({
   part: z.number().positive().max(100).optional(),
   machines: z.int().min(1).max(1_000_000).optional(),
   workload: text.optional(),
+  period: textOf(parsePeriod).optional(),
   nodes: text.optional(),
   pods: text.optional(),
   manifests: paths.optional(),
   quotas: text.optional(),
   demand: z.int().min(1).max(1000).optional(),
   scale: z.number().positive().optional(),
+  load: z.number().positive().max(MAX_LOAD).optional(),
+  estimates: textOf(parseFactors).optional(),
+  onEviction: z.enum(["save", "lose"]).optional(),
+  checkpointEvery: textOf(parseMillis).optional(),
+  checkpointCost: textOf(parseMillis).optional(),
+  restartCost: textOf(parseMillis).optional(),
+  migrationCost: textOf(parseMillis).optional(),
   heldOut: z.boolean().optional(),
 }).refine((it) => {
   const sources = [it.trace, it.pods, it.manifests].filter(Boolean);
-  return sources.length === 1 && (it.manifests || Boolean(it.nodes) === Boolean(it.pods));
+  return sources.length === 1 && (!it.pods || it.nodes);
 }, "needs one of trace, nodes with pods, and manifests")
   .refine((it) => it.trace || !(it.part ?? it.machines ?? it.workload), {
     error: "part, machines and workload need a trace",
-  }).refine((it) => !it.demand || !it.scale, "demand and scale can't be combined");
+  }).refine((it) => it.trace || !it.period, "period needs a trace")
+  .refine((it) => !it.demand || !it.scale, "demand and scale can't be combined")
+  .refine((it) => !it.demand || !(it.load ?? it.estimates), {
+    error: "load and estimates can't be combined with demand, which has no times",
+  });
 
 const seed = z.union([z.int(), z.string()]);
 const SEEDS = z.union([seed, z.array(seed).min(1)]).transform((given, context) =>
@@ -129,10 +165,12 @@ export function mapPaths(
 export function sourceOf(entry: ExperimentWorkload): WorkloadSource {
   const { trace, part = 100, machines = null, workload = null, nodes, pods, manifests } = entry;
   if (trace !== undefined) {
+    const period = valueOf(parsePeriod, entry.period);
     return {
       kind: "trace",
       paths: trace,
-      options: { part: part / 100, seed: 1, machines, workload },
+      options: { part: part / 100, seed: 1, machines, workload, period },
+      nodes,
     };
   }
   return manifests === undefined
@@ -147,11 +185,21 @@ export interface LoadedEntry extends Sampling {
 /** Errors: rejects with StartupError, TextFileError. */
 export async function loadEntry(entry: ExperimentWorkload): Promise<LoadedEntry> {
   const { name, demand = null, scale = 1 } = entry;
-  const { workload: trace, skipped } = await loadWorkload(sourceOf(entry), entry.quotas);
+  const { workload, skipped } = await loadWorkload(sourceOf(entry), entry.quotas);
+  const trace = changeWorkload(workload, {
+    load: entry.load,
+    scale,
+    onEviction: entry.onEviction,
+    checkpointEvery: valueOf(parseMillis, entry.checkpointEvery),
+    checkpointCost: valueOf(parseMillis, entry.checkpointCost),
+    restartCost: valueOf(parseMillis, entry.restartCost),
+    migrationCost: valueOf(parseMillis, entry.migrationCost),
+  });
   if (demand !== null && !trace.nodes.some(({ gpus }) => gpus !== undefined)) {
     throw new StartupError(
       `workload ${name}: demand is a percentage of the GPUs, but no node has any`,
     );
   }
-  return { trace, demandPercent: demand, scale, skipped };
+  const estimates = valueOf(parseFactors, entry.estimates);
+  return { trace, demandPercent: demand, scale, estimates, skipped };
 }

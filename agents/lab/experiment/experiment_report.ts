@@ -3,7 +3,7 @@ import { compareAll, type Comparison } from "../simulation/compare.ts";
 import { type Figure, FIGURES } from "../simulation/figures.ts";
 import { nameOf } from "../simulation/format_table.ts";
 import { barChart } from "../simulation/report/bar_chart.ts";
-import { chartsOf } from "../simulation/report/charts.ts";
+import { drawCharts } from "../simulation/report/charts.ts";
 import {
   cellsOf,
   comparisonTable,
@@ -18,7 +18,7 @@ import {
   toCsv,
 } from "../simulation/report/format_csv.ts";
 import { formatPage } from "../simulation/report/format_html.ts";
-import { escapeXml, lineChart } from "../simulation/report/line_chart.ts";
+import { escapeXml } from "../simulation/report/line_chart.ts";
 import {
   definitionsAsHtml,
   provenanceAsHtml,
@@ -142,26 +142,46 @@ function chartsFor(
     const chart = barChart({
       title: metric.title,
       xTitle: "workload",
-      yTitle: metric.unit,
+      yTitle: nameOf(metric),
+      isZoomed: true,
       categories: shown.map(([name]) => name),
       series: shown[0][1].policies.map((name, at) => ({
         name,
         bars: shown.map(([, { figures }]) => figures[0].estimates[at]),
       })),
     });
-    charts.set(page === 0 ? "comparison" : `comparison_${page + 1}`, chart);
+    const suffix = page === 0 ? "" : `_${page + 1}`;
+    charts.set(`comparison${suffix}`, chart);
+    if (shown[0][1].policies.length > 1) charts.set(`difference${suffix}`, differenceChart(shown));
   }
   for (const [name, runs] of workloads) {
-    // In a trace with times, demand adds up pods that have ended.
-    if (!runs[0].isUntimed) continue;
-    for (const chart of chartsOf(runs)) {
-      charts.set(
-        `${chart.name}_${name}`,
-        lineChart({ ...chart, title: `${chart.title}: ${name}` }),
-      );
-    }
+    // Without a demand, only the last sample is stored.
+    if (!runs[0].isUntimed && !runs.some(({ jobs }) => jobs?.ended)) continue;
+    for (const [kind, svg] of drawCharts(runs, `: ${name}`)) charts.set(`${kind}_${name}`, svg);
   }
   return charts;
+}
+
+/** Relative, so that workloads whose values differ in size share one axis. */
+function differenceChart(shown: readonly (readonly [string, Comparison])[]): string {
+  const [[, { policies, figures: [{ figure }] }]] = shown;
+  const isPercent = figure.unit === "%";
+  return barChart({
+    title: `${figure.title}, difference from ${policies[0]} (${figure.better} is better)`,
+    xTitle: "workload",
+    yTitle: isPercent ? "percentage points" : `% of ${policies[0]}`,
+    isZoomed: true,
+    categories: shown.map(([name]) => name),
+    series: policies.map((name, at) => ({
+      name,
+      bars: shown.map(([, { figures: [{ estimates: [first], differences }] }]) => {
+        const own = at === 0 ? { mean: 0, low: 0, high: 0 } : differences[at - 1]?.estimate;
+        if (first === null || own === undefined || !isPercent && first.mean === 0) return null;
+        const factor = isPercent ? 1 : 100 / first.mean;
+        return { mean: own.mean * factor, low: own.low * factor, high: own.high * factor };
+      }),
+    })),
+  });
 }
 
 function problemsOf(compared: Compared): string[] {

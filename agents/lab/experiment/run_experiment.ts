@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { describeSkipped } from "../simulation/describe_skipped.ts";
 import { tasksOf, WorkerPool, type WorkloadExperiment } from "../simulation/experiment.ts";
+import { emptyClusterWarning } from "../simulation/offered_load.ts";
 import { findPolicySources } from "../simulation/policies/load_policy.ts";
 import { Progress } from "../simulation/progress.ts";
 import {
@@ -93,10 +94,24 @@ export async function runExperiment(
       };
       onRun(run);
       progress.show(runs.push(run));
-    });
+    }, (running) => progress.showRunning(running));
   }
   progress.end();
+  for (const line of warningsOf({ manifest, experiments }, runs)) console.error(line);
   return runs.sort((a, b) => a.index - b.index);
+}
+
+function warningsOf(
+  { manifest, experiments }: LoadedExperiment,
+  runs: readonly StoredRun[],
+): Set<string> {
+  return new Set(experiments.flatMap(({ trace, scale }, at) => {
+    const { name } = manifest.workloads[at];
+    const own = runs.filter(({ workload }) => workload === name).map(({ result }) => result);
+    const empty = own.length === 0 ? "" : emptyClusterWarning(trace, scale, own, "load: 0.9");
+    const lines = [...own.flatMap(({ warnings = [] }) => warnings), ...empty ? [empty] : []];
+    return lines.map((line) => `workload ${name}: ${line}`);
+  }));
 }
 
 function sha256Of(value: unknown): string {

@@ -2,13 +2,16 @@
  * `balsa explain pod NAME`: explains a pod's placement. Errors that the user can fix are returned
  * as problems, not thrown.
  */
+import { basename } from "node:path";
 import type { Client } from "../../client/client.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { parseSchedulerConfig } from "../../kube_scheduler/config.ts";
+import { publishedPolicy } from "../../kube_scheduler/config/published.ts";
+import { systemClock } from "../../machine/clock.ts";
 import { findCluster } from "../sources/source.ts";
 import type { ExplainTarget } from "./cluster.ts";
-import type { Explanation } from "./explanation.ts";
+import type { ExplainedPolicy, Explanation } from "./explanation.ts";
 import { findExplanation, runningConfig } from "./find_explanation.ts";
 import { formatHtml } from "./format_html.ts";
 import { formatTable } from "./format_table.ts";
@@ -31,10 +34,11 @@ export async function explainPod(
   target: ExplainTarget,
   format: ExplainFormat,
   config: SchedulerConfig = {},
+  policy?: ExplainedPolicy,
 ): Promise<ExplainResult> {
   const found = await findExplanation(client, target, config);
   if (found.kind === "problem") return found;
-  return { kind: "text", text: FORMATS[format](found.explanation) };
+  return { kind: "text", text: FORMATS[format]({ ...found.explanation, policy }) };
 }
 
 export interface ExplainFlags {
@@ -44,6 +48,8 @@ export interface ExplainFlags {
   readonly at?: string;
   /** Path of a KubeSchedulerConfiguration. */
   readonly schedulerConfig?: string;
+  /** The policy that the scheduler runs. */
+  readonly policy?: string;
   readonly output: string;
 }
 
@@ -75,8 +81,44 @@ export async function runExplain(
     const namespace = flags.namespace ?? connection.namespace;
     const target = { namespace, name, at: flags.at ?? "" };
     const config = schedulerConfig === undefined ? await runningConfig(client) : given.config;
-    return await explainPod(client, target, flags.output as ExplainFormat, config);
+    const format = flags.output as ExplainFormat;
+    if (flags.policy !== undefined) {
+      return await explainWithPolicy(client, target, format, config, flags.policy);
+    }
+    const running = await publishedPolicy(client);
+    const policy = running === undefined ? undefined : { name: running, isIncluded: false };
+    return await explainPod(client, target, format, config, policy);
   } finally {
     client.close();
+  }
+}
+
+/** Far above the scheduler's limit, so that a busy machine does not change the explanation. */
+const POLICY_DEADLINE_MILLIS = 30_000;
+
+/** Runs the policy as the scheduler does. Its first failure is the result. */
+export async function explainWithPolicy(
+  client: Client,
+  target: ExplainTarget,
+  format: ExplainFormat,
+  config: SchedulerConfig,
+  path: string,
+): Promise<ExplainResult> {
+  const { FollowedPolicy, withPolicy } = await import("../../kube_scheduler/policy/follow_policy.ts");
+  const problems: string[] = [];
+  const policy = await FollowedPolicy.start({
+    path,
+    clock: systemClock,
+    log: (message, { error = message }) => void problems.push(String(error)),
+    deadlineMillis: POLICY_DEADLINE_MILLIS,
+  }).catch((error: Error) => void problems.push(error.message));
+  try {
+    const included = { name: basename(path), isIncluded: true };
+    const result = policy &&
+      await explainPod(client, target, format, withPolicy(config, policy.plugin), included);
+    if (result && problems.length === 0) return result;
+    return { kind: "problem", message: `--policy ${path}: ${problems[0]}` };
+  } finally {
+    policy?.stop();
   }
 }

@@ -16,6 +16,14 @@ export interface Explanation {
   readonly account: Account;
   /** Other influences on the decision than nodes. */
   readonly context: PodContext;
+  /** The scheduler's `--policy`; absent = it has none. */
+  readonly policy?: ExplainedPolicy;
+}
+
+export interface ExplainedPolicy {
+  readonly name: string;
+  /** True if the account has its filter and score. A cluster's policy is never run unasked. */
+  readonly isIncluded: boolean;
 }
 
 /** @returns the account with the pod's own node as winner if only the seed decides otherwise. */
@@ -29,15 +37,25 @@ export function inFavourOf(account: Account, nodeName: string): Account {
 }
 
 /** @returns sentences with the result and its main reasons. */
-export function summaryOf({ account, nodeName, context }: Explanation): string[] {
+export function summaryOf({ account, nodeName, context, policy }: Explanation): string[] {
+  const isPartial = policy?.isIncluded === false;
   return [
-    ...placeLines(account, nodeName),
+    ...placeLines(account, nodeName).slice(0, isPartial ? 1 : undefined),
+    ...policy === undefined ? [] : [policyLine(policy)],
     ...context.heldBy.map((reason) => `Scheduling is blocked: ${reason}.`),
-    ...verdictLines(account),
+    ...isPartial && account.winner !== ""
+      ? [`${account.feasibleCount} of ${account.nodes.length} nodes pass the other filters.`]
+      : verdictLines(account),
     ...evictionLines(account, context),
     ...(context.group === null ? [] : groupLines(context.group)),
     ...contextLines(context, nodeName !== ""),
   ];
+}
+
+function policyLine({ name, isIncluded }: ExplainedPolicy): string {
+  if (isIncluded) return `The filter and score of policy ${name} are shown as CustomPolicy.`;
+  return `The scheduler's policy ${name} selects the node, and its filter and score are missing ` +
+    `here; balsa explain --policy ${name} includes them.`;
 }
 
 function placeLines({ winner, nodes }: Account, nodeName: string): string[] {

@@ -2,12 +2,14 @@
 import { StartupError } from "../../machine/startup_error.ts";
 import { compare } from "./compare.ts";
 import { printOmissions } from "./describe_skipped.ts";
+import type { EstimateFactors } from "./estimates.ts";
 import { runWorkloadExperiment, tasksOf, type WorkloadExperiment } from "./experiment.ts";
 import { problemOf } from "./figures.ts";
 import { formatTable } from "./format_table.ts";
 import { KeptResults } from "./kept_results.ts";
 import { type LoadedWorkload, loadWorkload, type WorkloadSource } from "./load_workload.ts";
 import { findMoves, formatMoves } from "./moved.ts";
+import { emptyClusterWarning } from "./offered_load.ts";
 import { findPolicySources } from "./policies/load_policy.ts";
 import { Progress } from "./progress.ts";
 import {
@@ -16,15 +18,20 @@ import {
   describeWorkload,
   type Provenance,
 } from "./report/provenance.ts";
-import { type ResultFiles, writeResults } from "./report/write_results.ts";
+import { type ResultFiles, writePods, writeResults } from "./report/write_results.ts";
 import type { RunResult } from "./run.ts";
+import { changeWorkload, type WorkloadChanges } from "./workload_changes.ts";
 
-export interface SimulateOptions extends ResultFiles {
+export interface SimulateOptions extends ResultFiles, WorkloadChanges {
   readonly source: WorkloadSource;
   /** Table of quotas; absent or null = none. */
   readonly quotas?: string | null;
   readonly demand: number | null;
   readonly scale: number;
+  /** See `Sampling`. */
+  readonly estimates?: EstimateFactors | null;
+  /** File for the times of each pod; absent or null = none. */
+  readonly podsCsv?: string | null;
   /** Number of pods to explain that the first two policies place differently; null = none. */
   readonly moved: number | null;
   /** File to save results to and resume from; null = none. */
@@ -57,6 +64,9 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
       "--moved compares two policies; set them with --policy default,best-fit",
     );
   }
+  if (options.podsCsv && options.resume !== null) {
+    throw new StartupError("--pods-csv can't be combined with --resume, which keeps no pods");
+  }
   const { workload, skipped, cluster } = await load(options);
   printOmissions(workload, skipped);
   if (options.demand !== null && !workload.nodes.some(({ gpus }) => gpus !== undefined)) {
@@ -70,6 +80,8 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
     seeds: options.seeds,
     demandPercent: options.demand,
     scale: options.scale,
+    estimates: options.estimates,
+    hasPodTimes: Boolean(options.podsCsv),
     ...(cluster && { cluster }),
   };
   const kept = options.resume === null ? null : await resume(options.resume, experiment);
@@ -79,9 +91,13 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
     navigator.hardwareConcurrency,
     (done) => progress.show(done),
     kept,
+    (runs) => progress.showRunning(runs),
   );
   progress.end();
   for (const problem of problemsOf(runs)) console.error(problem);
+  const empty = emptyClusterWarning(workload, options.scale, runs, "--load 0.9");
+  if (empty !== "") console.error(`warning: ${empty}`);
+  if (options.podsCsv) await writePods(options.podsCsv, runs, experiment);
   const moves = options.moved === null ? null : await findMoves(experiment, runs, options.moved);
   const { command } = options;
   const { assumptions } = workload;
@@ -129,14 +145,29 @@ interface Loaded extends LoadedWorkload {
 /** Errors: rejects with StartupError, TextFileError, ApiError. */
 async function load(options: SimulateOptions): Promise<Loaded> {
   const { controllers = false, source, demand, scale, moved, quotas } = options;
-  if (!controllers) return await loadWorkload(source, quotas);
+  if (!controllers) {
+    const { workload, skipped } = await loadWorkload(source, quotas);
+    return { workload: changeWorkload(workload, options), skipped };
+  }
   if (quotas) {
     throw new StartupError(
       "--quotas can't be combined with --with-controllers; add ResourceQuotas to the objects",
     );
   }
-  const other = demand !== null ? "--demand" : scale !== 1 ? "--scale" : moved ? "--moved" : null;
-  if (other !== null) {
+  const [other] = Object.entries({
+    "--demand": demand,
+    "--scale": scale !== 1,
+    "--moved": moved,
+    "--load": options.load,
+    "--estimates": options.estimates,
+    "--pods-csv": options.podsCsv,
+    "--on-eviction": options.onEviction,
+    "--checkpoint-every": options.checkpointEvery,
+    "--checkpoint-cost": options.checkpointCost,
+    "--restart-cost": options.restartCost,
+    "--migration-cost": options.migrationCost,
+  }).find(([, value]) => value) ?? [];
+  if (other !== undefined) {
     throw new StartupError(
       `${other} can't be combined with --with-controllers: it needs all pods at the start`,
     );

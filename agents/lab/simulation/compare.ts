@@ -95,12 +95,9 @@ function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Compari
   };
 }
 
-/** Metrics whose trivial bound, 0, would be meaningless. */
-const UNBOUNDED = ["nodes_used", "energy_kwh", "completion_mean_seconds"];
-
 /** Of each seed, the bound that holds for all policies. */
-function boundOf({ name, better }: Figure, runs: readonly RunResult[]): number | null {
-  const otherwise = UNBOUNDED.includes(name) ? NaN : better === "higher" ? 100 : 0;
+function boundOf({ name, better, bound: own }: Figure, runs: readonly RunResult[]): number | null {
+  const otherwise = own === null ? NaN : own ?? (better === "higher" ? 100 : 0);
   const loosest = better === "higher" ? Math.max : Math.min;
   const bound = meanOf(
     [...Map.groupBy(runs, ({ seed }) => seed).values()].map((runs) =>

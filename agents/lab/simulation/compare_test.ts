@@ -78,12 +78,12 @@ Deno.test("names of policies are escaped in tables and pages", () => {
   assert.equal(head.split(",").length, FIGURES.length + 4);
   assert(first.startsWith('"<b>""a"", b",0,5,'));
   const table = formatTable(compare(runs));
-  assert.match(table, /GPU allocated % .* ±\d\.\d\d \+$/m);
-  assert.match(table, /^energy kWh +1 +1 =$/m);
+  assert.match(table, /GPU allocated % .* ±\d\.\d\d better$/m);
+  assert.match(table, /^energy kWh +1 +1 n\.s\.$/m);
   assert.doesNotMatch(table, /preemptions/);
   const full = formatTable(compare(runs), true);
-  assert.match(full, /^GPU allocated % .* ±\d\.\d\d +\+ \d+\.\d +100$/m);
-  assert.match(full, /^preemptions +0 +0 += +0$/m);
+  assert.match(full, /^GPU allocated % .* ±\d\.\d\d +better \d+\.\d +100$/m);
+  assert.match(full, /^preemptions +0 +0 +n\.s\. +0$/m);
 });
 
 Deno.test("rounding errors and differences below the table's precision count as equal", () => {

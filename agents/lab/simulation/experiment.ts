@@ -1,5 +1,7 @@
 /** Several policies and seeds on one trace, on every core. Results don't depend on how many. */
 import type { TimedObject } from "./controllers/timeline.ts";
+import { exactEstimatesNote } from "./estimates.ts";
+import { withoutDetails } from "./job_results.ts";
 import { SeenScores } from "./policies/checked_scores.ts";
 import { divertConsole } from "./policies/divert_console.ts";
 import { loadPolicy, type PolicySource } from "./policies/load_policy.ts";
@@ -18,6 +20,8 @@ export interface WorkloadExperiment extends Sampling {
   readonly isStrict?: boolean;
   /** True if messages of policies are discarded; otherwise they go to the standard error. */
   readonly isQuiet?: boolean;
+  /** True if results keep the times of each pod. */
+  readonly hasPodTimes?: boolean;
   /** Real time for one step of a run with a policy's module, without controllers. */
   readonly stepLimitMillis?: number;
   /**
@@ -45,25 +49,36 @@ export function tasksOf({ policies, seeds }: WorkloadExperiment): Task[] {
   return policies.flatMap((policy) => seeds.map((seed) => ({ policy, seed })));
 }
 
-/** @param watch receives decisions; see `RunInput` */
+/** For `watch` and `onProgress`, see `RunInput`. Only the first seed has a timeline. */
 export async function runTask(
   experiment: WorkloadExperiment,
   { policy: source, seed }: Task,
   watch?: DecisionWatch,
+  onProgress?: RunInput["onProgress"],
 ): Promise<RunResult> {
   using _console = divertConsole(experiment.isQuiet);
   const seen = experiment.isStrict ? undefined : new SeenScores();
   const { stepLimitMillis = STEP_LIMIT_MILLIS } = experiment;
-  const drive = source.kind === "module" ? stepWithin.bind(null, stepLimitMillis) : undefined;
+  // The process of a Python policy has its own limit.
+  const isLimited = source.kind === "module" && !/\.py$/i.test(source.url);
+  const drive = isLimited ? stepWithin.bind(null, stepLimitMillis) : undefined;
+  let note = "";
   const attempt = async (): Promise<RunResult> => {
     const policy = await loadPolicy(source, seen);
-    return await runPolicy(experiment, { policy, seed, watch, drive })
+    if (policy.queue && !experiment.estimates && experiment.demandPercent === null) {
+      note = exactEstimatesNote(experiment.trace);
+    }
+    return await runPolicy(experiment, { policy, seed, watch, drive, onProgress })
       .catch((error) => error instanceof Suspended ? attempt() : Promise.reject(error));
   };
-  const result = await attempt();
-  if (!seen?.warning) return result;
-  const warning = `policy ${source.name}: ${seen.warning}`;
-  return { ...result, warnings: [...result.warnings ?? [], warning] };
+  const result = withoutDetails(await attempt(), {
+    timeline: seed === experiment.seeds[0],
+    pods: experiment.hasPodTimes,
+  });
+  const warnings = [seen?.warning ? `policy ${source.name}: ${seen.warning}` : "", note]
+    .filter((line) => line !== "");
+  if (warnings.length === 0) return result;
+  return { ...result, warnings: [...result.warnings ?? [], ...warnings] };
 }
 
 async function runPolicy(
@@ -85,6 +100,7 @@ async function runPolicy(
  * Runs all tasks.
  * @param onProgress called with the number of completed tasks
  * @param kept results of an earlier run, which are reused; new ones are added
+ * @param onRunning see `WorkerPool.run`
  * @returns results in the order of `tasksOf`
  */
 export async function runWorkloadExperiment(
@@ -92,6 +108,7 @@ export async function runWorkloadExperiment(
   cores: number,
   onProgress: (done: number) => void,
   kept: ResultStore | null = null,
+  onRunning?: (runs: number) => void,
 ): Promise<RunResult[]> {
   const tasks = tasksOf(experiment);
   const results = tasks.map((task) => kept?.find(task));
@@ -102,7 +119,7 @@ export async function runWorkloadExperiment(
     results[open[at]] = result;
     await kept?.add(result);
     onProgress(++done);
-  });
+  }, onRunning);
   return results as RunResult[];
 }
 
@@ -115,20 +132,31 @@ export class WorkerPool implements Disposable {
     this.#cores = cores;
   }
 
-  /** @param onResult called in the order of completion, with the index of the task */
+  /**
+   * @param onResult called in the order of completion, with the index of the task
+   * @param onRunning called with the sum of the completed fractions of the current runs
+   */
   async run(
     experiment: WorkloadExperiment,
     tasks: readonly Task[],
     onResult: (result: RunResult, at: number) => void | Promise<void>,
+    onRunning: (runs: number) => void = () => {},
   ): Promise<void> {
     let next = 0;
+    const fractions = new Float64Array(this.#cores);
     const work = async (_: unknown, index: number) => {
       const worker = this.#workers[index] ??= new Worker(new URL("./worker.ts", import.meta.url), {
         type: "module",
       });
       worker.postMessage(experiment);
+      const onFraction = (fraction: number) => {
+        fractions[index] = fraction;
+        onRunning(fractions.reduce((sum, it) => sum + it));
+      };
       for (let at = next++; at < tasks.length; at = next++) {
-        await onResult(await runOn(worker, tasks[at]), at);
+        const result = await runOn(worker, tasks[at], onFraction);
+        onFraction(0);
+        await onResult(result, at);
       }
     };
     await Promise.all(Array.from({ length: Math.min(this.#cores, tasks.length) }, work));
@@ -139,9 +167,13 @@ export class WorkerPool implements Disposable {
   }
 }
 
-function runOn(worker: Worker, task: Task): Promise<RunResult> {
+function runOn(
+  worker: Worker,
+  task: Task,
+  onFraction: (fraction: number) => void,
+): Promise<RunResult> {
   return new Promise((resolve, reject) => {
-    worker.onmessage = ({ data }) => resolve(data);
+    worker.onmessage = ({ data }) => typeof data === "number" ? onFraction(data) : resolve(data);
     worker.onerror = (event) => {
       event.preventDefault();
       reject(event.error ?? new Error(event.message));

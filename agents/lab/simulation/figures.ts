@@ -2,6 +2,7 @@
  * The metrics that runs are compared by, one entry each. Tables, files and reports are derived from
  * them.
  */
+import { type JobResult, SHORT_JOB_SECONDS } from "./job_results.ts";
 import type { RunResult } from "./run.ts";
 
 export interface Figure {
@@ -12,8 +13,10 @@ export interface Figure {
   readonly definition: string;
   readonly unit: string;
   readonly better: "higher" | "lower";
-  /** True if only workloads with spot pods have it. */
-  readonly isOfSpot?: true;
+  /** True if only workloads with spot pods or gangs have it, so that tables can omit its row. */
+  readonly isOptional?: true;
+  /** The best value if a run has no `bounds` for it; null = unknown. Default: 0, or 100 % if higher is better. */
+  readonly bound?: number | null;
   /** Absent if the metric doesn't apply to a run, such as GPUs without GPU nodes. */
   readonly of: (run: RunResult) => number | undefined;
 }
@@ -22,6 +25,16 @@ export interface Figure {
 export const TIME_OF_MEANS = "Time runs from the first arrival to the last event of a run.";
 
 const percent = (part: number) => 100 * part;
+
+/** Undefined if no job ended. */
+function ofJobs(of: (jobs: JobResult) => number): Figure["of"] {
+  return ({ jobs }) => jobs !== undefined && jobs.ended > 0 ? of(jobs) : undefined;
+}
+
+/** Without gangs, it would repeat the metric of pods. */
+function ofGangs(of: (jobs: JobResult) => number): Figure["of"] {
+  return (run) => run.jobs?.count === run.pods ? undefined : ofJobs(of)(run);
+}
 
 export const FIGURES: readonly Figure[] = [
   {
@@ -112,12 +125,77 @@ export const FIGURES: readonly Figure[] = [
     of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.p99,
   },
   {
+    name: "waiting_max_seconds",
+    title: "waiting, longest",
+    definition: "The longest waiting time of a pod that started.",
+    unit: "s",
+    better: "lower",
+    of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.most,
+  },
+  {
     name: "completion_mean_seconds",
     title: "completion (arrival to end), mean",
     definition: "Mean time from a pod's arrival to its end, of the pods that ended.",
     unit: "s",
     better: "lower",
+    bound: null,
     of: ({ completionSeconds }) => completionSeconds.count > 0 ? completionSeconds.mean : undefined,
+  },
+  {
+    name: "job_waiting_mean_seconds",
+    title: "waiting of jobs, mean",
+    definition: "Mean waiting time of the jobs that ended. A job is a gang, or a pod that is in none.",
+    unit: "s",
+    better: "lower",
+    isOptional: true,
+    of: ofGangs(({ waitingSeconds }) => waitingSeconds.mean),
+  },
+  {
+    name: "job_completion_mean_seconds",
+    title: "completion of jobs, mean",
+    definition: "Mean time from the arrival of a job to the end of its last pod (JCT).",
+    unit: "s",
+    better: "lower",
+    isOptional: true,
+    bound: null,
+    of: ofGangs(({ completionSeconds }) => completionSeconds.mean),
+  },
+  {
+    name: "slowdown_mean",
+    title: "slowdown, mean",
+    definition: "Mean bounded slowdown of the jobs that ended: the time from arrival to end, " +
+      `divided by the duration or by ${SHORT_JOB_SECONDS} s if that is more; at least 1.`,
+    unit: "",
+    better: "lower",
+    bound: 1,
+    of: ofJobs(({ slowdown }) => slowdown.mean),
+  },
+  {
+    name: "slowdown_p99",
+    title: "slowdown, p99",
+    definition: "The smallest bounded slowdown that 99 % of the ended jobs don't exceed.",
+    unit: "",
+    better: "lower",
+    bound: 1,
+    of: ofJobs(({ slowdown }) => slowdown.percentiles[99]),
+  },
+  {
+    name: "fairness_percent",
+    title: "fairness",
+    definition: "Jain's index of the tenants' mean slowdowns; with fewer than two tenants, of the " +
+      "jobs' slowdowns. It is 100 % if all are equal, and approaches 100 / n if one of n is far higher.",
+    unit: "%",
+    better: "higher",
+    of: ofJobs(({ fairness }) => percent(fairness)),
+  },
+  {
+    name: "makespan_seconds",
+    title: "makespan",
+    definition: "Time from the first arrival to the last end of a job.",
+    unit: "s",
+    better: "lower",
+    bound: null,
+    of: ofJobs(({ makespanSeconds }) => makespanSeconds),
   },
   {
     name: "nodes_used",
@@ -125,6 +203,7 @@ export const FIGURES: readonly Figure[] = [
     definition: "Nodes with at least one pod. Mean over time; with a demand, the final value.",
     unit: "",
     better: "lower",
+    bound: null,
     of: ({ means }) => means.nodesUsed,
   },
   {
@@ -139,8 +218,8 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "preemptions",
     title: "preemptions",
-    definition: "Evictions of pods for pods with a higher priority. All pods of an evicted gang " +
-      "count.",
+    definition: "Evictions of pods, by a policy or for pods with a higher priority. All pods of " +
+      "an evicted gang count.",
     unit: "",
     better: "lower",
     of: ({ preemptions }) => preemptions,
@@ -154,6 +233,7 @@ export const FIGURES: readonly Figure[] = [
       "W for unknown models.",
     unit: "kWh",
     better: "lower",
+    bound: null,
     of: ({ energyKwh, isUntimed }) => isUntimed ? undefined : energyKwh,
   },
   {
@@ -162,7 +242,7 @@ export const FIGURES: readonly Figure[] = [
     definition: "Mean waiting time of the pods that are not spot pods.",
     unit: "s",
     better: "lower",
-    isOfSpot: true,
+    isOptional: true,
     of: ({ spot, isUntimed }) => isUntimed ? undefined : spot?.guaranteedWaitingSeconds,
   },
   {
@@ -171,7 +251,7 @@ export const FIGURES: readonly Figure[] = [
     definition: "Mean waiting time of the spot pods.",
     unit: "s",
     better: "lower",
-    isOfSpot: true,
+    isOptional: true,
     of: ({ spot, isUntimed }) => isUntimed ? undefined : spot?.waitingSeconds,
   },
   {
@@ -180,17 +260,26 @@ export const FIGURES: readonly Figure[] = [
     definition: "Spot pods that were evicted at least once, divided by those that started.",
     unit: "%",
     better: "lower",
-    isOfSpot: true,
+    isOptional: true,
     of: ({ spot }) => spot && percent(spot.evicted),
   },
   {
     name: "lost_gpu_hours",
-    title: "work lost to evictions",
-    definition: "GPUs of each evicted pod, times the hours that it had run since its last start.",
+    title: "lost work",
+    definition: "GPUs of each pod that was evicted or lost its node, times the hours of work that " +
+      "it has to repeat: those since its last start or checkpoint.",
     unit: "GPU h",
     better: "lower",
-    isOfSpot: true,
-    of: ({ spot, isUntimed }) => isUntimed ? undefined : spot?.lostGpuHours,
+    of: ({ jobs, spot, isUntimed, samples }) =>
+      isUntimed || samples.length === 0 ? undefined : (jobs ?? spot)?.lostGpuHours,
+  },
+  {
+    name: "lost_cpu_hours",
+    title: "lost work",
+    definition: "The same as for GPUs, with the CPU requests.",
+    unit: "CPU h",
+    better: "lower",
+    of: ({ jobs }) => jobs?.lostCpuHours,
   },
 ];
 

@@ -72,7 +72,13 @@ const OVER_TIME = {
   waiting_p50_seconds: 0,
   waiting_p90_seconds: 2 * HOUR,
   waiting_p99_seconds: 2 * HOUR,
+  waiting_max_seconds: 2 * HOUR,
   completion_mean_seconds: (4 + 5 + 2 + 2) * HOUR / 4,
+  // spot needs 5 hours for its 2.
+  slowdown_mean: (1 + 2.5 + 1 + 1) / 4,
+  slowdown_p99: 2.5,
+  fairness_percent: 100 * 5.5 ** 2 / (4 * (3 + 2.5 ** 2)),
+  makespan_seconds: 5 * HOUR,
   nodes_used: (2 + 2 + 3 + 3 + 1) / 5,
   imbalance_percent: 100 * sum(DEVIATIONS) / 5,
   preemptions: 1,
@@ -81,6 +87,20 @@ const OVER_TIME = {
   spot_waiting_mean_seconds: 2 * HOUR,
   spot_evicted_percent: 100,
   lost_gpu_hours: 2 * 1,
+  lost_cpu_hours: 8 * 1,
+};
+
+// The gang needs a and b, and c1 needs c. All of ann's jobs start at once, and bob's job waits 96 s.
+const GANGS = `name,cpu_milli,memory_mib,num_gpu,gpu_milli,creation_time,deletion_time,gang,tenant
+c1,64000,1,0,0,0,100,,ann
+g1,32000,1,0,0,0,100,g,ann
+g2,32000,1,0,0,0,200,g,ann
+late,1000,1,0,0,4,8,,bob
+`;
+
+const OF_GANGS = {
+  job_waiting_mean_seconds: 96 / 3,
+  job_completion_mean_seconds: (100 + 200 + 100) / 3,
 };
 
 function firstFit(workload: Workload): RunResult {
@@ -98,10 +118,22 @@ const read = (pods: string) =>
   readTraceFiles({ "openb_node_list.csv": NODES, "openb_pod_list.csv": pods });
 
 Deno.test("every metric follows its definition, over time", async () => {
-  assert.deepEqual(Object.keys(OVER_TIME), FIGURES.map(({ name }) => name));
+  assert.deepEqual(
+    Object.keys({ ...OVER_TIME, ...OF_GANGS }).sort(),
+    FIGURES.map(({ name }) => name).sort(),
+  );
   const result = firstFit(await read(PODS));
   assert.deepEqual(result.placements, ["a", "c", "c", "b", ""]);
   assertClose(metricsOf(result), OVER_TIME);
+});
+
+Deno.test("a gang counts as one job, short jobs as 10 s, and fairness is between tenants", async () => {
+  assertClose(metricsOf(firstFit(await read(GANGS))), {
+    ...OF_GANGS,
+    waiting_mean_seconds: 96 / 4,
+    slowdown_mean: (1 + 1 + 100 / 10) / 3,
+    fairness_percent: 100 * (1 + 10) ** 2 / (2 * (1 + 10 ** 2)),
+  });
 });
 
 Deno.test("with a demand, metrics are those of the final state", async () => {

@@ -21,7 +21,7 @@ export function formatTable(comparison: Comparison, isFull = false): string {
       if (difference === null) return hasEffects ? [text, ""] : [text];
       return hasEffects
         ? [text, formatEffect(difference)]
-        : [`${text} ${MARKS[difference.verdict]}`];
+        : [`${text} ${MARKS[difference.verdict].padEnd(MARKS.better.length)}`];
     }),
     ...isFull ? [formatBound(it.bound)] : [],
   ]);
@@ -29,7 +29,7 @@ export function formatTable(comparison: Comparison, isFull = false): string {
     const known = new Set(figures.map(({ figure }) => figure));
     for (const [at, figure] of FIGURES.entries()) {
       const cells = policies.flatMap((_, at) => at > 0 && hasEffects ? ["-", ""] : ["-"]);
-      if (known.has(figure) || figure.isOfSpot) continue;
+      if (known.has(figure) || figure.isOptional) continue;
       rows.splice(at, 0, [nameOf(figure), ...cells, "-"]);
     }
   }
@@ -40,9 +40,9 @@ export function formatTable(comparison: Comparison, isFull = false): string {
   const table = alignColumns([["", ...heads, ...isFull ? ["bound"] : []], ...rows]);
   if (!hasRanges) return table;
   if (problems[0] !== "") return `${table}\n\n${NO_BASELINE}`;
-  const marks = `+ better, - worse than ${
+  const marks = `better or worse than ${
     policies[0]
-  }, = no significant difference over ${seeds} seeds (95 %, with Holm's correction)`;
+  }; n.s. = no significant difference over ${seeds} seeds (95 %, with Holm's correction)`;
   const note = comparison.isSampled ? "" : `\n${SAME_WORKLOAD}`;
   return `${table}\n\n${marks}${hasEffects ? EFFECT : ""}${note}`;
 }
@@ -61,7 +61,7 @@ export const NO_BASELINE = "The first policy failed, so no differences are teste
 const EFFECT = "\neffect: the mean difference from seed to seed, in standard deviations" +
   "\nbound: no policy can be better";
 
-/** `+ 4.1`, or only a mark if every seed shows the same difference. */
+/** `better 4.1`, or only a mark if every seed shows the same difference. */
 function formatEffect({ effect, verdict }: Difference): string {
   return effect === null ? MARKS[verdict] : `${MARKS[verdict]} ${Math.abs(effect).toFixed(1)}`;
 }
@@ -71,11 +71,11 @@ export function alignColumns(lines: readonly (readonly string[])[]): string {
   const widths = lines[0].map((_, at) => Math.max(...lines.map((line) => line[at].length)));
   return lines.map((line) =>
     line.map((cell, at) => at === 0 ? cell.padEnd(widths[at]) : cell.padStart(widths[at]))
-      .join("  ")
+      .join("  ").trimEnd()
   ).join("\n");
 }
 
-export const MARKS = { better: "+", worse: "-", same: "=" } as const;
+export const MARKS = { better: "better", worse: "worse", same: "n.s." } as const;
 
 export function formatBound(bound: number | null): string {
   return bound === null ? "-" : formatEstimate({ mean: bound, low: bound, high: bound });

@@ -14,9 +14,10 @@ export class KeptResults {
   readonly #path: string;
   readonly #results: ReadonlyMap<string, RunResult>;
 
-  private constructor(path: string, results: readonly RunResult[]) {
+  private constructor(path: string, results: readonly RunResult[], hasJobs: boolean) {
     this.#path = path;
-    this.#results = new Map(results.filter(isComplete).map((result) => [keyOf(result), result]));
+    const complete = results.filter((result) => isComplete(result, hasJobs));
+    this.#results = new Map(complete.map((result) => [keyOf(result), result]));
     this.outdated = new Set(results.map(keyOf)).size - this.#results.size;
   }
 
@@ -35,7 +36,8 @@ export class KeptResults {
         throw new StartupError(`--resume ${path} belongs to another experiment; name a new file`);
       }
       await Deno.writeTextFile(path, whole || `${head}\n`);
-      return new KeptResults(path, lines.map((line) => JSON.parse(line)));
+      const hasJobs = experiment.demandPercent === null && experiment.cluster === undefined;
+      return new KeptResults(path, lines.map((line) => JSON.parse(line)), hasJobs);
     } catch (error) {
       if (error instanceof StartupError) throw error;
       throw new StartupError(`--resume ${path}: ${fileProblem(error as Error)}`);
@@ -51,9 +53,9 @@ export class KeptResults {
   }
 }
 
-/** False for a run of an earlier release, which lacks this metric and all that are as new. */
-function isComplete({ means }: RunResult): boolean {
-  return means.gpuFragmented !== undefined;
+/** False for a run of an earlier release, which lacks these metrics and all that are as new. */
+function isComplete({ means, jobs }: RunResult, hasJobs: boolean): boolean {
+  return means.gpuFragmented !== undefined && (jobs !== undefined || !hasJobs);
 }
 
 function keyOf({ policy, seed }: Pick<RunResult, "policy" | "seed">): string {
@@ -65,7 +67,7 @@ function keyOf({ policy, seed }: Pick<RunResult, "policy" | "seed">): string {
  * later.
  */
 async function fingerprintOf(experiment: WorkloadExperiment): Promise<string> {
-  const { trace, policies, demandPercent, scale, cluster } = experiment;
+  const { trace, policies, demandPercent, scale, cluster, estimates } = experiment;
   const own = await Promise.all(
     policies.filter(({ kind }) => kind !== "builtIn").map(async (source) =>
       source.kind === "module" ? await Deno.readTextFile(new URL(source.url)) : source
@@ -78,6 +80,8 @@ async function fingerprintOf(experiment: WorkloadExperiment): Promise<string> {
     scale,
     ...cluster ? [cluster] : [],
     ...trace.quotas ? [[...trace.quotas]] : [],
+    ...trace.costs ? [trace.costs] : [],
+    ...estimates ? [estimates] : [],
   ]);
   const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text));
   return new Uint8Array(hash).toHex();

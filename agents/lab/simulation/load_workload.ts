@@ -1,4 +1,5 @@
 /** Finds the workload of an experiment: a trace, manifests, a recording, or a cluster as it is. */
+import { gpuDemandIn } from "../../../scheduler/mod.ts";
 import { type ListingClient, readSnapshot } from "../explain/cluster.ts";
 import { isFinished } from "../../kube_scheduler/encode.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -13,12 +14,19 @@ import { openb, OPENB_NODES, OPENB_PODS } from "./traces/openb.ts";
 import { readQuotas } from "./traces/quotas.ts";
 import { readTrace, type TraceOptions } from "./traces/read_trace.ts";
 import { type LoadedTrace, WorkloadBuilder } from "./traces/workload_builder.ts";
+import { withGpuResource, withWholeGpus } from "./whole_gpus.ts";
 import type { SkippedRow, Workload } from "./workload.ts";
 
 /** Source of a workload. */
 export type WorkloadSource =
   | { readonly kind: "tables"; readonly nodes: string; readonly pods: string }
-  | { readonly kind: "trace"; readonly paths: readonly string[]; readonly options: TraceOptions }
+  /** @param nodes table of nodes that replace those of the trace; absent or null = none */
+  | {
+    readonly kind: "trace";
+    readonly paths: readonly string[];
+    readonly options: TraceOptions;
+    readonly nodes?: string | null;
+  }
   /** @param nodes table of additional nodes; absent or null = only the nodes in the files */
   | {
     readonly kind: "manifests";
@@ -51,7 +59,7 @@ export async function loadWorkload(
   if (missing !== "") {
     throw emptyWorkload(source, missing, loaded.skipped);
   }
-  const workload = withSlices(loaded.workload);
+  const workload = withSlices(withWholeGpus(loaded.workload));
   if (quotas === null) return { ...loaded, workload };
   const skipped = [...loaded.skipped];
   const read = await named(
@@ -96,11 +104,19 @@ async function load(source: WorkloadSource): Promise<LoadedWorkload> {
       await named("--pods", () => readOpenb(new Map([[OPENB_PODS.name, [pods]]]), builder));
       return splitSkipped(builder.finish());
     }
-    case "trace":
-      if (source.paths.length === 1 && await isRecording(source.paths[0])) {
-        return await load({ kind: "recording", file: source.paths[0], speed: 1 });
+    case "trace": {
+      const { paths, nodes = null } = source;
+      if (paths.length === 1 && await isRecording(paths[0])) {
+        if (nodes !== null || source.options.period) {
+          throw new StartupError(`${paths[0]} is a recording; omit --nodes and --period`);
+        }
+        return await load({ kind: "recording", file: paths[0], speed: 1 });
       }
-      return splitSkipped(await named("--trace", () => readTrace(source.paths, source.options)));
+      const options = { ...source.options, hasNodes: nodes !== null };
+      const trace = await named("--trace", () => readTrace(paths, options));
+      if (nodes === null) return splitSkipped(trace);
+      return splitSkipped(await withNodes({ ...trace, nodes: [], nodeChanges: [] }, nodes));
+    }
     case "manifests": {
       const files = await readManifestFiles(source.files);
       const read = await named("--manifests", () => readManifests(files));
@@ -142,10 +158,11 @@ export async function withNodes(trace: LoadedTrace, path: string | null): Promis
   const builder = new WorkloadBuilder();
   await readNodes(path, builder);
   const { nodes, skipped, assumptions } = builder.finish();
+  const hasResource = trace.pods.some(({ spec }) => gpuDemandIn(spec) !== spec.gpu);
   return {
     ...trace,
     ...(assumptions && { assumptions: [...trace.assumptions ?? [], ...assumptions] }),
-    nodes: [...trace.nodes, ...nodes],
+    nodes: [...trace.nodes, ...hasResource ? nodes.map(withGpuResource) : nodes],
     skipped: [...skipped, ...trace.skipped],
   };
 }

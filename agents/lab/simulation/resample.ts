@@ -5,6 +5,7 @@
  * hkust-adsl/kubernetes-scheduler-simulator runs them.
  */
 import { GPU_MILLI } from "../../../scheduler/mod.ts";
+import { type EstimateFactors, withEstimates } from "./estimates.ts";
 import { SeededRandom } from "./random.ts";
 import type { SimulatedPod, Workload } from "./workload.ts";
 
@@ -44,6 +45,7 @@ export function resample(workload: Workload, demandPercent: number, seed: number
     })),
     quotas: workload.quotas,
     isPreemptive: workload.isPreemptive,
+    costs: workload.costs,
     isSampled: true,
     isUntimed: true,
   };
@@ -73,14 +75,16 @@ export interface Sampling {
   readonly demandPercent: number | null;
   /** Average number of copies of each pod. */
   readonly scale: number;
+  /** Replaces the estimates of the trace; absent or null = they are used. */
+  readonly estimates?: EstimateFactors | null;
 }
 
 /** The workload of a seed, which is the same for all policies. */
 export function workloadOf(sampling: Sampling, seed: number): Workload {
-  const { trace, demandPercent } = sampling;
-  return demandPercent === null
-    ? scale(trace, sampling.scale, seed)
-    : resample(trace, demandPercent, seed);
+  const { trace, demandPercent, estimates } = sampling;
+  if (demandPercent !== null) return resample(trace, demandPercent, seed);
+  const workload = scale(trace, sampling.scale, seed);
+  return estimates ? withEstimates(workload, estimates, seed) : workload;
 }
 
 /** Multiplies the pods: each arrives `factor` times on average, at independent times. */

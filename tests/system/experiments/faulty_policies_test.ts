@@ -71,7 +71,7 @@ Deno.test("a score out of range fails an experiment, and is a warning in simulat
     assert.match(files["tables/ranking.csv"], /^a,,[12],[12],1,$/m);
     assert.doesNotMatch(files["figures/gpu_allocated_a.svg"], />big</);
     assert.equal(
-      files["figures/comparison.svg"].match(/<path class="ink" d="M[\d. ]+V/g)!.length,
+      files["figures/comparison.svg"].match(/<circle /g)!.length,
       4,
     );
   }));

@@ -16,6 +16,7 @@ import {
   relaxationRows,
   summaryOf,
 } from "../../../lab/explain/explanation.ts";
+import { publishedPolicy } from "../../../kube_scheduler/config/published.ts";
 import { findExplanation, runningConfig } from "../../../lab/explain/find_explanation.ts";
 import type { SchedulerConfig } from "../../../../scheduler/mod.ts";
 import { ApiReader } from "./api_reader.ts";
@@ -35,7 +36,9 @@ const HANDLERS: Handlers = {
   async explain(client, target) {
     const found = await findExplanation(client, target, await runningConfig(client));
     if (found.kind === "problem") throw new Error(found.message);
-    return explainedPod(found.explanation);
+    const name = await publishedPolicy(client);
+    const policy = name === undefined ? undefined : { name, isIncluded: false };
+    return explainedPod({ ...found.explanation, policy });
   },
 
   async nodes(client, { at }) {

@@ -8,13 +8,14 @@ import type { CronJob, Job, Pod } from "../../../api/types.ts";
 import type { Change } from "../../../client/informer.ts";
 import { ManualClock } from "../../../machine/manual_clock.ts";
 import { isFinished } from "../../../controller_manager/batch/job_pods.ts";
-import { gpuDemandOf } from "../../../kube_scheduler/gpu_shares.ts";
-import type { NodeRow, TypicalPod } from "../../../../scheduler/mod.ts";
+import { encodeSpec } from "../../../kube_scheduler/encode.ts";
+import { gpuDemandIn, type NodeRow, type TypicalPod } from "../../../../scheduler/mod.ts";
 import { type ClusterMeans, ClusterMeter } from "../cluster_meter.ts";
 import { GpuSampler } from "../gpu_samples.ts";
 import type { Policy } from "../policies/policies.ts";
 import type { RunResult } from "../run.ts";
 import { spreadOf } from "../statistics.ts";
+import { hasGpus } from "../whole_gpus.ts";
 import type { Workload } from "../workload.ts";
 import { type SimulatedCluster, startCluster } from "./cluster.ts";
 import { PodHistory } from "./pod_history.ts";
@@ -94,11 +95,9 @@ class ClusterRun {
     this.#cluster = cluster;
     this.#clock = clock;
     this.#input = input;
-    const { workload: { nodes, nodeChanges = [] }, objects, typicalPods } = input;
+    const { workload: { nodeChanges = [] }, objects, typicalPods } = input;
     const { scheduler } = cluster;
-    const everyNode = [...nodes, ...nodeChanges.map(({ node }) => node)];
-    const hasGpus = everyNode.some((node) => (node?.gpus?.count ?? 0) > 0);
-    this.#sampler = hasGpus ? new GpuSampler(scheduler, typicalPods) : null;
+    this.#sampler = hasGpus(input.workload) ? new GpuSampler(scheduler, typicalPods) : null;
     this.#meter = new ClusterMeter(scheduler, 0, this.#sampler);
     this.#measured = { means: this.#meter.means(), energyKwh: 0 };
     cluster.pods.addHandler((changes) => this.#observe(changes));
@@ -165,8 +164,8 @@ class ClusterRun {
         continue;
       }
       if (this.#history.observe(object as Pod, nowMillis)) this.#hasChanged = true;
-      if (type === "add") {
-        const gpu = gpuDemandOf(object as Pod);
+      if (type === "add" && this.#sampler !== null) {
+        const gpu = gpuDemandIn(encodeSpec(object as Pod));
         this.#arrived.push(gpu === undefined ? 0 : gpu.count * gpu.milli);
       }
     }

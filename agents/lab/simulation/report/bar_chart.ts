@@ -11,14 +11,16 @@ export interface BarChart extends Titles {
   }[];
   /** Legend of the diamonds. */
   readonly referenceName?: string;
+  /** True for points with intervals instead of bars; the axis then covers only their range. */
+  readonly isZoomed?: boolean;
 }
 
 export function barChart(chart: BarChart): string {
-  const { categories, series, referenceName } = chart;
+  const { categories, series, referenceName, isZoomed } = chart;
   const values = series.flatMap(({ bars }) =>
-    bars.flatMap((it) => it ? [it.high, it.reference ?? 0] : [])
+    bars.flatMap((it) => it ? [it.high, isZoomed ? it.low : 0, it.reference ?? it.high] : [])
   );
-  const ys = scaleOf([0, ...values], PLOT.bottom, PLOT.top);
+  const ys = scaleOf(values, PLOT.bottom, PLOT.top);
   const group = (PLOT.right - PLOT.left) / categories.length;
   const width = group / (series.length + 1);
   const round = (x: number) => Number(x.toFixed(1));
@@ -37,6 +39,12 @@ export function barChart(chart: BarChart): string {
         if (bar === null) return [];
         const { mean, low, high, reference } = bar;
         const x = round(PLOT.left + group * at + width * (index + 1));
+        if (isZoomed) {
+          const cap = (y: number) => `M${round(x - 5)} ${ys.at(y)}h10`;
+          return `<path d="M${x} ${ys.at(low)}V${ys.at(high)}${cap(low)}${cap(high)}" ` +
+            `stroke="${colourOf(index)}" stroke-width="2"/>` +
+            `<circle cx="${x}" cy="${ys.at(mean)}" r="4" fill="${colourOf(index)}"/>`;
+        }
         return `<path d="M${x} ${ys.at(0)}V${ys.at(mean)}" stroke="${colourOf(index)}" ` +
           `stroke-width="${round(0.9 * width)}"/>` +
           `<path class="ink" d="M${x} ${ys.at(Math.max(0, low))}V${ys.at(high)}"/>` +

@@ -42,7 +42,7 @@ export function legendOf(comparisons: readonly Comparison[]): string {
       : comparisons.every(({ problems }) => problems[0] !== "")
       ? [NO_BASELINE]
       : [
-        `Against ${policies[0]}: + better, - worse, = no significant difference ` +
+        `Against ${policies[0]}: better, worse, or n.s. for no significant difference ` +
         "(paired t-tests, Holm's correction, 5 %).",
       ],
     ...comparisons.some(({ problems }) => problems.some(Boolean))

@@ -1,8 +1,10 @@
 /** Results as CSV, with all digits. */
 import type { Comparison } from "../compare.ts";
 import { FIGURES, problemOf } from "../figures.ts";
+import { gpuMilliOf } from "../resample.ts";
 import type { RunResult } from "../run.ts";
 import type { Estimate } from "../statistics.ts";
+import type { Workload } from "../workload.ts";
 
 export type CsvLine = readonly (string | number)[];
 
@@ -24,6 +26,27 @@ export function runLine(run: RunResult): CsvLine {
   const problem = problemOf(run);
   const values = FIGURES.map(({ of }) => problem === "" ? of(run) ?? "" : "");
   return [policy, seed, pods, ...values, problem];
+}
+
+export const POD_COLUMNS = [
+  ...["policy", "seed", "pod", "gang", "tenant", "cpus", "gpus", "duration", "estimate", "arrival"],
+  ...["start", "end", "waiting", "stops", "node"],
+];
+
+/** One line per pod, with times in seconds since the first arrival; none without its times. */
+export function* podLines(run: RunResult, { pods }: Workload): Generator<CsvLine> {
+  if (run.jobs?.pods === undefined) return;
+  const { arrivalMillis, startMillis, endMillis, waitedMillis, stops } = run.jobs.pods;
+  const seconds = (millis?: number | null) => Number.isFinite(millis) ? millis! / 1000 : "";
+  for (const [at, pod] of pods.entries()) {
+    yield [
+      ...[run.policy, run.seed, pod.name, pod.gang ?? "", pod.tenant ?? ""],
+      ...[pod.spec.requests.cpuMilli / 1000, gpuMilliOf(pod) / 1000],
+      ...[pod.durationMillis, pod.estimateMillis ?? pod.durationMillis].map(seconds),
+      ...[arrivalMillis, startMillis, endMillis].map((it) => seconds(it[at] - pods[0].arrivalMillis)),
+      ...[seconds(waitedMillis[at]), stops[at], run.placements[at]],
+    ];
+  }
 }
 
 export const COMPARISON_COLUMNS = [

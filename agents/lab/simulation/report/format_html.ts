@@ -2,8 +2,8 @@
 import { compare, type Difference } from "../compare.ts";
 import { formatBound, formatEstimate, isTelling, SAME_WORKLOAD } from "../format_table.ts";
 import { formatMoves } from "../moved.ts";
-import { chartsOf } from "./charts.ts";
-import { escapeXml, lineChart } from "./line_chart.ts";
+import { drawCharts } from "./charts.ts";
+import { escapeXml } from "./line_chart.ts";
 import { definitionsAsHtml, provenanceAsHtml } from "./provenance_html.ts";
 import type { Results } from "./results.ts";
 
@@ -56,7 +56,7 @@ export function formatHtml(
   return formatPage("Scheduling policies compared", [
     `<div class="scroll"><table><tr><th></th>${heads.join("")}</tr>`,
     `${rows.join("\n")}</table></div>${failures.join("")}${legend}${notes.join("")}`,
-    ...chartsOf(runs).map(lineChart),
+    ...drawCharts(runs).values(),
     moves === null ? "" : `<h2>Pods that moved</h2><pre>${escapeXml(formatMoves(moves))}</pre>`,
     definitionsAsHtml(figures.map(({ figure }) => figure)),
     provenance === undefined ? "" : provenanceAsHtml(provenance),

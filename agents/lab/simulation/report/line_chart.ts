@@ -21,12 +21,14 @@ export interface Chart extends Titles {
   readonly lines: readonly Line[];
   /** True if the y axis includes 0. */
   readonly fromZero?: boolean;
+  /** True if the x axis is logarithmic; all x must be above 0. */
+  readonly isLogarithmic?: boolean;
 }
 
 const WIDTH = 720;
 const HEIGHT = 400;
-const LEFT = 56;
-const RIGHT = 150;
+const LEFT = 64;
+const RIGHT = 176;
 const TOP = 36;
 const BOTTOM = 44;
 
@@ -43,15 +45,27 @@ const STYLE = "text{font:12px system-ui,sans-serif;fill:#222}.grid{stroke:#ddd}"
 
 export function lineChart(chart: Chart): string {
   const points = chart.lines.flatMap((line) => line.points);
-  const xs = scaleOf(points.map(({ x }) => x), LEFT, PLOT.right);
+  const xs = (chart.isLogarithmic ? logarithmicScaleOf : scaleOf)(points.map(({ x }) => x), LEFT, PLOT.right);
   const heights = points.flatMap(({ y, low = y, high = y }) => [low, high]);
   const ys = scaleOf(chart.fromZero ? [0, ...heights] : heights, PLOT.bottom, TOP);
   return frame(chart, ys, [
-    ...xs.ticks.map((x) =>
-      `<text x="${xs.at(x)}" y="${PLOT.bottom + 18}" text-anchor="middle">${x}</text>`
-    ),
+    ...xTicks(xs),
     ...chart.lines.map((line, at) => drawLine(line, at, xs.at, ys.at)),
   ]);
+}
+
+export function xTicks({ ticks, at }: Scale): string[] {
+  return ticks.map((x) =>
+    `<text x="${at(x)}" y="${PLOT.bottom + 18}" text-anchor="middle">${formatTick(x)}</text>`
+  );
+}
+
+/** `250k` and `1.5M` fit between an axis and its title. */
+function formatTick(value: number): string {
+  const size = Math.abs(value);
+  const [unit, suffix] = size >= 1e9 ? [1e9, "G"] : size >= 1e6 ? [1e6, "M"] : [1000, "k"];
+  const short = `${Number((value / unit).toPrecision(12))}${suffix}`;
+  return size >= 10_000 && short.length < String(value).length ? short : String(value);
 }
 
 /** The SVG document with titles and the y axis around some content. */
@@ -67,7 +81,7 @@ export function frame(
     `<text x="${LEFT}" y="20" style="font-weight:bold">${escapeXml(title)}</text>`,
     ...ys.ticks.map((y) =>
       `<path class="grid" d="M${LEFT} ${ys.at(y)}H${PLOT.right}"/>` +
-      `<text x="${LEFT - 6}" y="${ys.at(y)}" dy="4" text-anchor="end">${y}</text>`
+      `<text x="${LEFT - 6}" y="${ys.at(y)}" dy="4" text-anchor="end">${formatTick(y)}</text>`
     ),
     `<text x="${middle}" y="${HEIGHT - 8}" text-anchor="middle">${escapeXml(xTitle)}</text>`,
     `<text transform="translate(14 ${HEIGHT / 2})rotate(-90)" text-anchor="middle">${
@@ -80,7 +94,7 @@ export function frame(
 
 type Place = (value: number) => number;
 
-interface Scale {
+export interface Scale {
   readonly ticks: readonly number[];
   readonly at: Place;
 }
@@ -122,6 +136,18 @@ export function scaleOf(values: readonly number[], from: number, to: number): Sc
   const at = (value: number) =>
     Number((from + (value - first) / (last - first) * (to - from)).toFixed(1));
   return { ticks, at };
+}
+
+/** Ticks at the powers of ten. */
+function logarithmicScaleOf(values: readonly number[], from: number, to: number): Scale {
+  const exponents = values.map((value) => Number(Math.log10(value).toFixed(9)));
+  const first = Math.floor(exponents.reduce((a, b) => Math.min(a, b), 0));
+  const last = Math.ceil(exponents.reduce((a, b) => Math.max(a, b), first + 1));
+  return {
+    ticks: Array.from({ length: last - first + 1 }, (_, at) => Number(`1e${first + at}`)),
+    at: (value) =>
+      Number((from + (Math.log10(value) - first) / (last - first) * (to - from)).toFixed(1)),
+  };
 }
 
 /** @returns 1, 2 or 5 times a power of ten */

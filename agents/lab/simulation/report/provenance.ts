@@ -5,6 +5,7 @@ import { fileProblem, readTextFile } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { BALSA_VERSION } from "../../../machine/version.ts";
 import { isRecording } from "../../sources/files.ts";
+import { formatFactors } from "../estimates.ts";
 import type { WorkloadSource } from "../load_workload.ts";
 import type { PolicySource } from "../policies/load_policy.ts";
 import { POLICIES } from "../policies/policies.ts";
@@ -130,16 +131,18 @@ export async function describePolicy(given: string, source: PolicySource): Promi
 }
 
 const LOCAL_IMPORT = /\b(?:from|import)\s*\(?\s*["'](\.\.?\/[^"']+)["']/g;
+const PYTHON_IMPORT = /^\s*(?:from|import)\s+(\w+)/gm;
 const TYPE_IMPORT = /^(?:import|export) type\b[^"']*["'][^"']*["']/gm;
 
 /** @returns a policy's file, and those that it imports by relative paths */
 export async function policyFiles(path: string): Promise<string[]> {
   const files = new Set([resolve(path)]);
   for (const file of files) {
-    if (!/\.(ts|js|mjs)$/i.test(file)) continue;
+    if (!/\.(ts|js|mjs|py)$/i.test(file)) continue;
+    const isPython = /\.py$/i.test(file);
     const code = (await readTextFile(file)).replace(TYPE_IMPORT, "");
-    for (const [, target] of code.matchAll(LOCAL_IMPORT)) {
-      const imported = resolve(dirname(file), target);
+    for (const [, target] of code.matchAll(isPython ? PYTHON_IMPORT : LOCAL_IMPORT)) {
+      const imported = resolve(dirname(file), isPython ? `${target}.py` : target);
       // A match in a comment need not exist.
       if (await Deno.stat(imported).then((it) => it.isFile, () => false)) files.add(imported);
     }
@@ -167,7 +170,7 @@ export async function inputsOf(
     case "trace": {
       if (await isRecording(source.paths[0])) return { format: "a recording", files: source.paths };
       const { format, files: tables } = await findTrace(source.paths);
-      const files = [...tables.values()].flat();
+      const files = [...[...tables.values()].flat(), ...source.nodes ? [source.nodes] : []];
       if (format !== schedulerPerf) return { format: `the format of ${format.title}`, files };
       const templates = (await filesBelow(dirname(files[0]))).filter((it) => /\.ya?ml$/.test(it));
       return { format: format.title, files: templates };
@@ -206,6 +209,9 @@ export async function describeWorkload(input: WorkloadInput): Promise<WorkloadFa
       ...demandPercent !== null && { demand: demandPercent },
       ...scale !== 1 && { scale },
       ...options && options.part < 1 && { part: Number((options.part * 100).toPrecision(12)) },
+      ...input.estimates && { estimates: formatFactors(input.estimates) },
+      ...Object.fromEntries(Object.entries(trace.costs ?? {})),
+      ...options?.period && { period: options.period.text },
       ...options?.machines && { machines: options.machines },
       ...options?.workload && { workload: options.workload },
       ...source.kind === "recording" && { speed: source.speed },

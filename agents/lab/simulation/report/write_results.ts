@@ -2,11 +2,14 @@
 import { join } from "node:path";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { compare } from "../compare.ts";
-import { chartsOf } from "./charts.ts";
+import { validRuns } from "../figures.ts";
+import { withoutDetails } from "../job_results.ts";
+import { type Sampling, workloadOf } from "../resample.ts";
+import type { RunResult } from "../run.ts";
+import { drawCharts } from "./charts.ts";
 import { comparisonTable } from "./comparison_table.ts";
-import { formatCsv } from "./format_csv.ts";
+import { formatCsv, POD_COLUMNS, podLines, toCsv } from "./format_csv.ts";
 import { formatHtml } from "./format_html.ts";
-import { lineChart } from "./line_chart.ts";
 import type { Results } from "./results.ts";
 import { tableAsLatex } from "./tables.ts";
 
@@ -32,14 +35,14 @@ export async function writeResults(files: ResultFiles, results: Results): Promis
     await writeFile("--html", files.html, formatHtml(results));
   }
   if (files.svg === null) return;
-  for (const chart of chartsOf(runs)) {
-    await writeFile("--svg", join(files.svg, `${chart.name}.svg`), lineChart(chart) + "\n");
+  for (const [name, svg] of drawCharts(runs)) {
+    await writeFile("--svg", join(files.svg, `${name}.svg`), `${svg}\n`);
   }
 }
 
 /** `agents/docs/laboratory.md` describes the format. */
 function formatJson({ runs, skippedRows, moves, provenance, assumptions = [] }: Results): string {
-  const withoutPlacements = runs.map(({ placements: _left, ...run }) => run);
+  const withoutPlacements = runs.map(({ placements: _left, ...run }) => withoutDetails(run));
   return JSON.stringify({
     schemaVersion: 1,
     provenance,
@@ -58,11 +61,29 @@ function formatJson({ runs, skippedRows, moves, provenance, assumptions = [] }: 
   }) + "\n";
 }
 
+/** Errors: rejects with StartupError. */
+export async function writePods(
+  path: string,
+  runs: readonly RunResult[],
+  sampling: Sampling,
+): Promise<void> {
+  await writeFile("--pods-csv", path, toCsv([POD_COLUMNS]));
+  for (const run of validRuns(runs)) {
+    const lines = [...podLines(run, workloadOf(sampling, run.seed))];
+    await writeFile("--pods-csv", path, toCsv(lines), { append: true });
+  }
+}
+
 /** Creates its directory, too. Errors: rejects with StartupError. */
-export async function writeFile(flag: string, path: string, text: string): Promise<void> {
+export async function writeFile(
+  flag: string,
+  path: string,
+  text: string,
+  options?: Deno.WriteFileOptions,
+): Promise<void> {
   try {
     await Deno.mkdir(join(path, ".."), { recursive: true });
-    await Deno.writeTextFile(path, text);
+    await Deno.writeTextFile(path, text, options);
   } catch (error) {
     throw new StartupError(`${flag} ${path} can't be written: ${(error as Error).message}`);
   }

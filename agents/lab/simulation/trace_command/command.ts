@@ -41,8 +41,8 @@ export async function synthesiseCommand(
 async function load(source: WorkloadSource): Promise<Workload> {
   const { workload, skipped } = await loadWorkload(source);
   printOmissions(workload, skipped);
-  if (workload.pods.some(({ gang, tenant, isSpot }) => gang || tenant || isSpot)) {
-    console.error("note: the new file has priorities, but no gangs, tenants and spot pods");
+  if (workload.pods.some((it) => it.gang || it.tenant || it.isSpot || it.estimateMillis)) {
+    console.error("note: the new file has priorities, but no gangs, tenants, estimates and spot pods");
   }
   return workload;
 }

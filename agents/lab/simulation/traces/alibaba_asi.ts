@@ -2,6 +2,7 @@
  * Alibaba's hourly observations of GPU servers and their pods, published with ASI (OSDI 2026).
  * Source: cluster-trace-gpu-v2026/docs/schema.md of alibaba/clusterdata.
  */
+import { StartupError } from "../../../machine/startup_error.ts";
 import { type Row, type TableLayout, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import {
@@ -26,23 +27,25 @@ const PODS: TableLayout = {
   columns: [
     ...POD_COLUMNS,
     ...["workload_id", "state_public", "job_type_public", "gpu_spec_public", "day", "hour"],
+    "used_gpu_hours",
   ],
   required: POD_COLUMNS,
   hasHeader: true,
 };
 
 const HOUR_MILLIS = 3_600_000;
-/** States in which a pod holds no resources. */
-const IDLE = /^(pending|succeeded|failed)$/i;
+/** States in which a pod holds no resources. The GPUs of a Standby pod are lent to others. */
+const IDLE = /^(pending|standby|succeeded|failed)$/i;
 
 export const alibabaAsi: TraceFormat = {
   title: "Alibaba's GPU trace of 2026 (ASI)",
   tables: [SERVERS, PODS],
   assumptions: [
-    "the ASI trace observes pods hourly: each runs from the start of its first hour to the end of " +
-    "its last, on the GPU model that it had, and requests no memory; all servers form one cluster " +
-    "and exist from the start; LP pods are spot pods; training pods of one workload that first " +
-    "appear in the same hour are taken as a gang",
+    "the ASI trace observes pods hourly: each runs for the part of its first and last hour in which " +
+    "it used its GPUs, on the GPU model that it had, and requests no memory; a Standby pod holds " +
+    "nothing, and arrives again when it resumes; all servers form one cluster and exist from the " +
+    "start; LP pods are spot pods; training pods of one workload that first appear in the same " +
+    "hour are taken as a gang",
   ],
   async read(input) {
     const servers = new Set<string>();
@@ -58,60 +61,96 @@ export const alibabaAsi: TraceFormat = {
       ));
       servers.add(name);
     });
-    const seen = await observePods(input);
-    const gangOf = ({ job, first }: Seen) => job === "" ? "" : `${job} ${first}`;
-    const gangs = Map.groupBy(seen, gangOf);
-    for (const it of seen) {
-      const gang = gangOf(it);
-      input.builder.addPod({
-        ...it.pod,
-        gang: gangs.get(gang)!.length > 1 ? gang : "",
-        arrivalMillis: it.first * HOUR_MILLIS,
-        durationMillis: (it.last + 1 - it.first) * HOUR_MILLIS,
-      });
-    }
+    addPods(await observePods(input), input);
   },
 };
 
-interface Seen {
-  readonly pod: Omit<TracedPod, "arrivalMillis" | "durationMillis">;
+/** Consecutive hours of one pod. */
+interface Span {
+  pod: Omit<TracedPod, "arrivalMillis" | "durationMillis">;
   /** Workload and priority of a training pod; "" for others. */
   readonly job: string;
   /** Hours since the start of the trace. */
   first: number;
   last: number;
+  /** The parts of these two hours in which it ran. */
+  firstPart: number;
+  lastPart: number;
 }
 
-async function observePods(input: TraceInput): Promise<Seen[]> {
-  const pods = new Map<string, Seen>();
-  await eachRow(input, PODS, (row, path) => {
+async function observePods(input: TraceInput): Promise<Span[]> {
+  const { files, builder, workload } = input;
+  if (workload !== null && workload !== "all") {
+    throw new StartupError(`--workload ${workload}: the only one is "all", with pods without GPUs`);
+  }
+  if (workload === null) builder.notes.add("pods without GPUs are left out; see --workload all");
+  const spans: Span[] = [];
+  const latest = new Map<string, Span>();
+  const byTime = new Intl.Collator("en", { numeric: true }).compare;
+  const sorted = new Map([[PODS.name, files.get(PODS.name)?.toSorted(byTime) ?? []]]);
+  await eachRow({ ...input, files: sorted }, PODS, (row, path) => {
     if (IDLE.test(row.text("state_public"))) return;
     const hour = 24 * partition(row, path, "day") + partition(row, path, "hour");
     const name = row.name("pod_id");
-    const known = pods.get(name);
-    if (known !== undefined) {
-      known.first = Math.min(known.first, hour);
-      known.last = Math.max(known.last, hour);
+    const gpus = row.optionalNumber("gpu_request") ?? 0;
+    const part = gpus === 0 ? 1 : Math.min(1, (row.optionalNumber("used_gpu_hours") ?? gpus) / gpus);
+    const known = latest.get(name);
+    if (known !== undefined && hour <= known.last + 1) {
+      if (hour < known.first) [known.first, known.firstPart] = [hour, part];
+      if (hour > known.last) [known.last, known.lastPart] = [hour, part];
+      // In some hours of the trace, all requests are 0.
+      if (known.pod.gpu === undefined && gpus > 0) known.pod = { ...known.pod, ...requestsOf(row) };
       return;
     }
+    if (gpus === 0 && workload === null) return;
     const isSpot = row.text("priority_class").toUpperCase() === "LP";
-    const workload = row.text("workload_id");
-    const isTraining = workload !== "" && row.text("job_type_public").toLowerCase() === "training";
-    const pod = {
-      name,
-      cpuMilli: Math.round((row.optionalNumber("cpu_request_cores") ?? 0) * 1000),
-      memoryBytes: 0,
-      gpu: gpuDemandOf(row.optionalNumber("gpu_request") ?? 0, row.text("gpu_spec_public")),
-      isSpot,
-    };
-    pods.set(name, {
-      pod,
-      job: isTraining ? `${workload} ${isSpot}` : "",
-      first: hour,
-      last: hour,
-    });
+    const owner = row.text("workload_id");
+    const isTraining = owner !== "" && row.text("job_type_public").toLowerCase() === "training";
+    const job = isTraining ? `${owner} ${isSpot}` : "";
+    const sampledAs = job || name;
+    if (!builder.keepsName(sampledAs)) return;
+    const pod = { name: known ? `${name}@${hour}` : name, ...requestsOf(row), isSpot, sampledAs };
+    const span = { pod, job, first: hour, last: hour, firstPart: part, lastPart: part };
+    latest.set(name, span);
+    spans.push(span);
   });
-  return [...pods.values()];
+  return spans;
+}
+
+function requestsOf(row: Row): Pick<TracedPod, "cpuMilli" | "memoryBytes" | "gpu"> {
+  return {
+    cpuMilli: Math.round((row.optionalNumber("cpu_request_cores") ?? 0) * 1000),
+    memoryBytes: 0,
+    gpu: gpuDemandOf(row.optionalNumber("gpu_request") ?? 0, row.text("gpu_spec_public")),
+  };
+}
+
+/**
+ * A pod of several hours runs at the end of its first hour and at the start of its last. The start
+ * of a pod within one hour is unknown: equal ones follow each other, which adds the least overlap.
+ */
+function addPods(spans: readonly Span[], { builder }: TraceInput): void {
+  const millisOf = (part: number) => Math.round(part * HOUR_MILLIS);
+  const nextMillis = new Map<string, number>();
+  const offsetOf = ({ first, last, firstPart, pod }: Span) => {
+    const latestMillis = HOUR_MILLIS - millisOf(firstPart);
+    if (first < last) return latestMillis;
+    const key = `${first} ${JSON.stringify(pod.gpu)}`;
+    const offset = Math.min(nextMillis.get(key) ?? 0, latestMillis);
+    nextMillis.set(key, (offset + millisOf(firstPart)) % HOUR_MILLIS);
+    return offset;
+  };
+  for (const [key, job] of Map.groupBy(spans, (it, at) => it.job ? `${it.job} ${it.first}` : at)) {
+    const arrivalMillis = job[0].first * HOUR_MILLIS + offsetOf(job[0]);
+    for (const { pod, first, last, firstPart, lastPart } of job) {
+      builder.addPod({
+        ...pod,
+        gang: job.length > 1 ? String(key) : "",
+        arrivalMillis,
+        durationMillis: millisOf(first < last ? firstPart + last - first - 1 + lastPart : firstPart),
+      });
+    }
+  }
 }
 
 const PARTITIONS = { day: /\bday=(\d+)\//, hour: /\bhour=(\d+)\// };

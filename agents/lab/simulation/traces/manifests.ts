@@ -7,6 +7,7 @@ import { checkAs } from "../../../api/schema/strict.ts";
 import type { Deployment, Node, Pod } from "../../../api/types.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import { encodeNode, encodeSpec } from "../../../kube_scheduler/encode.ts";
+import { estimateMillisOf } from "../../../kube_scheduler/policy/job_attributes.ts";
 import type { NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
 import type { NodeChange, SimulatedPod, SkippedRow, Workload } from "../workload.ts";
 import { readTimes } from "./times.ts";
@@ -180,6 +181,7 @@ function addPods(
   if ("reason" in times) return skip(times.reason);
   const { arrivalMillis, durationMillis } = times;
   const spec = specs.share(encodeSpec({ ...pod, metadata: { ...pod.metadata, namespace } }));
+  const estimateMillis = estimateMillisOf(pod);
   // A pod that never ends leaves no place for the next.
   const isWaitedFor = durationMillis !== null && atOnce >= 1;
   for (let at = 0; at < count; at++) {
@@ -189,6 +191,8 @@ function addPods(
       spec,
       arrivalMillis: arrivalMillis ?? 0,
       durationMillis,
+      ...(estimateMillis !== (durationMillis ?? Infinity) && { estimateMillis }),
+      tenant: namespace,
     });
   }
 }

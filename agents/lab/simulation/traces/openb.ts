@@ -32,7 +32,9 @@ export const OPENB_PODS: TableLayout = {
     "deletion_time",
     "scheduled_time",
     // Users can add these.
+    "estimate",
     "gang",
+    "min_pods",
     "priority",
     "spot",
     "tenant",
@@ -109,6 +111,7 @@ function podOf(row: Row): TracedPod {
   const arrivalSeconds = row.optionalNumber("creation_time");
   const endSeconds = row.optionalNumber("deletion_time");
   const startSeconds = row.optionalNumber("scheduled_time") ?? arrivalSeconds;
+  const estimateSeconds = row.optionalNumber("estimate");
   return {
     name: row.name("name"),
     cpuMilli: row.whole("cpu_milli"),
@@ -116,6 +119,8 @@ function podOf(row: Row): TracedPod {
     scalars: migAmounts(row),
     ...(count > 0 && milli > 0 && { gpu: { count, milli, models } }),
     gang: row.text("gang"),
+    minPods: row.optionalWhole("min_pods") ?? undefined,
+    estimateMillis: estimateSeconds === null ? undefined : Math.round(estimateSeconds * 1000),
     tenant: row.text("tenant"),
     priority: row.optionalWhole("priority") ?? undefined,
     isSpot: isSpot(row.text("spot")),

@@ -2,14 +2,18 @@
 import { basename, join } from "node:path";
 import { fileProblem } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
+import { acme } from "./acme.ts";
 import { alibaba2018 } from "./alibaba_2018.ts";
 import { alibabaAsi } from "./alibaba_asi.ts";
 import { alibabaGfs } from "./alibaba_gfs.ts";
 import { azurePacking2020 } from "./azure_packing_2020.ts";
 import { google2019 } from "./google_2019.ts";
+import { helios } from "./helios.ts";
 import { openb } from "./openb.ts";
 import { philly } from "./philly.ts";
+import { sacct } from "./sacct.ts";
 import { schedulerPerf } from "./scheduler_perf.ts";
+import { swf } from "./swf.ts";
 import { namesTable, type TableLayout } from "./table.ts";
 import type { TraceFormat } from "./trace_format.ts";
 import { begins, readContent, readLines, SQLITE } from "./trace_lines.ts";
@@ -23,6 +27,10 @@ export const FORMATS: readonly TraceFormat[] = [
   azurePacking2020,
   google2019,
   philly,
+  helios,
+  acme,
+  swf,
+  sacct,
   schedulerPerf,
 ];
 
@@ -34,6 +42,8 @@ export interface TraceOptions extends ReadOptions {
    * only one.
    */
   readonly workload: string | null;
+  /** See `TraceInput`. */
+  readonly hasNodes?: boolean;
 }
 
 interface FoundTable {
@@ -47,11 +57,11 @@ interface FoundTable {
  */
 export async function readTrace(
   paths: readonly string[],
-  { machines, workload, ...options }: TraceOptions,
+  { machines, workload, hasNodes, ...options }: TraceOptions,
 ): Promise<LoadedTrace> {
   const { format, files } = await findTrace(paths);
   const builder = new WorkloadBuilder(options);
-  await format.read({ files, builder, machines, workload });
+  await format.read({ files, builder, machines, workload, hasNodes });
   const assumptions = [...format.assumptions ?? [], ...builder.notes];
   return { ...builder.finish(), ...(assumptions.length > 0 && { assumptions }) };
 }
@@ -143,7 +153,7 @@ async function findTable(file: string): Promise<FoundTable | null> {
     if (begins(chunk, SQLITE)) return all.find(({ format }) => format === azurePacking2020)!;
     break;
   }
-  if (!/\.(csv|tsv|txt|json|jsonl)(\.|$)/.test(name)) return null;
+  if (!/\.(csv|tsv|psv|txt|out|json|jsonl)(\.|$)/.test(name)) return null;
   for await (const lines of readLines(file)) {
     return all.find(({ table }) => table.hasHeader && namesTable(lines, table)) ?? null;
   }

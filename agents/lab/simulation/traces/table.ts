@@ -16,6 +16,8 @@ export interface TableLayout {
   readonly required: readonly string[];
   /** True if the publisher's file starts with the names of its columns. */
   readonly hasHeader: boolean;
+  /** How to get a file with these columns; it is part of the error for other files. */
+  readonly advice?: string;
 }
 
 /** Reason why a row is skipped. */
@@ -35,6 +37,10 @@ export class Row {
     this.#columns = columns;
     this.#fields = fields;
     this.#hasDecimalCommas = hasDecimalCommas;
+  }
+
+  has(column: string): boolean {
+    return this.#columns.has(column);
   }
 
   /** "" = missing. */
@@ -228,7 +234,7 @@ function findHeader(lines: readonly string[], { required }: TableLayout): Dialec
 }
 
 function findDialect(file: string, layout: TableLayout, lines: readonly string[]): Dialect {
-  const { columns, required, hasHeader } = layout;
+  const { columns, required, hasHeader, advice } = layout;
   const header = findHeader(lines, layout);
   if (header !== null) return header;
   const start = lines.findIndex((line) => line.trim() !== "");
@@ -237,7 +243,8 @@ function findDialect(file: string, layout: TableLayout, lines: readonly string[]
       missing(required, b).length < missing(required, a).length ? b : a
     );
     throw new SyntaxError(
-      `${file}: line ${start + 1} contains no column ${missing(required, best).join(", ")}`,
+      `${file}: line ${start + 1} contains no column ${missing(required, best).join(", ")}` +
+        (advice === undefined ? "" : `; ${advice}`),
     );
   }
   const width = (separator: string) => lines[start].split(separator).length;

@@ -23,6 +23,8 @@ export interface TraceInput {
   readonly machines: number | null;
   /** Workload to use from a file with several; null = the file has only one. */
   readonly workload: string | null;
+  /** True if the user's nodes replace those of the trace. */
+  readonly hasNodes?: boolean;
 }
 
 export async function eachRow(

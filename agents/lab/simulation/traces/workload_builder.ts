@@ -12,6 +12,7 @@ import {
 import { StartupError } from "../../../machine/startup_error.ts";
 import { SeededRandom } from "../random.ts";
 import type { NodeChange, SimulatedPod, SkippedRow, Workload } from "../workload.ts";
+import { formatPeriod, type Period } from "./period.ts";
 import { Unreadable } from "./table.ts";
 
 export const MEBIBYTE = 2 ** 20;
@@ -33,11 +34,14 @@ export interface Amounts {
   readonly scalars?: readonly ScalarAmount[];
 }
 
-export interface TracedPod extends Amounts, Pick<SimulatedPod, "gang" | "tenant" | "isSpot"> {
+export interface TracedPod
+  extends Amounts, Pick<SimulatedPod, "gang" | "minPods" | "tenant" | "isSpot" | "estimateMillis"> {
   readonly name: string;
   readonly gpu?: GpuDemand;
   readonly priority?: number;
   readonly labels?: Labels;
+  /** Pods with the same value are sampled together; default: those of a gang. */
+  readonly sampledAs?: string;
   /** Number of pods; default 1. */
   readonly count?: number;
   /** Relative to any start time that the trace uses. */
@@ -50,6 +54,8 @@ export interface ReadOptions {
   /** Fraction of the nodes and pods to keep, 0..1. */
   readonly part: number;
   readonly seed: number;
+  /** Pods that arrive at other times are left out; absent or null = none are. */
+  readonly period?: Period | null;
 }
 
 export type LoadedTrace = Workload & { readonly skipped: readonly SkippedRow[] };
@@ -63,6 +69,8 @@ export class WorkloadBuilder {
   /** The first pod of each gang. */
   readonly #gangs = new Map<string, TracedPod>();
   #isPreemptive = false;
+  /** The first and the last arrival outside of the period. */
+  readonly #omitted = { fromMillis: Infinity, toMillis: -Infinity };
   readonly #options: ReadOptions;
   readonly #random: SeededRandom;
 
@@ -76,18 +84,40 @@ export class WorkloadBuilder {
   /** Input that is ignored, in addition to the format's assumptions. */
   readonly notes = new Set<string>();
 
+  /** True if only a part of the nodes and pods is kept. */
+  get isPartial(): boolean {
+    return this.#options.part < 1;
+  }
+
+  /** True if a pod with this arrival is kept. */
+  isInPeriod(arrivalMillis: number): boolean {
+    const { period } = this.#options;
+    if (!period || arrivalMillis >= period.fromMillis && arrivalMillis < period.toMillis) {
+      return true;
+    }
+    this.#omitted.fromMillis = Math.min(this.#omitted.fromMillis, arrivalMillis);
+    this.#omitted.toMillis = Math.max(this.#omitted.toMillis, arrivalMillis);
+    return false;
+  }
+
+  /** @returns a name that no gang has yet; a job that was requeued is in a log several times */
+  newGang(name: string): string {
+    return this.#gangs.has(name) ? `${name}#${this.#gangs.size}` : name;
+  }
+
   /** Adds a node that exists from the start. */
   addNode(node: NodeRow): void {
-    if (this.#keepsName(node.name)) this.#nodes.push(node);
+    if (this.keepsName(node.name)) this.#nodes.push(node);
   }
 
   changeNode(change: NodeChange): void {
-    if (this.#keepsName(change.name)) this.#nodeChanges.push(change);
+    if (this.keepsName(change.name)) this.#nodeChanges.push(change);
   }
 
   /** Errors: throws Unreadable if the pod differs from its gang. */
   addPod(pod: TracedPod): void {
     const { name, count = 1, arrivalMillis, durationMillis, gang, tenant, isSpot } = pod;
+    const { estimateMillis, minPods } = pod;
     if (gang) this.#joinGang(gang, pod);
     if (isSpot) this.preempt();
     this.addPods({
@@ -96,10 +126,12 @@ export class WorkloadBuilder {
       spec: this.#specOf(pod),
       arrivalMillis,
       durationMillis,
+      ...(estimateMillis !== undefined && { estimateMillis }),
       ...(gang && { gang }),
+      ...(gang && minPods && { minPods }),
       ...(tenant && { tenant }),
       ...(isSpot && { isSpot }),
-    });
+    }, pod.sampledAs);
   }
 
   /** Sets `isPreemptive` of the workload. */
@@ -110,14 +142,21 @@ export class WorkloadBuilder {
   #joinGang(gang: string, pod: TracedPod): void {
     const first = this.#gangs.get(gang);
     if (first === undefined) return void this.#gangs.set(gang, pod);
+    if (first.minPods !== pod.minPods) {
+      throw new Unreadable(`min_pods differs from ${first.name} of gang ${gang}`);
+    }
     const isAlike = first.tenant === pod.tenant && first.isSpot === pod.isSpot;
     if (isAlike && this.#specOf(first).priority === this.#specOf(pod).priority) return;
     throw new Unreadable(`tenant, priority or spot differs from ${first.name} of gang ${gang}`);
   }
 
-  addPods({ name, count, ...pod }: SimulatedPod & { readonly count: number }): void {
+  addPods(
+    { name, count, ...pod }: SimulatedPod & { readonly count: number },
+    sampledAs = pod.gang,
+  ): void {
+    if (!this.isInPeriod(pod.arrivalMillis)) return;
     for (let at = 0; at < count; at++) {
-      if (!(pod.gang ? this.#keepsName(pod.gang) : this.#keeps(this.#random))) continue;
+      if (!(sampledAs ? this.keepsName(sampledAs) : this.#keeps(this.#random))) continue;
       if (this.#pods.length === MAX_PODS) {
         throw new StartupError(
           `the trace has more than ${MAX_PODS} pods; use a part of them, e.g. --sample 1`,
@@ -127,8 +166,14 @@ export class WorkloadBuilder {
     }
   }
 
-  /** Returns nodes and pods sorted by time. */
+  /** Returns nodes and pods sorted by time. Errors: throws StartupError if the period is empty. */
   finish(): LoadedTrace {
+    const { period } = this.#options;
+    if (period && this.#pods.length === 0 && this.#omitted.toMillis > -Infinity) {
+      throw new StartupError(
+        `no pod arrives in the period ${period.text}; the trace has ${formatPeriod(this.#omitted)}`,
+      );
+    }
     const byTime = <T>(items: T[], timeOf: (item: T) => number) =>
       items.sort((a, b) => timeOf(a) - timeOf(b));
     return {
@@ -149,7 +194,7 @@ export class WorkloadBuilder {
   }
 
   /** Depends only on the name, so that a node is kept with all its changes, a gang with all its pods. */
-  #keepsName(name: string): boolean {
+  keepsName(name: string): boolean {
     let seed = this.#options.seed;
     for (let at = 0; at < name.length; at++) seed = Math.imul(31, seed) + name.charCodeAt(at);
     return this.#keeps(new SeededRandom(seed));

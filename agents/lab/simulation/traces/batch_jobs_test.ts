@@ -1,0 +1,269 @@
+/** Tests of the readers of batch jobs: SWF, sacct, Helios and Acme. All rows are invented. */
+import assert from "node:assert/strict";
+import { gzipSync } from "node:zlib";
+import fc from "fast-check";
+import { readTraceFiles, WHOLE_TRACE } from "../../../../tests/support/trace_files.ts";
+import { parseDateAndTime } from "./batch_jobs.ts";
+import { parsePeriod, type Period } from "./period.ts";
+import type { LoadedTrace } from "./workload_builder.ts";
+
+const RUNS = { numRuns: 30 };
+const SEPTEMBER = Date.UTC(2020, 8, 1);
+
+/** Name, tenant, gang, CPUs, GPUs, arrival, duration and estimate, with times in seconds. */
+function rowsOf({ pods }: LoadedTrace, startMillis = 0): string[] {
+  return pods.map(({ name, tenant, gang, spec, arrivalMillis, durationMillis, estimateMillis }) =>
+    [
+      ...[name, tenant ?? "-", gang ?? "-", spec.requests.cpuMilli / 1000, spec.gpu?.count ?? 0],
+      ...[arrivalMillis - startMillis, durationMillis, estimateMillis]
+        .map((millis) => typeof millis === "number" ? millis / 1000 : "-"),
+    ].join(" ")
+  );
+}
+
+const reasonsOf = ({ skipped }: LoadedTrace) => skipped.map((it) => `${it.line}: ${it.reason}`);
+
+function period(text: string): Period {
+  const parsed = parsePeriod(text);
+  assert("value" in parsed);
+  return parsed.value;
+}
+
+const SWF = `; Computer: invented
+; MaxNodes: 4
+; MaxProcs: 16
+; UnixStartTime: ${SEPTEMBER / 1000}
+1 0 5 100 8 -1 -1 6 200 -1 1 3 1 -1 -1 -1 -1 -1
+2 10 0 50 4 -1 -1 -1 -1 -1 0 -1 1 -1 -1 -1 -1 -1
+3 20 -1 -1 -1 -1 -1 4 60 -1 5 3 1 -1 -1 -1 -1 -1
+4 86400 0 90 1 -1 -1 1 60 -1 1 4 1 -1 -1 -1 -1 -1
+4 86400 0 40 1 -1 -1 1 60 -1 2 4 1 -1 -1 -1 -1 -1
+5 86410 0 90
+`;
+
+Deno.test("SWF: one node of processors, requested sizes and times, users as tenants", async () => {
+  const trace = await readTraceFiles({ "LOG-1996-2.1-cln.swf.gz": gzipSync(SWF) });
+  assert.deepEqual(trace.nodes.map((it) => [it.allocatable.cpuMilli, it.allowedPods]), [[16e3, 16]]);
+  assert.deepEqual(rowsOf(trace, SEPTEMBER), [
+    "1 user-3 - 6 0 0 100 200",
+    "2 - - 4 0 10 50 -",
+    "4 user-4 - 1 0 86400 90 60",
+  ]);
+  assert.deepEqual(reasonsOf(trace), [
+    "7: the run time of job 3 is unknown",
+    "10: it has 4 of 18 fields",
+  ]);
+  assert.match(trace.assumptions!.at(-1)!, /ran longer than they requested \(1\)/);
+});
+
+Deno.test("SWF: a log without its size needs --machines, and can't be sampled", async () => {
+  const files = { "a.swf": SWF.replace(/; Max.*\n/g, "") };
+  await assert.rejects(readTraceFiles(files), /set --machines .*the largest job has 6/);
+  const { nodes } = await readTraceFiles(files, { ...WHOLE_TRACE, machines: 7 });
+  assert.equal(nodes[0].allocatable.cpuMilli, 7000);
+  await assert.rejects(readTraceFiles(files, { ...WHOLE_TRACE, part: 0.5 }), /--sample can't/);
+});
+
+Deno.test("a period has whole days, and an empty one names the days of the trace", async () => {
+  const read = (text: string) =>
+    readTraceFiles({ "a.swf": SWF }, { ...WHOLE_TRACE, period: period(text) });
+  assert.deepEqual((await read("2020-08-01..2020-09-01")).pods.map((it) => it.name), ["1", "2"]);
+  assert.deepEqual((await read("2020-09-02..2020-09-02")).pods.map((it) => it.name), ["4"]);
+  await assert.rejects(read("2021-01-01..2021-01-02"), /the trace has 2020-09-01\.\.2020-09-02$/);
+  for (const text of ["2020-09-02..2020-09-01", "2020-02-30..2020-03-05", "2020-09-01", ""]) {
+    assert("problem" in parsePeriod(text), text);
+  }
+});
+
+const SACCT = `JobID|User|Partition|Submit|Start|End|Elapsed|Timelimit|AllocTRES
+7|ann|gpu|2020-09-01T00:00:00|2020-09-01T00:01:00|2020-09-02T01:01:00|1-01:00:00|2-00:00:00|billing=64,cpu=64,gres/gpu:a100=8,gres/gpu=8,mem=500G,node=2
+7.batch|||2020-09-01T00:01:00|2020-09-01T00:01:00|2020-09-02T01:01:00|1-01:00:00||cpu=32,mem=250G,node=1
+8_3|bob|gpu|2020-09-01T00:00:10|2020-09-01T00:02:00|2020-09-01T00:02:30|00:00:30|UNLIMITED|cpu=2,gres/gpu:t4=1,mem=4000M,node=1
+9|bob|cpu|2020-09-01T00:00:20|2020-09-03T00:00:00|2020-09-03T00:00:05|00:05|Partition_Limit|cpu=48,mem=1G,node=1
+10|bob|cpu|2020-09-01T00:00:30|Unknown|Unknown|00:00:00|30:00|
+11|bob|cpu|2020-09-01T00:00:40|2020-09-01T00:00:50|2020-09-01T00:00:50|00:00:00|30:00|
+12|bob|cpu|2020-09-01T00:00:50|2020-09-01T00:00:50|Unknown|00:10:00|30:00|cpu=1,node=1
+`;
+
+Deno.test("sacct: gangs, limits as estimates, and the nodes that the jobs needed", async () => {
+  const trace = await readTraceFiles({ "jobs.txt": SACCT });
+  assert.deepEqual(rowsOf(trace, SEPTEMBER), [
+    "7-0 ann 7 32 4 0 90000 172800",
+    "7-1 ann 7 32 4 0 90000 172800",
+    "8_3 bob - 2 1 10 30 Infinity",
+    "9 bob - 48 0 20 5 -",
+  ]);
+  assert.deepEqual(reasonsOf(trace), [
+    "6: start is not set: job 10 never ran",
+    "7: job 11 never ran",
+    "8: end is not set: job 12 had not ended",
+  ]);
+  // Jobs 7 and 8_3 had 9 GPUs at the same time, which is more than two nodes with 4.
+  const shapes = trace.nodes.map(({ allocatable: it, gpus }) => [it.cpuMilli, it.memoryBytes, gpus]);
+  assert.deepEqual(shapes, Array(3).fill([48_000, 250 * 2 ** 30, { count: 4, model: "" }]));
+});
+
+Deno.test("sacct: --workload selects a partition, and other columns get the command", async () => {
+  const read = (workload: string) => readTraceFiles({ sacct: SACCT }, { ...WHOLE_TRACE, workload });
+  assert.deepEqual((await read("cpu")).pods.map(({ name }) => name), ["9"]);
+  await assert.rejects(read("big"), /not one of the partitions: cpu, gpu$/);
+  for (const head of ["JobID|JobName|State", "JobID|Submit|Start|End", "JobID   Submit   Start"]) {
+    await assert.rejects(
+      readTraceFiles({ "sacct.txt": `${head}\n1|a|b|c\n` }),
+      /no column .*; write the file with: sacct --allusers/,
+    );
+  }
+});
+
+const HELIOS_HEAD =
+  "job_id,user,vc,gpu_num,cpu_num,node_num,state,submit_time,start_time,end_time,duration,queue";
+const HELIOS = {
+  "cluster_log.csv": `${HELIOS_HEAD}
+1,uA,vcXy,20,80,3,COMPLETED,2020-09-01 00:00:05,2020-09-01 00:00:15,2020-09-01 00:01:15,60,10
+2,uB,vcZ,0,4,1,FAILED,2020-09-01 00:00:06,2020-09-01 00:00:06,2020-09-01 00:00:07,1,0
+3,uB,vcZ,2,4,1,CANCELLED,2020-09-02 00:00:00,2020-09-02 00:00:00,2020-09-02 00:00:09,9,0
+`,
+  "cluster_gpu_number.csv":
+    "date,vcXy,vcZ,total\n2020-08-31,64,64,128\n2020-09-01,24,8,32\n2020-09-02,24,16,40\n",
+};
+
+Deno.test("Helios: GPU jobs on the largest cluster of their days, or on one virtual cluster", async () => {
+  const all = await readTraceFiles(HELIOS);
+  assert.deepEqual(rowsOf(all, SEPTEMBER), [
+    "1-0 vcXy 1 8 8 5 60 -",
+    "1-1 vcXy 1 8 8 5 60 -",
+    "1-2 vcXy 1 4 4 5 60 -",
+    "3 vcZ - 2 2 86400 9 -",
+  ]);
+  assert.equal(all.nodes.length, 5);
+  const one = await readTraceFiles(HELIOS, { ...WHOLE_TRACE, workload: "vcZ" });
+  assert.deepEqual([one.nodes.length, rowsOf(one, SEPTEMBER)], [2, ["3 uB - 2 2 86400 9 -"]]);
+  await assert.rejects(
+    readTraceFiles(HELIOS, { ...WHOLE_TRACE, workload: "vcz" }),
+    /not one of the virtual clusters vcXy, vcZ$/,
+  );
+  await assert.rejects(
+    readTraceFiles({ "venus.csv": HELIOS["cluster_log.csv"] }),
+    /add cluster_gpu_number.csv, or set --machines/,
+  );
+});
+
+Deno.test("Acme: durations exclude the queue, and a renamed file is recognised", async () => {
+  const kalos = "job_id,user,node_num,gpu_num,cpu_num,mem_per_pod_GB,type,state,submit_time," +
+    `start_time,end_time,duration
+a,u1,2,16,240,1000,Pretrain,FAILED,2020-09-01 08:00:00+08:00,2020-09-01 00:00:10+00:00,2020-09-01 00:00:18+00:00,18
+b,u1,1,8,120,1000,Other,CANCELLED,2020-09-01 00:00:01+00:00,,2020-09-01 00:00:18+00:00,17
+`;
+  const trace = await readTraceFiles({ "jobs.csv": kalos });
+  assert.deepEqual(rowsOf(trace, SEPTEMBER), ["a-0 u1 a 8 8 0 8 -", "a-1 u1 a 8 8 0 8 -"]);
+  assert.deepEqual(reasonsOf(trace), ["3: start_time is not set: the job never ran"]);
+  assert.equal(trace.nodes.length, 302);
+  assert.equal((await readTraceFiles({ "trace_seren.csv": kalos })).nodes.length, 286);
+  await assert.rejects(
+    readTraceFiles({ "trace_seren.csv": kalos, "trace_kalos.csv": kalos }),
+    /two clusters/,
+  );
+});
+
+Deno.test("dates are read with any offset, and impossible ones are rejected", () => {
+  const seconds = fc.integer({ min: 0, max: 4e9 });
+  fc.assert(fc.property(seconds, fc.integer({ min: -12, max: 14 }), (seconds, hours) => {
+    const local = new Date((seconds + 3600 * hours) * 1000).toISOString().slice(0, 19);
+    const offset = `${hours < 0 ? "-" : "+"}${String(Math.abs(hours)).padStart(2, "0")}:00`;
+    assert.equal(parseDateAndTime(local + offset), seconds * 1000);
+    assert.equal(parseDateAndTime(local.replace("T", " ")), (seconds + 3600 * hours) * 1000);
+  }));
+  for (const text of ["2021-02-29", "2020-13-01", "2020-01-01 24:00:00", "2020-01-01 1:60", "1.2."]) {
+    assert.equal(parseDateAndTime(text), null, text);
+  }
+});
+
+interface Job {
+  readonly arrival: number;
+  readonly wait: number;
+  readonly duration: number;
+  readonly size: number;
+}
+
+const date = (seconds: number) => new Date(SEPTEMBER + seconds * 1000).toISOString().slice(0, 19);
+const times = ({ arrival, wait, duration }: Job) =>
+  [arrival, arrival + wait, arrival + wait + duration].map(date);
+
+/** File name, first lines, and the line of a job. */
+const WRITERS: readonly (readonly [string, string, (job: Job, id: number) => string])[] = [
+  [
+    "log.SWF",
+    `; UnixStartTime: ${SEPTEMBER / 1000}`,
+    (it, id) => `  ${id}\t${it.arrival} ${it.wait}  ${it.duration} ${it.size}${" -1".repeat(13)}`,
+  ],
+  [
+    "sacct.txt",
+    "Submit|Start|End|JobIDRaw|AllocTRES|",
+    (it, id) => `${times(it).join("|")}|${id}|cpu=${it.size},node=1|`,
+  ],
+  [
+    "cluster_log.csv",
+    HELIOS_HEAD,
+    (it, id) => `${id},u,vc,${it.size},1,1,FAILED,${times(it)},${it.duration},${it.wait}`,
+  ],
+  [
+    "trace_seren.csv",
+    "job_id;user;gpu_num;type;submit_time;start_time;end_time",
+    (it, id) => `${id};u;${it.size};Eval;${times(it).join("+00:00;")}`,
+  ],
+];
+
+const JOBS = fc.array(
+  fc.record({
+    arrival: fc.nat(1e6),
+    wait: fc.nat(1e5),
+    duration: fc.nat(1e6),
+    size: fc.integer({ min: 1, max: 40 }),
+  }),
+  { minLength: 1, maxLength: 8 },
+);
+
+const ENCODINGS = fc.constantFrom<(text: string) => string | Uint8Array>(
+  (text) => text,
+  (text) => `\ufeff${text.replaceAll("\n", "\r\n")}\r\n\r\n`,
+  (text) => gzipSync(text),
+  (text) => new Uint8Array(Uint16Array.from(`\ufeff${text}`, (it) => it.charCodeAt(0)).buffer),
+);
+
+for (const [name, head, lineOf] of WRITERS) {
+  const options = { ...WHOLE_TRACE, machines: 5 };
+
+  Deno.test(`${name}: random jobs keep their size and times in any encoding`, () =>
+    fc.assert(
+      fc.asyncProperty(JOBS, ENCODINGS, async (jobs, encode) => {
+        const text = [head, ...jobs.map(lineOf)].join("\n");
+        const { pods, skipped } = await readTraceFiles({ [name]: encode(text) }, options);
+        assert.deepEqual(skipped, []);
+        const read = jobs.map((_, id) => {
+          const own = pods.filter((pod) => (pod.gang ?? pod.name) === String(id));
+          const size = own.reduce((sum, { spec }) => sum + spec.requests.cpuMilli / 1000, 0);
+          return [(own[0].arrivalMillis - SEPTEMBER) / 1000, own[0].durationMillis! / 1000, size];
+        });
+        assert.deepEqual(read, jobs.map(({ arrival, duration, size }) => [arrival, duration, size]));
+      }),
+      RUNS,
+    ));
+
+  Deno.test(`${name}: a damaged line gives a valid pod or none, and affects no other`, () =>
+    fc.assert(
+      fc.asyncProperty(JOBS, fc.nat(), fc.string({ maxLength: 4 }), async (jobs, at, damage) => {
+        const line = lineOf(jobs[0], 999);
+        const place = at % line.length;
+        const damaged = line.slice(0, place) + damage + line.slice(place + 1);
+        const text = [head, ...jobs.map(lineOf), damaged].join("\n");
+        const { pods, skipped } = await readTraceFiles({ [name]: text }, options);
+        assert(skipped.every(({ line }) => line === jobs.length + 2));
+        assert(jobs.every((_, id) => pods.some((pod) => (pod.gang ?? pod.name) === String(id))));
+        for (const { arrivalMillis, durationMillis, spec } of pods) {
+          assert(Number.isFinite(arrivalMillis + durationMillis! + spec.requests.cpuMilli));
+          assert(durationMillis! >= 0 && spec.requests.cpuMilli > 0);
+        }
+      }),
+      RUNS,
+    ));
+}
