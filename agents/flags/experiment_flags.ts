@@ -64,8 +64,8 @@ export const COST_FLAGS = {
   "on-eviction": [
     optional(choice(["save", "lose"])),
     "",
-    "a job that a queue policy evicts or migrates saves its work (the default), or loses that " +
-    "since its last checkpoint",
+    "an evicted or migrated job saves its work, or loses that since its last checkpoint " +
+    "(default: save for queue policies, lose for others)",
   ],
   "checkpoint-every": [optional(millis), "", "work between two checkpoints (default: none)"],
   "checkpoint-cost": [optional(millis), "", "delay of a job for each checkpoint"],

@@ -1,6 +1,6 @@
 /** The flags of commands that take an experiment file, or one workload instead. */
 import { file } from "../../../store/base/flags/flag_types.ts";
-import { DATA_FLAG, DEMAND_FLAG } from "../../flags/experiment_flags.ts";
+import { DATA_FLAG, DEMAND_FLAG, TIME_FLAGS } from "../../flags/experiment_flags.ts";
 import type { Experiment } from "../../lab/experiment/experiment_file.ts";
 import { WORKLOAD_FLAGS } from "../workload_flags.ts";
 
@@ -14,6 +14,7 @@ export const EXPERIMENT_FLAGS = {
   pods,
   manifests,
   ...DEMAND_FLAG,
+  load: TIME_FLAGS.load,
 } as const;
 
 interface ExperimentFlags {
@@ -24,11 +25,13 @@ interface ExperimentFlags {
   readonly pods: string | null;
   readonly manifests: readonly string[];
   readonly demand: number | null;
+  readonly load: number | null;
 }
 
 /** @returns the flags of one workload that are set, as fields of an experiment file */
-function fieldsOf({ trace, nodes, pods, manifests, demand }: ExperimentFlags): [string, unknown][] {
-  return Object.entries({ trace, nodes, pods, manifests, demand })
+function fieldsOf(flags: ExperimentFlags): [string, unknown][] {
+  const { trace, nodes, pods, manifests, demand, load } = flags;
+  return Object.entries({ trace, nodes, pods, manifests, demand, load })
     .filter(([, value]) => value !== null && String(value) !== "");
 }
 

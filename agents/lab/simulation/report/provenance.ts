@@ -112,7 +112,13 @@ export async function describeFile(path: string, name = basename(path)): Promise
 export async function describePolicy(given: string, source: PolicySource): Promise<PolicyFacts> {
   const { name } = source;
   if (source.kind === "builtIn") {
-    const { description, profile } = POLICIES.find((it) => it.name === source.policy)!;
+    const { description, profile, queue } = POLICIES.find((it) => it.name === source.policy)!;
+    if (queue !== undefined) {
+      const file = `scheduler/policy/baselines/${source.policy.replaceAll("-", "_")}.ts`;
+      const path = join(SOURCE_ROOT, file);
+      const sources = [{ ...await describeFile(path), text: await readTextFile(path) }];
+      return { name, description, sources };
+    }
     const { scores = "default", ties = "random", args } = profile({
       typicalPods: [],
       onProblem: () => {},
