@@ -1,6 +1,13 @@
 /** `balsa simulate`: runs scheduling policies on a workload. */
 import type { FlagValues } from "../../store/base/flags/flag_table.ts";
-import { COST_FLAGS, DEMAND_FLAG, EXPERIMENT_FLAGS, positive, QUOTAS_FLAG, TIME_FLAGS } from "../flags/experiment_flags.ts";
+import {
+  COST_FLAGS,
+  DEMAND_FLAG,
+  EXPERIMENT_FLAGS,
+  positive,
+  QUOTAS_FLAG,
+  TIME_FLAGS,
+} from "../flags/experiment_flags.ts";
 import type { SimulateOptions } from "../lab/simulation/command.ts";
 import { defineCommand, type ExitCode } from "./command.ts";
 import {
@@ -28,11 +35,17 @@ const sections = {
 } as const;
 
 function check(flags: FlagValues<typeof sections>): string[] {
-  const timed = flags.load ? "--load" : flags.estimates ? "--estimates" : flags.podsCsv && "--pods-csv";
+  const timed = flags.load
+    ? "--load"
+    : flags.estimates
+    ? "--estimates"
+    : flags.podsCsv && "--pods-csv";
   return [
     ...checkWorkloadFlags(flags),
     ...flags.speed !== 1 && flags.recording === null ? ["--speed needs --recording"] : [],
-    ...timed && flags.demand ? [`${timed} can't be combined with --demand, which has no times`] : [],
+    ...timed && flags.demand
+      ? [`${timed} can't be combined with --demand, which has no times`]
+      : [],
   ];
 }
 

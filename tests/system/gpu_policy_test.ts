@@ -41,35 +41,50 @@ async function sharedVictim(kubectl: Kubectl, node: string): Promise<void> {
   await kubectl.ok("create priorityclass high --value 10");
   await kubectl.ok(`cordon ${node}`);
   const names = ["first", "second"];
-  await create(kubectl, names.map((it) => podOf(it, 4, { nodeSelector, priorityClassName: "high" })));
+  await create(
+    kubectl,
+    names.map((it) => podOf(it, 4, { nodeSelector, priorityClassName: "high" })),
+  );
   await kubectl.ok(`uncordon ${node}`);
   assert.deepEqual(await nodesOf(kubectl, names), [node, node]);
 }
 
-systemTest("a GPU policy runs in a cluster", ["kubectl-1.36"], (test) =>
-  withDirectory(async (directory) => {
-    const policy = join(directory, "pack.ts");
-    await Deno.writeTextFile(policy, PACK);
-    const group = ["--hollow-nodes", "1", "--hollow-group", "gpu:nodes=4,cpu=16,nvidia.com/gpu=8"];
-    await withCluster([...HOLLOW, ...group, "--policy", policy], async (cluster) => {
-      const kubectl = new Kubectl("kubectl-1.36", cluster);
-      const names = Array.from({ length: 6 }, (_, at) => `p${at}`);
-      await create(kubectl, names.map((name) => podOf(name, 1)));
-      const nodes = await nodesOf(kubectl, names);
-      await test.step("it sees nvidia.com/gpu, and packs the pods", () => {
-        assert.equal(new Set(nodes).size, 1, String(nodes));
+systemTest(
+  "a GPU policy runs in a cluster",
+  ["kubectl-1.36"],
+  (test) =>
+    withDirectory(async (directory) => {
+      const policy = join(directory, "pack.ts");
+      await Deno.writeTextFile(policy, PACK);
+      const group = [
+        "--hollow-nodes",
+        "1",
+        "--hollow-group",
+        "gpu:nodes=4,cpu=16,nvidia.com/gpu=8",
+      ];
+      await withCluster([...HOLLOW, ...group, "--policy", policy], async (cluster) => {
+        const kubectl = new Kubectl("kubectl-1.36", cluster);
+        const names = Array.from({ length: 6 }, (_, at) => `p${at}`);
+        await create(kubectl, names.map((name) => podOf(name, 1)));
+        const nodes = await nodesOf(kubectl, names);
+        await test.step("it sees nvidia.com/gpu, and packs the pods", () => {
+          assert.equal(new Set(nodes).size, 1, String(nodes));
+        });
+        await test.step("explain names the policy, or includes its score", async () => {
+          const explain = ["explain", "pod", "p0", "--kubeconfig", cluster.kubeconfig];
+          const without = await balsaOk(...explain);
+          assert.match(
+            without,
+            /policy pack\.ts .* are missing here; balsa explain --policy pack\.ts/,
+          );
+          assert.doesNotMatch(without, /would not get| wins/);
+          const included = await balsaOk(...explain, "--policy", policy);
+          assert.match(included, new RegExp(`^${nodes[0]} wins: .*\\(CustomPolicy \\+`, "m"));
+          const missing = await balsa(...explain, "--policy", join(directory, "none.ts"));
+          assert.match(missing.stderr, /^balsa explain: --policy .*none\.ts/);
+        });
+        await test.step("pods that chose the same victim are all bound", () =>
+          sharedVictim(kubectl, nodes[0] === "gpu-0" ? "gpu-1" : "gpu-0"));
       });
-      await test.step("explain names the policy, or includes its score", async () => {
-        const explain = ["explain", "pod", "p0", "--kubeconfig", cluster.kubeconfig];
-        const without = await balsaOk(...explain);
-        assert.match(without, /policy pack\.ts .* are missing here; balsa explain --policy pack\.ts/);
-        assert.doesNotMatch(without, /would not get| wins/);
-        const included = await balsaOk(...explain, "--policy", policy);
-        assert.match(included, new RegExp(`^${nodes[0]} wins: .*\\(CustomPolicy \\+`, "m"));
-        const missing = await balsa(...explain, "--policy", join(directory, "none.ts"));
-        assert.match(missing.stderr, /^balsa explain: --policy .*none\.ts/);
-      });
-      await test.step("pods that chose the same victim are all bound", () =>
-        sharedVictim(kubectl, nodes[0] === "gpu-0" ? "gpu-1" : "gpu-0"));
-    });
-  }));
+    }),
+);

@@ -26,7 +26,10 @@ export async function publishConfiguration(
   document: SchedulerDocument,
   policy?: string | null,
 ): Promise<void> {
-  const own = { [ANNOTATION]: JSON.stringify(document), ...policy && { [POLICY]: policy.split("/").at(-1)! } };
+  const own = {
+    [ANNOTATION]: JSON.stringify(document),
+    ...policy && { [POLICY]: policy.split("/").at(-1)! },
+  };
   for (let left = TRIES;; left--) {
     try {
       const lease = await readLease(client);

@@ -104,7 +104,9 @@ export async function explainWithPolicy(
   config: SchedulerConfig,
   path: string,
 ): Promise<ExplainResult> {
-  const { FollowedPolicy, withPolicy } = await import("../../kube_scheduler/policy/follow_policy.ts");
+  const { FollowedPolicy, withPolicy } = await import(
+    "../../kube_scheduler/policy/follow_policy.ts"
+  );
   const problems: string[] = [];
   const policy = await FollowedPolicy.start({
     path,

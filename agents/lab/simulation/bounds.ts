@@ -23,7 +23,10 @@ export function boundsOf(workload: Workload, course: Course): Record<string, num
   const ending = pods.filter(({ durationMillis }) => durationMillis !== null);
   if (ending.length > 0 && ending.length === course.completionSeconds.count) {
     bounds.completion_mean_seconds = sum(ending, (it) => it.durationMillis!) / ending.length / 1000;
-    const last = ending.reduce((a, b) => Math.max(a, b.arrivalMillis + b.durationMillis!), -Infinity);
+    const last = ending.reduce(
+      (a, b) => Math.max(a, b.arrivalMillis + b.durationMillis!),
+      -Infinity,
+    );
     bounds.makespan_seconds = (last - pods[0].arrivalMillis) / 1000;
   }
   if (nodeChanges.length > 0) return bounds;

@@ -144,7 +144,8 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "job_waiting_mean_seconds",
     title: "waiting of jobs, mean",
-    definition: "Mean waiting time of the jobs that ended. A job is a gang, or a pod that is in none.",
+    definition:
+      "Mean waiting time of the jobs that ended. A job is a gang, or a pod that is in none.",
     unit: "s",
     better: "lower",
     isOptional: true,
@@ -182,7 +183,8 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "fairness_percent",
     title: "fairness",
-    definition: "Jain's index of the tenants' mean slowdowns; with fewer than two tenants, of the " +
+    definition:
+      "Jain's index of the tenants' mean slowdowns; with fewer than two tenants, of the " +
       "jobs' slowdowns. It is 100 % if all are equal, and approaches 100 / n if one of n is far higher.",
     unit: "%",
     better: "higher",
@@ -266,7 +268,8 @@ export const FIGURES: readonly Figure[] = [
   {
     name: "lost_gpu_hours",
     title: "lost work",
-    definition: "GPUs of each pod that was evicted or lost its node, times the hours of work that " +
+    definition:
+      "GPUs of each pod that was evicted or lost its node, times the hours of work that " +
       "it has to repeat: those since its last start or checkpoint.",
     unit: "GPU h",
     better: "lower",

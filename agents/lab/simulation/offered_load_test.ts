@@ -62,13 +62,19 @@ Deno.test("if pods are as long as the trace, nodes are left out, but not those t
 });
 
 Deno.test("any workload with times gets the requested load", () => {
-  const pod = fc.tuple(fc.integer({ min: 1, max: 8 }), fc.nat(1e5), fc.integer({ min: 1e3, max: 1e5 }));
+  const pod = fc.tuple(
+    fc.integer({ min: 1, max: 8 }),
+    fc.nat(1e5),
+    fc.integer({ min: 1e3, max: 1e5 }),
+  );
   const load = fc.integer({ min: 1, max: 20 }).map((tenths) => tenths / 10);
-  fc.assert(fc.property(fc.array(pod), fc.integer({ min: 1, max: 30 }), load, (pods, nodes, load) => {
-    const workload = workloadOf(Array(nodes).fill(8), [[1, 0, 1e4], ...pods, [1, 1e5, 1e4]]);
-    const [{ ending }] = loadsOf(withLoad(workload, load));
-    assert(Math.abs(ending / load - 1) < 1e-3, `${ending} instead of ${load}`);
-  }));
+  fc.assert(
+    fc.property(fc.array(pod), fc.integer({ min: 1, max: 30 }), load, (pods, nodes, load) => {
+      const workload = workloadOf(Array(nodes).fill(8), [[1, 0, 1e4], ...pods, [1, 1e5, 1e4]]);
+      const [{ ending }] = loadsOf(withLoad(workload, load));
+      assert(Math.abs(ending / load - 1) < 1e-3, `${ending} instead of ${load}`);
+    }),
+  );
 });
 
 Deno.test("a load is rejected without times, or below that of endless pods", () => {
@@ -88,7 +94,12 @@ Deno.test("a cluster with a low load and no queue gets a warning", () => {
 });
 
 Deno.test("estimates are within their factors, equal in a gang, and depend on the seed", () => {
-  const pods: Pod[] = [[1, 0, 100, "g"], [1, 0, 100, "g"], [1, 0, null], ...Array(50).fill([1, 0, 100])];
+  const pods: Pod[] = [
+    [1, 0, 100, "g"],
+    [1, 0, 100, "g"],
+    [1, 0, null],
+    ...Array(50).fill([1, 0, 100]),
+  ];
   const estimatesOf = (low: number, high: number, seed: number) =>
     withEstimates(workloadOf([1], pods), { low, high }, seed).pods.map((it) => it.estimateMillis!);
   const [first, second, endless, ...others] = estimatesOf(0.5, 4, 1);

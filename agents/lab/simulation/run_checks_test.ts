@@ -18,7 +18,10 @@ Deno.test("a pod that is lost, started twice or miscounted fails the run", () =>
   assert.equal(problemAfter("arrive start stop", 1, 0), "");
   assert.match(problemAfter("", 0, 0), /pod p never arrived$/);
   assert.match(problemAfter("arrive start", 0, 1), /pod p started, but never ended$/);
-  assert.match(problemAfter("arrive start start end", 0, 0), /started at 1 s, although it was running/);
+  assert.match(
+    problemAfter("arrive start start end", 0, 0),
+    /started at 1 s, although it was running/,
+  );
   assert.match(problemAfter("arrive end", 0, 0), /ended at 1 s, although it was pending/);
   assert.match(problemAfter("arrive start stop", 0, 0), /1 pods should be pending .* 0 and 0$/);
   assert.match(problemAfter("arrive start end", 0, 1), /0 running, but there are 0 and 1$/);

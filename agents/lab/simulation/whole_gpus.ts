@@ -38,8 +38,16 @@ export function withWholeGpus(workload: Workload): Workload {
     if (!specs.has(pod.spec)) specs.set(pod.spec, { ...pod.spec, gpu });
     return { ...pod, spec: specs.get(pod.spec)! };
   });
-  const nodeChanges = workload.nodeChanges?.map((it) => ({ ...it, node: it.node && nodeOf(it.node) }));
-  return { ...workload, nodes: workload.nodes.map(nodeOf), pods, ...nodeChanges && { nodeChanges } };
+  const nodeChanges = workload.nodeChanges?.map((it) => ({
+    ...it,
+    node: it.node && nodeOf(it.node),
+  }));
+  return {
+    ...workload,
+    nodes: workload.nodes.map(nodeOf),
+    pods,
+    ...nodeChanges && { nodeChanges },
+  };
 }
 
 /** A node of a table offers its GPUs also as the resource that manifests request. */

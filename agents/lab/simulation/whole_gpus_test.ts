@@ -34,7 +34,11 @@ async function pack(manifests: string, table?: string): Promise<RunResult> {
   const [file, nodes] = ["all.yaml", "nodes.csv"].map((name) => join(directory, name));
   await Deno.writeTextFile(file, manifests);
   await Deno.writeTextFile(nodes, table ?? "");
-  const { workload } = await loadWorkload({ kind: "manifests", files: [file], nodes: table && nodes });
+  const { workload } = await loadWorkload({
+    kind: "manifests",
+    files: [file],
+    nodes: table && nodes,
+  });
   await Deno.remove(directory, { recursive: true });
   assert.deepEqual([workload.pods[0].tenant, workload.pods[0].estimateMillis], ["ml", 7_200_000]);
   const policy = POLICIES.find(({ name }) => name === "gpu-packing")!;

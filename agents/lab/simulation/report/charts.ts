@@ -48,7 +48,12 @@ export function chartsOf(runs: readonly RunResult[]): NamedChart[] {
 
 function distributionCharts(runs: readonly RunResult[]): NamedChart[] {
   const byPolicy = Map.groupBy(validRuns(runs).filter((it) => it.jobs?.ended), (it) => it.policy);
-  const chart = (name: string, title: string, unit: string, of: (it: JobResult) => Distribution) => ({
+  const chart = (
+    name: string,
+    title: string,
+    unit: string,
+    of: (it: JobResult) => Distribution,
+  ) => ({
     name: `cdf_${name}`,
     title: `${title} of jobs, cumulative distribution`,
     xTitle: `${title.toLowerCase()}${unit}`,

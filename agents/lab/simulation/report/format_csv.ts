@@ -43,7 +43,9 @@ export function* podLines(run: RunResult, { pods }: Workload): Generator<CsvLine
       ...[run.policy, run.seed, pod.name, pod.gang ?? "", pod.tenant ?? ""],
       ...[pod.spec.requests.cpuMilli / 1000, gpuMilliOf(pod) / 1000],
       ...[pod.durationMillis, pod.estimateMillis ?? pod.durationMillis].map(seconds),
-      ...[arrivalMillis, startMillis, endMillis].map((it) => seconds(it[at] - pods[0].arrivalMillis)),
+      ...[arrivalMillis, startMillis, endMillis].map((it) =>
+        seconds(it[at] - pods[0].arrivalMillis)
+      ),
       ...[seconds(waitedMillis[at]), stops[at], run.placements[at]],
     ];
   }

@@ -45,7 +45,11 @@ const STYLE = "text{font:12px system-ui,sans-serif;fill:#222}.grid{stroke:#ddd}"
 
 export function lineChart(chart: Chart): string {
   const points = chart.lines.flatMap((line) => line.points);
-  const xs = (chart.isLogarithmic ? logarithmicScaleOf : scaleOf)(points.map(({ x }) => x), LEFT, PLOT.right);
+  const xs = (chart.isLogarithmic ? logarithmicScaleOf : scaleOf)(
+    points.map(({ x }) => x),
+    LEFT,
+    PLOT.right,
+  );
   const heights = points.flatMap(({ y, low = y, high = y }) => [low, high]);
   const ys = scaleOf(chart.fromZero ? [0, ...heights] : heights, PLOT.bottom, TOP);
   return frame(chart, ys, [

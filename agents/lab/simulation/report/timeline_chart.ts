@@ -21,7 +21,8 @@ export function timelineChart(title: string, timeline: Timeline, untilSeconds: n
   const { resource, nodes, nodeCount } = timeline;
   const [unit, unitSeconds] = UNITS.find(([, it]) => untilSeconds >= 3 * it) ?? UNITS[3];
   const until = untilSeconds / unitSeconds;
-  const x = (time: number) => round(PLOT.left + (PLOT.right - PLOT.left) * Math.min(1, time / until));
+  const x = (time: number) =>
+    round(PLOT.left + (PLOT.right - PLOT.left) * Math.min(1, time / until));
   const ticks = scaleOf([0, until], 0, 1).ticks.filter((time) => time <= until);
   const height = (PLOT.bottom - PLOT.top) / nodes.length;
   const byNode = Map.groupBy(timeline.bars.filter((it) => it[2] < untilSeconds), ([node]) => node);
@@ -52,7 +53,9 @@ export function timelineChart(title: string, timeline: Timeline, untilSeconds: n
     `<text x="${PLOT.right + 12}" y="${PLOT.top + 12}">start after arrival</text>`,
     ...WAITS.map(({ name, colour }, at) =>
       `<path d="M${PLOT.right + 12} ${PLOT.top + 28 + 20 * at}h20" stroke="${colour}" ` +
-      `stroke-width="10"/><text x="${PLOT.right + 38}" y="${PLOT.top + 32 + 20 * at}">${name}</text>`
+      `stroke-width="10"/><text x="${PLOT.right + 38}" y="${
+        PLOT.top + 32 + 20 * at
+      }">${name}</text>`
     ),
   ]);
 }

@@ -42,7 +42,9 @@ async function load(source: WorkloadSource): Promise<Workload> {
   const { workload, skipped } = await loadWorkload(source);
   printOmissions(workload, skipped);
   if (workload.pods.some((it) => it.gang || it.tenant || it.isSpot || it.estimateMillis)) {
-    console.error("note: the new file has priorities, but no gangs, tenants, estimates and spot pods");
+    console.error(
+      "note: the new file has priorities, but no gangs, tenants, estimates and spot pods",
+    );
   }
   return workload;
 }

@@ -93,7 +93,9 @@ async function observePods(input: TraceInput): Promise<Span[]> {
     const hour = 24 * partition(row, path, "day") + partition(row, path, "hour");
     const name = row.name("pod_id");
     const gpus = row.optionalNumber("gpu_request") ?? 0;
-    const part = gpus === 0 ? 1 : Math.min(1, (row.optionalNumber("used_gpu_hours") ?? gpus) / gpus);
+    const part = gpus === 0
+      ? 1
+      : Math.min(1, (row.optionalNumber("used_gpu_hours") ?? gpus) / gpus);
     const known = latest.get(name);
     if (known !== undefined && hour <= known.last + 1) {
       if (hour < known.first) [known.first, known.firstPart] = [hour, part];
@@ -147,7 +149,9 @@ function addPods(spans: readonly Span[], { builder }: TraceInput): void {
         ...pod,
         gang: job.length > 1 ? String(key) : "",
         arrivalMillis,
-        durationMillis: millisOf(first < last ? firstPart + last - first - 1 + lastPart : firstPart),
+        durationMillis: millisOf(
+          first < last ? firstPart + last - first - 1 + lastPart : firstPart,
+        ),
       });
     }
   }

@@ -43,7 +43,10 @@ const SWF = `; Computer: invented
 
 Deno.test("SWF: one node of processors, requested sizes and times, users as tenants", async () => {
   const trace = await readTraceFiles({ "LOG-1996-2.1-cln.swf.gz": gzipSync(SWF) });
-  assert.deepEqual(trace.nodes.map((it) => [it.allocatable.cpuMilli, it.allowedPods]), [[16e3, 16]]);
+  assert.deepEqual(trace.nodes.map((it) => [it.allocatable.cpuMilli, it.allowedPods]), [[
+    16e3,
+    16,
+  ]]);
   assert.deepEqual(rowsOf(trace, SEPTEMBER), [
     "1 user-3 - 6 0 0 100 200",
     "2 - - 4 0 10 50 -",
@@ -99,7 +102,9 @@ Deno.test("sacct: gangs, limits as estimates, and the nodes that the jobs needed
     "8: end is not set: job 12 had not ended",
   ]);
   // Jobs 7 and 8_3 had 9 GPUs at the same time, which is more than two nodes with 4.
-  const shapes = trace.nodes.map(({ allocatable: it, gpus }) => [it.cpuMilli, it.memoryBytes, gpus]);
+  const shapes = trace.nodes.map((
+    { allocatable: it, gpus },
+  ) => [it.cpuMilli, it.memoryBytes, gpus]);
   assert.deepEqual(shapes, Array(3).fill([48_000, 250 * 2 ** 30, { count: 4, model: "" }]));
 });
 
@@ -173,7 +178,9 @@ Deno.test("dates are read with any offset, and impossible ones are rejected", ()
     assert.equal(parseDateAndTime(local + offset), seconds * 1000);
     assert.equal(parseDateAndTime(local.replace("T", " ")), (seconds + 3600 * hours) * 1000);
   }));
-  for (const text of ["2021-02-29", "2020-13-01", "2020-01-01 24:00:00", "2020-01-01 1:60", "1.2."]) {
+  for (
+    const text of ["2021-02-29", "2020-13-01", "2020-01-01 24:00:00", "2020-01-01 1:60", "1.2."]
+  ) {
     assert.equal(parseDateAndTime(text), null, text);
   }
 });
@@ -244,7 +251,10 @@ for (const [name, head, lineOf] of WRITERS) {
           const size = own.reduce((sum, { spec }) => sum + spec.requests.cpuMilli / 1000, 0);
           return [(own[0].arrivalMillis - SEPTEMBER) / 1000, own[0].durationMillis! / 1000, size];
         });
-        assert.deepEqual(read, jobs.map(({ arrival, duration, size }) => [arrival, duration, size]));
+        assert.deepEqual(
+          read,
+          jobs.map(({ arrival, duration, size }) => [arrival, duration, size]),
+        );
       }),
       RUNS,
     ));

@@ -86,7 +86,11 @@ async function readJobs(
 }
 
 /** The size changes daily. The largest one lets every job of the period fit. */
-async function countNodes(input: TraceInput, fromMillis: number, toMillis: number): Promise<number> {
+async function countNodes(
+  input: TraceInput,
+  fromMillis: number,
+  toMillis: number,
+): Promise<number> {
   const { builder, workload, hasNodes } = input;
   if (hasNodes) return 0;
   let gpus = 0;

@@ -16,7 +16,8 @@ const formatDay = (millis: number) => new Date(millis).toJSON()?.slice(0, 10);
 export function parsePeriod(text: string): Parsed<Period> {
   const days = /^(\d{4}-\d\d-\d\d)\.\.(\d{4}-\d\d-\d\d)$/.exec(text)?.slice(1) ?? [];
   const [fromMillis, lastMillis] = days.map((day) => Date.parse(day));
-  const isValid = fromMillis <= lastMillis && days.every((day) => formatDay(Date.parse(day)) === day);
+  const isValid = fromMillis <= lastMillis &&
+    days.every((day) => formatDay(Date.parse(day)) === day);
   if (isValid) return { value: { text, fromMillis, toMillis: lastMillis + DAY_MILLIS } };
   return { problem: "must be a first and a last day, such as 2020-09-01..2020-09-26" };
 }

@@ -159,7 +159,9 @@ function requestOf(row: Row, name: string): Pick<RecordedJob, "nodes" | "share">
   const memoryBytes = amountOf("mem", tres.get("mem") ?? "0", MEBIBYTE);
   const perNode = (amount: number) => Math.floor(amount / nodes);
   const gpusPerNode = Math.ceil(gpus / nodes);
-  if (gpusPerNode > MAX_GPUS) throw new Unreadable(`job ${name} has over ${MAX_GPUS} GPUs per node`);
+  if (gpusPerNode > MAX_GPUS) {
+    throw new Unreadable(`job ${name} has over ${MAX_GPUS} GPUs per node`);
+  }
   return { nodes, share: [perNode(1000 * cpus), perNode(memoryBytes), gpusPerNode] };
 }
 
@@ -184,7 +186,9 @@ function addNodes(jobs: readonly RecordedJob[], { builder, machines }: TraceInpu
   const most = (of: (job: RecordedJob) => number) => jobs.reduce((a, b) => Math.max(a, of(b)), 0);
   const size = [0, 1, 2].map((at) => most(({ share }) => share[at]));
   const needed = size.map((amount, at) =>
-    amount === 0 ? 0 : Math.ceil(peakOf(jobs, ({ nodes, share }) => nodes * share[at] / amount) - 1e-6)
+    amount === 0
+      ? 0
+      : Math.ceil(peakOf(jobs, ({ nodes, share }) => nodes * share[at] / amount) - 1e-6)
   );
   const count = machines ?? Math.max(most(({ nodes }) => nodes), ...needed);
   const [cpuMilli, memoryBytes, gpus] = size;
@@ -203,7 +207,9 @@ function addNodes(jobs: readonly RecordedJob[], { builder, machines }: TraceInpu
 
 /** The highest sum of an amount over the jobs that ran at the same time. */
 function peakOf(jobs: readonly RecordedJob[], amountOf: (job: RecordedJob) => number): number {
-  const changes = jobs.flatMap((it) => [[it.startMillis, amountOf(it)], [it.endMillis, -amountOf(it)]]);
+  const changes = jobs.flatMap((
+    it,
+  ) => [[it.startMillis, amountOf(it)], [it.endMillis, -amountOf(it)]]);
   let [sum, peak] = [0, 0];
   for (const [, amount] of changes.sort((a, b) => a[0] - b[0] || a[1] - b[1])) {
     peak = Math.max(peak, sum += amount);

@@ -36,7 +36,9 @@ export const swf: TraceFormat = {
     const [file, second] = files.get(LOG.name)!;
     if (second !== undefined) throw new StartupError(`${second} is a second log; choose one`);
     if (builder.isPartial) {
-      throw new StartupError("--sample can't divide the one node of a log; use --period or --scale");
+      throw new StartupError(
+        "--sample can't divide the one node of a log; use --period or --scale",
+      );
     }
     const { header, largest, overdue } = await readLog(file, builder);
     if (overdue > 0) {
