@@ -113,7 +113,10 @@ async function main(): Promise<number> {
     console.error("bench reproductions: set --kth or --venus; bench/README.md names the sources");
     return 1;
   }
-  const items = [...kth ? await reproduceEasy(kth) : [], ...venus ? await reproduceHelios(venus) : []];
+  const items = [
+    ...kth ? await reproduceEasy(kth) : [],
+    ...venus ? await reproduceHelios(venus) : [],
+  ];
   printTable([
     ["mean", "here", "reference", "ratio"],
     ...items.map(({ data: { Average, Peer, Ratio }, labels }) => [
@@ -121,7 +124,9 @@ async function main(): Promise<number> {
       ...[Average.toFixed(2), Peer.toFixed(2), Ratio.toFixed(4)],
     ]),
   ]);
-  if (json || kth && venus) console.log(await writeResult("reproductions", items, json ?? undefined));
+  if (json || kth && venus) {
+    console.log(await writeResult("reproductions", items, json ?? undefined));
+  }
   return 0;
 }
 

@@ -33,6 +33,7 @@ Deno.test("a pending pod that fits is found behind others that don't", () => {
   scheduler.setNode({ ...EMPTY_NODE, name: "n", allocatable, allowedPods: 10 }, 0);
   const podOf = (cpuMilli: number) => ({
     ...EMPTY_POD,
+    uid: String(cpuMilli),
     name: `p${cpuMilli}`,
     template: scheduler.templates.intern({
       ...EMPTY_SPEC,
