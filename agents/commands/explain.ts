@@ -43,6 +43,7 @@ export const command = defineCommand({
       : await readNamed("--scheduler-config", schedulerConfig);
     const target = {
       kubeconfig: flags.kubeconfig ?? undefined,
+      context: flags.context ?? undefined,
       namespace: flags.namespace ?? undefined,
       at: flags.at?.toString(),
       policy: flags.policy ?? undefined,

@@ -81,7 +81,8 @@ export function sourceOf(
   flags: TableValues<typeof WORKLOAD_FLAGS>,
   speed = 1,
 ): WorkloadSource | null {
-  const { nodes, pods, trace, manifests, cluster, kubeconfig, recording, snapshot } = flags;
+  const { nodes, pods, trace, manifests, cluster, kubeconfig, context, recording, snapshot } =
+    flags;
   const sources: WorkloadSource[] = [];
   if (nodes !== null && pods !== null) sources.push({ kind: "tables", nodes, pods });
   if (trace.length > 0) {
@@ -94,7 +95,8 @@ export function sourceOf(
   }
   if (recording !== null) sources.push({ kind: "recording", file: recording, speed });
   if (snapshot !== null) sources.push({ kind: "snapshot", file: snapshot });
-  const isOnlyKubeconfig = kubeconfig !== null && sources.length === 0 && (nodes ?? pods) === null;
-  if (cluster || isOnlyKubeconfig) sources.push({ kind: "cluster", kubeconfig });
+  const isOnlyKubeconfig = (kubeconfig ?? context) !== null && sources.length === 0 &&
+    (nodes ?? pods) === null;
+  if (cluster || isOnlyKubeconfig) sources.push({ kind: "cluster", kubeconfig, context });
   return sources.length === 1 ? sources[0] : null;
 }

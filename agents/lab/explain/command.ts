@@ -44,6 +44,7 @@ export async function explainPod(
 export interface ExplainFlags {
   /** Absent = that of a cluster started here, else kubectl's usual kubeconfig. */
   readonly kubeconfig?: string;
+  readonly context?: string;
   readonly namespace?: string;
   readonly at?: string;
   /** Path of a KubeSchedulerConfiguration. */
@@ -74,7 +75,7 @@ export async function runExplain(
   if (given.kind === "error") {
     return { kind: "problem", message: `--scheduler-config: ${given.problems.join("; ")}` };
   }
-  const connection = await findCluster(flags.kubeconfig ?? null);
+  const connection = await findCluster(flags.kubeconfig ?? null, flags.context);
   if (connection.kind === "problem") return connection;
   const client = createHttpsClient(connection.options);
   try {

@@ -4,7 +4,7 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { fileProblem, readTextFile } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { BALSA_VERSION } from "../../../machine/version.ts";
-import { isRecording } from "../../sources/files.ts";
+import { isRecording, manifestNames } from "../../sources/files.ts";
 import { formatFactors } from "../estimates.ts";
 import type { WorkloadSource } from "../load_workload.ts";
 import type { PolicySource } from "../policies/load_policy.ts";
@@ -166,7 +166,7 @@ export async function inputsOf(
     case "manifests":
       return {
         format: "manifests",
-        files: [...source.files, ...source.nodes ? [source.nodes] : []],
+        files: [...await manifestNames(source.files), ...source.nodes ? [source.nodes] : []],
       };
     case "recording":
     case "snapshot":

@@ -2,7 +2,7 @@
  * Kubernetes objects as a workload: nodes, pods, and the pods that controllers would make.
  */
 import type { KubeObject } from "../../../api/meta.ts";
-import { resources } from "../../../api/resources.ts";
+import { pods as podResource, resources } from "../../../api/resources.ts";
 import { checkAs } from "../../../api/schema/strict.ts";
 import type { Deployment, Node, Pod } from "../../../api/types.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
@@ -180,7 +180,10 @@ function addPods(
   const times = readTimes(pod.metadata, name);
   if ("reason" in times) return skip(times.reason);
   const { arrivalMillis, durationMillis } = times;
-  const spec = specs.share(encodeSpec({ ...pod, metadata: { ...pod.metadata, namespace } }));
+  // Requests follow from limits, and host ports from the host's network, only in a Pod.
+  const created = structuredClone({ ...pod, metadata: { ...pod.metadata, namespace } });
+  podResource.rules.setDefaults?.(created);
+  const spec = specs.share(encodeSpec(created));
   const estimateMillis = estimateMillisOf(pod);
   // A pod that never ends leaves no place for the next.
   const isWaitedFor = durationMillis !== null && atOnce >= 1;
