@@ -42,9 +42,9 @@ const KUBE = "kube-scheduler";
 /** All schedulers run the workloads of Jobs; the others are for those that only bind pods. */
 const BINDERS = ["balsa", KUBE];
 const WORKLOADS = [
-  "SchedulingBasic/5000Nodes_10000Pods measurePods=5000",
-  "TopologySpreading/5000Nodes_5000Pods initPods=1000,measurePods=2000",
-  "SchedulingPodAntiAffinity/5000Nodes_2000Pods",
+  "SchedulingBasic/5000Nodes_3000Pods",
+  "TopologySpreading/5000Nodes_5000Pods initNodes=1000,initPods=500,measurePods=2000",
+  "SchedulingPodAntiAffinity/5000Nodes_2000Pods initNodes=2000,initPods=200,measurePods=1500",
   "JobBurst/1000Nodes_1000Jobs",
   "GangBurst/250Nodes_160Gangs",
 ];

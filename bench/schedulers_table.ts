@@ -8,11 +8,11 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
   return [head, head.map(() => "---"), ...rows].map(line).join("");
 }
 
-/** Without the sizes in a workload's name that parameters have changed. */
+/** With the sizes that parameters have changed. */
 function nameOf({ labels: { Name } }: DataItem): string {
   const [name, ...changes] = Name.split(" ");
-  const measured = /measurePods=(\d+)/.exec(changes.join())?.[1];
-  return measured === undefined ? name : name.replace(/\d+Pods$/, `${measured}Pods`);
+  const sizes = /initNodes=(\d+).*measurePods=(\d+)/.exec(changes.join());
+  return sizes === null ? name : name.replace(/\/.*/, `/${sizes[1]}Nodes_${sizes[2]}Pods`);
 }
 
 const percent = ({ data }: DataItem) => `${Math.round(data.control_plane_percent)} %`;

@@ -37,7 +37,7 @@ const sections = {
     "print-profile": [optional(name), "", "print a built-in profile as YAML, as the start of your own"],
   },
   "Workloads": {
-    "workload": [list(text), "", "workloads, or cases with all their sizes (default: SchedulingBasic/5000Nodes_10000Pods)", "workloads"],
+    "workload": [list(text), "", "workloads, or cases with all their sizes (default: SchedulingBasic/5000Nodes_3000Pods)", "workloads"],
     "config": [file, "", "take the workloads from this performance-config.yaml of scheduler_perf"],
     "set": [list(parameter), "", "change parameters of the workloads, e.g. initNodes=200", "parameters"],
     "rate": [optional(positive), "", "create this many measured pods or Jobs per second (default: as many as possible)"],
@@ -45,6 +45,7 @@ const sections = {
   "Traces": {
     "trace": WORKLOAD_FLAGS.trace,
     "sample part": WORKLOAD_FLAGS["sample part"],
+    "period": WORKLOAD_FLAGS.period,
     "machines": WORKLOAD_FLAGS.machines,
     "nodes": [file, "", "nodes of a trace: CSV as in Alibaba's openb trace"],
     "pods": WORKLOAD_FLAGS.pods,
@@ -70,8 +71,8 @@ function hasTrace({ trace, nodes, pods, recording }: Flags): boolean {
 }
 
 function traceOf(flags: Flags): WorkloadSource | null {
-  const none = { workload: null, manifests: [], cluster: false, kubeconfig: null, snapshot: null };
-  return sourceOf({ ...flags, ...none });
+  const none = { workload: null, manifests: [], cluster: false, snapshot: null };
+  return hasTrace(flags) ? sourceOf({ ...flags, ...none, kubeconfig: null, context: null }) : null;
 }
 
 function check(flags: Flags): string[] {
@@ -81,8 +82,8 @@ function check(flags: Flags): string[] {
     hasTrace(flags) && traceOf(flags) === null &&
     "name one trace: --trace, --nodes with --pods, or --recording",
     !hasTrace(flags) && speed !== 1 && "--speed needs a trace",
-    flags.trace.length === 0 && (sample !== 100 || machines !== null) &&
-    "--sample and --machines need --trace",
+    flags.trace.length === 0 && (sample !== 100 || (machines ?? flags.period) !== null) &&
+    "--sample, --period and --machines need --trace",
     !hasCases && (rate !== null || parameters.length > 0) &&
     "--rate and --set don't apply to a trace; --speed does",
     flags.schedulers.length === 0 && "--scheduler names no profile",

@@ -28,7 +28,7 @@ export interface ChosenWorkload {
   readonly inputs: readonly FileFacts[];
 }
 
-const DEFAULT_WORKLOAD = "SchedulingBasic/5000Nodes_10000Pods";
+const DEFAULT_WORKLOAD = "SchedulingBasic/5000Nodes_3000Pods";
 const MAX_REAL_HOURS = 6;
 const MILLIS_PER_HOUR = 3_600_000;
 

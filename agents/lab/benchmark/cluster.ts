@@ -4,6 +4,7 @@
  */
 import { join, resolve } from "node:path";
 import { programUser } from "../../api/component_users.ts";
+import { LOCAL_NODE } from "../../api/kinds/pod/local_programs.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { nodes, pods } from "../../api/resources.ts";
 import {
@@ -44,6 +45,11 @@ export const DISABLED_ADMISSION = ["ServiceAccount", "TaintNodesByCondition", "P
 const WATCH_QUEUE = 1_000_000;
 const MASTERS = ["system:masters"];
 
+/** True for the node of a scheduler's Deployment, which is not part of the workload. */
+export function isProgramNode(name = ""): boolean {
+  return name.startsWith(`${LOCAL_NODE}.`);
+}
+
 const absent = () => Promise.reject(new Error("the nodes of a benchmark have no kubelets"));
 const NO_KUBELETS = { logs: absent, exec: absent, attach: absent, portForward: absent };
 
@@ -61,6 +67,8 @@ export async function startServer(
     pkiDirectory: join(directory, "pki"),
     watchQueue: WATCH_QUEUE,
     disabledAdmission: DISABLED_ADMISSION,
+    // Webhooks of programs that run as Deployments are called on loopback.
+    admission: { ...DEFAULT_CONFIG.admission, localPrograms: [] },
   }, {
     ...options,
     store,

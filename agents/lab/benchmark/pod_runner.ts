@@ -4,7 +4,7 @@ import type { InformerSet } from "../../client/informer_set.ts";
 import { runControllerManager } from "../../controller_manager/run.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { BY_NODE, SimulatedNodes } from "../cluster/simulated_nodes.ts";
-import type { Cluster } from "./cluster.ts";
+import { type Cluster, isProgramNode } from "./cluster.ts";
 
 export interface PodRunner extends AsyncDisposable {
   /** True while a pod is running that will end. */
@@ -25,6 +25,7 @@ export async function startPodRunner(
   const adoptions: Promise<void>[] = [];
   const stopAdopting = informers.of(nodes).addHandler((changes) => {
     for (const { type, object } of changes) {
+      if (isProgramNode(object.metadata.name)) continue;
       if (type === "add") adoptions.push(kubelets.adopt(object, false));
       else if (type === "delete") kubelets.release(object.metadata.name!);
     }

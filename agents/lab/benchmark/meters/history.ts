@@ -8,6 +8,7 @@ import type { Node, Pod } from "../../../api/types.ts";
 import type { Change } from "../../../client/informer.ts";
 import type { InformerSet } from "../../../client/informer_set.ts";
 import { isFinished } from "../../../kube_scheduler/encode.ts";
+import { isProgramNode } from "../cluster.ts";
 
 export type HistoryEvent =
   & { readonly atMicros: number }
@@ -36,6 +37,7 @@ export class History {
       });
     follow<Pod>(pods, (change, atMicros) => this.#recordPod(change, atMicros));
     follow<Node>(nodes, ({ type, object: node }, atMicros) => {
+      if (isProgramNode(node.metadata.name)) return;
       if (type !== "delete") this.events.push({ kind: "node", node, atMicros });
       else this.events.push({ kind: "nodeGone", name: node.metadata.name!, atMicros });
     });
@@ -47,7 +49,7 @@ export class History {
   #recordPod({ type, object: pod, old }: Change<Pod>, atMicros: number): void {
     const { uid, ownerReferences } = pod.metadata;
     if (type === "add") this.#createdMicros.set(uid!, atMicros);
-    if (!pod.spec.nodeName) return;
+    if (!pod.spec.nodeName || isProgramNode(pod.spec.nodeName)) return;
     if (type === "delete") {
       if (!isFinished(pod)) this.events.push({ kind: "deleted", pod, atMicros });
       return;

@@ -48,7 +48,7 @@ const IN_QUEUE = { metadata: { labels: { "kueue.x-k8s.io/queue-name": "benchmark
 const KUEUE: ProfileDraft = {
   name: "kueue",
   description: "Kueue with one queue as large as the cluster; Balsa's scheduler binds the pods",
-  tested: "never run",
+  tested: "with commit ff69552e of August 2026, on bursts of Jobs and gangs",
   install: "manifests.yaml of a release of Kueue",
   patches: {
     "ConfigMap/kueue-manager-config": {
@@ -59,7 +59,8 @@ health: {healthProbeBindAddress: ":8081"}
 metrics: {bindAddress: "0"}
 leaderElection: {leaderElect: false}
 controller:
-  groupKindConcurrency: {Job.batch: 5, Pod: 5, Workload.kueue.x-k8s.io: 10}
+  groupKindConcurrency: {Job.batch: 5, Pod: 5, Workload.kueue.x-k8s.io: 10,
+    LocalQueue.kueue.x-k8s.io: 5, ClusterQueue.kueue.x-k8s.io: 5}
 clientConnection: {qps: \${qps}, burst: \${burst}}
 integrations: {frameworks: [batch/job, pod]}
 `,
@@ -67,7 +68,11 @@ integrations: {frameworks: [batch/job, pod]}
     },
   },
   programs: [
-    { name: "kueue", deployment: "kueue-system/kueue-controller-manager" },
+    {
+      name: "kueue",
+      deployment: "kueue-system/kueue-controller-manager",
+      args: ["--zap-log-level=error"],
+    },
     BALSA_SCHEDULER,
   ],
   objects: [

@@ -28,6 +28,8 @@ const basic: TestCase = {
     { name: "5Nodes", params: { initNodes: 5, initPods: 5, measurePods: 10 } },
     { name: "500Nodes", params: { initNodes: 500, initPods: 500, measurePods: 1000 } },
     { name: "5000Nodes", params: { initNodes: 5000, initPods: 1000, measurePods: 1000 } },
+    // Not from upstream: long enough for a fast scheduler, and seconds for kube-scheduler.
+    { name: "5000Nodes_3000Pods", params: { initNodes: 5000, initPods: 500, measurePods: 3000 } },
     {
       name: "5000Nodes_10000Pods",
       params: { initNodes: 5000, initPods: 1000, measurePods: 10_000 },
