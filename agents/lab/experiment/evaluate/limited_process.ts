@@ -2,6 +2,7 @@
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { serialize } from "node:v8";
+import { isPython } from "../../../kube_scheduler/policy/process/policy_process.ts";
 import type { PolicySource } from "../../simulation/policies/load_policy.ts";
 import type { Sampling } from "../../simulation/resample.ts";
 
@@ -69,8 +70,9 @@ export async function runLimited(work: Omit<Assignment, "mark">, limits: Limits)
     eachLine(child.stdout, (line) => {
       if (!line.startsWith(mark)) return;
       const report: Report = JSON.parse(line.slice(mark.length));
-      if ("problem" in report) stop(report.problem);
-      else if (problem === null) runs.push(report.metrics);
+      if ("problem" in report) {
+        stop(/\bMemoryError\b/.test(report.problem.message) ? memory : report.problem);
+      } else if (problem === null) runs.push(report.metrics);
     }),
   ]).finally(() => clearInterval(timer));
   if (runs.length === work.workloads.length * work.seeds.length) return { runs, problem: null };
@@ -81,8 +83,12 @@ export async function runLimited(work: Omit<Assignment, "mark">, limits: Limits)
 }
 
 function spawn(policy: PolicySource, { timeSeconds, memoryMib }: Limits): Deno.ChildProcess {
-  // Deno needs this permission to import the module, and the files that it imports.
-  const directory = policy.kind === "module" ? dirname(fileURLToPath(policy.url)) : null;
+  const path = policy.kind === "module" ? fileURLToPath(policy.url) : null;
+  // Deno needs this permission to import a module, and the files that it imports. A policy in
+  // Python runs in a further process, which `run_policy.py` restricts.
+  const permissions = path === null
+    ? []
+    : [isPython(path) ? "--allow-all" : `--allow-read=${dirname(path).replaceAll(",", ",,")}`];
   // Ends a policy that loops, if this process is killed first.
   const cpuSeconds = Math.ceil(timeSeconds * navigator.hardwareConcurrency) + 10;
   return new Deno.Command("/bin/sh", {
@@ -95,11 +101,11 @@ function spawn(policy: PolicySource, { timeSeconds, memoryMib }: Limits): Deno.C
       "--no-remote",
       "--no-npm",
       "--unstable-lazy-dynamic-imports",
-      ...directory === null ? [] : [`--allow-read=${directory.replaceAll(",", ",,")}`],
+      ...permissions,
       `--v8-flags=--max-old-space-size=${memoryMib}`,
       join(ROOT, "agents/lab/experiment/evaluate/policy_process.ts"),
     ],
-    env: { NO_COLOR: "1" },
+    env: { NO_COLOR: "1", BALSA_POLICY_MEMORY_MIB: String(memoryMib) },
     stdin: "piped",
     stdout: "piped",
     stderr: "piped",

@@ -37,15 +37,11 @@ function describe(error: Error): string {
 }
 
 /**
- * @param onProblem called if the policy fails
  * @param seen receives each score; absent = one out of range is a failure, too
+ * @returns a function that returns a valid score, and throws for another one
  */
-export function createCheckedPolicy(
-  { filter, score, scoreRows }: SchedulingPolicy,
-  onProblem: (message: string) => void,
-  seen?: SeenScores,
-): Plugin {
-  const check = (value: number): number => {
+export function scoreCheckOf(seen?: SeenScores): (score: number) => number {
+  return (value) => {
     const isNumber = typeof value === "number" && !Number.isNaN(value);
     const isInRange = isNumber && value >= -ROUNDING && value <= 100 + ROUNDING;
     if (isNumber && seen) seen.add(value, isInRange);
@@ -54,6 +50,18 @@ export function createCheckedPolicy(
     }
     return value;
   };
+}
+
+/**
+ * @param onProblem called if the policy fails
+ * @param seen as for `scoreCheckOf`
+ */
+export function createCheckedPolicy(
+  { filter, score, scoreRows }: SchedulingPolicy,
+  onProblem: (message: string) => void,
+  seen?: SeenScores,
+): Plugin {
+  const check = scoreCheckOf(seen);
   // `scoreRows` also scores the nodes that a filter rejected; those scores are not used.
   let verdicts: ArrayLike<number> = [];
   const plugin = createCustomPolicy({

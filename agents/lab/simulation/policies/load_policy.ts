@@ -12,7 +12,7 @@ import {
 } from "../../../../scheduler/mod.ts";
 import { readTextFile } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { createCheckedPolicy, type SeenScores } from "./checked_scores.ts";
+import { createCheckedPolicy, scoreCheckOf, type SeenScores } from "./checked_scores.ts";
 import { divertConsole } from "./divert_console.ts";
 import { importAfresh } from "./import_afresh.ts";
 import { GPU_FILTERS, POLICIES, type Policy, withGpuShare } from "./policies.ts";
@@ -50,7 +50,7 @@ export async function locatePolicy(text: string): Promise<PolicySource> {
   }
   const extension = extname(text).toLowerCase();
   const name = basename(text, extname(text));
-  if (/^\.(ts|js|mjs)$/.test(extension)) {
+  if (/^\.(ts|js|mjs|py)$/.test(extension)) {
     return { kind: "module", name, url: pathToFileURL(resolve(text)).href };
   }
   if (/^\.(ya?ml|json)$/.test(extension)) {
@@ -63,7 +63,7 @@ export async function locatePolicy(text: string): Promise<PolicySource> {
     return { kind: "profile", name, profile: parsed.config.profiles?.[0] ?? {} };
   }
   throw new StartupError(
-    `--policy ${text} is neither a file of TypeScript or YAML nor one of ${
+    `--policy ${text} is neither a file of TypeScript, Python or YAML nor one of ${
       POLICIES.map(({ name }) => name).join(", ")
     }`,
   );
@@ -100,8 +100,22 @@ export async function loadPolicy(
       return { name, description: "", profile: () => profile };
     }
     case "module":
+      if (/\.py$/i.test(source.url)) return await loadPython(name, fileURLToPath(source.url), seen);
       return fromModule(name, await importPolicy(source.url), seen);
   }
+}
+
+async function loadPython(name: string, path: string, seen?: SeenScores): Promise<Policy> {
+  const { importPython } = await import("./python_policy.ts");
+  const { policy, plugin } = await importPython(path).catch(({ message }) => {
+    throw new StartupError(`--policy ${path}: ${message}`);
+  });
+  const loaded = fromModule(name, policy);
+  const check = scoreCheckOf(seen);
+  return {
+    ...loaded,
+    profile: (input) => ({ ...loaded.profile(input), plugins: [plugin(input.onProblem, check)] }),
+  };
 }
 
 /** For `seen`, see `loadPolicy`. */

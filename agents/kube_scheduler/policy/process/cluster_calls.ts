@@ -1,0 +1,167 @@
+/**
+ * PURE. Serves the calls of a policy in another process. The policy has a copy of each job; every
+ * message has the records of the jobs that changed. In records, null stands for Infinity.
+ */
+import type { Cluster, ClusterNode, Job } from "../../../../scheduler/mod.ts";
+import type { Call } from "./messages.ts";
+
+/** Methods whose first argument is a job, and whose results are plain data. */
+const QUESTIONS = ["fits", "filter", "scores", "reserve", "unreserve", "rank"];
+const ACTIONS = ["start", "bind", "evict", "migrate", "resize", "hold", "release"];
+/** Methods without jobs in their arguments and results. */
+const PLAIN = ["queues", "usage", "wake"];
+const ITERATIONS = ["pending", "fitting", "contenders"];
+const OTHERS = ["first", "running", "job", "nodes", "node", "victims", "startFitting"];
+const NAMES = [...QUESTIONS, ...ACTIONS, ...PLAIN, ...ITERATIONS, ...OTHERS, "open", "next"].sort();
+
+type Method = (...args: unknown[]) => unknown;
+
+export type CallResponse =
+  | { readonly value: unknown; readonly jobs: readonly object[] }
+  | { readonly error: string; readonly jobs: readonly object[] };
+
+export class ClusterCalls {
+  readonly #isOracle: boolean;
+  readonly #known = new WeakSet<Job>();
+  /** Iterations of the current moment, by the numbers that the policy chose. */
+  readonly #iterators = new Map<unknown, Iterator<Job>>();
+  readonly #changed = new Set<Job>();
+  #capacity = "";
+  #lastId = -1;
+
+  constructor(isOracle: boolean) {
+    this.#isOracle = isOracle;
+  }
+
+  /** The request that starts a moment. */
+  observe(cluster: Cluster): object {
+    this.#iterators.clear();
+    const changes = cluster.changes.map((change) =>
+      "job" in change ? { kind: change.kind, job: this.#updated(change.job) } : change
+    );
+    const { nowMillis, capacity } = cluster;
+    const before = this.#capacity;
+    this.#capacity = JSON.stringify(capacity);
+    const request = { request: "schedule", nowMillis, changes, jobs: this.#takeRecords() };
+    return before === this.#capacity ? request : { ...request, capacity };
+  }
+
+  /**
+   * The request for a function of one job.
+   * @param isKept false if the policy is not notified of ends, and so keeps no copies
+   */
+  about(name: "order" | "queue", job: Job, isKept: boolean): object {
+    if (!isKept) this.#known.delete(job);
+    return { request: name, job: this.#updated(job), jobs: this.#takeRecords(), isKept };
+  }
+
+  /** Calls after the first invalid one are not made. */
+  respond(cluster: Cluster, calls: readonly Call[]): CallResponse {
+    try {
+      let value: unknown = null;
+      for (const [name, ...args] of calls) {
+        value = this.#call(cluster, name, args.map((it) => it ?? undefined)) ?? null;
+      }
+      return { value, jobs: this.#takeRecords() };
+    } catch (error) {
+      return { error: (error as Error).message, jobs: this.#takeRecords() };
+    }
+  }
+
+  #call(cluster: Cluster, name: string, args: readonly unknown[]): unknown {
+    const call = (method: string, ...args: readonly unknown[]) =>
+      (cluster[method as keyof Cluster] as Method)(...args);
+    const jobOf = (id: unknown) => {
+      const job = typeof id === "number" ? cluster.job(id) : undefined;
+      if (job !== undefined) return job;
+      throw new Error(`${name}: job ${JSON.stringify(id)} has ended, or does not exist`);
+    };
+    const [first, ...rest] = args;
+    const isIdle = name === "unreserve" || name === "rank";
+    // As for a policy in this process, they do nothing to a job that has ended.
+    if (isIdle && typeof first === "number" && first <= this.#lastId && !cluster.job(first)) return;
+    if (PLAIN.includes(name)) return call(name, ...args);
+    if (QUESTIONS.includes(name)) return call(name, jobOf(first), ...rest);
+    if (ACTIONS.includes(name)) {
+      const job = jobOf(first);
+      const value = call(name, job, ...rest);
+      if (value !== false) this.#updated(job);
+      return value;
+    }
+    const iterate = (method: unknown, queue: unknown, skipped: unknown = 0) => {
+      if (!ITERATIONS.includes(method as string)) throw new Error(`${method} is not an iteration`);
+      const iterator = Iterator.from(call(method as string, queue) as Iterable<Job>);
+      for (let left = Number(skipped); left > 0 && !iterator.next().done;) left--;
+      return iterator;
+    };
+    if (ITERATIONS.includes(name)) {
+      const [skipped, count = Infinity] = rest;
+      return iterate(name, first, skipped).take(Number(count)).map((it) => this.#id(it)).toArray();
+    }
+    switch (name) {
+      case "open":
+        return void this.#iterators.set(first, iterate(rest[0], rest[1], rest[2]));
+      case "next": {
+        const iterator = this.#iterators.get(first);
+        if (iterator !== undefined) return this.#id(iterator.next().value);
+        throw new Error("an iteration ends with the call of schedule in which it began");
+      }
+      case "first":
+      case "job":
+        return this.#id(call(name, first) as Job | undefined);
+      case "running":
+      case "startFitting":
+        return (call(name, first) as Job[]).map((job) => this.#updated(job));
+      case "victims":
+        return cluster.victims(jobOf(first), Array.from(rest[0] as unknown[], jobOf))
+          ?.map((job) => this.#id(job));
+      case "nodes":
+        return cluster.nodes().map((node) => this.#nodeOf(node));
+      case "node":
+        return this.#nodeOf(cluster.node(first as string));
+    }
+    throw new Error(`there is no call ${JSON.stringify(name)}; the calls are ${NAMES.join(", ")}`);
+  }
+
+  #nodeOf({ name, labels, capacity, free, freeGpuMilli, gpuModel, jobs }: ClusterNode): object {
+    const ids = jobs.map((job) => this.#id(job));
+    return { name, labels, capacity, free, freeGpuMilli, gpuModel, jobs: ids };
+  }
+
+  #id(job: Job | undefined): number | null {
+    if (job === undefined) return null;
+    return this.#known.has(job) ? job.id : this.#updated(job);
+  }
+
+  #updated(job: Job): number {
+    this.#changed.add(job);
+    this.#lastId = Math.max(this.#lastId, job.id);
+    return job.id;
+  }
+
+  #takeRecords(): object[] {
+    const records: object[] = [];
+    for (const job of this.#changed) {
+      // The pods of a gang can end one by one.
+      records.push(this.#known.has(job) && job.pods === 1 ? stateOf(job) : this.#recordOf(job));
+      this.#known.add(job);
+    }
+    this.#changed.clear();
+    return records;
+  }
+
+  #recordOf(job: Job): object {
+    const { name, tenant, priority, labels, pods, minPods, requests, podRequests } = job;
+    const { arrivalMillis, estimateMillis, isEvictable } = job;
+    const durationMillis = this.#isOracle ? job.durationMillis : undefined;
+    return Object.assign(stateOf(job), {
+      ...{ name, tenant, priority, labels, pods, minPods, requests, podRequests },
+      ...{ arrivalMillis, estimateMillis, durationMillis, isEvictable },
+    });
+  }
+}
+
+function stateOf(job: Job): object {
+  const { id, state, nodes, gpus, startMillis, ranMillis, doneMillis, remainingMillis } = job;
+  return { id, state, nodes, gpus, startMillis, ranMillis, doneMillis, remainingMillis };
+}

@@ -1,0 +1,50 @@
+/**
+ * PURE. The messages between the scheduler and a policy in another process, one line of JSON each.
+ * The scheduler sends a request. Until the policy sends its result, it can make calls, during which
+ * the scheduler can send further requests. `agents/docs/python.md` lists the calls.
+ */
+
+/** Precedes each message of a policy's process. Its other output is the policy's own. */
+export const MARK = "\x1e";
+
+/** The name of a method of `Cluster`, and its arguments, with IDs for jobs. */
+export type Call = readonly [name: string, ...args: unknown[]];
+
+/** From the policy. Only the last of `calls` has a value. */
+export type PolicyMessage =
+  | { readonly calls: readonly Call[] }
+  | { readonly result: unknown }
+  | { readonly failure: string };
+
+/** The result of the request `load`. */
+export interface Members {
+  /** Names of the policy's functions. */
+  readonly functions: readonly string[];
+  readonly placement?: string | null;
+  readonly oracle?: boolean | null;
+}
+
+/** The result of the requests `filter` and `score`. */
+export interface NodeResults {
+  /** By node; null = no result. */
+  readonly values: readonly unknown[];
+  /** The first error of the policy, "" = none. */
+  readonly problem: string;
+}
+
+/** The member of an object that represents NaN or an infinite number, which JSON lacks. */
+const NUMBER = "$number";
+
+export function formatMessage(message: PolicyMessage): string {
+  return JSON.stringify(
+    message,
+    (_name, value) =>
+      typeof value === "number" && !Number.isFinite(value) ? { [NUMBER]: String(value) } : value,
+  );
+}
+
+/** Errors: throws SyntaxError. */
+export function parseMessage(line: string): unknown {
+  if (!line.includes(NUMBER)) return JSON.parse(line);
+  return JSON.parse(line, (_name, value) => value?.[NUMBER] ? Number(value[NUMBER]) : value);
+}

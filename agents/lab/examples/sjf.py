@@ -1,0 +1,9 @@
+"""Shortest job first: balsa simulate --policy sjf.py, or balsa up --policy sjf.py."""
+
+
+def order(job):
+    return job.estimate_millis
+
+
+def schedule(cluster):
+    cluster.start_fitting()

@@ -1,0 +1,71 @@
+/** A policy in Python for simulations. Each run has a process of its own, so no state is carried over. */
+import type { Plugin, QueuePolicy } from "../../../../scheduler/mod.ts";
+import type { Members } from "../../../kube_scheduler/policy/process/messages.ts";
+import {
+  type PolicyFile,
+  PolicyProcess,
+} from "../../../kube_scheduler/policy/process/policy_process.ts";
+import {
+  checkMembers,
+  remotePlugin,
+  remoteQueuePolicy,
+  type Requests,
+} from "../../../kube_scheduler/policy/process/remote_policy.ts";
+import { readTextFile } from "../../../machine/text_file.ts";
+
+/** Time for one call of the policy. */
+const LIMIT_MILLIS = 60_000;
+
+export interface PythonPolicy {
+  /** Its `filter` and `score` only show that they exist; its `close` ends the process. */
+  readonly policy: QueuePolicy;
+  /** Runs `filter` and `score`, for many nodes in one message. */
+  plugin(onProblem: (message: string) => void, check: (score: number) => void): Plugin;
+}
+
+/** By path: a file that is edited during an experiment must not change its later runs. */
+const known = new Map<string, { readonly file: PolicyFile; readonly members: Members }>();
+
+/**
+ * The process of the run starts with the first call.
+ * Errors: rejects with the reason why the file is not a policy.
+ */
+export async function importPython(path: string): Promise<PythonPolicy> {
+  if (!known.has(path)) {
+    const file = { path, text: await readTextFile(path) };
+    const trial = new PolicyProcess(file);
+    const members = await trial.whenLoaded().finally(() => trial.stop()) as Members;
+    checkMembers(members);
+    known.set(path, { file, members });
+  }
+  const { file, members } = known.get(path)!;
+  const { functions } = members;
+  let process: PolicyProcess | undefined;
+  const requests: Requests = {
+    request(...args) {
+      if (process === undefined) (process = new PolicyProcess(file)).loaded();
+      return process.request(...args);
+    },
+  };
+  const close = () => {
+    try {
+      if (functions.includes("close") && process?.isStopped === false) {
+        process.request({ request: "close" }, LIMIT_MILLIS);
+      }
+    } catch (error) {
+      console.error(`--policy ${path}: close failed: ${(error as Error).message}`);
+    }
+    process?.stop();
+  };
+  const processFor = (name: string) => functions.includes(name) ? requests : null;
+  return {
+    policy: {
+      ...remoteQueuePolicy(requests, members, LIMIT_MILLIS),
+      ...functions.includes("filter") && { filter: () => true },
+      ...functions.includes("score") && { score: () => 0 },
+      close,
+    },
+    plugin: (onProblem, check) =>
+      remotePlugin({ processFor, limitMillis: LIMIT_MILLIS, onProblem, check }),
+  };
+}
