@@ -31,6 +31,7 @@ const WORKLOADS = new Map<string, Sampling>([
 
 interface Response {
   readonly done?: boolean;
+  readonly truncated?: boolean;
   readonly error?: string;
   readonly reward: number;
   readonly feasible: string;
@@ -116,4 +117,31 @@ Deno.test("a wrong line gets an error and changes nothing; a reset starts again 
     ...[undefined, "node 11 is", "node -1 is", 'expected {"node":INDEX} or', undefined],
   ]);
   assert.deepEqual(responses[9], responses[5]);
+});
+
+Deno.test("an unknown member of a request is an error that lists the known ones", () => {
+  const requests = ['{"reset":{"sed":1}}', '{"reset":{}}', '{"node":0,"gpu":3}', '{"result":null}'];
+  assert.deepEqual(converse(() => requests.shift() ?? null).map(({ error }) => error), [
+    'unknown member "sed"; there are seed, workload, interface, placement, oracle',
+    undefined,
+    'unknown member "gpu"; there are reset, node, calls, result',
+    'expected {"node":INDEX} or {"reset":{"seed":42}}',
+  ]);
+});
+
+Deno.test("with the queue, rewards add up to the completion times, and waiting is a choice", () => {
+  const reset = '{"reset":{"workload":"timed","interface":"queue"}}';
+  const play = (calls: string) =>
+    converse((last) =>
+      last === undefined ? reset : last.done ? null : "done" in last ? calls : '{"result":null}'
+    );
+  const responses = play('{"calls":[["startFitting"]]}');
+  const { metrics, truncated } = responses.at(-1)!;
+  const rewards = responses.reduce((sum, { reward = 0 }) => sum + reward, 0);
+  assert(Math.abs(rewards / trace.pods.length + metrics.completion_mean_seconds) < 1e-6);
+  assert.equal(truncated, false);
+
+  const idle = play('{"calls":[["place",0]]}');
+  assert.match(idle[1].error!, /^there is no call "place"; the calls are bind, contenders/);
+  assert.equal(idle.at(-1)!.truncated, true);
 });

@@ -1,20 +1,16 @@
 /** `balsa experiment env`: episodes over JSON lines. The scheduler blocks while the agent decides. */
-import { StartupError } from "../../../machine/startup_error.ts";
+import { type Lines, standardLines } from "../../../machine/standard_lines.ts";
 import { describeSkipped } from "../../simulation/describe_skipped.ts";
 import type { Sampling } from "../../simulation/resample.ts";
 import { type Experiment, loadEntry } from "../experiment_file.ts";
 import { type Ask, runEpisode } from "./episode.ts";
+import { type AskQueue, runQueueEpisode } from "./queue_episode.ts";
+import { type Action, EXPECTED, parseRequest, type Reset } from "./requests.ts";
 
-export interface Channel {
-  /** @returns null at the end of the input */
-  readonly receive: () => string | null;
-  readonly send: (line: string) => void;
-}
+export type Channel = Lines;
 
-interface Reset {
-  readonly sampling: Sampling;
-  readonly seed: number;
-}
+/** Calls can rank a whole queue. */
+const MAX_LINE_CHARACTERS = 2 ** 24;
 
 /** Abandons an episode, for another one or (null) because the input ended. */
 class Interrupted extends Error {
@@ -32,7 +28,7 @@ export async function serveEnvironment(experiment: Experiment): Promise<0> {
     workloads.set(entry.name, sampling);
   }
   try {
-    serve(workloads, standardChannel());
+    serve(workloads, standardLines(MAX_LINE_CHARACTERS));
   } catch (error) {
     if (!(error instanceof Deno.errors.BrokenPipe)) throw error;
   }
@@ -41,83 +37,48 @@ export async function serveEnvironment(experiment: Experiment): Promise<0> {
 
 /** Responds to each line with one line, until the input ends. */
 export function serve(workloads: ReadonlyMap<string, Sampling>, { receive, send }: Channel): void {
-  /** @param isFeasible null = no episode is running */
-  const nextValid = (isFeasible: ((node: number) => boolean) | null): Reset | number | null => {
+  /**
+   * Reads lines until `accept` returns a result.
+   * Errors: throws Interrupted.
+   */
+  const until = <T>(accept: (action: Action) => { readonly result: T } | { error: string }): T => {
     for (let line = receive(); line !== null; line = receive()) {
       const request = parseRequest(line, workloads);
-      const error = typeof request === "string"
-        ? request
-        : typeof request !== "number" || isFeasible?.(request)
-        ? null
-        : isFeasible === null
-        ? 'no episode is running; send {"reset":{"seed":42}}'
-        : `node ${request} is not feasible; choose another one`;
-      if (error === null) return request as Reset | number;
-      send(JSON.stringify({ error }));
+      if ("sampling" in request) throw new Interrupted(request);
+      const response = "error" in request ? request : accept(request);
+      if ("result" in response) return response.result;
+      send(JSON.stringify(response));
     }
-    return null;
+    throw new Interrupted(null);
   };
   const ask: Ask = (observation, isFeasible) => {
     send(JSON.stringify(observation));
-    const request = nextValid(isFeasible);
-    if (typeof request === "number") return request;
-    throw new Interrupted(request);
+    return until((action) => {
+      if (!("node" in action)) return { error: EXPECTED.node };
+      if (isFeasible(action.node)) return { result: action.node };
+      return { error: `node ${action.node} is not feasible; choose another one` };
+    });
   };
-  for (let reset = nextValid(null) as Reset | null; reset !== null;) {
+  const askQueue: AskQueue = (observation, respond) => {
+    send(JSON.stringify(observation));
+    for (;;) {
+      const action = until((result) => "node" in result ? { error: EXPECTED.queue } : { result });
+      if (!("calls" in action)) return;
+      send(JSON.stringify(respond(action.calls)));
+    }
+  };
+  const play = ({ sampling, seed, queue }: Reset) =>
+    queue === null
+      ? runEpisode(sampling, seed, ask)
+      : runQueueEpisode(sampling, seed, queue, askQueue);
+  for (let reset: Reset | null = null;;) {
     try {
-      send(JSON.stringify(runEpisode(reset.sampling, reset.seed, ask)));
-      reset = nextValid(null) as Reset | null;
+      if (reset !== null) send(JSON.stringify(play(reset)));
+      until(() => ({ error: 'no episode is running; send {"reset":{"seed":42}}' }));
     } catch (error) {
       if (!(error instanceof Interrupted)) throw error;
+      if (error.next === null) return;
       reset = error.next;
     }
   }
-}
-
-/** @returns a reset, the index of a node, or the text of an error */
-function parseRequest(
-  line: string,
-  workloads: ReadonlyMap<string, Sampling>,
-): Reset | number | string {
-  let request: { node?: unknown; reset?: { seed?: unknown; workload?: unknown } } | null;
-  try {
-    request = JSON.parse(line);
-  } catch {
-    return "the line is not JSON";
-  }
-  if (Number.isInteger(request?.node)) return request!.node as number;
-  if (!request?.reset) return 'expected {"node":INDEX} or {"reset":{"seed":42}}';
-  const names = [...workloads.keys()];
-  const { seed = 42, workload = names[0] } = request.reset;
-  const sampling = workloads.get(workload as string);
-  if (sampling === undefined) return `workload must be one of ${names.join(", ")}`;
-  if (typeof seed === "number" && seed === seed >>> 0) return { sampling, seed };
-  return "seed must be a whole number from 0 to 4294967295";
-}
-
-const MAX_LINE_CHARACTERS = 65_536;
-
-function standardChannel(): Channel {
-  const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
-  const buffer = new Uint8Array(4096);
-  let text = "";
-  return {
-    receive() {
-      while (!text.includes("\n")) {
-        if (text.length > MAX_LINE_CHARACTERS) {
-          throw new StartupError(`a line has more than ${MAX_LINE_CHARACTERS} characters`);
-        }
-        const count = Deno.stdin.readSync(buffer);
-        if (count === null && text === "") return null;
-        text += count === null ? "\n" : decoder.decode(buffer.subarray(0, count), { stream: true });
-      }
-      const line = text.slice(0, text.indexOf("\n"));
-      text = text.slice(line.length + 1);
-      return line;
-    },
-    send(line) {
-      const bytes = encoder.encode(`${line}\n`);
-      for (let at = 0; at < bytes.length;) at += Deno.stdout.writeSync(bytes.subarray(at));
-    },
-  };
 }
