@@ -18,6 +18,7 @@ import type { TemplateTable } from "./rows/intern.ts";
 import type { NodeRow } from "./rows/node_row.ts";
 import type { NodeTable } from "./rows/node_table.ts";
 import { Placer } from "./placer.ts";
+import { CUSTOM_POLICY } from "./plugins/custom_policy.ts";
 import { GANG_SCHEDULING } from "./plugins/gang_scheduling.ts";
 import type { PodRow } from "./rows/pod_row.ts";
 import { PendingEvictions, WAITING_FOR_EVICTIONS } from "./preemption/evictions.ts";
@@ -30,6 +31,8 @@ import type { SchedulerConfig } from "./scheduler_config.ts";
 
 /** A pod that no plugin rejected is retried by time. */
 const NO_PLUGINS: ReadonlySet<string> = new Set();
+const DIVERTED: ReadonlySet<string> = new Set([CUSTOM_POLICY]);
+const HELD = "waiting for the scheduling policy";
 
 /**
  * The scheduler.
@@ -63,6 +66,11 @@ export class Scheduler {
   /** Null = none. While it has a `request`, `plan` decides nothing, until `respond` is called. */
   readonly extenders: Pick<Extenders, "request" | "respond"> | null;
   readonly #placer: Placer;
+  /**
+   * Offered each pod before its attempt. If it returns true, the pod is held in the queue until
+   * `bindHeld` or `queue.release`. Null = the scheduler decides about all pods.
+   */
+  divert: ((entry: QueuedPod, nowMs: number) => boolean) | null = null;
   readonly #groups: PodGroups;
   readonly #cycles: GroupCycles;
   readonly #evictions = new PendingEvictions();
@@ -291,6 +299,7 @@ export class Scheduler {
       const entry = this.#resume() ?? this.#takeOfPartial() ?? this.queue.pop();
       if (entry === undefined) break;
       if (entry.pod.terminating) this.#skipped.push(entry);
+      else if (this.divert?.(entry, nowMs)) this.queue.failed(entry, DIVERTED, nowMs, HELD);
       else if (this.#needsCycle(entry.pod)) {
         this.#cycles.begin(entry);
       } else if (this.#placer.needsCall(entry, entry.profile.preemption)) {
@@ -311,6 +320,17 @@ export class Scheduler {
     const entry = this.queue.resume(extenders.lastUid);
     if (entry === undefined) extenders.end();
     return entry;
+  }
+
+  /**
+   * Binds a diverted pod that the caller has added to the table.
+   * @param isGang true if it starts together with other pods of its group
+   */
+  bindHeld(uid: string, isGang: boolean): Action {
+    const { entry } = this.queue.find(uid)!;
+    const { pod, nodeName } = this.table.pod(uid)!;
+    this.queue.remove(uid);
+    return this.#assume({ ...entry, gate: "" }, nodeName, pod, isGang ? pod.group : "");
   }
 
   #needsCycle(pod: PodRow): boolean {

@@ -9,6 +9,7 @@ import {
   electionProblems,
   SERVING_FLAGS,
 } from "../flags/component_flags.ts";
+import { POLICY_FLAG } from "../flags/policy_flag.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
 
@@ -24,11 +25,7 @@ export const command = defineCommand({
         "",
         "scheduler configuration (KubeSchedulerConfiguration file)",
       ],
-      "policy": [
-        file,
-        "",
-        "custom scheduling policy, e.g. mine.ts; reloaded when the file changes",
-      ],
+      ...POLICY_FLAG,
     },
     "Leader election": ELECTION_FLAGS,
     "Health and metrics": SERVING_FLAGS,

@@ -17,6 +17,7 @@ import { encodeBudget, encodeGroup, encodeNode, isFinished } from "./encode.ts";
 import { labelsOf } from "./metrics/pod_event.ts";
 import type { SchedulerMetrics } from "./metrics/scheduler_metrics.ts";
 import { PodEncoder } from "./pod_encoder.ts";
+import type { PolicyQueue } from "./policy/plan_queue.ts";
 import { SELECTING, selectorsOf } from "./selectors.ts";
 import { NodeStorage } from "./storage/node_storage.ts";
 import { StorageWatch } from "./storage/storage_watch.ts";
@@ -29,6 +30,8 @@ export interface EventSources {
   readonly metrics: SchedulerMetrics;
   readonly devices: DeviceWatch;
   readonly volumes: VolumeBinder;
+  /** The host of the current queue policy; null = there is none. */
+  readonly policyQueue: () => PolicyQueue | null;
   /** Called after each group of changes. */
   readonly onChange: () => void;
 }
@@ -107,6 +110,7 @@ export class EventHandlers {
         for (const label of observe(change) ?? []) labels.push(label);
       }
       this.#sources.metrics.handled(labels, started);
+      if (resource !== pods && resource !== nodes) this.#sources.policyQueue()?.notify();
       this.#sources.onChange();
     };
     this.#unsubscribe.push(this.#sources.informers.of<T>(resource).addHandler(handle));
@@ -132,6 +136,7 @@ export class EventHandlers {
     const name = object.metadata.name ?? "";
     if (type === "delete") {
       this.#scheduler.removeNode(name, nowMillis);
+      this.#sources.policyQueue()?.notify(name);
       return ["NodeDelete"];
     }
     const { table } = this.#scheduler;
@@ -139,7 +144,9 @@ export class EventHandlers {
     const row = encodeNode(object, this.#nodeStorage.of(name));
     // Most updates are heartbeats, which don't affect scheduling.
     if (equalJson(known, row)) return [];
-    return this.#scheduler.setNode(row, nowMillis).map(eventLabel);
+    const events = this.#scheduler.setNode(row, nowMillis);
+    this.#sources.policyQueue()?.notify(name);
+    return events.map(eventLabel);
   }
 
   #observeBudget({ type, object }: Change<PodDisruptionBudget>): void {
@@ -163,7 +170,9 @@ export class EventHandlers {
     const uid = object.metadata.uid ?? "";
     const found = this.#storage.forget(object);
     this.#sources.devices.forget(uid);
-    if (type === "delete" || isFinished(object)) return this.#scheduler.removePod(uid, nowMillis);
+    const isGone = type === "delete" || isFinished(object);
+    if (this.#sources.policyQueue()?.observe(object, isGone, nowMillis)) return;
+    if (isGone) return this.#scheduler.removePod(uid, nowMillis);
     const { nodeName = "", schedulerName = "default-scheduler" } = object.spec;
     if (nodeName !== "") {
       const known = this.#scheduler.table.pod(uid)?.pod;

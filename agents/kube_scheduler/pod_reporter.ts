@@ -20,6 +20,7 @@ import {
   planReport,
   type WantedCondition,
 } from "./pod_status.ts";
+import type { Eviction } from "./policy/plan_queue.ts";
 
 /** The reason why a pod is unschedulable. */
 export interface Explanation {
@@ -175,6 +176,27 @@ export class PodReporter {
         (group, now) => planGroupDisruption(group, preemptedBy(schedulerName), now),
       );
     }
+  }
+
+  /**
+   * Marks pods that a queue policy has stopped as disrupted, and deletes them.
+   * @returns for each pod the error of the API server; null = the pod is terminating, or deleted
+   */
+  async evict(evictions: readonly Eviction[]): Promise<readonly (Error | null)[]> {
+    const outcomes = await this.#client.reportMany(evictions.map((it) => {
+      const message = `${it.schedulerName}: ${it.message}`;
+      const wanted = { ...preemptedBy(it.schedulerName), message };
+      return { ...nameOf(it.pod), ...this.#plan(it.pod, wanted, null), evicts: true };
+    })).catch((error: unknown) => {
+      if (!(error instanceof ApiError)) throw error;
+      return evictions.map(() => error);
+    });
+    for (const [at, { pod, schedulerName, message }] of evictions.entries()) {
+      if (outcomes[at] !== null) continue;
+      const event = { type: "Normal", reason: "Preempted", action: "Preempting", message } as const;
+      this.#recorder(schedulerName).record({ about: aboutPod(pod), ...event });
+    }
+    return outcomes.map((outcome) => isMissing(outcome) ? null : outcome);
   }
 
   #eviction(victim: PodRow, schedulerName: string): PodReport {

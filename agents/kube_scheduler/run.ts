@@ -8,6 +8,7 @@ import type { Pod as CorePod } from "../api/schema/generated/core_v1.ts";
 import { ApiError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import type { Cancel, Clock } from "../machine/clock.ts";
+import { StartupError } from "../machine/startup_error.ts";
 import { InformerSet } from "../client/informer_set.ts";
 import { Scheduler } from "../../scheduler/mod.ts";
 import type { Action, SchedulerConfig } from "../../scheduler/mod.ts";
@@ -29,7 +30,9 @@ import { publishConfiguration } from "./config/published.ts";
 import type { Pod, PodGroup } from "../api/types.ts";
 import { podResourceLines } from "./metrics/pod_resources.ts";
 import { SchedulerMetrics } from "./metrics/scheduler_metrics.ts";
-import { FollowedPolicy, withPolicy } from "./policy/follow_policy.ts";
+import type { ClusterPolicy } from "./policy/cluster_policy.ts";
+import { startPolicy } from "./policy/follow_policy.ts";
+import { QueueRunner, WITH_EXTENDERS } from "./policy/run_queue.ts";
 import { gpuAnnotations } from "./gpu_shares.ts";
 import { PodReporter } from "./pod_reporter.ts";
 import { EventHandlers } from "./event_handlers.ts";
@@ -66,8 +69,8 @@ export interface KubeSchedulerOptions {
   readonly document?: SchedulerDocument;
   /** Their TLS files have been read into the members for data. */
   readonly extenders?: readonly ExtenderConfig[];
-  /** Path of a custom policy. */
-  readonly policy?: string | null;
+  /** The path of a policy or a built-in name; or a running one, which the scheduler stops. */
+  readonly policy?: string | ClusterPolicy | null;
   readonly log?: SchedulerLog;
   readonly onAttempt?: AttemptObserver;
 }
@@ -103,7 +106,8 @@ class Runner implements RunningKubeScheduler {
   /** Scheduled pods that wait for volumes, and the other pods of their gangs. */
   readonly #waiting: WaitingBatches;
   readonly #metrics = new SchedulerMetrics();
-  readonly #policy: FollowedPolicy | null;
+  readonly #policy: ClusterPolicy | null;
+  readonly #queue: QueueRunner | null;
   readonly #extenders: ExtenderCalls | null;
   #wakeUp: Cancel | undefined;
   #wakeUpMillis = Infinity;
@@ -113,7 +117,7 @@ class Runner implements RunningKubeScheduler {
   #stopped = false;
   #ended: () => void = () => {};
 
-  constructor(options: KubeSchedulerOptions, policy: FollowedPolicy | null) {
+  constructor(options: KubeSchedulerOptions, policy: ClusterPolicy | null) {
     this.#policy = policy;
     this.#client = options.client;
     this.#clock = options.clock;
@@ -131,7 +135,8 @@ class Runner implements RunningKubeScheduler {
       wake: () => this.#wake(0),
     });
     const extenderVerbs = this.#extenders?.verbsOf;
-    this.scheduler = new Scheduler({ seed, matchDevice, watch, extenderVerbs, ...options.config });
+    const config = policy?.configure(options.config ?? {}) ?? options.config;
+    this.scheduler = new Scheduler({ seed, matchDevice, watch, extenderVerbs, ...config });
     this.#deviceBinder = new DeviceBinder(options.client, options.clock, this.#informers);
     this.#reporter = new PodReporter(options, {
       pods: this.#informers.of<Pod>(pods).lister,
@@ -147,6 +152,7 @@ class Runner implements RunningKubeScheduler {
         this.#reporter.announceWait(pod, profile.schedulerName, nodeName),
     });
     this.#waiting = new WaitingBatches(this.#preparation);
+    this.#queue = policy && this.#createQueue(policy, options.config);
     this.#handlers = new EventHandlers({
       scheduler: this.scheduler,
       informers: this.#informers,
@@ -154,9 +160,19 @@ class Runner implements RunningKubeScheduler {
       metrics: this.#metrics,
       devices,
       volumes,
+      policyQueue: () => this.#queue?.current ?? null,
       onChange: () => {
         if (this.#synced) this.#wake(0);
       },
+    });
+  }
+
+  #createQueue(policy: ClusterPolicy, { profiles = [{}] }: SchedulerConfig = {}): QueueRunner {
+    return new QueueRunner(policy, {
+      ...{ scheduler: this.scheduler, profiles, reporter: this.#reporter },
+      ...{ pods: this.#informers.of<Pod>(pods).lister, clock: this.#clock, log: this.#log },
+      write: (writing) => this.#write(writing),
+      wake: () => this.#wake(0),
     });
   }
 
@@ -220,6 +236,7 @@ class Runner implements RunningKubeScheduler {
     const startedMillis = this.#clock.nowMillis();
     this.#settleCohorts(startedMillis);
     this.#handlers.encodeChanged(startedMillis);
+    this.#queue?.follow();
     this.#metrics.sample(this.scheduler, startedMillis);
     const actions: Action[] = [];
     let more = true;
@@ -234,10 +251,14 @@ class Runner implements RunningKubeScheduler {
       if (this.scheduler.extenders?.request) more = false;
       nowMillis = this.#clock.nowMillis();
     }
-    this.#perform(actions, startedMillis);
+    this.#perform(this.#queue?.plan(actions, nowMillis) ?? actions, startedMillis);
     if (this.#extenders !== null) this.#write(this.#extenders.perform());
     if (more) return this.#wake(0);
-    const next = Math.min(this.scheduler.queue.nextTickMs(), this.#waiting.dueMillis);
+    const next = Math.min(
+      this.scheduler.queue.nextTickMs(),
+      this.#waiting.dueMillis,
+      this.#queue?.dueMillis ?? Infinity,
+    );
     if (next !== Infinity) this.#wake(Math.max(0, next - nowMillis));
     this.#settle();
   }
@@ -368,6 +389,7 @@ class Runner implements RunningKubeScheduler {
   #refused(action: BindAction, message: string): void {
     const { entry } = action;
     if (this.#preparation.needs(action)) this.#write(this.#preparation.undo(action));
+    if (this.#queue?.current?.refused(entry.pod.uid, this.#clock.nowMillis())) return;
     this.scheduler.refuse(entry.pod.uid, this.#clock.nowMillis());
     this.#wake(0);
     // A pod that was deleted or bound by another scheduler needs no report.
@@ -394,12 +416,6 @@ class Runner implements RunningKubeScheduler {
   }
 }
 
-async function startPolicy(
-  { policy: path, clock, log = () => {} }: KubeSchedulerOptions,
-): Promise<FollowedPolicy | null> {
-  return path ? await FollowedPolicy.start({ path, clock, log }) : null;
-}
-
 /**
  * Starts the scheduler.
  * @returns when every informer has its first state.
@@ -407,13 +423,16 @@ async function startPolicy(
 export async function runKubeScheduler(
   options: KubeSchedulerOptions,
 ): Promise<RunningKubeScheduler> {
-  const policy = await startPolicy(options);
-  const config = policy === null ? options.config : withPolicy(options.config ?? {}, policy.plugin);
-  const runner = new Runner({ ...options, config }, policy);
+  const { client, clock, document, policy: given = null, log = () => {} } = options;
+  const policy = typeof given === "string" ? await startPolicy({ path: given, clock, log }) : given;
+  if (policy?.queue && options.extenders?.length) {
+    policy.stop();
+    throw new StartupError(`--policy ${policy.name}: ${WITH_EXTENDERS}`);
+  }
+  const runner = new Runner(options, policy);
   await runner.start();
-  const { client, document, log = () => {} } = options;
   if (document !== undefined) {
-    publishConfiguration(client, document).catch((error: Error) =>
+    publishConfiguration(client, document, policy?.name).catch((error: Error) =>
       log("failed to publish the scheduler's configuration for balsa explain", {
         error: error.message,
       })

@@ -74,6 +74,11 @@ export class PodGroups {
     return count < group.policy.minCount ? TOO_FEW : "";
   }
 
+  /** @returns 0 if the group's pods start independently, or it does not exist */
+  minCountOf(name: string): number {
+    return this.#groups.get(name)?.policy?.minCount ?? 0;
+  }
+
   /** @returns how many more pods of the group need a node before any can start */
   missing(name: string): number {
     const group = this.#groups.get(name);

@@ -1,5 +1,6 @@
 /** `balsa fork`: copies a cluster into a simulation, which runs in a process of its own. */
 import { boolean, name, optional } from "../../../store/base/flags/flag_types.ts";
+import { policy } from "../../flags/policy_flag.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { warmRandom } from "../../../store/base/deno/warm_random.ts";
 import { FORK_NAME, forkOfKubeconfig, NAME_RULE } from "../../lab/fork/fork_files.ts";
@@ -17,6 +18,8 @@ const IN_BACKGROUND = "BALSA_FORK_IN_BACKGROUND";
  */
 const AFTER_FAILURE = "export KUBECONFIG=/dev/null/balsa-fork-failed; false";
 
+type ForkFlags = SourceFlags & { readonly name: string | null; readonly policy: string | null };
+
 const create = defineCommand({
   description:
     "Copies a cluster into a simulation with the real API server, controllers and scheduler, and\n" +
@@ -29,6 +32,11 @@ const create = defineCommand({
     "Cluster": SOURCE_FLAGS,
     "Flags": {
       "name": [optional(name), "", "name of the new fork (default: fork-1, fork-2, …)"],
+      "policy": [
+        policy,
+        "",
+        "scheduling policy of the fork: a built-in one such as easy-backfill, mine.ts or mine.py",
+      ],
       "foreground": [boolean, "false", "run in this process, until Ctrl-C"],
     },
   },
@@ -47,6 +55,9 @@ const create = defineCommand({
     if (flags.foreground) {
       console.error("balsa fork: a fork of a fork runs in its parent's process; omit --foreground");
       return 1;
+    }
+    if (flags.policy !== null) {
+      throw new StartupError("a fork of a fork has its parent's policy", "omit --policy");
     }
     const remote = await import("../../lab/fork/remote.ts");
     const commands = await import("../../lab/fork/commands.ts");
@@ -84,7 +95,7 @@ function forkInUse(flags: SourceFlags): string | null {
 }
 
 /** @returns false, without serving, if the kubeconfig is a copy of a fork's */
-async function serve(flags: SourceFlags, name: string | null, isQuiet: boolean): Promise<boolean> {
+async function serve(flags: ForkFlags, name: string | null, isQuiet: boolean): Promise<boolean> {
   warmRandom();
   const { serveFork } = await import("../../lab/fork/serve.ts");
   const served = await serveFork(flags, name);
@@ -102,10 +113,10 @@ async function serve(flags: SourceFlags, name: string | null, isQuiet: boolean):
   return true;
 }
 
-async function startInBackground(flags: SourceFlags & { name: string | null }): Promise<ExitCode> {
-  const { kubeconfig, snapshot, recording, manifests, name } = flags;
+async function startInBackground(flags: ForkFlags): Promise<ExitCode> {
+  const { kubeconfig, snapshot, recording, manifests, name, policy } = flags;
   const args = [
-    ...Object.entries({ kubeconfig, snapshot, recording, name }),
+    ...Object.entries({ kubeconfig, snapshot, recording, name, policy }),
     ...manifests.map((file) => ["manifests", file]),
   ].flatMap(([flag, value]) => value === null ? [] : [`--${flag}=${value}`]);
   const { command: [program, ...rest], environment } = startCommand(["fork", ...args]);

@@ -1,38 +1,59 @@
 /**
- * Runs a custom scheduling policy in a live scheduler. It is reloaded when its file changes, and
- * ignored if it times out.
+ * Runs the file of a scheduling policy in a live scheduler. It is reloaded when it changes, and
+ * ignored if it fails. Its path comes from a flag, never from an API object.
  */
-import { resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import { basename, extname, resolve } from "node:path";
 import type { Cancel, Clock } from "../../machine/clock.ts";
+import { readTextFile } from "../../machine/text_file.ts";
 import {
-  buildProfile,
-  createPolicyElsewhere,
   CUSTOM_POLICY,
+  isQueuePolicy,
   type Plugin,
+  type ProfileConfig,
+  type QueuePolicy,
   type SchedulerConfig,
 } from "../../../scheduler/mod.ts";
-import { type PolicyQuestion, PolicyThread } from "./policy_thread.ts";
+import {
+  BUILT_IN_POLICIES,
+  builtInPolicy,
+  type ClusterPolicy,
+  type PolicyLog,
+  QUEUE_FAILED,
+  withPlacement,
+  withPolicy,
+} from "./cluster_policy.ts";
+import type { Members } from "./process/messages.ts";
+import { type PolicyFile, PolicyProcess } from "./process/policy_process.ts";
+import { checkMembers, remotePlugin, remoteQueuePolicy } from "./process/remote_policy.ts";
 
 export interface PolicyOptions {
-  /** Of the module. */
+  /** Of the module, or a built-in name. */
   readonly path: string;
   readonly clock: Clock;
-  readonly log: (message: string, fields: Readonly<Record<string, unknown>>) => void;
-  /** Time limit for the result for up to 1,000 nodes. Default 500. */
+  readonly log: PolicyLog;
+  /** Time limit for each call. Default: `NODES_MILLIS` and `QUEUE_MILLIS`. */
   readonly deadlineMillis?: number;
 }
 
 const POLL_MILLIS = 1000;
-/** High enough that other scores only decide between nodes with the same score of the policy. */
-const WEIGHT = 1_000_000;
+/** Time for `filter` or `score` for up to 1,000 nodes. */
+const NODES_MILLIS = 500;
+/** Time for `schedule` with all its calls. It is less than the time in which a Lease is renewed. */
+const QUEUE_MILLIS = 5000;
 
-export class FollowedPolicy {
+interface Loaded {
+  readonly process: PolicyProcess;
+  readonly members: Members;
+}
+
+export class FollowedPolicy implements ClusterPolicy {
+  readonly name: string;
   readonly plugin: Plugin;
-  /** Called when the policy has been replaced. */
+  queue: QueuePolicy | null = null;
+  problem = "";
   onChange: () => void = () => {};
-  readonly #options: PolicyOptions;
-  #thread: PolicyThread | null = null;
+  readonly #options: Omit<PolicyOptions, "clock">;
+  #loaded: Loaded | null = null;
   #text = "";
   /** The last text of the file. */
   #seen = "";
@@ -40,76 +61,129 @@ export class FollowedPolicy {
   #next: Cancel | undefined;
   #isStopped = false;
 
-  private constructor(options: PolicyOptions) {
+  private constructor(options: Omit<PolicyOptions, "clock">, loaded: Loaded) {
     this.#options = options;
-    this.plugin = createPolicyElsewhere({
-      filter: (pod, nodes) => this.#ask({ kind: "filter", pod, nodes }),
-      score: (pod, nodes) => this.#ask({ kind: "score", pod, nodes }),
-      onError: ({ message }) => this.#notify(message),
+    this.name = basename(options.path);
+    this.plugin = remotePlugin({
+      processFor: (name) => this.#has(name) ? this.#loaded!.process : null,
+      limitMillis: options.deadlineMillis ?? NODES_MILLIS,
+      onProblem: (message) => this.#notify(message),
     });
+    this.#use(loaded);
   }
 
   /** Errors: rejects with the reason why the file is not a policy. */
   static async start(options: PolicyOptions): Promise<FollowedPolicy> {
-    const policy = new FollowedPolicy(options);
-    policy.#text = await Deno.readTextFile(options.path);
-    policy.#thread = await PolicyThread.start(urlOf(options.path));
-    policy.#checkLater();
+    const file = await readPolicyFile(options.path);
+    const policy = new FollowedPolicy(options, await load(file));
+    policy.#text = file.text;
+    policy.#checkLater(options.clock);
     return policy;
+  }
+
+  /**
+   * For virtual time, which must not pass during the start. The file is not followed.
+   * Errors: throws the reason why the file is not a policy.
+   */
+  static startBlocking(file: PolicyFile, log: PolicyLog): FollowedPolicy {
+    const process = new PolicyProcess(file);
+    try {
+      return new FollowedPolicy({ path: file.path, log }, checked(process, process.loaded()));
+    } catch (error) {
+      process.stop();
+      throw error;
+    }
+  }
+
+  configure(config: SchedulerConfig): SchedulerConfig {
+    return withPolicy(config, this.plugin);
+  }
+
+  queueProfile(profile: ProfileConfig): ProfileConfig {
+    const placed = withPlacement(profile, this.queue ?? {});
+    return {
+      ...placed,
+      plugins: [...profile.plugins ?? [], this.plugin],
+      ...this.#has("filter") && { filters: [...placed.filters!, CUSTOM_POLICY] },
+      ...this.#has("score") && { scores: [{ name: CUSTOM_POLICY, weight: 1 }] },
+    };
+  }
+
+  fail(problem: string): void {
+    this.#disable(`${QUEUE_FAILED} until its file changes`, problem);
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#next?.();
-    this.#thread?.stop();
-    this.#thread = null;
+    this.#close();
   }
 
-  #ask(question: Omit<PolicyQuestion, "number" | "timeoutMillis">): readonly unknown[] | null {
-    if (this.#thread === null) return null;
-    const { path, log, deadlineMillis = 500 } = this.#options;
-    const response = this.#thread.ask(question, deadlineMillis);
-    if (response !== null) {
-      if (response.problem !== "") this.#notify(response.problem);
-      return response.values;
+  #has(name: string): boolean {
+    return this.#loaded?.members.functions.includes(name) === true;
+  }
+
+  #use(loaded: Loaded): void {
+    this.#close();
+    const { deadlineMillis = QUEUE_MILLIS } = this.#options;
+    const policy = remoteQueuePolicy(loaded.process, loaded.members, deadlineMillis);
+    this.#loaded = loaded;
+    this.queue = isQueuePolicy(policy) ? policy : null;
+    this.problem = this.#lastProblem = "";
+  }
+
+  #close(): void {
+    try {
+      if (this.#has("close")) this.#loaded!.process.request({ request: "close" }, NODES_MILLIS);
+    } catch (error) {
+      const fields = { policy: this.#options.path, error: (error as Error).message };
+      this.#options.log("scheduling policy failed to close", fields);
     }
-    this.#thread.stop();
-    this.#thread = null;
-    log("scheduling policy timed out; ignoring it until its file changes", {
-      policy: path,
-      waitedMillis: deadlineMillis,
-    });
-    this.#options.clock.after(0, () => this.onChange());
-    return null;
+    this.#loaded?.process.stop();
+    this.#loaded = null;
+  }
+
+  #disable(message: string, problem: string): void {
+    if (this.#loaded === null) return;
+    this.#loaded.process.stop();
+    this.#loaded = this.queue = null;
+    this.problem = problem;
+    this.#options.log(message, { policy: this.#options.path, error: problem });
+    // Not during the decision that called the policy.
+    queueMicrotask(() => this.onChange());
   }
 
   /** A failing policy fails for every node, so equal problems are logged once. */
   #notify(problem: string): void {
+    if (this.#loaded?.process.isStopped) {
+      return this.#disable(
+        "scheduling policy was stopped; ignoring it until its file changes",
+        problem,
+      );
+    }
     if (problem === this.#lastProblem) return;
     this.#lastProblem = problem;
     const { path, log } = this.#options;
     log("scheduling policy failed; its result was ignored", { policy: path, error: problem });
   }
 
-  #checkLater(): void {
+  #checkLater(clock: Clock): void {
     if (this.#isStopped) return;
-    this.#next = this.#options.clock.after(POLL_MILLIS, () => void this.#check());
+    this.#next = clock.after(POLL_MILLIS, () => void this.#check(clock));
   }
 
-  async #check(): Promise<void> {
+  async #check(clock: Clock): Promise<void> {
     const { path, log } = this.#options;
     try {
-      const text = await Deno.readTextFile(path);
+      const text = await readTextFile(path);
       // Until two reads are equal, a program might still be writing the file.
       const isComplete = text === this.#seen;
       this.#seen = text;
       if (text !== this.#text && isComplete) {
         this.#text = text;
-        const thread = await PolicyThread.start(urlOf(path));
-        if (this.#isStopped) return thread.stop();
-        this.#thread?.stop();
-        this.#thread = thread;
-        this.#lastProblem = "";
+        const loaded = await load({ path, text });
+        if (this.#isStopped) return loaded.process.stop();
+        this.#use(loaded);
         log("reloaded the scheduling policy after a change of its file", { policy: path });
         this.onChange();
       }
@@ -121,34 +195,62 @@ export class FollowedPolicy {
       }
       this.#lastProblem = message;
     }
-    this.#checkLater();
+    this.#checkLater(clock);
   }
 }
 
-/** Errors: rejects with the reason why a file is not a policy. */
-export async function checkPolicy(path: string): Promise<void> {
-  (await PolicyThread.start(urlOf(path))).stop();
+/** Errors: rejects with the reason why the file is not a policy. */
+export async function startPolicy(options: PolicyOptions): Promise<ClusterPolicy> {
+  return builtInPolicy(options.path, options.log) ?? await FollowedPolicy.start(options);
 }
 
-function urlOf(path: string): string {
-  return pathToFileURL(resolve(path)).href;
+/**
+ * For virtual time.
+ * @param source as from `checkPolicy`
+ */
+export function startPolicyBlocking(source: string | PolicyFile, log: PolicyLog): ClusterPolicy {
+  return typeof source === "string"
+    ? builtInPolicy(source, log)!
+    : FollowedPolicy.startBlocking(source, log);
 }
 
-/** Adds the policy to each profile, after its own filters and before its own scores. */
-export function withPolicy(config: SchedulerConfig, plugin: Plugin): SchedulerConfig {
-  return {
-    ...config,
-    profiles: (config.profiles ?? [{}]).map((profile) => {
-      const { filters, scores } = buildProfile(profile);
-      return {
-        ...profile,
-        plugins: [...profile.plugins ?? [], plugin],
-        filters: [...filters.map(({ name }) => name), CUSTOM_POLICY],
-        scores: [
-          ...scores.map(({ plugin, weight }) => ({ name: plugin.name, weight })),
-          { name: CUSTOM_POLICY, weight: WEIGHT },
-        ],
-      };
-    }),
-  };
+/**
+ * @returns the name of a built-in policy, or a file that is a policy
+ * Errors: rejects with the reason why it is neither.
+ */
+export async function checkPolicy(path: string): Promise<string | PolicyFile> {
+  if (BUILT_IN_POLICIES.includes(path)) return path;
+  const file = await readPolicyFile(path);
+  (await load(file)).process.stop();
+  return file;
+}
+
+async function readPolicyFile(path: string): Promise<PolicyFile> {
+  if (extname(path) === "") {
+    throw new Error(`it is neither a .ts or .py file nor one of ${BUILT_IN_POLICIES.join(", ")}`);
+  }
+  const text = await readTextFile(path).catch(({ message }) => {
+    throw new Error(`it can't be loaded: ${message}`);
+  });
+  return { path: resolve(path), text };
+}
+
+async function load(file: PolicyFile): Promise<Loaded> {
+  const process = new PolicyProcess(file);
+  try {
+    return checked(process, await process.whenLoaded());
+  } catch (error) {
+    process.stop();
+    throw error;
+  }
+}
+
+/** Errors: throws if a cluster can't run the policy. */
+function checked(process: PolicyProcess, result: unknown): Loaded {
+  const members = result as Members;
+  if (members.oracle) {
+    throw new Error("it is an oracle, and a cluster does not know run times; use estimates");
+  }
+  checkMembers(members);
+  return { process, members };
 }

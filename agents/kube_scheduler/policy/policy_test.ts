@@ -4,8 +4,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../../../scheduler/mod.ts";
+import { until } from "../../../tests/until.ts";
 import { systemClock } from "../../machine/clock.ts";
-import { checkPolicy, FollowedPolicy, withPolicy } from "./follow_policy.ts";
+import { withPolicy } from "./cluster_policy.ts";
+import { checkPolicy, FollowedPolicy } from "./follow_policy.ts";
 
 const directory = await Deno.makeTempDir();
 addEventListener("unload", () => Deno.removeSync(directory, { recursive: true }));
@@ -23,13 +25,13 @@ const preferring = (name: string) =>
   };`;
 
 /** A scheduler with three nodes that all have sufficient resources. */
-async function start(path: string) {
+async function start(path: string, deadlineMillis = 30_000) {
   const logged: string[] = [];
   const policy = await FollowedPolicy.start({
     path,
     clock: systemClock,
     log: (message, { error = "" }) => void logged.push(`${message}: ${error}`),
-    deadlineMillis: 300,
+    deadlineMillis,
   });
   const scheduler = new Scheduler(withPolicy({ seed: 1 }, policy.plugin));
   for (const name of ["a", "b", "c"]) {
@@ -69,19 +71,21 @@ Deno.test("the policy decides, and is replaced when its file changes", async () 
 
 Deno.test("a policy that never returns is disabled; the result of one that throws is ignored", async () => {
   const hanging = "export default { score() { for (;;); } };";
-  const hung = await start(await fileOf("hangs.js", hanging));
+  const hung = await start(await fileOf("hangs.js", hanging), 300);
   const first = hung.place();
   assert(["a", "b", "c"].includes(first));
   // Other scores spread pods, like without a policy.
   assert.notEqual(hung.place(), first);
   assert.equal(hung.logged.length, 1);
-  assert.match(hung.logged[0], /timed out; ignoring it until its file changes/);
+  assert.match(hung.logged[0], /ignoring it until its file changes: score took more than 0.3 s/);
   hung.policy.stop();
 
   const throwing = "export default { score() { throw new Error('no') } };";
   const failed = await start(await fileOf("throws.js", throwing));
   assert.notEqual(failed.place(), failed.place());
-  assert.deepEqual(failed.logged, ["scheduling policy failed; its result was ignored: no"]);
+  assert.deepEqual(failed.logged, [
+    "scheduling policy failed; its result was ignored: no (throws.js, line 1)",
+  ]);
   failed.policy.stop();
 });
 
@@ -97,18 +101,47 @@ Deno.test("whole columns of scores are accepted, and an invalid policy is reject
   await assert.rejects(checkPolicy(join(directory, "absent.js")), /can't be loaded/);
 });
 
-Deno.test("the endless loop of a policy ends, so that its process can exit", async () => {
-  const path = await fileOf("loops.js", "export default { score() { for (;;); } };");
-  const program = `
-    import { PolicyThread } from "${import.meta.resolve("./policy_thread.ts")}";
-    const thread = await PolicyThread.start("file://${path}");
-    console.log(thread.ask({ kind: "score", pod: {}, nodes: [{}] }, 100));
-    thread.stop();`;
-  const signal = AbortSignal.timeout(60_000);
-  const { code, stdout } = await new Deno.Command(Deno.execPath(), {
-    args: ["eval", program],
-    env: { NO_COLOR: "1" },
-    signal,
-  }).output();
-  assert.deepEqual([code, new TextDecoder().decode(stdout)], [0, "null\n"]);
+Deno.test("a policy in Python filters and scores", async () => {
+  const { policy, place } = await start(
+    await fileOf(
+      "mine.py",
+      'def filter(pod, node):\n    return node.name != "c" or "c is mine"\n' +
+        'def score(pod, node):\n    return {"a": 10, "b": 50, "c": 90}[node.name]\n',
+    ),
+  );
+  assert.deepEqual([place(), place()], ["b", "b"]);
+  policy.stop();
+});
+
+Deno.test("a cluster accepts built-in names, and rejects other names and oracles", async () => {
+  for (const name of ["fgd", "easy-backfill"]) assert.equal(await checkPolicy(name), name);
+  await assert.rejects(checkPolicy("easy"), /neither a .ts or .py file nor one of .*easy-backfill/);
+  const oracle = await fileOf(
+    "oracle.py",
+    "oracle = True\norder = lambda job: job.duration_millis",
+  );
+  await assert.rejects(checkPolicy(oracle), /it is an oracle/);
+});
+
+Deno.test("the endless loop of a policy ends if the scheduler is killed", async () => {
+  const policies = {
+    "loops.js": "export default { score() { console.log(Deno.pid); for (;;); } };",
+    "loops.py": "import os\ndef score(pod, node):\n    print(os.getpid())\n    while True: pass",
+  };
+  for (const [name, text] of Object.entries(policies)) {
+    const program = `
+      import { PolicyProcess } from "${import.meta.resolve("./process/policy_process.ts")}";
+      const process = new PolicyProcess(${
+      JSON.stringify({ path: await fileOf(name, text), text })
+    });
+      process.loaded();
+      console.error = (pid) => [console.log(pid), Deno.kill(Deno.pid, "SIGKILL")];
+      process.request({ request: "score", pod: { gpu: null }, nodes: [{}] }, 60_000);`;
+    const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["eval", program] })
+      .output();
+    const pid = new TextDecoder().decode(stdout).trim();
+    assert.match(pid, /^\d+$/);
+    const state = () => Deno.readTextFile(`/proc/${pid}/status`).catch(() => "State: Z");
+    await until(async () => /State:\s+Z/.test(await state()));
+  }
 });

@@ -10,6 +10,7 @@ import {
   type ControllerManagerConfig,
   runControllerManager,
 } from "../../controller_manager/run.ts";
+import type { ClusterPolicy } from "../../kube_scheduler/policy/cluster_policy.ts";
 import { runKubeScheduler } from "../../kube_scheduler/run.ts";
 import type { ManualClock } from "../../machine/manual_clock.ts";
 import type { Scheduler, SchedulerConfig } from "../../../scheduler/mod.ts";
@@ -17,6 +18,8 @@ import { BY_NODE, SimulatedNodes, type SimulatedNodesOptions } from "./simulated
 
 export interface ComponentSettings extends Pick<SimulatedNodesOptions, "view" | "usage"> {
   readonly scheduler: SchedulerConfig;
+  /** The scheduler stops it. */
+  readonly policy?: ClusterPolicy;
   /** Its `disabled` controllers are added to those that no virtual cluster has. */
   readonly controllers: ControllerManagerConfig;
   /** True = all ready Nodes are simulated; false = those that `nodes.join` adds. */
@@ -42,8 +45,9 @@ const DISABLED = [
 export function startComponents(
   port: ApiPort,
   clock: ManualClock,
-  { scheduler: config, controllers, adoptsNodes, podIndexes, view, usage }: ComponentSettings,
+  settings: ComponentSettings,
 ): Components {
+  const { scheduler: config, policy, controllers, adoptsNodes, podIndexes, view, usage } = settings;
   const clientOf = (name: string) => createInProcessClient({ port, user: programUser(name) });
   const client = clientOf("kubelet");
   const podInformer = new Informer({
@@ -66,7 +70,12 @@ export function startComponents(
       disabled: DISABLED.concat(controllers.disabled ?? []),
     },
   });
-  const scheduling = runKubeScheduler({ client: clientOf("kube-scheduler"), clock, config });
+  const scheduling = runKubeScheduler({
+    client: clientOf("kube-scheduler"),
+    clock,
+    config,
+    policy,
+  });
   return {
     nodes: simulated,
     pods: podInformer,

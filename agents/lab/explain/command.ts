@@ -2,12 +2,15 @@
  * `balsa explain pod NAME`: explains a pod's placement. Errors that the user can fix are returned
  * as problems, not thrown.
  */
-import { basename } from "node:path";
 import type { Client } from "../../client/client.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { parseSchedulerConfig } from "../../kube_scheduler/config.ts";
 import { publishedPolicy } from "../../kube_scheduler/config/published.ts";
+import {
+  BUILT_IN_POLICIES,
+  type ClusterPolicy,
+} from "../../kube_scheduler/policy/cluster_policy.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { findCluster } from "../sources/source.ts";
 import type { ExplainTarget } from "./cluster.ts";
@@ -83,15 +86,22 @@ export async function runExplain(
     const target = { namespace, name, at: flags.at ?? "" };
     const config = schedulerConfig === undefined ? await runningConfig(client) : given.config;
     const format = flags.output as ExplainFormat;
-    if (flags.policy !== undefined) {
-      return await explainWithPolicy(client, target, format, config, flags.policy);
-    }
     const running = await publishedPolicy(client);
+    const included = flags.policy ?? BUILT_IN_POLICIES.find((it) => it === running);
+    if (included !== undefined) {
+      return await explainWithPolicy(client, target, format, config, included);
+    }
     const policy = running === undefined ? undefined : { name: running, isIncluded: false };
     return await explainPod(client, target, format, config, policy);
   } finally {
     client.close();
   }
+}
+
+/** The profiles with which the policy's pods are placed. */
+function configOf(policy: ClusterPolicy, config: SchedulerConfig): SchedulerConfig {
+  if (policy.queue === null) return policy.configure(config);
+  return { ...config, profiles: (config.profiles ?? [{}]).map((it) => policy.queueProfile(it)) };
 }
 
 /** Far above the scheduler's limit, so that a busy machine does not change the explanation. */
@@ -105,20 +115,21 @@ export async function explainWithPolicy(
   config: SchedulerConfig,
   path: string,
 ): Promise<ExplainResult> {
-  const { FollowedPolicy, withPolicy } = await import(
+  const { startPolicy } = await import(
     "../../kube_scheduler/policy/follow_policy.ts"
   );
   const problems: string[] = [];
-  const policy = await FollowedPolicy.start({
+  const policy = await startPolicy({
     path,
     clock: systemClock,
     log: (message, { error = message }) => void problems.push(String(error)),
     deadlineMillis: POLICY_DEADLINE_MILLIS,
   }).catch((error: Error) => void problems.push(error.message));
   try {
-    const included = { name: basename(path), isIncluded: true };
-    const result = policy &&
-      await explainPod(client, target, format, withPolicy(config, policy.plugin), included);
+    const result = policy && await explainPod(client, target, format, configOf(policy, config), {
+      ...{ name: policy.name, isIncluded: true },
+      ...{ hasQueue: policy.queue !== null, isBuiltIn: BUILT_IN_POLICIES.includes(path) },
+    });
     if (result && problems.length === 0) return result;
     return { kind: "problem", message: `--policy ${path}: ${problems[0]}` };
   } finally {

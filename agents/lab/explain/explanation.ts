@@ -24,6 +24,9 @@ export interface ExplainedPolicy {
   readonly name: string;
   /** True if the account has its filter and score. A cluster's policy is never run unasked. */
   readonly isIncluded: boolean;
+  /** Of an included policy: true if it decides when pods start, and can choose any feasible node. */
+  readonly hasQueue?: boolean;
+  readonly isBuiltIn?: boolean;
 }
 
 /** @returns the account with the pod's own node as winner if only the seed decides otherwise. */
@@ -38,7 +41,7 @@ export function inFavourOf(account: Account, nodeName: string): Account {
 
 /** @returns sentences with the result and its main reasons. */
 export function summaryOf({ account, nodeName, context, policy }: Explanation): string[] {
-  const isPartial = policy?.isIncluded === false;
+  const isPartial = policy?.isIncluded === false || policy?.hasQueue === true;
   return [
     ...placeLines(account, nodeName).slice(0, isPartial ? 1 : undefined),
     ...policy === undefined ? [] : [policyLine(policy)],
@@ -46,13 +49,18 @@ export function summaryOf({ account, nodeName, context, policy }: Explanation): 
     ...isPartial && account.winner !== ""
       ? [`${account.feasibleCount} of ${account.nodes.length} nodes pass the other filters.`]
       : verdictLines(account),
-    ...evictionLines(account, context),
+    ...policy?.hasQueue ? [] : evictionLines(account, context),
     ...(context.group === null ? [] : groupLines(context.group)),
     ...contextLines(context, nodeName !== ""),
   ];
 }
 
-function policyLine({ name, isIncluded }: ExplainedPolicy): string {
+function policyLine({ name, isIncluded, hasQueue, isBuiltIn }: ExplainedPolicy): string {
+  if (hasQueue) {
+    return `The policy ${name} decides when and where pods start, and which are evicted; the ` +
+      "scores are those of its placement.";
+  }
+  if (isBuiltIn) return `The scores are those of policy ${name}.`;
   if (isIncluded) return `The filter and score of policy ${name} are shown as CustomPolicy.`;
   return `The scheduler's policy ${name} selects the node, and its filter and score are missing ` +
     `here; balsa explain --policy ${name} includes them.`;

@@ -1,6 +1,7 @@
 /** The commands for forks that run. Errors: all reject with StartupError, ApiError. */
 import { ApiError } from "../../api/status.ts";
 import { parseMillis } from "../../api/time.ts";
+import { escapeControls } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { describeFork } from "./describe_fork.ts";
 import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
@@ -22,7 +23,7 @@ export async function forkOfFork(parent: RemoteFork, name: string | null) {
   return describeFork(info, url);
 }
 
-/** @returns 1 if a signal stopped the clock */
+/** @returns 1 if a signal stopped the clock, or the scheduling policy has failed */
 export async function advanceCommand(name: string | null, duration: string): Promise<0 | 1> {
   if (parseAdvance(duration) === null) {
     throw new StartupError(`${JSON.stringify(duration)} ${ADVANCE_RULE}`);
@@ -41,7 +42,9 @@ export async function advanceCommand(name: string | null, duration: string): Pro
     const info = await fork.call<ForkInfo>("POST", "advance", { duration });
     const state = signals === 0 ? "is" : "was stopped";
     console.log(`${info.name} ${state} at ${info.time}, ${passedOf(info)} after it was forked`);
-    return signals === 0 ? 0 : 1;
+    if (info.policyProblem === undefined) return signals === 0 ? 0 : 1;
+    console.error(`the fork's scheduling policy has failed: ${escapeControls(info.policyProblem)}`);
+    return 1;
   } finally {
     clearInterval(stopping);
     for (const signal of SIGNALS) Deno.removeSignalListener(signal, stop);

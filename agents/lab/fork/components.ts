@@ -4,6 +4,7 @@ import { ApiError, forbidden } from "../../api/status.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { resourceName } from "../../client/informer_set.ts";
 import { planPodGc, podGarbageCollector } from "../../controller_manager/nodes/plan_pod_gc.ts";
+import { startPolicyBlocking } from "../../kube_scheduler/policy/follow_policy.ts";
 import type { ManualClock } from "../../machine/manual_clock.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import { type Components, portWith, startComponents } from "../cluster/components.ts";
@@ -21,11 +22,18 @@ const WITHOUT = [
 const POLL_MILLIS = 10 * 60_000;
 const BY_WORKLOAD = "workload";
 
-export function continueOrigin(server: ApiPort, clock: ManualClock, origin: Origin): Components {
+/** @param onProblem called with each error of the scheduler's policy */
+export function continueOrigin(
+  server: ApiPort,
+  clock: ManualClock,
+  origin: Origin,
+  onProblem: (problem: string) => void,
+): Components {
   // Without the volumes, the binder would mark all claims as lost.
   const binder = origin.unread.has("persistentvolumes") ? ["persistentvolume-controller"] : [];
   const components: Components = startComponents(forComponents(server, origin), clock, {
     scheduler: origin.scheduler,
+    policy: startPolicyOf(origin, onProblem),
     controllers: {
       disabled: [...WITHOUT, ...binder],
       others: [simulatedProvisioner, quietPodCollector()],
@@ -37,6 +45,16 @@ export function continueOrigin(server: ApiPort, clock: ManualClock, origin: Orig
     usage: constantLoad(origin, (name) => components.pods.lister.byIndex(BY_WORKLOAD, name)),
   });
   return components;
+}
+
+function startPolicyOf({ policy }: Origin, onProblem: (problem: string) => void) {
+  try {
+    return policy === undefined
+      ? undefined
+      : startPolicyBlocking(policy, (_message, { error }) => onProblem(String(error)));
+  } catch (error) {
+    return void onProblem((error as Error).message);
+  }
 }
 
 /** The collector of pods reads all of them every 20 s, even if nothing has changed. */

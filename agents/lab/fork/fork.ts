@@ -56,6 +56,8 @@ function seeded(seed: string): Random {
 
 export class Fork {
   readonly origin: Origin;
+  /** The first error of the scheduler's policy; "" = none. */
+  policyProblem = "";
   readonly #pkiDirectory: string;
   readonly #clock: ForkClock;
   #start: Image;
@@ -198,7 +200,8 @@ export class Fork {
     const { continueOrigin } = await import("./components.ts");
     if (this.#components !== null) await this.#drive(this.#components.stop());
     this.#clock.source = seeded(`${store.revision} ${this.nowMillis}`);
-    this.#components = continueOrigin(server.port, this.#clock, this.origin);
+    const onProblem = (problem: string) => void (this.policyProblem ||= problem);
+    this.#components = continueOrigin(server.port, this.#clock, this.origin, onProblem);
     await this.#drive(this.#components.ready);
     await this.#clock.advance(0);
   }
@@ -257,7 +260,7 @@ export async function firstFork({ kind }: Source, origin: Origin, pki: string): 
   if (kind !== "manifests") return fork;
   try {
     await fork.advance(START_MILLIS);
-    return await fork.fork();
+    return Object.assign(await fork.fork(), { policyProblem: fork.policyProblem });
   } finally {
     await fork.close();
   }

@@ -96,7 +96,8 @@ export class ForkHost implements Forks {
   }
 
   info(name: string): ForkInfo {
-    const { fork: { origin, start, nowMillis, entries }, parent, listener } = this.#find(name);
+    const { fork, parent, listener } = this.#find(name);
+    const { origin, start, nowMillis, entries, policyProblem } = fork;
     return {
       name,
       source: origin.source,
@@ -107,6 +108,7 @@ export class ForkHost implements Forks {
       nodes: keysOf(entries, nodes).length,
       pods: keysOf(entries, pods).length,
       omissions: origin.omissions,
+      ...policyProblem !== "" && { policyProblem },
     };
   }
 

@@ -8,6 +8,7 @@ import { storagePrefix } from "../../apiserver/registry.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { parseExactJson } from "../../api/large_integers.ts";
 import type { Pod } from "../../api/types.ts";
+import type { PolicyFile } from "../../kube_scheduler/policy/process/policy_process.ts";
 import type { ListingClient } from "../explain/cluster.ts";
 import type { Omission } from "./reports.ts";
 
@@ -34,6 +35,8 @@ export interface Origin {
   readonly source: string;
   readonly image: Image;
   readonly scheduler: SchedulerConfig;
+  /** The scheduler's policy: a built-in name, or a file that a flag has named; absent = none. */
+  readonly policy?: string | PolicyFile;
   /** Resources whose objects were not read, such as `secrets` or `deployments.apps`. */
   readonly unread: ReadonlySet<string>;
   /** Pods that no longer exist, from a recording. */

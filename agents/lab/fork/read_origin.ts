@@ -7,6 +7,7 @@ import { ApiError } from "../../api/status.ts";
 import { parseMillis } from "../../api/time.ts";
 import { openTransport } from "../../client/transport/https.ts";
 import type { TransportOptions } from "../../client/transport/transport.ts";
+import { publishedPolicy } from "../../kube_scheduler/config/published.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { runningConfig } from "../explain/find_explanation.ts";
 import { resourceOf } from "../simulation/controllers/timeline.ts";
@@ -15,6 +16,7 @@ import { listAll } from "../sources/list_all.ts";
 import { type OpenCluster, readCluster, requireNodes } from "../sources/read_cluster.ts";
 import type { Source } from "../sources/source.ts";
 import { defaultProfileOf } from "./earlier_balance.ts";
+import { withRunningPolicy } from "./fork_policy.ts";
 import type { Origin } from "./image.ts";
 import { COPIED, customResourceOf, toOrigin } from "./import_objects.ts";
 import { fromRecording } from "./recorded_objects.ts";
@@ -51,13 +53,14 @@ async function liveOrigin(
     if (!(error instanceof ApiError) || error.code !== 403) throw error;
     throw new StartupError(error.message, "a fork needs permission to list nodes and all pods");
   });
-  const [listed, config, version] = await Promise.all([
+  const [listed, config, policy, version] = await Promise.all([
     listing,
     runningConfig(client),
+    publishedPolicy(client),
     versionOf(options),
   ]);
   const scheduler = { ...config, profiles: config.profiles ?? [defaultProfileOf(version)] };
-  return toOrigin({ source, nowMillis, scheduler, ...listed });
+  return await withRunningPolicy(toOrigin({ source, nowMillis, scheduler, ...listed }), policy);
 }
 
 /** @returns "" if the server does not state it */

@@ -34,6 +34,8 @@ export interface ForkInfo {
   readonly nodes: number;
   readonly pods: number;
   readonly omissions: readonly Omission[];
+  /** The first error of the scheduler's policy; absent = none. */
+  readonly policyProblem?: string;
 }
 
 export interface PodChange {

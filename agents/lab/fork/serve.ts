@@ -4,6 +4,7 @@ import { describeFork } from "./describe_fork.ts";
 import { firstFork } from "./fork.ts";
 import { forksDirectory } from "./fork_files.ts";
 import { ForkHost } from "./host.ts";
+import { withGivenPolicy } from "./fork_policy.ts";
 import { readOrigin } from "./read_origin.ts";
 import { findSource } from "./remote.ts";
 
@@ -18,12 +19,12 @@ export interface ServedForks extends ReturnType<typeof describeFork> {
  * Errors: rejects with StartupError, TextFileError, ApiError.
  */
 export async function serveFork(
-  flags: SourceFlags,
+  flags: SourceFlags & { readonly policy?: string | null },
   name: string | null,
 ): Promise<ServedForks | null> {
   const { source } = await findSource(flags);
   if (source.kind === "fork") return null;
-  const origin = await readOrigin(source);
+  const origin = await withGivenPolicy(await readOrigin(source), flags.policy ?? null);
   const host = await ForkHost.open(forksDirectory());
   try {
     const fork = await firstFork(source, origin, host.pkiDirectory);

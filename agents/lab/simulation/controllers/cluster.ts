@@ -2,11 +2,13 @@
 import { randomFrom } from "../../../apiserver/mod.ts";
 import type { Client } from "../../../client/client.ts";
 import { createInProcessClient } from "../../../client/in_process.ts";
+import { fixedPolicy } from "../../../kube_scheduler/policy/cluster_policy.ts";
 import type { ManualClock } from "../../../machine/manual_clock.ts";
 import { provideLocalPath } from "../../../controller_manager/storage/local_path_class.ts";
 import type { ProfileConfig, Scheduler } from "../../../../scheduler/mod.ts";
 import { startApiServer } from "../../cluster/api_server.ts";
 import { type Components, startComponents } from "../../cluster/components.ts";
+import type { Policy } from "../policies/policies.ts";
 import { seededFill } from "../random.ts";
 import { Warnings } from "./warnings.ts";
 
@@ -23,10 +25,19 @@ const MAX_ENDED_PODS = 500;
 /** Interval at which the disruption of zones is evaluated; nodes rarely fail. */
 const POLL_MILLIS = 60_000;
 
-/** @param profile the scheduler's profile */
+export interface ClusterSettings {
+  /** The scheduler's profile. */
+  readonly profile: ProfileConfig;
+  readonly seed: number;
+  /** Its placements use `profile`, too. */
+  readonly policy?: Pick<Policy, "name" | "queue">;
+  /** Called if the queue of the policy fails. */
+  readonly onProblem?: (message: string) => void;
+}
+
 export async function startCluster(
   clock: ManualClock,
-  { profile, seed }: { readonly profile: ProfileConfig; readonly seed: number },
+  { profile, seed, policy, onProblem = () => {} }: ClusterSettings,
 ): Promise<SimulatedCluster> {
   const pkiDirectory = await Deno.makeTempDir();
   const empty = { nowMillis: clock.nowMillis(), revision: 1, entries: new Map() };
@@ -38,6 +49,9 @@ export async function startCluster(
   const port = warnings.behind(server.port);
   const components: Components = startComponents(port, clock, {
     scheduler: { profiles: [profile] },
+    policy: policy?.queue && Object.assign(fixedPolicy(policy.name, policy.queue(), onProblem), {
+      queueProfile: () => profile,
+    }),
     controllers: { endedPodLimit: MAX_ENDED_PODS, nodeLifecycle: { pollMillis: POLL_MILLIS } },
     adoptsNodes: false,
   });

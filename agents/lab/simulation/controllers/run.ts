@@ -45,7 +45,7 @@ export async function runCluster(input: ClusterRunInput): Promise<RunResult> {
   let problem = "";
   const onProblem = (message: string) => void (problem ||= message);
   const profile = policy.profile({ typicalPods, onProblem });
-  const cluster = await startCluster(clock, { profile, seed });
+  const cluster = await startCluster(clock, { profile, seed, policy, onProblem });
   try {
     for (const node of workload.nodes) await changeNode(cluster, node.name, node);
     await clock.advance(START_MILLIS - clock.nowMillis());
@@ -54,6 +54,7 @@ export async function runCluster(input: ClusterRunInput): Promise<RunResult> {
     return { ...run.result(), problem };
   } finally {
     await cluster.stop();
+    policy.close?.();
   }
 }
 

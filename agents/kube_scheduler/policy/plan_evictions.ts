@@ -1,0 +1,114 @@
+/**
+ * The pods that a queue policy has stopped. For the policy they leave their nodes immediately and
+ * wait again; in a cluster they terminate, and their controllers create other pods.
+ */
+import type { PodRow } from "../../../scheduler/mod.ts";
+import type { Pod } from "../../api/types.ts";
+
+/** Time beyond its grace period for a pod to terminate. */
+const TERMINATION_MILLIS = 60_000;
+/** Time after that for a controller to create a replacement. */
+const REPLACEMENT_MILLIS = 120_000;
+const COMPLETION_INDEX = "batch.kubernetes.io/job-completion-index";
+
+export interface Terminating {
+  readonly row: PodRow;
+  readonly nodeName: string;
+  readonly dueMillis: number;
+}
+
+interface Vacancy {
+  readonly key: string;
+  dueMillis: number;
+}
+
+/** @returns a text that a pod shares with its replacement; "" = no controller replaces it */
+export function replacementKeyOf({ metadata, spec }: Pod): string {
+  const owner = metadata.ownerReferences?.find(({ controller }) => controller);
+  if (owner === undefined) return "";
+  const index = owner.kind === "StatefulSet"
+    ? metadata.name
+    : metadata.annotations?.[COMPLETION_INDEX];
+  return `${owner.uid} ${spec.schedulingGroup?.podGroupName ?? ""} ${index ?? ""}`;
+}
+
+/** Pods are identified by uid. */
+export class Evictions {
+  readonly #terminating = new Map<string, Terminating>();
+  readonly #countByNode = new Map<string, number>();
+  /** Pods that have no replacement yet. */
+  readonly #vacancies = new Map<string, Vacancy>();
+  readonly #vacantByKey = new Map<string, Set<string>>();
+
+  add(pod: Pod, row: PodRow, nodeName: string, nowMillis: number): void {
+    const graceMillis = Number(pod.spec.terminationGracePeriodSeconds ?? 30) * 1000;
+    const dueMillis = nowMillis + graceMillis + TERMINATION_MILLIS;
+    this.#terminating.set(row.uid, { row, nodeName, dueMillis });
+    this.#countByNode.set(nodeName, (this.#countByNode.get(nodeName) ?? 0) + 1);
+    const key = replacementKeyOf(pod);
+    // The replacement of a pod that is terminating already has arrived as another job.
+    const isAwaited = key !== "" && pod.metadata.deletionTimestamp === undefined;
+    this.#vacancies.set(row.uid, { key, dueMillis: isAwaited ? Infinity : nowMillis });
+    this.#vacantByKey.set(key, (this.#vacantByKey.get(key) ?? new Set<string>()).add(row.uid));
+  }
+
+  isTerminating(uid: string): boolean {
+    return this.#terminating.has(uid);
+  }
+
+  isVacant(uid: string): boolean {
+    return this.#vacancies.has(uid);
+  }
+
+  /** True if a stopped pod still uses resources of the node. */
+  occupies(nodeName: string): boolean {
+    return this.#countByNode.has(nodeName);
+  }
+
+  /** The pod has terminated, or is not waited for any longer. */
+  end(uid: string, nowMillis: number): Terminating | undefined {
+    const ended = this.#terminating.get(uid);
+    if (ended === undefined) return undefined;
+    this.#terminating.delete(uid);
+    const count = this.#countByNode.get(ended.nodeName)! - 1;
+    if (count === 0) this.#countByNode.delete(ended.nodeName);
+    else this.#countByNode.set(ended.nodeName, count);
+    const vacancy = this.#vacancies.get(uid);
+    if (vacancy) vacancy.dueMillis = Math.min(vacancy.dueMillis, nowMillis + REPLACEMENT_MILLIS);
+    return ended;
+  }
+
+  /** @returns the stopped pod that a new one replaces */
+  replacedBy(pod: Pod): string | undefined {
+    if (this.#vacancies.size === 0) return undefined;
+    const key = replacementKeyOf(pod);
+    const [uid] = key === "" ? [] : this.#vacantByKey.get(key) ?? [];
+    return uid;
+  }
+
+  /** The pod has a replacement, or will get none. */
+  fill(uid: string): void {
+    const vacancy = this.#vacancies.get(uid);
+    if (vacancy === undefined) return;
+    this.#vacancies.delete(uid);
+    const others = this.#vacantByKey.get(vacancy.key)!;
+    others.delete(uid);
+    if (others.size === 0) this.#vacantByKey.delete(vacancy.key);
+  }
+
+  /** @returns pods that have not terminated in time, and pods that were not replaced in time */
+  overdue(nowMillis: number): { readonly staying: string[]; readonly unreplaced: string[] } {
+    const due = (all: ReadonlyMap<string, { readonly dueMillis: number }>) =>
+      [...all].filter(([, { dueMillis }]) => dueMillis <= nowMillis).map(([uid]) => uid);
+    return { staying: due(this.#terminating), unreplaced: due(this.#vacancies) };
+  }
+
+  /** Infinity = nothing is waited for. */
+  get dueMillis(): number {
+    let first = Infinity;
+    for (const all of [this.#terminating, this.#vacancies]) {
+      for (const { dueMillis } of all.values()) first = Math.min(first, dueMillis);
+    }
+    return first;
+  }
+}

@@ -1,0 +1,390 @@
+/**
+ * The host of a queue policy in a cluster or a fork: converts pods to the driver's jobs, and its
+ * effects to bindings and evictions. The pods stay in the scheduler's queue, held, so that gates,
+ * backoff after a rejected binding and metrics work as usual, and `stop` can hand them back.
+ */
+import {
+  type Action,
+  DEFAULT_COSTS,
+  type Driver,
+  type Effect,
+  type Job,
+  type PlacedPod,
+  type PodRow,
+  PolicyDriver,
+  type Profile,
+  type QueuedPod,
+  type QueuePolicy,
+  type Scheduler,
+} from "../../../scheduler/mod.ts";
+import type { Pod } from "../../api/types.ts";
+import { estimateMillisOf } from "./job_attributes.ts";
+import { Arrivals, createdMillisOf, isExempt } from "./plan_arrivals.ts";
+import { Evictions, replacementKeyOf } from "./plan_evictions.ts";
+
+/** Interval at which the reasons of pending pods are updated, and the pods of one update. */
+const REPORT_MILLIS = 10_000;
+const MAX_REPORTS = 200;
+
+export interface QueueOptions {
+  readonly scheduler: Scheduler;
+  readonly name: string;
+  readonly policy: QueuePolicy;
+  /** For placements, by the names of the scheduler's profiles. */
+  readonly profiles: ReadonlyMap<string, Profile>;
+  /** @returns undefined if the pod was deleted */
+  readonly lookUp: (pod: PodRow) => Pod | undefined;
+}
+
+export interface Eviction {
+  readonly pod: PodRow;
+  readonly schedulerName: string;
+  readonly message: string;
+}
+
+export interface QueuePlan {
+  readonly actions: readonly Action[];
+  readonly evictions: readonly Eviction[];
+  /** The error of the policy; "" = none. */
+  readonly problem: string;
+}
+
+/** A pod of a job. */
+interface Member {
+  row: PodRow;
+  /** As it was when it joined the job. */
+  pod: Pod;
+  readonly job: Job;
+  /** Its place in the scheduler's table; null = none. */
+  place: PlacedPod | null;
+  /** True once its binding is requested. */
+  isBound: boolean;
+  /** The last reported reason why it is pending. */
+  message: string;
+}
+
+const VERBS = { start: "", evict: "evicted", migrate: "migrated", resize: "resized" } as const;
+
+export class PolicyQueue {
+  readonly #options: QueueOptions;
+  readonly #scheduler: Scheduler;
+  readonly #driver: Driver;
+  readonly #arrivals = new Arrivals();
+  readonly #evictions = new Evictions();
+  readonly #members = new Map<string, Member>();
+  readonly #membersOf = new WeakMap<Job, Set<Member>>();
+  /** Jobs with pods that have a place and are not bound yet. */
+  readonly #starting = new Set<Job>();
+  /** Pods that are not bound, the one with the oldest report first. */
+  readonly #pending = new Set<Member>();
+  /** Pending pods whose objects have changed. */
+  readonly #updated = new Set<Member>();
+  /** Bindings of exempt pods, to nodes that a stopped pod still uses. */
+  #delayed: Action[] = [];
+  #unreported: Member[] = [];
+  #reportMillis = Infinity;
+  #seenGeneration = -1;
+  #hasChanged = true;
+
+  /** @param pods all pods; those that have a node become running jobs */
+  constructor(options: QueueOptions, pods: readonly Pod[], nowMillis: number) {
+    const { scheduler, policy, profiles } = this.#options = options;
+    this.#scheduler = scheduler;
+    const [profile] = profiles.values();
+    const costs = { ...DEFAULT_COSTS, savesOnEviction: false };
+    this.#driver = new PolicyDriver(scheduler.placer, { policy, profile, costs });
+    this.#adopt(pods, nowMillis);
+    scheduler.divert = (entry, nowMillis) => this.#take(entry, nowMillis);
+  }
+
+  /** The time of the next `plan` if nothing changes; Infinity = never. */
+  get dueMillis(): number {
+    const waits = [this.#arrivals.dueMillis, this.#evictions.dueMillis, this.#reportMillis];
+    return Math.min(this.#driver.wakeMillis, ...waits);
+  }
+
+  // ---- changes of the cluster
+
+  /** Another object than a pod has changed. */
+  notify(nodeName?: string): void {
+    if (nodeName !== undefined) this.#driver.nodeChanged(nodeName);
+    this.#hasChanged = true;
+  }
+
+  /**
+   * Called before the scheduler sees a change of a pod.
+   * @param isGone true if it was deleted or has finished
+   * @returns true if the scheduler must not see it
+   */
+  observe({ metadata, spec }: Pod, isGone: boolean, nowMillis: number): boolean {
+    const uid = metadata.uid ?? "";
+    // The table has a stopped pod where its replacement will run, or not at all.
+    if (this.#evictions.isTerminating(uid) || this.#evictions.isVacant(uid)) {
+      if (isGone && this.#evictions.end(uid, nowMillis)) {
+        this.#scheduler.notify({ resource: "any", label: "PolicyEviction" }, nowMillis);
+      }
+      return true;
+    }
+    const member = this.#members.get(uid);
+    if (member === undefined) return false;
+    const isElsewhere = !!spec.nodeName &&
+      (!member.isBound || spec.nodeName !== member.place?.nodeName);
+    if (isGone) this.#scheduler.removePod(uid, nowMillis);
+    if (isGone || isElsewhere || (!spec.nodeName && metadata.deletionTimestamp !== undefined)) {
+      this.#remove(member, nowMillis);
+    } else if (!member.isBound) this.#updated.add(member);
+    return false;
+  }
+
+  /**
+   * The API server rejected a binding. The pod arrives again after the scheduler's backoff.
+   * @returns true if the scheduler must not see it, as the policy has stopped the pod since
+   */
+  refused(uid: string, nowMillis: number): boolean {
+    if (this.#evictions.isVacant(uid)) return true;
+    const member = this.#members.get(uid);
+    if (member !== undefined) this.#remove(member, nowMillis);
+    return false;
+  }
+
+  /** A stopped pod stays on its node. Jobs that were to start there arrive again. */
+  stays(uid: string, nowMillis: number): void {
+    const stopped = this.#evictions.end(uid, nowMillis);
+    if (stopped === undefined) return;
+    const { row, nodeName } = stopped;
+    const own = this.#members.get(uid);
+    if (own !== undefined) this.#remove(own, nowMillis);
+    for (const job of [...this.#starting]) {
+      const waiting = [...this.#membersOf.get(job)!].filter(({ isBound }) => !isBound);
+      if (waiting.some(({ place }) => place?.nodeName === nodeName)) {
+        for (const member of waiting) this.#remove(member, nowMillis);
+      }
+    }
+    const terminating = this.#options.lookUp(row)?.metadata.deletionTimestamp !== undefined;
+    this.#scheduler.setAssigned({ ...row, terminating }, nodeName, nowMillis);
+  }
+
+  /** Hands all pods back to the scheduler. @returns bindings that were delayed */
+  stop(nowMillis: number): readonly Action[] {
+    this.#scheduler.divert = null;
+    for (const uid of this.#evictions.overdue(Infinity).staying) this.stays(uid, nowMillis);
+    for (const member of [...this.#pending]) this.#remove(member, nowMillis);
+    for (const uid of this.#arrivals.uids()) this.#scheduler.queue.release(uid, true);
+    return this.#delayed;
+  }
+
+  // ---- planning
+
+  /** @param planned the scheduler's actions for exempt pods; the result includes them */
+  plan(planned: readonly Action[], nowMillis: number): QueuePlan {
+    const { staying, unreplaced } = this.#evictions.overdue(nowMillis);
+    for (const uid of staying) this.stays(uid, nowMillis);
+    for (const member of unreplaced.map((uid) => this.#members.get(uid))) {
+      if (member !== undefined) this.#remove(member, nowMillis);
+    }
+    this.#replaceUpdated();
+    this.#submitArrivals(nowMillis);
+    const evictions: Eviction[] = [];
+    const problem = this.#step(nowMillis, evictions);
+    const all = [...this.#delayed, ...planned];
+    const waits = (it: Action) => it.kind === "bind" && this.#evictions.occupies(it.nodeName);
+    this.#delayed = all.filter(waits);
+    const actions = all.filter((it) => !waits(it)).concat(this.#bindReady());
+    const reports = problem === "" ? this.#report(nowMillis) : [];
+    this.#seenGeneration = this.#scheduler.table.generation;
+    return { actions: actions.concat(reports), evictions, problem };
+  }
+
+  #step(nowMillis: number, evictions: Eviction[]): string {
+    const { table } = this.#scheduler;
+    const isDue = this.#driver.wakeMillis <= nowMillis;
+    if (!this.#hasChanged && !isDue && table.generation === this.#seenGeneration) return "";
+    const { effects, problem } = this.#driver.step(nowMillis);
+    for (const effect of effects) this.#apply(effect, nowMillis, evictions);
+    this.#hasChanged = false;
+    if (this.#pending.size > 0) {
+      this.#reportMillis = Math.min(this.#reportMillis, nowMillis + REPORT_MILLIS);
+    }
+    return problem;
+  }
+
+  #apply({ kind, job, stopped, started }: Effect, nowMillis: number, evictions: Eviction[]): void {
+    for (const { pod: row, nodeName } of stopped) {
+      const member = this.#members.get(row.uid)!;
+      const { isBound } = member;
+      Object.assign(member, { place: null, isBound: false });
+      this.#pending.add(member);
+      if (!isBound) continue;
+      const pod = this.#options.lookUp(row) ?? member.pod;
+      this.#evictions.add(pod, row, nodeName, nowMillis);
+      const message = `the policy ${this.#options.name} ${VERBS[kind]} job ${job.name}`;
+      evictions.push({ pod: row, schedulerName: schedulerNameOf(pod), message });
+    }
+    for (const place of started) this.#members.get(place.pod.uid)!.place = place;
+    if (started.length > 0) this.#starting.add(job);
+  }
+
+  /** Binds the pods of a job together, when all exist and their nodes have room. */
+  #bindReady(): Action[] {
+    const actions: Action[] = [];
+    for (const job of this.#starting) {
+      const placed = [...this.#membersOf.get(job)!].filter((it) => it.place && !it.isBound);
+      const waits = ({ row, place }: Member) =>
+        this.#evictions.isVacant(row.uid) || this.#evictions.occupies(place!.nodeName);
+      if (placed.some(waits)) continue;
+      this.#starting.delete(job);
+      for (const member of placed) {
+        member.isBound = true;
+        this.#pending.delete(member);
+        actions.push(this.#scheduler.bindHeld(member.row.uid, placed.length > 1));
+      }
+    }
+    return actions;
+  }
+
+  /** Reports why new pods are pending, and from time to time why others are. */
+  #report(nowMillis: number): Action[] {
+    const members = this.#unreported.splice(0);
+    if (this.#reportMillis <= nowMillis) {
+      this.#reportMillis = Infinity;
+      for (const member of [...this.#pending.values().take(MAX_REPORTS)]) {
+        this.#pending.delete(member);
+        this.#pending.add(member);
+        members.push(member);
+      }
+    }
+    return members.flatMap((member): Action | [] => {
+      const entry = this.#pending.has(member) && this.#scheduler.queue.find(member.row.uid)?.entry;
+      if (!entry) return [];
+      const reason = member.place !== null
+        ? `it starts on ${member.place.nodeName} when stopped pods have left and been replaced`
+        : member.job.state === "running"
+        ? "its job runs with fewer pods"
+        : this.#driver.describe(member.job);
+      const message = `policy ${this.#options.name}: ${reason}`;
+      if (message === member.message) return [];
+      member.message = message;
+      return { kind: "reject", entry, message, nominatedNode: "", victims: [] };
+    });
+  }
+
+  // ---- jobs
+
+  /** @returns true if the policy decides about the pod */
+  #take(entry: QueuedPod, nowMillis: number): boolean {
+    const { pod: row } = entry;
+    const pod = this.#options.lookUp(row);
+    if (pod === undefined || !this.#isManaged(pod, row)) return false;
+    const stopped = this.#members.get(this.#evictions.replacedBy(pod) ?? "");
+    if (stopped === undefined) this.#arrivals.add({ entry, pod }, nowMillis);
+    else {
+      const { uid } = stopped.row;
+      this.#evictions.fill(uid);
+      this.#driver.replacePod(uid, row);
+      this.#members.delete(uid);
+      this.#members.set(row.uid, Object.assign(stopped, { row, pod, message: "" }));
+      this.#scheduler.removePod(uid, nowMillis);
+      this.#unreported.push(stopped);
+    }
+    return true;
+  }
+
+  /** The driver does not keep a group within one domain, or check its priority. */
+  #isManaged(pod: Pod, row: PodRow): boolean {
+    const { groups } = this.#scheduler.placer;
+    return !isExempt(pod, row) && groups.topologyOf(row.group) === "" && groups.faultOf(row) === "";
+  }
+
+  #replaceUpdated(): void {
+    for (const member of this.#updated) {
+      const row = this.#scheduler.queue.find(member.row.uid)?.entry.pod;
+      if (!row || !this.#pending.has(member) || row.template === member.row.template) continue;
+      this.#driver.replacePod(row.uid, member.row = row);
+      this.#hasChanged = true;
+    }
+    this.#updated.clear();
+  }
+
+  #submitArrivals(nowMillis: number): void {
+    const { queue, placer: { groups } } = this.#scheduler;
+    const isWaiting = (uid: string) => queue.find(uid)?.entry.pod.terminating === false;
+    for (const job of this.#arrivals.take(nowMillis, isWaiting, (it) => groups.missing(it))) {
+      const rows = job.pods.map(({ entry }) => queue.find(entry.pod.uid)!.entry.pod);
+      const { minPods, arrivalMillis } = job;
+      const pods = job.pods.map(({ pod }) => pod);
+      for (const member of this.#submit(pods, rows, { minPods, arrivalMillis }, nowMillis)) {
+        this.#pending.add(member);
+        this.#unreported.push(member);
+      }
+    }
+  }
+
+  #adopt(pods: readonly Pod[], nowMillis: number): void {
+    const { table, placer: { groups } } = this.#scheduler;
+    const placed = pods.flatMap((pod) => {
+      const { pod: row, nodeName = "" } = table.pod(pod.metadata.uid ?? "") ?? {};
+      const isOurs = row !== undefined && this.#options.profiles.has(schedulerNameOf(pod));
+      return isOurs && this.#isManaged(pod, row) ? [{ pod, row, nodeName }] : [];
+    }).sort((a, b) => createdMillisOf(a.pod) - createdMillisOf(b.pod));
+    const jobs = Map.groupBy(placed, ({ row }) => groups.minCountOf(row.group) ? row.group : row);
+    for (const all of jobs.values()) {
+      const [{ pod, row }] = all;
+      const members = this.#submit(all.map((it) => it.pod), all.map((it) => it.row), {
+        minPods: Math.min(all.length, groups.minCountOf(row.group) || 1),
+        arrivalMillis: Math.min(createdMillisOf(pod), nowMillis),
+        runningSinceMillis: Math.min(row.startMs || nowMillis, nowMillis),
+      }, nowMillis);
+      for (const [at, member] of members.entries()) {
+        member.place = { pod: member.row, nodeName: all[at].nodeName };
+        member.isBound = true;
+      }
+    }
+  }
+
+  #submit(
+    pods: readonly Pod[],
+    rows: readonly PodRow[],
+    times: { minPods: number; arrivalMillis: number; runningSinceMillis?: number },
+    nowMillis: number,
+  ): Member[] {
+    const [{ name, group, template }] = rows;
+    const job = this.#driver.submit({
+      ...times,
+      name: rows.length > 1 ? group.slice(group.indexOf("/") + 1) : name,
+      tenant: template.spec.namespace,
+      pods: rows,
+      estimateMillis: pods.reduce((most, pod) => Math.max(most, estimateMillisOf(pod)), 0),
+      isEvictable: pods.every((pod) => replacementKeyOf(pod) !== ""),
+      profile: this.#options.profiles.get(schedulerNameOf(pods[0])),
+    }, nowMillis);
+    const members = rows
+      .map((row, at) => ({ row, pod: pods[at], job, place: null, isBound: false, message: "" }));
+    for (const member of members) this.#members.set(member.row.uid, member);
+    this.#membersOf.set(job, new Set(members));
+    this.#hasChanged = true;
+    return members;
+  }
+
+  /** Takes a pod out of its job. If it is still pending, the scheduler's queue has it again. */
+  #remove(member: Member, nowMillis: number): void {
+    const { job, row: { uid } } = member;
+    const others = this.#membersOf.get(job)!;
+    if (!others.delete(member)) return;
+    this.#members.delete(uid);
+    this.#pending.delete(member);
+    this.#driver.removePod(uid, nowMillis);
+    this.#hasChanged = true;
+    if (this.#evictions.isVacant(uid)) this.#scheduler.removePod(uid, nowMillis);
+    this.#evictions.fill(uid);
+    this.#scheduler.queue.release(uid, true);
+    // The rest of a gang might be too few to start, or all that is left after the others finished.
+    if (others.values().some(({ isBound }) => isBound)) return;
+    if (member.isBound || others.size < job.minPods) {
+      for (const other of [...others]) this.#remove(other, nowMillis);
+    }
+  }
+}
+
+function schedulerNameOf({ spec }: Pod): string {
+  return spec.schedulerName ?? "default-scheduler";
+}

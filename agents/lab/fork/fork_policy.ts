@@ -1,0 +1,31 @@
+/** The scheduling policy of a fork. Only a flag can name a file; a cluster can name a built-in one. */
+import { StartupError } from "../../machine/startup_error.ts";
+import type { Origin } from "./image.ts";
+
+const OMITTED = "the scheduler's policy";
+
+/** @param name as the cluster's scheduler has published it; undefined = it has none */
+export async function withRunningPolicy(origin: Origin, name?: string): Promise<Origin> {
+  if (name === undefined) return origin;
+  const { BUILT_IN_POLICIES } = await import("../../kube_scheduler/policy/cluster_policy.ts");
+  if (BUILT_IN_POLICIES.includes(name)) return { ...origin, policy: name };
+  const omission = {
+    what: `${OMITTED} (here: ${JSON.stringify(name)})`,
+    effect: "pods are scheduled without it, unless balsa fork --policy names its file",
+  };
+  return { ...origin, omissions: [...origin.omissions, omission] };
+}
+
+/**
+ * @param path the value of `--policy`
+ * Errors: rejects with StartupError.
+ */
+export async function withGivenPolicy(origin: Origin, path: string | null): Promise<Origin> {
+  if (path === null) return origin;
+  const { checkPolicy } = await import("../../kube_scheduler/policy/follow_policy.ts");
+  const policy = await checkPolicy(path).catch(({ message }) => {
+    throw new StartupError(`--policy ${path}: ${message}`);
+  });
+  const omissions = origin.omissions.filter(({ what }) => !what.startsWith(OMITTED));
+  return { ...origin, policy, omissions };
+}
