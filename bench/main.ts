@@ -119,6 +119,11 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     file: "simulation.ts",
     name: "published GPU scheduling experiments run again, and a million pods",
   },
+  {
+    id: "reproductions",
+    file: "reproductions.ts",
+    name: "EASY backfilling on KTH-SP2 and four GPU schedulers on Helios, beside published results",
+  },
 ];
 
 /** Benches whose results are in README.md, and their duration on two idle cores. */

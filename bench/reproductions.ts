@@ -1,6 +1,6 @@
 /**
  * Claim: the baselines give the results that others published for them. The logs are not part of
- * the project; bench/README.md names their sources, and those of the reference values.
+ * the project; agents/docs/reproductions.md names their sources, and those of the reference values.
  */
 import { join } from "node:path";
 import { runTask } from "../agents/lab/simulation/experiment.ts";
@@ -110,7 +110,7 @@ async function main(): Promise<number> {
     "json": jsonFlag("reproductions"),
   });
   if (kth === null && venus === null) {
-    console.error("bench reproductions: set --kth or --venus; bench/README.md names the sources");
+    console.error("bench reproductions: set --kth or --venus; see agents/docs/reproductions.md");
     return 1;
   }
   const items = [
