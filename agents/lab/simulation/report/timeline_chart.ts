@@ -39,7 +39,11 @@ export function timelineChart(title: string, timeline: Timeline, untilSeconds: n
       ...stack(byNode.get(node) ?? [], capacity).map(([[, , from, to, waited, pod], ranges]) => {
         const { colour } = WAITS.findLast(({ seconds }) => waited >= seconds) ?? WAITS[0];
         const path = ranges.map(([low, high]) => box(from, to, low, high)).join("");
-        return `<path d="${path}" fill="${colour}"><title>${escapeXml(pod)}</title></path>`;
+        // An outline would hide the colour of a narrow rectangle.
+        const stroke = x(to / unitSeconds) - x(from / unitSeconds) < 2 ? ` stroke="${colour}"` : "";
+        return `<path d="${path}" fill="${colour}"${stroke}><title>${
+          escapeXml(pod)
+        }</title></path>`;
       }),
     ];
   });
