@@ -1,11 +1,9 @@
 /** The checks of `balsa check` for a machine that runs pods. They change nothing. */
-import { foreignConfig } from "../../addons/network/host.ts";
-import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import { messageOf } from "../../machine/log.ts";
 import { isAtLeast } from "../../machine/platform.ts";
 import { runProgram } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { cniPluginProblem } from "../addons/cni_plugins.ts";
+import { checkPlugins } from "../addons/cni_plugins.ts";
 import { CNI_DIRECTORY } from "../addons/pod_network.ts";
 import { connectRuntime, usualSocket } from "../container_runtime.ts";
 import { USUAL_ROOT } from "../node_directories.ts";
@@ -38,27 +36,12 @@ export async function checkNode(socket: string | null): Promise<readonly CheckRe
   try {
     return [
       { state: "ok", subject, detail: `${name} ${version} at unix://${path}` },
-      await checkPlugins(runtime),
+      await checkPlugins(runtime, CNI_DIRECTORY),
       ...await Promise.all(PROGRAMS.map(checkProgram)),
     ];
   } finally {
     runtime.close();
   }
-}
-
-async function checkPlugins(runtime: ContainerRuntime): Promise<CheckResult> {
-  const subject = "CNI plugins";
-  const foreign = await foreignConfig(CNI_DIRECTORY);
-  if (foreign !== null) {
-    return { state: "ok", subject, detail: `not checked: pods use the network of ${foreign}` };
-  }
-  const problem = await cniPluginProblem(runtime);
-  if (problem !== null) return { state: "problem", subject, detail: problem };
-  const directories = await runtime.cniPluginDirectories?.() ?? [];
-  const detail = directories.length === 0
-    ? "not checked: the runtime does not report their directory"
-    : `in ${directories.join(", ")}`;
-  return { state: "ok", subject, detail };
 }
 
 async function checkProgram(
