@@ -113,7 +113,7 @@ function formatTable(result: BenchResult): string {
   });
   const against = peerName === undefined ? "" : ` Peer: ${peerName}.`;
   return `${head}\n${rows.join("\n")}\n\n${formatCosts(result)}` +
-    `${placeOf(result)} Medians.${against}\n`;
+    `${placeOf(result)} ${dataItems[0].labels.Statistic ?? "Medians"}.${against}\n`;
 }
 
 /** CPU time at the maximum load, and latency at half of each side's own maximum. */

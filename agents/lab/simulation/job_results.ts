@@ -4,9 +4,20 @@
  * Source: bounded slowdown from Feitelson et al., "Theory and Practice in Parallel Job Scheduling"
  * (1997); the index of Jain, Chiu and Hawe (1984).
  */
-import type { PodColumns } from "./pod_times.ts";
 import type { Timeline } from "./timeline.ts";
 import type { SimulatedPod } from "./workload.ts";
+
+/** One value per pod of the workload; NaN = it did not happen. */
+export interface PodColumns {
+  readonly arrivalMillis: Float64Array;
+  /** Of its first start. */
+  readonly startMillis: Float64Array;
+  readonly endMillis: Float64Array;
+  /** Total time that it was pending before its last start. */
+  readonly waitedMillis: Float64Array;
+  /** Number of times that it left a node without ending. */
+  readonly stops: Uint32Array;
+}
 
 export interface Distribution {
   readonly mean: number;

@@ -51,7 +51,9 @@ export async function loadWorkload(
 ): Promise<LoadedWorkload> {
   const loaded = await load(source);
   const { nodes, nodeChanges = [], pods } = loaded.workload;
-  const missing: "nodes" | "pods" | "" = nodes.length + nodeChanges.length === 0
+  // Some traces derive their nodes from their pods.
+  const isUnread = source.kind === "trace" && pods.length === 0 && loaded.skipped.length > 0;
+  const missing: "nodes" | "pods" | "" = nodes.length + nodeChanges.length === 0 && !isUnread
     ? "nodes"
     : pods.length === 0
     ? "pods"

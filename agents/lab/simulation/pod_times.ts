@@ -1,6 +1,6 @@
 /** PURE. The history of each pod of a run: when it waited, ran and ended, and its discarded work. */
 import { GPU_MILLI } from "../../../scheduler/mod.ts";
-import { type JobResult, jobResultOf } from "./job_results.ts";
+import { type JobResult, jobResultOf, type PodColumns } from "./job_results.ts";
 import { gpuMilliOf } from "./resample.ts";
 import { meanOf, type Spread, spreadOf } from "./statistics.ts";
 import { TimelineRecorder } from "./timeline.ts";
@@ -14,18 +14,6 @@ export interface SpotResult {
   readonly guaranteedWaitingSeconds: number;
   /** Used by pods before they were evicted. */
   readonly lostGpuHours: number;
-}
-
-/** One value per pod of the workload; NaN = it did not happen. */
-export interface PodColumns {
-  readonly arrivalMillis: Float64Array;
-  /** Of its first start. */
-  readonly startMillis: Float64Array;
-  readonly endMillis: Float64Array;
-  /** Total time that it was pending before its last start. */
-  readonly waitedMillis: Float64Array;
-  /** Number of times that it left a node without ending. */
-  readonly stops: Uint32Array;
 }
 
 export interface TimesResult {

@@ -108,6 +108,15 @@ Deno.test("sacct: gangs, limits as estimates, and the nodes that the jobs needed
   assert.deepEqual(shapes, Array(3).fill([48_000, 250 * 2 ** 30, { count: 4, model: "" }]));
 });
 
+Deno.test("sacct: quotes are plain characters, and AllocTRES can be empty", async () => {
+  const trace = await readTraceFiles({
+    "sacct.txt": `JobID|JobName|Submit|Start|Elapsed|NCPUS|NNodes|AllocTRES
+1|sh -c "a b|100|110|01:00|1K|2|`,
+  });
+  assert.deepEqual(rowsOf(trace), ["1-0 - 1 512 0 100 60 -", "1-1 - 1 512 0 100 60 -"]);
+  assert(trace.assumptions!.includes("jobs without AllocTRES request neither memory nor GPUs"));
+});
+
 Deno.test("sacct: --workload selects a partition, and other columns get the command", async () => {
   const read = (workload: string) => readTraceFiles({ sacct: SACCT }, { ...WHOLE_TRACE, workload });
   assert.deepEqual((await read("cpu")).pods.map(({ name }) => name), ["9"]);

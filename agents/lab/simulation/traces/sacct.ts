@@ -22,6 +22,7 @@ const JOBS: TableLayout = {
   ],
   required: ["submit", "start"],
   hasHeader: true,
+  isUnquoted: true,
   advice: `write the file with: ${COMMAND}`,
 };
 
@@ -47,7 +48,7 @@ export const sacct: TraceFormat = {
     const jobs: RecordedJob[] = [];
     const partitions = new Set<string>();
     await eachRow(input, JOBS, (row, path) => {
-      if (partitions.size === 0) checkColumns(row, path, input);
+      if (partitions.size === 0) checkColumns(row, path);
       // A step has the number of its job, a dot and its name.
       if (/^[\d_+]+\./.test(firstOf(row, "jobid", "jobidraw"))) return;
       partitions.add(row.text("partition"));
@@ -66,7 +67,7 @@ export const sacct: TraceFormat = {
   },
 };
 
-function checkColumns(row: Row, path: string, { builder }: TraceInput): void {
+function checkColumns(row: Row, path: string): void {
   const has = (...columns: string[]) => columns.some((column) => row.has(column));
   const missing = [
     ...has("jobid", "jobidraw") ? [] : ["JobID"],
@@ -76,8 +77,6 @@ function checkColumns(row: Row, path: string, { builder }: TraceInput): void {
   if (missing.length > 0) {
     throw new StartupError(`${path} has no column ${missing.join(", ")}; ${JOBS.advice}`);
   }
-  if (has("alloctres", "reqtres")) return;
-  builder.notes.add("without the column AllocTRES, jobs request neither memory nor GPUs");
 }
 
 function firstOf(row: Row, ...columns: string[]): string {
@@ -91,8 +90,17 @@ function addJob(row: Row, { builder }: TraceInput): RecordedJob | null {
   if (!builder.isInPeriod(arrivalMillis)) return null;
   const startMillis = requiredTime(row, "start", `job ${name} never ran`);
   const durationMillis = durationOf(row, name, startMillis);
+  // A job that is cancelled in the queue gets that time as its start.
+  const isUnallocated = row.has("alloctres") && row.text("alloctres") === "" &&
+    durationMillis === 0;
+  if (isUnallocated || row.text("nodelist") === "None assigned") {
+    throw new Unreadable(`job ${name} never ran`);
+  }
   const { nodes, share } = requestOf(row, name);
   const [cpuMilli, memoryBytes, gpus] = share;
+  if (firstOf(row, "alloctres", "reqtres") === "") {
+    builder.notes.add("jobs without AllocTRES request neither memory nor GPUs");
+  }
   builder.addPod({
     name,
     count: nodes,
@@ -140,11 +148,6 @@ function spanOf(row: Row, column: string): number {
 }
 
 function requestOf(row: Row, name: string): Pick<RecordedJob, "nodes" | "share"> {
-  // A job that is cancelled in the queue gets that time as its start.
-  const isUnallocated = row.has("alloctres") && row.text("alloctres") === "";
-  if (isUnallocated || row.text("nodelist") === "None assigned") {
-    throw new Unreadable(`job ${name} never ran`);
-  }
   const tres = new Map(
     firstOf(row, "alloctres", "reqtres").split(",").map((it) => it.split("=") as [string, string]),
   );

@@ -16,6 +16,8 @@ export interface TableLayout {
   readonly required: readonly string[];
   /** True if the publisher's file starts with the names of its columns. */
   readonly hasHeader: boolean;
+  /** True if a quote is an ordinary character in a file with `|` between its columns. */
+  readonly isUnquoted?: boolean;
   /** How to get a file with these columns; it is part of the error for other files. */
   readonly advice?: string;
 }
@@ -169,7 +171,7 @@ export async function readTable(
       isJson = /^\s*[[{]/.test(first);
       read = isJson
         ? (more) => objects.add(more, (object) => attempt(object.line, () => rowOf(layout, object)))
-        : rowReader(findDialect(file, layout, lines), attempt);
+        : rowReader(findDialect(file, layout, lines), layout, attempt);
     }
     read(lines);
   }
@@ -180,6 +182,7 @@ export async function readTable(
 
 function rowReader(
   { separator, columns, headerLine }: Dialect,
+  { isUnquoted }: TableLayout,
   attempt: (line: number, makeRow: () => Row) => void,
 ): (lines: readonly string[]) => void {
   let line = 0;
@@ -189,7 +192,9 @@ function rowReader(
       line++;
       if (line <= headerLine || isBlank(text, separator)) continue;
       attempt(line, () => {
-        const fields = fieldsOf(text, separator);
+        const fields = isUnquoted && separator === "|"
+          ? text.split("|")
+          : fieldsOf(text, separator);
         if (TOTALS.test(fields.find((field) => field !== "") ?? "")) fail("it contains totals");
         return new Row(columns, fields, hasDecimalCommas);
       });
