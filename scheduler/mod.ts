@@ -38,6 +38,13 @@ export { eventLabel, nodeEvents, podEvents } from "./rows/cluster_event.ts";
 export type { ClusterEvent, StorageEvent } from "./rows/cluster_event.ts";
 export type { Diagnosis } from "./decide/decide.ts";
 export { explain, NO_NODES_MESSAGE, truncateNote } from "./decide/message.ts";
+export type {
+  ExtenderRequest,
+  ExtenderResponse,
+  ExtenderVerbs,
+  NodeRejection,
+  Victims,
+} from "./extenders/request.ts";
 export type { GroupPolicy } from "./groups/pod_groups.ts";
 export { TemplateTable } from "./rows/intern.ts";
 export { measureNext } from "./explain/measure.ts";

@@ -42,6 +42,7 @@ export type { ClientDeps, RemoteStoreConfig } from "./client/endpoints.ts";
 export type { ClientPorts } from "./former_names.ts";
 export { askMembers, type ClusterMember, type MembersResponse } from "./client/members.ts";
 export { readSnapshot, type RemoteSnapshot } from "./client/save_snapshot.ts";
+export { denoDeps } from "./deno_runtime.ts";
 export { limitLog } from "./base/log_limit.ts";
 
 const KV = "/etcdserverpb.KV/";

@@ -6,11 +6,11 @@ import { pemBlocks } from "../../store/base/tls/pem.ts";
 import type { DatastoreFlags, GivenPkiFlags, TestFlags } from "../flags/apiserver_flags.ts";
 import { stderrLog } from "../machine/log.ts";
 import { prepareApiServer, type ServingConfig } from "./api_server.ts";
-import { openRemoteDatastore } from "./datastore.ts";
 import { readDatastoreTls } from "./datastore_tls.ts";
 import { readGivenPki } from "./given_pki.ts";
 import { addToKubeconfig, readKubeconfigFile } from "./kubeconfig_file.ts";
 import { Progress, type RunningCluster, runParts } from "./progress.ts";
+import { openRemoteDatastore } from "./remote_datastore.ts";
 
 export interface ApiServerProcessConfig
   extends ServingConfig, DatastoreFlags, GivenPkiFlags, TestFlags {

@@ -3,14 +3,13 @@
  * compacts history that no watch still needs.
  */
 import { join } from "node:path";
-import { limitLog, openRemoteStore, type RemoteStoreConfig } from "../../store/client.ts";
+import type { RemoteStoreConfig } from "../../store/client.ts";
 import {
   denoPorts,
   MemberError,
   openServedStore,
   type ServedStore,
   type Store,
-  type StoreFailure,
   type StoreOptions,
   type StorePorts,
 } from "../../store/mod.ts";
@@ -22,6 +21,7 @@ import { readMemoryLimit } from "../machine/memory_limit.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { planBudgets } from "./capacity/plan_budgets.ts";
 import { quotaShortage } from "./capacity/plan_shortage.ts";
+import { COMPACT_AFTER_MILLIS, type Datastore, openRemoteDatastore } from "./remote_datastore.ts";
 import {
   type GroupConfig,
   openGroupStore,
@@ -32,8 +32,8 @@ import {
 import { recordStore } from "./store_presence.ts";
 import { storeSocket } from "./snapshots/store_socket.ts";
 
-/** Revisions older than this are compacted, as kube-apiserver does to its etcd. */
-const COMPACT_AFTER_MILLIS = 300_000;
+export type { Datastore };
+
 const ALARM_POLL_MILLIS = 50;
 /** A member disarms its own alarm within a second; a longer wait is logged at this interval. */
 const ALARM_LOG_MILLIS = 10_000;
@@ -57,19 +57,6 @@ export interface DatastoreConfig {
   readonly group: GroupConfig | null;
 }
 
-export interface Datastore {
-  readonly store: Store;
-  /** One line for the user. */
-  readonly detail: string;
-  /** "applied" if this process has the store's only member, "quorum" otherwise. */
-  readonly consistentReads: "applied" | "quorum";
-  /** Port of the etcd API on 127.0.0.1; null = none. */
-  readonly etcdPort: number | null;
-  /** Resolves if the built-in store fails permanently; only a new process can continue. */
-  readonly failed?: Promise<Error>;
-  close(): Promise<void>;
-}
-
 /** Errors: rejects with StartupError. */
 export function openDatastore(config: DatastoreConfig, log: Log): Promise<Datastore> {
   const { datastoreEndpoint: endpoints, datastoreTls: tls, readDatastoreTls: readTls } = config;
@@ -84,44 +71,6 @@ export function openDatastore(config: DatastoreConfig, log: Log): Promise<Datast
   return endpoints.length > 0
     ? openRemoteDatastore({ endpoints, tls, readTls }, log)
     : openOwn(config, log);
-}
-
-/**
- * Connects to an external store, Balsa's or an etcd.
- * Errors: rejects with StartupError.
- */
-export async function openRemoteDatastore(config: RemoteStoreConfig, log: Log): Promise<Datastore> {
-  const { timer } = denoPorts();
-  const ports = { timer, log: limitLog(log, () => timer.now()) };
-  const store = await openRemoteStore(config, ports);
-  if (!("put" in store)) throw unansweredDatastore(config, store);
-  let seen = store.revision;
-  const stopCompacting = ports.timer.every(COMPACT_AFTER_MILLIS, () => {
-    // If another API server has compacted further, the request is rejected, which has no effect.
-    void store.compact(seen);
-    seen = store.revision;
-  });
-  return {
-    store,
-    detail: `etcd at ${config.endpoints.join(", ")}, revision ${store.revision}`,
-    consistentReads: "quorum",
-    etcdPort: null,
-    async close() {
-      stopCompacting();
-      await store.close();
-    },
-  };
-}
-
-export function unansweredDatastore(
-  { endpoints }: RemoteStoreConfig,
-  failure: StoreFailure,
-): StartupError {
-  const reason = failure.kind === "auth" ? `it denies access (${failure.reason})` : failure.kind;
-  return new StartupError(
-    `no datastore responds at ${endpoints.join(", ")}: ${reason}`,
-    "start it, or correct --datastore-endpoint",
-  );
 }
 
 async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {

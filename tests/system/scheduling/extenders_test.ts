@@ -98,7 +98,7 @@ async function runPods(client: Client, schedulerName: string, requests: Request[
   const create = async (name: string, cpu: string, spec: object = {}) => {
     const resources = { requests: { cpu }, limits: name === "plain" ? {} : { [CARD]: "1" } };
     const container = { name: "main", image: "pause", env: [{ name: "A", value: "1" }], resources };
-    const { metadata } = await client.create(pods, {
+    const { metadata } = await client.create<KubeObject>(pods, {
       metadata: { namespace, name },
       spec: { schedulerName, containers: [container], terminationGracePeriodSeconds: 0, ...spec },
     });
