@@ -41,7 +41,7 @@ export class GpuTable {
   /** Thousandths that pods hold, on all rows. */
   usedMilli = 0;
   readonly models: string[] = [];
-  /** The GPUs that pods were given; a pod put back after a trial gets the same again. */
+  /** The GPUs of pods that name none; a pod put back after a trial gets the same again. */
   readonly #given = new WeakMap<GpuHolder, readonly number[]>();
   /** The slices that they hold of these. */
   readonly #sliced = new WeakMap<GpuHolder, readonly number[]>();
@@ -79,8 +79,9 @@ export class GpuTable {
   /** Counts a pod that was added to a row (1) or removed from it (-1). */
   change(pod: GpuHolder, demand: GpuDemand, row: number, sign: 1 | -1): void {
     if (this.width === 0) this.#widen(Math.max(1, demand.count));
-    const given = sign < 0 ? this.#given.get(pod)! : this.#placesFor(pod, demand, row);
-    this.#given.set(pod, given);
+    const given = sign < 0 ? this.givenTo(pod) : this.#placesFor(pod, demand, row);
+    if (given !== pod.gpus) this.#given.set(pod, given);
+    else this.#given.delete(pod);
     for (const place of given) this.free[row * this.width + place] -= sign * demand.milli;
     if (demand.slices !== undefined) this.#changeSlices(pod, demand.slices, given, row, sign);
     this.usedMilli += sign * given.length * demand.milli;
@@ -90,7 +91,7 @@ export class GpuTable {
 
   /** @returns the places of the GPUs that a pod on a row holds. */
   givenTo(pod: GpuHolder): readonly number[] {
-    return this.#given.get(pod) ?? [];
+    return this.#given.get(pod) ?? pod.gpus ?? [];
   }
 
   modelOf(row: number): string {
@@ -171,7 +172,9 @@ export class GpuTable {
 
   #placesFor(pod: GpuHolder, demand: GpuDemand, row: number): readonly number[] {
     const chosen = pod.gpus?.filter((place) => place >= 0 && place < this.width);
-    if (chosen !== undefined && chosen.length > 0) return chosen;
+    if (chosen !== undefined && chosen.length > 0) {
+      return chosen.length === pod.gpus!.length ? pod.gpus! : chosen;
+    }
     const before = this.#given.get(pod);
     const at = row * this.width;
     if (before?.every((place) => this.takes(at + place, demand))) return before;

@@ -119,10 +119,10 @@ export class Reservations {
     const { spec } = pods[0].template;
     for (let at = 0; at < pods.length; at++) {
       const nodeName = this.#table.nodeName(gaps[at].row);
-      steps.push(
-        { nodeName, atMillis: startMillis, sign: -1, spec, gpus: NO_GPUS, reservedFor: job },
-        { nodeName, atMillis: endMillis, sign: 1, spec, gpus: NO_GPUS, reservedFor: job },
-      );
+      const stepAt = (atMillis: number, sign: 1 | -1): Step => {
+        return { nodeName, atMillis, sign, spec, gpus: NO_GPUS, reservedFor: job, timeline: null };
+      };
+      steps.push(stepAt(startMillis, -1), stepAt(endMillis, 1));
     }
     return steps;
   }

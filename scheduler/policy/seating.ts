@@ -13,7 +13,7 @@ import { NodeOrder } from "./node_order.ts";
 import { groupByTemplate } from "./parts.ts";
 import { Reservations } from "./reservations.ts";
 import { type Room, Rooms } from "./room.ts";
-import { Timelines } from "./timelines.ts";
+import { type Step, Timelines } from "./timelines.ts";
 
 /** Up to this many candidates are scored directly; more take the scheduler's shared columns. */
 const FEW_ROWS = 16;
@@ -238,7 +238,7 @@ export class Seating {
   #seatOf(pod: PodRow, nodeName: string, atMillis: number): Seat {
     const { spec } = pod.template;
     const gpus = pod.gpus ?? this.table.gpus.givenTo(pod);
-    const step = { nodeName, atMillis, sign: 1, spec, gpus, reservedFor: null } as const;
+    const step: Step = { nodeName, atMillis, sign: 1, spec, gpus, reservedFor: null, timeline: null };
     this.timelines.add(step);
     return { pod, nodeName, step };
   }

@@ -17,6 +17,8 @@ export interface Step {
   readonly gpus: readonly number[];
   /** The job of a reservation; null = a running pod ends. */
   readonly reservedFor: object | null;
+  /** Set by `Timelines`. */
+  timeline: Timeline | null;
 }
 
 /**
@@ -41,6 +43,9 @@ export class Timelines {
   pods = 0;
   readonly #table: NodeTable;
   readonly #byNode = new Map<string, Timeline>();
+  /** A cache of `#byNode` for the current nodes. */
+  #byRow: (Timeline | undefined)[] = [];
+  #structure = -1;
   /** Start times of reservations, sorted. */
   readonly #starts: number[] = [];
   #gpus = new Int32Array(0);
@@ -50,10 +55,11 @@ export class Timelines {
   }
 
   add(step: Step): void {
-    let timeline = this.#byNode.get(step.nodeName);
-    if (timeline === undefined) {
-      this.#byNode.set(step.nodeName, timeline = { steps: [], reservedSteps: 0 });
+    if (step.timeline === null) {
+      const row = this.#table.rowOf(step.nodeName);
+      step.timeline = row < 0 ? this.#named(step.nodeName) : this.#of(row);
     }
+    const { timeline } = step;
     const { steps } = timeline;
     let at = steps.length;
     for (; at > 0 && steps[at - 1].atMillis > step.atMillis; at--) steps[at] = steps[at - 1];
@@ -63,7 +69,7 @@ export class Timelines {
   }
 
   remove(step: Step): void {
-    const timeline = this.#byNode.get(step.nodeName)!;
+    const timeline = step.timeline!;
     const { steps } = timeline;
     for (let at = steps.indexOf(step) + 1; at < steps.length; at++) steps[at - 1] = steps[at];
     steps.pop();
@@ -109,7 +115,7 @@ export class Timelines {
   }
 
   isReserved(row: number): boolean {
-    return this.#starts.length > 0 && Boolean(this.#of(row)?.reservedSteps);
+    return this.#starts.length > 0 && this.#of(row).reservedSteps > 0;
   }
 
   /**
@@ -118,7 +124,7 @@ export class Timelines {
    */
   sweep(demand: Demand, row: number, ignored: object | null, visit: Visit): void {
     if (!visit(-Infinity, demand.load(row).slots(), demand.gpus)) return;
-    const steps = this.#of(row)?.steps ?? [];
+    const { steps } = this.#of(row);
     const reserved: GpuDemand[] = [];
     for (let i = 0; i < steps.length; i++) {
       const { atMillis, sign, spec, gpus, reservedFor } = steps[i];
@@ -153,8 +159,19 @@ export class Timelines {
     return least;
   }
 
-  #of(row: number): Timeline | undefined {
-    return this.#byNode.get(this.#table.nodeName(row));
+  #of(row: number): Timeline {
+    const table = this.#table;
+    if (this.#structure !== table.structureGeneration) {
+      this.#structure = table.structureGeneration;
+      this.#byRow = new Array(table.rows).fill(undefined);
+    }
+    return this.#byRow[row] ??= this.#named(table.nodeName(row));
+  }
+
+  #named(nodeName: string): Timeline {
+    let timeline = this.#byNode.get(nodeName);
+    if (timeline === undefined) this.#byNode.set(nodeName, timeline = { steps: [], reservedSteps: 0 });
+    return timeline;
   }
 
   /** @returns the free GPUs of the loaded row that reserved pods leave */
