@@ -272,7 +272,6 @@ export class SharedColumn {
     if (this.checksNominations) filterRow(this.#nominated, this.#verdicts, range);
     else filterRows(this.#table, this.#localFiltering, this.#verdicts, range);
     const verdict = this.#verdicts[row];
-    this.#verdicts[row] = known;
     let total = this.#parts.uniform;
     if (verdict === FEASIBLE) {
       for (const { run, weight } of this.#parts.fixed) {
@@ -283,6 +282,8 @@ export class SharedColumn {
         if (raw !== null) score.run.score(raw, this.#verdicts, range);
       }
     }
+    // Only now: scores skip a row whose verdict is not `FEASIBLE`.
+    this.#verdicts[row] = known;
     this.#place(row, verdict, total);
   }
 
