@@ -15,7 +15,7 @@ export interface Session {
   wakeMillis: number;
   /** True while `schedule` runs, but not one of the policy's other functions. */
   isOpen: boolean;
-  readonly byPod: ReadonlyMap<string, JobRecord>;
+  readonly jobOf: (uid: string) => Job | undefined;
   /** Calls the policy's `order` for a job that has become pending. */
   readonly reorder: (job: JobRecord) => void;
 }
@@ -265,8 +265,8 @@ export class PolicyCluster implements Cluster {
     const jobs = new Set<Job>();
     for (const { uid, template } of table.podsAt(row)) {
       addTo(free, requestsOf(template.spec), -1);
-      const job = this.#session.byPod.get(uid);
-      if (job !== undefined) jobs.add(job.view);
+      const job = this.#session.jobOf(uid);
+      if (job !== undefined) jobs.add(job);
     }
     const sorted = [...jobs].sort((a, b) => a.id - b.id);
     return { name, labels, capacity, free, freeGpuMilli, gpuModel, jobs: sorted };

@@ -13,9 +13,11 @@ export class Demand {
   readonly gpus: Int32Array;
   gpuCount = 0;
   readonly #table: NodeTable;
-  readonly #cpuMilli: number;
-  readonly #memoryBytes: number;
-  readonly #ephemeralBytes: number;
+  readonly #gpuMilli: number = 0;
+  readonly #gpusPerPod: number = 0;
+  readonly #cpuMilli: number = 0;
+  readonly #memoryBytes: number = 0;
+  readonly #ephemeralBytes: number = 0;
   readonly #scalars: readonly ScalarAmount[];
   readonly #freeScalars: Float64Array;
   #freeCpu = 0;
@@ -28,6 +30,8 @@ export class Demand {
     this.#table = table;
     this.gpu = gpu;
     this.gpus = new Int32Array(gpu === undefined ? 0 : table.gpus.width);
+    this.#gpuMilli = gpu?.milli ?? 0;
+    this.#gpusPerPod = gpu?.count ?? 0;
     this.#cpuMilli = requests.cpuMilli;
     this.#memoryBytes = requests.memoryBytes;
     this.#ephemeralBytes = requests.ephemeralBytes;
@@ -76,25 +80,31 @@ export class Demand {
 
   /** @param gpus replaces the loaded ones */
   slots(gpus: Int32Array = this.gpus): number {
+    if (this.#cpuMilli > 0 && this.#freeCpu < this.#cpuMilli) return 0;
     let slots = this.#freePods;
-    if (this.#cpuMilli > 0) slots = Math.min(slots, this.#freeCpu / this.#cpuMilli);
-    if (this.#memoryBytes > 0) slots = Math.min(slots, this.#freeMemory / this.#memoryBytes);
-    if (this.#ephemeralBytes > 0) {
-      slots = Math.min(slots, this.#freeEphemeral / this.#ephemeralBytes);
+    if (this.gpu !== undefined) {
+      const milli = this.#gpuMilli;
+      let shares = 0;
+      let usable = 0;
+      for (let place = 0; place < this.gpuCount; place++) {
+        if (gpus[place] < milli) continue;
+        shares += milli === GPU_MILLI ? 1 : (gpus[place] / milli) | 0;
+        usable++;
+      }
+      if (usable < this.#gpusPerPod) return 0;
+      slots = limited(slots, shares, this.#gpusPerPod);
     }
+    slots = limited(slots, this.#freeCpu, this.#cpuMilli);
+    slots = limited(slots, this.#freeMemory, this.#memoryBytes);
+    slots = limited(slots, this.#freeEphemeral, this.#ephemeralBytes);
     for (let i = 0; i < this.#scalars.length; i++) {
-      slots = Math.min(slots, this.#freeScalars[i] / this.#scalars[i].amount);
+      slots = limited(slots, this.#freeScalars[i], this.#scalars[i].amount);
     }
-    if (slots < 1) return 0;
-    if (this.gpu === undefined) return Math.floor(slots);
-    const { milli, count } = this.gpu;
-    let shares = 0;
-    let usable = 0;
-    for (let place = 0; place < this.gpuCount; place++) {
-      if (gpus[place] < milli) continue;
-      shares += (gpus[place] / milli) | 0;
-      usable++;
-    }
-    return usable < count ? 0 : Math.floor(Math.min(slots, shares / count));
+    return slots > 0 ? slots : 0;
   }
+}
+
+/** @returns how many of the slots a free amount is enough for */
+function limited(slots: number, free: number, request: number): number {
+  return request === 0 || slots * request <= free ? slots : (free / request) | 0;
 }

@@ -21,7 +21,8 @@ export class PolicyDriver implements Driver {
   readonly #jobs: Jobs;
   readonly #session: Session;
   readonly #cluster: PolicyCluster;
-  readonly #byPod = new Map<string, JobRecord>();
+  /** null = it has not been needed yet. */
+  #podIndex: Map<string, JobRecord> | null = null;
   #changes: Change[] = [];
   /** Elastic jobs whose running pods have ended while others were left. */
   readonly #emptied = new Set<JobRecord>();
@@ -36,7 +37,7 @@ export class PolicyDriver implements Driver {
       changes: [],
       wakeMillis: Infinity,
       isOpen: false,
-      byPod: this.#byPod,
+      jobOf: (uid) => this.jobOf(uid),
       reorder: (job) => this.#reorder(job, false),
     };
     this.#cluster = new PolicyCluster(this.#jobs, this.#session);
@@ -55,7 +56,7 @@ export class PolicyDriver implements Driver {
     const jobs = this.#at(nowMillis);
     const job = new JobRecord(this.#nextId++, input, jobs.context, input.profile ?? this.#profile);
     jobs.byId.set(job.id, job);
-    for (const { uid } of input.pods) this.#byPod.set(uid, job);
+    for (const { uid } of input.pods) this.#podIndex?.set(uid, job);
     if (input.runningSinceMillis !== undefined) jobs.adopt(job, input.runningSinceMillis);
     if (job.state === "pending") jobs.enqueue(job);
     this.#changes.push({ kind: "arrival", job: job.view });
@@ -66,12 +67,13 @@ export class PolicyDriver implements Driver {
     return this.#byPod.get(uid)?.view;
   }
 
-  removePod(uid: string, nowMillis: number): void {
-    const job = this.#byPod.get(uid);
+  removePod(uid: string, nowMillis: number, owner?: Job): void {
+    const job = owner === undefined ? this.#byPod.get(uid) : recordOf(owner);
     if (job === undefined) return;
     const jobs = this.#at(nowMillis);
-    this.#byPod.delete(uid);
-    job.pods.splice(job.pods.findIndex((pod) => pod.uid === uid), 1);
+    this.#podIndex?.delete(uid);
+    if (job.pods.length === 1) job.pods.pop();
+    else job.pods.splice(job.pods.findIndex((pod) => pod.uid === uid), 1);
     const seat = job.seats.find(({ pod }) => pod.uid === uid);
     if (seat !== undefined) jobs.leave(job, [seat]);
     if (job.pods.length === 0) {
@@ -158,6 +160,12 @@ export class PolicyDriver implements Driver {
     if (seating.fits(job, job.whole, this.#jobs.untilOf(job))) return "";
     if (seating.fits(job, job.whole, -Infinity)) return "the job would delay a reservation";
     return seating.diagnose(job) || `the ${job.whole.length} pods of the job don't fit together`;
+  }
+
+  get #byPod(): Map<string, JobRecord> {
+    return this.#podIndex ??= new Map(
+      this.#jobs.byId.values().flatMap((job) => job.pods.map(({ uid }) => [uid, job] as const)),
+    );
   }
 
   #at(nowMillis: number): Jobs {

@@ -96,6 +96,12 @@ export class EarliestStarts {
 /** @returns the first time at which `count` gaps can be used together; Infinity = none */
 function earliestIn(gaps: readonly Gap[], search: Search): number {
   const { count, notBeforeMillis, lengthMillis } = search;
+  if (count === 1) {
+    return Math.max(
+      notBeforeMillis,
+      gaps.reduce((least, it) => Math.min(least, it.fromMillis), Infinity),
+    );
+  }
   const starts = new Float64Array(gaps.length);
   const ends = new Float64Array(gaps.length);
   for (let i = 0; i < gaps.length; i++) {

@@ -87,8 +87,11 @@ export interface Driver {
   submit(input: JobInput, nowMillis: number): Job;
   /** The job that a pod belongs to. */
   jobOf(uid: string): Job | undefined;
-  /** A pod has finished, or was deleted for good. A job ends with its last pod. */
-  removePod(uid: string, nowMillis: number): void;
+  /**
+   * A pod has finished, or was deleted for good. A job ends with its last pod.
+   * @param owner its job, which saves a search
+   */
+  removePod(uid: string, nowMillis: number, owner?: Job): void;
   /** A new or changed pod takes the place of another, also on its node. */
   replacePod(uid: string, pod: PodRow): void;
   /** A running job lost a node, a pod or a binding: all its pods leave the table. */

@@ -196,7 +196,7 @@ export class Jobs {
 
   #run(job: JobRecord, seats: Seat[]): void {
     job.state = "running";
-    job.seats = job.seats.concat(seats);
+    job.seats = job.seats.length === 0 ? seats : job.seats.concat(seats);
     this.running.add(job);
     this.#charge(job, seats, 1);
   }

@@ -8,14 +8,12 @@ import { keyOf } from "./parts.ts";
 import type { Seating } from "./seating.ts";
 
 class JobLane extends Lane<JobRecord> {
-  readonly key: string;
-  readonly queue: string;
+  /** Its position among the lanes with jobs. */
+  index = 0;
   readonly parts: readonly Part[];
 
-  constructor(key: string, queue: string, parts: readonly Part[]) {
+  constructor(parts: readonly Part[]) {
     super();
-    this.key = key;
-    this.queue = queue;
     this.parts = parts;
   }
 
@@ -40,28 +38,34 @@ class Walk {
   }
 }
 
+const MAX_EMPTY_LANES = 256;
 const NO_LANES: ReadonlySet<JobLane> = new Set();
 
 export class Queues {
   /** Counts actions, which can make a rejected job fit. */
   actions = 0;
   readonly #seating: Seating;
-  readonly #all = new Set<JobLane>();
+  /** Lanes with jobs, in no order. */
+  readonly #all: JobLane[] = [];
+  /** Includes empty lanes, which are dropped when there are too many. */
   readonly #byQueue = new Map<string, Map<string, JobLane>>();
+  #laneCount = 0;
 
   constructor(seating: Seating) {
     this.#seating = seating;
   }
 
   add(job: JobRecord): void {
+    if (this.#laneCount > 2 * this.#all.length + MAX_EMPTY_LANES) this.#dropEmptyLanes();
     let lanes = this.#byQueue.get(job.queue);
     if (lanes === undefined) this.#byQueue.set(job.queue, lanes = new Map());
-    const key = keyOf(job.whole) + job.profile.schedulerName;
+    const key = keyOf(job.whole, job.profile.schedulerName);
     let lane = lanes.get(key);
     if (lane === undefined) {
-      lanes.set(key, lane = new JobLane(key, job.queue, this.#seating.partsOf(job)));
-      this.#all.add(lane);
+      lanes.set(key, lane = new JobLane(this.#seating.partsOf(job)));
+      this.#laneCount++;
     }
+    if (lane.head === null) lane.index = this.#all.push(lane) - 1;
     lane.add(job);
     job.lane = lane;
   }
@@ -72,20 +76,23 @@ export class Queues {
     lane.remove(job);
     job.lane = null;
     if (lane.head !== null) return;
-    this.#all.delete(lane);
-    const lanes = this.#byQueue.get(lane.queue)!;
-    lanes.delete(lane.key);
-    if (lanes.size === 0 && lane.queue !== "") this.#byQueue.delete(lane.queue);
+    const last = this.#all.pop()!;
+    if (last === lane) return;
+    last.index = lane.index;
+    this.#all[last.index] = last;
   }
 
   /** Changes the rank and the queue of a job, which can be in any state. */
   move(job: JobRecord, { rank, rest }: Omit<Position, "id">, queue: string): void {
-    const isQueued = job.lane !== null;
-    this.remove(job);
+    const lane = job.lane;
+    const isMoved = lane !== null && queue !== job.queue;
+    if (isMoved) this.remove(job);
+    else lane?.remove(job);
     job.rank = rank;
     job.rest = rest;
     job.queue = queue;
-    if (isQueued) this.add(job);
+    if (isMoved) this.add(job);
+    else lane?.add(job);
   }
 
   names(): string[] {
@@ -100,7 +107,9 @@ export class Queues {
   first(queue?: string, after: Position | null = null, hidden = NO_LANES): JobRecord | null {
     let best: JobRecord | null = null;
     for (const lane of this.#lanesOf(queue)) {
-      if ((best !== null && isBefore(best, lane.head!)) || hidden.has(lane)) continue;
+      if ((best !== null && isBefore(best, lane.head!)) || (hidden.size > 0 && hidden.has(lane))) {
+        continue;
+      }
       const job = lane.first(after);
       if (job !== null && (best === null || isBefore(job, best)) && lane.isViable) best = job;
     }
@@ -176,7 +185,16 @@ export class Queues {
     return best;
   }
 
-  #lanesOf(queue: string | undefined): Iterable<JobLane> {
-    return queue === undefined ? this.#all : this.#byQueue.get(queue)?.values() ?? NO_LANES;
+  #lanesOf(queue: string | undefined): readonly JobLane[] {
+    if (queue === undefined) return this.#all;
+    return [...this.#byQueue.get(queue)?.values() ?? []].filter(({ head }) => head !== null);
+  }
+
+  #dropEmptyLanes(): void {
+    for (const [name, lanes] of this.#byQueue) {
+      for (const [key, { head }] of lanes) if (head === null) lanes.delete(key);
+      if (lanes.size === 0) this.#byQueue.delete(name);
+    }
+    this.#laneCount = this.#all.length;
   }
 }

@@ -54,10 +54,20 @@ export class Room {
     this.#pod = pod;
   }
 
+  /** True if only pods have changed since the last `refresh`. */
+  get isBuilt(): boolean {
+    return this.#structure === this.#table.structureGeneration;
+  }
+
+  /** It needs no `refresh` if the room `isBuilt`. */
+  hasSlot(row: number): boolean {
+    return this.admits[row] === 1 && this.demand.load(row).slots() > 0;
+  }
+
   refresh(): this {
     const table = this.#table;
     const { changes } = this.#timelines;
-    if (this.#structure !== table.structureGeneration) this.#build();
+    if (!this.isBuilt) this.#build();
     else if (this.#seen === table.generation && this.#seenTimelines === changes.generation) {
       return this;
     } else if (
@@ -95,7 +105,7 @@ export class Room {
   /** Slots of all rows after all jobs have ended. It needs no `refresh`. */
   get emptyTotal(): number {
     const table = this.#table;
-    if (this.#structure !== table.structureGeneration) this.refresh();
+    if (!this.isBuilt) this.refresh();
     const foreignPods = table.placedCount - this.#timelines.pods;
     if (foreignPods === this.#foreignPods) return this.#emptyTotal;
     this.#foreignPods = foreignPods;

@@ -76,6 +76,8 @@ export class Seating {
   /** Places pods on the best nodes, all or none. @returns null if they don't fit */
   seat(job: JobRecord, pods: readonly PodRow[], untilMillis: number): Seat[] | null {
     const parts = this.partsOf(job, pods);
+    const seats = parts.length === 1 ? this.#seatDirectly(job, parts[0], untilMillis) : null;
+    if (seats !== null) return seats;
     if (!this.hasRoom(parts, -Infinity)) return null;
     return this.reservations.without(
       job,
@@ -153,6 +155,27 @@ export class Seating {
     const { decision } = this.#placer.decide({ pod, profile });
     if (decision.kind === "noNodes") return NO_NODES_MESSAGE;
     return decision.kind === "placed" ? "" : explain(decision.diagnosis);
+  }
+
+  /**
+   * While there is ample room and no reservation, the room is not kept up to date.
+   * @returns null if that is not the case
+   */
+  #seatDirectly(job: JobRecord, { room, pods }: Part, untilMillis: number): Seat[] | null {
+    const { profile } = job;
+    if (this.timelines.hasReservations || profile.ties === "random") return null;
+    const wasAmple = room.isBuilt && room.open.size > FEW_ROWS && room.total >= pods.length;
+    if (!wasAmple || !this.order.refresh().isByRow) return null;
+    const seats: Seat[] = [];
+    for (const pod of pods) {
+      const { decision } = this.#placer.decide({ pod, profile });
+      if (decision.kind !== "placed" || !room.hasSlot(decision.row)) {
+        this.unseat(seats);
+        return null;
+      }
+      seats.push(this.#put(job, pod, room, { row: decision.row }, untilMillis));
+    }
+    return seats;
   }
 
   #seatAll(job: JobRecord, parts: readonly Part[], untilMillis: number): Seat[] | null {
@@ -238,7 +261,15 @@ export class Seating {
   #seatOf(pod: PodRow, nodeName: string, atMillis: number): Seat {
     const { spec } = pod.template;
     const gpus = pod.gpus ?? this.table.gpus.givenTo(pod);
-    const step: Step = { nodeName, atMillis, sign: 1, spec, gpus, reservedFor: null, timeline: null };
+    const step: Step = {
+      nodeName,
+      atMillis,
+      sign: 1,
+      spec,
+      gpus,
+      reservedFor: null,
+      timeline: null,
+    };
     this.timelines.add(step);
     return { pod, nodeName, step };
   }

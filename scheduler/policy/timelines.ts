@@ -2,7 +2,7 @@
  * The expected future of each node: the ends of running pods, and reservations. A reservation names
  * nodes but no GPUs; it is assumed to get those that are the least free now.
  */
-import type { GpuDemand } from "../gpus/gpu_row.ts";
+import { GPU_MILLI, type GpuDemand } from "../gpus/gpu_row.ts";
 import { ChangeLog } from "../rows/change_log.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodSpecRow } from "../rows/pod_row.ts";
@@ -48,7 +48,10 @@ export class Timelines {
   #structure = -1;
   /** Start times of reservations, sorted. */
   readonly #starts: number[] = [];
+  /** Buffers of `sweep` and `slotsUntil`. */
+  readonly #reserved: GpuDemand[] = [];
   #gpus = new Int32Array(0);
+  #leastGpus = new Int32Array(0);
 
   constructor(table: NodeTable) {
     this.#table = table;
@@ -114,6 +117,10 @@ export class Timelines {
     return last;
   }
 
+  get hasReservations(): boolean {
+    return this.#starts.length > 0;
+  }
+
   isReserved(row: number): boolean {
     return this.#starts.length > 0 && this.#of(row).reservedSteps > 0;
   }
@@ -125,13 +132,15 @@ export class Timelines {
   sweep(demand: Demand, row: number, ignored: object | null, visit: Visit): void {
     if (!visit(-Infinity, demand.load(row).slots(), demand.gpus)) return;
     const { steps } = this.#of(row);
-    const reserved: GpuDemand[] = [];
+    const reserved = this.#reserved;
+    if (reserved.length > 0) reserved.length = 0;
     for (let i = 0; i < steps.length; i++) {
       const { atMillis, sign, spec, gpus, reservedFor } = steps[i];
       if (reservedFor === null) demand.add(spec, 1, gpus);
       else if (ignored !== ALL_JOBS && reservedFor !== ignored) {
         demand.add(spec, sign, gpus);
         if (spec.gpu !== undefined && sign < 0) reserved.push(spec.gpu);
+        else if (reserved.length === 1 && spec.gpu !== undefined) reserved.pop();
         else if (spec.gpu !== undefined) reserved.splice(reserved.indexOf(spec.gpu), 1);
       }
       if (i + 1 < steps.length && steps[i + 1].atMillis === atMillis) continue;
@@ -146,12 +155,13 @@ export class Timelines {
    */
   slotsUntil(demand: Demand, row: number, untilMillis: number, gpus?: Int32Array): number {
     let least = Infinity;
-    const leastGpus = gpus ?? (demand.gpu && new Int32Array(demand.gpus.length));
+    if (this.#leastGpus.length < demand.gpus.length) this.#leastGpus = demand.gpus.slice();
+    const leastGpus = gpus ?? this.#leastGpus;
     this.sweep(demand, row, null, (atMillis, _slots, free) => {
       if (atMillis >= untilMillis) return false;
       for (let place = 0; place < demand.gpuCount; place++) {
-        const isLess = atMillis === -Infinity || free[place] < leastGpus![place];
-        if (isLess) leastGpus![place] = free[place];
+        const isLess = atMillis === -Infinity || free[place] < leastGpus[place];
+        if (isLess) leastGpus[place] = free[place];
       }
       least = Math.min(least, demand.slots(leastGpus));
       return least > 0;
@@ -170,7 +180,9 @@ export class Timelines {
 
   #named(nodeName: string): Timeline {
     let timeline = this.#byNode.get(nodeName);
-    if (timeline === undefined) this.#byNode.set(nodeName, timeline = { steps: [], reservedSteps: 0 });
+    if (timeline === undefined) {
+      this.#byNode.set(nodeName, timeline = { steps: [], reservedSteps: 0 });
+    }
     return timeline;
   }
 
@@ -182,6 +194,7 @@ export class Timelines {
     const { gpuCount } = demand;
     for (let place = 0; place < gpuCount; place++) free[place] = demand.gpus[place];
     for (const { count, milli } of reserved) {
+      if (count === gpuCount && milli === GPU_MILLI) return free.fill(0);
       for (let taken = 0; taken < count; taken++) {
         let best = -1;
         for (let place = 0; place < gpuCount; place++) {

@@ -1,15 +1,18 @@
 /** Schedules for a queue policy: it is the host of a `PolicyDriver` in virtual time. */
 import { DEFAULT_COSTS, type Effect, PolicyDriver } from "../../../scheduler/mod.ts";
-import type { PodRow, QueuePolicy } from "../../../scheduler/mod.ts";
+import type { Job, PodRow, QueuePolicy } from "../../../scheduler/mod.ts";
 import type { Dispatcher, RunState } from "./dispatcher.ts";
 
 export class QueueDispatcher implements Dispatcher {
   readonly #run: RunState;
   readonly #driver: PolicyDriver;
+  /** The job of each pod that has not ended. */
+  readonly #jobs: (Job | null)[];
 
   constructor(run: RunState, policy: QueuePolicy) {
     const costs = { ...DEFAULT_COSTS, ...run.workload.costs };
     this.#run = run;
+    this.#jobs = new Array(run.workload.pods.length).fill(null);
     this.#driver = new PolicyDriver(run.scheduler.placer, { policy, profile: run.profile, costs });
   }
 
@@ -27,7 +30,7 @@ export class QueueDispatcher implements Dispatcher {
       const own = pods[at].estimateMillis ?? pods[at].durationMillis ?? Infinity;
       estimateMillis = Math.max(estimateMillis, own);
     }
-    this.#driver.submit({
+    const submitted = this.#driver.submit({
       name: gang ?? name,
       tenant: tenant ?? spec.namespace,
       pods: job.map((at) => this.#run.rowOf(at)),
@@ -36,16 +39,18 @@ export class QueueDispatcher implements Dispatcher {
       estimateMillis,
       durationMillis: this.#longestOf(job),
     }, nowMillis);
+    for (const at of job) this.#jobs[at] = submitted;
   }
 
   end(at: number, nowMillis: number): void {
-    this.#driver.removePod(String(at), nowMillis);
+    this.#driver.removePod(String(at), nowMillis, this.#jobs[at]!);
+    this.#jobs[at] = null;
   }
 
   nodeChanged(name: string, lost: readonly PodRow[], nowMillis: number): void {
     const driver = this.#driver;
     driver.nodeChanged(name);
-    for (const job of new Set(lost.map(({ uid }) => driver.jobOf(uid)!))) {
+    for (const job of new Set(lost.map(({ uid }) => this.#jobs[Number(uid)]!))) {
       this.#perform(driver.interrupt(job, nowMillis), nowMillis, false);
     }
   }

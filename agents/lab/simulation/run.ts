@@ -5,7 +5,6 @@
 import {
   type Account,
   account,
-  EMPTY_POD,
   gpuDemandIn,
   gpuOfferIn,
   type PodRow,
@@ -320,7 +319,17 @@ class Run implements RunState {
       template = this.scheduler.templates.intern(spec);
       this.#templates.set(spec, template);
     }
-    return { ...EMPTY_POD, uid: String(at), name, template, group: gang };
+    // A spread that adds members, here or for `gpus` later, makes each access to the row slow.
+    return {
+      uid: String(at),
+      name,
+      template,
+      terminating: false,
+      nominatedNode: "",
+      startMs: 0,
+      group: gang,
+      gpus: undefined,
+    };
   }
 
   /** @returns a description of a pending pod that fits, "" = none */
