@@ -2,7 +2,16 @@
 import type { PodRow, Profile, Scheduler } from "../../../scheduler/mod.ts";
 import type { Workload } from "./workload.ts";
 
-/** Pods are identified by their index in the workload, which is also their uid. */
+/** The engine caches decimal strings of numbers, which makes them slower as keys. */
+export function uidOf(at: number): string {
+  return at.toString(36);
+}
+
+export function indexOf(uid: string): number {
+  return parseInt(uid, 36);
+}
+
+/** Pods are identified by their index in the workload. */
 export interface RunState {
   readonly workload: Workload;
   readonly scheduler: Scheduler;

@@ -5,7 +5,7 @@
 import { type Action, Backlog, type Costs, DEFAULT_COSTS } from "../../../scheduler/mod.ts";
 import { doneAt, finishOf, NO_PROGRESS, started, stopped } from "../../../scheduler/mod.ts";
 import type { PodRow, Progress } from "../../../scheduler/mod.ts";
-import type { Dispatcher, RunState } from "./dispatcher.ts";
+import { type Dispatcher, indexOf, type RunState, uidOf } from "./dispatcher.ts";
 
 export class PlacementDispatcher implements Dispatcher {
   readonly wakeMillis = Infinity;
@@ -75,7 +75,7 @@ export class PlacementDispatcher implements Dispatcher {
       return;
     }
     const { pod } = action.entry;
-    const at = Number(pod.uid);
+    const at = indexOf(pod.uid);
     const work = this.#run.workload.pods[at].durationMillis ?? Infinity;
     this.#run.scheduler.setAssigned(pod, action.nodeName, now);
     this.#run.start(at, now, action.nodeName);
@@ -88,7 +88,7 @@ export class PlacementDispatcher implements Dispatcher {
   /** Replaces the pods of a pod's job, like its controller would, unless that has happened. */
   #startOver({ uid }: PodRow, now: number, reason: "evict" | "failure"): void {
     if (this.#run.scheduler.table.pod(uid) === undefined) return;
-    const job = this.#run.jobOf(Number(uid));
+    const job = this.#run.jobOf(indexOf(uid));
     for (const at of job) {
       this.#remove(at, now);
       this.#run.setEnd(at, Infinity);
@@ -107,7 +107,7 @@ export class PlacementDispatcher implements Dispatcher {
   }
 
   #remove(at: number, now: number): void {
-    const uid = String(at);
+    const uid = uidOf(at);
     this.#backlog.release(this.#run.scheduler.table.pod(uid)!.nodeName);
     this.#run.scheduler.removePod(uid, now);
   }

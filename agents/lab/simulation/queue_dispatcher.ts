@@ -1,7 +1,7 @@
 /** Schedules for a queue policy: it is the host of a `PolicyDriver` in virtual time. */
 import { DEFAULT_COSTS, type Effect, PolicyDriver } from "../../../scheduler/mod.ts";
 import type { Job, PodRow, QueuePolicy } from "../../../scheduler/mod.ts";
-import type { Dispatcher, RunState } from "./dispatcher.ts";
+import { type Dispatcher, indexOf, type RunState, uidOf } from "./dispatcher.ts";
 
 export class QueueDispatcher implements Dispatcher {
   readonly #run: RunState;
@@ -43,14 +43,14 @@ export class QueueDispatcher implements Dispatcher {
   }
 
   end(at: number, nowMillis: number): void {
-    this.#driver.removePod(String(at), nowMillis, this.#jobs[at]!);
+    this.#driver.removePod(uidOf(at), nowMillis, this.#jobs[at]!);
     this.#jobs[at] = null;
   }
 
   nodeChanged(name: string, lost: readonly PodRow[], nowMillis: number): void {
     const driver = this.#driver;
     driver.nodeChanged(name);
-    for (const job of new Set(lost.map(({ uid }) => this.#jobs[Number(uid)]!))) {
+    for (const job of new Set(lost.map(({ uid }) => this.#jobs[indexOf(uid)]!))) {
       this.#perform(driver.interrupt(job, nowMillis), nowMillis, false);
     }
   }
@@ -67,9 +67,9 @@ export class QueueDispatcher implements Dispatcher {
 
   #perform({ job, stopped, started, lostMillis }: Effect, now: number, isEviction: boolean): void {
     const run = this.#run;
-    for (const { pod } of stopped) run.stop(Number(pod.uid), now, isEviction, lostMillis);
-    for (const { pod, nodeName } of started) run.start(Number(pod.uid), now, nodeName);
-    const pods = run.jobOf(Number((started[0] ?? stopped[0]).pod.uid));
+    for (const { pod } of stopped) run.stop(indexOf(pod.uid), now, isEviction, lostMillis);
+    for (const { pod, nodeName } of started) run.start(indexOf(pod.uid), now, nodeName);
+    const pods = run.jobOf(indexOf((started[0] ?? stopped[0]).pod.uid));
     // The pods of an elastic job share its work, and end together.
     const shared = job.minPods < job.pods ? this.#longestOf(pods) : null;
     for (const at of pods) {

@@ -6,7 +6,6 @@ import {
   type Account,
   account,
   gpuDemandIn,
-  gpuOfferIn,
   type PodRow,
   type PodSpecRow,
   type PodTemplate,
@@ -20,7 +19,7 @@ import { Admission } from "./admission.ts";
 import { boundsOf } from "./bounds.ts";
 import { type ClusterMeans, ClusterMeter } from "./cluster_meter.ts";
 import { Departures } from "./departures.ts";
-import type { Dispatcher, RunState } from "./dispatcher.ts";
+import { type Dispatcher, type RunState, uidOf } from "./dispatcher.ts";
 import { type GpuSample, GpuSampler } from "./gpu_samples.ts";
 import { PlacementDispatcher } from "./placement_dispatcher.ts";
 import { PodTimes, type TimesResult } from "./pod_times.ts";
@@ -28,6 +27,7 @@ import type { Policy } from "./policies/policies.ts";
 import { QueueDispatcher } from "./queue_dispatcher.ts";
 import { gpuMilliOf } from "./resample.ts";
 import { findOverlooked } from "./run_checks.ts";
+import { hasGpus } from "./whole_gpus.ts";
 import type { NodeChange, SimulatedPod, Workload } from "./workload.ts";
 
 export interface RunInput {
@@ -157,10 +157,8 @@ class Run implements RunState {
     this.#dispatcher = policy.queue
       ? new QueueDispatcher(this, policy.queue())
       : new PlacementDispatcher(this);
-    const everyNode = [...workload.nodes, ...workload.nodeChanges?.map(({ node }) => node) ?? []];
-    const hasGpus = everyNode.some((node) => node && (gpuOfferIn(node)?.count ?? 0) > 0);
     if (workload.pods.some(({ after }) => after !== undefined)) this.#findFollowers(workload.pods);
-    this.#sampler = hasGpus ? new GpuSampler(this.scheduler, typicalPods) : null;
+    this.#sampler = hasGpus(workload) ? new GpuSampler(this.scheduler, typicalPods) : null;
     const start = workload.pods[0]?.arrivalMillis ?? 0;
     this.#meter = new ClusterMeter(this.scheduler, start, this.#sampler);
   }
@@ -319,9 +317,9 @@ class Run implements RunState {
       template = this.scheduler.templates.intern(spec);
       this.#templates.set(spec, template);
     }
-    // A spread that adds members, here or for `gpus` later, makes each access to the row slow.
+    // With `gpus`, the row has the same shape before and after its placement.
     return {
-      uid: String(at),
+      uid: uidOf(at),
       name,
       template,
       terminating: false,
