@@ -126,10 +126,11 @@ export function typicalPodsOf(
   coverage = 0.95,
 ): TypicalPod[] {
   const counts = new Map<string, { readonly pod: Omit<TypicalPod, "share">; count: number }>();
+  const keys = new Map<object, string>();
   let total = 0;
   for (const pod of pods) {
     total++;
-    const key = JSON.stringify([pod.cpuMilli, pod.gpu]);
+    const key = keys.get(pod) ?? keys.set(pod, JSON.stringify([pod.cpuMilli, pod.gpu])).get(pod)!;
     const known = counts.get(key);
     if (known === undefined) counts.set(key, { pod, count: 1 });
     else known.count++;

@@ -72,11 +72,12 @@ export class PolicyDriver implements Driver {
     if (job === undefined) return;
     const jobs = this.#at(nowMillis);
     this.#podIndex?.delete(uid);
-    if (job.pods.length === 1) job.pods.pop();
+    const isLast = job.pods.length === 1;
+    if (isLast) job.pods.pop();
     else job.pods.splice(job.pods.findIndex((pod) => pod.uid === uid), 1);
-    const seat = job.seats.find(({ pod }) => pod.uid === uid);
+    const seat = isLast ? job.seats.at(0) : job.seats.find(({ pod }) => pod.uid === uid);
     if (seat !== undefined) jobs.leave(job, [seat]);
-    if (job.pods.length === 0) {
+    if (isLast) {
       jobs.end(job);
       this.#changes.push({ kind: "end", job: job.view });
     } else if (job.state !== "running") this.#recount(job);

@@ -2,6 +2,7 @@
  * Runs a workload through the scheduler in virtual time: pods arrive, wait, are placed, and leave.
  * The result depends only on the workload, the policy and the seed.
  */
+import { getBuiltinModule } from "node:process";
 import {
   type Account,
   account,
@@ -78,6 +79,7 @@ export interface RunResult extends TimesResult {
 const PROFILE = "default-scheduler";
 /** Up to this many nodes, built-in plugins decide faster without shared columns. */
 const FEW_NODES = 32;
+const MANY_PODS = 500_000;
 const PROGRESS_STEPS = 4096;
 /** Limits of steps by a policy's timer: between two other events, and after the last of them. */
 const MAX_TIMER_STEPS = 10_000_000;
@@ -87,15 +89,22 @@ const typicalByPods = new WeakMap<Workload["pods"], readonly TypicalPod[]>();
 
 /** The most frequent pods of a trace. */
 export function typicalPodsIn({ pods }: Workload): readonly TypicalPod[] {
-  const typical = typicalByPods.get(pods) ?? typicalPodsOf(pods.map(({ spec }) => ({
-    cpuMilli: spec.nonzeroCpuMilli,
-    gpu: gpuDemandIn(spec) ?? null,
-  })));
+  const shapes = new Map<PodSpecRow, Omit<TypicalPod, "share">>();
+  const shapeOf = ({ spec }: SimulatedPod) =>
+    shapes.get(spec) ??
+      shapes.set(spec, { cpuMilli: spec.nonzeroCpuMilli, gpu: gpuDemandIn(spec) ?? null }).get(
+        spec,
+      )!;
+  const typical = typicalByPods.get(pods) ?? typicalPodsOf(pods.values().map(shapeOf));
   typicalByPods.set(pods, typical);
   return typical;
 }
 
 export function run(input: RunInput): RunResult {
+  // By default, V8 lets the heap grow to four times its live size before it collects the ended jobs.
+  if (input.workload.pods.length >= MANY_PODS) {
+    getBuiltinModule("node:v8").setFlagsFromString("--heap-growing-percent=80");
+  }
   try {
     return new Run(input).toEnd();
   } finally {
