@@ -28,7 +28,7 @@ export function formatSchedulers(items: readonly DataItem[]): string {
       const { data, labels } = item;
       return [
         own[at - 1]?.labels.Name === labels.Name ? "" : nameOf(item),
-        labels.Scheduler,
+        labels.Scheduler + (/was the bottleneck/.test(labels.Warnings) ? " †" : ""),
         ...[data.Average, data.latency_p99_ms, data.scheduler_cpu_micros].map(formatNumber),
         ...[data.scheduler_peak_mib, data.requests_per_pod].map(formatNumber),
         String(data.violations),
@@ -43,7 +43,11 @@ export function formatSchedulers(items: readonly DataItem[]): string {
       peer,
     ];
   });
-  if (pairs.length === 0) return all;
+  const isDisturbed = items.some(({ labels }) => /other processes/.test(labels.Warnings));
+  const note = isDisturbed
+    ? "\n**Other processes were using the machine: compare CPU times, not speeds.**\n"
+    : "";
+  if (pairs.length === 0) return all + note;
   const rankOf = (side: number, { data }: DataItem) =>
     1 + pairs.filter((pair) => pair[side].data.Average > data.Average).length;
   const both = table(
@@ -60,5 +64,5 @@ export function formatSchedulers(items: readonly DataItem[]): string {
       pair.map(percent).join(" / "),
     ]),
   );
-  return `${all}\n${both}`;
+  return `${all}\n${both}${note}`;
 }

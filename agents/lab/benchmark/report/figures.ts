@@ -36,7 +36,7 @@ export function figuresOf(
       lines: shown.map(({ name, run }) => ({ name, points: run?.pods.length ? of(run) : [] })),
     });
   const [axis, micros] = time === "real" ? ["seconds", 1e6] : ["hours", 3.6e9];
-  const unit = LATENCY_UNITS[time];
+  const unit = longest > 10e6 ? { name: "s", micros: 1e6 } : LATENCY_UNITS[time];
   const figures = new Map([
     ["bound", lines("Pods bound", axis, "pods", (run) => boundOverTime(run, micros))],
     [

@@ -78,7 +78,7 @@ const THROUGHPUT: Row = ["pods_per_second", "throughput, pods/s", "higher", "Bou
 // deno-fmt-ignore
 const ROWS: readonly Row[] = [
   ["unbound_pods", "pods not bound", "lower", "Measured pods without a node at the end of the run.", (run) => run.unboundPods],
-  ["requests_per_pod", "requests per pod", "lower", "All requests of the scheduler's programs in the measured phase, including Events.", (run) => ratio(sumOf(run, "count"), run.pods.length)],
+  ["requests_per_pod", "requests per pod", "lower", "All requests of the scheduler's programs in the measured phase, including the Events that they sent before its last binding.", (run) => ratio(sumOf(run, "count"), run.pods.length)],
   ["conflicts_per_pod", "conflicts per pod", "lower", "Those with status 409.", (run) => ratio(sumOf(run, "conflicts"), run.pods.length)],
   ["scheduler_cpu_micros", "scheduler CPU, µs/pod", "lower", "User and system time of the scheduler's programs and their children in the measured phase.", (run) => ratio(run.usage.schedulerCpuSeconds, run.pods.length, 1e6)],
   ["scheduler_peak_mib", "scheduler memory, MiB", "lower", "The sum of their peak resident memory.", (run) => ratio(run.usage.schedulerPeakBytes, 2 ** 20)],
