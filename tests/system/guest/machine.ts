@@ -18,6 +18,8 @@ const KERNEL_ARGUMENTS = [
   "root=/dev/vda ro console=ttyS0 quiet panic=-1",
   // Slow to emulate. With random addresses, QEMU translates a program again for each process.
   "mitigations=off cryptomgr.notests init_on_alloc=0 audit=0 norandmaps",
+  // The guest has only virtio disks.
+  "modprobe.blacklist=ata_piix,ata_generic",
   // A busy host stalls the guest.
   "no_timer_check nowatchdog tsc=reliable systemd.service_watchdogs=0",
 ].join(" ");
