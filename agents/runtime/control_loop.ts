@@ -124,11 +124,6 @@ export class ControlLoop {
     this.#recorder.stop();
   }
 
-  /** Resolves when the events recorded so far are written. */
-  flushEvents(): Promise<void> {
-    return this.#recorder.flush();
-  }
-
   #observe(watch: Watch, changes: readonly Change[]): void {
     this.#unpark();
     const { keysOf, keysIn, ignoresNew, ignoreUpdate, settleMillis = 0 } = watch;

@@ -7,7 +7,7 @@
  */
 import type { OpRecord } from "./history.ts";
 import { Violation } from "./history.ts";
-import { type Condition, isInRange, type KvOp, type KvResponse, show } from "./model.ts";
+import { type Condition, isInRange, type KvOp, type KvResponse } from "./model.ts";
 
 /** The effect of one operation on one key: a precondition and the resulting value. */
 interface Action {
@@ -270,9 +270,4 @@ function visitNew(
   if (visited.has(name)) return false;
   visited.add(name);
   return true;
-}
-
-/** For failures: the operations on one key, in the order they began. */
-export function describeKey(ops: readonly OpRecord[], key: string): string {
-  return ops.filter(({ op }) => keysOf(op).includes(key)).map(show).join("\n");
 }
