@@ -1,6 +1,7 @@
 /** All meters of a run. The measured phase lasts from the first measured pod to the last binding. */
 import { namespaces } from "../../../api/resources.ts";
 import type { Client } from "../../../client/client.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
 import type { Measurements, PodTimes, Usage } from "../measurements.ts";
 import type { Driven, Pace } from "../pace.ts";
 import type { RunPlan } from "../run_plan.ts";
@@ -60,7 +61,7 @@ export class Meters {
     this.#ended = { wallMicros, usage: this.#started.readUsage() };
   }
 
-  /** Errors: rejects with ApiError. */
+  /** Errors: rejects with ApiError, StartupError. */
   async read(client: Client): Promise<Omit<Measurements, "nodes" | "readyMillis">> {
     const { driven, history: { events }, plan, requests } = this.#deps;
     const { wallMicros, usage } = this.#ended!;
@@ -68,10 +69,16 @@ export class Meters {
     const pods = this.#pods();
     const { items } = await client.list(namespaces);
     const expected = this.#spans.reduce((sum, { phase }) => sum + phase.pods, 0);
+    if (pods.length > expected) {
+      throw new StartupError(
+        `${pods.length} pods were bound, but the workload has ${expected}; if the scheduler ` +
+          "creates pods of its own, set gang.placeholderAnnotation in its profile",
+      );
+    }
     return {
       wallMicros,
       pods,
-      unboundPods: Math.max(0, expected - pods.length),
+      unboundPods: expected - pods.length,
       requests: requests?.read(wallMicros) ?? null,
       usage,
       ...audit({

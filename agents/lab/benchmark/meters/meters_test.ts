@@ -1,8 +1,11 @@
 /** Tests of the audit of bindings, and of the detection of rate limits. */
 import assert from "node:assert/strict";
 import type { Node, Pod } from "../../../api/types.ts";
+import type { Client } from "../../../client/client.ts";
 import { SeededRandom } from "../../simulation/random.ts";
+import { REAL_TIME } from "../pace.ts";
 import type { HistoryEvent } from "./history.ts";
+import { type MeterDeps, Meters } from "./meters.ts";
 import { audit } from "./plan_audit.ts";
 import { steadyRateOf } from "./plan_steady_rate.ts";
 
@@ -112,4 +115,16 @@ Deno.test("a token bucket is recognised after its burst, but not cycles or a var
   assert.equal(rateOf((at) => 20_000 * at + 800_000 * Math.sin(at / 50)), null, "varying");
   assert.equal(rateOf((at) => 1000 * at), null, "too short");
   assert.equal(steadyRateOf([], 1e6), null);
+});
+
+Deno.test("a run fails if more pods were bound than its workload has", async () => {
+  const events = on("ab");
+  const meters = new Meters({
+    ...{ plan: { cluster: { kind: "own" } }, history: { events }, requests: null },
+    pace: { ...REAL_TIME, nowMicros: ((times) => () => times.shift())([0, 2]) },
+    driven: { pids: () => [], isIgnored: () => false },
+  } as unknown as MeterDeps);
+  await meters.observe({ namespaces: ["default"], pods: 1, isMeasured: true }, async () => {});
+  const client = { list: () => Promise.resolve({ items: [] }) } as unknown as Client;
+  await assert.rejects(meters.read(client), /2 pods were bound, but the workload has 1/);
 });

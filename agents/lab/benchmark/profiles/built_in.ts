@@ -144,7 +144,7 @@ const VOLCANO: ProfileDraft = {
 const YUNIKORN: ProfileDraft = {
   name: "yunikorn",
   description: "YuniKorn's scheduler with its default queues, without its admission controller",
-  tested: "never run",
+  tested: "with commit 23b6b47f of August 2026, on bursts of Jobs and gangs",
   setup: [{
     apiVersion: "v1",
     kind: "ConfigMap",
@@ -167,7 +167,7 @@ const YUNIKORN: ProfileDraft = {
         },
       },
     },
-    placeholderAnnotation: "yunikorn.apache.org/placeholder",
+    placeholderAnnotation: "internal.yunikorn.apache.org/placeholder",
   },
 };
 
