@@ -93,6 +93,7 @@ function formatTable(result: BenchResult): string {
     const peer = dataItems.find(({ labels }) => "Peer" in labels)?.labels.Peer;
     return `${formatSchedulers(dataItems)}\n${placeOf(result)}${peer ? ` Peer: ${peer}.` : ""}\n`;
   }
+  if (dataItems.some(({ data }) => "Simulated" in data)) return formatVirtualTime(result);
   const isOfClients = ({ data }: DataItem) =>
     "OneClientPerc50" in data || "RequestedPercent" in data;
   if (dataItems.some(isOfClients)) return formatClients(result);
@@ -114,6 +115,28 @@ function formatTable(result: BenchResult): string {
   const against = peerName === undefined ? "" : ` Peer: ${peerName}.`;
   return `${head}\n${rows.join("\n")}\n\n${formatCosts(result)}` +
     `${placeOf(result)} ${dataItems[0].labels.Statistic ?? "Medians"}.${against}\n`;
+}
+
+/** @returns the table of `bench/virtual_time.ts`, with its head */
+export function virtualTimeRows(items: readonly DataItem[]): string[][] {
+  const rows = items.map(({ data, labels, unit }) => {
+    const spread = (mean: number, least: number, most: number) =>
+      `${formatNumber(mean)} ${unit}` +
+      (least < most ? ` (${formatNumber(least)} to ${formatNumber(most)})` : "");
+    const real = spread(data.Average, data.Min, data.Max);
+    if (!("Simulated" in data)) return [labels.Name, real, "", ""];
+    const percent = 100 * (data.Average / data.Simulated - 1);
+    const simulated = spread(data.Simulated, data.SimulatedMin, data.SimulatedMax);
+    return [labels.Name, real, simulated, `${percent > 0 ? "+" : ""}${percent.toFixed(1)} %`];
+  });
+  return [["what", "kube-scheduler", "simulate", "difference"], ...rows];
+}
+
+function formatVirtualTime(result: BenchResult): string {
+  const [head, ...rows] = virtualTimeRows(result.dataItems).map((row) => `| ${row.join(" | ")} |`);
+  const { Runs, Seeds } = result.dataItems[0].data;
+  return `${head}\n|---|---|---|---|\n${rows.join("\n")}\n\n${placeOf(result)} ` +
+    `Means and ranges; runs of kube-scheduler: ${Runs}, seeds of the simulation: ${Seeds}.\n`;
 }
 
 /** CPU time at the maximum load, and latency at half of each side's own maximum. */

@@ -27,7 +27,7 @@ const DEMANDS = [100, 130];
 const DIRECTORIES = ["", "data/csv", "experiments/analysis/expected_results"];
 
 /** @param names candidates, of which one exists. Errors: throws SyntaxError if none is. */
-function findFile(directory: string, ...names: readonly string[]): string {
+export function findFile(directory: string, ...names: readonly string[]): string {
   const paths = DIRECTORIES.flatMap((part) => names.map((name) => join(directory, part, name)));
   const found = paths.find((path) => existsSync(path));
   if (found !== undefined) return found;

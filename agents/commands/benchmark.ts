@@ -2,6 +2,7 @@
 import type { FlagValues } from "../../store/base/flags/flag_table.ts";
 import {
   boolean,
+  choice,
   file,
   integer,
   list,
@@ -51,6 +52,7 @@ const sections = {
     "pods": WORKLOAD_FLAGS.pods,
     "recording": WORKLOAD_FLAGS.recording,
     "speed": [positive, "1", "factor by which a trace is replayed faster"],
+    "time": [choice(["real", "virtual"]), "real", "virtual = skip to the trace's next event whenever the scheduler is idle; measures decisions, not speed"],
   },
   "Runs": {
     "repeat": [integer(1, 1000), "3", "runs of each scheduler on each workload, in alternation"],
@@ -86,6 +88,8 @@ function check(flags: Flags): string[] {
     "--sample, --period and --machines need --trace",
     !hasCases && (rate !== null || parameters.length > 0) &&
     "--rate and --set don't apply to a trace; --speed does",
+    flags.time === "virtual" && (hasCases || kubeconfig !== null || speed !== 1) &&
+    "--time virtual needs a trace, and excludes --workload, --config, --speed and --kubeconfig",
     flags.schedulers.length === 0 && "--scheduler names no profile",
     flags.timeoutMillis < 1000 && "--timeout must be at least 1s",
     kubeconfig === null && flags.clusterPids.length > 0 && "--cluster-pids needs --kubeconfig",
@@ -110,7 +114,6 @@ export const command = defineCommand({
     const { command: balsa, environment } = startCommand([]);
     const settings = Object.entries(environment).filter(([name]) => !Deno.env.has(name));
     for (const [name, value] of settings) Deno.env.set(name, value);
-    const time = "real";
-    return await benchmark({ ...flags, balsa, time, source: traceOf(flags), args: Deno.args });
+    return await benchmark({ ...flags, balsa, source: traceOf(flags), args: Deno.args });
   },
 });

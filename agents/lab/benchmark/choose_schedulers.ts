@@ -9,13 +9,14 @@ import { readTextFile } from "../../machine/text_file.ts";
 import { closest } from "../../../store/base/flags/flag_table.ts";
 import { filesBelow } from "../simulation/traces/read_trace.ts";
 import { named, readManifestFiles } from "../sources/files.ts";
+import { patched } from "./profiles/addressing.ts";
 import { BUILT_IN_PROFILES } from "./profiles/built_in.ts";
 import { parseProfile, type Profile, type ProfileDraft } from "./profiles/profile.ts";
-import type { SchedulerSetup } from "./run_plan.ts";
+import type { RunPlan, SchedulerSetup } from "./run_plan.ts";
 
 type Pairs = readonly (readonly [name: string, path: string])[];
 
-export interface SchedulerFlags {
+export interface SchedulerFlags extends Pick<RunPlan, "time"> {
   /** `NAME`, `FILE`, or one of them with `=PATH`. */
   readonly schedulers: readonly string[];
   readonly programs: Pairs;
@@ -32,7 +33,8 @@ export async function chooseSchedulers(flags: SchedulerFlags): Promise<Scheduler
   const setups: SchedulerSetup[] = [];
   for (const given of flags.schedulers) {
     const [, source, path] = /^([^=]*)(?:=(.*))?$/s.exec(given)!;
-    const profile = await readProfile(source);
+    const read = await readProfile(source);
+    const profile = flags.time === "virtual" ? inVirtualTime(read) : read;
     const paths = new Map(flags.programs);
     if (path !== undefined) paths.set(profile.programs[0].name, path);
     const commands = profile.programs.map(({ name }) => [
@@ -98,6 +100,15 @@ function statOf(path: string) {
     return statSync(path);
   } catch {
     return undefined;
+  }
+}
+
+/** Errors: throws StartupError. */
+function inVirtualTime({ virtualTime = {}, ...profile }: Profile): Profile {
+  try {
+    return parseProfile(patched(profile, virtualTime));
+  } catch (error) {
+    throw new StartupError(`the profile ${profile.name}, virtualTime: ${(error as Error).message}`);
   }
 }
 

@@ -97,7 +97,9 @@ async function loadTrace(
   if (time === "real" && hours > MAX_REAL_HOURS) {
     throw new StartupError(
       `the trace lasts ${Math.round(hours)} hours; at most ${MAX_REAL_HOURS} can be replayed`,
-      `--speed ${Math.ceil(hours * speed * 60)} makes that a minute`,
+      `--speed ${
+        Math.ceil(hours * speed * 60)
+      } makes that a minute; --time virtual skips idle time`,
     );
   }
   if (trace.nodes.length === 0) {

@@ -2,7 +2,7 @@
 import { nodes, pods } from "../../api/resources.ts";
 import type { InformerSet } from "../../client/informer_set.ts";
 import { runControllerManager } from "../../controller_manager/run.ts";
-import type { Clock } from "../../machine/clock.ts";
+import { type Clock, systemClock } from "../../machine/clock.ts";
 import { BY_NODE, SimulatedNodes } from "../cluster/simulated_nodes.ts";
 import { type Cluster, isProgramNode } from "./cluster.ts";
 
@@ -32,7 +32,8 @@ export async function startPodRunner(
   });
   const manager = runControllerManager({
     client: cluster.clientOf("kube-controller-manager"),
-    clock,
+    // Its periodic work would keep a virtual clock running.
+    clock: systemClock,
     config: { controllers: ["job-controller"] },
   });
   await manager.ready;

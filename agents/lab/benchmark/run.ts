@@ -14,6 +14,7 @@ import { startPodRunner } from "./pod_runner.ts";
 import { Addressing } from "./profiles/addressing.ts";
 import type { RunPlan } from "./run_plan.ts";
 import { SchedulerUnderTest, WARM_UP } from "./scheduler.ts";
+import { VirtualPace } from "./virtual/virtual_pace.ts";
 import { Executor } from "./workloads/executor.ts";
 import { Progress } from "./workloads/progress.ts";
 import { runsPods } from "./workloads/workload.ts";
@@ -26,7 +27,7 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
   await using stack = new AsyncDisposableStack();
   const directory = await Deno.makeTempDir({ prefix: "balsa-benchmark-" });
   stack.defer(() => Deno.remove(directory, { recursive: true }));
-  const pace = REAL_TIME;
+  const pace: Pace = plan.time === "virtual" ? new VirtualPace() : REAL_TIME;
   const { clock, nowMicros } = pace;
   const requests = new RequestMeter();
   const cluster = stack.use(

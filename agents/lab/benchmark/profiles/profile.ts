@@ -46,6 +46,8 @@ const PROFILE = z.strictObject({
   pod: fields.default({}),
   /** Merge patch for each Job. */
   job: fields.default({}),
+  /** Merge patch for this profile with `--time virtual`, e.g. to switch off timers. */
+  virtualTime: fields.optional(),
   /** Absent = the scheduler has no gangs, and gets their pods one by one. */
   gang: z.strictObject({
     /** Created before the gang's Job or pods. */

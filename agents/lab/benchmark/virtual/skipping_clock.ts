@@ -55,8 +55,9 @@ export class SkippingClock implements Clock {
   /** Moves a held clock to a time that is not after `nextMillis`, and fires the due timers. */
   skip(toMillis: number): void {
     const held = this.#held!;
-    held.after(toMillis - held.nowMillis(), () => {
-      for (const timer of this.#periodic) if (timer.dueMillis <= toMillis) this.#fire(timer);
+    // Periodic checks must see the state that lasted until now.
+    held.after(toMillis - 1 - held.nowMillis(), () => {
+      for (const timer of this.#periodic) if (timer.dueMillis < toMillis) this.#fire(timer);
     });
     // A tick fires its timer synchronously.
     while (held.nextMillis <= toMillis) void held.tick();

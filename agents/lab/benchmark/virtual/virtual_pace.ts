@@ -4,19 +4,24 @@
  */
 import type { Handler } from "../../../apiserver/pipeline/pipeline.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
-import { settle } from "../../../machine/manual_clock.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { ForkStore } from "../../cluster/fork_store.ts";
 import type { Driven, Pace } from "../pace.ts";
 import { OpenRoom } from "./open_room.ts";
 import { ProcessActivity } from "./process_activity.ts";
 import { SkippingClock } from "./skipping_clock.ts";
+import { openSocketTurns, type SocketTurns } from "./socket_turns.ts";
 
 export interface VirtualLimits {
   /** Real time that an idle scheduler gets to bind a pod that has room. */
   readonly patienceMillis: number;
   /** Real time for which the scheduler can be busy without an interruption. */
   readonly busyMillis: number;
+}
+
+interface Probes {
+  readonly activity: ProcessActivity;
+  readonly turns: SocketTurns;
 }
 
 /** The patience covers two cycles of a scheduler that has one per second, as Volcano does. */
@@ -62,9 +67,10 @@ export class VirtualPace implements Pace {
     driven: Driven,
     onNote: (note: string) => void,
   ): Promise<void> {
-    const activity = new ProcessActivity(driven.pids());
-    const room = new OpenRoom();
     using stack = new DisposableStack();
+    const activity = new ProcessActivity(driven.pids());
+    const probes = { activity, turns: stack.use(await openSocketTurns()) };
+    const room = new OpenRoom();
     for (const stop of follow(driven, room)) stack.defer(stop);
     this.clock.hold();
     stack.defer(() => this.clock.release());
@@ -72,7 +78,7 @@ export class VirtualPace implements Pace {
     const performed = perform();
     performed.then(() => state = "done", () => state = "failed");
     for (;;) {
-      await this.#untilDecided(activity, room);
+      await this.#untilDecided(probes, room);
       const { nextMillis } = this.clock;
       if (state === "failed" || (state === "done" && nextMillis === Infinity)) break;
       this.clock.skip(
@@ -83,15 +89,15 @@ export class VirtualPace implements Pace {
     await performed;
   }
 
-  async #untilDecided(activity: ProcessActivity, room: OpenRoom): Promise<void> {
-    await this.#untilIdle(activity);
+  async #untilDecided(probes: Probes, room: OpenRoom): Promise<void> {
+    await this.#untilIdle(probes);
     while ((this.#lateWaits > 0 || this.#futileWaits < MAX_FUTILE_WAITS) && room.hasCandidate) {
       const { bindings } = room;
       const endMillis = performance.now() + this.#limits.patienceMillis;
       while (room.bindings === bindings && performance.now() < endMillis) {
         await sleep(systemClock, POLL_MILLIS);
       }
-      await this.#untilIdle(activity);
+      await this.#untilIdle(probes);
       if (room.bindings > bindings) this.#lateWaits++;
       else {
         this.#futileWaits++;
@@ -103,14 +109,14 @@ export class VirtualPace implements Pace {
 
   /**
    * Idle: no thread of the scheduler ran, and the server neither received nor wrote anything, while
-   * the event loop made several turns. A write to a loopback socket wakes its reader before it
+   * the server read its sockets. A write to a loopback socket wakes its reader before it
    * returns, so no message can be under way then.
    */
-  async #untilIdle(activity: ProcessActivity): Promise<void> {
+  async #untilIdle({ activity, turns }: Probes): Promise<void> {
     const { busyMillis } = this.#limits;
     const endMillis = performance.now() + busyMillis;
     for (let before: string | null = null;;) {
-      await settle();
+      await turns.next();
       const threads = this.#started === this.#ended ? activity.sleepingState() : null;
       const now = threads === null ? null : `${this.#started} ${this.store.revision} ${threads}`;
       if (now !== null && now === before) return;

@@ -26,7 +26,7 @@ Deno.test("a held clock fires periodic timers once per skip, and keeps timers wh
   assert.equal(clock.nowMillis() % 1000, 0);
   const later = sleep(clock, clock.nextMillis - clock.nowMillis() + 5);
   clock.skip(clock.nextMillis);
-  assert.deepEqual(fired, ["day", "periodic"]);
+  assert.deepEqual(fired, ["periodic", "day"]);
   clock.release();
   await later;
   assert.ok(clock.nowMillis() > Date.now() + DAY_MILLIS - 60_000);

@@ -1,0 +1,31 @@
+/**
+ * Turns of the event loop that include a poll of its sockets. With `setImmediate` alone, the runtime
+ * leaves received data unread.
+ */
+import { settle } from "../../../machine/manual_clock.ts";
+
+export interface SocketTurns extends Disposable {
+  /** Resolves when the data that sockets of this thread had received at the call was handled. */
+  next(): Promise<void>;
+}
+
+/** Sends a byte to itself: the poll that reports it reports all earlier data too. */
+export async function openSocketTurns(): Promise<SocketTurns> {
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const [sender, receiver] = await Promise.all([Deno.connect(listener.addr), listener.accept()]);
+  sender.setNoDelay(true);
+  return {
+    async next() {
+      // A read that finds no data waits for the poll; a larger buffer shows that none is left.
+      const received = receiver.read(new Uint8Array(2));
+      await settle();
+      await sender.write(new Uint8Array(1));
+      await received;
+      await settle();
+    },
+    [Symbol.dispose]() {
+      sender.close();
+      receiver.close();
+    },
+  };
+}

@@ -1,0 +1,111 @@
+/**
+ * Claim: five months of a production cluster run through the real kube-scheduler in minutes, with
+ * the waiting times and the allocation that `balsa simulate --policy default` predicts.
+ */
+import { join } from "node:path";
+import { readCsv } from "../agents/api/text/csv.ts";
+import { loadWorkload } from "../agents/lab/simulation/load_workload.ts";
+import { POLICIES } from "../agents/lab/simulation/policies/policies.ts";
+import { run, type RunResult } from "../agents/lab/simulation/run.ts";
+import { meanOf } from "../agents/lab/simulation/statistics.ts";
+import { integer, path, required } from "../store/base/flags/flag_types.ts";
+import { balsa } from "../tests/system/cluster.ts";
+import { requireTool } from "../tests/system/tools.ts";
+import { jsonFlag, readFlags } from "./flags.ts";
+import { virtualTimeRows } from "./readme.ts";
+import { type DataItem, printTable, writeResult } from "./result.ts";
+import { findFile } from "./simulation.ts";
+
+/** The only nodes on which every pod of the trace fits; they have 8 GPUs. */
+const MODEL = "G3";
+const SEEDS = Array.from({ length: 10 }, (_, at) => at + 1);
+
+const ROWS: readonly [name: string, unit: string, metric: string, (run: RunResult) => number][] = [
+  ["waiting time, mean", "s", "latency_mean_s", (run) => run.waitingSeconds.mean],
+  ["waiting time, p99", "s", "latency_p99_s", (run) => run.waitingSeconds.p99],
+  ["GPUs allocated", "%", "gpu_allocated_percent", (run) => 100 * run.means.gpuAllocated],
+  ["CPU allocated", "%", "cpu_allocated_percent", (run) => 100 * run.means.cpuAllocated],
+  ["nodes used", "nodes", "nodes_used", (run) => run.means.nodesUsed],
+];
+
+/** A run in the `results.json` of `balsa benchmark`. */
+interface Measured {
+  readonly metrics: Readonly<Record<string, number>>;
+  readonly wallMicros: number;
+  readonly usage: Readonly<Record<string, number>>;
+}
+
+/** Writes the tables for both sides. kube-scheduler can't share a GPU, so pods get whole ones. */
+async function writeTables(data: string, nodeCount: number, directory: string) {
+  const read = async (name: string) =>
+    Array.from(readCsv(await Deno.readTextFile(findFile(data, name))), ({ fields }) => [...fields]);
+  const [nodeHead, ...nodes] = await read("openb_node_list_gpu_node.csv");
+  const [podHead, ...pods] = await read("openb_pod_list_default.csv");
+  const chosen = nodes.filter((row) => row[nodeHead.indexOf("model")] === MODEL);
+  const share = podHead.indexOf("gpu_milli");
+  for (const row of pods) if (row[share] !== "0") row[share] = "1000";
+  const write = async (name: string, rows: readonly string[][]) => {
+    await Deno.writeTextFile(join(directory, name), rows.map((row) => `${row.join()}\n`).join(""));
+    return join(directory, name);
+  };
+  return {
+    nodes: await write("nodes.csv", [nodeHead, ...chosen.slice(0, nodeCount)]),
+    pods: await write("pods.csv", [podHead, ...pods]),
+  };
+}
+
+function compare(measured: readonly Measured[], simulated: readonly RunResult[]): DataItem[] {
+  const single = (Name: string, of: (run: Measured) => number) => (
+    { data: { Average: meanOf(measured.map(of)) }, unit: "s", labels: { Name } }
+  );
+  return [
+    ...ROWS.map(([Name, unit, metric, of]) => {
+      const [real, model] = [measured.map(({ metrics }) => metrics[metric]), simulated.map(of)];
+      const data = {
+        ...{ Average: meanOf(real), Min: Math.min(...real), Max: Math.max(...real) },
+        ...{ Runs: real.length, Seeds: model.length, Simulated: meanOf(model) },
+        ...{ SimulatedMin: Math.min(...model), SimulatedMax: Math.max(...model) },
+      };
+      return { data, unit, labels: { Name } };
+    }),
+    single("real time of a run", ({ wallMicros }) => wallMicros / 1e6),
+    single("CPU time of kube-scheduler", ({ usage }) => usage.schedulerCpuSeconds),
+    single("CPU time of Balsa", ({ usage }) => usage.controlPlaneCpuSeconds),
+  ];
+}
+
+if (import.meta.main) {
+  const options = readFlags("virtual", {
+    "data": [
+      required(path),
+      "",
+      "clone of hkust-adsl/kubernetes-scheduler-simulator, or a directory with its trace",
+    ],
+    "nodes": [integer(1, 39), "5", `nodes of the model ${MODEL}`],
+    "runs": [integer(1), "3", "runs of kube-scheduler"],
+    "json": jsonFlag("virtual"),
+  });
+  const directory = await Deno.makeTempDir({ prefix: "balsa-bench-" });
+  try {
+    const tables = await writeTables(options.data, options.nodes, directory);
+    const { workload } = await loadWorkload({ kind: "tables", ...tables });
+    const policy = POLICIES.find(({ name }) => name === "default")!;
+    const simulated = SEEDS.map((seed) => run({ workload, policy, seed, typicalPods: [] }));
+    const { code, stderr } = await balsa(
+      ...["benchmark", "--time=virtual", `--nodes=${tables.nodes}`, `--pods=${tables.pods}`],
+      ...[
+        "--scheduler=kube-scheduler",
+        `--program=kube-scheduler=${requireTool("kube-scheduler")}`,
+      ],
+      ...[`--repeat=${options.runs}`, `--out=${directory}`],
+    );
+    if (code !== 0) throw new Error(stderr);
+    console.error(stderr);
+    const { runs } = JSON.parse(await Deno.readTextFile(join(directory, "results.json")));
+    const items = compare(runs, simulated);
+    printTable(virtualTimeRows(items));
+    console.log(await writeResult("virtual", items, options.json ?? undefined));
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
+}
