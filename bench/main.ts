@@ -124,6 +124,11 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     file: "reproductions.ts",
     name: "EASY backfilling on KTH-SP2 and four GPU schedulers on Helios, beside published results",
   },
+  {
+    id: "virtual",
+    file: "virtual_time.ts",
+    name: "a trace through the real kube-scheduler in virtual time, beside balsa simulate",
+  },
 ];
 
 /** Benches whose results are in README.md, and their duration on two idle cores. */

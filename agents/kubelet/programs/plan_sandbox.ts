@@ -2,7 +2,6 @@
  * PURE. The command that runs a local program without root: in user, mount, PID and IPC namespaces,
  * with a root directory that has only the machine's system directories and the pod's volumes.
  */
-import { basename, join, normalize } from "node:path";
 import type { LocalProgram } from "../../api/kinds/pod/local_programs.ts";
 import type { ContainerConfig } from "../runtime_port.ts";
 
@@ -79,7 +78,7 @@ exec "$@"`;
 export function planSandbox(input: SandboxInput): SandboxPlan {
   const { config, pidFile, program, root, systemMounts, systemPaths } = input;
   const security = (config.linux.securityContext ?? {}) as Security;
-  const inside = join(PROGRAM_DIRECTORY, basename(program.path).replace(/[^\w.-]/g, "_"));
+  const inside = `${PROGRAM_DIRECTORY}/${program.path.split("/").at(-1)!.replace(/[^\w.-]/g, "_")}`;
   const mounts = [
     ...systemPaths.map((path) => ({ hostPath: path, containerPath: path, readonly: true })),
     { hostPath: program.path, containerPath: inside, readonly: true },
@@ -161,5 +160,10 @@ export function isWithin(path: string, directory: string): boolean {
 
 /** Absolute, without `..` and without a final slash. */
 function cleanPath(path: string): string {
-  return normalize(`/${path}`).replace(/(.)\/$/, "$1");
+  const names: string[] = [];
+  for (const name of path.split("/")) {
+    if (name === "..") names.pop();
+    else if (name !== "" && name !== ".") names.push(name);
+  }
+  return `/${names.join("/")}`;
 }
