@@ -3,7 +3,3 @@
 
 def order(job):
     return job.estimate_millis
-
-
-def schedule(cluster):
-    cluster.start_fitting()

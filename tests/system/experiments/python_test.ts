@@ -27,9 +27,10 @@ Deno.test("a score in Python has the results of its twin, and is packed with its
 
 Deno.test("sjf in Python and an agent of the environment have the results of the baseline", () =>
   withExperiment(async (directory) => {
-    const flags = ["--trace", join(directory, "gfs"), "--metric", "completion_mean_seconds"];
+    const flags = ["--trace", join(directory, "gfs")];
+    const scoring = [...flags, "--metric=completion_mean_seconds", "--seeds=42"];
     const scored = async (policy: string) =>
-      JSON.parse(await balsaOk("experiment", "score", policy, ...flags, "--seeds=42"));
+      JSON.parse(await balsaOk("experiment", "score", policy, ...scoring));
     const { workloads: [{ metrics }] } = await scored("sjf");
     assert.deepEqual((await scored(join(EXAMPLES, "sjf.py"))).workloads[0].metrics, metrics);
 

@@ -75,6 +75,14 @@ class Job:
     def __init__(self, cluster):
         self._cluster = cluster
 
+    @functools.cached_property
+    def requests(self):
+        return Amounts(self._demands["requests"])
+
+    @functools.cached_property
+    def pod_requests(self):
+        return Amounts(self._demands["podRequests"])
+
     def _update(self, record):
         self._record, self._at_millis = record, self._cluster.now_millis
         self.state, self.start_millis = record["state"], record["startMillis"]
@@ -84,8 +92,9 @@ class Job:
         self.id, self.name, self.tenant = record["id"], record["name"], record["tenant"]
         self.priority, self.labels = record["priority"], record["labels"]
         self.pods, self.min_pods = record["pods"], record["minPods"]
-        self.requests = Amounts(record["requests"])
-        self.pod_requests = Amounts(record["podRequests"])
+        self._demands = record
+        self.__dict__.pop("requests", None)
+        self.__dict__.pop("pod_requests", None)
         self.arrival_millis = record["arrivalMillis"]
         self.estimate_millis = _unbounded(record["estimateMillis"])
         self.is_evictable = record["isEvictable"]
@@ -270,7 +279,8 @@ class Cluster:
         return reservation and Record(reservation)
 
     def unreserve(self, job):
-        self._act("unreserve", job)
+        self._before_action()
+        self._deferred.append(("unreserve", _id("unreserve", job)))
 
     def hold(self, job):
         self._act("hold", job)
@@ -306,6 +316,13 @@ def _spelled(value):
 
 
 _encode = json.JSONEncoder(allow_nan=False, separators=(",", ":"), default=_plain).encode
+
+
+_decode = json.JSONDecoder().raw_decode
+
+
+def _parse(line):
+    return _decode(line.decode())[0]
 
 
 def _format(message):
@@ -378,6 +395,6 @@ class Environment:
         line = self._process.stdout.readline()
         if not line:
             raise EOFError("the environment has exited with code %d" % self._process.wait())
-        response = json.loads(line.decode())
+        response = _parse(line)
         self._cluster._update(response)
         return response

@@ -26,7 +26,8 @@ export class ClusterCalls {
   /** Iterations of the current moment, by the numbers that the policy chose. */
   readonly #iterators = new Map<unknown, Iterator<Job>>();
   readonly #changed = new Set<Job>();
-  #capacity = "";
+  /** The driver returns the same object until a node changes. */
+  #capacity: object | null = null;
   #lastId = -1;
 
   constructor(isOracle: boolean) {
@@ -41,9 +42,15 @@ export class ClusterCalls {
     );
     const { nowMillis, capacity } = cluster;
     const before = this.#capacity;
-    this.#capacity = JSON.stringify(capacity);
-    const request = { request: "schedule", nowMillis, changes, jobs: this.#takeRecords() };
-    return before === this.#capacity ? request : { ...request, capacity };
+    this.#capacity = capacity;
+    const changed = before === capacity ? undefined : capacity;
+    return {
+      request: "schedule",
+      nowMillis,
+      changes,
+      jobs: this.#takeRecords(),
+      capacity: changed,
+    };
   }
 
   /**
@@ -151,13 +158,28 @@ export class ClusterCalls {
   }
 
   #recordOf(job: Job): object {
-    const { name, tenant, priority, labels, pods, minPods, requests, podRequests } = job;
-    const { arrivalMillis, estimateMillis, isEvictable } = job;
-    const durationMillis = this.#isOracle ? job.durationMillis : undefined;
-    return Object.assign(stateOf(job), {
-      ...{ name, tenant, priority, labels, pods, minPods, requests, podRequests },
-      ...{ arrivalMillis, estimateMillis, durationMillis, isEvictable },
-    });
+    return {
+      id: job.id,
+      state: job.state,
+      nodes: job.nodes,
+      gpus: job.gpus,
+      startMillis: job.startMillis,
+      ranMillis: job.ranMillis,
+      doneMillis: job.doneMillis,
+      remainingMillis: job.remainingMillis,
+      name: job.name,
+      tenant: job.tenant,
+      priority: job.priority,
+      labels: job.labels,
+      pods: job.pods,
+      minPods: job.minPods,
+      requests: job.requests,
+      podRequests: job.podRequests,
+      arrivalMillis: job.arrivalMillis,
+      estimateMillis: job.estimateMillis,
+      isEvictable: job.isEvictable,
+      durationMillis: this.#isOracle ? job.durationMillis : undefined,
+    };
   }
 }
 

@@ -68,7 +68,11 @@ export class Pipes {
    */
   send(line: string, budget: Budget): boolean {
     if (this.#output < 0 || this.#input < 0) throw new PipeError("its process can't be reached");
-    for (let bytes = encoder.encode(`${line}\n`);;) {
+    const text = `${line}\n`;
+    // Allocating a buffer costs more than the system call.
+    const { read, written } = encoder.encodeInto(text, this.#buffer);
+    let bytes = read === text.length ? this.#buffer.subarray(0, written) : encoder.encode(text);
+    for (;;) {
       const count = this.#library.symbols.write(this.#output, bytes, BigInt(bytes.length));
       if (count === bytes.length) return true;
       if (count > 0) bytes = bytes.subarray(count);

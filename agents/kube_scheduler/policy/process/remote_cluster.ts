@@ -174,7 +174,7 @@ export class RemoteCluster implements Cluster {
     void this.#on("migrate", job, nodes, gpus);
   resize = (job: Job, pods: number) => this.#on<boolean>("resize", job, pods);
   reserve = (job: Job) => this.#on<Reservation | null>("reserve", job);
-  unreserve = (job: Job) => void this.#on("unreserve", job);
+  unreserve = (job: Job) => void this.#deferred.push(["unreserve", this.#idOf("unreserve", job)]);
   hold = (job: Job) => void this.#on("hold", job);
   release = (job: Job) => void this.#on("release", job);
   rank = (job: Job, rank: Rank, queue?: string) =>

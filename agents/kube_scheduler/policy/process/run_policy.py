@@ -1,13 +1,12 @@
 """The process of a policy in Python: loads its module, then serves requests one at a time."""
 import ast
 import faulthandler
-import json
 import os
 import signal
 import sys
 import types
 
-from balsa_policy import Cluster, ClusterError, Record, _format
+from balsa_policy import Cluster, ClusterError, Record, _format, _parse
 
 FUNCTIONS = ("order", "queue", "schedule", "filter", "score", "close")
 MARK = b"\x1e"
@@ -87,6 +86,12 @@ class Runner:
         self.output.write(MARK + _format(message))
         self.output.flush()
 
+    def send_result(self, result):
+        if result is not None and type(result) is not int:
+            return self.send({"result": result})
+        # The most frequent results need no encoder.
+        os.write(1, MARK + b'{"result":%s}\n' % (b"null" if result is None else b"%d" % result))
+
     def exchange(self, message):
         self.send(message)
         return self.serve()
@@ -97,12 +102,12 @@ class Runner:
             line = self.input.readline()
             if not line:
                 os._exit(0)
-            message = json.loads(line.decode())
+            message = _parse(line)
             self.cluster._update(message)
             if "request" not in message:
                 return message
             try:
-                self.send({"result": self.result_of(message["request"], message)})
+                self.send_result(self.result_of(message["request"], message))
             except BaseException as error:
                 self.send({"failure": self.describe(error)})
 

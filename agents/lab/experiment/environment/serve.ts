@@ -53,7 +53,7 @@ export function serve(workloads: ReadonlyMap<string, Sampling>, { receive, send 
   };
   const ask: Ask = (observation, isFeasible) => {
     send(JSON.stringify(observation));
-    return until((action) => {
+    return until<number>((action) => {
       if (!("node" in action)) return { error: EXPECTED.node };
       if (isFeasible(action.node)) return { result: action.node };
       return { error: `node ${action.node} is not feasible; choose another one` };
@@ -62,7 +62,9 @@ export function serve(workloads: ReadonlyMap<string, Sampling>, { receive, send 
   const askQueue: AskQueue = (observation, respond) => {
     send(JSON.stringify(observation));
     for (;;) {
-      const action = until((result) => "node" in result ? { error: EXPECTED.queue } : { result });
+      const action = until<Action>((result) =>
+        "node" in result ? { error: EXPECTED.queue } : { result }
+      );
       if (!("calls" in action)) return;
       send(JSON.stringify(respond(action.calls)));
     }

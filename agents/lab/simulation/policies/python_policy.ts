@@ -1,10 +1,7 @@
 /** A policy in Python for simulations. Each run has a process of its own, so no state is carried over. */
 import type { Plugin, QueuePolicy } from "../../../../scheduler/mod.ts";
 import type { Members } from "../../../kube_scheduler/policy/process/messages.ts";
-import {
-  type PolicyFile,
-  PolicyProcess,
-} from "../../../kube_scheduler/policy/process/policy_process.ts";
+import { PolicyProcess } from "../../../kube_scheduler/policy/process/policy_process.ts";
 import {
   checkMembers,
   remotePlugin,
@@ -24,38 +21,40 @@ export interface PythonPolicy {
 }
 
 /** By path: a file that is edited during an experiment must not change its later runs. */
-const known = new Map<string, { readonly file: PolicyFile; readonly members: Members }>();
+const texts = new Map<string, string>();
 
 /**
- * The process of the run starts with the first call.
+ * Starts the process of one run.
  * Errors: rejects with the reason why the file is not a policy.
  */
 export async function importPython(path: string): Promise<PythonPolicy> {
-  if (!known.has(path)) {
-    const file = { path, text: await readTextFile(path) };
-    const trial = new PolicyProcess(file);
-    const members = await trial.whenLoaded().finally(() => trial.stop()) as Members;
-    checkMembers(members);
-    known.set(path, { file, members });
+  if (!texts.has(path)) texts.set(path, await readTextFile(path));
+  const process = new PolicyProcess({ path, text: texts.get(path)! });
+  let members: Members;
+  try {
+    checkMembers(members = await process.whenLoaded() as Members);
+  } catch (error) {
+    process.stop();
+    throw error;
   }
-  const { file, members } = known.get(path)!;
   const { functions } = members;
-  let process: PolicyProcess | undefined;
+  /** False if the policy was only loaded, to check it. */
+  let hasRun = false;
   const requests: Requests = {
-    request(...args) {
-      if (process === undefined) (process = new PolicyProcess(file)).loaded();
-      return process.request(...args);
+    request(request, limitMillis, respond) {
+      hasRun = true;
+      return process.request(request, limitMillis, respond);
     },
   };
   const close = () => {
     try {
-      if (functions.includes("close") && process?.isStopped === false) {
+      if (functions.includes("close") && hasRun && !process.isStopped) {
         process.request({ request: "close" }, LIMIT_MILLIS);
       }
     } catch (error) {
       console.error(`--policy ${path}: close failed: ${(error as Error).message}`);
     }
-    process?.stop();
+    process.stop();
   };
   const processFor = (name: string) => functions.includes(name) ? requests : null;
   return {
