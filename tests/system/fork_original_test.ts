@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { formatForkKubeconfig } from "../../agents/lab/fork/fork_files.ts";
+import { makeIdentities } from "../fakes/https_api.ts";
 import { balsaBy, SOURCES } from "./cluster.ts";
 import { systemTest } from "./tools.ts";
 
@@ -47,6 +48,47 @@ systemTest("balsa fork reports the failures of the original", [], async ({ step 
         assert.match((await balsa(`fork --kubeconfig ${path}`)).stderr, /: fork of responds /);
       }
     });
+    await step(
+      "--context selects the cluster, whose exec plugin runs in the foreground",
+      async () => {
+        const status = { token: "from-the-plugin" };
+        const apiVersion = "client.authentication.k8s.io/v1beta1";
+        // A background process has a session of its own, and so no terminal for a prompt.
+        const script = `cut -d' ' -f6 /proc/$$/stat >>"$0"; echo "$1"`;
+        const [sessions, path] = [join(directory, "sessions"), join(directory, "contexts")];
+        const args = [
+          "-c",
+          script,
+          sessions,
+          JSON.stringify({ kind: "ExecCredential", apiVersion, status }),
+        ];
+        const { ca, server: pair } = await makeIdentities();
+        const tls = { cert: pair.cert, key: pair.key };
+        const options = { hostname: "127.0.0.1", port: 0, signal: stopping.signal, onListen() {} };
+        const { addr } = Deno.serve({ ...options, ...tls }, (request) =>
+          respond(
+            request,
+            request.headers.get("authorization")?.endsWith(status.token) ? "responds" : "denies",
+          ));
+        const cluster = {
+          server: `https://127.0.0.1:${addr.port}`,
+          "certificate-authority-data": btoa(ca),
+        };
+        await Deno.writeTextFile(
+          path,
+          JSON.stringify({
+            clusters: [{ name: "c", cluster }],
+            users: [{ name: "u", user: { exec: { apiVersion, command: "sh", args } } }],
+            contexts: [{ name: "sso", context: { cluster: "c", user: "u" } }],
+          }),
+        );
+        const { code, stderr } = await balsa(`fork --kubeconfig ${path} --context sso --name sso`);
+        assert.equal(code, 0, stderr);
+        const own =
+          (await Deno.readTextFile("/proc/self/stat")).replace(/^.*\) /, "").split(" ")[3];
+        assert.equal(await Deno.readTextFile(sessions), `${own}\n`);
+      },
+    );
     await step("pods of a newer revision are not mixed with the first page", async () => {
       const { code, stderr } = await fork("fails");
       assert.equal(code, 1);

@@ -4,6 +4,7 @@ import { policy } from "../../flags/policy_flag.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { warmRandom } from "../../../store/base/deno/warm_random.ts";
 import { FORK_NAME, forkOfKubeconfig, NAME_RULE } from "../../lab/fork/fork_files.ts";
+import { handedCredentials, handOverCredentials } from "../../lab/sources/hand_over.ts";
 import { type SourceFlags, sourceOf } from "../../lab/sources/source.ts";
 import { startCommand } from "../../up/machine/start_command.ts";
 import { type Command, defineCommand, type ExitCode } from "../command.ts";
@@ -50,7 +51,8 @@ const create = defineCommand({
     if (flags.from === null) {
       // The second process starts before this one loads anything that only that one needs.
       if (!isInBackground && !flags.foreground) return await startInBackground(flags);
-      if (await serve(flags, flags.name, isInBackground)) return 0;
+      const credentials = isInBackground ? await handedCredentials() : undefined;
+      if (await serve({ ...flags, credentials }, flags.name, isInBackground)) return 0;
     }
     if (flags.foreground) {
       console.error("balsa fork: a fork of a fork runs in its parent's process; omit --foreground");
@@ -90,7 +92,7 @@ function printCreated({ text, command }: { text: string; command: string }): voi
 
 /** Recognises a fork by the path of its kubeconfig, which spares it a second process. */
 function forkInUse(flags: SourceFlags): string | null {
-  if (sourceOf(flags).kind !== "cluster") return null;
+  if (sourceOf(flags).kind !== "cluster" || flags.context) return null;
   return forkOfKubeconfig(flags.kubeconfig ?? Deno.env.get("KUBECONFIG") ?? "");
 }
 
@@ -114,19 +116,23 @@ async function serve(flags: ForkFlags, name: string | null, isQuiet: boolean): P
 }
 
 async function startInBackground(flags: ForkFlags): Promise<ExitCode> {
-  const { kubeconfig, snapshot, recording, manifests, name, policy } = flags;
+  const { kubeconfig, context = null, snapshot, recording, manifests, name, policy } = flags;
   const args = [
-    ...Object.entries({ kubeconfig, snapshot, recording, name, policy }),
+    ...Object.entries({ kubeconfig, context, snapshot, recording, name, policy }),
     ...manifests.map((file) => ["manifests", file]),
   ].flatMap(([flag, value]) => value === null ? [] : [`--${flag}=${value}`]);
   const { command: [program, ...rest], environment } = startCommand(["fork", ...args]);
   const child = new Deno.Command(program, {
     args: rest,
     env: { ...environment, ...Deno.env.toObject(), [IN_BACKGROUND]: "1" },
-    ...{ stdin: "null", stdout: "piped", stderr: "piped", detached: true },
+    ...{ stdin: "piped", stdout: "piped", stderr: "piped", detached: true },
   }).spawn();
   // Without it, Ctrl-C would leave a fork that the user does not know of.
   Deno.addSignalListener("SIGINT", () => child.kill("SIGTERM"));
+  await handOverCredentials(sourceOf(flags), child.stdin).catch((error) => {
+    child.kill("SIGTERM");
+    throw error;
+  });
   const relayed = child.stderr.pipeTo(Deno.stderr.writable, { preventClose: true });
   let line = "";
   for await (const chunk of child.stdout.pipeThrough(new TextDecoderStream())) {

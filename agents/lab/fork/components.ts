@@ -3,14 +3,18 @@ import type { ApiPort } from "../../api/call.ts";
 import { ApiError, forbidden } from "../../api/status.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { resourceName } from "../../client/informer_set.ts";
+import { serviceAccountController } from "../../controller_manager/core/plan_service_account.ts";
 import { planPodGc, podGarbageCollector } from "../../controller_manager/nodes/plan_pod_gc.ts";
 import { startPolicyBlocking } from "../../kube_scheduler/policy/follow_policy.ts";
 import type { ManualClock } from "../../machine/manual_clock.ts";
 import type { Controller } from "../../runtime/controller.ts";
+import type { VirtualApi } from "../cluster/api_server.ts";
 import { type Components, portWith, startComponents } from "../cluster/components.ts";
+import { idOf } from "./copy/copied_objects.ts";
 import { constantLoad, simulatedPod, workloadOf } from "./fork_pods.ts";
 import type { Origin } from "./image.ts";
 import { simulatedProvisioner } from "./plan_volumes.ts";
+import { PodStarts } from "./pod_starts.ts";
 
 /** Controllers for networks, credentials and drivers, which a fork lacks. */
 const WITHOUT = [
@@ -20,23 +24,25 @@ const WITHOUT = [
 ];
 /** Interval of the periodic checks of all nodes and pods. */
 const POLL_MILLIS = 10 * 60_000;
-const BY_WORKLOAD = "workload";
+export const BY_WORKLOAD = "workload";
+/** Other virtual clusters disable it by its usual name. */
+const defaultAccounts = { ...serviceAccountController, name: "default-accounts" };
 
 /** @param onProblem called with each error of the scheduler's policy */
 export function continueOrigin(
-  server: ApiPort,
+  { server, store }: VirtualApi,
   clock: ManualClock,
   origin: Origin,
   onProblem: (problem: string) => void,
 ): Components {
   // Without the volumes, the binder would mark all claims as lost.
   const binder = origin.unread.has("persistentvolumes") ? ["persistentvolume-controller"] : [];
-  const components: Components = startComponents(forComponents(server, origin), clock, {
+  const components: Components = startComponents(forComponents(server.port, origin), clock, {
     scheduler: origin.scheduler,
     policy: startPolicyOf(origin, onProblem),
     controllers: {
       disabled: [...WITHOUT, ...binder],
-      others: [simulatedProvisioner, quietPodCollector()],
+      others: [simulatedProvisioner, quietPodCollector(), defaultAccounts],
       nodeLifecycle: { pollMillis: POLL_MILLIS },
     },
     adoptsNodes: true,
@@ -44,6 +50,7 @@ export function continueOrigin(
     view: (pod) => simulatedPod(pod, origin),
     usage: constantLoad(origin, (name) => components.pods.lister.byIndex(BY_WORKLOAD, name)),
   });
+  components.nodes.follow(new PodStarts(store, origin.image, components.pods));
   return components;
 }
 
@@ -72,9 +79,11 @@ function quietPodCollector(): Controller {
   };
 }
 
-function forComponents(port: ApiPort, { unread }: Origin): ApiPort {
+function forComponents(port: ApiPort, { unread, missingOwners }: Origin): ApiPort {
   return portWith(port, (call) => {
-    if (call.verb !== "get" || !unread.has(resourceName(call.resource))) return port.call(call);
+    if (call.verb !== "get") return port.call(call);
+    const isMissing = missingOwners.has(idOf(call.resource, call.namespace, call.name));
+    if (!isMissing && !unread.has(resourceName(call.resource))) return port.call(call);
     // The garbage collector deletes the dependents of an owner that is not found.
     return port.call(call).catch((error) => {
       if (!(error instanceof ApiError) || error.code !== 404) throw error;

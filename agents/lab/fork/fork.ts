@@ -39,6 +39,11 @@ const CONNECTS =
 const METRICS = /^\/apis\/metrics\.k8s\.io\/[^/]+\/./;
 const REVIEWS = /^\/apis\/auth(orization|entication)\.k8s\.io\//;
 
+export interface ForkParts extends VirtualApi {
+  readonly components: Components;
+  readonly clock: ManualClock;
+}
+
 /** A clock whose random numbers can start again. */
 class ForkClock extends ManualClock {
   source: Random = seeded("");
@@ -144,6 +149,13 @@ export class Fork {
     });
   }
 
+  /** Changes the cluster directly. Unlike after `handle`, no time passes for its reactions. */
+  act<T>(work: (parts: ForkParts) => Promise<T>): Promise<T> {
+    return this.#change((api) =>
+      this.#drive(work({ ...api, components: this.#components!, clock: this.#clock }))
+    );
+  }
+
   /** Runs the cluster for a virtual time. */
   advance(millis: number): Promise<void> {
     const interruptions = this.#interruptions;
@@ -201,7 +213,7 @@ export class Fork {
     if (this.#components !== null) await this.#drive(this.#components.stop());
     this.#clock.source = seeded(`${store.revision} ${this.nowMillis}`);
     const onProblem = (problem: string) => void (this.policyProblem ||= problem);
-    this.#components = continueOrigin(server.port, this.#clock, this.origin, onProblem);
+    this.#components = continueOrigin({ server, store }, this.#clock, this.origin, onProblem);
     await this.#drive(this.#components.ready);
     await this.#clock.advance(0);
   }
@@ -245,6 +257,7 @@ export class Fork {
         suffix: (length) => clock.source.suffix(length),
       },
       pkiDirectory: this.#pkiDirectory,
+      admission: ["ServiceAccount", ...this.origin.admission],
       resourceMetrics: (name) => this.#components?.nodes.resourceMetrics(name),
     });
     await clock.advance(0);

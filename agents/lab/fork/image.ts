@@ -10,6 +10,7 @@ import { parseExactJson } from "../../api/large_integers.ts";
 import type { Pod } from "../../api/types.ts";
 import type { PolicyFile } from "../../kube_scheduler/policy/process/policy_process.ts";
 import type { ListingClient } from "../explain/cluster.ts";
+import type { CopyFacts } from "./copy/complete_copy.ts";
 import type { Omission } from "./reports.ts";
 
 /** One version of an object. */
@@ -30,7 +31,7 @@ export interface Image {
 }
 
 /** The cluster that a fork and all its descendants come from. */
-export interface Origin {
+export interface Origin extends CopyFacts {
   /** An address or a file name. */
   readonly source: string;
   readonly image: Image;

@@ -13,6 +13,7 @@ import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
 import { resourceName } from "../../client/informer_set.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { leaseObject } from "../cluster/node_lease.ts";
+import { completeCopy, type CopySource } from "./copy/complete_copy.ts";
 import type { Entry, Origin } from "./image.ts";
 import { omissionsOf } from "./omissions.ts";
 
@@ -34,12 +35,9 @@ export const COPIED: readonly Resource[] = rows.resources
 const UNMANAGED: readonly Resource[] = [rows.pods, rows.nodes, rows.replicaSets];
 const DEFAULT_SCHEDULER = "default-scheduler";
 
-export interface ReadCluster {
+export interface ReadCluster extends CopySource {
   readonly source: string;
   readonly nowMillis: number;
-  readonly objects: ReadonlyMap<Resource, readonly KubeObject[]>;
-  /** Resources that could not be read. */
-  readonly denied?: readonly Resource[];
   readonly scheduler?: SchedulerConfig;
   readonly pastPods?: readonly Pod[];
 }
@@ -56,7 +54,8 @@ export function customResourceOf({ spec }: KubeObject): Resource | undefined {
 /** Errors: throws ApiError for an invalid object of a manifest. */
 export function toOrigin(read: ReadCluster): Origin {
   const { source, nowMillis, denied = [], pastPods = [] } = read;
-  const objects = withImplied(read);
+  const { objects: completed, facts, gaps } = completeCopy(read);
+  const objects = withImplied({ ...read, objects: completed });
   const values = new Map<string, Uint8Array>();
   const classes = objects.get(rows.priorityClasses) ?? [];
   for (const [resource, items] of objects) {
@@ -89,7 +88,8 @@ export function toOrigin(read: ReadCluster): Origin {
     },
     unread: new Set([...LEFT_OUT, ...denied].map(resourceName)),
     pastPods,
-    omissions: omissionsOf(objects, { denied, schedulers: others }),
+    ...facts,
+    omissions: omissionsOf(objects, { denied, schedulers: others, gaps }),
   };
 }
 

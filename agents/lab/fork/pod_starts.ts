@@ -96,7 +96,7 @@ export class PodStarts implements PodRules {
       if (user === undefined) continue;
       const claim = findObject(entries, rows.persistentVolumeClaims, { namespace, name });
       const volumeName = claim?.spec.volumeName;
-      const { spec } = findObject(entries, rows.persistentVolumes, { name: volumeName }) ?? {};
+      const spec = findObject(entries, rows.persistentVolumes, { name: volumeName })?.spec;
       const attachable = spec?.csi ?? spec?.awsElasticBlockStore ?? spec?.gcePersistentDisk ??
         spec?.azureDisk ?? spec?.cinder;
       if (!attachable || spec.accessModes?.some((it: string) => it.endsWith("Many"))) continue;

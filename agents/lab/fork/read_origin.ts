@@ -2,7 +2,6 @@
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import * as rows from "../../api/resources.ts";
-import { checkAs } from "../../api/schema/strict.ts";
 import { ApiError } from "../../api/status.ts";
 import { parseMillis } from "../../api/time.ts";
 import { openTransport } from "../../client/transport/https.ts";
@@ -15,9 +14,10 @@ import { readRecording } from "../sources/files.ts";
 import { listAll } from "../sources/list_all.ts";
 import { type OpenCluster, readCluster, requireNodes } from "../sources/read_cluster.ts";
 import type { Source } from "../sources/source.ts";
+import { prune, pruneWorkloads } from "./copy/unknown_fields.ts";
 import { defaultProfileOf } from "./earlier_balance.ts";
 import { withRunningPolicy } from "./fork_policy.ts";
-import type { Origin } from "./image.ts";
+import { nameOf, type Origin } from "./image.ts";
 import { COPIED, customResourceOf, toOrigin } from "./import_objects.ts";
 import { fromRecording } from "./recorded_objects.ts";
 
@@ -59,8 +59,9 @@ async function liveOrigin(
     publishedPolicy(client),
     versionOf(options),
   ]);
+  const read = { ...listed, unknownFields: pruneWorkloads(listed.objects) };
   const scheduler = { ...config, profiles: config.profiles ?? [defaultProfileOf(version)] };
-  return await withRunningPolicy(toOrigin({ source, nowMillis, scheduler, ...listed }), policy);
+  return await withRunningPolicy(toOrigin({ source, nowMillis, scheduler, ...read }), policy);
 }
 
 /** @returns "" if the server does not state it */
@@ -79,31 +80,35 @@ async function versionOf(options: TransportOptions): Promise<string> {
 export function originOf(all: readonly KubeObject[], source: string): Origin {
   const custom = all.filter(({ kind }) => kind === rows.customResourceDefinitions.kind)
     .flatMap((definition) => customResourceOf(definition) ?? []);
-  const objects = new Map<Resource, KubeObject[]>();
+  // Dumps can have an object in several files; the last one counts.
+  const lists = new Map<Resource, Map<string, KubeObject>>();
+  const [unknownFields, unknownKinds] = [new Set<string>(), new Set<string>()];
   let latest = "";
   for (const given of all) {
     const served = resourceOf(given) ??
       custom.find(({ group, kind }) => kind === given.kind && given.apiVersion?.startsWith(group));
     const { storedAs: as } = served ?? {};
     const resource = as === undefined ? served : rows.findResource(as.group, as.version, as.plural);
-    if (resource === undefined || !(COPIED.includes(resource) || custom.includes(resource))) {
+    if (resource === undefined) {
+      unknownKinds.add(given.kind ? `${given.kind} of ${given.apiVersion}` : "objects without one");
       continue;
     }
-    const checked = resource.isPlaceholder ? null : checkAs(served!, given);
-    if (checked?.kind === "error") {
-      throw new StartupError(
-        `${source}: ${given.kind} ${given.metadata?.name}: ${checked.message}`,
-      );
+    if (!COPIED.includes(resource) && !custom.includes(resource)) continue;
+    const problem = prune(served!, given, unknownFields);
+    if (problem !== null) {
+      throw new StartupError(`${source}: ${given.kind} ${given.metadata?.name}: ${problem}`);
     }
     if (typeof given.metadata?.name !== "string") {
       throw new StartupError(`${source}: a ${given.kind} has no metadata.name`);
     }
-    if (!objects.has(resource)) objects.set(resource, []);
-    objects.get(resource)!.push(as?.toStored(given) ?? given);
+    if (!lists.has(resource)) lists.set(resource, new Map());
+    lists.get(resource)!.set(nameOf(given), as?.toStored(given) ?? given);
     for (const time of timesOf(given)) if (time > latest) latest = time;
   }
+  const objects = new Map([...lists].map(([resource, list]) => [resource, [...list.values()]]));
   requireNodes(source, objects.get(rows.nodes) ?? []);
-  return toOrigin({ source, objects, nowMillis: parseMillis(latest) || DEFAULT_MILLIS });
+  const nowMillis = parseMillis(latest) || DEFAULT_MILLIS;
+  return toOrigin({ source, objects, nowMillis, isSaved: true, unknownFields, unknownKinds });
 }
 
 function timesOf({ metadata, status }: KubeObject): string[] {

@@ -1,0 +1,110 @@
+/** Tests that an untouched fork of an incomplete or newer source changes nothing. */
+import assert from "node:assert/strict";
+import {
+  deployment,
+  dumpOf,
+  node,
+  objectOf,
+  podsIn,
+  podSpec,
+  send,
+  withFork,
+  workload,
+} from "../../../../tests/fork_objects.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import * as rows from "../../../api/resources.ts";
+import { diffImages } from "../diff.ts";
+import { originOf } from "../read_origin.ts";
+
+const WORKLOADS = [rows.deployments, rows.statefulSets, rows.daemonSets, rows.jobs];
+
+/** The objects of a running cluster. As in Kubernetes, the names of revisions are not Balsa's. */
+async function saved(): Promise<KubeObject[]> {
+  let objects: KubeObject[] = [];
+  const cluster = WORKLOADS.map(({ kind }) => workload(kind, kind.toLowerCase(), 2, podSpec(0.5)));
+  await withFork([node("a", 4), node("b", 4), ...cluster], async (fork) => {
+    await fork.advance(30_000);
+    const others = [rows.nodes, rows.pods, rows.replicaSets, rows.controllerRevisions];
+    objects = await dumpOf(fork, ...others, ...WORKLOADS);
+  });
+  const { status } = objects.find(({ kind }) => kind === "StatefulSet")!;
+  return JSON.parse(JSON.stringify(objects).replaceAll(status.updateRevision, "statefulset-59dd7"));
+}
+
+const placesOf = (pods: readonly KubeObject[]) =>
+  pods.map((
+    { metadata: { uid, deletionTimestamp }, spec },
+  ) => [uid, deletionTimestamp, spec.nodeName]);
+
+Deno.test("saved pods stay where they are, whichever of their owners the files lack", async () => {
+  const all = await saved();
+  for (
+    const lacking of [
+      /ControllerRevision/,
+      /ControllerRevision|ReplicaSet/,
+      /ControllerRevision|StatefulSet|Job|Deployment/,
+      /Set|Revision|Job|Deployment/,
+    ]
+  ) {
+    await withFork(all.filter(({ kind }) => !lacking.test(kind!)), async (fork) => {
+      const before = placesOf(await podsIn(fork));
+      await fork.advance(5 * 60_000);
+      assert.equal(before.length, 8);
+      assert.deepEqual(placesOf(await podsIn(fork)), before, String(lacking));
+    });
+  }
+});
+
+Deno.test("a missing ReplicaSet is implied, and other missing owners are named", async () =>
+  await withFork((await saved()).filter(({ kind }) => /Node|Pod/.test(kind!)), async (fork) => {
+    const named = fork.origin.omissions.map(({ what }) => what).join("\n");
+    assert.match(named, /^ReplicaSets that are not in the copy \(here: deployment-\w+\)$/m);
+    assert.match(named, /^owners that .*statefulsets.apps default\/statefulset/m);
+    const ofDeployment = async () =>
+      (await podsIn(fork)).map(({ metadata }) => metadata.name!).filter((it) => /^dep/.test(it));
+    const [first] = await ofDeployment();
+    await send(fork, "DELETE", `/api/v1/namespaces/default/pods/${first}`);
+    const after = await ofDeployment();
+    assert.deepEqual([after.length, after.includes(first)], [2, false]);
+  }));
+
+Deno.test("fields and kinds of a newer release are named, and start no rollout", async () => {
+  const text = JSON.stringify(await saved()).replaceAll('"dnsPolicy":', '"future":1,"dnsPolicy":');
+  await withFork([...JSON.parse(text), objectOf("v9", "Novelty", "n")], async (fork) => {
+    await fork.advance(5 * 60_000);
+    assert.deepEqual(diffImages(fork.start, await fork.image()), { pods: [], objects: [] });
+    const named = fork.origin.omissions.map(({ what }) => what).join("\n");
+    assert.match(named, /^fields .*Pod spec.future.*\nkinds .*here: Novelty of v9/m);
+  });
+});
+
+Deno.test("admission plugins are inferred from their effects, and apply to replacements", async () => {
+  const gpu = "nvidia.com/gpu";
+  const withGpu = (name: string) => {
+    const object = node(name, 4);
+    object.status.allocatable[gpu] = "1";
+    return { ...object, spec: { taints: [{ key: gpu, effect: "NoSchedule" }] } };
+  };
+  const containers = [{ name: "c", image: "i", resources: { limits: { [gpu]: "1" } } }];
+  await withFork([withGpu("a"), deployment("model", 1, { containers })], async (original) => {
+    await original.advance(5_000);
+    const objects = await dumpOf(original, rows.pods, rows.nodes, rows.replicaSets);
+    assert.deepEqual(originOf(objects, "test").admission, []);
+    objects[0].spec.tolerations.push({ key: gpu, operator: "Exists", effect: "NoSchedule" });
+    await withFork(objects, async (fork) => {
+      await send(fork, "DELETE", `/api/v1/namespaces/default/pods/${objects[0].metadata.name}`);
+      assert.deepEqual((await podsIn(fork)).map(({ spec }) => spec.nodeName), ["a"]);
+    });
+  });
+  const annotations = { "scheduler.alpha.kubernetes.io/node-selector": "pool=team" };
+  const pluginsWith = (nodeSelector?: object) =>
+    originOf([
+      node("a", 4),
+      objectOf("v1", "Namespace", "team", { metadata: { annotations } }),
+      objectOf("v1", "Pod", "p", {
+        metadata: { namespace: "team" },
+        spec: podSpec(1, { nodeSelector }),
+      }),
+    ], "test").admission;
+  assert.deepEqual([pluginsWith({ pool: "team" }), pluginsWith()], [["PodNodeSelector"], []]);
+});
