@@ -8,11 +8,12 @@ import { cpuUsage } from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import {
-  adviseNodes,
   evaluateRemovals,
   type NodeTrials,
   prepareTrials,
-} from "../agents/lab/advise/nodes.ts";
+} from "../agents/lab/advise/estimate_nodes.ts";
+import { performFit } from "../agents/lab/advise/fit/perform_fit.ts";
+import { adviseNodes, estimateNodes } from "../agents/lab/advise/nodes.ts";
 import { EXAMPLE_PRICES } from "../agents/lab/advise/prices.ts";
 import { originOf, readOrigin } from "../agents/lab/fork/read_origin.ts";
 import { Fork } from "../agents/lab/fork/fork.ts";
@@ -20,7 +21,7 @@ import { ForkHost } from "../agents/lab/fork/host.ts";
 import type { Image, Origin } from "../agents/lab/fork/image.ts";
 import { SeededRandom } from "../agents/lab/simulation/random.ts";
 import { file, integer } from "../store/base/flags/flag_types.ts";
-import { node, send } from "../tests/fork_objects.ts";
+import { deployment, node, podSpec, send } from "../tests/fork_objects.ts";
 import { type BareKubernetes, startBareKubernetes } from "../tests/system/bare_kubernetes.ts";
 import { balsaBy, run, SOURCES } from "../tests/system/cluster.ts";
 import { requireTool } from "../tests/system/tools.ts";
@@ -33,7 +34,8 @@ import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
 const ROWS = [
   { id: "forks", name: "forks of a fork: time and memory" },
   { id: "day", name: "a virtual day in two equal forks, and their differences" },
-  { id: "removals", name: "the removal of every node, and the cheapest set" },
+  { id: "removals", name: "the estimate: the removal of every node, and the cheapest set" },
+  { id: "advice", name: "advise nodes and advise fit, performed in a fork" },
   {
     id: "live",
     name: "balsa fork of a real kube-apiserver, until kubectl has nodes, and all pods",
@@ -150,7 +152,24 @@ async function measureRemovals(origin: Origin): Promise<void> {
     "AdviceTime",
     "both, and the cheapest set with its steps",
     1,
-    () => adviseNodes(origin, origin.image),
+    () => estimateNodes(origin, origin.image),
+  );
+}
+
+async function measureAdvice(origin: Origin, directory: string): Promise<void> {
+  const fork = () => new Fork(origin, origin.image, directory);
+  const app = [deployment("new", 20, podSpec(1))];
+  await measure(
+    "FitTime",
+    "advise fit of 20 pods, in a fork",
+    ROUNDS,
+    () => performFit(fork(), app, "default"),
+  );
+  await measure(
+    "DrainsTime",
+    "advise nodes: all drains and the steps, in a fork",
+    1,
+    () => adviseNodes(fork()),
   );
 }
 
@@ -266,12 +285,13 @@ if (import.meta.main) {
   }, ROWS);
   const has = (id: string) => options.only.length === 0 || options.only.includes(id);
   const directory = await Deno.makeTempDir();
-  if (["forks", "day", "removals", "live", "verdicts"].some(has)) {
+  if (["forks", "day", "removals", "advice", "live", "verdicts"].some(has)) {
     const image = await largeImage(options.nodes, options.pods);
     const origin = { ...originOf([node("any", 1)], "bench"), image };
     if (has("forks")) await measureForks(origin, directory);
     if (has("day")) await compareDays(origin, directory);
     if (has("removals")) await measureRemovals(origin);
+    if (has("advice")) await measureAdvice(origin, directory);
     if (has("live") || has("verdicts")) {
       const real = await startBareKubernetes({ "kube-scheduler": [] });
       try {

@@ -5,7 +5,7 @@ import { nodes, pods } from "../agents/api/resources.ts";
 import type { Client } from "../agents/client/client.ts";
 import { Informer } from "../agents/client/informer.ts";
 import { sleep, systemClock } from "../agents/machine/clock.ts";
-import type { NodeTrials } from "../agents/lab/advise/nodes.ts";
+import type { NodeTrials } from "../agents/lab/advise/estimate_nodes.ts";
 import { nameOf } from "../agents/lab/fork/image.ts";
 import { decide, Scratch } from "../scheduler/decide/decide.ts";
 import { EMPTY_POD } from "../scheduler/mod.ts";

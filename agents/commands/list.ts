@@ -216,6 +216,10 @@ export const COMMANDS: CommandList = {
     summary: "Find nodes that can be removed, the savings, and the steps",
     load: () => import("./advise/nodes.ts"),
   },
+  "advise resilience": {
+    summary: "Find the workloads that go down if a node or zone fails, or in an upgrade",
+    load: () => import("./advise/resilience.ts"),
+  },
   "advise start": {
     summary: "Estimate when a pending pod or Job will start",
     load: () => import("./advise/start.ts"),

@@ -136,6 +136,12 @@ systemTest(
         const applied = await call(`advise apply -f ${file}`);
         assert.equal(applied.code, 1, applied.stderr);
         assert.match(applied.stdout, /Deployment default\/web +stalled[^]*Insufficient cpu/);
+        const fit = await call(`advise fit -f ${file}`);
+        assert.match(
+          fit.stdout,
+          /^Deployment web: 0 of 6 fit\n[^]*note: .*could not be read/,
+          fit.stderr,
+        );
         assert.match(await balsa("advise start db-1"), /got the node/);
         const snapshot = `${real.auditLog}.db`;
         await run(requireTool("etcdctl-3.5"), [

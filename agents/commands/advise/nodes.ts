@@ -1,19 +1,27 @@
 /** `balsa advise nodes`. */
-import { file } from "../../../store/base/flags/flag_types.ts";
+import { boolean, file, integer, name, repeatable } from "../../../store/base/flags/flag_types.ts";
 import { nodesCommand } from "../../lab/advise/command.ts";
 import { defineCommand } from "../command.ts";
 import { checkSource, OUTPUT_FLAG, SOURCE_FLAGS } from "../source_flags.ts";
 
 export const command = defineCommand({
   description:
-    "Shows for each node where its pods would run without it, or what prevents its removal; then\n" +
-    "the cheapest set of nodes found, the savings, and the steps in a safe order. Only reads the\n" +
-    "cluster.\n" +
+    "Drains each node in a temporary fork, and shows where its pods would run, or what prevents its\n" +
+    "removal; then the cheapest set of nodes found, the savings, and the steps in a safe order. Only\n" +
+    "reads the cluster.\n" +
     "Example: balsa advise nodes --prices prices.yaml",
   sections: {
     "Cluster": SOURCE_FLAGS,
     "Flags": {
       "prices": [file, "", "YAML with prices per hour: nodes, instanceTypes, resources; currency"],
+      "keep": [repeatable(name), "", "node that is to stay; repeatable"],
+      "headroom": [
+        integer(0, 99),
+        "0",
+        "% of the remaining CPU and memory that the steps leave unrequested",
+        "headroomPercent",
+      ],
+      "estimate": [boolean, "false", "only consult the scheduler: faster, but can be wrong"],
       ...OUTPUT_FLAG,
     },
   },

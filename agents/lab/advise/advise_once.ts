@@ -1,6 +1,4 @@
 /** Answers one question about a cluster, without a listener or a kubeconfig. */
-
-import type { Report } from "../fork/reports.ts";
 import { advise, type Topic } from "../fork/routes.ts";
 import { firstFork } from "../fork/fork.ts";
 import { readOrigin } from "../fork/read_origin.ts";
@@ -11,7 +9,7 @@ export async function adviseOnce(
   source: Source,
   topic: Topic,
   question: unknown,
-): Promise<{ readonly report: Report }> {
+): Promise<object> {
   const origin = await readOrigin(source);
   const pkiDirectory = await Deno.makeTempDir({ prefix: "balsa-fork-" });
   try {

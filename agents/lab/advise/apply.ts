@@ -16,6 +16,7 @@ import { counted, section } from "../fork/format_report.ts";
 import { decodeEntry, nameOf, objectsOf } from "../fork/image.ts";
 import { customResourceOf } from "../fork/import_objects.ts";
 import type { ApplyAdvice, Finding, Omission, Report, Rollout } from "../fork/reports.ts";
+import { caveatsOfFailure, newPodCaveats } from "./caveats.ts";
 import { Observations } from "./observations.ts";
 import { progressOf } from "./rollouts.ts";
 
@@ -26,7 +27,7 @@ interface Applied {
 }
 
 const STEP_MILLIS = 5_000;
-/** A rollout without any write of a pod for this long has stalled: a minute above the deadline. */
+/** A rollout without progress for this long has stalled: a minute above the deadline. */
 const STALL_MILLIS = 11 * 60_000;
 const LIMIT_MILLIS = 2 * 3_600_000;
 /** Kinds that other objects need. */
@@ -54,33 +55,60 @@ export async function adviseApply(
 ): Promise<ApplyAdvice> {
   try {
     if (objects.length === 0) throw badRequest("the manifests contain no objects");
-    // Changes that would happen without the manifests are not their result.
-    await fork.advance(STEP_MILLIS);
-    const before = await fork.image();
-    const seen = new Observations();
-    await fork.listen((changes) => changes.forEach((change) => seen.observe(change)));
-    const [applied, rejected]: [Applied[], Finding[]] = [[], []];
-    const isFirst = ({ kind = "" }: KubeObject) => Number(FIRST.includes(kind));
-    for (const object of objects.toSorted((a, b) => isFirst(b) - isFirst(a))) {
-      const result = await apply(fork, object, namespace);
-      if ("key" in result) applied.push(result);
-      else rejected.push(result);
-    }
-    const rollouts = await follow(fork, applied, seen, before.nowMillis);
+    const settings = { namespace, stallMillis: STALL_MILLIS };
+    const { before, results, rollouts, seen } = await rollOut(fork, objects, settings);
+    const rejected = [...results.values()].filter((it) => "message" in it);
+    const after = await fork.image();
+    const caveatsOf = newPodCaveats(fork.origin, after);
+    const caveats = [
+      ...new Set([
+        ...[...results.values()].flatMap((it) => {
+          const entry = "key" in it ? after.entries.get(it.key) : undefined;
+          return entry === undefined ? [] : caveatsOf(decodeEntry(entry));
+        }),
+        ...[...rejected.map((it) => it.message), ...rollouts.map((it) => it.detail)]
+          .flatMap((message) => caveatsOfFailure(message, fork.origin)),
+      ]),
+    ];
     // Jobs end in any case.
-    const pods = diffImages(before, await fork.image()).pods.filter(({ change, detail }) =>
+    const pods = diffImages(before, after).pods.filter(({ change, detail }) =>
       change !== "finished" && detail !== "Succeeded"
     );
     const [budgets, quotas, evicted] = [seen.budgets, seen.quotas, seen.evicted]
       .map((found) => [...found].map(([object, message]) => ({ object, message })));
     const succeeds = rejected.length === 0 && pods.every(({ change }) => change !== "pending") &&
-      rollouts.every(({ state }) => state !== "stalled");
-    const advice = { succeeds, rejected, rollouts, budgets, quotas, evicted, pods };
+      rollouts.every(({ state }) => state === "complete");
+    const advice = { succeeds, caveats, rejected, rollouts, budgets, quotas, evicted, pods };
     const counts = { count: objects.length, violated: seen.violated.size };
     return { ...advice, report: reportOf(advice, counts, fork.origin.omissions) };
   } finally {
     await fork.close();
   }
+}
+
+/**
+ * Applies objects, and lets time pass until their rollouts are complete or have stalled.
+ * @param namespace of objects without one
+ * @param stallMillis time without progress, in addition to `minReadySeconds`, that ends the wait
+ */
+export async function rollOut(
+  fork: Fork,
+  objects: readonly KubeObject[],
+  { namespace, stallMillis }: { readonly namespace: string; readonly stallMillis: number },
+) {
+  // Changes that would happen without the manifests are not their result.
+  await fork.advance(STEP_MILLIS);
+  const before = await fork.image();
+  const seen = new Observations();
+  await fork.listen((changes) => changes.forEach((change) => seen.observe(change)));
+  const results = new Map<KubeObject, Applied | Finding>();
+  const isFirst = ({ kind = "" }: KubeObject) => Number(FIRST.includes(kind));
+  for (const object of objects.toSorted((a, b) => isFirst(b) - isFirst(a))) {
+    results.set(object, await apply(fork, object, namespace));
+  }
+  const applied = [...results.values()].filter((it) => "key" in it);
+  const times = { startMillis: before.nowMillis, stallMillis };
+  return { before, results, seen, rollouts: await follow(fork, applied, seen, times) };
 }
 
 /** Like `kubectl apply --server-side --force-conflicts`, or `kubectl create` without a name. */
@@ -164,17 +192,29 @@ async function follow(
   fork: Fork,
   applied: readonly Applied[],
   seen: Observations,
-  startMillis: number,
+  { startMillis, stallMillis }: { readonly startMillis: number; readonly stallMillis: number },
 ): Promise<Rollout[]> {
   const rollouts = new Map<string, Rollout>();
-  let [podWrites, activeMillis] = [0, fork.nowMillis];
+  let [activeMillis, delayMillis] = [fork.nowMillis, 0];
+  // States that recur, as with pods that are deleted and created again, are not progress.
+  const states = new Set<string>();
   for (;;) {
-    const isStalled = fork.nowMillis - activeMillis > STALL_MILLIS;
+    const isStalled = fork.nowMillis - activeMillis > stallMillis + delayMillis;
     for (const { object, key } of applied) {
+      if (rollouts.get(object)?.state === "complete") continue;
       const entry = fork.entries.get(key);
-      if (entry === undefined || rollouts.get(object)?.state === "complete") continue;
-      const progress = progressOf(decodeEntry(entry));
+      if (entry === undefined) {
+        const stalled = { object, state: "stalled", seconds: null, detail: "deleted" } as const;
+        if (rollouts.has(object)) rollouts.set(object, stalled);
+        continue;
+      }
+      const workload = decodeEntry(entry);
+      const progress = progressOf(workload);
       if (progress === null) continue;
+      delayMillis = Math.max(delayMillis, 1000 * (workload.spec.minReadySeconds ?? 0));
+      const state = `${object} ${progress.detail}`;
+      if (!states.has(state)) activeMillis = fork.nowMillis;
+      states.add(state);
       const isComplete = progress.state === "complete";
       const failure = isComplete ? undefined : seen.failures.get(object);
       rollouts.set(object, {
@@ -191,7 +231,6 @@ async function follow(
     // Also after the last rollout: the replacements of evicted pods are still to be scheduled.
     await fork.advance(STEP_MILLIS);
     if (isOver) return [...rollouts.values()];
-    if (seen.podWrites !== podWrites) [podWrites, activeMillis] = [seen.podWrites, fork.nowMillis];
   }
 }
 
@@ -208,6 +247,7 @@ function reportOf(
   const violation = `, ${joint} violates ${counted(violated, "disruption budget")}`;
   const summary = [
     `The change ${verdict}${violated > 0 ? violation : ""}.`,
+    ...advice.caveats.map((caveat) => `Note: ${caveat}.`),
     `${counted(rejected.length, "object")} rejected; ${inState("complete")} of ` +
     `${counted(rollouts.length, "rollout")} complete, ${inState("stalled")} stalled; ` +
     `${counted(pending, "pod")} without a node, ${evicted.length} evicted.`,

@@ -1,6 +1,16 @@
 /** Tests of the advice about a change. */
 import assert from "node:assert/strict";
-import { budget, deployment, node, podSpec, send, withFork } from "../../../tests/fork_objects.ts";
+import {
+  budget,
+  cronJob,
+  deployment,
+  node,
+  objectOf,
+  podSpec,
+  send,
+  withFork,
+  workload,
+} from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
 import type { ApplyAdvice } from "../fork/reports.ts";
@@ -94,4 +104,63 @@ Deno.test("fields of a client-side apply are removed if the manifest lacks them"
     const { succeeds, report } = await adviseApply(await fork.fork(), change, "default");
     assert(succeeds, JSON.stringify(report.sections));
   });
+});
+
+Deno.test("a rollout whose pods can't be created or started does not succeed", async () => {
+  const container = { name: "c", image: "app:1", envFrom: [{ configMapRef: { name: "none" } }] };
+  const bare = (name: string, spec: object) => objectOf("v1", "Pod", name, { spec });
+  const { succeeds, rollouts, caveats } = await adviceFor([], [
+    deployment("account", 1, podSpec(1, { serviceAccountName: "none" })),
+    deployment("full", 2, podSpec(3, { nodeName: "b" })),
+    deployment("config", 1, { containers: [container] }),
+    bare("large", podSpec(5, { nodeName: "a" })),
+    bare("nowhere", podSpec(1, { nodeName: "none" })),
+  ]);
+  assert(!succeeds);
+  assert.deepEqual(rollouts.map(({ state }) => state), Array(5).fill("stalled"));
+  const details = [
+    /serviceaccount "none" not found/,
+    /1 available; OutOfcpu/,
+    /ConfigError/,
+    /OutOf/,
+  ];
+  details.forEach((pattern, at) => assert.match(rollouts[at].detail, pattern));
+  assert.match(caveats.join(), /serviceaccounts of the cluster were not copied.*configmaps of/);
+});
+
+Deno.test("a rollout succeeds with objects that follow it, and with its own new budget", async () => {
+  const volumes = [{ name: "v", configMap: { name: "web", items: [{ key: "k", path: "k" }] } }];
+  const { report, budgets } = await adviceFor([], [
+    budget("web", { maxUnavailable: 1 }),
+    deployment("web", 3, podSpec(1, { serviceAccountName: "web", volumes })),
+    objectOf("v1", "ServiceAccount", "web"),
+    objectOf("v1", "ConfigMap", "web", { data: { k: "v" } }),
+  ]);
+  assert.deepEqual([report.summary[0], budgets], ["The change succeeds.", []]);
+});
+
+Deno.test("a rollout stalls if its new pod needs the volume that the old one has on another node", async () => {
+  const volumes = [{ name: "v", persistentVolumeClaim: { claimName: "data" } }];
+  const storage = [
+    objectOf("storage.k8s.io/v1", "StorageClass", "disk", { provisioner: "disk.example.com" }),
+    objectOf("v1", "PersistentVolumeClaim", "data", {
+      spec: {
+        ...{ storageClassName: "disk", accessModes: ["ReadWriteOnce"] },
+        resources: { requests: { storage: "1Gi" } },
+      },
+    }),
+  ];
+  const version = (image: string, more = {}) =>
+    deployment("db", 1, podSpec(3, { volumes }, image), more);
+  const cluster = [...storage, version("db:1")];
+  const { rollouts: [rolling] } = await adviceFor(cluster, [version("db:2")]);
+  assert.match(`${rolling.state} ${rolling.detail}`, /^stalled .*Multi-Attach error/);
+  const strategy = { rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } };
+  assert((await adviceFor(cluster, [version("db:2", { strategy })])).succeeds);
+});
+
+Deno.test("the writes of other workloads don't hide a stalled rollout", async () => {
+  const stuck = workload("StatefulSet", "db", 1, podSpec(1, { serviceAccountName: "none" }));
+  const { succeeds, rollouts } = await adviceFor([cronJob("often", "*/5 * * * *")], [stuck]);
+  assert.deepEqual([succeeds, rollouts[0].state], [false, "stalled"]);
 });

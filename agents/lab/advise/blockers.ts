@@ -5,32 +5,31 @@
 import { MIRROR_ANNOTATION } from "../../api/kinds/pod/subresources.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { fromLabelSelector, matchesLabels } from "../../api/selector.ts";
+import { formatTime, parseDuration, parseMillis } from "../../api/time.ts";
 import type { Pod, PodDisruptionBudget } from "../../api/types.ts";
 import {
   evaluateEviction,
   isPastBudgets,
 } from "../../apiserver/verbs/special/evaluate_eviction.ts";
 import { isFinished } from "../../kube_scheduler/encode.ts";
+import { controllerOf, resourceOfOwner } from "../fork/copy/copied_objects.ts";
 import { nameOf } from "../fork/image.ts";
 import type { Blocker } from "../fork/reports.ts";
 
 const DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt";
 const SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict";
+/** Annotations with the one value that does not protect; an unknown value does. */
 const ON_NODES = {
-  [DO_NOT_DISRUPT]: "true",
-  "karpenter.sh/do-not-consolidate": "true",
-  "cluster-autoscaler.kubernetes.io/scale-down-disabled": "true",
+  [DO_NOT_DISRUPT]: "false",
+  "karpenter.sh/do-not-consolidate": "false",
+  "cluster-autoscaler.kubernetes.io/scale-down-disabled": "false",
 };
 const ON_PODS = {
-  [DO_NOT_DISRUPT]: "true",
-  "karpenter.sh/do-not-evict": "true",
-  [SAFE_TO_EVICT]: "false",
+  [DO_NOT_DISRUPT]: "false",
+  "karpenter.sh/do-not-evict": "false",
+  [SAFE_TO_EVICT]: "true",
 };
 const CONTROL_PLANE = ["node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"];
-
-export function controllerOf({ metadata }: KubeObject) {
-  return metadata.ownerReferences?.find(({ controller }) => controller);
-}
 
 export function isActive(pod: Pod): boolean {
   return !isFinished(pod) && pod.metadata.deletionTimestamp === undefined;
@@ -63,31 +62,55 @@ export function budgetFinder(budgets: readonly PodDisruptionBudget[]) {
   };
 }
 
+/** True if a pod may be evicted although a fork has no controller that replaces it. */
+export function isDispensable(pod: KubeObject): boolean {
+  const owner = controllerOf(pod);
+  return pod.metadata.annotations?.[SAFE_TO_EVICT] === "true" &&
+    (owner === undefined || resourceOfOwner(owner) === undefined);
+}
+
 /**
+ * The reasons not to start a drain.
  * @param pods all pods of the node
+ */
+export function protectionsOf(
+  node: KubeObject,
+  pods: readonly Pod[],
+  { nowMillis, keep = [] }: { readonly nowMillis: number; readonly keep?: readonly string[] },
+): Blocker[] {
+  const blockers = annotationBlockers(node, ON_NODES, nowMillis);
+  if (keep.includes(nameOf(node))) {
+    blockers.push({ kind: "kept", pod: "", message: "--keep names it" });
+  }
+  if (CONTROL_PLANE.some((label) => node.metadata.labels?.[label] !== undefined)) {
+    blockers.push({ kind: "controlPlane", pod: "", message: "it runs the control plane" });
+  }
+  for (const pod of pods.filter((it) => !isFinished(it))) {
+    blockers.push(...annotationBlockers(pod, ON_PODS, nowMillis));
+    if (isEvictedByDrain(pod) && controllerOf(pod) === undefined && !isDispensable(pod)) {
+      const message = "no controller would replace it";
+      blockers.push({ kind: "noController", pod: nameOf(pod), message });
+    }
+  }
+  return blockers;
+}
+
+/**
+ * The estimate's obstacles to the first evictions of a drain.
  * @param pinning UIDs of the controllers whose template has a nodeName
  */
 export function blockersOf(
-  node: KubeObject,
   pods: readonly Pod[],
   budgetsOf: ReturnType<typeof budgetFinder>,
   pinning: ReadonlySet<string>,
 ): Blocker[] {
-  const blockers = annotationBlockers(node, ON_NODES, "");
-  if (CONTROL_PLANE.some((label) => node.metadata.labels?.[label] !== undefined)) {
-    blockers.push({ kind: "controlPlane", pod: "", message: "it runs the control plane" });
-  }
-  for (const pod of pods.filter(isActive)) {
+  const blockers: Blocker[] = [];
+  for (const pod of pods.filter(isEvictedByDrain)) {
     const name = nameOf(pod);
-    blockers.push(...annotationBlockers(pod, ON_PODS, name));
-    if (!isEvictedByDrain(pod)) continue;
     const owner = controllerOf(pod);
     if (owner !== undefined && pinning.has(owner.uid)) {
       const message = `the template of ${owner.kind} ${owner.name} sets nodeName`;
       blockers.push({ kind: "pinned", pod: name, message });
-    }
-    if (owner === undefined && pod.metadata.annotations?.[SAFE_TO_EVICT] !== "true") {
-      blockers.push({ kind: "noController", pod: name, message: "no controller would replace it" });
     }
     const verdict = evaluateEviction(pod, isPastBudgets(pod) ? [] : budgetsOf(pod), 0);
     if (verdict.kind === "refused") {
@@ -100,11 +123,20 @@ export function blockersOf(
 }
 
 function annotationBlockers(
-  { metadata: { annotations } }: KubeObject,
-  blocking: Readonly<Record<string, string>>,
-  pod: string,
+  object: KubeObject,
+  harmless: Readonly<Record<string, string>>,
+  nowMillis: number,
 ): Blocker[] {
-  if (annotations === undefined) return [];
-  return Object.entries(blocking).filter(([key, value]) => annotations[key] === value)
-    .map(([key, value]) => ({ kind: "annotation", pod, message: `annotation ${key}=${value}` }));
+  const { annotations = {} } = object.metadata;
+  const pod = harmless === ON_PODS ? nameOf(object) : "";
+  return Object.keys(harmless).flatMap((key): Blocker[] => {
+    const value = annotations[key];
+    if (value === undefined || value === harmless[key]) return [];
+    // A duration protects a pod from its start on.
+    const nanos = key === DO_NOT_DISRUPT && pod !== "" ? parseDuration(value) : null;
+    const endMillis = parseMillis(object.status?.startTime) + (nanos ?? NaN) / 1e6;
+    if (endMillis <= nowMillis) return [];
+    const until = Number.isNaN(endMillis) ? "" : `, until ${formatTime(endMillis)}`;
+    return [{ kind: "annotation", pod, message: `annotation ${key}=${value}${until}` }];
+  });
 }

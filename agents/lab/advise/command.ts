@@ -7,19 +7,40 @@ import { findSource } from "../fork/remote.ts";
 import type { SourceFlags } from "../sources/source.ts";
 import type { ApplyAdvice, NodesAdvice, Report, StartAdvice } from "../fork/reports.ts";
 import type { Topic } from "../fork/routes.ts";
+import type { Fit } from "./fit/fit.ts";
+import { formatFits } from "./fit/format_fits.ts";
+import type { ResilienceAdvice } from "./resilience/resilience.ts";
 
 type Flags = SourceFlags & { readonly output: ReportFormat; readonly namespace?: string | null };
+
+interface ManifestFlags {
+  readonly files: readonly string[];
+  readonly namespace: string | null;
+}
 
 const KINDS: Readonly<Record<string, string>> = {
   ...{ po: "Pod", pod: "Pod", pods: "Pod" },
   ...{ job: "Job", jobs: "Job", "job.batch": "Job" },
 };
 
-export async function nodesCommand(flags: Flags & { readonly prices: string | null }): Promise<0> {
+export async function nodesCommand(
+  flags: Flags & {
+    prices: string | null;
+    keep: readonly string[];
+    estimate: boolean;
+    headroomPercent: number;
+  },
+): Promise<0> {
   const prices = flags.prices === null ? null : await readTextFile(flags.prices);
   if (prices?.trim() === "") throw new StartupError(`--prices ${flags.prices}: the file is empty`);
-  await ask<NodesAdvice>(flags, "nodes", () => ({ prices }));
+  const { keep, estimate, headroomPercent } = flags;
+  await ask<NodesAdvice>(flags, "nodes", () => ({ prices, keep, estimate, headroomPercent }));
   return 0;
+}
+
+export async function resilienceCommand(flags: Flags): Promise<0 | 1> {
+  const { outages } = await ask<ResilienceAdvice>(flags, "resilience", () => ({}));
+  return outages.length === 0 ? 0 : 1;
 }
 
 /** @param target `NAME`, `pod/NAME` or `job/NAME` */
@@ -33,7 +54,26 @@ export async function startCommand(flags: Flags, target: string): Promise<0 | 1>
   return advice.verdict === "blocked" ? 1 : 0;
 }
 
-export async function applyCommand(flags: Flags & { files: readonly string[] }): Promise<0 | 1> {
+export async function applyCommand(flags: Flags & ManifestFlags): Promise<0 | 1> {
+  const manifests = await readManifests(flags);
+  const advice = await ask<ApplyAdvice>(flags, "apply", (namespace) => ({ manifests, namespace }));
+  return advice.succeeds ? 0 : 1;
+}
+
+/** @returns 0 = everything fits, 1 = something does not */
+export async function fitCommand(
+  flags: SourceFlags & ManifestFlags & { output: "text" | "json"; estimate: boolean },
+): Promise<0 | 1> {
+  const manifests = await readManifests(flags);
+  const fits = flags.estimate
+    ? await (await import("./fit/estimate_fit.ts")).estimateFit(manifests, flags)
+    : (await send<{ fits: Fit[] }>(flags, "fit", (namespace) => ({ manifests, namespace }))).fits;
+  console.log(flags.output === "json" ? JSON.stringify(fits, null, 2) : formatFits(fits));
+  return fits.every(({ placements, wanted }) => placements.length === wanted) ? 0 : 1;
+}
+
+/** @returns the objects of the files, as one text. Errors: rejects with StartupError, TextFileError. */
+async function readManifests(flags: ManifestFlags): Promise<string> {
   const documents: string[] = [];
   for (const file of await manifestFiles(flags.files)) {
     const text = file === "-"
@@ -53,9 +93,7 @@ export async function applyCommand(flags: Flags & { files: readonly string[] }):
     }
   }
   if (documents.length === 0) throw new StartupError(`${flags.files.join(", ")}: no objects`);
-  const manifests = documents.join("\n---\n");
-  const advice = await ask<ApplyAdvice>(flags, "apply", (namespace) => ({ manifests, namespace }));
-  return advice.succeeds ? 0 : 1;
+  return documents.join("\n---\n");
 }
 
 /** Replaces directories by the manifests in them, as kubectl does. */
@@ -74,14 +112,19 @@ async function ask<T extends { readonly report: Report }>(
   topic: Topic,
   questionOf: (namespace: string) => unknown,
 ): Promise<T> {
-  const { source, namespace } = await findSource(flags);
-  const question = questionOf(flags.namespace ?? namespace);
-  let advice: T;
-  if (source.kind === "fork") advice = await source.call<T>("POST", `advise/${topic}`, question);
-  else {
-    const { adviseOnce } = await import("./advise_once.ts");
-    advice = await adviseOnce(source, topic, question) as T;
-  }
+  const advice = await send<T>(flags, topic, questionOf);
   console.log(formatResult(advice, flags.output));
   return advice;
+}
+
+async function send<T>(
+  flags: Omit<Flags, "output">,
+  topic: Topic,
+  questionOf: (namespace: string) => unknown,
+): Promise<T> {
+  const { source, namespace } = await findSource(flags);
+  const question = questionOf(flags.namespace ?? namespace);
+  if (source.kind === "fork") return await source.call<T>("POST", `advise/${topic}`, question);
+  const { adviseOnce } = await import("./advise_once.ts");
+  return await adviseOnce(source, topic, question) as T;
 }

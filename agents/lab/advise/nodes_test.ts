@@ -14,7 +14,7 @@ import type { Resource } from "../../api/resource.ts";
 import * as rows from "../../api/resources.ts";
 import { objectsOf } from "../fork/image.ts";
 import { toOrigin } from "../fork/import_objects.ts";
-import { adviseNodes } from "./nodes.ts";
+import { adviseNodes, estimateNodes } from "./nodes.ts";
 import { parsePrices, priceOf } from "./prices.ts";
 
 /** One pod that starts on a node but could run elsewhere. */
@@ -84,7 +84,7 @@ Deno.test("each node has the new nodes of its pods, or what prevents its removal
     },
   ], async (fork) => {
     await fork.advance(60_000);
-    const { removals } = await adviseNodes(fork.origin, await fork.image());
+    const { removals } = await adviseNodes(fork);
     const found = Object.fromEntries(removals.map(({ node, moves, blockers }) => [
       node,
       blockers.map(({ kind, message }) => `${kind}: ${message}`).join() || `${moves.length} moves`,
@@ -122,18 +122,20 @@ Deno.test("the cheapest set follows the prices, and its steps leave no pod witho
   const workload = [deployment("web", 10, podSpec(1)), budget("web", { maxUnavailable: 1 })];
   return withFork([...nodes, ...workload], async (fork) => {
     await fork.advance(60_000);
-    const image = await fork.image();
-    const reversed = await adviseNodes(fork.origin, image, parsePrices("nodes: {a: 9, e: 9}"));
+    const reversed = await adviseNodes(fork, { prices: parsePrices("nodes: {a: 9, e: 9}") });
     assert.deepEqual(reversed.keep, ["b", "c", "d"]);
     assert.match(reversed.report.summary[1], /at example prices for 3 nodes/);
-    const adviceAt = (table: string) => adviseNodes(fork.origin, image, parsePrices(table));
+    // 10 of 20 cores are requested: three nodes have 16 % of headroom, four have 37 %.
+    for (const [headroomPercent, kept] of [[16, 3], [17, 4], [38, 5]]) {
+      assert.equal((await adviseNodes(fork, { headroomPercent })).keep.length, kept);
+    }
+    const adviceAt = (table: string) => adviseNodes(fork, { prices: parsePrices(table) });
     await assert.rejects(adviceAt("nodes: {z: 1}"), /has no node z/);
     await assert.rejects(adviceAt("{currency: EUR, nodes: {a: 1}}"), /no price in EUR for b, c/);
     const prices = parsePrices("currency: EUR\r\ninstanceTypes: {cheap: 1, dear: 2}\r\n");
     const { keep, steps, savingsPerMonth, costPerMonth, report } = await adviseNodes(
-      fork.origin,
-      image,
-      prices,
+      fork,
+      { prices },
     );
     assert.deepEqual([keep, savingsPerMonth, costPerMonth], [["a", "c", "e"], 4 * 730, 7 * 730]);
     assert.match(report.summary[1], /saves 2920.00 EUR/);
@@ -172,16 +174,17 @@ Deno.test("the summary begins with the budgets and volumes that could not be rea
         objects: new Map([rows.nodes, rows.pods].map((it) => [it, objectsOf(start, it)])),
       });
     const withClaims = originWithout(rows.persistentVolumes);
-    const [{ blockers }] = (await adviseNodes(withClaims, withClaims.image)).removals;
+    const [{ blockers }] = (await estimateNodes(withClaims, withClaims.image)).removals;
     assert.match(blockers.at(-1)!.message, /claim "c" not found/);
     const origin = originWithout(
       rows.configMaps,
       rows.persistentVolumeClaims,
       rows.disruptionBudgets,
     );
-    const { removals, report } = await adviseNodes(origin, origin.image);
+    const { removals, report } = await estimateNodes(origin, origin.image);
     const names = "poddisruptionbudgets.policy, persistentvolumeclaims";
-    assert(report.summary[0].startsWith(`Incomplete: ${names} could not`), report.summary[0]);
+    assert(report.summary[1].startsWith(`Incomplete: ${names} could not`), report.summary[1]);
+    assert.match(report.summary[0], /^This is an estimate/);
     assert(report.omissions.at(-1)!.what.includes(`(here: ${names}, configmaps)`));
     assert.match(removals[0].blockers.at(-1)!.message, /claim "c" could not be read/);
   });
@@ -194,7 +197,7 @@ Deno.test("a pod with an affinity follows a pod of its node that is scheduled af
   const follower = deployment("a", 1, podSpec(1, { affinity }));
   return withFork([node("b", 4), node("c", 4), follower, startingOn("b")], async (fork) => {
     await fork.advance(60_000);
-    const { removals: [{ moves, blockers }] } = await adviseNodes(fork.origin, await fork.image());
+    const { removals: [{ moves, blockers }] } = await adviseNodes(fork);
     assert.deepEqual([moves.map(({ to }) => to), blockers], [["c", "c"], []]);
   });
 });

@@ -8,10 +8,28 @@ import { compareQuantities } from "../../api/quantity.ts";
 import { disruptionBudgets, events, pods, resourceQuotas } from "../../api/resources.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import type { StoredChange } from "../cluster/fork_store.ts";
+import { workloadOf } from "../fork/fork_pods.ts";
 import { decodeEntry, nameOf } from "../fork/image.ts";
 
 const [BUDGETS, QUOTAS, PODS, EVENTS] = [disruptionBudgets, resourceQuotas, pods, events]
   .map(storagePrefix);
+
+export class CreationFailures {
+  /** Reasons why controllers could not create pods, by `Kind namespace/name`. */
+  readonly messages = new Map<string, string>();
+
+  observe({ key, after }: StoredChange): void {
+    if (after === undefined || !key.startsWith(EVENTS)) return;
+    const { reason, message = "", involvedObject: { kind, namespace, name } = {} } = decodeEntry(
+      after,
+    );
+    if (reason !== "FailedCreate") return;
+    this.messages.set(`${kind} ${namespace}/${name}`, message);
+    // The ReplicaSets of a Deployment have its name and a hash.
+    if (kind !== "ReplicaSet") return;
+    this.messages.set(`Deployment ${namespace}/${name.replace(/-\w+$/, "")}`, message);
+  }
+}
 
 /** Each map has messages by the object's name. */
 export class Observations {
@@ -20,14 +38,14 @@ export class Observations {
   readonly violated = new Set<string>();
   readonly quotas = new Map<string, string>();
   readonly evicted = new Map<string, string>();
-  /** Reasons why controllers could not create pods, by `Kind namespace/name`. */
-  readonly failures = new Map<string, string>();
-  /** The number of writes of pods. */
-  podWrites = 0;
+  readonly #creations = new CreationFailures();
+  /** Reasons why pods were not created or not started, by the workload's `Kind namespace/name`. */
+  readonly failures = this.#creations.messages;
   readonly #fewestHealthy = new Map<string, number>();
 
-  observe({ key, before, after }: StoredChange): void {
-    if (key.startsWith(PODS)) this.podWrites++;
+  observe(change: StoredChange): void {
+    const { key, before, after } = change;
+    this.#creations.observe(change);
     if (after === undefined) return;
     const old = () => before && decodeEntry(before);
     if (key.startsWith(PODS)) this.#pod(decodeEntry(after));
@@ -37,20 +55,19 @@ export class Observations {
   }
 
   #pod(pod: KubeObject): void {
+    const { phase, reason, message } = pod.status ?? {};
+    if (reason !== undefined && phase !== "Running") {
+      const [namespace, kind, name] = workloadOf(pod).split("/");
+      const object = kind === undefined ? `Pod ${nameOf(pod)}` : `${kind} ${namespace}/${name}`;
+      this.failures.set(object, `${reason}: ${message}`);
+    }
     const target = findCondition(pod.status?.conditions, "DisruptionTarget");
     if (target?.status !== "True") return;
     this.evicted.set(nameOf(pod), `on ${pod.spec.nodeName}: ${target.message ?? target.reason}`);
   }
 
-  #event({ reason, message = "", involvedObject: { kind, namespace, name } = {} }: KubeObject) {
+  #event({ reason, message = "", involvedObject: { namespace } = {} }: KubeObject) {
     if (reason !== "FailedCreate") return;
-    // The ReplicaSets of a Deployment have its name and a hash.
-    const owner = kind === "ReplicaSet"
-      ? [`Deployment ${namespace}/${name.replace(/-\w+$/, "")}`]
-      : [];
-    for (const object of [`${kind} ${namespace}/${name}`, ...owner]) {
-      this.failures.set(object, message);
-    }
     const [, quota, detail] = /(?:exceeded|failed) quota: ([^,:]+)[,:] (.*)/.exec(message) ?? [];
     if (quota !== undefined) this.quotas.set(`${namespace}/${quota}`, `rejects pods: ${detail}`);
   }
@@ -60,9 +77,11 @@ export class Observations {
     const spareOf = ({ status }: KubeObject) =>
       (status?.currentHealthy ?? 0) - (status?.desiredHealthy ?? 0);
     const name = nameOf(budget);
-    const isWorse = old !== undefined && spareOf(budget) < spareOf(old);
-    const isNew = !old?.status?.observedGeneration;
-    if (spareOf(budget) > 0 || expectedPods === 0 || isNew || !isWorse) return;
+    // While a workload grows, the budget needs more pods, but none is disrupted.
+    const hasLost = currentHealthy < (old?.status?.currentHealthy ?? 0);
+    const isStricter = old?.status?.observedGeneration > 0 && spareOf(budget) < spareOf(old!) &&
+      old!.status.observedGeneration < budget.status.observedGeneration;
+    if (spareOf(budget) > 0 || expectedPods === 0 || !(hasLost || isStricter)) return;
     if (currentHealthy > (this.#fewestHealthy.get(name) ?? Infinity)) return;
     this.#fewestHealthy.set(name, currentHealthy);
     if (currentHealthy < desiredHealthy) this.violated.add(name);

@@ -2,10 +2,11 @@
 import type { Pod } from "../../api/types.ts";
 import type { ClusterSnapshot } from "../explain/cluster.ts";
 import type { PodRow, PodTemplate, Scheduler } from "../../../scheduler/mod.ts";
+import { controllerOf } from "../fork/copy/copied_objects.ts";
 import { filterMessage } from "../fork/format_report.ts";
 import { nameOf } from "../fork/image.ts";
 import type { Blocker, Move } from "../fork/reports.ts";
-import { controllerOf, isEvictedByDrain } from "./blockers.ts";
+import { isDispensable, isEvictedByDrain } from "./blockers.ts";
 
 export interface Trial {
   readonly moves: readonly Move[];
@@ -45,7 +46,7 @@ export class Removals {
     const node = table.nodes[table.rowOf(name)]!;
     // The table sets the node's pods aside until the node returns.
     table.removeNode(name);
-    const trial = this.#place(this.podsOn(name));
+    const trial = this.#place(this.podsOn(name).filter((pod) => !isDispensable(pod)));
     const undo = () => {
       trial.undo();
       table.setNode(node);

@@ -2,7 +2,7 @@
  * PURE. The progress of a workload's rollout.
  * Source: kubectl rollout status.
  */
-import { findCondition } from "../../api/conditions.ts";
+import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Rollout } from "../fork/reports.ts";
 
@@ -44,11 +44,15 @@ export function progressOf(object: KubeObject): Progress | null {
     case "Job": {
       const { ready = 0, succeeded = 0 } = status;
       const wanted = spec.suspend ? 0 : Math.min(spec.parallelism, spec.completions ?? Infinity);
-      const state = ready + succeeded >= wanted ? "complete" : "running";
+      const hasFailed = isConditionTrue(status.conditions, "Failed");
+      const state = ready + succeeded >= wanted ? "complete" : hasFailed ? "stalled" : "running";
       return { state, detail: `${Math.min(wanted, ready + succeeded)} of ${wanted} pods started` };
     }
-    case "Pod":
-      return { state: spec.nodeName ? "complete" : "running", detail: status.phase ?? "" };
+    case "Pod": {
+      const { phase = "Pending" } = status;
+      const state = phase === "Pending" ? "running" : phase === "Failed" ? "stalled" : "complete";
+      return { state, detail: phase };
+    }
     default:
       return null;
   }

@@ -12,7 +12,8 @@ import { counted, section } from "../fork/format_report.ts";
 import { type Image, listingOf, nameOf, type Origin } from "../fork/image.ts";
 import type { Section, StartAdvice } from "../fork/reports.ts";
 import { podsOf } from "../simulation/traces/manifests.ts";
-import { controllerOf, isActive } from "./blockers.ts";
+import { controllerOf } from "../fork/copy/copied_objects.ts";
+import { isActive } from "./blockers.ts";
 import { Futures, HORIZON_MILLIS } from "./futures.ts";
 import { boundMillisOf, History, uniform } from "./history.ts";
 

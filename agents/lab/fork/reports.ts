@@ -73,7 +73,17 @@ export interface Move {
 }
 
 export interface Blocker {
-  readonly kind: "annotation" | "controlPlane" | "noController" | "pinned" | "budget" | "noNode";
+  /** notReplaced: its controller creates no pod. noStart: the replacement can't start on its node. */
+  readonly kind:
+    | "annotation"
+    | "kept"
+    | "controlPlane"
+    | "noController"
+    | "pinned"
+    | "budget"
+    | "noNode"
+    | "notReplaced"
+    | "noStart";
   /** "" = the node itself. */
   readonly pod: string;
   readonly message: string;
@@ -86,6 +96,8 @@ export interface Removal {
   readonly pricePerHour: number;
   readonly moves: readonly Move[];
   readonly blockers: readonly Blocker[];
+  /** Assumptions on which the verdict rests. */
+  readonly caveats: readonly string[];
 }
 
 export interface RemovalStep {
@@ -97,6 +109,8 @@ export interface RemovalStep {
 }
 
 export interface NodesAdvice {
+  /** True = only the scheduler was consulted; false = the drains were performed in a fork. */
+  readonly isEstimate: boolean;
   readonly removals: readonly Removal[];
   /** Nodes that can be removed together, in order; all are cordoned first. */
   readonly steps: readonly RemovalStep[];
@@ -136,8 +150,10 @@ export interface Finding {
 }
 
 export interface ApplyAdvice {
-  /** False if an object is rejected, a rollout stalls, or a pod is left without a node. */
+  /** False if an object is rejected, a rollout does not complete, or a pod has no node. */
   readonly succeeds: boolean;
+  /** Assumptions on which the verdict rests. */
+  readonly caveats: readonly string[];
   readonly rejected: readonly Finding[];
   readonly rollouts: readonly Rollout[];
   readonly budgets: readonly Finding[];

@@ -10,15 +10,16 @@ import {
   jsonResponse,
 } from "../../apiserver/requests/message.ts";
 import { adviseApply } from "../advise/apply.ts";
-import { adviseNodes } from "../advise/nodes.ts";
+import { adviseNodes, estimateNodes } from "../advise/nodes.ts";
 import { parsePrices } from "../advise/prices.ts";
+import { adviseResilience } from "../advise/resilience/resilience.ts";
 import { adviseStart } from "../advise/start.ts";
 import { diffImages, reportDiff } from "./diff.ts";
 import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
 import type { Fork } from "./fork.ts";
 import { ROUTES } from "./fork_files.ts";
 import type { Image } from "./image.ts";
-import type { ForkInfo, Report } from "./reports.ts";
+import type { ForkInfo } from "./reports.ts";
 
 /** The forks of a process. Errors: all throw or reject with ApiError. */
 export interface Forks {
@@ -37,14 +38,25 @@ export type Subject =
   | { readonly name: string; readonly fork: Fork }
   | { readonly name: null; readonly read: () => Promise<Fork> };
 
+const MANIFESTS = z.strictObject({
+  manifests: z.string(),
+  namespace: z.string().default("default"),
+});
 const QUESTIONS = {
-  nodes: z.strictObject({ prices: z.string().nullish() }),
+  nodes: z.strictObject({
+    prices: z.string().nullish(),
+    keep: z.array(z.string()).default([]),
+    headroomPercent: z.number().min(0).max(99).default(0),
+    estimate: z.boolean().default(false),
+  }),
   start: z.strictObject({
     kind: z.enum(["Pod", "Job"]).nullable().default(null),
     namespace: z.string().default("default"),
     name: z.string().min(1),
   }),
-  apply: z.strictObject({ manifests: z.string(), namespace: z.string().default("default") }),
+  apply: MANIFESTS,
+  fit: MANIFESTS,
+  resilience: z.strictObject({}),
 };
 
 export type Topic = keyof typeof QUESTIONS;
@@ -66,8 +78,10 @@ const route = routerOf<Call, unknown>({
   },
   "POST /forks/:name/link": ({ forks }, { name }) => ({ url: forks.link(name) }),
   "DELETE /forks/:name": ({ forks }, { name }) => forks.discard(name),
-  "POST /advise/:topic{nodes|start|apply}": async ({ subject: it, body }, { topic }) =>
-    await advise(it.name === null ? await it.read() : it.fork, topic as Topic, jsonOf(body)),
+  "POST /advise/:topic{nodes|start|apply|fit|resilience}": async (
+    { subject: it, body },
+    { topic },
+  ) => await advise(it.name === null ? await it.read() : it.fork, topic as Topic, jsonOf(body)),
   "GET /diff": ({ forks, subject, query }) =>
     diff(forks, forkOf(subject), new URLSearchParams(query).get("against")),
   "DELETE /advance": ({ subject }) => forkOf(subject).fork.interrupt(),
@@ -116,20 +130,29 @@ async function diff(
  * Answers a question about the current state of a fork, which stays as it is.
  * Errors: rejects with ApiError.
  */
-export async function advise(fork: Fork, topic: Topic, body: unknown): Promise<{ report: Report }> {
+export async function advise(fork: Fork, topic: Topic, body: unknown): Promise<object> {
   const image = await fork.image();
   switch (topic) {
     case "nodes": {
-      const { prices: text } = checked(QUESTIONS.nodes, body);
+      const { prices: text, estimate, ...reserve } = checked(QUESTIONS.nodes, body);
       const prices = text ? syntaxChecked("the price table", () => parsePrices(text)) : undefined;
-      return await adviseNodes(fork.origin, image, prices);
+      if (estimate) return await estimateNodes(fork.origin, image, { prices, ...reserve });
+      return await adviseNodes(fork.from(image), { prices, ...reserve });
     }
+    case "resilience":
+      checked(QUESTIONS.resilience, body);
+      return await adviseResilience(fork.from(image));
     case "start":
       return await adviseStart(fork.origin, image, checked(QUESTIONS.start, body));
-    case "apply": {
-      const { manifests, namespace } = checked(QUESTIONS.apply, body);
+    case "apply":
+    case "fit": {
+      const { manifests, namespace } = checked(QUESTIONS[topic], body);
       const found = syntaxChecked("", () => [...objectsIn("manifests", manifests)]);
-      return await adviseApply(fork.from(image), found.map(({ object }) => object), namespace);
+      const objects = found.map(({ object }) => object);
+      if (topic === "apply") return await adviseApply(fork.from(image), objects, namespace);
+      // It needs the components, which a new fork loads with its first change.
+      const { performFit } = await import("../advise/fit/perform_fit.ts");
+      return { fits: await performFit(fork.from(image), objects, namespace) };
     }
   }
 }

@@ -6,7 +6,7 @@ import { ProtoWriter } from "../../../store/base/protobuf.ts";
 import { encodeObject } from "../../api/schema/protobuf_encode.ts";
 import { savedCluster } from "../advise/fit/clusters.ts";
 import { readCluster } from "./read_cluster.ts";
-import { fitManifests } from "../advise/fit/command.ts";
+import { fitManifests } from "../advise/fit/estimate_fit.ts";
 import { loadWorkload } from "../simulation/load_workload.ts";
 
 const json = (object: object) => new TextEncoder().encode(JSON.stringify(object));

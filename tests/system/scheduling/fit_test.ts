@@ -1,7 +1,7 @@
-/** Tests of `balsa advise fit` with a cluster's API, to which it writes nothing. */
+/** Tests of `balsa advise fit --estimate` with a cluster's API, to which it writes nothing. */
 import assert from "node:assert/strict";
 import { liveCluster } from "../../../agents/lab/advise/fit/clusters.ts";
-import { fitManifests } from "../../../agents/lab/advise/fit/command.ts";
+import { fitManifests } from "../../../agents/lab/advise/fit/estimate_fit.ts";
 import { formatFits } from "../../../agents/lab/advise/fit/format_fits.ts";
 import { schedulingTest } from "../../fakes/scheduling_world.ts";
 
@@ -47,7 +47,7 @@ schedulingTest(
     assert.deepEqual(web.placements.toSorted(), ["big", "n1", "n2"]);
     assert.deepEqual(db.placements, ["big"]);
     assert.equal(
-      formatFits(fits),
+      formatFits(fits).replace(/\n {2}note: this is an estimate.*/g, ""),
       "Deployment web: 3 of 4 fit\n" +
         "  0/3 nodes are available: 3 Insufficient cpu. no new claims to deallocate, preemption: " +
         "0/3 nodes are available: 3 No preemption victims found for incoming pod.\n" +

@@ -1,7 +1,8 @@
-/** The cluster that `balsa advise fit` evaluates: a live one, or a saved one. */
+/** The cluster that `balsa advise fit --estimate` evaluates: a live one, or a saved one. */
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
-import { ApiError, invalid } from "../../../api/status.ts";
+import { checkAs } from "../../../api/schema/strict.ts";
+import { ApiError, badRequest, invalid } from "../../../api/status.ts";
 import type { Client } from "../../../client/client.ts";
 import { encodePod, encodeSpec } from "../../../kube_scheduler/encode.ts";
 import { runningConfig } from "../../explain/find_explanation.ts";
@@ -49,6 +50,10 @@ export async function savedCluster(cluster: OpenCluster): Promise<FitCluster> {
 /** Applies the API's defaults and validation, without the cluster's admission plugins. */
 function check(resource: Resource, object: KubeObject): Promise<KubeObject> {
   const draft = structuredClone(object);
+  const decoded = checkAs(resource, draft);
+  if (decoded.kind === "error") {
+    throw badRequest(`${resource.kind} ${object.metadata.name}: ${decoded.message}`);
+  }
   const { setDefaults, prepareForCreate, validateCreate, validate } = resource.rules;
   const newUid = () => crypto.randomUUID();
   draft.metadata.uid = newUid();

@@ -36,15 +36,21 @@ export interface Fit {
   /** Why the other pods don't fit; "" = all fit. */
   readonly message: string;
   readonly obstacles: readonly Obstacle[];
+  /** Assumptions on which the verdict rests. */
+  readonly caveats: readonly string[];
 }
 
-/** Places the pods one after the other; placed pods use resources when the next ones are fitted. */
+const ESTIMATE = "this is an estimate from the pod template, without admission, other kinds of " +
+  "objects, or preemption";
+
+/** The estimate: places the pods one after the other; placed pods use resources of the next ones. */
 export function fit(scheduler: Scheduler, wanted: readonly WantedPods[]): Fit[] {
+  const caveats = [ESTIMATE];
   return wanted.map(({ name, schedulerName, pods }) => {
     const profile = scheduler.profiles.get(schedulerName);
     if (profile === undefined) {
       const message = `there is no scheduler named ${JSON.stringify(schedulerName)}`;
-      return { name, wanted: pods.length, placements: [], message, obstacles: [] };
+      return { name, wanted: pods.length, placements: [], message, obstacles: [], caveats };
     }
     const placements: string[] = [];
     let message = "";
@@ -59,7 +65,7 @@ export function fit(scheduler: Scheduler, wanted: readonly WantedPods[]): Fit[] 
     }
     for (const pod of pods) if (scheduler.table.pod(pod.uid) === undefined) leave(scheduler, pod);
     const obstacles = refused === null ? [] : obstaclesOf(scheduler, profile, refused);
-    return { name, wanted: pods.length, placements, message, obstacles };
+    return { name, wanted: pods.length, placements, message, obstacles, caveats };
   });
 }
 
@@ -68,7 +74,7 @@ function leave(scheduler: Scheduler, { uid }: PodRow): void {
 }
 
 /** Groups nodes with the same resources and the same reasons. */
-function obstaclesOf(scheduler: Scheduler, profile: Profile, pod: PodRow): Obstacle[] {
+export function obstaclesOf(scheduler: Scheduler, profile: Profile, pod: PodRow): Obstacle[] {
   const { table, nominations } = scheduler;
   const input = { table, profile, pod, nominations, seed: 1 };
   const groups = Map.groupBy(account(input).nodes, ({ nodeName, filters }) => {

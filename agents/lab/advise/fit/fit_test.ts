@@ -1,5 +1,5 @@
 /**
- * Tests of `balsa advise fit` with saved clusters: whether pods fit, and what each kind of node requires.
+ * Tests of `balsa advise fit --estimate` with saved clusters: whether pods fit, and what each kind of node requires.
  */
 import assert from "node:assert/strict";
 import { EMPTY_SPEC } from "../../../../scheduler/mod.ts";
@@ -8,7 +8,8 @@ import { StartupError } from "../../../machine/startup_error.ts";
 import type { RecordedEvent } from "../../simulation/recording/format.ts";
 import { readCluster } from "../../sources/read_cluster.ts";
 import { atItsEnd, savedCluster } from "./clusters.ts";
-import { fitCommand, fitManifests } from "./command.ts";
+import { fitCommand } from "../command.ts";
+import { fitManifests } from "./estimate_fit.ts";
 import { formatFits } from "./format_fits.ts";
 
 const node = (name: string, cpu: string, labels = {}, spec = {}) => ({
@@ -59,7 +60,9 @@ async function ask(...objects: object[]): Promise<string[]> {
     const cluster = await readCluster({ kind: "manifests", files: [path] }, savedCluster);
     const text = objects.map((object) => JSON.stringify(object)).join("\n---\n");
     const fits = await fitManifests(cluster, [{ name: "app.yaml", text }], "default");
-    return formatFits(fits).split("\n").filter((line) => !line.includes("nodes are available"));
+    return formatFits(fits).split("\n").filter((line) =>
+      !/nodes are available|note: this is an estimate/.test(line)
+    );
   } finally {
     await Deno.remove(path);
   }
@@ -79,6 +82,17 @@ Deno.test("the smallest change that makes a pod fit is listed for each kind of n
     "  fast, slow: request no nvidia.com/mig-1g.5gb: none is free",
     "  gpu: tolerate taint gpu=true:NoSchedule",
   ]);
+});
+
+Deno.test("the estimate applies the defaults of pods, and takes empty fields to be absent", async () => {
+  const limited = [{
+    name: "c",
+    image: "i",
+    resources: { limits: { cpu: "3" } },
+    livenessProbe: null,
+  }];
+  const [head] = await ask(job("web", 2, { containers: limited, volumes: null }));
+  assert.equal(head, "Job web: 1 of 2 fit");
 });
 
 Deno.test("for a Job, its parallel pods have to fit", async () => {
@@ -142,7 +156,14 @@ Deno.test("a YAML error in the pods or the cluster is reported with its file and
   try {
     await Deno.writeTextFile(good, CLUSTER);
     await Deno.writeTextFile(bad, "apiVersion: v1\nkind: Pod\nmetadata:\n\tname: x\n");
-    const unset = { snapshot: null, recording: null, kubeconfig: null, namespace: null };
+    const unset = {
+      snapshot: null,
+      recording: null,
+      kubeconfig: null,
+      namespace: null,
+      from: null,
+      estimate: false,
+    };
     for (const [file, cluster] of [[bad, good], [good, bad]]) {
       await assert.rejects(
         fitCommand({ ...unset, files: [file], manifests: [cluster], output: "text" }),

@@ -1,18 +1,24 @@
 /** Answers of `balsa advise fit` for the terminal. */
+import { escapeControls } from "../../../machine/log.ts";
 import type { Fit, Obstacle } from "./fit.ts";
 
 /** Maximum number of listed names; the rest are counted. */
 const MAX_NAMES = 3;
 
 export function formatFits(fits: readonly Fit[]): string {
-  return fits.map(({ name, wanted, placements, message, obstacles }) => {
-    if (placements.length === wanted) return `${name}: fits (${placesOf(placements)})`;
-    const head = wanted === 1
-      ? `${name}: does not fit`
-      : `${name}: ${placements.length} of ${wanted} fit`;
-    const lines = obstacles.filter(({ changes }) => changes.length > 0).map(formatObstacle);
-    return [head, `  ${message}`, ...lines].join("\n");
-  }).join("\n");
+  return fits.flatMap((fit) => [
+    ...verdictLines(fit),
+    ...fit.caveats.map((caveat) => `  note: ${caveat}`),
+  ]).map((line) => escapeControls(line)).join("\n");
+}
+
+function verdictLines({ name, wanted, placements, message, obstacles }: Fit): string[] {
+  if (placements.length === wanted) return [`${name}: fits (${placesOf(placements) || "no pods"})`];
+  const head = wanted === 1
+    ? `${name}: does not fit`
+    : `${name}: ${placements.length} of ${wanted} fit`;
+  const lines = obstacles.filter(({ changes }) => changes.length > 0).map(formatObstacle);
+  return [head, `  ${message}`, ...lines];
 }
 
 function placesOf(placements: readonly string[]): string {

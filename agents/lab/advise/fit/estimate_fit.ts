@@ -1,8 +1,7 @@
-/** `balsa advise fit`: reads a cluster and manifests, and reports whether the pods would fit. */
+/** `balsa advise fit --estimate`: the scheduler alone places the pod templates of manifests. */
 import type { KubeObject } from "../../../api/meta.ts";
-import { podGroups, priorityClasses, resources } from "../../../api/resources.ts";
+import { podGroups, pods, priorityClasses, resources } from "../../../api/resources.ts";
 import type { Pod, PodGroup } from "../../../api/types.ts";
-import { readTextFile } from "../../../machine/text_file.ts";
 import { encodeGroup } from "../../../kube_scheduler/encode.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
@@ -11,29 +10,16 @@ import { type SourceFlags, sourceOf } from "../../sources/source.ts";
 import { readCluster } from "../../sources/read_cluster.ts";
 import { type FitCluster, liveCluster, recordedCluster, savedCluster } from "./clusters.ts";
 import { type Fit, fit, type WantedPods } from "./fit.ts";
-import { formatFits } from "./format_fits.ts";
 
-export interface FitOptions extends Omit<SourceFlags, "from"> {
+export interface FitOptions extends SourceFlags {
   /** Paths of manifests. */
   readonly files: readonly string[];
   readonly namespace: string | null;
-  readonly output: "text" | "json";
 }
 
-/**
- * @returns 0 = everything fits, 1 = something does not
- * Errors: rejects with StartupError, TextFileError, ApiError.
- */
-export async function fitCommand(options: FitOptions): Promise<0 | 1> {
-  const files = await Promise.all(options.files.map(async (name) => ({
-    name,
-    text: await readTextFile(name),
-  })));
-  const fits = await fitFiles(files, options).catch((error) => {
-    throw error instanceof SyntaxError ? new StartupError(error.message) : error;
-  });
-  console.log(options.output === "json" ? JSON.stringify(fits, null, 2) : formatFits(fits));
-  return fits.every(({ placements, wanted }) => placements.length === wanted) ? 0 : 1;
+/** Errors: rejects with StartupError, TextFileError, ApiError. */
+export function estimateFit(manifests: string, options: FitOptions): Promise<Fit[]> {
+  return fitFiles([{ name: options.files.join(", "), text: manifests }], options);
 }
 
 async function fitFiles(files: readonly ManifestFile[], options: FitOptions): Promise<Fit[]> {
@@ -106,9 +92,10 @@ function wantedOf(
   classes: readonly PriorityClass[],
 ): WantedPods {
   const { count, atOnce, pod } = object.kind === "Pod"
-    ? { count: 1, atOnce: 1, pod: object as Pod }
-    : podsOf(object);
+    ? { count: 1, atOnce: 1, pod: structuredClone(object) as Pod }
+    : podsOf(structuredClone(object));
   const name = `${object.kind} ${object.metadata.name}`;
+  pods.rules.setDefaults?.(pod);
   const priority = pod.spec.priority ?? priorityOf(pod, classes);
   const row = snapshot.rowOf(
     { ...pod, spec: { ...pod.spec, priority, nodeName: undefined } },

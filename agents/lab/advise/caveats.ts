@@ -1,0 +1,71 @@
+/** PURE. The assumptions on which one verdict rests, because a fork can't know the facts. */
+import type { KubeObject } from "../../api/meta.ts";
+import * as rows from "../../api/resources.ts";
+import { matchesLabelSelector } from "../../api/selector.ts";
+import { resourceName } from "../../client/informer_set.ts";
+import { findObject } from "../fork/find_object.ts";
+import { listed } from "../fork/format_report.ts";
+import { type Image, objectsOf, type Origin } from "../fork/image.ts";
+import { DECISIVE } from "../fork/omissions.ts";
+
+/** Resources that can prevent a pod's creation or placement. */
+const RESTRICTING = [
+  ...[rows.resourceQuotas, rows.limitRanges, rows.namespaces, rows.runtimeClasses],
+  ...[rows.persistentVolumeClaims, rows.persistentVolumes, rows.storageClasses, rows.csiNodes],
+].map(resourceName);
+
+/** The resources that can prevent a drain or a replacement, and could not be read. */
+export function unreadOf({ unread }: Origin): string[] {
+  return DECISIVE.map(resourceName).filter((name) => unread.has(name));
+}
+
+export function withoutBudgets({ lacking }: Origin): string[] {
+  return lacking.has(resourceName(rows.disruptionBudgets))
+    ? ["Note: the saved cluster has no PodDisruptionBudget; any that were not saved don't apply."]
+    : [];
+}
+
+/** @param message the reason why a pod was not created or started */
+export function caveatsOfFailure(message: string | undefined, { lacking }: Origin): string[] {
+  const [, kind, name] = /(serviceaccount|configmap) "(.*)" not found/.exec(message ?? "") ?? [];
+  if (!lacking.has(`${kind}s`)) return [];
+  return [`the ${kind}s of the cluster were not copied, so ${name} might exist there`];
+}
+
+export function otherScheduler({ spec }: KubeObject, { omissions }: Origin): string[] {
+  const { schedulerName: name = "default-scheduler" } = spec;
+  const isUnknown = name !== "default-scheduler" &&
+    omissions.some(({ what }) => what.startsWith("other schedulers"));
+  return isUnknown ? [`the default scheduler has taken the place of ${name}`] : [];
+}
+
+/** @returns a function that finds the caveats for the new pods of a workload */
+export function newPodCaveats(origin: Origin, image: Image) {
+  const hooks = [rows.mutatingWebhookConfigurations, rows.validatingWebhookConfigurations]
+    .flatMap((resource) => objectsOf(image, resource))
+    .flatMap(({ webhooks = [] }): KubeObject[] => webhooks)
+    .filter(({ rules = [] }) => rules.some(matchesNewPods));
+  const unread = RESTRICTING.filter((name) => origin.unread.has(name));
+  return (workload: KubeObject): string[] => {
+    const pod = workload.kind === "Pod" ? workload : workload.spec?.template;
+    if (pod?.spec?.containers === undefined) return [];
+    const namespace = findObject(image.entries, rows.namespaces, {
+      name: workload.metadata.namespace,
+    });
+    const called = hooks.filter(({ namespaceSelector = {}, objectSelector = {} }) =>
+      matchesLabelSelector(namespaceSelector, namespace?.metadata.labels) &&
+      matchesLabelSelector(objectSelector, pod.metadata?.labels)
+    ).map(({ name }) => name);
+    return [
+      ...called.length > 0 ? [`webhooks can change or reject the pods: ${listed(called)}`] : [],
+      ...unread.length > 0 ? [`${listed(unread)} could not be read`] : [],
+      ...otherScheduler(pod, origin),
+    ];
+  };
+}
+
+function matchesNewPods({ apiGroups = [], operations = [], resources = [] }: KubeObject): boolean {
+  const has = (list: readonly string[], ...wanted: string[]) =>
+    ["*", ...wanted].some((it) => list.includes(it));
+  return has(apiGroups, "") && has(operations, "CREATE") && has(resources, "pods", "*/*");
+}

@@ -1,0 +1,141 @@
+/**
+ * Performs `kubectl drain` and `kubectl delete node` in a fork, and follows the evicted pods.
+ * Source: kubectl's pkg/drain/drain.go (v1.36).
+ */
+import type { KubeObject } from "../../../api/meta.ts";
+import { nodes, pods } from "../../../api/resources.ts";
+import { ApiError } from "../../../api/status.ts";
+import type { Pod } from "../../../api/types.ts";
+import type { Client } from "../../../client/client.ts";
+import { nameOf } from "../../fork/image.ts";
+import type { Blocker, Move } from "../../fork/reports.ts";
+import { isDispensable, isEvictedByDrain } from "../blockers.ts";
+import { CreationFailures } from "../observations.ts";
+import { type Displacement, Displacements, isReplaced, isUnschedulable } from "./displacements.ts";
+import { blockerOf, canTakeLong, caveatsOfDrain } from "./outcomes.ts";
+import type { Rehearsal } from "./rehearsal.ts";
+
+export interface Drained {
+  /** The pods that the drain had to evict. */
+  readonly pods: readonly Pod[];
+  readonly moves: readonly Move[];
+  readonly blockers: readonly Blocker[];
+  readonly caveats: readonly string[];
+  /** The pods whose replacements found no node until the drain was over. */
+  readonly waited: readonly string[];
+}
+
+const FIRST_STEP_MILLIS = 100;
+/** The interval at which kubectl repeats a rejected eviction. */
+const LONGEST_STEP_MILLIS = 5_000;
+/** Time without progress that ends the wait: above the scheduler's longest backoff. */
+const STALL_MILLIS = 12_000;
+/** The same while a controller delays a pod: above the longest backoff of Jobs. */
+const LONG_STALL_MILLIS = 11 * 60_000;
+
+export function cordon(
+  rehearsal: Rehearsal,
+  names: readonly string[],
+  unschedulable = true,
+): Promise<void> {
+  const body = { spec: { unschedulable } };
+  return rehearsal.request(async (client) => {
+    for (const name of names) {
+      await client.patch(nodes, { name }, { type: "application/merge-patch+json", body });
+    }
+  });
+}
+
+/**
+ * @param node is cordoned, and stays so if its drain does not end
+ * @param then the action on the empty node
+ */
+export async function drain(
+  rehearsal: Rehearsal,
+  node: string,
+  then: "delete" | "uncordon" = "delete",
+): Promise<Drained> {
+  const evicted = rehearsal.podsOn(node).filter(isEvictedByDrain);
+  const [displaced, failures] = [new Displacements(), new CreationFailures()];
+  const stops = [
+    rehearsal.followPods((changes) => displaced.observe(changes)),
+    await rehearsal.fork.listen((changes) => changes.forEach((it) => failures.observe(it))),
+  ];
+  const context = { rehearsal, node, failures };
+  const open = () => displaced.list().filter((it) => !isReplaced(it) && !isDispensable(it.pod));
+  const isSlow = () => open().some((it) => canTakeLong(it, context));
+  // The pods that remain, with the reason for their last rejection.
+  const rejected = new Map<KubeObject, string>(evicted.map((pod) => [pod, ""]));
+  await whileProgressing(rehearsal, isSlow, async () => {
+    await rehearsal.request((client) => evictAll(client, rejected, displaced));
+    return rejected.size;
+  });
+  let waited: string[] = [];
+  if (rejected.size === 0) {
+    // The pods terminate while their replacements are scheduled.
+    await rehearsal.fork.advance(FIRST_STEP_MILLIS);
+    waited = open().filter(isUnschedulable).map(({ pod }) => nameOf(pod));
+    if (then === "uncordon") await cordon(rehearsal, [node], false);
+    else await rehearsal.request((client) => client.delete(nodes, { name: node }));
+    await whileProgressing(rehearsal, isSlow, () => Promise.resolve(open().length));
+  }
+  for (const stop of stops) stop();
+  const all = displaced.list();
+  const isMoved = (it: Displacement) =>
+    isReplaced(it) && (then === "uncordon" || it.replacement!.spec.nodeName !== node);
+  const lost = all.filter((it) => !isMoved(it) && !isDispensable(it.pod));
+  return {
+    pods: evicted,
+    waited,
+    moves: all.filter(isMoved)
+      .map(({ pod, replacement }) => ({ pod: nameOf(pod), to: replacement!.spec.nodeName })),
+    blockers: [
+      ...[...rejected].map(([pod, message]): Blocker => (
+        { kind: "budget", pod: nameOf(pod), message }
+      )),
+      ...lost.map((it) => blockerOf(it, context)),
+    ],
+    caveats: caveatsOfDrain(all, displaced.ended, context),
+  };
+}
+
+/** @param attempt returns the amount of work that remains */
+async function whileProgressing(
+  { fork }: Rehearsal,
+  isSlow: () => boolean,
+  attempt: () => Promise<number>,
+): Promise<void> {
+  let [least, activeMillis, stepMillis] = [Infinity, fork.nowMillis, FIRST_STEP_MILLIS];
+  let wasSlow = false;
+  for (let remaining; (remaining = await attempt()) > 0;) {
+    const isSlowNow = isSlow();
+    // A pod that was created after a long delay has yet to be scheduled.
+    if (remaining < least || (wasSlow && !isSlowNow)) {
+      [activeMillis, stepMillis] = [fork.nowMillis, FIRST_STEP_MILLIS];
+    }
+    [least, wasSlow] = [Math.min(least, remaining), isSlowNow];
+    if (fork.nowMillis - activeMillis > (isSlowNow ? LONG_STALL_MILLIS : STALL_MILLIS)) return;
+    await fork.advance(stepMillis);
+    stepMillis = Math.min(10 * stepMillis, LONGEST_STEP_MILLIS);
+  }
+}
+
+async function evictAll(
+  client: Client,
+  remaining: Map<KubeObject, string>,
+  displaced: Displacements,
+): Promise<void> {
+  for (const pod of remaining.keys()) {
+    const { namespace, name } = pod.metadata;
+    const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { namespace, name } };
+    try {
+      await client.create(pods, eviction, { subresource: "eviction" });
+      displaced.evicted(pod);
+      remaining.delete(pod);
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      if (error.code === 404) remaining.delete(pod);
+      else remaining.set(pod, error.status.details?.causes?.[0]?.message ?? error.message);
+    }
+  }
+}

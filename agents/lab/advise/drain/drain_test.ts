@@ -1,0 +1,267 @@
+/** Tests of the verdicts that only a performed drain gives. */
+import assert from "node:assert/strict";
+import {
+  budget,
+  deployment,
+  dumpOf,
+  node,
+  objectOf,
+  podsIn,
+  podSpec,
+  send,
+  withFork,
+  workload,
+} from "../../../../tests/fork_objects.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import * as rows from "../../../api/resources.ts";
+import type { Fork } from "../../fork/fork.ts";
+import type { Removal } from "../../fork/reports.ts";
+import { adviseNodes } from "../nodes.ts";
+import { Rehearsal } from "./rehearsal.ts";
+import { drainAlone } from "./verify_removals.ts";
+
+const ZONE = "topology.kubernetes.io/zone";
+const inZone = (name: string, cpu: number, zone: string) =>
+  node(name, cpu, { labels: { [ZONE]: zone } });
+const [A, B] = [inZone("a", 4, "z1"), inZone("b", 2, "z2")];
+const CORE = "/api/v1/namespaces/default";
+const SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict";
+
+const textOf = ({ moves, blockers, caveats }: Removal) =>
+  [
+    ...blockers.map(({ kind, message }) => `${kind}: ${message}`),
+    ...blockers.length === 0 ? [`to ${moves.map(({ to }) => to)}`] : [],
+    ...caveats,
+  ].join("; ");
+
+/** The verdict for node a, on which the objects have started before b was added. */
+async function verdictOf(
+  objects: KubeObject[],
+  change: (fork: Fork) => Promise<unknown> = () => Promise.resolve(),
+): Promise<string> {
+  let text = "";
+  await withFork([A, ...objects], async (fork) => {
+    await fork.advance(30_000);
+    await send(fork, "POST", "/api/v1/nodes", B);
+    await change(fork);
+    const { removals: [a], steps } = await adviseNodes(fork, { keep: ["b"] });
+    assert.deepEqual(steps.map(({ node }) => node), a.isRemovable ? ["a"] : []);
+    text = textOf(a);
+  });
+  return text;
+}
+
+function annotated(object: KubeObject, annotations: Record<string, string>): KubeObject {
+  (object.spec.template ?? object).metadata.annotations = annotations;
+  return object;
+}
+
+const spreadOver = (topologyKey: string, app: string) => ({
+  topologySpreadConstraints: [{
+    ...{ maxSkew: 1, topologyKey, whenUnsatisfiable: "DoNotSchedule" },
+    labelSelector: { matchLabels: { app } },
+  }],
+});
+
+Deno.test("a drain that a budget and a spread constraint keep from ending is a blocker", async () => {
+  const web = deployment("web", 4, podSpec(0.1, spreadOver(ZONE, "web")));
+  await withFork([A, B, web, budget("web", { maxUnavailable: 1 })], async (fork) => {
+    await fork.advance(30_000);
+    const { removals, steps } = await adviseNodes(fork);
+    assert.match(textOf(removals[0]), /^budget: .*needs 3 .*; noNode: .*topology spread/);
+    assert.deepEqual(steps, []);
+    // Without the budget, the drain ends, and the pods start when the node is deleted.
+    await send(fork, "DELETE", "/apis/policy/v1/namespaces/default/poddisruptionbudgets/web");
+    assert.equal(textOf((await adviseNodes(fork)).removals[0]), "to b,b");
+  });
+});
+
+Deno.test("a pod that returns to the cordoned node is a blocker", async () => {
+  const agent = deployment("agent", 1, podSpec(1, { tolerations: [{ operator: "Exists" }] }));
+  assert.match(await verdictOf([agent]), /^pinned: .*returns to the node/);
+});
+
+Deno.test("a replacement has its owner's present template", async () => {
+  const resize = async (fork: Fork) => {
+    const [{ metadata, spec }] = await podsIn(fork);
+    const containers = [{ ...spec.containers[0], resources: { requests: { cpu: "1" } } }];
+    await send(fork, "PATCH", `${CORE}/pods/${metadata.name}/resize`, { spec: { containers } });
+  };
+  assert.match(
+    await verdictOf([deployment("web", 1, podSpec(3))], resize),
+    /^noNode: .*Insufficient cpu/,
+  );
+  const set = workload("StatefulSet", "db", 1, podSpec(1), {
+    updateStrategy: { type: "OnDelete" },
+  });
+  const enlarge = (fork: Fork) =>
+    send(fork, "PATCH", "/apis/apps/v1/namespaces/default/statefulsets/db", {
+      spec: { template: { spec: podSpec(3) } },
+    });
+  assert.equal(await verdictOf([set]), "to b");
+  assert.match(await verdictOf([set], enlarge), /^noNode: .*Insufficient cpu/);
+});
+
+Deno.test("a replacement passes the admission of today", async () => {
+  const web = () => deployment("web", 1, { containers: [{ name: "c", image: "app:1" }] });
+  const adding = (plural: string, kind: string, spec: object) => (fork: Fork) =>
+    send(fork, "POST", `${CORE}/${plural}`, objectOf("v1", kind, "late", { spec }));
+  const limits = [{ type: "Container", defaultRequest: { cpu: "3" } }];
+  assert.match(
+    await verdictOf([web()], adding("limitranges", "LimitRange", { limits })),
+    /^noNode/,
+  );
+  assert.match(
+    await verdictOf([web()], adding("resourcequotas", "ResourceQuota", { hard: { pods: "0" } })),
+    /^notReplaced: ReplicaSet web-\w+ creates no replacement: .*exceeded quota/,
+  );
+  const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
+  assert.match(
+    await verdictOf([web()], (fork) => send(fork, "PATCH", CORE, { metadata: { labels } })),
+    /^notReplaced: .*violates PodSecurity/,
+  );
+});
+
+Deno.test("a replacement gets new ephemeral volumes and devices", async () => {
+  const spec = {
+    ...{ storageClassName: "disk", accessModes: ["ReadWriteOnce"] },
+    resources: { requests: { storage: "1Gi" } },
+  };
+  const volumes = [{ name: "v", ephemeral: { volumeClaimTemplate: { spec } } }];
+  const disk = objectOf("storage.k8s.io/v1", "StorageClass", "disk", {
+    ...{ provisioner: "disk.example.com", volumeBindingMode: "WaitForFirstConsumer" },
+  });
+  assert.equal(await verdictOf([disk, deployment("web", 1, podSpec(1, { volumes }))]), "to b");
+  const version = "resource.k8s.io/v1";
+  const sliceOn = (name: string) =>
+    objectOf(version, "ResourceSlice", name, {
+      spec: {
+        ...{ driver: "gpu.example.com", nodeName: name, devices: [{ name: "gpu" }] },
+        pool: { name, generation: 1, resourceSliceCount: 1 },
+      },
+    });
+  const claim = { devices: { requests: [{ name: "gpu", exactly: { deviceClassName: "gpu" } }] } };
+  const devices = [
+    ...[sliceOn("a"), sliceOn("b"), objectOf(version, "DeviceClass", "gpu", { spec: {} })],
+    objectOf(version, "ResourceClaimTemplate", "gpu", { spec: { spec: claim } }),
+    objectOf(version, "ResourceClaim", "gpu", { spec: claim }),
+  ];
+  for (const source of ["resourceClaimTemplateName", "resourceClaimName"]) {
+    const resourceClaims = [{ name: "gpu", [source]: "gpu" }];
+    const model = deployment("model", 1, podSpec(1, { resourceClaims }));
+    assert.equal(await verdictOf([...devices, model]), "to b", source);
+  }
+});
+
+Deno.test("the replacement of a gang's pod stays in the gang's zone", async () => {
+  const group = objectOf("scheduling.k8s.io/v1beta1", "PodGroup", "team", {
+    spec: {
+      schedulingPolicy: { gang: { minCount: 3 } },
+      schedulingConstraints: { topology: [{ key: ZONE }] },
+    },
+  });
+  const team = deployment("team", 3, podSpec(2, { schedulingGroup: { podGroupName: "team" } }));
+  await withFork([A, B, inZone("c", 2, "z1"), group, team], async (fork) => {
+    await fork.advance(30_000);
+    const { removals } = await adviseNodes(fork);
+    assert.deepEqual(removals.map(({ isRemovable }) => isRemovable), [false, true, false]);
+  });
+});
+
+Deno.test("the pod of a Job is replaced only if the Job has a retry left", async () => {
+  const train = (more: object) => workload("Job", "train", 1, podSpec(1), more);
+  assert.match(await verdictOf([train({})]), /^to b; Job train loses the work of default\/train-/);
+  assert.match(
+    await verdictOf([train({ backoffLimit: 0 })]),
+    /Job train fails: BackoffLimitExceeded/,
+  );
+  const indexed = { completionMode: "Indexed", completions: 2, backoffLimitPerIndex: 0 };
+  assert.match(await verdictOf([train(indexed)]), /^notReplaced: Job train /);
+});
+
+Deno.test("a pod without a known controller is a blocker, unless it is safe to evict", async () => {
+  const owner = {
+    apiVersion: "example.com/v1",
+    kind: "Engine",
+    name: "e",
+    uid: "e",
+    controller: true,
+  };
+  const pod = (ownerReferences: object[]) =>
+    objectOf("v1", "Pod", "p", { metadata: { ownerReferences }, spec: podSpec(3) });
+  const safe = { [SAFE_TO_EVICT]: "true" };
+  assert.match(await verdictOf([pod([owner])]), /does not run the controller of Engine e/);
+  assert.match(await verdictOf([annotated(pod([owner]), safe)]), /^to ; no room is kept/);
+  assert.equal(await verdictOf([annotated(pod([]), safe)]), "to ");
+});
+
+Deno.test("a pod that a replacement preempts needs another node, too", async () => {
+  const high = objectOf("scheduling.k8s.io/v1", "PriorityClass", "high", { value: 9 });
+  const urgent = deployment("urgent", 1, podSpec(2, { priorityClassName: "high" }));
+  const low = deployment("low", 1, podSpec(1, { nodeSelector: { [ZONE]: "z2" } }));
+  assert.match(await verdictOf([high, urgent, low]), /^noNode: a replacement preempts it; /);
+});
+
+Deno.test("annotations protect a pod for their duration, with unknown values, and while it ends", async () => {
+  const web = (annotations: Record<string, string>) =>
+    annotated(deployment("web", 1, podSpec(1)), annotations);
+  const disrupt = (value: string) => ({ "karpenter.sh/do-not-disrupt": value });
+  assert.match(await verdictOf([web(disrupt("4h"))]), /=4h, until 2026-01-05T04:00:0\dZ$/);
+  assert.equal(await verdictOf([web(disrupt("10s"))]), "to b");
+  assert.match(await verdictOf([web(disrupt("yes"))]), /^annotation: /);
+  assert.match(await verdictOf([web({ [SAFE_TO_EVICT]: "on-completion" })]), /^annotation: /);
+  const metadata = {
+    ...{ uid: "ending", namespace: "default", annotations: disrupt("true") },
+    ...{ deletionTimestamp: "2026-01-05T06:00:00Z", deletionGracePeriodSeconds: 21_600 },
+  };
+  const spec = podSpec(1, { nodeName: "a" });
+  const ending = objectOf("v1", "Pod", "ending", { metadata, spec, status: { phase: "Running" } });
+  assert.match(await verdictOf([ending]), /^annotation: /);
+});
+
+Deno.test("a sidecar that the replacement lacks is named beside the verdict", () =>
+  withFork([A, deployment("web", 1, podSpec(1))], async (fork) => {
+    await fork.advance(30_000);
+    const saved = await dumpOf(fork, rows.pods, rows.nodes, rows.replicaSets, rows.deployments);
+    saved[0].spec.containers.push({ name: "proxy", image: "proxy:1" });
+    await withFork([...saved, B], async (copy) => {
+      const { removals: [a] } = await adviseNodes(copy);
+      assert.match(textOf(a), /^to b; .* lack container proxy, which a webhook might add$/);
+    });
+  }));
+
+Deno.test("drains after a rewind have the verdicts of drains in new forks", () => {
+  const apart = {
+    requiredDuringSchedulingIgnoredDuringExecution: [
+      { topologyKey: "kubernetes.io/hostname", labelSelector: { matchLabels: { app: "db" } } },
+    ],
+  };
+  const names = ["a", "b", "c", "d", "e", "f"];
+  return withFork([
+    ...names.map((name, at) => inZone(name, 4, at === 0 ? "alone" : `z${at % 2}`)),
+    deployment("web", 6, podSpec(0.5, spreadOver(ZONE, "web"))),
+    budget("web", { maxUnavailable: 1 }),
+    workload("StatefulSet", "db", 3, podSpec(1, { affinity: { podAntiAffinity: apart } })),
+    workload("Job", "train", 6, podSpec(0.5), { backoffLimit: 2 }),
+    workload("DaemonSet", "agent", 0, podSpec(0.1)),
+    deployment("waiting", 1, podSpec(9)),
+  ], async (fork) => {
+    await fork.advance(30_000);
+    const verdictsOf = async (nodes: readonly string[]) => {
+      const rehearsal = await Rehearsal.open(fork);
+      const start = await rehearsal.fork.image();
+      const found: string[] = [];
+      for (const name of nodes) {
+        const { moves, blockers, caveats } = await drainAlone(rehearsal, start, name);
+        found.push(JSON.stringify([moves.map(({ pod }) => pod), blockers, caveats]));
+      }
+      await rehearsal.close();
+      assert.equal(rehearsal.restarts, 0);
+      return found;
+    };
+    const fresh: string[] = [];
+    for (const name of names) fresh.push(...await verdictsOf([name]));
+    assert(fresh.some((it) => it.includes('"budget"')) && fresh.some((it) => it.includes("],[],")));
+    assert.deepEqual(await verdictsOf([...names, ...names]), [...fresh, ...fresh]);
+  });
+});

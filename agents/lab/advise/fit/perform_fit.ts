@@ -1,0 +1,177 @@
+/** The verdicts of `balsa advise fit`: applies manifests to a temporary fork, and counts the pods. */
+import { findCondition } from "../../../api/conditions.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import * as rows from "../../../api/resources.ts";
+import { badRequest } from "../../../api/status.ts";
+import { REVISION_LABEL } from "../../../controller_manager/apps/controller_revisions.ts";
+import { equalTemplates } from "../../../controller_manager/apps/template_hash.ts";
+import type { Scheduler } from "../../../../scheduler/mod.ts";
+import { BY_WORKLOAD } from "../../fork/components.ts";
+import { controllerOf, TEMPLATED } from "../../fork/copy/copied_objects.ts";
+import { findObject } from "../../fork/find_object.ts";
+import type { Fork, ForkParts } from "../../fork/fork.ts";
+import { workloadOf } from "../../fork/fork_pods.ts";
+import { listed } from "../../fork/format_report.ts";
+import { decodeEntry, type Image } from "../../fork/image.ts";
+import { resourceOf } from "../../simulation/controllers/timeline.ts";
+import { rollOut } from "../apply.ts";
+import { caveatsOfFailure, newPodCaveats } from "../caveats.ts";
+import { type Fit, obstaclesOf } from "./fit.ts";
+
+/** Time without progress that ends the wait: above the scheduler's longest backoff. */
+const STALL_MILLIS = 12_000;
+const WORKLOADS = [rows.pods, ...TEMPLATED].map(({ kind }) => kind);
+
+type GroupedFit = Fit & { readonly group: string };
+
+/**
+ * @param fork is closed afterwards
+ * @param namespace of objects without one
+ * Errors: rejects with ApiError if no object creates pods.
+ */
+export async function performFit(
+  fork: Fork,
+  given: readonly KubeObject[],
+  namespace: string,
+): Promise<Fit[]> {
+  try {
+    const objects = given.map((it) => it.kind === rows.cronJobs.kind ? jobOf(it) : it);
+    if (!objects.some(isWorkload)) throw badRequest("no Pod, and no controller that creates pods");
+    const assumed = assumedNamespaces(fork, objects, namespace);
+    const all = [...assumed, ...objects];
+    const { results, seen } = await rollOut(fork, all, { namespace, stallMillis: STALL_MILLIS });
+    const parts = await fork.act((it) => Promise.resolve(it));
+    const scheduler = await parts.components.ready;
+    const caveatsOf = newPodCaveats(fork.origin, await fork.image());
+    const others = all.filter((it) => !isWorkload(it)).map((it) => ({ it, ...results.get(it)! }));
+    const shared = [
+      ...others.flatMap((it) => "message" in it ? `${it.object} is rejected: ${it.message}` : []),
+      ...others.filter((other) => "key" in other && resourceOf(other.it) === undefined)
+        .map(({ object }) => `no operator runs in a fork, so ${object} has no pods`),
+      ...assumed.map(({ metadata }) => `the namespace ${metadata.name} is taken to exist`),
+      ...seen.evicted.size > 0 ? [`the pods preempt ${listed([...seen.evicted.keys()])}`] : [],
+    ];
+    return joinGroups(objects.flatMap((object, at): GroupedFit[] => {
+      if (!isWorkload(object)) return [];
+      const result = results.get(object)!;
+      const entry = "key" in result ? fork.entries.get(result.key) : undefined;
+      const workload = entry === undefined ? object : decodeEntry(entry);
+      const found = entry === undefined
+        ? { wanted: 1, placements: [], message: "", obstacles: [] }
+        : fitOf(workload, parts, scheduler);
+      const isComplete = found.placements.length === found.wanted;
+      const failure = "message" in result ? result.message : seen.failures.get(result.object);
+      const message = isComplete ? "" : found.message || failure || "its pods were not created";
+      const own = entry === undefined ? [] : caveatsOf(workload);
+      const { metadata: { name, generateName } = {}, kind } = given[at];
+      return [{
+        ...{ name: `${kind} ${name ?? generateName}`, ...found, message, group: groupOf(workload) },
+        caveats: [...own, ...caveatsOfFailure(message, fork.origin), ...shared],
+      }];
+    }));
+  } finally {
+    await fork.close();
+  }
+}
+
+function isWorkload({ kind = "", apiVersion }: KubeObject): boolean {
+  // Operators use the same kinds in their own groups.
+  return WORKLOADS.includes(kind) && !String(apiVersion).split("/")[0].includes(".");
+}
+
+/** As `kubectl create job --from`. */
+function jobOf({ metadata, spec }: KubeObject): KubeObject {
+  const { name, namespace } = metadata ?? {};
+  const job = { apiVersion: "batch/v1", kind: "Job", spec: spec?.jobTemplate?.spec };
+  return { ...job, metadata: { generateName: `${name}-`, namespace } };
+}
+
+/** The namespaces that the objects need, if the copy has only those of its own objects. */
+function assumedNamespaces(fork: Fork, objects: readonly KubeObject[], fallback: string) {
+  if (!fork.origin.lacking.has(rows.namespaces.plural)) return [];
+  const names = new Set(objects.filter(isWorkload).map((it) => it.metadata?.namespace ?? fallback));
+  for (const { kind, metadata } of objects) if (kind === "Namespace") names.delete(metadata?.name!);
+  return [...names].filter((name) => !findObject(fork.entries, rows.namespaces, { name }))
+    .map((name): KubeObject => ({ apiVersion: "v1", kind: "Namespace", metadata: { name } }));
+}
+
+function fitOf(workload: KubeObject, { components, store }: ForkParts, scheduler: Scheduler) {
+  const { kind, metadata: { namespace, name } } = workload;
+  const { lister } = components.pods;
+  const own = kind === "Pod"
+    ? [workload]
+    : kind === "ReplicaSet"
+    ? lister.list().filter((pod) => controllerOf(pod)?.uid === workload.metadata.uid)
+    : lister.byIndex(BY_WORKLOAD, `${namespace}/${kind}/${name}`);
+  const isCurrent = currentPodsOf(workload, store.entries);
+  const pods = own.filter((pod) => !pod.metadata.deletionTimestamp && isCurrent(pod));
+  const wanted = wantedOf(workload);
+  const hasStarted = ({ status }: KubeObject) => ["Running", "Succeeded"].includes(status?.phase);
+  const placements: string[] = pods.filter(hasStarted).map(({ spec }) => spec.nodeName);
+  const waiting = placements.length < wanted ? pods.find((pod) => !hasStarted(pod)) : undefined;
+  const entry = waiting && scheduler.queue.find(waiting.metadata.uid!)?.entry;
+  return {
+    wanted,
+    placements: placements.slice(0, wanted).sort(),
+    message: waiting === undefined ? "" : entry?.gate || reasonOf(waiting, scheduler),
+    obstacles: entry && !entry.gate ? obstaclesOf(scheduler, entry.profile, entry.pod) : [],
+  };
+}
+
+function wantedOf({ kind, spec, status }: KubeObject): number {
+  if (kind === "DaemonSet") return status?.desiredNumberScheduled ?? 0;
+  if (kind === "Job") return Math.min(spec.parallelism, spec.completions ?? Infinity);
+  return spec.replicas ?? 1;
+}
+
+/** @returns a function that is true for the pods that a rollout does not replace */
+function currentPodsOf(workload: KubeObject, entries: Image["entries"]) {
+  const { kind, metadata: { namespace, generation }, spec, status } = workload;
+  const { type, rollingUpdate } = spec.updateStrategy ?? {};
+  const sets = new Map<string, boolean>();
+  return (pod: KubeObject): boolean => {
+    const { labels = {} } = pod.metadata;
+    if (type === "OnDelete" || rollingUpdate?.partition > 0) return true;
+    if (kind === "StatefulSet") return labels[REVISION_LABEL] === status?.updateRevision;
+    if (kind === "DaemonSet") {
+      const name = `${workload.metadata.name}-${labels[REVISION_LABEL]}`;
+      const revision = findObject(entries, rows.controllerRevisions, { namespace, name });
+      const { $patch: _, ...template } = revision?.data?.spec?.template ?? {};
+      return equalTemplates(template, spec.template) ||
+        labels["pod-template-generation"] === String(generation);
+    }
+    if (kind !== "Deployment" || workloadOf(pod) === "") return true;
+    const { name } = controllerOf(pod)!;
+    if (!sets.has(name)) {
+      const set = findObject(entries, rows.replicaSets, { namespace, name });
+      sets.set(name, set !== undefined && equalTemplates(set.spec.template, spec.template));
+    }
+    return sets.get(name)!;
+  };
+}
+
+function reasonOf({ spec, status }: KubeObject, { profiles }: Scheduler): string {
+  if (spec.nodeName) return status?.message ?? `there is no ready node ${spec.nodeName}`;
+  if (!profiles.has(spec.schedulerName)) {
+    return `there is no scheduler named ${JSON.stringify(spec.schedulerName)}`;
+  }
+  return findCondition(status?.conditions, "PodScheduled")?.message ?? "";
+}
+
+function groupOf({ metadata, spec }: KubeObject): string {
+  const name = (spec?.template?.spec ?? spec)?.schedulingGroup?.podGroupName;
+  return name === undefined ? "" : `${metadata?.namespace}/${name}`;
+}
+
+/** Pods of a group start together, so they have one result. */
+function joinGroups(fits: readonly GroupedFit[]): Fit[] {
+  return [...Map.groupBy(fits, (it) => it.group || it).values()].map((members) => {
+    const { group, ...first } = members.find(({ message }) => message !== "") ?? members[0];
+    return members.length === 1 ? first : {
+      ...first,
+      name: `PodGroup ${group}`,
+      wanted: members.reduce((sum, { wanted }) => sum + wanted, 0),
+      placements: members.flatMap(({ placements }) => placements),
+    };
+  });
+}

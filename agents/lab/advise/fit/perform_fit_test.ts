@@ -1,0 +1,107 @@
+/** Tests of `balsa advise fit` for everything between a template and its running pod. */
+import assert from "node:assert/strict";
+import {
+  cronJob,
+  deployment,
+  node,
+  objectOf,
+  podSpec,
+  withFork,
+  workload,
+} from "../../../../tests/fork_objects.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import { formatFits } from "./format_fits.ts";
+import { performFit } from "./perform_fit.ts";
+
+const ZONE = "topology.kubernetes.io/zone";
+const NODES = [
+  node("a", 4, { labels: { [ZONE]: "z1" } }),
+  node("b", 2, { labels: { [ZONE]: "z2" } }),
+];
+
+const web = (replicas: number, container: object, more = {}) =>
+  deployment("web", replicas, { containers: [{ name: "c", image: "i", ...container }], ...more });
+const disk = (more = {}) =>
+  objectOf("storage.k8s.io/v1", "StorageClass", "disk", {
+    ...{ provisioner: "disk.example.com", volumeBindingMode: "WaitForFirstConsumer", ...more },
+  });
+const CLAIM = {
+  ...{ storageClassName: "disk", accessModes: ["ReadWriteOnce"] },
+  resources: { requests: { storage: "1Gi" } },
+};
+const DEVICES = "resource.k8s.io/v1";
+const gang = (minCount: number) =>
+  objectOf("scheduling.k8s.io/v1beta1", "PodGroup", "g", {
+    spec: { schedulingPolicy: { gang: { minCount } } },
+  });
+const member = (name: string) =>
+  workload("Job", name, 2, podSpec(2, { schedulingGroup: { podGroupName: "g" } }));
+const high = objectOf("scheduling.k8s.io/v1", "PriorityClass", "high", { value: 9 });
+
+type Case = [name: string, cluster: KubeObject[], manifests: KubeObject[], expected: RegExp];
+
+// deno-fmt-ignore
+const CASES: Case[] = [
+  ["requests follow from limits", [], [web(6, { resources: { limits: { cpu: "3" } } })],
+    /^Deployment web: 1 of 6 fit\n.*\n.*request cpu [12] instead of 3/],
+  ["a device is requested by its limit", [], [web(4, { resources: { limits: { "nvidia.com/gpu": 1 } } })],
+    /^Deployment web: 0 of 4 fit\n.*Insufficient nvidia.com\/gpu/],
+  ["a port of the host's network is a host port", [], [web(4, { ports: [{ containerPort: 80 }] }, { hostNetwork: true })],
+    /^Deployment web: 2 of 4 fit\n.*free ports/],
+  ["a LimitRange sets requests",
+    [objectOf("v1", "LimitRange", "l", { spec: { limits: [{ type: "Container", defaultRequest: { cpu: "2" } }] } })],
+    [web(5, {})], /^Deployment web: 3 of 5 fit/],
+  ["a RuntimeClass adds overhead and a selector",
+    [objectOf("node.k8s.io/v1", "RuntimeClass", "vm", { handler: "vm", overhead: { podFixed: { cpu: "1" } }, scheduling: { nodeSelector: { [ZONE]: "z1" } } })],
+    [deployment("web", 6, podSpec(1, { runtimeClassName: "vm" }))], /^Deployment web: 2 of 6 fit/],
+  ["a quota limits pods", [objectOf("v1", "ResourceQuota", "q", { spec: { hard: { pods: "1" } } })], [web(3, {})],
+    /^Deployment web: 1 of 3 fit\n.*exceeded quota/],
+  ["claim templates have the topology of their class",
+    [disk({ allowedTopologies: [{ matchLabelExpressions: [{ key: ZONE, values: ["z2"] }] }] })],
+    [workload("StatefulSet", "db", 4, podSpec(1), { volumeClaimTemplates: [{ metadata: { name: "d" }, spec: CLAIM }] })],
+    /^StatefulSet db: 2 of 4 fit/],
+  ["a DaemonSet uses room", [], [workload("DaemonSet", "agent", 0, podSpec(1)), deployment("web", 6, podSpec(1))],
+    /^DaemonSet agent: fits \(a, b\)\nDeployment web: 4 of 6 fit/],
+  ["nodeName selects the node, which admits what fits", [], [deployment("web", 3, podSpec(1, { nodeName: "b" }))],
+    /^Deployment web: 2 of 3 fit\n.*enough resource: cpu/],
+  ["room that is nominated for another pod is taken",
+    [high,
+      objectOf("v1", "Pod", "victim", { metadata: { uid: "v", namespace: "default", deletionTimestamp: "2026-01-05T01:00:00Z", deletionGracePeriodSeconds: 3600 }, spec: podSpec(2, { nodeName: "a" }), status: { phase: "Running" } }),
+      objectOf("v1", "Pod", "next", { spec: podSpec(4, { priorityClassName: "high" }), status: { nominatedNodeName: "a" } })],
+    [deployment("web", 2, podSpec(1, { nodeSelector: { [ZONE]: "z1" } }))], /^Deployment web: 0 of 2 fit/],
+  ["a claim of the same file is created", [disk()],
+    [web(1, {}, { volumes: [{ name: "d", persistentVolumeClaim: { claimName: "d" } }] }), objectOf("v1", "PersistentVolumeClaim", "d", { spec: CLAIM })],
+    /^Deployment web: fits \(\w\)$/],
+  ["ephemeral volumes are created", [disk()],
+    [web(2, {}, { volumes: [{ name: "d", ephemeral: { volumeClaimTemplate: { spec: CLAIM } } }] })], /^Deployment web: fits/],
+  ["claims of devices are created",
+    [objectOf(DEVICES, "DeviceClass", "gpu", { spec: {} }),
+      objectOf(DEVICES, "ResourceSlice", "b", { spec: { driver: "example.com", nodeName: "b", devices: [{ name: "x" }, { name: "y" }], pool: { name: "b", generation: 1, resourceSliceCount: 1 } } })],
+    [objectOf(DEVICES, "ResourceClaimTemplate", "t", { spec: { spec: { devices: { requests: [{ name: "r", exactly: { deviceClassName: "gpu" } }] } } } }),
+      web(2, {}, { resourceClaims: [{ name: "r", resourceClaimTemplateName: "t" }] })], /^Deployment web: fits \(b × 2\)$/],
+  ["a Namespace of the same file is created", [],
+    [{ ...web(1, {}), metadata: { name: "web", namespace: "shop" } }, objectOf("v1", "Namespace", "shop")], /^Deployment web: fits \(\w\)$/],
+  ["a namespace is assumed if the copy has none", [], [{ ...web(1, {}), metadata: { name: "web", namespace: "shop" } }],
+    /fits \(\w\)\n {2}note: the namespace shop is taken to exist$/],
+  ["an existing Deployment keeps its pods", [deployment("web", 3, podSpec(1.3))], [deployment("web", 4, podSpec(1.3))],
+    /^Deployment web: fits \(a × 3, b\)$/],
+  ["pods of an earlier template don't count", [deployment("web", 1, podSpec(1))], [deployment("web", 1, podSpec(5))],
+    /^Deployment web: does not fit/],
+  ["empty fields are absent", [], [web(1, { livenessProbe: null }, { volumes: null, initContainers: null })], /^Deployment web: fits/],
+  ["an invalid workload has the server's message", [], [web(-1, {})], /does not fit\n.*spec.replicas: Invalid value/],
+  ["a gang fits completely or not at all", [], [gang(4), member("x"), member("y")], /^PodGroup default\/g: 0 of 4 fit/],
+  ["a CronJob has the pods of one run", [], [cronJob("nightly", "0 3 * * *")], /^CronJob nightly: fits/],
+  ["an unknown scheduler is named", [], [web(1, {}, { schedulerName: "other" })], /no scheduler named "other"/],
+  ["preemption is named", [high, deployment("low", 3, podSpec(2))], [deployment("web", 1, podSpec(2, { priorityClassName: "high" }))],
+    /^Deployment web: fits \(\w\)\n {2}note: the pods preempt default\/low-/],
+  ["webhooks and rejected objects are named",
+    [objectOf("admissionregistration.k8s.io/v1", "MutatingWebhookConfiguration", "m", { webhooks: [{ name: "inject.example.com", sideEffects: "None", admissionReviewVersions: ["v1"], clientConfig: { service: { namespace: "a", name: "a" } }, rules: [{ apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["pods"] }] }] })],
+    [web(1, {}), objectOf("example.com/v1", "Widget", "w")], /note: webhooks .*: inject.example.com\n {2}note: Widget w is rejected/],
+];
+
+for (const [name, cluster, manifests, expected] of CASES) {
+  Deno.test(`fit: ${name}`, () =>
+    withFork([...NODES, ...cluster], async (fork) => {
+      assert.match(formatFits(await performFit(fork, manifests, "default")), expected);
+    }));
+}

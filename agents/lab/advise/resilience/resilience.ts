@@ -1,0 +1,142 @@
+/**
+ * `balsa advise resilience`: the workloads that have no ready pod after the failure of one node or
+ * zone, or during a rolling upgrade of all nodes.
+ */
+import { isConditionTrue } from "../../../api/conditions.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import * as rows from "../../../api/resources.ts";
+import { formatRoughly } from "../../fork/duration.ts";
+import type { Fork } from "../../fork/fork.ts";
+import { counted, listed, section } from "../../fork/format_report.ts";
+import { nameOf, objectsOf, type Origin } from "../../fork/image.ts";
+import type { Report } from "../../fork/reports.ts";
+import { unreadOf, withoutBudgets } from "../caveats.ts";
+import { failNodes } from "./fail_nodes.ts";
+import { isServing, serviceOf } from "./serving_pods.ts";
+import { upgradeNodes } from "./upgrade_nodes.ts";
+
+export interface Outage {
+  /** Such as `Deployment shop/web`. */
+  readonly workload: string;
+  /** stuckUpgrade: the workload keeps a drain from ending. */
+  readonly event: "node" | "zone" | "upgrade" | "stuckUpgrade";
+  /** The nodes or the zone. */
+  readonly places: readonly string[];
+  /** Without the start of containers; null = until the node returns, or an administrator acts. */
+  readonly seconds: number | null;
+  readonly cause: string;
+  readonly fix: string;
+}
+
+export interface ResilienceAdvice {
+  /** The longest first. */
+  readonly outages: readonly Outage[];
+  readonly report: Report;
+}
+
+type Services = ReadonlyMap<string, readonly KubeObject[]>;
+
+const ZONE = "topology.kubernetes.io/zone";
+const KEYS = { node: "kubernetes.io/hostname", zone: ZONE };
+const EVENTS = {
+  ...{ node: "failure of node", zone: "failure of zone" },
+  ...{ upgrade: "upgrade of node", stuckUpgrade: "upgrade is stuck at" },
+};
+
+/** @param fork stays as it is */
+export async function adviseResilience(fork: Fork): Promise<ResilienceAdvice> {
+  const image = await fork.image();
+  const nodes = objectsOf(image, rows.nodes)
+    .filter(({ status }) => isConditionTrue(status?.conditions, "Ready"));
+  const services = Map.groupBy(objectsOf(image, rows.pods).filter(isServing), serviceOf);
+  const zones = Map.groupBy(nodes, ({ metadata }) => metadata.labels?.[ZONE] ?? "");
+  zones.delete("");
+  const domains = { node: Map.groupBy(nodes, nameOf), zone: zones.size > 1 ? zones : [] };
+  const outages: Outage[] = [];
+  for (const event of ["node", "zone"] as const) {
+    for (const [place, members] of domains[event]) {
+      const names = new Set(members.map(nameOf));
+      const exposed = new Map(
+        [...services].filter(([, pods]) => pods.every(({ spec }) => names.has(spec.nodeName))),
+      );
+      if (exposed.size === 0) continue;
+      const recoveries = await failNodes(fork.from(image), names, exposed);
+      for (const [workload, { seconds, obstacle }] of recoveries) {
+        const { length } = exposed.get(workload)!;
+        const all = length === 1 ? "it has one ready pod" : `all ${length} ready pods are there`;
+        const cause = [all, obstacle].filter(Boolean).join("; ");
+        const fix = `${length === 1 ? "run 2 replicas, and " : ""}spread its pods by ${
+          KEYS[event]
+        }`;
+        outages.push({ workload, event, places: [place], seconds, cause, fix });
+      }
+    }
+  }
+  const schedulable = nodes.filter(({ spec }) => !spec?.unschedulable).map(nameOf);
+  outages.push(...await upgradeOutages(fork, schedulable, services));
+  const lengthOf = ({ seconds }: Outage) => seconds ?? Number.MAX_SAFE_INTEGER;
+  outages.sort((a, b) => lengthOf(b) - lengthOf(a));
+  const counts = { services: services.size, nodes: nodes.length, zones: zones.size };
+  return { outages, report: reportOf(outages, counts, fork.origin) };
+}
+
+async function upgradeOutages(fork: Fork, nodes: string[], services: Services): Promise<Outage[]> {
+  const { down, waiting, obstacles } = await upgradeNodes(fork, nodes, services);
+  const stuck = Map.groupBy(obstacles.filter(({ isStuck }) => isStuck), (it) => it.workload);
+  const isSingle = (workload: string) => services.get(workload)?.length === 1;
+  return [
+    ...[...stuck].map(([workload, found]): Outage => ({
+      ...{ workload, event: "stuckUpgrade", seconds: null, cause: found[0].message },
+      places: [...new Set(found.map(({ node }) => node))],
+      fix: isSingle(workload)
+        ? "run 2 replicas, and let its budget allow one eviction"
+        : "let its budget allow one eviction, and keep a node on which the replacement can run",
+    })),
+    ...[...down].map(([workload, places]): Outage => {
+      const lost = obstacles.find((it) => it.workload === workload && !it.isStuck)?.message ??
+        (waiting.has(workload) ? "its replacement waits until the node returns" : undefined);
+      const all = isSingle(workload) ? "it has one ready pod" : "its pods are evicted together";
+      return {
+        ...{ workload, event: "upgrade", places, seconds: lost === undefined ? 0 : null },
+        cause: lost === undefined ? all : `${all}; ${lost}`,
+        fix: `${
+          isSingle(workload) ? "run 2 replicas, and " : ""
+        }add a budget with maxUnavailable: 1`,
+      };
+    }),
+  ];
+}
+
+function reportOf(
+  outages: readonly Outage[],
+  { services, nodes, zones }: Readonly<Record<"services" | "nodes" | "zones", number>>,
+  origin: Origin,
+): Report {
+  const { source, omissions } = origin;
+  const unread = unreadOf(origin);
+  const count = (wanted: Outage["event"]) =>
+    new Set(outages.filter(({ event }) => event === wanted).map((it) => it.workload)).size;
+  const summary = [
+    ...unread.length > 0 ? [`Incomplete: ${unread.join(", ")} could not be read.`] : [],
+    `Of ${counted(services, "workload")}, ${count("node")} go down if one of ` +
+    `${counted(nodes, "node")} fails` +
+    (zones > 1
+      ? `, and ${count("zone")} if one of ${zones} zones does.`
+      : "; there is no second zone."),
+    `In a rolling upgrade, ${count("upgrade")} go down, and ${
+      count("stuckUpgrade")
+    } keep a drain ` +
+    "from ending.",
+    ...withoutBudgets(origin),
+  ];
+  const durationOf = ({ seconds, event }: Outage) =>
+    seconds === null
+      ? "until resolved"
+      : `${event === "upgrade" ? "" : `${formatRoughly(1000 * seconds)} + `}pod start`;
+  const cells = outages.map((it) => [
+    ...[it.workload, `${EVENTS[it.event]} ${listed(it.places)}`, durationOf(it)],
+    ...[it.fix, it.cause],
+  ]);
+  const sections = section("Outages", ["workload", "event", "duration", "fix", "cause"], cells);
+  return { title: `Resilience of ${source}`, summary, sections, omissions };
+}

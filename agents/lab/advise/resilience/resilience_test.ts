@@ -1,0 +1,65 @@
+/** Tests of the advice about failures and upgrades. */
+import assert from "node:assert/strict";
+import {
+  budget,
+  deployment,
+  node,
+  podSpec,
+  withFork,
+  workload,
+} from "../../../../tests/fork_objects.ts";
+import { adviseResilience } from "./resilience.ts";
+
+const [ZONE, HOST] = ["topology.kubernetes.io/zone", "kubernetes.io/hostname"];
+const NODES = Object.entries({ a: "z1", b: "z1", c: "z2" })
+  .map(([name, zone]) => node(name, 8, { labels: { [ZONE]: zone } }));
+
+function spread(app: string, topologyKey: string, more = {}) {
+  const labelSelector = { matchLabels: { app } };
+  const constraint = { maxSkew: 1, topologyKey, whenUnsatisfiable: "DoNotSchedule", labelSelector };
+  const topologySpreadConstraints = [{ ...constraint, nodeTaintsPolicy: "Honor" }];
+  return deployment(app, 2, podSpec(1, { topologySpreadConstraints, ...more }));
+}
+
+Deno.test("workloads that are spread and have a budget have no outage", () =>
+  withFork([...NODES, spread("web", ZONE), budget("web", { maxUnavailable: 1 })], async (fork) => {
+    await fork.advance(30_000);
+    assert.deepEqual((await adviseResilience(fork)).outages, []);
+  }));
+
+Deno.test("each outage has its duration and its cause, the longest first", () =>
+  withFork([
+    ...NODES,
+    ...[
+      spread("zonal", HOST, { nodeSelector: { [ZONE]: "z1" } }),
+      budget("zonal", { maxUnavailable: 1 }),
+    ],
+    deployment("single", 1, podSpec(1)),
+    ...[workload("StatefulSet", "db", 1, podSpec(1)), budget("db", { minAvailable: 1 })],
+    ...[workload("DaemonSet", "agent", 0, podSpec(0.1)), workload("Job", "train", 1, podSpec(1))],
+  ], async (fork) => {
+    await fork.advance(30_000);
+    const { outages } = await adviseResilience(fork);
+    const named = outages.map(({ workload, event }) => `${workload.replace(/.*\//, "")} ${event}`);
+    assert.deepEqual(named.slice(0, 4).sort(), [
+      "db node",
+      "db stuckUpgrade",
+      "db zone",
+      "zonal zone",
+    ]);
+    assert.deepEqual(named.slice(4).sort(), ["single node", "single upgrade", "single zone"]);
+    const find = (name: string) => outages[named.indexOf(name)];
+    // The grace period of 50 s, and the default toleration of 300 s.
+    assert(Math.abs(find("single node").seconds! - 350) <= 10, String(find("single node").seconds));
+    assert.match(find("db node").cause, /replaced only when the Node is deleted/);
+    assert.match(find("zonal zone").cause, /^all 2 ready pods are there; .*node affinity/);
+    assert.equal(find("zonal zone").fix, `spread its pods by ${ZONE}`);
+  }));
+
+Deno.test("a workload that fits on no other node is down for the whole upgrade of its node", () =>
+  withFork([node("a", 4), node("b", 2), deployment("web", 1, podSpec(3))], async (fork) => {
+    await fork.advance(30_000);
+    const { outages: [failure, upgrade] } = await adviseResilience(fork);
+    assert.deepEqual([failure.seconds, upgrade.seconds], [null, null]);
+    assert.match(upgrade.cause, /waits until the node returns/);
+  }));

@@ -1,0 +1,19 @@
+/** PURE. The ready pods of the workloads that are meant to keep running. */
+import { isConditionTrue } from "../../../api/conditions.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Pod } from "../../../api/types.ts";
+import { workloadOf } from "../../fork/fork_pods.ts";
+import { nameOf } from "../../fork/image.ts";
+import { isEvictedByDrain } from "../blockers.ts";
+
+/** Such as `Deployment shop/web`, or `Pod shop/p` for a pod without a controller. */
+export function serviceOf(pod: KubeObject): string {
+  const [namespace, kind, name] = workloadOf(pod).split("/");
+  return kind === undefined ? `Pod ${nameOf(pod)}` : `${kind} ${namespace}/${name}`;
+}
+
+/** False also for pods that end by themselves, and for those that belong to their node. */
+export function isServing(pod: KubeObject): boolean {
+  return pod.spec.restartPolicy === "Always" && isEvictedByDrain(pod as Pod) &&
+    isConditionTrue(pod.status?.conditions, "Ready");
+}

@@ -1,0 +1,64 @@
+/** Drains and uncordons all nodes of a fork in turn, as a rolling upgrade without a spare node does. */
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Fork } from "../../fork/fork.ts";
+import { nameOf } from "../../fork/image.ts";
+import { cordon, drain } from "../drain/drain.ts";
+import { Rehearsal } from "../drain/rehearsal.ts";
+import { isServing, serviceOf } from "./serving_pods.ts";
+
+export interface Upgraded {
+  /** The nodes during whose drains a workload had no ready pod, by workload. */
+  readonly down: ReadonlyMap<string, readonly string[]>;
+  /** The workloads with a pod that had no node until the drained one returned. */
+  readonly waiting: ReadonlySet<string>;
+  /** The drains that did not end, and the pods that were not replaced. */
+  readonly obstacles: readonly {
+    readonly workload: string;
+    readonly node: string;
+    readonly isStuck: boolean;
+    readonly message: string;
+  }[];
+}
+
+/** @param services their ready pods, by their names */
+export async function upgradeNodes(
+  original: Fork,
+  nodes: readonly string[],
+  services: ReadonlyMap<string, readonly KubeObject[]>,
+): Promise<Upgraded> {
+  const rehearsal = await Rehearsal.open(original);
+  const uidsOf = (pods: readonly KubeObject[]) => new Set(pods.map((it) => it.metadata.uid));
+  const ready = new Map([...services].map(([name, pods]) => [name, uidsOf(pods)]));
+  const down = new Map<string, string[]>();
+  const obstacles: Upgraded["obstacles"][number][] = [];
+  const waiting = new Set<string>();
+  let current = "";
+  rehearsal.followPods((changes) => {
+    for (const { type, object: pod } of changes) {
+      const name = serviceOf(pod);
+      const uids = ready.get(name);
+      if (type !== "delete" && isServing(pod)) uids?.add(pod.metadata.uid);
+      else if (uids?.delete(pod.metadata.uid) && uids.size === 0) {
+        down.set(name, [...new Set(down.get(name)).add(current)]);
+      }
+    }
+  });
+  try {
+    for (const node of nodes) {
+      current = node;
+      await cordon(rehearsal, [node]);
+      const { pods, blockers, waited } = await drain(rehearsal, node, "uncordon");
+      for (const pod of pods) if (waited.includes(nameOf(pod))) waiting.add(serviceOf(pod));
+      for (const { kind, pod: name, message } of blockers) {
+        const pod = pods.find((it) => nameOf(it) === name);
+        const workload = pod === undefined ? `Pod ${name}` : serviceOf(pod);
+        obstacles.push({ workload, node, isStuck: kind === "budget", message });
+      }
+      // After a drain that does not end, the upgrade is tried with the remaining nodes.
+      await cordon(rehearsal, [node], false);
+    }
+    return { down, waiting, obstacles };
+  } finally {
+    await rehearsal.close();
+  }
+}
