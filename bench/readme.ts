@@ -125,7 +125,7 @@ export function virtualTimeRows(items: readonly DataItem[]): string[][] {
       (least < most ? ` (${formatNumber(least)} to ${formatNumber(most)})` : "");
     const real = spread(data.Average, data.Min, data.Max);
     if (!("Simulated" in data)) return [labels.Name, real, "", ""];
-    const percent = 100 * (data.Average / data.Simulated - 1);
+    const percent = Math.round(1000 * (data.Average / data.Simulated - 1)) / 10;
     const simulated = spread(data.Simulated, data.SimulatedMin, data.SimulatedMax);
     return [labels.Name, real, simulated, `${percent > 0 ? "+" : ""}${percent.toFixed(1)} %`];
   });
