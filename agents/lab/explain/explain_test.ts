@@ -120,12 +120,16 @@ Deno.test("HTML is a page without external resources, and text of the cluster is
   assert.match(html, /<td class="yes">✓<\/td>/);
 });
 
-Deno.test("every list is read at the requested revision", async () => {
+Deno.test("every list is read in pages at the requested revision", async () => {
   asked.length = 0;
   assert.match(await textOf("web", "text", "17"), /revision 17/);
   assert.ok(asked.length > 5);
   for (const options of asked) {
-    assert.deepEqual(options, { resourceVersion: "17", resourceVersionMatch: "Exact" });
+    assert.deepEqual(options, {
+      limit: 1000,
+      resourceVersion: "17",
+      resourceVersionMatch: "Exact",
+    });
   }
 });
 

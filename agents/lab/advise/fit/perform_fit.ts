@@ -35,7 +35,9 @@ export async function performFit(
   namespace: string,
 ): Promise<Fit[]> {
   try {
-    const objects = given.map((it) => it.kind === rows.cronJobs.kind ? jobOf(it) : it);
+    const objects = given.map((it) =>
+      it.kind === rows.cronJobs.kind ? jobOf(it) : asNew(it, fork, namespace)
+    );
     if (!objects.some(isWorkload)) throw badRequest("no Pod, and no controller that creates pods");
     const assumed = assumedNamespaces(fork, objects, namespace);
     const all = [...assumed, ...objects];
@@ -63,6 +65,9 @@ export async function performFit(
       const failure = "message" in result ? result.message : seen.failures.get(result.object);
       const message = isComplete ? "" : found.message || failure || "its pods were not created";
       const own = entry === undefined ? [] : caveatsOf(workload);
+      if (object.kind === "Pod" && object !== given[at]) {
+        own.push("it exists, so this is a second one");
+      }
       const { metadata: { name, generateName } = {}, kind } = given[at];
       return [{
         ...{ name: `${kind} ${name ?? generateName}`, ...found, message, group: groupOf(workload) },
@@ -77,6 +82,13 @@ export async function performFit(
 function isWorkload({ kind = "", apiVersion }: KubeObject): boolean {
   // Operators use the same kinds in their own groups.
   return WORKLOADS.includes(kind) && !String(apiVersion).split("/")[0].includes(".");
+}
+
+/** The spec of a Pod can't be replaced, so one with a name in use gets another name. */
+function asNew(object: KubeObject, { entries }: Fork, fallback: string): KubeObject {
+  const { name, namespace = fallback, labels, annotations } = object.metadata ?? {};
+  if (object.kind !== "Pod" || !findObject(entries, rows.pods, { namespace, name })) return object;
+  return { ...object, metadata: { generateName: `${name}-`, namespace, labels, annotations } };
 }
 
 /** As `kubectl create job --from`. */

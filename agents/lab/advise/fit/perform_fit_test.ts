@@ -87,6 +87,8 @@ const CASES: Case[] = [
     /^Deployment web: fits \(a × 3, b\)$/],
   ["pods of an earlier template don't count", [deployment("web", 1, podSpec(1))], [deployment("web", 1, podSpec(5))],
     /^Deployment web: does not fit/],
+  ["a Pod that exists is fitted a second time", [objectOf("v1", "Pod", "p", { spec: podSpec(4) })], [objectOf("v1", "Pod", "p", { spec: podSpec(2) })],
+    /^Pod p: fits \(b\)\n {2}note: it exists, so this is a second one$/],
   ["empty fields are absent", [], [web(1, { livenessProbe: null }, { volumes: null, initContainers: null })], /^Deployment web: fits/],
   ["an invalid workload has the server's message", [], [web(-1, {})], /does not fit\n.*spec.replicas: Invalid value/],
   ["a gang fits completely or not at all", [], [gang(4), member("x"), member("y")], /^PodGroup default\/g: 0 of 4 fit/],
