@@ -210,7 +210,7 @@ async function main(): Promise<void> {
     "data": [file, "", "directory with openb's tables, as for the bench simulation"],
     "jobs": [integer(0), "1000000", "jobs of the large run; 0 = leave it out"],
     "nodes": [integer(8), "10000", "nodes of the large run"],
-    "queue": [integer(0), "20000", "jobs of the shorter queue; 0 = leave both out"],
+    "queue": [integer(0), "10000", "jobs of the shorter queue; 0 = leave both out"],
     "policies": [
       list(choice(POLICIES.map(({ name }) => name), "NAME")),
       "best-fit,sjf,easy-backfill",

@@ -39,12 +39,40 @@ export class PlacementDispatcher implements Dispatcher {
   }
 
   schedule(nowMillis: number): string {
-    this.#backlog.schedule((pods) => this.#attempt(pods, nowMillis));
+    this.#backlog.schedule((pods) =>
+      this.#needsQueue(pods) ? this.#attempt(pods, nowMillis) : this.#place(pods, nowMillis)
+    );
     return "";
   }
 
   heads(): Iterable<readonly PodRow[]> {
     return this.#backlog.heads();
+  }
+
+  /** Gates and preemption are the work of the scheduler's queue. */
+  #needsQueue(pods: readonly PodRow[]): boolean {
+    const { profile: { preemption, groupPreemption }, scheduler: { table } } = this.#run;
+    return pods.some(({ template: { spec } }) =>
+      spec.schedulingGates.length > 0 ||
+      ((preemption || groupPreemption) && table.lowestPriority < spec.priority)
+    );
+  }
+
+  /** Places all pods or none. @returns the plugins that rejected one; null = none did */
+  #place(pods: readonly PodRow[], now: number): ReadonlySet<string> | null {
+    const { profile, scheduler: { placer } } = this.#run;
+    const nodeNames: string[] = [];
+    for (const pod of pods) {
+      const { decision } = placer.decide({ pod, profile });
+      if (decision.kind !== "placed") {
+        nodeNames.forEach((_, index) => placer.unreserve(pods[index].uid));
+        return decision.kind === "noNodes" ? new Set() : decision.diagnosis.plugins;
+      }
+      placer.reserve({ pod, profile }, decision.nodeName);
+      nodeNames.push(decision.nodeName);
+    }
+    nodeNames.forEach((nodeName, index) => this.#start(pods[index], nodeName, now));
+    return null;
   }
 
   /**
@@ -74,11 +102,15 @@ export class PlacementDispatcher implements Dispatcher {
       for (const victim of action.victims) this.#startOver(victim, now, "evict");
       return;
     }
-    const { pod } = action.entry;
-    const at = indexOf(pod.uid);
+    const { entry: { pod }, nodeName } = action;
+    this.#run.scheduler.setAssigned(pod, nodeName, now);
+    this.#start(pod, nodeName, now);
+  }
+
+  #start({ uid }: PodRow, nodeName: string, now: number): void {
+    const at = indexOf(uid);
     const work = this.#run.workload.pods[at].durationMillis ?? Infinity;
-    this.#run.scheduler.setAssigned(pod, action.nodeName, now);
-    this.#run.start(at, now, action.nodeName);
+    this.#run.start(at, now, nodeName);
     if (this.#costs === null) return this.#run.setEnd(at, now + work);
     const progress = started(this.#progress.get(at) ?? NO_PROGRESS, now, 1, this.#costs);
     this.#progress.set(at, progress);

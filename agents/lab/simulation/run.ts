@@ -2,7 +2,6 @@
  * Runs a workload through the scheduler in virtual time: pods arrive, wait, are placed, and leave.
  * The result depends only on the workload, the policy and the seed.
  */
-import { getBuiltinModule } from "node:process";
 import {
   type Account,
   account,
@@ -16,6 +15,7 @@ import {
   type TypicalPod,
   typicalPodsOf,
 } from "../../../scheduler/mod.ts";
+import { collectGarbage } from "../../machine/collect_garbage.ts";
 import { Admission } from "./admission.ts";
 import { boundsOf } from "./bounds.ts";
 import { type ClusterMeans, ClusterMeter } from "./cluster_meter.ts";
@@ -79,7 +79,8 @@ export interface RunResult extends TimesResult {
 const PROFILE = "default-scheduler";
 /** Up to this many nodes, built-in plugins decide faster without shared columns. */
 const FEW_NODES = 32;
-const MANY_PODS = 500_000;
+/** Ends of pods between two collections of the garbage that they leave. */
+const COLLECTION_PODS = 2 ** 17;
 const PROGRESS_STEPS = 4096;
 /** Limits of steps by a policy's timer: between two other events, and after the last of them. */
 const MAX_TIMER_STEPS = 10_000_000;
@@ -101,10 +102,6 @@ export function typicalPodsIn({ pods }: Workload): readonly TypicalPod[] {
 }
 
 export function run(input: RunInput): RunResult {
-  // By default, V8 lets the heap grow to four times its live size before it collects the ended jobs.
-  if (input.workload.pods.length >= MANY_PODS) {
-    getBuiltinModule("node:v8").setFlagsFromString("--heap-growing-percent=80");
-  }
   try {
     return new Run(input).toEnd();
   } finally {
@@ -290,7 +287,7 @@ class Run implements RunState {
   }
 
   #depart(at: number, now: number): void {
-    this.#ended++;
+    if (++this.#ended % COLLECTION_PODS === 0) collectGarbage();
     this.#times.end(at, now);
     this.#dispatcher.end(at, now);
     for (const job of this.#admission.end(at)) this.#dispatcher.submit(job, now);

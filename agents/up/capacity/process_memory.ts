@@ -1,5 +1,5 @@
 /** Measures the memory of this process against its nearest limit, and frees its garbage. */
-import { getBuiltinModule } from "node:process";
+import { collectGarbage } from "../../machine/collect_garbage.ts";
 import { type MemoryLimit, readHeapLimit, readMemoryUsage } from "../../machine/memory_limit.ts";
 import { trimFreedMemory } from "../../../store/base/deno/returned_memory.ts";
 import type { MemoryUsage } from "./plan_shortage.ts";
@@ -17,7 +17,6 @@ export interface ProcessMemory {
 /** @param readLimit called again now and then, as the limit of a cgroup can change */
 export function processMemory(readLimit: () => MemoryLimit): ProcessMemory {
   let heapLimit: number | undefined;
-  let collectGarbage: ((options: object) => void) | undefined;
   return {
     measure() {
       const limit = readLimit();
@@ -30,16 +29,9 @@ export function processMemory(readLimit: () => MemoryLimit): ProcessMemory {
       return isNearer ? { of: "heap", usedBytes: heapUsed, limitBytes: heapLimit } : whole;
     },
     collect() {
-      collectGarbage ??= exposeCollector();
-      // Unlike the default, this flavor also shrinks the heap.
-      collectGarbage({ type: "major", execution: "sync", flavor: "last-resort" });
+      // V8 does not know the cgroup's limit.
+      collectGarbage("last-resort");
       trimFreedMemory();
     },
   };
-}
-
-/** V8 does not know the cgroup's limit, and lets its garbage grow to several times the live heap. */
-function exposeCollector(): (options: object) => void {
-  getBuiltinModule("node:v8").setFlagsFromString("--expose-gc");
-  return getBuiltinModule("node:vm").runInNewContext("gc");
 }
