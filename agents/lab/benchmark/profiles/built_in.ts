@@ -33,6 +33,22 @@ const KUBE_SCHEDULER: ProfileDraft = {
       ...["--kube-api-qps=${qps}", "--kube-api-burst=${burst}"],
     ],
   }],
+  // Backoffs would not end between the events of a trace, and put new pods before old ones.
+  virtualTime: {
+    files: {
+      "config.yaml": `apiVersion: kubescheduler.config.k8s.io/v1
+kind: KubeSchedulerConfiguration
+clientConnection: {kubeconfig: "\${kubeconfig}", qps: \${qps}, burst: \${burst}}
+leaderElection: {leaderElect: false}
+podInitialBackoffSeconds: 1
+podMaxBackoffSeconds: 1
+`,
+    },
+    programs: [{
+      name: "kube-scheduler",
+      args: ["--config=${directory}/config.yaml", "--secure-port=0"],
+    }],
+  },
 };
 
 const PROGRAM: ProfileDraft = {

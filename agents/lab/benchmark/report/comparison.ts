@@ -62,7 +62,7 @@ export function comparisonTable(
   const repeats = Math.max(...all.map(({ runs }) => runs.length));
   const tests = all.length < 2
     ? ""
-    : ` Against ${all[0].label}: + better, - worse, = no significant difference ` +
+    : ` Against ${all[0].label}: better, worse, or n.s. for no significant difference ` +
       "(paired t-tests, Holm's correction, 5 %).";
   return {
     caption: `Workload ${workload}. ` +

@@ -77,7 +77,10 @@ Deno.test("schedulers are tested against the first one, and a failed one has no 
     broken: [measured(1), "<exited>"],
   }));
   assert.match(summary, /first +slow +same +broken \(failed\)\n/);
-  assert.match(summary, /throughput, pods\/s +50.00 ±\S+ +24.94 ±\S+ - +50.00 ±\S+ = +-\n/);
+  assert.match(
+    summary,
+    /throughput, pods\/s +50.00 ±\S+ +24.94 ±\S+ worse +50.00 ±\S+ n\.s\. +-\n/,
+  );
   assert.doesNotMatch(summary, /GPU/);
   assert.match(files.get("report.html")!, /broken failed: &#60;exited&#62;/);
   for (const [name, text] of files) assert.doesNotMatch(text, /NaN|undefined|Infinity/, name);
