@@ -46,8 +46,8 @@ const HEADERS: readonly string[] = [
 const TERMINAL = "terminal.html";
 
 const compress = promisify(brotliCompress);
-/** Smaller than gzip, in less than a second. */
-const QUALITY = { params: { [constants.BROTLI_PARAM_QUALITY]: 10 } };
+/** The best compression; it takes up to two seconds, once per file and in another thread. */
+const QUALITY = { params: { [constants.BROTLI_PARAM_QUALITY]: 11 } };
 
 const loaded = new Map<string, Promise<UiFile>>();
 
