@@ -120,6 +120,11 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     name: "published GPU scheduling experiments run again, and a million pods",
   },
   {
+    id: "queues",
+    file: "queues.ts",
+    name: "simulations with long queues, and a million jobs with backfilling",
+  },
+  {
     id: "reproductions",
     file: "reproductions.ts",
     name: "EASY backfilling on KTH-SP2 and four GPU schedulers on Helios, beside published results",

@@ -12,6 +12,10 @@ export const UNCHECKED: readonly string[] = [
   "tests/sim/",
   // The cipher of a fork's random numbers, the module hook of policies, and files of bad traces.
   "agents/lab/",
+  // `balsa fit` opens a fork, with that cipher.
+  "tests/released/aliases_test.ts",
+  // Starts processes through the code that it tests.
+  "agents/kube_scheduler/policy/process/remote_policy_test.ts",
   // The cipher of an archive that is rejected.
   "agents/up/snapshots/archive_test.ts",
   // Timers of a workload outlast it.

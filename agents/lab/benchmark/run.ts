@@ -9,7 +9,7 @@ import type { Measurements } from "./measurements.ts";
 import { History } from "./meters/history.ts";
 import { Meters } from "./meters/meters.ts";
 import { RequestMeter } from "./meters/request_meter.ts";
-import { REAL_TIME } from "./pace.ts";
+import { type Pace, REAL_TIME } from "./pace.ts";
 import { startPodRunner } from "./pod_runner.ts";
 import { Addressing } from "./profiles/addressing.ts";
 import type { RunPlan } from "./run_plan.ts";

@@ -8,6 +8,7 @@ import {
   programProblems,
   programsOf,
 } from "../../../api/kinds/pod/local_programs.ts";
+import { groupResourceOf } from "../../../api/resource_names.ts";
 import { pods } from "../../../api/resources.ts";
 import { forbidden } from "../../../api/status.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
@@ -32,7 +33,11 @@ export function localPrograms(programs: readonly LocalProgram[]): AdmissionPlugi
       if (!isNamed(request)) return;
       const problems = programProblems(request.object!, programs);
       if (problems.length === 0) return;
-      throw forbidden(pods, request.object!.metadata.name ?? "", problems.join("; "));
+      throw forbidden(
+        groupResourceOf(pods),
+        request.object!.metadata.name ?? "",
+        problems.join("; "),
+      );
     },
   };
 }

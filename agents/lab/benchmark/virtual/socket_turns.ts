@@ -12,7 +12,11 @@ export interface SocketTurns extends Disposable {
 /** Sends a byte to itself: the poll that reports it reports all earlier data too. */
 export async function openSocketTurns(): Promise<SocketTurns> {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const [sender, receiver] = await Promise.all([Deno.connect(listener.addr), listener.accept()]);
+  const { hostname, port } = listener.addr;
+  const [sender, receiver] = await Promise.all([
+    Deno.connect({ hostname, port }),
+    listener.accept(),
+  ]);
   sender.setNoDelay(true);
   return {
     async next() {

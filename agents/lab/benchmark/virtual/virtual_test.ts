@@ -92,7 +92,7 @@ Deno.test("a scheduler that leaves pods waiting is reported, and not waited for 
 });
 
 Deno.test("the clock does not advance while a process of the scheduler computes", async () => {
-  const options = { args: ["-c", "echo; while :; do :; done"], stdout: "piped" } as const;
+  const options = { args: ["-c", "echo; while :; do :; done"], stdout: "piped" as const };
   await using child = new Deno.Command("sh", options).spawn();
   for await (const _ of child.stdout) break;
   const pace = new VirtualPace({ patienceMillis: 0, busyMillis: 100 });
