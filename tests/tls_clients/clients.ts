@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
+import * as z from "zod";
 import { fetchRemote, upgradeRemote } from "../../agents/apiserver/aggregation/remote.ts";
 import type { PemPair } from "../../agents/apiserver/auth/certificates.ts";
 import { connectNode } from "../../agents/apiserver/kubelets/node_connection.ts";
@@ -15,6 +16,8 @@ import { Http1Transport } from "../../agents/client/transport/http1.ts";
 import { Http2Transport } from "../../agents/client/transport/http2.ts";
 import type { TransportOptions } from "../../agents/client/transport/transport.ts";
 import { connectBackendTls } from "../../agents/addons/ingress/http/dial.ts";
+import type { ExtenderConfig } from "../../agents/kube_scheduler/extenders/extender_config.ts";
+import { ExtenderConnection } from "../../agents/kube_scheduler/extenders/extender_connection.ts";
 import { systemClock as clock } from "../../agents/machine/clock.ts";
 import { dialSpdy } from "../../agents/spdy/dial.ts";
 import { RemoteCluster } from "../../agents/addons/ui/local/remote_cluster.ts";
@@ -126,6 +129,16 @@ export const CLIENTS: readonly Client[] = [{
   open: ({ url: server }, stack) => ({ pair, ...trust }) =>
     closing(stack, new RemoteWebhook({ ...trust, ...pair, server }, clock))
       .ask("{}", 30_000, { attempts: 1, firstDelayMillis: 0, factor: 1 }),
+}, {
+  name: "scheduler extenders",
+  files: ["agents/kube_scheduler/extenders/extender_connection.ts"],
+  has: ALL,
+  open: ({ url }, stack) => ({ ca: caData, pair, ...rest }) => {
+    const tlsConfig = { ...rest, caData, certData: pair.certificate, keyData: pair.key };
+    const config = { urlPrefix: url, enableHTTPS: false, httpTimeout: 30_000, tlsConfig };
+    return closing(stack, new ExtenderConnection(config as ExtenderConfig, clock))
+      .call("filter", {}, z.unknown());
+  },
 }, {
   name: "the connection pool of webhooks",
   files: [`${API}outgoing/post.ts`],
