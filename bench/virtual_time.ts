@@ -8,7 +8,7 @@ import { loadWorkload } from "../agents/lab/simulation/load_workload.ts";
 import { POLICIES } from "../agents/lab/simulation/policies/policies.ts";
 import { run, type RunResult } from "../agents/lab/simulation/run.ts";
 import { meanOf } from "../agents/lab/simulation/statistics.ts";
-import { integer, path, required } from "../store/base/flags/flag_types.ts";
+import { file, integer } from "../store/base/flags/flag_types.ts";
 import { balsa } from "../tests/system/cluster.ts";
 import { requireTool } from "../tests/system/tools.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
@@ -77,7 +77,7 @@ function compare(measured: readonly Measured[], simulated: readonly RunResult[])
 if (import.meta.main) {
   const options = readFlags("virtual", {
     "data": [
-      required(path),
+      file,
       "",
       "clone of hkust-adsl/kubernetes-scheduler-simulator, or a directory with its trace",
     ],
@@ -85,6 +85,10 @@ if (import.meta.main) {
     "runs": [integer(1), "3", "runs of kube-scheduler"],
     "json": jsonFlag("virtual"),
   });
+  if (options.data === null) {
+    console.error("bench virtual: --data is required (a directory with openb's tables)");
+    Deno.exit(1);
+  }
   const directory = await Deno.makeTempDir({ prefix: "balsa-bench-" });
   try {
     const tables = await writeTables(options.data, options.nodes, directory);
