@@ -13,10 +13,8 @@ export interface SocketTurns extends Disposable {
 export async function openSocketTurns(): Promise<SocketTurns> {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { hostname, port } = listener.addr;
-  const [sender, receiver] = await Promise.all([
-    Deno.connect({ hostname, port }),
-    listener.accept(),
-  ]);
+  const sender = await Deno.connect({ hostname, port });
+  const receiver = await acceptFrom(listener, sender.localAddr);
   sender.setNoDelay(true);
   return {
     async next() {
@@ -32,4 +30,17 @@ export async function openSocketTurns(): Promise<SocketTurns> {
       receiver.close();
     },
   };
+}
+
+/** Closes the connections of other local programs. */
+export async function acceptFrom(
+  listener: Deno.TcpListener,
+  { hostname, port }: Deno.NetAddr,
+): Promise<Deno.TcpConn> {
+  for (;;) {
+    const connection = await listener.accept();
+    const { remoteAddr } = connection;
+    if (remoteAddr.hostname === hostname && remoteAddr.port === port) return connection;
+    connection.close();
+  }
 }

@@ -5,6 +5,7 @@ import type { Change, Informer } from "../../../client/informer.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { OpenRoom } from "./open_room.ts";
 import { SkippingClock } from "./skipping_clock.ts";
+import { acceptFrom } from "./socket_turns.ts";
 import { VirtualPace } from "./virtual_pace.ts";
 
 const DAY_MILLIS = 86_400_000;
@@ -49,6 +50,15 @@ Deno.test("a waiting pod is a candidate when it gets room on a node that it acce
   assert.equal(room.hasCandidate, true);
   room.dismiss();
   assert.equal(room.hasCandidate, false);
+});
+
+Deno.test("the listener for socket turns closes the connection of another program", async () => {
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  using other = await Deno.connect(listener.addr);
+  using own = await Deno.connect(listener.addr);
+  using accepted = await acceptFrom(listener, own.localAddr);
+  assert.equal(accepted.remoteAddr.port, own.localAddr.port);
+  assert.equal(await other.read(new Uint8Array(1)), null);
 });
 
 /** Creates a pod per virtual day. @returns the notes, and the virtual waiting time of each pod */
