@@ -108,7 +108,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "a job's pod is let go before it is counted",
-    seed: 55,
+    seed: 5,
     controller: "job-controller",
     change: (controller) => ({
       ...controller,

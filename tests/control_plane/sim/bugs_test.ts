@@ -3,8 +3,11 @@ import assert from "node:assert/strict";
 import { type Bug, BUGS, settingsWith } from "./bugs.ts";
 import { runSeed } from "./run.ts";
 
-/** Seeds tried for one mistake; most show in the first. */
-const SEEDS = 10;
+/**
+ * Seeds tried for one mistake. The first shows it, until a change of the product alters the run;
+ * the rarest mistake shows in about one seed of 50.
+ */
+const SEEDS = 400;
 
 async function isNoticed(bug: Bug): Promise<boolean> {
   const undo = bug.patch?.() ?? (() => {});

@@ -31,8 +31,8 @@ Deno.test("every file that opens a socket is in the table of listeners", () => {
   );
   const found = shipped.filter(({ code }) => OPENS_SOCKET.test(code)).map(({ path }) => path);
   const listed = Object.values(SECURE_PORTS).flatMap(({ files }): readonly string[] => files);
-  // These only assemble listeners that other files open.
-  const callers = ["agents/apiserver/mod.ts", "store/base/socket_threads/socket_worker.ts"];
+  // This only assembles listeners that other files open.
+  const callers = ["store/base/socket_threads/socket_worker.ts"];
   const all = new Set([...listed, ...Object.keys(OTHER_SOCKETS), ...callers]);
   assert.deepEqual(found.toSorted(), [...all].toSorted());
 });

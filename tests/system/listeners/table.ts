@@ -74,6 +74,7 @@ export const OTHER_SOCKETS: Readonly<Record<string, string>> = {
   "agents/kubelet/serve/pods_api.ts": "a unix socket in a directory of root",
   "agents/runtime/grpc/service_server.ts": "unix sockets in the kubelet's directory",
   "agents/kubelet/serve/in_process.ts": "has no socket; called by the API server of its process",
+  "agents/lab/benchmark/virtual/socket_turns.ts": "accepts only its own connection, then closes",
   "agents/up/listen_address.ts": "only checks that a port is free",
   "agents/up/machine/read_facts.ts": "only checks that a port is free",
   "store/server.ts": "only checks that a port is free",
