@@ -12,15 +12,14 @@ const SLICE_MILLIS = 4;
 
 /** Tasks whose time slice has ended, in the order of waiting. */
 const waiting: (() => void)[] = [];
-let isScheduled = false;
+let timer: ReturnType<typeof setTimeout> | undefined;
 
 function schedule(): void {
-  isScheduled = true;
   // Immediates would run repeatedly before sockets are polled.
-  setTimeout(() => {
-    isScheduled = false;
+  timer ??= setTimeout(() => {
+    timer = undefined;
     waiting.shift()?.();
-    if (waiting.length > 0 && !isScheduled) schedule();
+    if (waiting.length > 0) schedule();
   }, 0);
 }
 
@@ -41,8 +40,31 @@ export class TimeSlice {
   async next(): Promise<void> {
     await new Promise<void>((resolve) => {
       waiting.push(resolve);
-      if (!isScheduled) schedule();
+      schedule();
     });
     this.#until = performance.now() + this.#millis;
+  }
+}
+
+/** Calls `step` for 0 to `count` - 1, in time slices that follow each other without idle time. */
+export async function forEachInSlices(
+  count: number,
+  clock: SliceClock,
+  step: (index: number) => void,
+): Promise<void> {
+  const slice = new TimeSlice(clock);
+  try {
+    for (let index = 0; index < count; index++) {
+      step(index);
+      if (!slice.isOver) continue;
+      await slice.next();
+      // A timer takes up to 2 ms, which now pass during the slice.
+      schedule();
+    }
+  } finally {
+    if (waiting.length === 0) {
+      clearTimeout(timer);
+      timer = undefined;
+    }
   }
 }

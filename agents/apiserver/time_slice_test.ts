@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { systemClock } from "../machine/clock.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
-import { TimeSlice } from "./time_slice.ts";
+import { forEachInSlices, TimeSlice } from "./time_slice.ts";
 
 function stall(millis: number): void {
   for (const end = performance.now() + millis; performance.now() < end;);
@@ -30,4 +30,16 @@ Deno.test("time slices: on a manual clock, a stall does not change the order of 
   };
   await Promise.all([work(), clock.advance(2_000)]);
   assert(hasFired);
+});
+
+Deno.test("time slices: two loops take turns, and one that fails does not stop the other", async () => {
+  const steps: string[] = [];
+  const loop = (name: string, count: number) =>
+    forEachInSlices(count, systemClock, (index) => {
+      if (name === "a" && index === 2) throw new Error("failed");
+      steps.push(name + index);
+      stall(5);
+    });
+  await Promise.all([assert.rejects(loop("a", 3), /failed/), loop("b", 4)]);
+  assert.deepEqual(steps, ["a0", "b0", "a1", "b1", "b2", "b3"]);
 });

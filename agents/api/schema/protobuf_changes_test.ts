@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { Json } from "../patch/outcome.ts";
-import { viewOfChanged } from "./protobuf_changes.ts";
+import { joinBytes } from "../../../store/base/join_bytes.ts";
+import { EditedMessage } from "./protobuf_changes.ts";
 import { encodeMessage } from "./protobuf_encode.ts";
 import { type Plan, planOf, type Slot } from "./protobuf_plan.ts";
 import { resources } from "../resources.ts";
@@ -49,7 +50,7 @@ Deno.test("protobuf changes: each version of every kind equals its full encoding
     let before = { object: {}, message: encodeMessage(typeName, {}) };
     for (let version = 0; version < 30; version++) {
       const object = changed(planOf(typeName), before.object, () => numbers.next().value, 0);
-      const message = viewOfChanged(typeName, object, before).slice();
+      const message = joinBytes(new EditedMessage(typeName, object, before).parts);
       assert.deepEqual(message, encodeMessage(typeName, object), typeName);
       before = { object, message };
     }
@@ -62,6 +63,8 @@ Deno.test("protobuf changes: shared fields are copied, also within a changed mes
   // A message that differs from the object shows whether it was copied.
   const other = { containers: [{ name: "b" }] };
   const before = { object, message: encodeMessage(type, { spec: other }) };
-  const bound = viewOfChanged(type, { spec: { ...object.spec, nodeName: "n" } }, before).slice();
+  const bound = joinBytes(
+    new EditedMessage(type, { spec: { ...object.spec, nodeName: "n" } }, before).parts,
+  );
   assert.deepEqual(bound, encodeMessage(type, { spec: { ...other, nodeName: "n" } }));
 });

@@ -4,7 +4,7 @@
  * Source: apimachinery runtime/serializer/protobuf; WatchEvent of meta/v1 generated.proto.
  */
 import { putVarint, varintSize } from "../../../../store/base/protobuf.ts";
-import { viewOfChanged } from "../../../api/schema/protobuf_changes.ts";
+import { EditedMessage } from "../../../api/schema/protobuf_changes.ts";
 import {
   envelopeAround,
   type Identity,
@@ -17,9 +17,12 @@ const FRAME_HEAD_BYTES = LENGTH_BYTES + 2 + "MODIFIED".length + 2 * 6;
 const [FIRST_FIELD, SECOND_FIELD] = [0x0a, 0x12];
 
 export class EncodedObject {
-  readonly #bytes: Uint8Array;
-  readonly #messageAt: number;
-  readonly #messageEnd: number;
+  readonly messageBytes: number;
+  readonly #identity: Identity;
+  /** The message in parts, until it is joined. A list sends the parts, which saves the memory. */
+  #edited: EditedMessage | null = null;
+  #bytes: Uint8Array | null = null;
+  #messageAt = 0;
   /** The type of the event whose head precedes the envelope, and the start of that frame. */
   #type = "";
   #frameAt = 0;
@@ -31,32 +34,54 @@ export class EncodedObject {
     readonly object: object,
     before?: EncodedObject,
   ) {
-    const message = before === undefined
-      ? viewOfMessage(typeName, object)
-      : viewOfChanged(typeName, object, before);
-    const { head, tail } = envelopeAround(identity, message.length);
-    this.#messageAt = FRAME_HEAD_BYTES + head.length;
-    this.#messageEnd = this.#messageAt + message.length;
-    this.#bytes = new Uint8Array(this.#messageEnd + tail.length);
-    this.#bytes.set(head, FRAME_HEAD_BYTES);
-    this.#bytes.set(message, this.#messageAt);
-    this.#bytes.set(tail, this.#messageEnd);
+    this.#identity = identity;
+    if (before === undefined) {
+      const message = viewOfMessage(typeName, object);
+      this.messageBytes = message.length;
+      this.#join([message]);
+    } else {
+      this.#edited = new EditedMessage(typeName, object, before);
+      this.messageBytes = this.#edited.length;
+    }
+  }
+
+  get parts(): readonly Uint8Array[] {
+    return this.#edited?.parts ?? [this.message];
   }
 
   get message(): Uint8Array {
-    return this.#bytes.subarray(this.#messageAt, this.#messageEnd);
+    return this.#joined().subarray(this.#messageAt, this.#messageAt + this.messageBytes);
   }
 
   get envelope(): Uint8Array {
-    return this.#bytes.subarray(FRAME_HEAD_BYTES);
+    return this.#joined().subarray(FRAME_HEAD_BYTES);
   }
 
   frame(type: string): Uint8Array {
-    if (this.#type === "") [this.#type, this.#frameAt] = [type, writeHead(this.#bytes, type)];
-    if (this.#type === type) return this.#bytes.subarray(this.#frameAt);
+    const bytes = this.#joined();
+    if (this.#type === "") [this.#type, this.#frameAt] = [type, writeHead(bytes, type)];
+    if (this.#type === type) return bytes.subarray(this.#frameAt);
     // A watch with a selector can see a change as another type of event.
-    const copy = this.#bytes.slice();
+    const copy = bytes.slice();
     return copy.subarray(writeHead(copy, type));
+  }
+
+  #joined(): Uint8Array {
+    return this.#bytes ?? this.#join(this.#edited!.parts);
+  }
+
+  #join(parts: readonly Uint8Array[]): Uint8Array {
+    const { head, tail } = envelopeAround(this.#identity, this.messageBytes);
+    let at = this.#messageAt = FRAME_HEAD_BYTES + head.length;
+    const bytes = new Uint8Array(at + this.messageBytes + tail.length);
+    bytes.set(head, FRAME_HEAD_BYTES);
+    for (const part of parts) {
+      bytes.set(part, at);
+      at += part.length;
+    }
+    bytes.set(tail, at);
+    this.#edited = null;
+    return this.#bytes = bytes;
   }
 }
 

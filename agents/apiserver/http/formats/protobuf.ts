@@ -15,7 +15,7 @@ import {
 import { ProtobufWriter } from "../../../api/schema/protobuf_wire.ts";
 import { StoredObject } from "../../cache/stored_object.ts";
 import { joinBytes } from "../../../../store/base/join_bytes.ts";
-import { type SliceClock, TimeSlice } from "../../time_slice.ts";
+import { forEachInSlices, type SliceClock } from "../../time_slice.ts";
 import { serve } from "../../storage/responses.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { EncodedObject } from "./encoded_object.ts";
@@ -73,21 +73,21 @@ export async function listProtobuf(
     : null;
   // The length is that of these objects, even if the cache releases them meanwhile.
   const drafts: (KubeObject | null)[] = [];
-  const messageAt = (i: number) => {
+  const partsAt = (i: number): readonly Uint8Array[] => {
     const [item, draft] = [items[i], drafts[i]];
     const isReleased = draft !== null && draft !== (item as StoredObject).draft;
-    return derived?.(item) ?? messageOf(resource, isReleased ? draft : item);
+    if (derived !== null) return [derived(item)];
+    if (item instanceof StoredObject && !isReleased) return encodedOf(resource, item).parts;
+    return [messageOf(resource, isReleased ? draft : item)];
   };
   let size = before.length;
-  const slice = new TimeSlice(clock);
-  for (let i = 0; i < items.length; i++) {
+  await forEachInSlices(items.length, clock, (i) => {
     const item = items[i];
     const isCached = derived === null && item instanceof StoredObject;
     drafts.push(isCached ? item.draft : null);
-    const length = isCached ? messageBytesOf(resource, item) : messageAt(i).length;
+    const length = isCached ? messageBytesOf(resource, item) : lengthOf(partsAt(i));
     size += itemHeadBytes(length) + length;
-    if (slice.isOver) await slice.next();
-  }
+  });
   const { apiVersion, kind } = isPartial ? PARTIAL : identityOf(resource);
   const { head, tail } = envelopeAround({ apiVersion, kind: `${kind}List` }, size);
   return {
@@ -95,15 +95,20 @@ export async function listProtobuf(
       yield joinBytes([head, before]);
       let rest = size - before.length;
       for (let i = 0; i < items.length; i++) {
-        const message = messageAt(i);
-        rest -= itemHeadBytes(message.length) + message.length;
-        yield itemHead(message.length);
-        yield message;
+        const parts = partsAt(i);
+        const length = lengthOf(parts);
+        rest -= itemHeadBytes(length) + length;
+        yield itemHead(length);
+        for (let at = 0; at < parts.length; at++) yield parts[at];
       }
       if (rest !== 0) throw new Error("assertion: the items of a list have changed their length");
       yield tail;
     },
   };
+}
+
+function lengthOf(parts: readonly Uint8Array[]): number {
+  return parts.reduce((sum, { length }) => sum + length, 0);
 }
 
 type SharedMessages = WeakMap<Item, Uint8Array>;
@@ -154,7 +159,7 @@ function encodedOf(resource: Resource, stored: StoredObject): EncodedObject {
 }
 
 function messageBytesOf(resource: Resource, stored: StoredObject): number {
-  if (stored.protobufBytes < 0) stored.protobufBytes = encodedOf(resource, stored).message.length;
+  if (stored.protobufBytes < 0) stored.protobufBytes = encodedOf(resource, stored).messageBytes;
   return stored.protobufBytes;
 }
 
