@@ -18,7 +18,14 @@ import { type ClientScale, type Group, groupsOf } from "./clients/rows.ts";
 import { type Target, withServer } from "./clients/servers.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { clientTables, QUICK_RUN } from "./readme.ts";
-import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+import {
+  type DataItem,
+  printTable,
+  readResult,
+  replaceRows,
+  summarize,
+  writeResult,
+} from "./result.ts";
 
 const FULL: ClientScale = {
   warmUp: 1_000,
@@ -177,7 +184,9 @@ if (import.meta.main) {
       : testKubernetes(values.kubeApiserver ?? undefined, values.etcd ?? undefined),
     say: console.log,
   });
-  console.log(`written to ${await writeResult("clients", items, values.json ?? undefined)}`);
+  const isUpdate = values.only.length > 0 && values.json === null && !values.quick;
+  const all = isUpdate ? replaceRows(readResult("clients"), items) : items;
+  console.log(`written to ${await writeResult("clients", all, values.json ?? undefined)}`);
   for (const table of clientTables(items)) {
     console.log();
     printTable(table);

@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { formatNumber } from "./format_number.ts";
-import type { BenchResult, DataItem } from "./result.ts";
+import { type BenchResult, type DataItem, readResult } from "./result.ts";
 import { formatSchedulers } from "./schedulers_table.ts";
 
 const ROOT = join(import.meta.dirname!, "..");
@@ -50,19 +50,12 @@ export function tables(readme: string): string {
   });
 }
 
-const RESULTS = join(ROOT, "bench/results");
-
-function readResult(name: string, directory = RESULTS): BenchResult {
-  const path = join(directory, `${name}.json`);
-  return JSON.parse(Deno.readTextFileSync(path)) as BenchResult;
-}
-
 /**
  * Omits the rows of a quick run.
  * @param directory of the results
  * Errors: throws when a result lacks a row.
  */
-export function formatHeadlines(directory = RESULTS): string {
+export function formatHeadlines(directory?: string): string {
   const rows = HEADLINES.flatMap(([result, row, what, cpu]) => {
     const { dataItems } = readResult(result, directory);
     if (dataItems.every(({ labels }) => labels.Name?.startsWith(QUICK_RUN))) return [];
@@ -217,9 +210,14 @@ function clientOf({ Client, ClientThread }: DataItem["labels"]): string {
   return ClientThread === "own" ? ", over HTTPS from a thread of its own" : ", over HTTPS";
 }
 
-function placeOf({ commit, date, deno, machine }: BenchResult): string {
+function placeOf({ commit, date, deno, machine, dataItems }: BenchResult): string {
   const where = `${machine.cores} cores (${machine.cpu}), ${machine.memoryGib} GiB, Deno ${deno}`;
-  return `${where}; commit ${commit}, ${date}.`;
+  const earlier = [...new Set(dataItems.flatMap(({ labels }) => labels.Commit ?? []))];
+  if (earlier.length === 0) return `${where}; commit ${commit}, ${date}.`;
+  const rows = dataItems.filter(({ labels }) => !("Commit" in labels));
+  return `${where}; commit ${commit}, ${date} (${
+    rows.map(({ labels }) => labels.Name).join("; ")
+  }), other rows ${earlier.join(" and ")}.`;
 }
 
 /** @returns the figure of another metric of the same run, "" when it was not measured */

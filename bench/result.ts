@@ -60,6 +60,19 @@ export async function writeResult(
   return file;
 }
 
+/** @returns the earlier rows with new ones in their place; each other row names its commit */
+export function replaceRows(earlier: BenchResult, items: readonly DataItem[]): DataItem[] {
+  const byName = new Map(items.map((item) => [item.labels.Name, item]));
+  const rows = earlier.dataItems.map((old) =>
+    byName.get(old.labels.Name) ?? { ...old, labels: { Commit: earlier.commit, ...old.labels } }
+  );
+  return [...rows, ...items.filter((item) => !rows.includes(item))];
+}
+
+export function readResult(name: string, directory = RESULTS): BenchResult {
+  return JSON.parse(Deno.readTextFileSync(join(directory, `${name}.json`)));
+}
+
 async function gitCommit(): Promise<string> {
   try {
     const args = ["rev-parse", "--short", "HEAD"];
