@@ -3,12 +3,7 @@
  * Source: pkg/kubelet/network/dns/dns.go, pkg/apis/core/validation (v1.36).
  */
 import type { KubeObject } from "../api/meta.ts";
-
-export interface DnsConfig {
-  servers: string[];
-  searches: string[];
-  options: string[];
-}
+import type { DnsConfig } from "../machine/parse_resolv_conf.ts";
 
 export interface DnsDefaults {
   /** Addresses of the cluster's DNS; empty = pods use the machine's resolver. */
@@ -68,19 +63,4 @@ function withinLimits(searches: readonly string[]): string[] {
   const kept = searches.filter((one) => one.length <= 253).slice(0, MAX_SEARCHES);
   while (kept.join(" ").length > MAX_SEARCH_CHARS) kept.pop();
   return kept;
-}
-
-/** The lines of a `resolv.conf`. Source: resolv.conf(5). */
-export function parseResolvConf(text: string): DnsConfig {
-  const config: DnsConfig = { servers: [], searches: [], options: [] };
-  for (const line of text.split(/\r?\n/)) {
-    const [keyword, ...values] = line.replace(/[#;].*/, "").trim().split(/\s+/);
-    if (keyword === "nameserver" && values.length > 0) config.servers.push(values[0]);
-    // The last such line counts.
-    if (keyword === "search" || keyword === "domain") {
-      config.searches = values.map((one) => one === "." ? one : one.replace(/\.$/, ""));
-    }
-    if (keyword === "options") config.options.push(...values);
-  }
-  return config;
 }

@@ -8,7 +8,7 @@ import { milliOf, unitsOf } from "../api/quantity.ts";
 import { type MemoryControl, memorySettings } from "./cgroups/memory_control.ts";
 import { CPU_PERIOD_MICROS, cpuQuotaMicros, cpuShares } from "./cpu_units.ts";
 import type { DeviceAccess } from "./devices/protocol.ts";
-import type { DnsConfig } from "./dns_config.ts";
+import type { DnsConfig } from "../machine/parse_resolv_conf.ts";
 import {
   CONTAINER_NAME_LABEL,
   type ContainerConfig,

@@ -1,7 +1,8 @@
 /** Tests of the runtime configuration of a pod: names, DNS and OOM scores. */
 import assert from "node:assert/strict";
 import { pod } from "../../tests/fakes/pod_fixtures.ts";
-import { dnsOf, parseResolvConf } from "./dns_config.ts";
+import { parseResolvConf } from "../machine/parse_resolv_conf.ts";
+import { dnsOf } from "./dns_config.ts";
 import { oomScoreAdj } from "./oom_score.ts";
 import { kernelName, namesOf } from "./pod_names.ts";
 import { sandboxConfig } from "./runtime_config.ts";

@@ -1,7 +1,8 @@
 /** The CRI configuration of a pod's sandbox, with the settings of this machine. */
 import type { KubeObject } from "../api/meta.ts";
 import { findResolvConf } from "../machine/resolv_conf.ts";
-import { dnsOf, parseResolvConf } from "./dns_config.ts";
+import { parseResolvConf } from "../machine/parse_resolv_conf.ts";
+import { dnsOf } from "./dns_config.ts";
 import type { PerformContext } from "./perform_context.ts";
 import { kernelName, namesOf } from "./pod_names.ts";
 import { sandboxConfig } from "./runtime_config.ts";

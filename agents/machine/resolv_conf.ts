@@ -1,5 +1,6 @@
 /** Chooses the resolv.conf with the name servers that pods use. Source: systemd-resolved(8). */
 import { followText } from "./followed_file.ts";
+import { parseResolvConf } from "./parse_resolv_conf.ts";
 
 /** That of the machine, and the one with the servers that systemd-resolved forwards to. */
 const PATHS = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"] as const;
@@ -20,7 +21,8 @@ export function followResolvConf(paths: readonly string[] = PATHS): () => Promis
 
 function hasRemoteServer(path: string): boolean {
   try {
-    return /^[ \t]*nameserver[ \t]+(?!127\.|::1\s*$)\S/m.test(Deno.readTextFileSync(path));
+    const { servers } = parseResolvConf(Deno.readTextFileSync(path));
+    return servers.some((address) => !address.startsWith("127.") && address !== "::1");
   } catch {
     return false;
   }

@@ -1,5 +1,6 @@
 /** PURE. The name servers of a machine. Source: resolv.conf(5). */
 import { parseAddress } from "../../../api/ip.ts";
+import { parseResolvConf } from "../../../machine/parse_resolv_conf.ts";
 
 /** Address of a DNS server. */
 export interface ServerAddress {
@@ -14,10 +15,9 @@ export const DNS_PORT = 53;
  * @returns the servers in their order; other lines are ignored
  */
 export function nameServers(text: string, own: ServerAddress): readonly ServerAddress[] {
-  return text.split(/\r?\n/).flatMap((line) => {
-    const [keyword, value = ""] = line.trim().split(/\s+/);
+  return parseResolvConf(text).servers.flatMap((value) => {
     // A scope such as %eth0 belongs to the address.
-    if (keyword !== "nameserver" || parseAddress(value.replace(/%.*$/, "")) === null) return [];
+    if (parseAddress(value.replace(/%.*$/, "")) === null) return [];
     if (value === own.address && own.port === DNS_PORT) return [];
     return [{ address: value, port: DNS_PORT }];
   });
