@@ -5,6 +5,8 @@ export interface PodTimes {
   /** Creation of the pod, or of its Job: a queue such as Kueue holds back Jobs, not pods. */
   readonly createdMicros: number;
   readonly boundMicros: number;
+  readonly name: string;
+  readonly node: string;
 }
 
 /** Requests of one kind that the scheduler's programs sent. */

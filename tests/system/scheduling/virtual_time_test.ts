@@ -31,7 +31,7 @@ systemTest("virtual time replays more than a year, to the second", ["kube-schedu
   assert.equal(code, 0, stderr);
   const lines = (await Deno.readTextFile(join(directory, "tables/pods.csv"))).trim().split(/\r?\n/);
   const times = lines.map((line) => line.split(",")).filter((row) => row[1] === "kube-scheduler")
-    .map((row) => row.slice(3).map((micros) => Math.floor(Number(micros) / 1e6) / DAY));
+    .map((row) => row.slice(3, 5).map((micros) => Math.floor(Number(micros) / 1e6) / DAY));
   assert.deepEqual(times, PODS.map(([, arrival, , start]) => [arrival, start]));
   const { runs } = JSON.parse(await Deno.readTextFile(join(directory, "results.json")));
   const gpuDays = PODS.reduce((sum, [gpus, , days]) => sum + gpus * days, 0);

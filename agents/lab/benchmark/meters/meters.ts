@@ -101,12 +101,13 @@ export class Meters {
     const { fromMicros: origin } = this.#spans[0];
     return history.events.flatMap((event) => {
       if (event.kind !== "bound" || driven.isIgnored(event.pod)) return [];
-      const { atMicros, createdMicros, pod: { metadata: { namespace = "" } } } = event;
+      const { atMicros, createdMicros, pod: { metadata, spec } } = event;
+      const { namespace = "", name = "" } = metadata;
       const isMeasured = this.#spans.some(({ phase, fromMicros, toMicros }) =>
         createdMicros >= fromMicros && atMicros <= toMicros && phase.namespaces.includes(namespace)
       );
       const times = { createdMicros: createdMicros - origin, boundMicros: atMicros - origin };
-      return isMeasured ? [times] : [];
+      return isMeasured ? [{ ...times, name, node: spec.nodeName! }] : [];
     });
   }
 }

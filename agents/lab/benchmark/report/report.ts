@@ -85,7 +85,9 @@ function dataFilesOf(results: Results, metrics: readonly Metric[]): Map<string, 
     "failure" in run ? run.failure : "",
   ]);
   const pods = runs.flatMap((run) =>
-    run.pods.map((pod) => [...place.map((key) => run[key]), pod.createdMicros, pod.boundMicros])
+    run.pods.map((
+      pod,
+    ) => [...place.map((key) => run[key]), pod.createdMicros, pod.boundMicros, pod.name, pod.node])
   );
   const json = { schemaVersion: 1, ...results, runs: runs.map(({ pods: _, ...run }) => run) };
   return new Map([
@@ -94,7 +96,10 @@ function dataFilesOf(results: Results, metrics: readonly Metric[]): Map<string, 
       "tables/runs.csv",
       toCsv([[...place, ...metrics.map(({ name }) => name), "failure"], ...lines]),
     ],
-    ["tables/pods.csv", toCsv([[...place, "created_micros", "bound_micros"], ...pods])],
+    [
+      "tables/pods.csv",
+      toCsv([[...place, "created_micros", "bound_micros", "pod", "node"], ...pods]),
+    ],
   ]);
 }
 

@@ -15,7 +15,12 @@ function measured(seconds: number, usage: Partial<Usage> = {}, steady: number | 
     ...{ nodes: 5, readyMillis: 1500, wallMicros: seconds * 1e6, unboundPods: 0 },
     pods: Array.from(
       { length: 100 },
-      (_, at) => ({ createdMicros: 0, boundMicros: (at + 1) * seconds * 1e4 }),
+      (_, at) => ({
+        createdMicros: 0,
+        boundMicros: (at + 1) * seconds * 1e4,
+        name: `p${at}`,
+        node: "n",
+      }),
     ),
     requests: { kinds: [{ ...kind, serverMicros: 22_000 }], steadyPerSecond: steady },
     usage: {
@@ -64,7 +69,7 @@ Deno.test("the metrics of a run follow from its measurements", () => {
     ...{ control_plane_percent: 25, server_busy_percent: 10, binding_server_micros: 200 },
     ready_seconds: 1.5,
   });
-  assert.equal(files.get("tables/pods.csv")!.split("\n")[1], "A/b,a,1,0,20000");
+  assert.equal(files.get("tables/pods.csv")!.split("\n")[1], "A/b,a,1,0,20000,p0,n");
   assert.deepEqual(ratesOf(measured(2), 5e6), [{ x: 0, y: 50 }, { x: 2, y: 50 }]);
 });
 
