@@ -34,6 +34,7 @@ const KUBE_SCHEDULER: ProfileDraft = {
     ],
   }],
   // Backoffs would not end between the events of a trace, and put new pods before old ones.
+  // A trace has one event at a time, for which more threads cost more than they save.
   virtualTime: {
     files: {
       "config.yaml": `apiVersion: kubescheduler.config.k8s.io/v1
@@ -42,11 +43,13 @@ clientConnection: {kubeconfig: "\${kubeconfig}", qps: \${qps}, burst: \${burst}}
 leaderElection: {leaderElect: false}
 podInitialBackoffSeconds: 1
 podMaxBackoffSeconds: 1
+parallelism: 1
 `,
     },
     programs: [{
       name: "kube-scheduler",
       args: ["--config=${directory}/config.yaml", "--secure-port=0"],
+      env: { GOMAXPROCS: "1", GOGC: "400" },
     }],
   },
 };

@@ -7,6 +7,7 @@ import { sleep, systemClock } from "../../../machine/clock.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { ForkStore } from "../../cluster/fork_store.ts";
 import type { Driven, Pace } from "../pace.ts";
+import { discardEvents } from "./discard_events.ts";
 import { OpenRoom } from "./open_room.ts";
 import { ProcessActivity } from "./process_activity.ts";
 import { SkippingClock } from "./skipping_clock.ts";
@@ -29,6 +30,10 @@ const LIMITS: VirtualLimits = { patienceMillis: 2_500, busyMillis: 600_000 };
 /** A scheduler that never bound a pod after a sleep gets no more patience after this many tries. */
 const MAX_FUTILE_WAITS = 4;
 const POLL_MILLIS = 1;
+/** Most reactions of a scheduler are shorter than the shortest timer, so the first waits block. */
+const PAUSE_MILLIS = 0.1;
+const MAX_PAUSES = 20;
+const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(4));
 /** Step of the clock while nothing is due, and only a timeout can end the phase. */
 const EMPTY_STEP_MILLIS = 1_000;
 
@@ -50,7 +55,8 @@ export class VirtualPace implements Pace {
   readonly nowMicros = (): number => Math.round(this.clock.nowMillis() * 1000);
 
   /** A watch counts until its response begins. */
-  intercept(handle: Handler): Handler {
+  intercept(pipeline: Handler): Handler {
+    const handle = discardEvents(pipeline);
     return async (request) => {
       this.#started++;
       try {
@@ -68,7 +74,7 @@ export class VirtualPace implements Pace {
     onNote: (note: string) => void,
   ): Promise<void> {
     using stack = new DisposableStack();
-    const activity = new ProcessActivity(driven.pids());
+    const activity = stack.use(new ProcessActivity(driven.pids()));
     const probes = { activity, turns: stack.use(await openSocketTurns()) };
     const room = new OpenRoom();
     for (const stop of follow(driven, room)) stack.defer(stop);
@@ -115,18 +121,26 @@ export class VirtualPace implements Pace {
   async #untilIdle({ activity, turns }: Probes): Promise<void> {
     const { busyMillis } = this.#limits;
     const endMillis = performance.now() + busyMillis;
+    let pauses = 0;
+    const state = () => {
+      const threads = this.#started === this.#ended ? activity.sleepingState() : null;
+      return threads === null ? null : `${this.#started} ${this.store.revision} ${threads}`;
+    };
     for (let before: string | null = null;;) {
       await turns.next();
-      const threads = this.#started === this.#ended ? activity.sleepingState() : null;
-      const now = threads === null ? null : `${this.#started} ${this.store.revision} ${threads}`;
+      let now = state();
       if (now !== null && now === before) return;
-      before = now;
+      for (; now === null && performance.now() <= endMillis; now = state()) {
+        const canBlock = this.#started === this.#ended && ++pauses <= MAX_PAUSES;
+        if (canBlock) Atomics.wait(NEVER_NOTIFIED, 0, 0, PAUSE_MILLIS);
+        else await sleep(systemClock, POLL_MILLIS);
+      }
       if (performance.now() > endMillis) {
         throw new StartupError(
           `the scheduler was never idle for ${busyMillis / 1000} s, so virtual time can't advance`,
         );
       }
-      if (now === null) await sleep(systemClock, POLL_MILLIS);
+      before = now;
     }
   }
 

@@ -1,9 +1,11 @@
 /** Tests of virtual time with schedulers that sleep on timers, ignore pods, or never rest. */
 import assert from "node:assert/strict";
 import type { KubeObject } from "../../../api/meta.ts";
+import type { ApiRequest, ApiResponse } from "../../../apiserver/requests/message.ts";
 import type { Change, Informer } from "../../../client/informer.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { OpenRoom } from "./open_room.ts";
+import { ProcessActivity } from "./process_activity.ts";
 import { SkippingClock } from "./skipping_clock.ts";
 import { acceptFrom } from "./socket_turns.ts";
 import { VirtualPace } from "./virtual_pace.ts";
@@ -108,4 +110,43 @@ Deno.test("the clock does not advance while a process of the scheduler computes"
   const pace = new VirtualPace({ patienceMillis: 0, busyMillis: 100 });
   await assert.rejects(replay(pace, { bindsAfterMillis: null, pids: [child.pid] }), /never idle/);
   assert.ok(pace.clock.nowMillis() < Date.now() + DAY_MILLIS / 2);
+});
+
+Deno.test("a thread that starts later is watched too, and a process that ended is idle", async () => {
+  const script = `console.log(); await Deno.stdin.read(new Uint8Array(1));
+    new Worker("data:text/javascript,console.log(); for (;;);", { type: "module" });
+    setInterval(() => {}, 1e6);`;
+  const options = { args: ["eval", script], stdin: "piped", stdout: "piped" } as const;
+  await using child = new Deno.Command(Deno.execPath(), { ...options, args: [...options.args] })
+    .spawn();
+  const lines = child.stdout.getReader();
+  await lines.read();
+  using activity = new ProcessActivity([child.pid]);
+  const untilAsleep = async () => {
+    while (activity.sleepingState() === null) await sleep(systemClock, 5);
+  };
+  await untilAsleep();
+  const input = child.stdin.getWriter();
+  await input.write(new Uint8Array(1));
+  await lines.read();
+  for (let check = 0; check < 50; check++) {
+    assert.equal(activity.sleepingState(), null);
+    await sleep(systemClock, 5);
+  }
+  await Promise.all([input.close(), lines.cancel()]);
+  child.kill("SIGKILL");
+  await child.status;
+  await untilAsleep();
+});
+
+Deno.test("only the Events that a scheduler writes are kept from the pipeline", async () => {
+  const handle = new VirtualPace().intercept(() => Promise.resolve({ status: 0 } as ApiResponse));
+  const statusOf = async (method: string, path: string, groups = ["system:masters"]) =>
+    (await handle({ method, path, user: { groups } } as unknown as ApiRequest)).status;
+  const events = "/apis/events.k8s.io/v1/namespaces/a/events";
+  assert.equal(await statusOf("POST", events), 201);
+  assert.equal(await statusOf("PATCH", `${events}/b`), 200);
+  assert.equal(await statusOf("GET", events), 0);
+  assert.equal(await statusOf("POST", events, ["system:unauthenticated"]), 0);
+  assert.equal(await statusOf("POST", "/api/v1/namespaces/events/pods"), 0);
 });
