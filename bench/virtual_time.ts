@@ -4,10 +4,12 @@
  */
 import { join } from "node:path";
 import { readCsv } from "../agents/api/text/csv.ts";
+import { indexOf } from "../agents/lab/simulation/dispatcher.ts";
 import { loadWorkload } from "../agents/lab/simulation/load_workload.ts";
-import { POLICIES } from "../agents/lab/simulation/policies/policies.ts";
+import { POLICIES, type Policy } from "../agents/lab/simulation/policies/policies.ts";
 import { run, type RunResult } from "../agents/lab/simulation/run.ts";
 import { meanOf } from "../agents/lab/simulation/statistics.ts";
+import { buildProfile, type Plugin } from "../scheduler/mod.ts";
 import { file, integer } from "../store/base/flags/flag_types.ts";
 import { balsa } from "../tests/system/cluster.ts";
 import { requireTool } from "../tests/system/tools.ts";
@@ -18,7 +20,9 @@ import { findFile } from "./simulation.ts";
 
 /** The only nodes on which every pod of the trace fits; they have 8 GPUs. */
 const MODEL = "G3";
-const SEEDS = Array.from({ length: 10 }, (_, at) => at + 1);
+const SEEDS = Array.from({ length: 30 }, (_, at) => at + 1);
+
+const DEFAULT = POLICIES.find(({ name }) => name === "default")!;
 
 const ROWS: readonly [name: string, unit: string, metric: string, (run: RunResult) => number][] = [
   ["waiting time, mean", "s", "latency_mean_s", (run) => run.waitingSeconds.mean],
@@ -54,20 +58,65 @@ async function writeTables(data: string, nodeCount: number, directory: string) {
   };
 }
 
-function compare(measured: readonly Measured[], simulated: readonly RunResult[]): DataItem[] {
+/** @returns for each run, the node of each pod by its index in the trace */
+async function readPlacements(directory: string): Promise<string[][]> {
+  const text = await Deno.readTextFile(join(directory, "tables/pods.csv"));
+  const [head, ...rows] = Array.from(readCsv(text), ({ fields }) => fields);
+  const runs: string[][] = [];
+  for (const row of rows) {
+    const [repeat, pod, node] = ["repeat", "pod", "node"].map((name) => row[head.indexOf(name)]);
+    (runs[Number(repeat) - 1] ??= [])[Number(pod.slice("pod-".length))] = node;
+  }
+  return runs;
+}
+
+/** The default policy, which takes a pod's given node if that is among those with the best score. */
+export function withTieBreaks(nodes: readonly string[]): Policy {
+  const tieBreak: Plugin = {
+    name: "TieBreak",
+    prepareScore: ({ pod, table }) => ({
+      local: false,
+      normalise: "none",
+      score(out, _, { from, to }) {
+        const chosen = table.rowOf(nodes[indexOf(pod.uid)]);
+        for (let row = from; row < to; row++) out[row] = Number(row === chosen);
+      },
+    }),
+  };
+  // One point of any other score outweighs it.
+  const scores = buildProfile().scores
+    .map(({ plugin: { name }, weight }) => ({ name, weight: 2 * weight }));
+  return {
+    ...DEFAULT,
+    profile: (input) => ({
+      ...DEFAULT.profile(input),
+      plugins: [tieBreak],
+      scores: [...scores, { name: tieBreak.name, weight: 1 }],
+    }),
+  };
+}
+
+/** @param paired one simulation for each measured run, with its tie-breaks */
+function compare(
+  measured: readonly Measured[],
+  simulated: readonly RunResult[],
+  paired: readonly RunResult[],
+): DataItem[] {
+  const beside = (runs: readonly RunResult[], [Name, unit, metric, of]: typeof ROWS[number]) => {
+    const [real, model] = [measured.map(({ metrics }) => metrics[metric]), runs.map(of)];
+    const data = {
+      ...{ Average: meanOf(real), Min: Math.min(...real), Max: Math.max(...real) },
+      ...{ Runs: real.length, Seeds: model.length, Simulated: meanOf(model) },
+      ...{ SimulatedMin: Math.min(...model), SimulatedMax: Math.max(...model) },
+    };
+    return { data, unit, labels: { Name: runs === paired ? `${Name}, same tie-breaks` : Name } };
+  };
   const single = (Name: string, of: (run: Measured) => number) => (
     { data: { Average: meanOf(measured.map(of)) }, unit: "s", labels: { Name } }
   );
   return [
-    ...ROWS.map(([Name, unit, metric, of]) => {
-      const [real, model] = [measured.map(({ metrics }) => metrics[metric]), simulated.map(of)];
-      const data = {
-        ...{ Average: meanOf(real), Min: Math.min(...real), Max: Math.max(...real) },
-        ...{ Runs: real.length, Seeds: model.length, Simulated: meanOf(model) },
-        ...{ SimulatedMin: Math.min(...model), SimulatedMax: Math.max(...model) },
-      };
-      return { data, unit, labels: { Name } };
-    }),
+    ...ROWS.map((row) => beside(simulated, row)),
+    ...ROWS.slice(0, 2).map((row) => beside(paired, row)),
     single("real time of a run", ({ wallMicros }) => wallMicros / 1e6),
     single("CPU time of kube-scheduler", ({ usage }) => usage.schedulerCpuSeconds),
     single("CPU time of Balsa", ({ usage }) => usage.controlPlaneCpuSeconds),
@@ -93,8 +142,8 @@ if (import.meta.main) {
   try {
     const tables = await writeTables(options.data, options.nodes, directory);
     const { workload } = await loadWorkload({ kind: "tables", ...tables });
-    const policy = POLICIES.find(({ name }) => name === "default")!;
-    const simulated = SEEDS.map((seed) => run({ workload, policy, seed, typicalPods: [] }));
+    const simulate = (policy: Policy, seed = 1) => run({ workload, policy, seed, typicalPods: [] });
+    const simulated = SEEDS.map((seed) => simulate(DEFAULT, seed));
     const { code, stderr } = await balsa(
       ...["benchmark", "--time=virtual", `--nodes=${tables.nodes}`, `--pods=${tables.pods}`],
       ...[
@@ -106,7 +155,8 @@ if (import.meta.main) {
     if (code !== 0) throw new Error(stderr);
     console.error(stderr);
     const { runs } = JSON.parse(await Deno.readTextFile(join(directory, "results.json")));
-    const items = compare(runs, simulated);
+    const paired = (await readPlacements(directory)).map((it) => simulate(withTieBreaks(it)));
+    const items = compare(runs, simulated, paired);
     printTable(virtualTimeRows(items));
     console.log(await writeResult("virtual", items, options.json ?? undefined));
   } finally {
