@@ -57,7 +57,10 @@ export class EventRecorder {
   readonly #options: EventRecorderOptions;
   readonly #correlator = new EventCorrelator();
   readonly #queue: Queued[] = [];
+  /** Callers of `whenWritten`, by the last event that they wait for. */
+  readonly #waits = new Map<Queued, PromiseWithResolvers<void>>();
   #queuedBytes = 0;
+  #last: Queued | undefined;
   #sending: Promise<void> | undefined;
   #sequence = 0n;
   #stopped = false;
@@ -72,11 +75,6 @@ export class EventRecorder {
     return this.#dropped;
   }
 
-  /** A caller whose events must not be dropped waits for `flush` while this is true. */
-  get isHalfFull(): boolean {
-    return this.#queuedBytes >= QUEUE_BYTES / 2;
-  }
-
   record(note: EventNote): void {
     if (this.#stopped) return;
     if (this.#queuedBytes >= QUEUE_BYTES) {
@@ -87,6 +85,7 @@ export class EventRecorder {
     const correlated = this.#correlator.correlate(this.#build(note, nowMillis), nowMillis);
     if (correlated.kind === "drop") return;
     this.#queue.push(correlated);
+    this.#last = correlated;
     this.#queuedBytes += bytesOf(correlated);
     this.#sending ??= this.#send();
   }
@@ -96,9 +95,18 @@ export class EventRecorder {
     while (this.#sending !== undefined) await this.#sending;
   }
 
+  /** As `flush`, but without waiting for events that are recorded later. */
+  whenWritten(): Promise<void> {
+    if (this.#last === undefined || this.#stopped) return Promise.resolve();
+    const wait = this.#waits.get(this.#last) ?? Promise.withResolvers();
+    this.#waits.set(this.#last, wait);
+    return wait.promise;
+  }
+
   stop(): void {
     this.#stopped = true;
     this.#queue.length = 0;
+    for (const { resolve } of this.#waits.values()) resolve();
   }
 
   #build(note: EventNote, nowMillis: number): EventObject {
@@ -138,7 +146,12 @@ export class EventRecorder {
         return `${namespace}/${name}`;
       });
       await Promise.all(Array.from(byObject.values(), (events) => this.#sendInOrder(events)));
+      for (const sent of batch) {
+        this.#waits.get(sent)?.resolve();
+        this.#waits.delete(sent);
+      }
     }
+    this.#last = undefined;
     // Reset synchronously; otherwise an event that is recorded before the callers continue would
     // wait for the next one.
     this.#sending = undefined;

@@ -6,6 +6,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { type ApiError, serviceUnavailable } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
+import { sleep } from "../../machine/clock.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import {
   HOLLOW_DEFAULTS,
@@ -421,6 +422,37 @@ Deno.test("hollow: a stage that starts to match competes with the one that an ob
   await client.patch(nodes, { name: "hollow-0" }, { type: "application/merge-patch+json", body });
   await clock.advance(10);
   assert.deepEqual(api.all("events").map(({ reason }) => reason), ["Failure"]);
+  await hollow.stop();
+});
+
+Deno.test("hollow: a pod is Running after its Started Event is written, or after 10 s", async () => {
+  const clock = new ManualClock();
+  const api = new MemoryApi(clock);
+  const direct = api.client();
+  await direct.create(namespaces, { metadata: { name: "kube-node-lease" } });
+  const delays: Record<string, number> = { slow: 1_000, stuck: 60_000 };
+  const create: Client["create"] = async (resource, object, options) => {
+    const about = (object as KubeObject).involvedObject?.name;
+    if (about !== undefined) await sleep(clock, delays[about]);
+    return await direct.create(resource, object, options);
+  };
+  const client: Client = new Proxy(direct, {
+    get: (target, key) => key === "create" ? create : Reflect.get(target, key).bind(target),
+  });
+  const hollow = runHollowNodes({ client, clock, config: { nodes: 1 } });
+  await clock.advance(10);
+  await hollow.ready;
+  const after = async (millis: number) => {
+    await clock.advance(millis);
+    const running = api.all("pods").filter(({ status }) => status?.phase === "Running");
+    return [api.all("events").length, running.length];
+  };
+  await direct.create(pods, pod("slow", {}, { nodeName: "hollow-0" }));
+  assert.deepEqual(await after(2_500), [2, 0]);
+  assert.deepEqual(await after(1_000), [3, 1]);
+  await direct.create(pods, pod("stuck", {}, { nodeName: "hollow-0" }));
+  assert.deepEqual(await after(9_000), [3, 1]);
+  assert.deepEqual(await after(2_000), [3, 2]);
   await hollow.stop();
 });
 

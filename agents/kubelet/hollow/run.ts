@@ -57,8 +57,8 @@ export interface HollowNodes {
 }
 
 const BY_NODE = "node";
-/** Maximum time that the start of a pod waits for room in the queue of Events. */
-const EVENT_WAIT_MILLIS = 1_000;
+/** Maximum time that the start of a pod waits until its Events are written. */
+const EVENT_WAIT_MILLIS = 10_000;
 /** Last number of the highest address of a pod, which further pods of the node share. */
 const LAST_ADDRESS = 254;
 
@@ -297,11 +297,11 @@ class Fleet {
           await this.#remove(node, pod);
           break;
         case "report":
+          if (action.started) await this.#notify(node, pod);
           await node.client.patch(pods, { ...placeOf(pod), subresource: "status" }, {
             type: "application/merge-patch+json",
             body: { metadata: { uid: pod.metadata.uid }, status: action.status },
           });
-          if (action.started) await this.#notify(node, pod);
       }
       this.#queue.forget(key);
     } catch (thrown) {
@@ -370,10 +370,9 @@ class Fleet {
       this.#recorder.record({ ...about, reason: "Created", message: "Container created" });
       this.#recorder.record({ ...about, reason: "Started", message: "Container started" });
     }
-    // Benchmark tools wait for these Events, so pods must not start faster than they are written.
-    if (this.#recorder.isHalfFull) {
-      await within(this.#clock, this.#recorder.flush(), EVENT_WAIT_MILLIS);
-    }
+    // kube-burner blocks its only handler of pods while a Ready pod has no Started Event, and
+    // omits the pods that are left when its job ends.
+    await within(this.#clock, this.#recorder.whenWritten(), EVENT_WAIT_MILLIS);
   }
 }
 
