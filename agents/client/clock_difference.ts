@@ -3,6 +3,7 @@
  * credentials.
  */
 import { request } from "node:https";
+import { abandonRequest } from "../../store/base/deno/abandon_request.ts";
 import { formatAge } from "../api/time.ts";
 import { ApiError } from "../api/status.ts";
 
@@ -40,7 +41,7 @@ export function compareClocks(server: string): Promise<number | null> {
       response.resume();
       resolve(aheadOf(response.headers.date));
     });
-    call.setTimeout(TIMEOUT_MILLIS, () => call.destroy(new Error("no response")));
+    call.setTimeout(TIMEOUT_MILLIS, () => abandonRequest(call, new Error("no response")));
     call.on("error", () => resolve(null));
     call.end();
   });

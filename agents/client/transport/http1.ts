@@ -6,6 +6,7 @@
 import * as http from "node:http";
 import * as https from "node:https";
 import type { Duplex } from "node:stream";
+import { abandonRequest } from "../../../store/base/deno/abandon_request.ts";
 import type { WatchStream } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { ApiError } from "../../api/status.ts";
@@ -68,7 +69,7 @@ export class Http1Transport implements Transport {
       }, outcome.reject);
     });
     outgoing.setTimeout(timeoutMillis, () => {
-      outgoing.destroy(new Error(`no response within ${timeoutMillis} ms`));
+      abandonRequest(outgoing, new Error(`no response within ${timeoutMillis} ms`));
     });
     outgoing.on("error", (error: Error) => {
       outcome.reject(unreachable(error, this.#options.server));

@@ -5,6 +5,7 @@
 import * as http from "node:http";
 import * as https from "node:https";
 import type * as z from "zod";
+import { abandonRequest, sendOnlyOnce } from "../../../store/base/deno/abandon_request.ts";
 import { proxyFromEnvironment } from "../../client/kubeconfig/environment_proxy.ts";
 import { openAgent } from "../../client/transport/http1.ts";
 import type { Clock } from "../../machine/clock.ts";
@@ -28,6 +29,7 @@ export class ExtenderConnection {
   readonly #config: ExtenderConfig;
   readonly #clock: Clock;
   readonly #agent: http.Agent;
+  readonly #calls = new Set<http.ClientRequest>();
   #isClosed = false;
 
   /** @param config its TLS files have been read into the members for data */
@@ -48,6 +50,7 @@ export class ExtenderConnection {
   /** Fails the calls in progress. */
   close(): void {
     this.#isClosed = true;
+    for (const outgoing of this.#calls) abandonRequest(outgoing);
     this.#agent.destroy();
   }
 
@@ -56,9 +59,12 @@ export class ExtenderConnection {
     if (this.#isClosed) throw new ExtenderError("the scheduler is stopping");
     const url = `${this.#config.urlPrefix.replace(/\/+$/, "")}/${verb}`;
     const shown = withoutCredentials(url);
-    const { status, text } = await this.#post(url, JSON.stringify(args), true).catch((error) => {
-      throw new ExtenderError(`Post "${shown}": ${error.message}`);
-    });
+    const isBinding = verb === this.#config.bindVerb;
+    const { status, text } = await this.#post(url, JSON.stringify(args), isBinding).catch(
+      (error) => {
+        throw new ExtenderError(`Post "${shown}": ${error.message}`);
+      },
+    );
     if (status !== 200) {
       throw new ExtenderError(`failed ${verb} with extender at URL ${shown}, code ${status}`);
     }
@@ -76,7 +82,8 @@ export class ExtenderConnection {
     throw invalid(path.length === 0 ? message : `${path.join(".")}: ${message}`);
   }
 
-  #post(url: string, body: string, mayRetry: boolean): Promise<{ status: number; text: string }> {
+  /** @param isOnce false = Deno sends it again if the extender has closed a reused connection */
+  #post(url: string, body: string, isOnce: boolean): Promise<{ status: number; text: string }> {
     const { httpTimeout, tlsConfig: tls } = this.#config;
     const { promise, resolve, reject } = Promise.withResolvers<{ status: number; text: string }>();
     const bytes = new TextEncoder().encode(body);
@@ -86,22 +93,20 @@ export class ExtenderConnection {
       headers: { "content-type": "application/json", "content-length": bytes.length },
       ...(tls?.certData ? { cert: tls.certData, key: tls.keyData } : {}),
     }, (incoming) => {
-      mayRetry = false;
       readText(incoming).then((text) => resolve({ status: incoming.statusCode!, text }), reject);
     });
     const cancel = this.#clock.after(httpTimeout, () => {
-      mayRetry = false;
       reject(new Error(`no response within ${httpTimeout} ms (httpTimeout)`));
-      outgoing.destroy();
+      abandonRequest(outgoing);
     });
-    outgoing.on("error", (error: Error & { code?: string }) => {
-      // The extender can have closed an idle connection while the request was being sent.
-      const isStale = mayRetry && outgoing.reusedSocket && error.code === "ECONNRESET";
-      if (isStale && !this.#isClosed) this.#post(url, body, false).then(resolve, reject);
-      else reject(error);
-    });
+    outgoing.on("error", reject);
+    if (isOnce) sendOnlyOnce(outgoing);
+    this.#calls.add(outgoing);
     outgoing.end(bytes);
-    return promise.finally(cancel);
+    return promise.finally(() => {
+      cancel();
+      this.#calls.delete(outgoing);
+    });
   }
 }
 

@@ -1,11 +1,13 @@
 /** Tests of the configuration of extenders, of their responses, and of connections to them. */
 import assert from "node:assert/strict";
+import { createServer as createPlainServer } from "node:http";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import type { TLSSocket } from "node:tls";
 import fc from "fast-check";
 import { issueCertificate, makeAuthority } from "../../apiserver/auth/certificates.ts";
-import { systemClock } from "../../machine/clock.ts";
+import { sleep, systemClock } from "../../machine/clock.ts";
+import { ManualClock } from "../../machine/manual_clock.ts";
 import { readSchedulerConfig } from "../../up/scheduler_file.ts";
 import { parseSchedulerConfig } from "../config.ts";
 import { ExtenderConnection } from "./extender_connection.ts";
@@ -127,5 +129,41 @@ Deno.test("a connection verifies the extender, authenticates, and reports failur
     server.closeAllConnections();
     await new Promise((resolve) => server.close(resolve));
     await Deno.remove(directory, { recursive: true });
+  }
+});
+
+Deno.test("a call on a reused connection is repeated only if it was lost and is no binding", async () => {
+  const received: string[] = [];
+  const server = createPlainServer((incoming, response) => {
+    const verb = incoming.resume().url!.slice(1);
+    if (verb === "open") return void response.end("{}");
+    const isRepeated = received.includes(verb);
+    received.push(verb);
+    if (isRepeated) response.end("{}");
+    else if (verb !== "slow") incoming.socket.destroy();
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const urlPrefix = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const file = await Deno.makeTempFile();
+  await Deno.writeTextFile(file, textOf([{ urlPrefix, bindVerb: "bind" }]));
+  const { extenders: [config] } = await readSchedulerConfig(file).finally(() => Deno.remove(file));
+  const clock = new ManualClock(0);
+  const connection = new ExtenderConnection(config, clock);
+  const call = (verb: string) => connection.call(verb, {}, BINDING_RESULT);
+  try {
+    await call("open");
+    const slow = assert.rejects(call("slow"), /no response within/);
+    while (received.length === 0) await sleep(systemClock, 5);
+    await clock.tick();
+    await slow;
+    await call("open");
+    await assert.rejects(call("bind"), /Post "http:/);
+    await call("open");
+    await call("filter");
+    assert.deepEqual(received, ["slow", "bind", "filter", "filter"]);
+  } finally {
+    connection.close();
+    server.closeAllConnections();
+    await new Promise((resolve) => server.close(resolve));
   }
 });

@@ -4,6 +4,7 @@
  */
 import { X509Certificate } from "node:crypto";
 import { request } from "node:https";
+import { abandonRequest } from "../../../store/base/deno/abandon_request.ts";
 import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import { parseYaml } from "../../api/text/yaml.ts";
 import { aheadOf, CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
@@ -92,7 +93,7 @@ function ask(server: string): Promise<AuthorityResponse> {
     });
     call.setTimeout(TIMEOUT_MILLIS, () => {
       refuse("no response");
-      call.destroy();
+      abandonRequest(call);
     });
     call.on("error", (error: Error) => refuse(error.message));
     call.end();

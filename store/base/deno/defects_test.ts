@@ -90,6 +90,19 @@ const ROWS: readonly (readonly [string, string])[] = [
     return !await happens(once(request, "error"));`,
   ],
   [
+    "a destroyed request on a reused connection is sent again",
+    `const server = https.createServer({ cert, key });
+    const options = { ...await listen(server), agent };
+    server.once("request", (_, response) => response.end());
+    await once((await once(https.get(options), "response"))[0].resume(), "end");
+    await pause(0);
+    const request = https.get(options).on("error", () => {});
+    await once(server, "request");
+    request.destroy();
+    await once(server, "request");
+    return true;`,
+  ],
+  [
     "a request with a streamed body hangs on a reused connection",
     `const server = https.createServer({ cert, key }, (message, response) =>
       message.resume().on("end", () => response.end()));

@@ -1,4 +1,5 @@
 import type { ClientRequest } from "node:http";
+import { abandonRequest } from "./abandon_request.ts";
 
 /**
  * Ends a request when the signal is aborted: Deno 2.9 does not, if the connection has served a
@@ -12,7 +13,7 @@ export function obeySignal(
 ): void {
   const end = () => {
     failed(signal.reason);
-    outgoing.destroy();
+    abandonRequest(outgoing);
   };
   if (signal.aborted) end();
   else signal.addEventListener("abort", end, { once: true });

@@ -1,0 +1,16 @@
+/**
+ * Deno 2.9 sends a request again when its reused connection closes before the response, also if
+ * the caller has destroyed the request, and whatever its method. It reports no error then.
+ */
+import type { ClientRequest } from "node:http";
+
+/** Ends a request for good. Use it instead of `destroy` if the agent keeps connections. */
+export function abandonRequest(outgoing: ClientRequest, error?: Error): void {
+  outgoing.reusedSocket = false;
+  outgoing.destroy(error);
+}
+
+/** Makes a request fail with its connection: the server can have performed it. */
+export function sendOnlyOnce(outgoing: ClientRequest): void {
+  outgoing.once("socket", () => outgoing.reusedSocket = false);
+}
