@@ -10,6 +10,7 @@ import { POLICIES, type Policy } from "../agents/lab/simulation/policies/policie
 import { run, type RunResult } from "../agents/lab/simulation/run.ts";
 import { meanOf } from "../agents/lab/simulation/statistics.ts";
 import { buildProfile, type Plugin } from "../scheduler/mod.ts";
+import { CPU_AND_MEMORY, evenness, resourceColumns } from "../scheduler/plugins/allocation.ts";
 import { file, integer } from "../store/base/flags/flag_types.ts";
 import { balsa } from "../tests/system/cluster.ts";
 import { requireTool } from "../tests/system/tools.ts";
@@ -70,7 +71,30 @@ async function readPlacements(directory: string): Promise<string[][]> {
   return runs;
 }
 
-/** The default policy, which takes a pod's given node if that is among those with the best score. */
+/** Before 1.36, this plugin scores the balance with the pod, not the change of the balance. */
+const BALANCE_OF_1_34: Plugin = {
+  name: "BalanceWithPod",
+  prepareScore({ table, spec }) {
+    const columns = resourceColumns(table, spec, CPU_AND_MEMORY, "exact");
+    if (columns.every(({ request }) => request === 0)) return null;
+    return {
+      local: true,
+      normalise: "none",
+      score(out, _, { from, to }) {
+        for (let row = from; row < to; row++) {
+          const shares = Float64Array.from(
+            columns,
+            ({ allocatable, requested, request }) =>
+              Math.min((requested[row] + request) / allocatable[row], 1),
+          );
+          out[row] = evenness(shares, shares.length);
+        }
+      },
+    };
+  },
+};
+
+/** The default policy of 1.34, which takes a pod's given node if that is one of the best. */
 export function withTieBreaks(nodes: readonly string[]): Policy {
   const tieBreak: Plugin = {
     name: "TieBreak",
@@ -84,13 +108,15 @@ export function withTieBreaks(nodes: readonly string[]): Policy {
     }),
   };
   // One point of any other score outweighs it.
-  const scores = buildProfile().scores
-    .map(({ plugin: { name }, weight }) => ({ name, weight: 2 * weight }));
+  const scores = buildProfile().scores.map(({ plugin: { name }, weight }) => ({
+    name: name === "NodeResourcesBalancedAllocation" ? BALANCE_OF_1_34.name : name,
+    weight: 2 * weight,
+  }));
   return {
     ...DEFAULT,
     profile: (input) => ({
       ...DEFAULT.profile(input),
-      plugins: [tieBreak],
+      plugins: [BALANCE_OF_1_34, tieBreak],
       scores: [...scores, { name: tieBreak.name, weight: 1 }],
     }),
   };
@@ -109,7 +135,7 @@ function compare(
       ...{ Runs: real.length, Seeds: model.length, Simulated: meanOf(model) },
       ...{ SimulatedMin: Math.min(...model), SimulatedMax: Math.max(...model) },
     };
-    return { data, unit, labels: { Name: runs === paired ? `${Name}, same tie-breaks` : Name } };
+    return { data, unit, labels: { Name: runs === paired ? `${Name}, paired` : Name } };
   };
   const single = (Name: string, of: (run: Measured) => number) => (
     { data: { Average: meanOf(measured.map(of)) }, unit: "s", labels: { Name } }
