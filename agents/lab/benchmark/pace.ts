@@ -20,6 +20,8 @@ export interface Driven {
 
 export interface Pace {
   readonly clock: Clock;
+  /** The same time, for the workload's arrivals; absent = `clock`. */
+  readonly arrivalClock?: Clock;
   /** The API server's store; absent = a durable one. */
   readonly store?: Store;
   /** Monotonic time of `clock`, from any origin. */

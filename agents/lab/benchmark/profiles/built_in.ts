@@ -6,11 +6,29 @@ const BALSA_SCHEDULER = {
   args: ["scheduler", "--kubeconfig=${kubeconfig}", "--leader-elect=false", "--secure-port=0"],
 };
 
+/** Backoffs would not end between the events of a trace, and put new pods before old ones. */
+const EQUAL_BACKOFFS = `apiVersion: kubescheduler.config.k8s.io/v1
+kind: KubeSchedulerConfiguration
+podInitialBackoffSeconds: 1
+podMaxBackoffSeconds: 1
+`;
+
+/** For a profile whose last program is Balsa's scheduler, which plans on a timer of 1 ms. */
+function balsaInVirtualTime(others: ProfileDraft["programs"] = []) {
+  const args = [...BALSA_SCHEDULER.args, "--scheduler-config=${directory}/config.yaml"];
+  return {
+    files: { "config.yaml": EQUAL_BACKOFFS },
+    programs: [...others, { ...BALSA_SCHEDULER, args }],
+    idleness: { quietMillis: 5 },
+  };
+}
+
 export const BALSA: ProfileDraft = {
   name: "balsa",
   description: "Balsa's scheduler as a separate process, over HTTPS; it has no rate limit",
   tested: "by Balsa's tests",
   programs: [BALSA_SCHEDULER],
+  virtualTime: balsaInVirtualTime(),
   gang: {
     objects: [{
       apiVersion: "scheduling.k8s.io/v1beta1",
@@ -33,17 +51,12 @@ const KUBE_SCHEDULER: ProfileDraft = {
       ...["--kube-api-qps=${qps}", "--kube-api-burst=${burst}"],
     ],
   }],
-  // Backoffs would not end between the events of a trace, and put new pods before old ones.
   // A trace has one event at a time, for which more threads cost more than they save.
   virtualTime: {
     files: {
-      "config.yaml": `apiVersion: kubescheduler.config.k8s.io/v1
-kind: KubeSchedulerConfiguration
+      "config.yaml": EQUAL_BACKOFFS + `parallelism: 1
 clientConnection: {kubeconfig: "\${kubeconfig}", qps: \${qps}, burst: \${burst}}
 leaderElection: {leaderElect: false}
-podInitialBackoffSeconds: 1
-podMaxBackoffSeconds: 1
-parallelism: 1
 `,
     },
     programs: [{
@@ -63,6 +76,12 @@ const PROGRAM: ProfileDraft = {
 
 const KUEUE_API = "kueue.x-k8s.io/v1beta2";
 const IN_QUEUE = { metadata: { labels: { "kueue.x-k8s.io/queue-name": "benchmark" } } };
+
+const KUEUE_MANAGER = {
+  name: "kueue",
+  deployment: "kueue-system/kueue-controller-manager",
+  args: ["--zap-log-level=error"],
+};
 
 const KUEUE: ProfileDraft = {
   name: "kueue",
@@ -86,14 +105,8 @@ integrations: {frameworks: [batch/job, pod]}
       },
     },
   },
-  programs: [
-    {
-      name: "kueue",
-      deployment: "kueue-system/kueue-controller-manager",
-      args: ["--zap-log-level=error"],
-    },
-    BALSA_SCHEDULER,
-  ],
+  programs: [KUEUE_MANAGER, BALSA_SCHEDULER],
+  virtualTime: balsaInVirtualTime([KUEUE_MANAGER]),
   objects: [
     { apiVersion: KUEUE_API, kind: "ResourceFlavor", metadata: { name: "benchmark" } },
     {

@@ -48,6 +48,13 @@ const PROFILE = z.strictObject({
   job: fields.default({}),
   /** Merge patch for this profile with `--time virtual`, e.g. to switch off timers. */
   virtualTime: fields.optional(),
+  /** Real times for which `--time virtual` waits before it skips. */
+  idleness: z.strictObject({
+    /** Always; longer than the timers with which the scheduler collects changes. */
+    quietMillis: z.number().min(0).max(60_000).optional(),
+    /** For a binding, if a pod has room. */
+    patienceMillis: z.number().min(0).max(600_000).optional(),
+  }).optional(),
   /** Absent = the scheduler has no gangs, and gets their pods one by one. */
   gang: z.strictObject({
     /** Created before the gang's Job or pods. */

@@ -71,6 +71,12 @@ export class OpenRoom {
       (changed.size > 0 && waiting.values().some((pod) => fitsOn(changed, pod)));
   }
 
+  /** Number of waiting pods that have room on no node. */
+  get withoutRoom(): number {
+    const fits = (pod: Pod) => this.#nodes.keys().some((name) => this.#fits(pod, name));
+    return [...this.#waiting.values()].filter((pod) => !fits(pod)).length;
+  }
+
   /** Accepts that the scheduler leaves the current pods waiting. */
   dismiss(): void {
     this.#newPods.clear();

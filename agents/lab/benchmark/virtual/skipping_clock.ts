@@ -15,8 +15,25 @@ const realMillis = () => performance.timeOrigin + performance.now();
 export class SkippingClock implements Clock {
   readonly #once = new Set<Timer>();
   readonly #periodic = new Set<Timer>();
+  /** Due actions of `last` that wait for the next `skip`. */
+  readonly #deferred = new Set<() => void>();
   #held: ManualClock | null = null;
   #aheadMillis = 0;
+
+  /** The same clock; while it is held, its timers get a `skip` after the others of their time. */
+  readonly last: Clock = {
+    nowMillis: () => this.nowMillis(),
+    random: () => this.random(),
+    every: (intervalMillis, action) => this.every(intervalMillis, action),
+    after: (delayMillis, action) => {
+      const own = () => action();
+      const cancel = this.after(delayMillis, () => this.#held ? this.#deferred.add(own) : own());
+      return () => {
+        cancel();
+        this.#deferred.delete(own);
+      };
+    },
+  };
 
   nowMillis(): number {
     return this.#held?.nowMillis() ?? realMillis() + this.#aheadMillis;
@@ -45,22 +62,31 @@ export class SkippingClock implements Clock {
     this.#aheadMillis = this.nowMillis() - realMillis();
     this.#held = null;
     this.#armAll();
+    this.#fireDeferred();
   }
 
   /** Time of the next timer of `after` on a held clock; Infinity = none. */
   get nextMillis(): number {
-    return this.#held!.nextMillis;
+    return this.#deferred.size > 0 ? this.nowMillis() : this.#held!.nextMillis;
   }
 
   /** Moves a held clock to a time that is not after `nextMillis`, and fires the due timers. */
   skip(toMillis: number): void {
+    if (this.#deferred.size > 0) return this.#fireDeferred();
     const held = this.#held!;
     // Periodic checks must see the state that lasted until now.
     held.after(toMillis - 1 - held.nowMillis(), () => {
       for (const timer of this.#periodic) if (timer.dueMillis < toMillis) this.#fire(timer);
     });
     // A tick fires its timer synchronously.
-    while (held.nextMillis <= toMillis) void held.tick();
+    let fired = 0;
+    for (; held.nextMillis <= toMillis; fired++) void held.tick();
+    // One of the timers is that of the periodic checks.
+    if (fired - 1 === this.#deferred.size) this.#fireDeferred();
+  }
+
+  #fireDeferred(): void {
+    for (const action of [...this.#deferred]) if (this.#deferred.delete(action)) action();
   }
 
   #add(timers: Set<Timer>, delayMillis: number, rest: Pick<Timer, "action" | "intervalMillis">) {

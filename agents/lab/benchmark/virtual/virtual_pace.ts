@@ -15,9 +15,11 @@ import { openSocketTurns, type SocketTurns } from "./socket_turns.ts";
 
 export interface VirtualLimits {
   /** Real time that an idle scheduler gets to bind a pod that has room. */
-  readonly patienceMillis: number;
+  readonly patienceMillis?: number;
   /** Real time for which the scheduler can be busy without an interruption. */
-  readonly busyMillis: number;
+  readonly busyMillis?: number;
+  /** Real time for which the scheduler must be idle. */
+  readonly quietMillis?: number;
 }
 
 interface Probes {
@@ -26,7 +28,7 @@ interface Probes {
 }
 
 /** The patience covers two cycles of a scheduler that has one per second, as Volcano does. */
-const LIMITS: VirtualLimits = { patienceMillis: 2_500, busyMillis: 600_000 };
+const LIMITS = { patienceMillis: 2_500, busyMillis: 600_000, quietMillis: 0 };
 /** A scheduler that never bound a pod after a sleep gets no more patience after this many tries. */
 const MAX_FUTILE_WAITS = 4;
 const POLL_MILLIS = 1;
@@ -39,17 +41,19 @@ const EMPTY_STEP_MILLIS = 1_000;
 
 export class VirtualPace implements Pace {
   readonly clock = new SkippingClock();
+  /** A new pod would otherwise overtake those that an end at the same time makes room for. */
+  readonly arrivalClock = this.clock.last;
   /** Synchronous, so that no write is in progress when the event loop has nothing to do. */
   readonly store = new ForkStore({ entries: new Map(), revision: 1, nowMillis: 0 }, Date.now);
-  readonly #limits: VirtualLimits;
+  readonly #limits: Required<VirtualLimits>;
   #started = 0;
   #ended = 0;
   /** Waits of `patienceMillis` that ended with a binding, and those that did not. */
   #lateWaits = 0;
   #futileWaits = 0;
 
-  constructor(limits: VirtualLimits = LIMITS) {
-    this.#limits = limits;
+  constructor(limits?: VirtualLimits) {
+    this.#limits = { ...LIMITS, ...limits };
   }
 
   readonly nowMicros = (): number => Math.round(this.clock.nowMillis() * 1000);
@@ -91,7 +95,7 @@ export class VirtualPace implements Pace {
         nextMillis === Infinity ? this.clock.nowMillis() + EMPTY_STEP_MILLIS : nextMillis,
       );
     }
-    this.#notes().forEach(onNote);
+    this.#notes(room).forEach(onNote);
     await performed;
   }
 
@@ -119,7 +123,7 @@ export class VirtualPace implements Pace {
    * returns, so no message can be under way then.
    */
   async #untilIdle({ activity, turns }: Probes): Promise<void> {
-    const { busyMillis } = this.#limits;
+    const { busyMillis, quietMillis } = this.#limits;
     const endMillis = performance.now() + busyMillis;
     let pauses = 0;
     const state = () => {
@@ -129,7 +133,11 @@ export class VirtualPace implements Pace {
     for (let before: string | null = null;;) {
       await turns.next();
       let now = state();
-      if (now !== null && now === before) return;
+      if (now !== null && now === before) {
+        if (quietMillis === 0) return;
+        await sleep(systemClock, quietMillis);
+        if ((now = state()) === before) return;
+      }
       for (; now === null && performance.now() <= endMillis; now = state()) {
         const canBlock = this.#started === this.#ended && ++pauses <= MAX_PAUSES;
         if (canBlock) Atomics.wait(NEVER_NOTIFIED, 0, 0, PAUSE_MILLIS);
@@ -144,21 +152,25 @@ export class VirtualPace implements Pace {
     }
   }
 
-  #notes(): string[] {
+  #notes({ withoutRoom }: OpenRoom): string[] {
     const [late, futile] = [this.#lateWaits, this.#futileWaits];
     const notes = [];
     if (late > 0) {
       notes.push(
-        `${late} times, the scheduler bound a pod after one of its own timers; ` +
-          "that wait is not part of the virtual time",
+        `${late} times, the clock stood still until the scheduler bound a pod after one of its ` +
+          "own timers",
       );
     }
     if (futile > 0) {
       const times = late === 0 && futile >= MAX_FUTILE_WAITS ? `at least ${futile}` : futile;
       notes.push(
-        `${times} times, the scheduler left a pod waiting although a node had room for its requests`,
+        `${times} times, a pod had room on a node, but was not bound within ` +
+          `${this.#limits.patienceMillis} ms of real time, and the clock advanced; the waiting ` +
+          "times are invalid unless the scheduler holds such pods back on purpose: for a slow " +
+          "scheduler, raise idleness.patienceMillis in its profile",
       );
     }
+    if (withoutRoom > 0) notes.push(`at the end, ${withoutRoom} waiting pods had room on no node`);
     return notes;
   }
 }

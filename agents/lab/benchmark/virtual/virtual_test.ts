@@ -36,6 +36,21 @@ Deno.test("a held clock fires periodic timers once per skip, and keeps timers wh
   cancel();
 });
 
+Deno.test("a last timer gets its own skip only if another one has the same time", () => {
+  const clock = new SkippingClock();
+  clock.hold();
+  const fired: string[] = [];
+  clock.last.after(1000, () => fired.push("arrival"));
+  clock.after(1000, () => fired.push("end"));
+  clock.last.after(2000, () => fired.push("alone"));
+  const skips = [];
+  while (clock.nextMillis < Infinity) {
+    clock.skip(clock.nextMillis);
+    skips.push(fired.splice(0));
+  }
+  assert.deepEqual(skips, [["end"], ["arrival"], ["alone"]]);
+});
+
 Deno.test("a waiting pod is a candidate when it gets room on a node that it accepts", () => {
   const room = new OpenRoom();
   room.setNode("a", NODE);
@@ -100,7 +115,10 @@ Deno.test("the clock waits for a scheduler that binds pods on a timer", async ()
 Deno.test("a scheduler that leaves pods waiting is reported, and not waited for again", async () => {
   const pace = new VirtualPace({ patienceMillis: 5, busyMillis: 60_000 });
   const { notes } = await replay(pace, { bindsAfterMillis: null });
-  assert.match(notes, /^at least 4 times, the scheduler left a pod waiting/);
+  assert.match(
+    notes,
+    /^at least 4 times, a pod had room .* within 5 ms .* invalid .*patienceMillis/,
+  );
 });
 
 Deno.test("the clock does not advance while a process of the scheduler computes", async () => {
