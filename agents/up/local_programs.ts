@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { nodeUser } from "../api/component_users.ts";
 import { LOCAL_NODE, type LocalProgram, programsOf } from "../api/kinds/pod/local_programs.ts";
 import type { KubeObject } from "../api/meta.ts";
-import { nodes, pods } from "../api/resources.ts";
+import { nodes, pods, replicaSets } from "../api/resources.ts";
 import { ApiError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import type { NodesContext } from "./nodes.ts";
@@ -31,6 +31,7 @@ export async function startLocalPrograms(
   const { kubelet, stop } = await runLocalPrograms({
     ...{ programs, clock, log },
     client: clientAs(nodeUser(LOCAL_NODE)),
+    revisionOf: (pod) => revisionOf(clientOf(DIRECTORY), pod),
     directory: join(dataDir, DIRECTORY),
     apiServer: { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || 443) },
   });
@@ -69,4 +70,15 @@ async function unlessDeleted(deletion: Promise<unknown>): Promise<void> {
   await deletion.catch((error) => {
     if (!(error instanceof ApiError) || error.code !== 404) throw error;
   });
+}
+
+/** A node may not read ReplicaSets. @returns 0 if the pod has none */
+async function revisionOf(client: Client, { metadata }: KubeObject): Promise<number> {
+  const owner = metadata.ownerReferences?.find(({ kind }) => kind === "ReplicaSet");
+  if (owner === undefined) return 0;
+  const found = await client.get(replicaSets, { namespace: metadata.namespace, name: owner.name })
+    .catch((error) =>
+      error instanceof ApiError && error.code === 404 ? null : Promise.reject(error)
+    );
+  return Number(found?.metadata.annotations?.["deployment.kubernetes.io/revision"]) || 0;
 }

@@ -23,6 +23,8 @@ export interface ProgramRuntimeOptions {
   readonly directory: string;
   readonly clock: Clock;
   readonly podOf: (uid: string) => Promise<KubeObject | undefined>;
+  /** The current revision of a pod's template in its Deployment; a rollback raises it. */
+  readonly revisionOf: (pod: KubeObject) => Promise<number>;
 }
 
 interface Run {
@@ -110,13 +112,11 @@ export class ProgramRuntime implements ContainerRuntime {
     if (pod === undefined || program === undefined) {
       throw new Error(`no --local-program names container ${config.metadata.name}`);
     }
-    const order = [...this.#sandboxes.keys()];
-    const newer = this.#rivals({ pod, program })
-      .find(({ container }) => order.indexOf(container.sandboxId) > order.indexOf(sandboxId));
+    const newer = await this.#newerRival({ pod, program }, sandboxId);
     if (newer !== undefined) {
       throw new Error(
-        `the program runs in the newer pod ${newer.pod.metadata.name}; it can run only once, ` +
-          "because it uses the ports of the machine",
+        `the program runs in the pod ${newer.pod.metadata.name}, which is newer or of a newer ` +
+          "revision; it can run only once, because it uses the ports of the machine",
       );
     }
     const id = crypto.randomUUID();
@@ -179,6 +179,18 @@ export class ProgramRuntime implements ContainerRuntime {
 
   #runsIn(sandboxId: string): Run[] {
     return [...this.#runs.values()].filter(({ container }) => container.sandboxId === sandboxId);
+  }
+
+  /** A run in a pod of a higher revision, or in a later pod of the same revision. */
+  async #newerRival(own: Pick<Run, "pod" | "program">, sandboxId: string) {
+    const { revisionOf } = this.#options;
+    const order = [...this.#sandboxes.keys()];
+    for (const rival of this.#rivals(own)) {
+      const lead = await revisionOf(rival.pod) - await revisionOf(own.pod) ||
+        order.indexOf(rival.container.sandboxId) - order.indexOf(sandboxId);
+      if (lead > 0) return rival;
+    }
+    return undefined;
   }
 
   /** Runs of the same program in other pods that have not been stopped. */

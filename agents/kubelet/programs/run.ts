@@ -12,7 +12,7 @@ import { KUBELET_VERSION } from "../../machine/version.ts";
 import type { KubeletConfig } from "../config.ts";
 import { readMachine } from "../node.ts";
 import { runKubelet, type RunningKubelet } from "../run.ts";
-import { ProgramRuntime } from "./program_runtime.ts";
+import { ProgramRuntime, type ProgramRuntimeOptions } from "./program_runtime.ts";
 import { checkSandbox } from "./sandboxed_process.ts";
 
 export interface LocalProgramsOptions
@@ -23,6 +23,8 @@ export interface LocalProgramsOptions
   readonly directory: string;
   /** Default: `LOCAL_NODE`. */
   readonly nodeName?: string;
+  /** Default: all pods have the same revision. */
+  readonly revisionOf?: ProgramRuntimeOptions["revisionOf"];
 }
 
 export interface RunningPrograms {
@@ -60,6 +62,7 @@ export async function runLocalPrograms(options: LocalProgramsOptions): Promise<R
   const started = Promise.withResolvers<RunningKubelet>();
   const runtime = new ProgramRuntime({
     ...{ programs, directory, clock },
+    revisionOf: options.revisionOf ?? (() => Promise.resolve(0)),
     podOf: async (uid) =>
       (await started.promise).pods().find(({ metadata }) => metadata.uid === uid),
   });

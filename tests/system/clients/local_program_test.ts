@@ -116,6 +116,16 @@ systemTest("local programs", ["root", "ip", "go-client", "kubectl-1.36"], async 
       assert.equal(operatorsOf(dataDir).length, 1);
     });
 
+    await test.step("a rollback of a revision that never becomes ready restores the process", async () => {
+      const container = { name: "manager", readinessProbe: { tcpSocket: { port: 1 } } };
+      const patch = JSON.stringify({ spec: { template: { spec: { containers: [container] } } } });
+      await kubectl(cluster, `patch deployment/operator -p ${patch}`);
+      await shows(cluster, "get pods --no-headers", /^(\S+ +0\/1 .*\n){2}$/);
+      await kubectl(cluster, "rollout undo deployment/operator");
+      await shows(cluster, "get pods --no-headers", /^\S+ +1\/1 +Running .*\n$/);
+      await shows(cluster, createJob, /denied the request: second/);
+    });
+
     await test.step("API objects can't start another program", async () => {
       assert.match(await kubectl(cluster, "exec deployment/operator -- id"), /not supported/);
       const bound = '--overrides={"spec":{"nodeName":"local-programs"}}';
