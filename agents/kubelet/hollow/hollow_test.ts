@@ -456,6 +456,19 @@ Deno.test("hollow: a pod is Running after its Started Event is written, or after
   await hollow.stop();
 });
 
+Deno.test("hollow: a pod's duration counts from its start, not from the whole second", async () => {
+  const { api, client, clock, hollow } = await world({ nodes: 1 });
+  await clock.advance(1_700 - clock.nowMillis() % 1_000);
+  const annotations = { "balsa.dev/duration": "600ms" };
+  const spec = { nodeName: "hollow-0", restartPolicy: "Never" };
+  await client.create(pods, pod("short", { annotations }, spec));
+  await clock.advance(550);
+  assert.equal(api.all("pods")[0].status.phase, "Running");
+  await clock.advance(100);
+  assert.equal(api.all("pods")[0].status.phase, "Succeeded");
+  await hollow.stop();
+});
+
 Deno.test("hollow: every node records Events unless their number is limited", async () => {
   for (const [eventNodes, wanted] of [[undefined, 12], [2, 2], [0, 0]]) {
     const limit = eventNodes === undefined ? {} : { eventNodes };

@@ -23,6 +23,8 @@ export interface PodPlace {
   readonly podAddress: string;
   readonly nowMillis: number;
   readonly startMillis: number;
+  /** When the node reported the pod's start; its status has only the whole second. */
+  readonly startedMillis?: number;
 }
 
 /** Plans the next action for a pod that is bound to a hollow node. */
@@ -48,7 +50,7 @@ export function planPod(pod: KubeObject, place: PodPlace): PodAction {
   if (ready?.status !== (gates ? "True" : "False") || !isReported(pod)) {
     return { kind: "report", status: runningStatus(pod, place), started: false };
   }
-  return planExit(pod, nowMillis);
+  return planExit(pod, place);
 }
 
 /** True if the status belongs to the current spec. */
@@ -67,13 +69,15 @@ function boundSince(pod: KubeObject): number {
 }
 
 /** Containers of a pod with a duration exit together. */
-function planExit(pod: KubeObject, nowMillis: number): PodAction {
+function planExit(pod: KubeObject, { nowMillis, startedMillis: exact = NaN }: PodPlace): PodAction {
   const isOfJob = pod.metadata.ownerReferences?.some(({ kind }) => kind === "Job") === true;
   const runMillis = annotatedRunMillis(pod) ?? (isOfJob ? 0 : NaN);
   if (!(runMillis >= 0)) return { kind: "none" };
   const [first] = pod.status.containerStatuses ?? [];
-  const startedMillis = parseMillis(first?.state?.running?.startedAt);
-  if (Number.isNaN(startedMillis)) return { kind: "none" };
+  const storedMillis = parseMillis(first?.state?.running?.startedAt);
+  if (Number.isNaN(storedMillis)) return { kind: "none" };
+  // After a restart of the containers, the exact time is that of an earlier run.
+  const startedMillis = exact >= storedMillis && exact < storedMillis + 1000 ? exact : storedMillis;
   // A pod that restarts continuously must not keep the cluster busy.
   const least = first.restartCount > 0 ? 1000 : 0;
   const wait = startedMillis + Math.max(runMillis, least) - nowMillis;

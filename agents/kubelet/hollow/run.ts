@@ -94,6 +94,8 @@ class Fleet {
   readonly #nodeStages: StagePlayer;
   /** Uids of pods whose start has been reported. */
   readonly #announced = new Set<string>();
+  /** The time of that report, by uid. */
+  readonly #startedMillis = new Map<string, number>();
   #stopWorkers: () => Promise<void> = () => Promise.resolve();
   #stopped = false;
 
@@ -246,6 +248,7 @@ class Fleet {
       if (type === "delete") {
         node?.addresses.delete(object.metadata.uid!);
         this.#announced.delete(object.metadata.uid!);
+        this.#startedMillis.delete(object.metadata.uid!);
         this.#stages.forget(object.metadata.uid!);
       } else if (node !== undefined) this.#queue.add(objectKey(object));
     }
@@ -278,6 +281,7 @@ class Fleet {
       podAddress: `${prefix}.${addressOf(node, pod)}`,
       nowMillis: this.#clock.nowMillis(),
       startMillis: this.#config.startMillis,
+      startedMillis: this.#startedMillis.get(pod.metadata.uid!),
     };
     try {
       if (pod.status?.phase === "Running" && this.#stages.speaksFor(pod.metadata.uid)) {
@@ -297,7 +301,10 @@ class Fleet {
           await this.#remove(node, pod);
           break;
         case "report":
-          if (action.started) await this.#notify(node, pod);
+          if (action.started) {
+            this.#startedMillis.set(pod.metadata.uid!, place.nowMillis);
+            await this.#notify(node, pod);
+          }
           await node.client.patch(pods, { ...placeOf(pod), subresource: "status" }, {
             type: "application/merge-patch+json",
             body: { metadata: { uid: pod.metadata.uid }, status: action.status },

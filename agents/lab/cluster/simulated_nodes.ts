@@ -31,6 +31,8 @@ export interface SimulatedNodesOptions {
   readonly view?: (pod: KubeObject) => KubeObject | null;
   /** Usage of containers without an annotation. Default: half of their requests. */
   readonly usage?: RuledUsage;
+  /** True = a duration counts from the pod's exact start. Default: from its whole second. */
+  readonly isExact?: boolean;
 }
 
 /** The reason why a pod does not start. */
@@ -70,6 +72,8 @@ export class SimulatedNodes {
   readonly #checks = new Map<string, Cancel>();
   /** Pods that wait because of an obstacle, by uid. */
   readonly #held = new Map<string, KubeObject>();
+  /** With `isExact`, by uid. */
+  readonly #startedMillis = new Map<string, number>();
   #rules: PodRules | null = null;
   #unfollow: Cancel = () => {};
   #addresses = 0;
@@ -179,6 +183,7 @@ export class SimulatedNodes {
 
   #observe(changes: readonly Change[]): void {
     for (const { type, object } of changes) {
+      if (type === "delete") this.#startedMillis.delete(object.metadata.uid!);
       if (type === "delete") this.#forget(object.metadata.uid!);
       else this.#check(object);
     }
@@ -213,16 +218,18 @@ export class SimulatedNodes {
   #check(pod: KubeObject): void {
     const node = this.#nodes.get(pod.spec.nodeName ?? "");
     if (node === undefined || node.isSilent) return;
-    const { clock, view } = this.#options;
+    const { clock, isExact, view } = this.#options;
     const uid = pod.metadata.uid!;
     this.#forget(uid);
     const seen = view === undefined ? pod : view(pod);
     if (seen === null || (this.#rules !== null && this.#isHeld(pod, this.#rules))) return;
+    const nowMillis = clock.nowMillis();
     const action = planPod(seen, {
       hostAddress: node.address,
       podAddress: pod.status?.podIP ?? this.#nextAddress(true),
-      nowMillis: clock.nowMillis(),
+      nowMillis,
       startMillis: 0,
+      startedMillis: this.#startedMillis.get(uid),
     });
     const place = { namespace: pod.metadata.namespace, name: pod.metadata.name! };
     switch (action.kind) {
@@ -236,6 +243,7 @@ export class SimulatedNodes {
         if (pod.metadata.deletionGracePeriodSeconds !== 0) void this.#remove(place, uid);
         return;
       case "report":
+        if (isExact && action.started) this.#startedMillis.set(uid, nowMillis);
         void this.#report(pod, { ...action.started && WITHOUT_OBSTACLE, ...action.status });
     }
   }
