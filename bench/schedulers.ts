@@ -2,11 +2,12 @@
  * Claim: `balsa benchmark` measures schedulers, not the control plane. Runs the command as users do,
  * and kube-scheduler also on a new kube-apiserver with etcd. Writes bench/results/schedulers.json.
  */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { DISABLED_ADMISSION } from "../agents/lab/benchmark/cluster.ts";
 import { spreadOf } from "../agents/lab/simulation/statistics.ts";
 import { boolean, integer, list, name, repeatable } from "../store/base/flags/flag_types.ts";
-import { balsa } from "../tests/system/cluster.ts";
+import { balsaInside } from "../tests/system/cluster.ts";
 import { ensureTools, requireTool } from "../tests/system/tools.ts";
 import {
   describeKubernetes,
@@ -16,7 +17,7 @@ import {
 } from "./apiserver/kubernetes.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { type DataItem, writeResult } from "./result.ts";
-import { formatSchedulers } from "./schedulers_table.ts";
+import { formatSchedulers, isComplete } from "./schedulers_table.ts";
 
 export interface SchedulersOptions {
   /** A name, optionally followed by a space and changes of its parameters. */
@@ -28,14 +29,16 @@ export interface SchedulersOptions {
   /** Absent = no runs on kube-apiserver. */
   readonly peer?: Kubernetes;
   readonly say: (line: string) => void;
+  /** Called after each workload with all rows so far. */
+  readonly onRows?: (items: readonly DataItem[]) => Promise<unknown>;
 }
 
 /** A run in the command's results.json. */
 interface Run {
-  readonly workload: string;
   readonly scheduler: string;
-  readonly metrics: Readonly<Record<string, number | null>>;
-  readonly warnings: readonly string[];
+  /** Absent if the run has failed. */
+  readonly metrics?: Readonly<Record<string, number | null>>;
+  readonly warnings?: readonly string[];
 }
 
 const KUBE = "kube-scheduler";
@@ -46,8 +49,10 @@ const WORKLOADS = [
   "TopologySpreading/5000Nodes_5000Pods initNodes=1000,initPods=500,measurePods=2000",
   "SchedulingPodAntiAffinity/5000Nodes_2000Pods initNodes=2000,initPods=200,measurePods=1500",
   "JobBurst/1000Nodes_1000Jobs",
-  "GangBurst/250Nodes_160Gangs",
+  "GangBurst/250Nodes_160Gangs initNodes=100,jobs=64",
 ];
+/** A run that hangs must not keep the other rows from being measured. */
+const RUN_SECONDS = 150;
 
 export async function benchSchedulers(options: SchedulersOptions): Promise<DataItem[]> {
   const { flags, peer, repeat, say, schedulers } = options;
@@ -61,53 +66,61 @@ export async function benchSchedulers(options: SchedulersOptions): Promise<DataI
     const programs = [...wanted.includes(KUBE) ? kube : [], ...isOfJobs ? flags : []];
     const [own, others]: Run[][] = [[], []];
     for (let round = 0; round < repeat; round++) {
-      own.push(...await runCommand([...load, `--scheduler=${wanted}`, ...programs], say));
+      own.push(...await runCommand(wanted, [...load, ...programs], say));
       if (peer === undefined || !wanted.includes(KUBE)) continue;
       others.push(
         ...await withKubernetes(peer, ({ kubeconfig, pids }) => {
           const cluster = [`--kubeconfig=${kubeconfig}`, `--cluster-pids=${pids}`];
-          return runCommand([...load, `--scheduler=${KUBE}`, ...kube, ...cluster], say);
+          return runCommand([KUBE], [...load, ...kube, ...cluster], say);
         }, [`--disable-admission-plugins=${DISABLED_ADMISSION}`]),
       );
     }
-    items.push(...itemsOf(own, { Server: "Balsa" }));
-    if (peer === undefined) continue;
-    items.push(
-      ...itemsOf(others, { Server: "kube-apiserver", Peer: await describeKubernetes(peer) }),
-    );
+    const Name = workload.replaceAll(",", " ");
+    items.push(...itemsOf(own, { Name, Server: "Balsa" }));
+    if (peer !== undefined) {
+      const Peer = await describeKubernetes(peer);
+      items.push(...itemsOf(others, { Name, Server: "kube-apiserver", Peer }));
+    }
+    await options.onRows?.(items);
   }
   return items;
 }
 
-async function runCommand(flags: readonly string[], say: SchedulersOptions["say"]): Promise<Run[]> {
+/** @returns a run for each scheduler. Errors: rejects if the command rejects its flags. */
+async function runCommand(
+  schedulers: readonly string[],
+  flags: readonly string[],
+  say: SchedulersOptions["say"],
+): Promise<Run[]> {
   const out = await Deno.makeTempDir({ prefix: "balsa-bench-schedulers-" });
   try {
-    const { code, stderr, stdout } = await balsa(
-      "benchmark",
-      "--repeat=1",
-      `--out=${out}`,
+    const { stderr, stdout } = await balsaInside(
+      ["timeout", "--foreground", String(RUN_SECONDS * schedulers.length)],
+      ...["benchmark", `--scheduler=${schedulers}`, "--repeat=1", "--timeout=60s", `--out=${out}`],
       ...flags,
     );
-    if (code !== 0) throw new Error(stderr);
+    const path = join(out, "results.json");
+    if (!existsSync(path)) throw new Error(stderr);
     say(`${stdout.split("\n\n")[0]}\n${stderr}`.trimEnd());
-    return JSON.parse(await Deno.readTextFile(join(out, "results.json"))).runs;
+    const runs: readonly Run[] = JSON.parse(await Deno.readTextFile(path)).runs;
+    return schedulers.map((scheduler, at) => runs[at] ?? { scheduler });
   } finally {
     await Deno.remove(out, { recursive: true });
   }
 }
 
-/** One for each scheduler, with the median of each metric. */
+/** One for each scheduler, with the median of each metric; without data if a run has failed. */
 function itemsOf(all: readonly Run[], labels: DataItem["labels"]): DataItem[] {
   return [...Map.groupBy(all, ({ scheduler }) => scheduler)].map(([Scheduler, runs]) => {
-    const medians = Object.keys(runs[0].metrics)
-      .filter((name) => runs.every(({ metrics }) => metrics[name] !== null))
-      .map((name) => [name, spreadOf(runs.map(({ metrics }) => metrics[name]!)).p50]);
+    const medians = Object.keys(runs[0].metrics ?? {})
+      .filter((name) => runs.every(({ metrics }) => typeof metrics?.[name] === "number"))
+      .map((name) => [name, spreadOf(runs.map(({ metrics }) => metrics![name]!)).p50]);
     const { pods_per_second: Average, ...data } = Object.fromEntries(medians);
-    const Warnings = runs[0].warnings.join("\n");
+    const Warnings = runs[0].warnings?.join("\n") ?? "";
     return {
-      data: { Average, Samples: runs.length, ...data },
+      data: Average === undefined ? {} : { Average, Samples: runs.length, ...data },
       unit: "pods/s",
-      labels: { Name: runs[0].workload, Scheduler, Warnings, ...labels },
+      labels: { ...labels, Scheduler, Warnings },
     };
   });
 }
@@ -124,13 +137,17 @@ if (import.meta.main) {
   }, WORKLOADS.map((id) => ({ id, name: "" })));
   await ensureTools(console.log);
   const { install, only, programs, samples: repeat, schedulers } = values;
+  const write = (items: readonly DataItem[]) =>
+    writeResult("schedulers", items, values.json ?? undefined);
   const items = await benchSchedulers({
+    onRows: write,
     workloads: WORKLOADS.filter((it) =>
       only.length === 0 || only.some((one) => it.startsWith(one))
     ),
     flags: [...programs.map((it) => `--program=${it}`), ...install.map((it) => `--install=${it}`)],
     ...{ schedulers, repeat, peer: values.alone ? undefined : testKubernetes(), say: console.log },
   });
-  console.log(`written to ${await writeResult("schedulers", items, values.json ?? undefined)}\n`);
+  console.log(`written to ${await write(items)}\n`);
   console.log(formatSchedulers(items));
+  if (!items.every(isComplete)) Deno.exitCode = 1;
 }

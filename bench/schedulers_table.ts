@@ -11,8 +11,13 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
 /** With the sizes that parameters have changed. */
 function nameOf({ labels: { Name } }: DataItem): string {
   const [name, ...changes] = Name.split(" ");
-  const sizes = /initNodes=(\d+).*measurePods=(\d+)/.exec(changes.join());
-  return sizes === null ? name : name.replace(/\/.*/, `/${sizes[1]}Nodes_${sizes[2]}Pods`);
+  const sizes = /initNodes=(\d+).*(?:measurePods|jobs)=(\d+)/.exec(changes.join());
+  return sizes === null ? name : name.replace(/\/\d+Nodes_\d+/, `/${sizes[1]}Nodes_${sizes[2]}`);
+}
+
+/** False if the run has failed, or ended with waiting pods. */
+export function isComplete({ data }: DataItem): boolean {
+  return data.unbound_pods === 0;
 }
 
 const percent = ({ data }: DataItem) => `${Math.round(data.control_plane_percent)} %`;
@@ -26,8 +31,10 @@ export function formatSchedulers(items: readonly DataItem[]): string {
     ],
     own.map((item, at) => {
       const { data, labels } = item;
+      const name = own[at - 1]?.labels.Name === labels.Name ? "" : nameOf(item);
+      if (!isComplete(item)) return [name, labels.Scheduler, "incomplete", ...Array(6).fill("")];
       return [
-        own[at - 1]?.labels.Name === labels.Name ? "" : nameOf(item),
+        name,
         labels.Scheduler + (/was the bottleneck/.test(labels.Warnings) ? " †" : ""),
         ...[data.Average, data.latency_p99_ms, data.scheduler_cpu_micros].map(formatNumber),
         ...[data.scheduler_peak_mib, data.requests_per_pod].map(formatNumber),
@@ -36,17 +43,20 @@ export function formatSchedulers(items: readonly DataItem[]): string {
       ];
     }),
   );
-  const pairs = items.filter((item) => !own.includes(item)).map((peer) => {
+  const tried = items.filter((item) => !own.includes(item)).map((peer) => {
     const { Name, Scheduler } = peer.labels;
     return [
       own.find(({ labels }) => labels.Name === Name && labels.Scheduler === Scheduler)!,
       peer,
     ];
   });
+  const pairs = tried.filter((pair) => pair.every(isComplete));
+  const omitted = tried.filter((pair) => !pairs.includes(pair)).map(([item]) => nameOf(item));
   const isDisturbed = items.some(({ labels }) => /other processes/.test(labels.Warnings));
-  const note = isDisturbed
-    ? "\n**Other processes were using the machine: compare CPU times, not speeds.**\n"
-    : "";
+  const note = [
+    omitted.length > 0 && `Not compared, because a run was incomplete: ${omitted.join(", ")}.`,
+    isDisturbed && "**Other processes were using the machine: compare CPU times, not speeds.**",
+  ].map((text) => text ? `\n${text}\n` : "").join("");
   if (pairs.length === 0) return all + note;
   const rankOf = (side: number, { data }: DataItem) =>
     1 + pairs.filter((pair) => pair[side].data.Average > data.Average).length;
@@ -64,5 +74,21 @@ export function formatSchedulers(items: readonly DataItem[]): string {
       pair.map(percent).join(" / "),
     ]),
   );
-  return `${all}\n${both}${note}`;
+  return `${all}\n${both}${conclusionOf(pairs)}${note}`;
+}
+
+/** @param pairs each workload on Balsa and on kube-apiserver */
+function conclusionOf(pairs: readonly (readonly DataItem[])[]): string {
+  if (pairs.length < 2) return "";
+  const speeds = pairs.map((pair) => pair.map(({ data }) => data.Average));
+  const ratios = speeds.map(([own, peer]) => own / peer);
+  const [least, most] = [Math.min(...ratios), Math.max(...ratios)].map((it) => it.toFixed(1));
+  const agreements = speeds.flatMap((a, at) =>
+    speeds.slice(at + 1).map((b) => a[0] > b[0] === a[1] > b[1])
+  );
+  const changed = agreements.filter((isSame) => !isSame).length;
+  const ranking = changed === 0
+    ? "The workloads rank the same on both servers."
+    : `The workloads rank differently: ${changed} of ${agreements.length} pairs change their order.`;
+  return `\nkube-scheduler's throughput on Balsa is ${least} to ${most} times that on kube-apiserver.\n${ranking}\n`;
 }
