@@ -243,6 +243,21 @@ systemTest("the audit log explains each revision", ["kubectl-1.36"], async (test
     assert.equal(annotations["creator/user"], user.username);
   });
 
+  await test.step("each binding follows the event of its pod's creation, also by a controller", () => {
+    const writes = causes.filter(({ verb, objectRef }) =>
+      verb === "create" && objectRef.resource === "pods"
+    );
+    const bindings = writes.filter(({ objectRef }) => objectRef.subresource === "binding");
+    const creators = bindings.map(({ objectRef: { name, namespace }, stageTimestamp }) =>
+      writes.find(({ responseObject: { kind, metadata }, requestReceivedTimestamp }) =>
+        kind === "Pod" && metadata.name === name && metadata.namespace === namespace &&
+        requestReceivedTimestamp <= stageTimestamp
+      )?.user.username
+    );
+    assert(!creators.includes(undefined), creators.join());
+    assert(creators.includes("system:serviceaccount:kube-system:job-controller"));
+  });
+
   await test.step("each node writes its Node, its Lease, its pods and their Events", () => {
     assertNodeUsers(matched);
   });
