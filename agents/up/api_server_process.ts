@@ -66,7 +66,7 @@ export async function bringUpApiServer(
       const { runOwnControllers } = await import("./api_server_controllers.ts");
       const manager = runOwnControllers(api, { controllers, caPem }, log);
       parts.push({ name: "controllers", stop: () => manager.stop() });
-      return { value: await manager.ready, detail: controllers.join(", ") };
+      return { value: await manager.ready, detail: [...new Set(controllers)].join(", ") };
     });
   });
   progress.ready([["stop", "Ctrl-C; all data stays in the datastore"]]);
