@@ -22,8 +22,8 @@ import { sourceOf, WORKLOAD_FLAGS } from "./workload_flags.ts";
 
 const parameter = single<readonly [string, number]>("NAME=NUMBER", (given) => {
   const [, name, digits] = /^(\w+)=(\d{1,7})$/.exec(given) ?? [];
-  return name === undefined || Number(digits) === 0
-    ? { problem: "must be NAME=NUMBER, with a number from 1 to 9999999" }
+  return name === undefined
+    ? { problem: "must be NAME=NUMBER, with a number from 0 to 9999999" }
     : { value: [name, Number(digits)] };
 });
 
@@ -56,7 +56,7 @@ const sections = {
   },
   "Runs": {
     "repeat": [integer(1, 1000), "3", "runs of each scheduler on each workload, in alternation"],
-    "timeout": [millis, "30s", "end a run if no pod is bound for this long", "timeoutMillis"],
+    "timeout": [millis, "30s", "end a run if no pod is bound for this long; a scheduler has at least 60s for its start and first pod", "timeoutMillis"],
     "kubeconfig": [file, "", "run once on this API server, which must have no nodes, controllers or scheduler; the objects stay there (default: a new cluster for each run)"],
     "cluster-pids": [list(integer(1)), "", "processes of that API server and its store, to measure their CPU time"],
   },

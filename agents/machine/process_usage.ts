@@ -12,7 +12,13 @@ export function cpuSeconds(pid: number): number {
   return readCpu(`/proc/${pid}/stat`);
 }
 
-/** @returns the same of the thread that the process began with, the one that runs JavaScript */
+/** @returns the same, plus that of the exited children that it has waited for */
+export function cpuSecondsWithChildren(pid: number): number {
+  const ticks = readStat(`/proc/${pid}/stat`).slice(11, 15);
+  return ticks.reduce((sum, field) => sum + Number(field), 0) / TICKS_PER_SECOND;
+}
+
+/** @returns the CPU time of the thread that the process began with, the one that runs JavaScript */
 export function mainThreadSeconds(pid: number): number {
   return readCpu(`/proc/${pid}/task/${pid}/stat`);
 }

@@ -7,6 +7,7 @@ import { describeFile, type FileFacts, inputsOf } from "../simulation/report/pro
 import { named } from "../sources/files.ts";
 import type { RunPlan } from "./run_plan.ts";
 import { ALL_CASES } from "./workloads/cases/mod.ts";
+import { countProblemOf } from "./workloads/check_counts.ts";
 import { readPerformanceConfig } from "./workloads/performance_config.ts";
 import { assumptionsOf } from "./workloads/trace_objects.ts";
 import { isMeasured, type Selected, selectWorkloads, type TestCase } from "./workloads/workload.ts";
@@ -58,6 +59,8 @@ export async function chooseWorkloads(flags: WorkloadFlags): Promise<ChosenWorkl
       name: [name, ...changes.map((pair) => pair.join("="))].join(" "),
       ...rate !== null && { perSecond: rate },
     };
+    const problem = countProblemOf(selected);
+    if (problem !== null) throw new StartupError(`workload ${selected.name}: ${problem}`);
     return { selected, assumptions: [], inputs };
   });
   return source === null ? chosen : [...chosen, await loadTrace(source, flags)];

@@ -24,6 +24,7 @@ import { systemClock } from "../../machine/clock.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { openStore, type Store } from "../../../store/mod.ts";
+import { limitWrites } from "./limit_writes.ts";
 
 export interface Cluster extends AsyncDisposable {
   /** An administrator's client for a component of the run, such as `kubelet`. */
@@ -43,6 +44,8 @@ export type ServerOptions = Pick<ApiServerPorts, "intercept" | "threads"> & {
 export const DISABLED_ADMISSION = ["ServiceAccount", "TaintNodesByCondition", "Priority"];
 /** A whole workload might wait for the one reader of a watch. */
 const WATCH_QUEUE = 1_000_000;
+/** Of each component, on a given cluster: enough to keep the cores of a local kube-apiserver busy. */
+const WRITES_PER_CORE = 8;
 const MASTERS = ["system:masters"];
 
 /** True for the node of a scheduler's Deployment, which is not part of the workload. */
@@ -127,7 +130,7 @@ export async function joinCluster(path: string): Promise<Cluster> {
   const parts = stack.move();
   return {
     own: null,
-    clientOf: () => client,
+    clientOf: () => limitWrites(client, WRITES_PER_CORE * navigator.hardwareConcurrency),
     kubeconfigOf: () => Promise.resolve(resolve(path)),
     [Symbol.asyncDispose]: () => Promise.resolve(parts.dispose()),
   };

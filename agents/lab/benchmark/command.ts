@@ -88,7 +88,7 @@ async function runAll(
 ): Promise<{ runs: Run[]; isStopped: boolean }> {
   using stack = new DisposableStack();
   const stopping = new AbortController();
-  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+  for (const signal of stopSignals()) {
     const stop = () => stopping.abort();
     Deno.addSignalListener(signal, stop);
     stack.defer(() => Deno.removeSignalListener(signal, stop));
@@ -118,6 +118,16 @@ async function runAll(
     }
   }
   return { runs, isStopped: false };
+}
+
+/** A listener for SIGHUP would undo `nohup`, which ignores it. */
+function stopSignals(): Deno.Signal[] {
+  const status = existsSync("/proc/self/status") ? Deno.readTextFileSync("/proc/self/status") : "";
+  return [
+    "SIGINT",
+    "SIGTERM",
+    ...(/^SigIgn:.*[02468ace]$/m.test(status) ? ["SIGHUP" as const] : []),
+  ];
 }
 
 async function runInThread(plan: RunPlan, signal: AbortSignal): Promise<RunOutcome> {

@@ -1,4 +1,7 @@
-/** The output of one run. Plain data; times count from the start of the measured phase. */
+/**
+ * The output of one run. Plain data; times count from the start of the measured phase.
+ * Unmeasured operations within it take no time.
+ */
 
 /** A measured pod that was bound. */
 export interface PodTimes {
@@ -43,14 +46,14 @@ export interface Usage {
 
 /** Bindings that broke one rule. */
 export interface Violation {
-  /** Name of the scheduler plugin that checks it, or `Gang`. */
+  /** Name of the scheduler plugin that checks it, `Node` or `Gang`. */
   readonly rule: string;
   readonly count: number;
   /** The first one. */
   readonly example: string;
 }
 
-/** Means over the measured phase for a trace with times, otherwise the state at its end. */
+/** Means over the measured phase if pods end in it, otherwise the state at its end. */
 export interface Placement {
   readonly usedNodes: number;
   readonly cpuPercent: number;

@@ -15,8 +15,11 @@ export interface RunningProgram {
   stop(): Promise<void>;
 }
 
+/** Where util-linux is installed, the kernel ends the program if this process is killed. */
+const WITH_PARENT =
+  'setpriv --pdeathsig KILL true 2>/dev/null && set -- setpriv --pdeathsig KILL "$@"';
 /** The shell connects the file, so that a program's log costs the control plane nothing. */
-const WITH_LOG = ["-c", 'exec "$@" >"$0" 2>&1'];
+const WITH_LOG = ["-c", `${WITH_PARENT}; exec "$@" >"$0" 2>&1`];
 const LAST_LINES = 5;
 const MAX_LINE_LENGTH = 300;
 

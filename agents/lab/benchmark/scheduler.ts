@@ -151,7 +151,9 @@ export class SchedulerUnderTest implements AsyncDisposable {
     await this.#retry(failure, () => this.#writer.create(template, place));
     await this.#retry(failure, async () => {
       const { spec } = await this.#client.get(pods, place);
-      if (!spec.nodeName) throw new NotYet(`it waits for ${spec.schedulerName}`);
+      if (!spec.nodeName) {
+        throw new NotYet(`the pod has the schedulerName ${spec.schedulerName}, and no node`);
+      }
     });
     await this.#client.delete(pods, place, { gracePeriodSeconds: 0 });
     await this.#retry("the first pod was not deleted", async () => {

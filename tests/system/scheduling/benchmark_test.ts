@@ -47,7 +47,7 @@ systemTest(
       assert.equal(code, 0, stderr);
       for (const { metrics } of runs) {
         assert.equal(metrics.unbound_pods, 0);
-        assert(metrics.latency_p99_ms > 1900, "the second gang waits for the first");
+        assert(metrics.latency_p99_ms >= 3000, "the second gang waits for the first");
         assert(metrics.requests_per_pod >= 1 && metrics.scheduler_peak_mib > 10, stderr);
         assert(metrics.control_plane_percent > 0 && metrics.binding_server_micros > 0, stderr);
       }
@@ -147,40 +147,52 @@ systemTest(
     }),
 );
 
-systemTest(
-  "benchmark: SIGTERM stops the programs, and removes the cluster",
-  [],
-  () =>
-    withDirectory(async (directory) => {
-      const pidFile = join(directory, "pid");
-      const idle = write(
-        directory,
-        "idle",
-        `#!/bin/sh\necho $$ > ${pidFile}.new\nmv ${pidFile}.new ${pidFile}\nexec sleep 600\n`,
-      );
-      const [program, ...args] = SOURCES.command;
-      const child = new Deno.Command(program, {
-        args: [
-          ...args,
-          "benchmark",
-          ...TINY,
-          "--scheduler",
-          `program=${idle}`,
-          "--out",
-          join(directory, "out"),
-        ],
-        ...{ cwd: projectRoot(), env: { TMPDIR: directory }, stdout: "null", stderr: "null" },
-      }).spawn();
-      const clusters = () =>
-        [...Deno.readDirSync(directory)].filter((it) => it.name.startsWith("balsa-"));
-      await until(() => existsSync(pidFile), 20, 180_000);
-      assert.equal(clusters().length, 1);
-      child.kill("SIGTERM");
-      assert.equal((await child.status).code, 1);
-      assert(!existsSync(`/proc/${Deno.readTextFileSync(pidFile).trim()}`));
-      assert.deepEqual(clusters(), []);
-    }),
-);
+const ENDS = [
+  ["SIGTERM", "stops the programs, and removes the cluster"],
+  ["SIGHUP", "stops the programs, and removes the cluster"],
+  ["SIGKILL", "ends the programs"],
+] as const;
+
+for (const [signal, effect] of ENDS) {
+  systemTest(
+    `benchmark: ${signal} ${effect}`,
+    [],
+    () =>
+      withDirectory(async (directory) => {
+        const pidFile = join(directory, "pid");
+        const idle = write(
+          directory,
+          "idle",
+          `#!/bin/sh\necho $$ > ${pidFile}.new\nmv ${pidFile}.new ${pidFile}\nexec sleep 600\n`,
+        );
+        const [program, ...args] = SOURCES.command;
+        const child = new Deno.Command(program, {
+          args: [
+            ...args,
+            "benchmark",
+            ...TINY,
+            "--scheduler",
+            `program=${idle}`,
+            "--out",
+            join(directory, "out"),
+          ],
+          ...{ cwd: projectRoot(), env: { TMPDIR: directory }, stdout: "null", stderr: "null" },
+        }).spawn();
+        const clusters = () =>
+          [...Deno.readDirSync(directory)].filter((it) => it.name.startsWith("balsa-"));
+        await until(() => existsSync(pidFile), 20, 180_000);
+        assert.equal(clusters().length, 1);
+        child.kill(signal);
+        const { code } = await child.status;
+        const path = `/proc/${Deno.readTextFileSync(pidFile).trim()}`;
+        // The link is absent for an orphan that has exited but was not waited for.
+        if (signal === "SIGKILL") return await until(() => !existsSync(`${path}/exe`));
+        assert.equal(code, 1);
+        assert(!existsSync(path));
+        assert.deepEqual(clusters(), []);
+      }),
+  );
+}
 
 systemTest("benchmark: a mistake is reported before anything starts", [], async () => {
   const mistakes: [string, RegExp][] = [
@@ -193,6 +205,7 @@ systemTest("benchmark: a mistake is reported before anything starts", [], async 
     ["--program kueue=sh", /--program kueue is not used by --scheduler, which has balsa/],
     ["--workload JobBursts", /no workload JobBursts \(did you mean JobBurst\?\)/],
     ["--set nodes=5", /--set nodes: the parameters are initNodes, initPods, measurePods/],
+    ["--set initPods=0,measurePods=0", /workload .* initPods=0 measurePods=0: it measures no pods/],
     ["--kubeconfig any", /--kubeconfig allows one run/],
   ];
   for (const [flags, message] of mistakes) {

@@ -8,6 +8,7 @@ import type { HistoryEvent } from "./history.ts";
 import { type MeterDeps, Meters } from "./meters.ts";
 import { audit } from "./plan_audit.ts";
 import { steadyRateOf } from "./plan_steady_rate.ts";
+import { UsageMeter } from "./usage_meter.ts";
 
 const ZONE = "zone";
 const APP = { matchLabels: { app: "a" } };
@@ -66,6 +67,53 @@ Deno.test("the audit counts the bindings that break each rule", () => {
   const tainted = node("c", { taints: [{ key: "k", effect: "NoSchedule" }] });
   assert.deepEqual(countsOf([tainted, ...on("ac")]), { TaintToleration: 1 });
   assert.equal(auditOf(on("aaaaa")).violations[0].example, "default/p4 on a: Insufficient cpu");
+});
+
+Deno.test("a binding to a node that never existed is a violation, but not to a deleted one", () => {
+  assert.deepEqual(auditOf(on("axx")).violations, [
+    { rule: "Node", count: 2, example: "default/p1 on x: the node does not exist" },
+  ]);
+  assert.deepEqual(countsOf([{ kind: "nodeGone", name: "b", atMicros: 0 }, ...on("b")]), {});
+});
+
+Deno.test("placement is the mean over time if pods end during the phase", () => {
+  const [first, second] = ["a", "b"].map((name) => pod(name, name, { requests: { cpu: "4" } }));
+  const ended: HistoryEvent = { kind: "ended", pod: first, atMicros: 90 };
+  assert.equal(auditOf([bound(first, 0), bound(second, 0), ended]).placement.cpuPercent, 95);
+});
+
+Deno.test("the time between two measured operations does not count", async () => {
+  const second = { ...bound(pod("q", "a"), 5_007), createdMicros: 5_001 };
+  const meters = new Meters({
+    plan: { cluster: { kind: "own" }, workload: { testCase: { operations: [] } } },
+    ...{ history: { events: [node("a"), bound(pod("p", "a"), 9), second] }, requests: null },
+    pace: { ...REAL_TIME, nowMicros: ((times) => () => times.shift())([0, 10, 5_000, 5_010]) },
+    driven: { pids: () => [], isIgnored: () => false },
+  } as unknown as MeterDeps);
+  const phase = { namespaces: ["default"], pods: 1, isMeasured: true };
+  for (const _ of "pq") await meters.observe(phase, async () => {});
+  const client = { list: () => Promise.resolve({ items: [] }) } as unknown as Client;
+  const { placement, pods } = await meters.read(client);
+  assert.deepEqual(pods.map((it) => [it.createdMicros, it.boundMicros]), [[0, 9], [11, 17]]);
+  assert.equal(placement.cpuPercent, 50);
+});
+
+Deno.test("a scheduler's CPU time includes children that start and exit during the phase", async () => {
+  // The child runs until its own CPU time is 10 ticks.
+  const spin = "until set -- $(cat /proc/$$/stat); [ $((${14} + ${15})) -ge 10 ]; do i=0; " +
+    "while [ $((i += 1)) -lt 5000 ]; do :; done; done";
+  await using program = new Deno.Command("sh", {
+    args: ["-c", 'read line; sh -c "$0"; echo done; read line', spin],
+    ...{ stdin: "piped", stdout: "piped" },
+  }).spawn();
+  const meter = new UsageMeter({ kind: "own" });
+  const end = meter.start([program.pid]);
+  const [input, output] = [program.stdin.getWriter(), program.stdout.getReader()];
+  await input.write(Uint8Array.of(10));
+  await output.read();
+  end();
+  await Promise.all([input.close(), output.cancel()]);
+  assert(meter.read().schedulerCpuSeconds! >= 0.1);
 });
 
 Deno.test("bindings that were stored in another order than decided break no spreading", () => {

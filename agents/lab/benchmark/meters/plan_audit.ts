@@ -25,7 +25,7 @@ export interface AuditInput {
   /** The measured phase; later events are ignored. */
   readonly fromMicros: number;
   readonly toMicros: number;
-  /** True = means over the phase; false = the state at its end. */
+  /** True = means over the phase; false = the state at its end, unless a pod has ended before. */
   readonly isTimed: boolean;
   readonly isPlaceholder: (pod: Pod) => boolean;
 }
@@ -57,6 +57,8 @@ class Replay {
   readonly #scheduler = new Scheduler();
   readonly #encoder = new PodEncoder(this.#scheduler.templates, NOTHING);
   readonly #violations = new Map<string, Violation>();
+  /** All that existed at any time of the run. */
+  readonly #nodeNames: ReadonlySet<string | undefined>;
   readonly #gangs = new Map<string, GangState>();
   #suspects: { readonly uid: string; readonly rule: string }[] = [];
   #verdicts = new Uint32Array(0);
@@ -65,9 +67,13 @@ class Replay {
   readonly #nodeGpus = new Map<string, number>();
   #gpus = { offered: 0, used: 0, shareMicros: 0, atMicros: 0 };
   #preemptions = 0;
+  #hasEndedPods = false;
 
   constructor(input: AuditInput) {
     this.#input = input;
+    this.#nodeNames = new Set(
+      input.events.flatMap((it) => it.kind === "node" ? [it.node.metadata.name] : []),
+    );
     this.#gpus.atMicros = input.fromMicros;
     for (const [name, labels] of input.namespaces) this.#scheduler.setNamespace(name, labels);
   }
@@ -94,7 +100,8 @@ class Replay {
   }
 
   finish(): ReturnType<typeof audit> {
-    const { fromMicros, toMicros, isTimed } = this.#input;
+    const { fromMicros, toMicros } = this.#input;
+    const isTimed = this.#input.isTimed || this.#hasEndedPods;
     const meter = this.#advance(toMicros);
     this.#checkSuspects();
     for (const [name, gang] of this.#gangs) this.#checkGang(name, gang, "the run ended");
@@ -154,8 +161,9 @@ class Replay {
     if (placed === undefined) return;
     table.removePod(placed.pod.uid);
     this.#gpus.used -= gpusOf(placed.pod.template.spec.requests);
-    if (isDeleted && this.#meter !== undefined && !this.#input.isPlaceholder(pod)) {
-      this.#preemptions++;
+    if (this.#meter !== undefined && !this.#input.isPlaceholder(pod)) {
+      if (isDeleted) this.#preemptions++;
+      else this.#hasEndedPods = true;
     }
     const name = gangOf(pod)?.name;
     if (name !== undefined) this.#checkGang(name, this.#gangs.get(name)!, "its first pod ended");
@@ -181,6 +189,7 @@ class Replay {
   /** @returns the reasons by plugin; none for a node that was deleted during the binding */
   #rejections(pod: PodRow, nodeName: string): Map<string, string> {
     const { table, profiles } = this.#scheduler;
+    if (!this.#nodeNames.has(nodeName)) return new Map([["Node", "the node does not exist"]]);
     const row = table.rowOf(nodeName);
     if (row < 0) return new Map();
     if (this.#verdicts.length < table.rows) this.#verdicts = new Uint32Array(2 * table.rows);

@@ -1,6 +1,7 @@
 /** The CPU time of scheduler, control plane and the rest of the machine in the measured phase. */
 import {
   cpuSeconds,
+  cpuSecondsWithChildren,
   machineCpuSeconds,
   ownThreadSeconds,
   peakResidentBytes,
@@ -9,48 +10,68 @@ import {
 import type { Usage } from "../measurements.ts";
 import type { ClusterChoice } from "../run_plan.ts";
 
-/** NaN = unknown. */
-interface Reading {
-  readonly scheduler: number;
-  readonly own: number;
-  readonly given: number;
-  readonly thread: number;
-  readonly machine: number;
-}
+/** Seconds; NaN = unknown. */
+type Reading = Readonly<Record<"scheduler" | "own" | "given" | "thread" | "machine", number>>;
 
-/**
- * @param pids of the scheduler's programs; their descendants count too
- * @returns reads the usage since this call
- */
-export function startUsageMeter(pids: readonly number[], cluster: ClusterChoice): () => Usage {
-  const programs = attempt(() => withDescendants(pids), pids);
-  const sum = (all: readonly number[], read: (pid: number) => number) =>
-    all.reduce((sum, pid) => sum + attempt(() => read(pid), NaN), 0);
-  const isOwn = cluster.kind === "own";
-  const read = (): Reading => ({
-    // A short-lived child can have exited, but the programs themselves must be readable.
-    scheduler: sum(pids, cpuSeconds) + programs.slice(pids.length)
-      .reduce((sum, pid) => sum + attempt(() => cpuSeconds(pid), 0), 0),
-    own: sum([Deno.pid], cpuSeconds),
-    given: isOwn ? 0 : cluster.pids.length === 0 ? NaN : sum(cluster.pids, cpuSeconds),
-    thread: isOwn ? attempt(ownThreadSeconds, NaN) : NaN,
-    machine: attempt(machineCpuSeconds, NaN),
-  });
-  const before = read();
-  return () => {
-    const after = read();
-    const used = (name: keyof Reading) => Math.max(0, after[name] - before[name]);
-    const controlPlane = used("own") + used("given");
-    const peaks = programs.map((pid) => attempt(() => peakResidentBytes(pid), 0));
+/** Adds up the usage between each `start` and its end. */
+export class UsageMeter {
+  readonly #cluster: ClusterChoice;
+  readonly #used = { scheduler: 0, own: 0, given: 0, thread: 0, machine: 0 };
+  #peakBytes = 0;
+
+  constructor(cluster: ClusterChoice) {
+    this.#cluster = cluster;
+  }
+
+  /**
+   * @param pids of the scheduler's programs; their descendants count too
+   * @returns ends this part of the measured phase
+   */
+  start(pids: readonly number[]): () => void {
+    // The search for descendants is not part of the control plane's time.
+    const before = { scheduler: this.#readScheduler(pids), ...this.#readOthers() };
+    return () => {
+      const after = { ...this.#readOthers(), scheduler: this.#readScheduler(pids) };
+      for (const name of Object.keys(after) as (keyof Reading)[]) {
+        this.#used[name] += Math.max(0, after[name] - before[name]);
+      }
+    };
+  }
+
+  read(): Usage {
+    const { given, machine, own, scheduler, thread } = this.#used;
     return {
-      schedulerCpuSeconds: known(used("scheduler")),
-      schedulerPeakBytes: peaks.reduce((sum, bytes) => sum + bytes, 0) || null,
-      controlPlaneCpuSeconds: known(controlPlane),
-      serverBusySeconds: known(used("thread")),
-      otherCpuSeconds: known(Math.max(0, used("machine") - used("scheduler") - controlPlane)),
+      schedulerCpuSeconds: known(scheduler),
+      schedulerPeakBytes: this.#peakBytes || null,
+      controlPlaneCpuSeconds: known(own + given),
+      serverBusySeconds: known(thread),
+      otherCpuSeconds: known(Math.max(0, machine - scheduler - own - given)),
       cores: navigator.hardwareConcurrency,
     };
-  };
+  }
+
+  #readScheduler(pids: readonly number[]): number {
+    const all = attempt(() => withDescendants(pids), pids);
+    this.#peakBytes = Math.max(this.#peakBytes, sumOf(all, peakResidentBytes, 0));
+    // A short-lived child can have exited, but the programs themselves must be readable.
+    return sumOf(pids, cpuSecondsWithChildren, NaN) +
+      sumOf(all.slice(pids.length), cpuSecondsWithChildren, 0);
+  }
+
+  #readOthers(): Omit<Reading, "scheduler"> {
+    const cluster = this.#cluster;
+    const isOwn = cluster.kind === "own";
+    return {
+      own: sumOf([Deno.pid], cpuSeconds, NaN),
+      given: isOwn ? 0 : cluster.pids.length === 0 ? NaN : sumOf(cluster.pids, cpuSeconds, NaN),
+      thread: isOwn ? attempt(ownThreadSeconds, NaN) : NaN,
+      machine: attempt(machineCpuSeconds, NaN),
+    };
+  }
+}
+
+function sumOf(pids: readonly number[], read: (pid: number) => number, otherwise: number): number {
+  return pids.reduce((sum, pid) => sum + attempt(() => read(pid), otherwise), 0);
 }
 
 function known(seconds: number): number | null {

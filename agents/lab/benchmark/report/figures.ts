@@ -25,6 +25,7 @@ export function figuresOf(
   }));
   const longest = Math.max(...shown.map(({ run }) => run ? endOf(run) : 0));
   if (longest === 0) return new Map();
+  const choice = all.some(({ runs }) => runs.length > 1) ? ", in the run of median length" : "";
   const lines = (
     title: string,
     xTitle: string,
@@ -32,7 +33,7 @@ export function figuresOf(
     of: (run: Measurements) => Points,
   ) =>
     lineChart({
-      ...{ title: `${title}: ${workload}`, xTitle, yTitle, fromZero: true },
+      ...{ title: `${title}: ${workload}`, xTitle: xTitle + choice, yTitle, fromZero: true },
       lines: shown.map(({ name, run }) => ({ name, points: run?.pods.length ? of(run) : [] })),
     });
   const [axis, micros] = time === "real" ? ["seconds", 1e6] : ["hours", 3.6e9];
@@ -79,13 +80,22 @@ function boundOverTime({ pods }: Measurements, unitMicros: number): Points {
     x: pods[at].boundMicros / unitMicros,
     y: at + 1,
   }));
-  return [{ x: 0, y: 0 }, ...points];
+  return stepsOf([{ x: 0, y: 0 }, ...points]);
 }
 
 function cdfOf({ pods }: Measurements, unitMicros: number): Points {
   const sorted = Float64Array.from(pods, (it) => it.boundMicros - it.createdMicros).sort();
-  return indexesOf(sorted.length)
-    .map((at) => ({ x: sorted[at] / unitMicros, y: 100 * (at + 1) / sorted.length }));
+  return stepsOf(
+    indexesOf(sorted.length)
+      .map((at) => ({ x: sorted[at] / unitMicros, y: 100 * (at + 1) / sorted.length })),
+  );
+}
+
+/** A count stays as it is until the next point. */
+function stepsOf(points: Points): Points {
+  return points.flatMap((point, at) =>
+    at === 0 ? [point] : [{ ...point, y: points[at - 1].y }, point]
+  );
 }
 
 /** Steps, in equal windows of about this length that end with the last binding. */

@@ -73,7 +73,7 @@ function latencyRows(time: RunPlan["time"]): Row[] {
 }
 
 // deno-fmt-ignore
-const THROUGHPUT: Row = ["pods_per_second", "throughput, pods/s", "higher", "Bound pods, divided by the time from the start of the measured phase to the last binding.", throughputOf];
+const THROUGHPUT: Row = ["pods_per_second", "throughput, pods/s", "higher", "Bound pods, divided by the time from the start of the measured phase to the last binding. Unmeasured operations between measured ones do not count.", throughputOf];
 
 // deno-fmt-ignore
 const ROWS: readonly Row[] = [
@@ -82,19 +82,20 @@ const ROWS: readonly Row[] = [
   ["conflicts_per_pod", "conflicts per pod", "lower", "Those with status 409.", (run) => ratio(sumOf(run, "conflicts"), run.pods.length)],
   ["scheduler_cpu_micros", "scheduler CPU, µs/pod", "lower", "User and system time of the scheduler's programs and their children in the measured phase.", (run) => ratio(run.usage.schedulerCpuSeconds, run.pods.length, 1e6)],
   ["scheduler_peak_mib", "scheduler memory, MiB", "lower", "The sum of their peak resident memory.", (run) => ratio(run.usage.schedulerPeakBytes, 2 ** 20)],
-  ["nodes_used", "nodes used", null, "Nodes with a pod. Like the next four: at the last binding, or the mean over the time of a trace.", (run) => run.placement.usedNodes],
+  ["nodes_used", "nodes used", null, "Nodes with a pod. Like the next four: at the last binding, or the mean over the measured phase if pods end in it.", (run) => run.placement.usedNodes],
   ["cpu_allocated_percent", "CPU allocated, %", "higher", "Requests of bound pods, of the capacity of all nodes.", (run) => run.placement.cpuPercent],
   ["memory_allocated_percent", "memory allocated, %", "higher", "The same for memory.", (run) => run.placement.memoryPercent],
   ["gpu_allocated_percent", "GPU allocated, %", "higher", "The same for nvidia.com/gpu.", (run) => run.placement.gpuPercent],
   ["imbalance_percent", "imbalance, points", null, "Standard deviation of the nodes' allocated shares of CPU; low = spread, high = packed.", (run) => run.placement.imbalancePercent],
   ["preemptions", "preemptions", "lower", "Bound pods that were deleted before their end, by the scheduler or by the workload.", (run) => run.placement.preemptions],
-  ["violations", "violated constraints", "lower", "Bindings that a filter of Balsa's scheduler rejects (resources, ports, taints, affinity, spreading; not volumes and devices), and gangs that were only partly bound when their first pod or the run ended.", (run) => run.violations.reduce((sum, { count }) => sum + count, 0)],
+  ["violations", "violated constraints", "lower", "Bindings to a node that never existed, bindings that a filter of Balsa's scheduler rejects (resources, ports, taints, affinity, spreading; not volumes and devices), and gangs that were only partly bound when their first pod or the run ended.", (run) => run.violations.reduce((sum, { count }) => sum + count, 0)],
   ["control_plane_cpu_micros", "control plane CPU, µs/pod", null, "API server, store, Job controller, simulated nodes, and the creation of the pods.", (run) => ratio(run.usage.controlPlaneCpuSeconds, run.pods.length, 1e6)],
   ["control_plane_percent", "control plane's share, %", null, "Its part of the CPU time of control plane and scheduler together.", controlPlaneShareOf],
   ["server_busy_percent", "API server busy, %", null, "CPU time of the API server's thread, of the real time of the measured phase.", (run) => ratio(run.usage.serverBusySeconds, run.wallMicros, 1e8)],
   ["binding_server_micros", "binding in the server, µs", null, "Mean time from the handling of a binding request to its response, including the write to disk.", ({ requests }) => {
-    const bindings = requests?.kinds.find(({ kind }) => kind === "create pods/binding");
-    return ratio(bindings?.serverMicros, bindings?.count);
+    const kinds = requests?.kinds.filter(({ kind }) => /^create (pods\/binding|bindings)$/.test(kind)) ?? [];
+    const sum = (field: "serverMicros" | "count") => kinds.reduce((sum, it) => sum + it[field], 0);
+    return ratio(sum("serverMicros"), sum("count"));
   }],
   ["ready_seconds", "cluster ready, s", null, "From the start of a run until the API server responds and the workload's first nodes exist.", (run) => run.readyMillis / 1000],
 ];
@@ -108,6 +109,8 @@ export function metricsOf(time: RunPlan["time"]): Metric[] {
 export function describeRun(run: Measurements, time: RunPlan["time"]): string {
   const seconds = (micros: number) => `${(micros / 1e6).toFixed(1)} s`;
   const rate = time === "real" ? `, ${Math.round(throughputOf(run))} pods/s` : "";
+  const micros = time === "real" ? run.pods.at(-1)?.boundMicros ?? run.wallMicros : run.wallMicros;
+  const left = run.unboundPods > 0 ? `; ${run.unboundPods} pods not bound` : "";
   return `${run.nodes} nodes ready in ${seconds(run.readyMillis * 1000)}, ` +
-    `${run.pods.length} pods bound in ${seconds(run.wallMicros)}${rate}`;
+    `${run.pods.length} pods bound in ${seconds(micros)}${rate}${left}`;
 }

@@ -4,6 +4,7 @@ import type { Measurements, Usage } from "../measurements.ts";
 import { BALSA } from "../profiles/built_in.ts";
 import { parseProfile } from "../profiles/profile.ts";
 import { ratesOf } from "./figures.ts";
+import { describeRun } from "./metrics.ts";
 import { reportOf } from "./report.ts";
 import type { Results, Run } from "./results.ts";
 import { warningsOf } from "./warnings.ts";
@@ -108,4 +109,34 @@ Deno.test("a warning names the bottleneck", () => {
   ]);
   assert.deepEqual(kindsOf(measured(2, { otherCpuSeconds: 2 })), ["others"]);
   assert.deepEqual(kindsOf(measured(0.1)), ["short"]);
+});
+
+Deno.test("the time of bindings includes those of the resource bindings", () => {
+  const run = measured(2);
+  const kinds = [{ ...run.requests.kinds[0], kind: "create bindings" }];
+  const { files } = reportOf(resultsOf({ a: [{ ...run, requests: { ...run.requests, kinds } }] }));
+  assert.equal(JSON.parse(files.get("results.json")!).runs[0].metrics.binding_server_micros, 200);
+});
+
+Deno.test("figures have steps, name the run that they show, and fit a long title", () => {
+  const results = resultsOf({ a: [measured(2), measured(3)] });
+  const workload = `A/${"b".repeat(90)}`;
+  const { files } = reportOf({
+    ...results,
+    runs: results.runs.map((run) => ({ ...run, workload })),
+    workloads: [{ ...results.workloads[0], name: workload }],
+  });
+  for (const [, svg] of [...files].filter(([name]) => /(bound|latency)\.svg$/.test(name))) {
+    const points = /d="M([^"]+)" fill="none"/.exec(svg)![1].split("L").map((it) => it.split(" "));
+    assert(points.slice(1).every(([x, y], at) => x === points[at][0] || y === points[at][1]));
+    assert.match(svg, /textLength=.*in the run of median length/s);
+  }
+  assert.equal([...files.keys()].filter((name) => name.endsWith(".svg")).length, 4);
+});
+
+Deno.test("the progress line has the time of the last binding, and the pods that are left", () => {
+  assert.equal(
+    describeRun({ ...measured(2), wallMicros: 7e6, unboundPods: 4 }, "real"),
+    "5 nodes ready in 1.5 s, 100 pods bound in 2.0 s, 50 pods/s; 4 pods not bound",
+  );
 });

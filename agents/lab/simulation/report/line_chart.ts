@@ -31,6 +31,8 @@ const LEFT = 64;
 const RIGHT = 176;
 const TOP = 36;
 const BOTTOM = 44;
+/** A longer title is narrowed to fit. */
+const TITLE_CHARACTERS = 80;
 
 export const PLOT = { left: LEFT, right: WIDTH - RIGHT, top: TOP, bottom: HEIGHT - BOTTOM };
 
@@ -79,10 +81,13 @@ export function frame(
   content: readonly string[],
 ): string {
   const middle = (LEFT + PLOT.right) / 2;
+  const fit = title.length > TITLE_CHARACTERS
+    ? ` textLength="${WIDTH - LEFT}" lengthAdjust="spacingAndGlyphs"`
+    : "";
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img">`,
     `<title>${escapeXml(title)}</title><style>${STYLE}</style>`,
-    `<text x="${LEFT}" y="20" style="font-weight:bold">${escapeXml(title)}</text>`,
+    `<text x="${LEFT}" y="20" style="font-weight:bold"${fit}>${escapeXml(title)}</text>`,
     ...ys.ticks.map((y) =>
       `<path class="grid" d="M${LEFT} ${ys.at(y)}H${PLOT.right}"/>` +
       `<text x="${LEFT - 6}" y="${ys.at(y)}" dy="4" text-anchor="end">${formatTick(y)}</text>`

@@ -1,0 +1,46 @@
+/** PURE. Finds the counts with which a workload can't run, before a cluster is started for it. */
+import { type Count, type Operation, resolveCount, type Selected } from "./workload.ts";
+
+/** @returns the first problem; null if there is none */
+export function countProblemOf({ testCase: { operations }, workload }: Selected): string | null {
+  const { params } = workload;
+  for (const operation of operations) {
+    for (const count of countsOf(operation)) {
+      if (count === undefined) return `${operation.opcode} has neither count nor countParam`;
+      const isNamed = typeof count === "string";
+      const value: unknown = isNamed ? params[count.slice(1)] : count;
+      if (Number.isInteger(value) && value as number >= 0) continue;
+      if (value === undefined) {
+        const known = Object.keys(params).join(", ") || "none";
+        return `${operation.opcode} needs the parameter ${count}; its parameters are: ${known}`;
+      }
+      return `the count ${count} of ${operation.opcode} must be a whole number from 0, ` +
+        `not ${JSON.stringify(value)}`;
+    }
+  }
+  const isAny = (counts: readonly Count[]) => counts.every((it) => resolveCount(it, params) > 0);
+  if (!operations.some((it) => it.opcode === "createNodes" && isAny([it.count]))) {
+    return "it creates no nodes";
+  }
+  const isMeasuring = (it: Operation): boolean =>
+    it.opcode === "createJobs" && isAny([it.count, it.podsPerJob]) ||
+    it.opcode === "createPods" && it.collectMetrics === true && isAny([it.count]) ||
+    it.opcode === "createPodSets" && isAny([it.count]) && isMeasuring(it.createPods);
+  return operations.some(isMeasuring) ? null : "it measures no pods";
+}
+
+function countsOf(operation: Operation): (Count | undefined)[] {
+  switch (operation.opcode) {
+    case "createNodes":
+    case "createNamespaces":
+      return [operation.count];
+    case "createPods":
+      return [operation.count, operation.gangSize ?? 0];
+    case "createJobs":
+      return [operation.count, operation.podsPerJob, operation.runSeconds];
+    case "createPodSets":
+      return [operation.count, ...countsOf(operation.createPods)];
+    default:
+      return [];
+  }
+}
