@@ -27,7 +27,8 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
   await using stack = new AsyncDisposableStack();
   const directory = await Deno.makeTempDir({ prefix: "balsa-benchmark-" });
   stack.defer(() => Deno.remove(directory, { recursive: true }));
-  const pace: Pace = plan.time === "virtual" ? new VirtualPace() : REAL_TIME;
+  const { idleness } = plan.scheduler.profile;
+  const pace: Pace = plan.time === "virtual" ? new VirtualPace(idleness) : REAL_TIME;
   const { clock, nowMicros } = pace;
   const requests = new RequestMeter();
   const cluster = stack.use(
@@ -67,7 +68,7 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
   });
   let readyMillis = 0;
   const executor = new Executor({
-    ...{ client, informers, clock, progress, addressing },
+    ...{ client, informers, clock: pace.arrivalClock ?? clock, progress, addressing },
     async onNodes() {
       await runner?.whenSettled();
       readyMillis = Math.round(performance.now());

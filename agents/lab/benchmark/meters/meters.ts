@@ -57,7 +57,9 @@ export class Meters {
       await pace.drive(perform, driven, (note) => this.#notes.push(note));
     } catch (error) {
       if (!(error instanceof Stalled)) throw error;
-      this.#notes.push(`${error.message}; CPU times and requests include that wait`);
+      const isVirtual = this.#deps.plan.time === "virtual";
+      const wait = isVirtual ? " of virtual time" : "; CPU times and requests include that wait";
+      this.#notes.push(error.message + wait);
     }
     if (requests !== null) requests.isRunning = false;
     const last = this.#spans.at(-1);
@@ -92,7 +94,7 @@ export class Meters {
         namespaces: new Map(items.map(({ metadata }) => [metadata.name!, metadata.labels ?? {}])),
         fromMicros,
         toMicros: plan.time === "virtual" ? this.#spans.at(-1)!.toMicros : lastMicros,
-        isTimed: plan.workload.testCase.operations
+        isTimed: plan.time === "virtual" || plan.workload.testCase.operations
           .some((it) => it.opcode === "replay" && lengthMillisOf(it.trace) > 0),
         isPlaceholder: driven.isIgnored,
       }),
