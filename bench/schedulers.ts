@@ -51,8 +51,8 @@ const WORKLOADS = [
   "JobBurst/1000Nodes_1000Jobs",
   "GangBurst/250Nodes_160Gangs initNodes=100,jobs=64",
 ];
-/** A run that hangs must not keep the other rows from being measured. */
-const RUN_SECONDS = 150;
+/** For each run, and once more for each command: one that hangs must not stop the other rows. */
+const RUN_SECONDS = 60;
 
 export async function benchSchedulers(options: SchedulersOptions): Promise<DataItem[]> {
   const { flags, peer, repeat, say, schedulers } = options;
@@ -95,8 +95,8 @@ async function runCommand(
   const out = await Deno.makeTempDir({ prefix: "balsa-bench-schedulers-" });
   try {
     const { stderr, stdout } = await balsaInside(
-      ["timeout", "--foreground", String(RUN_SECONDS * schedulers.length)],
-      ...["benchmark", `--scheduler=${schedulers}`, "--repeat=1", "--timeout=60s", `--out=${out}`],
+      ["timeout", "--foreground", String(RUN_SECONDS * (schedulers.length + 1))],
+      ...["benchmark", `--scheduler=${schedulers}`, "--repeat=1", `--out=${out}`],
       ...flags,
     );
     const path = join(out, "results.json");
