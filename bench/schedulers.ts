@@ -48,7 +48,7 @@ const WORKLOADS = [
   "SchedulingBasic/5000Nodes_3000Pods",
   "TopologySpreading/5000Nodes_5000Pods initNodes=1000,initPods=500,measurePods=2000",
   "SchedulingPodAntiAffinity/5000Nodes_2000Pods initNodes=2000,initPods=200,measurePods=1500",
-  "JobBurst/1000Nodes_1000Jobs",
+  "JobBurst/1000Nodes_1000Jobs initNodes=500,jobs=500",
   "GangBurst/250Nodes_160Gangs initNodes=100,jobs=64",
 ];
 /** For each run, and once more for each command: one that hangs must not stop the other rows. */
