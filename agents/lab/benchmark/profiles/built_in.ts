@@ -176,7 +176,7 @@ const VOLCANO: ProfileDraft = {
 const YUNIKORN: ProfileDraft = {
   name: "yunikorn",
   description: "YuniKorn's scheduler with its default queues, without its admission controller",
-  tested: "with commit 23b6b47f of August 2026, on bursts of Jobs and gangs",
+  tested: "with commit bb628d82 of July 2026, on bursts of Jobs and gangs",
   setup: [{
     apiVersion: "v1",
     kind: "ConfigMap",
