@@ -3,8 +3,8 @@
  * starts.
  */
 import { dirname, isAbsolute, join } from "node:path";
-import { parseConfigText } from "../api/text/config_text.ts";
-import { parseAdmissionConfig } from "../apiserver/admission/config_file.ts";
+import defer * as configText from "../api/text/config_text.ts";
+import defer * as admissionConfig from "../apiserver/admission/config_file.ts";
 import { type ApiServerConfig, DEFAULT_CONFIG } from "../apiserver/mod.ts";
 import type { SecurityConfig } from "../flags/api_server_flags.ts";
 import { readNamed, refused } from "./named_file.ts";
@@ -22,7 +22,7 @@ export async function readAdmission({ admissionFile }: SecurityConfig): Promise<
   const { admission, podSecurity, webhookCredentials } = DEFAULT_CONFIG;
   if (admissionFile === null) return { admission, podSecurity, webhookCredentials };
   const directory = dirname(admissionFile);
-  const read = parseAdmissionConfig(await withPlugins(admissionFile));
+  const read = admissionConfig.parseAdmissionConfig(await withPlugins(admissionFile));
   if (read.kind === "malformed") throw refused(FLAG, admissionFile, read.problems);
   const { settings: { imagePolicy, ...settings }, webhookFiles } = read;
   const shown = new Map(
@@ -86,7 +86,7 @@ function withHeader(document: unknown): unknown {
 /** Errors: throws StartupError. */
 function parsed(path: string, text: string): unknown {
   try {
-    return parseConfigText(text);
+    return configText.parseConfigText(text);
   } catch (error) {
     throw refused(FLAG, path, [(error as Error).message]);
   }

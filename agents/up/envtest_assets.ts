@@ -22,7 +22,7 @@ export async function writeAssets(path: string, controllers: readonly string[]):
   const flags = controllers.length === 0 ? [] : [`--controllers=${controllers.join(",")}`];
   const programs = {
     "etcd": startCommand([], "store"),
-    "kube-apiserver": startCommand(["apiserver", ...flags]),
+    "kube-apiserver": withFullYoungHeap(startCommand(["apiserver", ...flags])),
   };
   try {
     await Deno.mkdir(directory, { recursive: true });
@@ -41,6 +41,13 @@ export async function writeAssets(path: string, controllers: readonly string[]):
     throw new StartupError(`${directory}: ${fileProblem(error as Error)}`);
   }
   return directory;
+}
+
+/** Most objects of a start stay alive; V8 would copy them each time it enlarges the young heap. */
+function withFullYoungHeap({ command, environment }: StartCommand): StartCommand {
+  const limit = /^--v8-flags=--max-semi-space-size=(\d+)$/;
+  const words = command.map((word) => word.replace(limit, "$&,--min-semi-space-size=$1"));
+  return { command: words, environment };
 }
 
 /** envtest calls each program with `--help` before each start; the script answers without Deno. */

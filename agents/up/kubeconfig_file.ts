@@ -2,7 +2,7 @@
  * Writes the administrator's access to a cluster into a kubeconfig, and keeps other clusters in it.
  */
 import { dirname } from "node:path";
-import { formatYaml, parseYaml } from "../api/text/yaml.ts";
+import defer * as yaml from "../api/text/yaml.ts";
 import { formatKubeconfig } from "../apiserver/mod.ts";
 import { writeSecret } from "../apiserver/auth/ca.ts";
 import { readFollowed } from "../machine/followed_file.ts";
@@ -30,7 +30,7 @@ export async function addToKubeconfig(
   path: string,
   access: KubeconfigOptions,
 ): Promise<{ readonly context: string; readonly isCurrent: boolean }> {
-  const own = parseYaml(formatKubeconfig(access)).value as OwnKubeconfig;
+  const own = yaml.parseYaml(formatKubeconfig(access)).value as OwnKubeconfig;
   try {
     await Deno.mkdir(dirname(path), { recursive: true, mode: 0o700 });
     // If the path is a link, its target is written.
@@ -40,7 +40,7 @@ export async function addToKubeconfig(
         await readKubeconfigFile(file, readComplete),
         own,
       );
-      await writeSecret(file, formatYaml(document));
+      await writeSecret(file, yaml.formatYaml(document));
       return { context, isCurrent: document["current-context"] === context };
     });
   } catch (error) {
@@ -70,7 +70,7 @@ export async function readKubeconfigFile(
   });
   let value: unknown;
   try {
-    value = parseYaml(text).value ?? {};
+    value = yaml.parseYaml(text).value ?? {};
   } catch (error) {
     throw refuse((error as Error).message);
   }

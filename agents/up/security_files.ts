@@ -3,8 +3,8 @@
  * with an unreadable or unsupported one, and no message repeats its contents.
  */
 import { dirname } from "node:path";
-import { parseAuditPolicy } from "../apiserver/audit/policy.ts";
-import { parseEncryption } from "../apiserver/encryption/config.ts";
+import defer * as auditPolicy from "../apiserver/audit/policy.ts";
+import defer * as encryptionConfig from "../apiserver/encryption/config.ts";
 import type { ApiServerConfig } from "../apiserver/mod.ts";
 import type { SecurityConfig } from "../flags/api_server_flags.ts";
 import { fileProblem } from "../machine/text_file.ts";
@@ -51,7 +51,7 @@ async function readAudit(
 ): Promise<ApiServerConfig["audit"]> {
   if (audit === null) return null;
   const text = await readNamed("--audit-policy-file", audit.policyFile);
-  const read = parseAuditPolicy(text);
+  const read = auditPolicy.parseAuditPolicy(text);
   if (read.kind === "malformed") {
     throw refused("--audit-policy-file", audit.policyFile, read.problems);
   }
@@ -77,7 +77,7 @@ async function readEncryption(
   if (encryptionFile === null) return null;
   const flag = "--encryption-provider-config";
   const parse = (text: string) => {
-    const read = parseEncryption(text);
+    const read = encryptionConfig.parseEncryption(text);
     if (read.kind === "malformed") throw refused(flag, encryptionFile, read.problems);
     return read.rules;
   };

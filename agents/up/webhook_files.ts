@@ -4,15 +4,13 @@
  */
 import { dirname, isAbsolute, join } from "node:path";
 import { encodeUtf8 } from "../api/text/utf8.ts";
-import { parseYaml } from "../api/text/yaml.ts";
+import defer * as yaml from "../api/text/yaml.ts";
 import type { ApiServerConfig } from "../apiserver/mod.ts";
-import {
-  type AuthorizerFileRow,
-  parseAuthorization,
-} from "../apiserver/auth/webhooks/authorization_file.ts";
+import type { AuthorizerFileRow } from "../apiserver/auth/webhooks/authorization_file.ts";
+import defer * as authorizationConfig from "../apiserver/auth/webhooks/authorization_file.ts";
 import type { WebhookEndpoint } from "../apiserver/outgoing/remote_webhook.ts";
 import type { Credentials } from "../apiserver/outgoing/post.ts";
-import { parseKubeconfig } from "../client/kubeconfig.ts";
+import defer * as clientConfig from "../client/kubeconfig.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import type { WebhookFlags } from "../flags/api_server_flags.ts";
 import type { AuditWebhookFlags } from "../flags/audit_flags.ts";
@@ -40,7 +38,7 @@ async function readWhole(flag: string, path: string): Promise<Entry> {
   const text = await readNamed(flag, path);
   let raw: Entry;
   try {
-    raw = parseYaml(text).value as Entry ?? {};
+    raw = yaml.parseYaml(text).value as Entry ?? {};
   } catch (error) {
     throw refused(flag, path, [(error as Error).message]);
   }
@@ -78,7 +76,7 @@ function list(value: unknown): readonly Entry[] {
  * Errors: rejects with StartupError.
  */
 export async function readEndpoint(flag: string, path: string): Promise<WebhookEndpoint> {
-  const connection = parseKubeconfig(JSON.stringify(await readWhole(flag, path)));
+  const connection = clientConfig.parseKubeconfig(JSON.stringify(await readWhole(flag, path)));
   if (connection.kind === "problem") throw refused(flag, path, [connection.message]);
   const { server, ca, proxy, serverName, certificate, privateKey: key, token } = connection.options;
   if (!/^https?:\/\//.test(server)) throw refused(flag, path, ["its server is not an http(s) URL"]);
@@ -165,7 +163,7 @@ export async function readAuthorizers(
   const flag = "--authorization-config";
   const { file: path } = authorization;
   return await readReloadable({ flag, path, name: "authorization" }, async (text) => {
-    const read = parseAuthorization(text);
+    const read = authorizationConfig.parseAuthorization(text);
     if (read.kind === "malformed") throw refused(flag, path, read.problems);
     return await Promise.all(read.authorizers.map((row) => openRow(flag, row)));
   }, deps);

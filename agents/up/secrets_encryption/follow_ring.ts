@@ -2,7 +2,8 @@
 import { join } from "node:path";
 import type { Store } from "../../../store/mod.ts";
 import { writeSecret } from "../../apiserver/auth/ca.ts";
-import { type EncryptionRule, parseEncryption } from "../../apiserver/encryption/config.ts";
+import type { EncryptionRule } from "../../apiserver/encryption/config.ts";
+import defer * as encryptionConfig from "../../apiserver/encryption/config.ts";
 import type { Reloadable } from "../../apiserver/reloadable.ts";
 import type { Log } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -47,7 +48,7 @@ async function take(
   { pkiDirectory }: Deps,
 ): Promise<readonly EncryptionRule[]> {
   const text = await readRing(stored, pkiDirectory);
-  const read = parseEncryption(text);
+  const read = encryptionConfig.parseEncryption(text);
   if (read.kind === "malformed") throw new Error(read.problems.join("; "));
   await writeSecret(ringFile(pkiDirectory), text);
   return read.rules;
