@@ -40,6 +40,8 @@ const TABLE: readonly Row[] = [
     to: ["agents/", "scheduler/mod.ts"],
     packages: true,
   })),
+  // A build script, which reads the versions of the store's formats.
+  { from: "agents/package/manifest.ts", to: ["agents/", "store/"], packages: true },
   ...USES_STORE.map((from) => ({ from, to: ["agents/", ...STORE, ...SHARED], packages: true })),
   { from: "agents/", to: ["agents/", ...SHARED], packages: true },
 ];

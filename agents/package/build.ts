@@ -1,9 +1,11 @@
 /**
- * Builds the libraries of the npm package into `dist/`, as JavaScript with types. npm runs it
- * before it packs, and when it installs from a git URL.
+ * Builds the command of the npm package into `dist/`, and its libraries as JavaScript with types.
+ * npm runs it before it packs, and when it installs from a git URL.
  */
 import { join } from "node:path";
 import ts from "typescript";
+import { bundleCommand } from "./bundle_command.ts";
+import { run } from "./files.ts";
 
 const ROOT = join(import.meta.dirname!, "../..");
 const OUTPUT = join(ROOT, "dist");
@@ -16,11 +18,8 @@ const LIBRARIES = {
 } as const;
 
 async function bundle(name: string, entry: string): Promise<void> {
-  const { success, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: ["bundle", "--quiet", "--platform=deno", "-o", join(OUTPUT, `${name}.js`), entry],
-    cwd: ROOT,
-  }).output();
-  if (!success) throw new Error(`${entry}: ${new TextDecoder().decode(stderr)}`);
+  const flags = ["--quiet", "--platform=deno", "-o", join(OUTPUT, `${name}.js`)];
+  await run([Deno.execPath(), "bundle", ...flags, entry], ROOT);
 }
 
 /** One type file next to each source, and one per library that re-exports it. */
@@ -48,3 +47,4 @@ function writeTypes(): void {
 await Deno.mkdir(OUTPUT, { recursive: true });
 for (const [name, entry] of Object.entries(LIBRARIES)) await bundle(name, entry);
 writeTypes();
+await bundleCommand(ROOT);

@@ -23,7 +23,9 @@ export function show(value: unknown): string {
 
 /** A frame of a stack trace; a module that is evaluated again has a query in its URL. */
 const FRAME = /^\s+at .*?([^/\s(?#]+)(?:[?#]\S*?)?:(\d+):\d+\)?$/;
-const OWN_CODE = /\/scheduler\/(?!policy\/baselines\/)[\w/]+\.ts:|\b(ext|node):/;
+/** Frames of the scheduler's sources, of the bundled command, and of Deno. */
+const OWN_CODE =
+  /\/scheduler\/(?!policy\/baselines\/)[\w/]+\.ts:|\/dist\/command\/[\w.-]+\.js:|\b(ext|node):/;
 
 /** @returns the message of anything that was thrown, with its place in the policy's code */
 export function describeError(error: unknown): string {

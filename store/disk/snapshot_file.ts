@@ -17,7 +17,7 @@ import type { SnapshotMarker } from "./wal_record.ts";
 
 /** Snapshots that are kept, so that one unreadable file does not stop a member. */
 export const KEPT_SNAPSHOTS = 2;
-const SNAPSHOT_VERSION = 1;
+export const SNAPSHOT_VERSION = 1;
 const HEAD_FIXED_BYTES = 24;
 /** No chunk is longer; a longer length read from a disk is damage. */
 export const MAX_CHUNK_BYTES = 64 * 1024 * 1024;

@@ -250,7 +250,7 @@ export interface Hello {
 }
 
 const HELLO_BYTES = 28;
-const PROTOCOL_VERSION = 1;
+export const PROTOCOL_VERSION = 1;
 
 export function encodeHello(hello: Hello): Uint8Array {
   const view = new DataView(new ArrayBuffer(HELLO_BYTES));

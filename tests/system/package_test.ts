@@ -1,12 +1,16 @@
 /**
- * Tests of the npm package: packed, installed outside a checkout, and used as a command and as a
- * library.
+ * Tests of the npm package and the release archive: packed, installed outside a checkout, and used as
+ * a command and as a library.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
+import { basename, join } from "node:path";
+import { buildArchives } from "../../agents/package/archive.ts";
+import { filesIn } from "../../agents/package/files.ts";
+import { type Manifest, sha256Of } from "../../agents/package/manifest.ts";
+import { ARCHITECTURE } from "../../agents/machine/platform.ts";
 import { projectRoot } from "../source_tree.ts";
-import { startTestApi } from "./envtest.ts";
 import { checkUp } from "./node_checks.ts";
+import { checkPacked, isolated } from "./packed_checks.ts";
 import { RUNTIME_NEEDS } from "./runtime/start.ts";
 import { requireTool, systemTest } from "./tools.ts";
 import { withMachines } from "./two_machines.ts";
@@ -39,7 +43,15 @@ async function withDirectory(work: (directory: string) => Promise<void>): Promis
   }
 }
 
-const NEEDS = ["npm", "root", "kubectl-1.36", "nft", "conntrack", ...RUNTIME_NEEDS] as const;
+const NEEDS = [
+  "npm",
+  "root",
+  "curl",
+  "kubectl-1.36",
+  "nft",
+  "conntrack",
+  ...RUNTIME_NEEDS,
+] as const;
 
 systemTest(
   "the npm package contains the balsa command and its libraries",
@@ -69,8 +81,7 @@ systemTest(
       );
       await Deno.stat(join(library, "types/scheduler/mod.d.ts"));
 
-      const assets = await run([join(prefix, "bin/balsa"), "envtest", "assets"], directory);
-      await (await startTestApi(assets.trim()))[Symbol.asyncDispose]();
+      await checkPacked(t, isolated(join(prefix, "bin/balsa"), directory), directory);
 
       const way = { command: [join(prefix, "bin/balsa")] };
       const up = { command: [...way.command, "up"] };
@@ -87,13 +98,57 @@ systemTest(
       const url = `git+file://${projectRoot()}`;
       const tarball = (await run([npm, "pack", "--silent", url], directory)).trim();
       const files = (await run(["tar", "-tf", tarball], directory)).split("\n");
-      for (const name of ["agents/package/balsa", "dist/store.js", "dist/types/store/mod.d.ts"]) {
+      for (
+        const name of [
+          "agents/package/balsa",
+          "dist/command/agents.main.js",
+          "dist/store.js",
+          "dist/types/store/mod.d.ts",
+        ]
+      ) {
         assert(files.includes(`package/${name}`), `${tarball} lacks ${name}`);
       }
       const install = [npm, "install", "--global", "--prefix", join(directory, "installed"), url];
       const { stderr, success } = await attempt(install, directory);
       assert.equal(success, false);
       assert.match(stderr, /npm install --global "\$\(npm pack --silent URL\)"/);
+    }),
+);
+
+systemTest(
+  "the release archive matches its manifest, and runs without a registry or a home directory",
+  ["npm", "curl", "kubectl-1.36"],
+  (t) =>
+    withDirectory(async (directory) => {
+      const [archive] = await buildArchives(join(directory, "built"), [ARCHITECTURE]);
+      await run(["sha256sum", "--check", "SHA256SUMS"], join(directory, "built"));
+      const releases = join(directory, "with space %20");
+      await Deno.mkdir(releases);
+      await run(["tar", "-xf", archive], releases);
+      const root = join(releases, basename(archive, ".tar.gz"));
+      const read = (path: string) => Deno.readTextFileSync(join(root, path));
+
+      const { deno, files, formats, links }: Manifest = JSON.parse(read("manifest.json"));
+      const listed = [...Object.keys({ ...files, ...links }), "manifest.json"];
+      assert.deepEqual(filesIn(root), listed.sort());
+      for (const path in files) assert.equal(sha256Of(join(root, path)), files[path], path);
+      assert.equal(formats.storeLog, 1);
+      const { optionalDependencies } = JSON.parse(read("package.json"));
+      assert.deepEqual(Object.values(optionalDependencies), [deno, deno]);
+      assert.match(read("licences/deno.txt"), /the Deno authors/);
+      for (const name of ["zod", "yaml", "ws", "@peculiar/x509", "tslib"]) {
+        assert(read("licences/packages.txt").includes(`=== ${name} `), name);
+      }
+
+      // Each of these would make two builds differ.
+      const lines = (await run(["tar", "--full-time", "-tvf", archive], directory)).trim();
+      const stamps = lines.split("\n").map((line) => line.split(/ +/))
+        .map(([, owner, , day, time]) => `${owner} ${day} ${time}`);
+      assert.equal(new Set(stamps).size, 1);
+      const bundle = filesIn(root, "dist");
+      assert.deepEqual(bundle.filter((path) => /balsa-build-|\/deno\/npm\//.test(read(path))), []);
+
+      await checkPacked(t, isolated(join(root, "bin/balsa"), directory), directory);
     }),
 );
 

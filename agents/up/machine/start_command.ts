@@ -12,9 +12,24 @@ export interface StartCommand {
 }
 
 const SOURCES = resolve(import.meta.dirname!, "../../..");
+/** In a package or a release archive, relative to its sources. */
+export const BUNDLE = "dist/command";
+/** In the bundle, `import.meta.dirname` means the source, but `filename` the file that is running. */
+const IS_BUNDLED = import.meta.filename!.endsWith(".js");
+
+/** @returns the name, without extension, of an entry point's file in the bundle */
+export function bundledName(path: string): string {
+  return path.replace(/\.ts$/, "").replaceAll("/", ".");
+}
+
+/** PURE. @returns a task that starts the bundle, which contains the locked packages */
+export function bundledTask(task: string): string {
+  return task.replace(/--lock=\S+ --frozen/, "--no-lock")
+    .replace(/\S+\.ts$/, (path) => `${BUNDLE}/${bundledName(path)}.js`);
+}
 
 /**
- * The Deno, sources and packages of this process.
+ * The Deno and the sources, or the bundle, of this process.
  * @param args arguments of the task
  */
 export function startCommand(
@@ -22,7 +37,8 @@ export function startCommand(
   task: "balsa" | "store" = "balsa",
 ): StartCommand {
   const { tasks } = JSON.parse(Deno.readTextFileSync(join(SOURCES, "deno.json")));
-  const { command, environment } = parseTask(tasks[task], SOURCES, args);
+  const words = IS_BUNDLED ? bundledTask(tasks[task]) : tasks[task];
+  const { command, environment } = parseTask(words, SOURCES, args);
   // Deno would otherwise ask its download site for newer versions at each start.
   return { command, environment: { ...environment, DENO_NO_UPDATE_CHECK: "1" } };
 }
@@ -37,7 +53,7 @@ export function parseTask(task: string, sources: string, args: readonly string[]
   const environment = words.slice(0, start).map((word) => word.split("=", 2));
   const flags = words.slice(start + 1).map((word) =>
     word.replace(
-      /^(--(?:import-map|lock)=|)([\w/]+\.\w+)$/,
+      /^(--(?:import-map|lock)=|)(\w[\w/.]*\.\w+)$/,
       (_all, flag, path) => `${flag}${join(sources, path)}`,
     )
   );

@@ -2,17 +2,13 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { projectRoot } from "../../../tests/source_tree.ts";
-import { startCommand } from "./start_command.ts";
+import { bundledTask, parseTask, startCommand } from "./start_command.ts";
 
 const VARIABLE = "DENO_TLS_CA_STORE";
 const platform = Deno.build.arch === "aarch64" ? "linux-arm64-glibc" : "linux-x64-glibc";
 
 /** Runs the installed command with a program that prints its arguments instead of Deno. */
 async function installedCommand(env: Record<string, string>): Promise<readonly string[]> {
-  return (await runInstalled(env)).lines;
-}
-
-async function runInstalled(env: Record<string, string>) {
   const root = await Deno.realPath(await Deno.makeTempDir());
   try {
     const deno = join(root, "node_modules/@deno", platform, "deno");
@@ -28,11 +24,8 @@ async function runInstalled(env: Record<string, string>) {
       clearEnv: true,
       env: { PATH, ...env },
     });
-    const output = await command.output();
-    const [text, errors] = [output.stdout, output.stderr].map((one) =>
-      new TextDecoder().decode(one)
-    );
-    return { errors, lines: text.trimEnd().replaceAll(root, projectRoot()).split("\n") };
+    const text = new TextDecoder().decode((await command.output()).stdout);
+    return text.trimEnd().replaceAll(root, projectRoot()).split("\n");
   } finally {
     await Deno.remove(root, { recursive: true });
   }
@@ -46,7 +39,9 @@ Deno.test("tasks, installed command and systemd units start Balsa in the same wa
   // Deno needs `--allow-all` for files below /proc and /sys.
   assert(args.includes("--allow-all"));
   assert.deepEqual(environment, { [VARIABLE]: "system,mozilla", DENO_NO_UPDATE_CHECK: "1" });
-  assert.deepEqual(await installedCommand({}), ["", environment[VARIABLE], "1", ...args]);
+  const [, ...bundled] = parseTask(bundledTask(tasks.balsa), projectRoot(), ["up"]).command;
+  assert.equal(bundled.at(-2), join(projectRoot(), "dist/command/agents.main.js"));
+  assert.deepEqual(await installedCommand({}), ["", environment[VARIABLE], "1", ...bundled]);
   const [, chosen] = await installedCommand({ [VARIABLE]: "system" });
   assert.equal(chosen, "system");
 });
@@ -76,13 +71,4 @@ Deno.test("the installed command works without a home directory that it can writ
   // The command prints its advice and exits before it starts Deno.
   assert.equal(await cacheFor({ HOME: "/proc/none" }), "");
   await Deno.remove(TMPDIR, { recursive: true });
-});
-
-Deno.test("the installed command reports that its first start downloads packages", async () => {
-  const HOME = await Deno.makeTempDir();
-  const errors = async () => (await runInstalled({ HOME })).errors;
-  assert.equal(await errors(), "balsa: downloading packages, which takes a while once\n");
-  await Deno.mkdir(`${HOME}/.cache/deno/npm/packages`, { recursive: true });
-  assert.equal(await errors(), "");
-  await Deno.remove(HOME, { recursive: true });
 });

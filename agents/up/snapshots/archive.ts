@@ -22,7 +22,7 @@ import { createGunzip, createGzip } from "node:zlib";
 import { StartupError } from "../../machine/startup_error.ts";
 
 const FORMAT = "balsa-snapshot";
-const VERSION = 1;
+export const ARCHIVE_VERSION = 1;
 const TAG_BYTES = 16;
 const KEY_BYTES = 32;
 const CHECK_BYTES = 16;
@@ -70,7 +70,7 @@ export async function writeArchive(
   const { key, check } = await deriveKey(passphrase, salt, SCRYPT);
   const head: ArchiveHead = {
     format: FORMAT,
-    version: VERSION,
+    version: ARCHIVE_VERSION,
     ...facts,
     scrypt: SCRYPT,
     salt: salt.toString("base64"),
@@ -143,9 +143,9 @@ async function readHeadLine(path: string): Promise<Uint8Array> {
   if (head?.format !== FORMAT) {
     throw new StartupError(`${path} is not a snapshot of balsa snapshot save`);
   }
-  if (head.version !== VERSION) {
+  if (head.version !== ARCHIVE_VERSION) {
     throw new StartupError(
-      `${path} has format version ${head.version}, this Balsa reads ${VERSION}`,
+      `${path} has format version ${head.version}, this Balsa reads ${ARCHIVE_VERSION}`,
       `restore it with Balsa ${head.balsa} or later`,
     );
   }

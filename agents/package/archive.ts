@@ -1,0 +1,123 @@
+/**
+ * `deno task archive`: builds the release archives from a checkout. It needs git, npm, GNU tar and
+ * gzip; the same commit gives the same bytes.
+ */
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { BALSA_VERSION } from "../machine/version.ts";
+import { BUNDLE } from "../up/machine/start_command.ts";
+import { bundleCommand, LICENCES } from "./bundle_command.ts";
+import { copy, isShippedSource, run, temporaryDirectory, write } from "./files.ts";
+import { describeRelease, sha256Of } from "./manifest.ts";
+
+const ROOT = join(import.meta.dirname!, "../..");
+const DENO = "2.9.6";
+/** npm packages with their SHA-512: Deno for each architecture, and the one with its licence. */
+const DOWNLOADS = {
+  amd64: [
+    "@deno/linux-x64-glibc",
+    "3md4TKLCuzsLDmfOoC5KN7NAZaxSVkMgm64vg6foD00JBADCpYS2/5QqXfzgnP5ZQz3iLP9vBQJtEgc116OAoQ==",
+  ],
+  arm64: [
+    "@deno/linux-arm64-glibc",
+    "poqhoH9B3nYloigEMPT5t8HY+wBeiuea1An5Q7fqgJzP0SYmWsoS/oUnWO/pEiA4ofzIBy1Elt/in58xKtxEoQ==",
+  ],
+  licence: [
+    "deno",
+    "cr16GxYiUeH1juNvFTMOxt99V5QRVmANfy5UsZvE5hjC6P/o4Op/MBbRhLeBOL8WJpV6tr9hb+Kjb1MW0nEoVg==",
+  ],
+} as const;
+
+export type Architecture = "amd64" | "arm64";
+
+/**
+ * Writes one archive for each architecture, and `SHA256SUMS`.
+ * @returns the paths of the archives
+ */
+export async function buildArchives(
+  directory: string,
+  architectures: readonly Architecture[],
+): Promise<string[]> {
+  const git = async (...args: string[]) => (await run(["git", ...args], ROOT)).trim();
+  const commit = await git(
+    "describe",
+    "--always",
+    "--abbrev=40",
+    "--exclude=*",
+    "--dirty=-modified",
+  );
+  const seconds = await git("log", "-1", "--format=%ct");
+  using stage = temporaryDirectory();
+  const tree = join(stage.path, "release");
+  const listed = await git("ls-files", "-z", "--cached", "--others", "--exclude-standard");
+  await fillTree(tree, listed.split("\0"), commit);
+  await Deno.mkdir(directory, { recursive: true });
+  const archives: string[] = [];
+  for (const architecture of architectures) {
+    await download(DOWNLOADS[architecture], "deno", join(tree, "libexec/deno"));
+    await Deno.chmod(join(tree, "libexec/deno"), 0o755);
+    const manifest = describeRelease(tree, {
+      commit,
+      platform: `linux/${architecture}`,
+      deno: DENO,
+    });
+    write(join(tree, "manifest.json"), `${JSON.stringify(manifest, null, 2)}\n`);
+    // Releases can be unpacked side by side.
+    const name = `balsa-${BALSA_VERSION}-${
+      commit.replace(/(?<=^.{8})\w+/, "")
+    }-linux-${architecture}`;
+    archives.push(resolve(directory, `${name}.tar.gz`));
+    await run([
+      ...["tar", "--create", "--format=gnu", "--sort=name", `--mtime=@${seconds}`],
+      ...["--owner=0", "--group=0", "--numeric-owner", "--mode=u=rwX,go=rX"],
+      ...[`--transform=s,^release,${name},S`, "--use-compress-program=gzip -n"],
+      ...[`--file=${archives.at(-1)}`, "release"],
+    ], stage.path);
+    await Deno.remove(join(tree, "manifest.json"));
+  }
+  const sums = archives.map((path) => `${sha256Of(path)}  ${basename(path)}\n`);
+  write(join(directory, "SHA256SUMS"), sums.join(""));
+  return archives;
+}
+
+/** Writes the files that all architectures have. @param paths of the checkout */
+async function fillTree(tree: string, paths: readonly string[], commit: string): Promise<void> {
+  for (const path of ["LICENSE", "deno.json", "package.json", ...paths.filter(isShippedSource)]) {
+    if (existsSync(join(ROOT, path))) copy(join(ROOT, path), join(tree, path));
+  }
+  // Reports of the laboratory name it.
+  write(join(tree, "COMMIT"), `${commit}\n`);
+  await bundleCommand(tree);
+  await Deno.mkdir(join(tree, "bin"));
+  await Deno.symlink("../agents/package/balsa", join(tree, "bin/balsa"));
+  const licences = {
+    "balsa.txt": "LICENSE",
+    "packages.txt": join(BUNDLE, LICENCES),
+    "web-ui.txt": "agents/addons/ui/assets/app.licences.txt",
+  };
+  for (const [name, path] of Object.entries(licences)) {
+    copy(join(tree, path), join(tree, "licences", name));
+  }
+  await download(DOWNLOADS.licence, "LICENSE", join(tree, "licences/deno.txt"));
+}
+
+/** Copies one file of an npm package. Errors: rejects if the package has another checksum. */
+async function download([name, sha512]: readonly string[], file: string, to: string) {
+  using stage = temporaryDirectory();
+  const pack = ["npm", "pack", "--loglevel=error", "--prefer-offline", `${name}@${DENO}`];
+  const tarball = join(stage.path, (await run(pack, stage.path)).trim());
+  const found = createHash("sha512").update(Deno.readFileSync(tarball)).digest("base64");
+  if (found !== sha512) throw new Error(`${name}@${DENO} has the SHA-512 ${found}, not ${sha512}`);
+  await run(["tar", "--extract", `--file=${tarball}`, `package/${file}`], stage.path);
+  copy(join(stage.path, "package", file), to);
+}
+
+if (import.meta.main) {
+  const [directory = "release", ...others] = Deno.args;
+  if (others.length > 0 || directory.startsWith("-")) {
+    console.error("Usage: deno task archive [DIRECTORY]    (default: release)");
+    Deno.exit(directory === "--help" ? 0 : 1);
+  }
+  for (const path of await buildArchives(directory, ["amd64", "arm64"])) console.log(path);
+}
