@@ -78,6 +78,9 @@ function capacityOf({ nodes, nodeChanges = [], pods }: Workload, of: Resource["o
   return capacity;
 }
 
+/** With even arrivals, the middle 90 % of the pods take 0.9 of the time. */
+const BURST_SHARE = 0.5;
+
 const format = (value: number) => String(Number(value.toPrecision(2)));
 
 /**
@@ -114,8 +117,20 @@ export function withLoad(workload: Workload, load: number, copies = 1): Workload
       ...workload.assumptions ?? [],
       `the load is ${load} instead of ${format(total(before))} (${before.resource}): times ` +
       `between arrivals are multiplied by ${format(factor)}${fewer}`,
+      ...burstNotes(pods),
     ],
   };
+}
+
+/** One factor for all arrivals keeps a burst, during which the load is far above its mean. */
+function burstNotes(pods: Workload["pods"]): string[] {
+  const at = (part: number) => pods[Math.round(part * (pods.length - 1))].arrivalMillis;
+  const share = (at(0.95) - at(0.05)) / (at(1) - at(0));
+  if (!(share < BURST_SHARE)) return [];
+  return [
+    `arrivals are uneven: the middle 90 % of the pods arrive within ${format(100 * share)} % of ` +
+    "the time; the load is a mean, and can be much higher during that period",
+  ];
 }
 
 /** @returns the factor of the times between arrivals. Errors: throws StartupError. */

@@ -111,3 +111,9 @@ Deno.test("estimates are within their factors, equal in a gang, and depend on th
   assert.deepEqual(parseFactors("0.5..4"), { value: { low: 0.5, high: 4 } });
   for (const text of ["0", "4..1", "1...4", "x", ""]) assert("problem" in parseFactors(text), text);
 });
+
+Deno.test("a load gets a note if most pods arrive in a burst", () => {
+  const burst = Array.from({ length: 40 }, (_, at) => [1, at && 1000 + at, 5] as const);
+  const [, note] = withLoad(workloadOf([4], burst.map((it) => [...it])), 0.5).assumptions!;
+  assert.match(note, /^arrivals are uneven: the middle 90 % of the pods arrive within 3.4 % of/);
+});

@@ -3,7 +3,9 @@
  * each task it sends completed fractions, and then the result.
  */
 import { runTask, type Task, type WorkloadExperiment } from "./experiment.ts";
+import { forbidExit } from "./policies/forbid_exit.ts";
 
+forbidExit();
 const scope = self as unknown as Worker;
 let experiment: WorkloadExperiment;
 

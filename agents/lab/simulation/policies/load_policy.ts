@@ -14,6 +14,7 @@ import { readTextFile } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { createCheckedPolicy, scoreCheckOf, type SeenScores } from "./checked_scores.ts";
 import { divertConsole } from "./divert_console.ts";
+import { forbidExit } from "./forbid_exit.ts";
 import { importAfresh } from "./import_afresh.ts";
 import { GPU_FILTERS, POLICIES, type Policy, withGpuShare } from "./policies.ts";
 
@@ -31,6 +32,7 @@ export type PolicySource =
 export async function findPolicySource(text: string): Promise<PolicySource> {
   const source = await locatePolicy(text);
   using _console = divertConsole();
+  using _exit = source.kind === "module" && !/\.py$/i.test(source.url) ? forbidExit() : null;
   (await loadPolicy(source)).close?.();
   return source;
 }

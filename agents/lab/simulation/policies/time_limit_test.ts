@@ -23,3 +23,26 @@ Deno.test("a policy with an endless loop fails, and its thread runs the next pol
     await Deno.remove(path);
   }
 });
+
+Deno.test("a policy that exits fails, while it loads and during a run", async () => {
+  const path = await Deno.makeTempFile({ suffix: ".js" });
+  try {
+    for (const call of ["Deno.exit(0)", "process.exit(0)", "close()"]) {
+      await Deno.writeTextFile(path, `export default { schedule() { ${call}; } };`);
+      const experiment = {
+        trace: {
+          nodes: [{ ...EMPTY_NODE, name: "a", allowedPods: 1 }],
+          pods: [{ name: "p", spec: EMPTY_SPEC, arrivalMillis: 0, durationMillis: 500 }],
+        },
+        policies: await findPolicySources([path]),
+        ...{ seeds: [1], demandPercent: null, scale: 1 },
+      };
+      const [{ problem }] = await runWorkloadExperiment(experiment, 1, () => {});
+      assert.match(problem, /^it called (exit|close)\(\); .*line 1/);
+    }
+    await Deno.writeTextFile(path, "Deno.exit(0);");
+    await assert.rejects(findPolicySources([path]), /can't be loaded: it called exit/);
+  } finally {
+    await Deno.remove(path);
+  }
+});

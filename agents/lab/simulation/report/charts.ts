@@ -27,7 +27,7 @@ export function drawCharts(runs: readonly RunResult[], suffix = ""): Map<string,
     let name = `timeline_${policy.replace(/[^\w.-]+/g, "_")}`;
     while (charts.has(name)) name += "_";
     const title = `Pods on nodes with ${policy}${suffix}`;
-    charts.set(name, timelineChart(title, jobs!.timeline!, untilSeconds));
+    charts.set(name, timelineChart(title, jobs!.timeline!, untilSeconds, jobs!.makespanSeconds));
   }
   return charts;
 }

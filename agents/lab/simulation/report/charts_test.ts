@@ -39,7 +39,9 @@ Deno.test("jobs that end get distributions and a timeline", async () => {
 });
 
 Deno.test("the timeline of a long run ends where its pods are still complete", async () => {
-  const { bars, untilSeconds } = (await queueOf(1510)).jobs!.timeline!;
+  const result = await queueOf(1510);
+  const { bars, untilSeconds } = result.jobs!.timeline!;
+  assert.match(drawCharts([result]).get("timeline_first-fit")!, /hours .*cut at 41.7 of 41.9/);
   assert.deepEqual([bars.length, untilSeconds, bars.at(-1)![3]], [1500, 150_000, 150_000]);
 });
 

@@ -17,7 +17,13 @@ const MAX_NAME = 9;
 
 const round = (value: number) => Number(value.toFixed(1));
 
-export function timelineChart(title: string, timeline: Timeline, untilSeconds: number): string {
+/** @param endSeconds the end of the run, which can be later than that of the chart */
+export function timelineChart(
+  title: string,
+  timeline: Timeline,
+  untilSeconds: number,
+  endSeconds = untilSeconds,
+): string {
   const { resource, nodes, nodeCount } = timeline;
   const [unit, unitSeconds] = UNITS.find(([, it]) => untilSeconds >= 3 * it) ?? UNITS[3];
   const until = untilSeconds / unitSeconds;
@@ -48,7 +54,9 @@ export function timelineChart(title: string, timeline: Timeline, untilSeconds: n
     ];
   });
   const part = nodeCount > nodes.length ? `; ${nodes.length} of ${nodeCount} nodes` : "";
-  const xTitle = `${unit} since the first arrival; heights are ${resource}${part}`;
+  const end = round(endSeconds / unitSeconds);
+  const cut = end > round(until) ? ` (cut at ${round(until)} of ${end})` : "";
+  const xTitle = `${unit} since the first arrival${cut}; heights are ${resource}${part}`;
   return frame({ title, xTitle, yTitle: "" }, { ticks: [], at: x }, [
     ...xTicks({ ticks, at: x }),
     '<g stroke="#0006" stroke-width=".3">',

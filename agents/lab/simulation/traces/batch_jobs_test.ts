@@ -129,6 +129,20 @@ Deno.test("sacct: --workload selects a partition, and other columns get the comm
   }
 });
 
+Deno.test("sacct: rounded GPUs get a note, and aligned columns get the command", async () => {
+  const notesOf = async (gpus: number) => {
+    const line = `1|100|110|01:00|cpu=2,gres/gpu=${gpus},node=2`;
+    const trace = await readTraceFiles({ sacct: `JobID|Submit|Start|Elapsed|AllocTRES\n${line}` });
+    return trace.assumptions!.join();
+  };
+  assert.match(await notesOf(5), /more GPUs than they had/);
+  assert.doesNotMatch(await notesOf(4), /more GPUs than they had/);
+  await assert.rejects(
+    readTraceFiles({ "jobs.txt": "JobID        User   Submit\n------ ------ ------\n1 ann 100\n" }),
+    /write the file with: sacct --allusers/,
+  );
+});
+
 const HELIOS_HEAD =
   "job_id,user,vc,gpu_num,cpu_num,node_num,state,submit_time,start_time,end_time,duration,queue";
 const HELIOS = {

@@ -155,7 +155,10 @@ async function findTable(file: string): Promise<FoundTable | null> {
   }
   if (!/\.(csv|tsv|psv|txt|out|json|jsonl)(\.|$)/.test(name)) return null;
   for await (const lines of readLines(file)) {
-    return all.find(({ table }) => table.hasHeader && namesTable(lines, table)) ?? null;
+    const named = all.find(({ table }) => table.hasHeader && namesTable(lines, table));
+    // Without --parsable2, sacct aligns its columns with spaces; its reader explains that.
+    const isAligned = /^\s*JobID(Raw)?\s+\w/i.test(lines[0] ?? "");
+    return named ?? (isAligned ? all.find(({ format }) => format === sacct)! : null);
   }
   return null;
 }

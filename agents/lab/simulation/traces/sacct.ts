@@ -96,7 +96,13 @@ function addJob(row: Row, { builder }: TraceInput): RecordedJob | null {
   if (isUnallocated || row.text("nodelist") === "None assigned") {
     throw new Unreadable(`job ${name} never ran`);
   }
-  const { nodes, share } = requestOf(row, name);
+  const { nodes, share, isUneven } = requestOf(row, name);
+  if (isUneven) {
+    builder.notes.add(
+      "some jobs request more GPUs than they had: a number that is not a multiple of the job's " +
+        "nodes is rounded up to one",
+    );
+  }
   const [cpuMilli, memoryBytes, gpus] = share;
   if (firstOf(row, "alloctres", "reqtres") === "") {
     builder.notes.add("jobs without AllocTRES request neither memory nor GPUs");
@@ -147,7 +153,10 @@ function spanOf(row: Row, column: string): number {
   return (((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1000;
 }
 
-function requestOf(row: Row, name: string): Pick<RecordedJob, "nodes" | "share"> {
+function requestOf(
+  row: Row,
+  name: string,
+): Pick<RecordedJob, "nodes" | "share"> & { readonly isUneven: boolean } {
   const tres = new Map(
     firstOf(row, "alloctres", "reqtres").split(",").map((it) => it.split("=") as [string, string]),
   );
@@ -165,7 +174,8 @@ function requestOf(row: Row, name: string): Pick<RecordedJob, "nodes" | "share">
   if (gpusPerNode > MAX_GPUS) {
     throw new Unreadable(`job ${name} has over ${MAX_GPUS} GPUs per node`);
   }
-  return { nodes, share: [perNode(1000 * cpus), perNode(memoryBytes), gpusPerNode] };
+  const share: Share = [perNode(1000 * cpus), perNode(memoryBytes), gpusPerNode];
+  return { nodes, share, isUneven: gpusPerNode * nodes > gpus };
 }
 
 const MAX_GPUS = 32;
