@@ -7,7 +7,6 @@ import functools
 import json
 import math
 import re
-import subprocess
 
 
 class ClusterError(Exception):
@@ -135,12 +134,14 @@ class Cluster:
         # Iterations that read ahead, by number: name, queue, and the count of jobs that they gave.
         self._ahead = {}
         self._iterations = 0
+        # The ID of the first job of `fitting()` in a list, which can be empty; None = unknown.
+        self._fitting = None
 
     def __getattr__(self, name):
         raise _missing("the cluster", name, dir(self))
 
     def _update(self, message):
-        changes = message.get("changes")
+        changes, self._fitting = message.get("changes"), message.get("fitting")
         if changes is not None:
             self.now_millis = message["nowMillis"]
             self._ahead.clear()
@@ -157,8 +158,10 @@ class Cluster:
             self.changes = [self._change_of(it) for it in changes]
 
     def _change_of(self, change):
-        job = self._jobs.get(change.get("job"))
-        return Record({"kind": change["kind"], "job": job, "node": change.get("node")})
+        record = Record.__new__(Record)
+        record.kind, record.node = change["kind"], change.get("node")
+        record.job = self._jobs.get(change.get("job"))
+        return record
 
     def _node_of(self, node):
         jobs = [self._jobs[it] for it in node["jobs"]]
@@ -181,6 +184,10 @@ class Cluster:
 
     def _before_action(self):
         """An action can change the jobs that follow, so iterations continue one job at a time."""
+        self._fitting = None
+        self._open_iterations()
+
+    def _open_iterations(self):
         if self._ahead:
             self._deferred += [("open", number, *it) for number, it in self._ahead.items()]
             self._ahead.clear()
@@ -195,8 +202,13 @@ class Cluster:
         number, progress = self._iterations, [name, queue, 0]
         self._ahead[number] = progress
         try:
-            if count == 0:
-                self._before_action()
+            if name == "fitting":
+                if queue is None and self._fitting is not None:
+                    if not self._fitting:
+                        return
+                    progress[2] = 1
+                    yield self._jobs[self._fitting[0]]
+                self._open_iterations()
             while number in self._ahead:
                 jobs = self._list(name, queue, progress[2], count)
                 for job in jobs:
@@ -208,7 +220,11 @@ class Cluster:
                     if len(jobs) < count:
                         return
                 count *= 8
-            yield from iter(lambda: self._jobs.get(self._call("next", number)), None)
+            while name != "fitting" or queue is not None or self._fitting != []:
+                job = self._jobs.get(self._call("next", number))
+                if job is None:
+                    return
+                yield job
         finally:
             self._ahead.pop(number, None)
 
@@ -259,6 +275,8 @@ class Cluster:
         return self._act("start", job, pods)
 
     def start_fitting(self, queue=None):
+        if queue is None and self._fitting == []:
+            return []
         self._before_action()
         return self._list("startFitting", queue)
 
@@ -266,10 +284,10 @@ class Cluster:
         self._act("bind", job, nodes, gpus)
 
     def evict(self, job):
-        self._act("evict", job)
+        return self._act("evict", job)
 
     def migrate(self, job, nodes, gpus=None):
-        self._act("migrate", job, nodes, gpus)
+        return self._act("migrate", job, nodes, gpus)
 
     def resize(self, job, pods):
         return self._act("resize", job, pods)
@@ -342,6 +360,8 @@ class Environment:
 
     def __init__(self, command):
         """`command`: such as ["balsa", "experiment", "env", "--trace", "jobs.swf"]."""
+        import subprocess  # Policies start faster without it.
+
         self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self._cluster = None
         self._seed = 41

@@ -17,7 +17,7 @@ const NAMES = [...QUESTIONS, ...ACTIONS, ...PLAIN, ...ITERATIONS, ...OTHERS, "op
 type Method = (...args: unknown[]) => unknown;
 
 export type CallResponse =
-  | { readonly value: unknown; readonly jobs: readonly object[] }
+  | { readonly value: unknown; readonly fitting?: number[]; readonly jobs: readonly object[] }
   | { readonly error: string; readonly jobs: readonly object[] };
 
 export class ClusterCalls {
@@ -30,8 +30,16 @@ export class ClusterCalls {
   #capacity: object | null = null;
   #lastId = -1;
 
-  constructor(isOracle: boolean) {
+  readonly #mayLookAhead: boolean;
+  #hasUsedFitting = false;
+
+  /**
+   * @param mayLookAhead true if the first job of `fitting` can be sent without a call, at the start
+   *   of a moment and after each action; that saves most calls of a typical policy
+   */
+  constructor(isOracle: boolean, mayLookAhead = false) {
     this.#isOracle = isOracle;
+    this.#mayLookAhead = mayLookAhead;
   }
 
   /** The request that starts a moment. */
@@ -48,6 +56,7 @@ export class ClusterCalls {
       request: "schedule",
       nowMillis,
       changes,
+      fitting: this.#firstFitting(cluster),
       jobs: this.#takeRecords(),
       capacity: changed,
     };
@@ -69,10 +78,20 @@ export class ClusterCalls {
       for (const [name, ...args] of calls) {
         value = this.#call(cluster, name, args.map((it) => it ?? undefined)) ?? null;
       }
-      return { value, jobs: this.#takeRecords() };
+      const fitting = ACTIONS.includes(calls.at(-1)?.[0] ?? "")
+        ? this.#firstFitting(cluster)
+        : undefined;
+      return { value, fitting, jobs: this.#takeRecords() };
     } catch (error) {
       return { error: (error as Error).message, jobs: this.#takeRecords() };
     }
+  }
+
+  /** @returns one ID or none; undefined = it is not sent */
+  #firstFitting(cluster: Cluster): number[] | undefined {
+    if (!this.#mayLookAhead || !this.#hasUsedFitting) return undefined;
+    for (const job of cluster.fitting()) return [this.#id(job)!];
+    return [];
   }
 
   #call(cluster: Cluster, name: string, args: readonly unknown[]): unknown {
@@ -84,6 +103,7 @@ export class ClusterCalls {
       throw new Error(`${name}: job ${JSON.stringify(id)} has ended, or does not exist`);
     };
     const [first, ...rest] = args;
+    this.#hasUsedFitting ||= name === "startFitting" || (name === "open" && rest[0] === "fitting");
     const isIdle = name === "unreserve" || name === "rank";
     // As for a policy in this process, they do nothing to a job that has ended.
     if (isIdle && typeof first === "number" && first <= this.#lastId && !cluster.job(first)) return;

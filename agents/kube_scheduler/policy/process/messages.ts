@@ -22,6 +22,8 @@ export interface Members {
   readonly functions: readonly string[];
   readonly placement?: string | null;
   readonly oracle?: boolean | null;
+  /** True if the process reads the field `fitting` of messages. */
+  readonly looksAhead?: boolean;
 }
 
 /** The result of the requests `filter` and `score`. */

@@ -19,6 +19,10 @@ const MAX_LINE_CHARACTERS = 2 ** 26;
 /** Longest wait in the C library. */
 const POLL_MILLIS = 100;
 
+/** Longest wait without sleeping, and the most waits between two attempts at that. */
+const SPIN_MILLIS = 0.2;
+const MAX_PAUSE = 256;
+
 const encoder = new TextEncoder();
 
 /** The child has exited, or can't be understood any more. */
@@ -41,6 +45,31 @@ export class Budget {
   }
 }
 
+/**
+ * Waking a core takes longer than most responses, so a wait begins without sleeping. If that does
+ * not succeed, as on a busy machine, it is tried less and less often.
+ */
+class Spinner {
+  #pause = 0;
+  #leftOfPause = 0;
+
+  /** @returns true if the condition was met */
+  until(isReady: () => boolean): boolean {
+    if (this.#leftOfPause > 0) {
+      this.#leftOfPause--;
+      return false;
+    }
+    // That is no success: both processes may share a core.
+    if (isReady()) return true;
+    const endMillis = performance.now() + SPIN_MILLIS;
+    while (!isReady() && performance.now() < endMillis);
+    const isMet = performance.now() < endMillis;
+    if (isMet) this.#pause >>= 1;
+    else this.#pause = this.#leftOfPause = Math.min(2 * this.#pause + 1, MAX_PAUSE);
+    return isMet;
+  }
+}
+
 export class Pipes {
   readonly #library = Deno.dlopen("libc.so.6", FUNCTIONS);
   readonly #input: number;
@@ -49,6 +78,8 @@ export class Pipes {
   /** A `struct pollfd`: the descriptor; the requested events, and above them those that occurred. */
   readonly #polled = new Int32Array(2);
   readonly #decoder = new TextDecoder();
+  readonly #spinner = new Spinner();
+  readonly #isReadable = () => this.#poll(this.#input, POLLIN, 0) !== 0;
   #text = "";
 
   /** @param pid a child whose standard input and output are pipes */
@@ -90,7 +121,8 @@ export class Pipes {
     let end = this.#text.indexOf("\n");
     while (end < 0) {
       if (budget?.isSpent) return null;
-      if (this.#poll(this.#input, POLLIN, budget === null ? 0 : POLL_MILLIS) === 0) {
+      const isReady = budget !== null && this.#spinner.until(this.#isReadable);
+      if (!isReady && this.#poll(this.#input, POLLIN, budget === null ? 0 : POLL_MILLIS) === 0) {
         if (budget === null) return null;
         continue;
       }

@@ -28,10 +28,13 @@ export function checkMembers({ functions, placement }: Members): void {
 /** @returns its members other than `filter`, `score` and `close` */
 export function remoteQueuePolicy(
   process: Requests,
-  { functions, placement, oracle }: Members,
+  { functions, placement, oracle, looksAhead = false }: Members,
   limitMillis: number,
 ): QueuePolicy {
-  const calls = new ClusterCalls(oracle === true);
+  // A trial placement advances the seed, and calls functions that can have a state.
+  const isFitPure = placement !== "random" && !functions.includes("filter") &&
+    !functions.includes("score");
+  const calls = new ClusterCalls(oracle === true, looksAhead && isFitPure);
   const about = (name: "order" | "queue", job: Job) =>
     process.request(calls.about(name, job, functions.includes("schedule")), limitMillis);
   const schedule: QueuePolicy["schedule"] = (cluster) =>

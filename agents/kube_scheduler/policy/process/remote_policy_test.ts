@@ -85,6 +85,39 @@ Deno.test("every call has the same result in this process, in another one, and i
   }
 });
 
+Deno.test("Python iterates over fitting jobs as this process does, mostly without a call", () => {
+  const path = join(directory, "ahead.py");
+  const text = [
+    "def schedule(cluster):",
+    "    for job in cluster.fitting():",
+    "        if job.id % 5 == 0: cluster.rank(job, -job.id)",
+    "        if job.id % 7 > 0 or len(cluster.changes) > 1: cluster.start(job)",
+    "    if cluster.now_millis % 3000 == 0: cluster.start_fitting()",
+  ].join("\n");
+  const schedule: QueuePolicy["schedule"] = (cluster) => {
+    for (const job of cluster.fitting()) {
+      if (job.id % 5 === 0) cluster.rank(job, -job.id);
+      if (job.id % 7 > 0 || cluster.changes.length > 1) cluster.start(job);
+    }
+    if (cluster.nowMillis % 3000 === 0) cluster.startFitting();
+  };
+  const callsOf = (looksAhead: boolean) => {
+    const process = new PolicyProcess({ path, text });
+    try {
+      let count = 0;
+      const request: PolicyProcess["request"] = (message, limitMillis, respond) =>
+        process.request(message, limitMillis, (calls) => (count++, respond!(calls)));
+      const members = { ...process.loaded() as Members, looksAhead };
+      const actual = simulate(remoteQueuePolicy({ request }, members, 60_000), 80);
+      assert.deepEqual(actual, simulate({ schedule }, 80));
+      return count;
+    } finally {
+      process.stop();
+    }
+  };
+  assert(callsOf(true) < callsOf(false) / 2);
+});
+
 Deno.test("a mistake in Python is reported with its line", () => {
   const schedule = (body: string) => `import os, sys\ndef schedule(cluster):\n    ${body}\n`;
   const cases: readonly (readonly [string, RegExp])[] = [

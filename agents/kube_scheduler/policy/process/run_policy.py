@@ -2,8 +2,10 @@
 import ast
 import faulthandler
 import os
+import select
 import signal
 import sys
+import time
 import types
 
 from balsa_policy import Cluster, ClusterError, Record, _format, _parse
@@ -12,6 +14,9 @@ FUNCTIONS = ("order", "queue", "schedule", "filter", "score", "close")
 MARK = b"\x1e"
 # Maximum length of a filter's reason.
 MAX_CHARACTERS = 200
+# See `Spinner` in pipes.ts.
+SPIN_SECONDS = 0.0002
+MAX_PAUSE = 256
 PR_SET_PDEATHSIG = 1
 # Flags of the code of generators and coroutines, whose calls run nothing.
 IS_LAZY = 0x20 | 0x80 | 0x200
@@ -78,6 +83,9 @@ class Runner:
     def __init__(self):
         self.input = open(0, "rb", closefd=False)
         self.output = open(1, "wb", closefd=False)
+        self.poller = select.poll()
+        self.poller.register(0, select.POLLIN)
+        self.pause = self.left_of_pause = 0
         self.cluster = Cluster(self.exchange)
         self.functions = {}
         self.path = ""
@@ -96,9 +104,26 @@ class Runner:
         self.send(message)
         return self.serve()
 
+    def spin(self):
+        """Waits for a message without sleeping, as long as that has been successful."""
+        if self.left_of_pause > 0:
+            self.left_of_pause -= 1
+            return
+        poll, now = self.poller.poll, time.perf_counter
+        if poll(0):
+            return
+        end = now() + SPIN_SECONDS
+        while not poll(0) and now() < end:
+            pass
+        if now() < end:
+            self.pause //= 2
+            return
+        self.pause = self.left_of_pause = min(2 * self.pause + 1, MAX_PAUSE)
+
     def serve(self):
         """Serves requests until a response to a call arrives."""
         while True:
+            self.spin()
             line = self.input.readline()
             if not line:
                 os._exit(0)
@@ -160,7 +185,8 @@ class Runner:
         if not set(self.functions) - {"close"} and placement is None:
             raise InvalidPolicy("it defines none of the functions " + ", ".join(FUNCTIONS[:-1]))
         oracle = members.get("oracle") is True
-        return {"functions": list(self.functions), "placement": placement, "oracle": oracle}
+        functions = list(self.functions)
+        return {"functions": functions, "placement": placement, "oracle": oracle, "looksAhead": True}
 
     def describe(self, error):
         """The error, with the innermost place in the policy's directory."""
