@@ -36,12 +36,18 @@ interface Measured {
   readonly gpuAllocated: number;
 }
 
-/** GPUs of a job, and how many of 100 jobs have that size. Above 8, a job is a gang. */
-const SIZES = [[1, 55], [2, 15], [4, 12], [8, 12], [16, 3], [32, 2], [64, 1]] as const;
+/**
+ * GPUs of a job, and how many of 10,000 jobs have that size. Above 8, a job is a gang. Each size of
+ * gangs uses the same GPU time, and all of them together 61 %.
+ */
+const SIZES = [
+  ...[[1, 5500], [2, 1500], [4, 1250], [8, 1239]],
+  ...Array.from({ length: 9 }, (_, doublings) => [16 << doublings, 256 >> doublings]),
+];
 const GIB = 2 ** 30;
 
 /**
- * Nodes have 8 GPUs. Durations are log-uniform from a minute to a day, estimates are one to five
+ * Nodes have 8 GPUs, and no job needs more than half of them. Durations are log-uniform from a minute to a day, estimates are one to five
  * times as long, and arrivals are a Poisson process.
  */
 function generate(nodeCount: number, jobCount: number, load: number | null): Workload {
@@ -64,9 +70,9 @@ function generate(nodeCount: number, jobCount: number, load: number | null): Wor
       gpu,
     };
   };
-  const kinds = SIZES.flatMap(([gpus, percent]) => {
+  const kinds = SIZES.filter(([gpus]) => gpus <= 4 * nodeCount).flatMap(([gpus, jobs]) => {
     const specs = [4, 8, 12].map((cpus) => specOf(Math.min(gpus, 8), cpus));
-    return Array.from({ length: percent }, () => ({ gpus, specs }));
+    return Array.from({ length: jobs }, () => ({ gpus, specs }));
   });
   const meanGpus = kinds.reduce((sum, { gpus }) => sum + gpus, 0) / kinds.length;
   const meanMillis = 60_000 * (1440 - 1) / Math.log(1440);

@@ -97,18 +97,28 @@ export class Placer {
 
   /** Assigns a pod to a node, with its plugins' reservations. @returns the pod as placed */
   reserve({ pod, profile }: Pick<QueuedPod, "pod" | "profile">, nodeName: string): PodRow {
-    const { reserves } = profile;
+    const placed = this.reserveInPlugins(pod, profile, nodeName);
+    this.table.addPod(placed, nodeName);
+    return placed;
+  }
+
+  /** The part of `reserve` that precedes the change of the table. */
+  reserveInPlugins(pod: PodRow, { reserves }: Profile, nodeName: string): PodRow {
     let placed = pod;
     for (let i = 0; i < reserves.length; i++) {
       placed = reserves[i].reserve!(placed, nodeName, this.table, this.#seed);
     }
-    this.table.addPod(placed, nodeName);
     return placed;
   }
 
   /** Takes a pod off its node. @returns whether claims became free that other pods may wait for */
   unreserve(uid: string): boolean {
     this.table.removePod(uid);
+    return this.unreserveInPlugins(uid);
+  }
+
+  /** The part of `unreserve` that follows the change of the table. */
+  unreserveInPlugins(uid: string): boolean {
     let isFreed = false;
     for (const plugin of this.#reserving) if (plugin.unreserve!(uid)) isFreed = true;
     return isFreed;

@@ -275,6 +275,7 @@ export class DeviceLedger {
 
   /** Releases a pod's part in allocations that are not written yet. @returns whether one ended */
   release(uid: string): boolean {
+    if (this.#usedBy.size === 0 && this.#bindings.size === 0) return false;
     let freed = false;
     for (const key of this.#usedBy.get(uid) ?? []) {
       const pending = this.#pending.get(key);

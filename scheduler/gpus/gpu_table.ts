@@ -23,6 +23,9 @@ interface GpuHolder {
 }
 
 const NO_MODEL = -1;
+const NO_PLACES: readonly number[] = [];
+/** Pods with one GPU share these lists. */
+const SINGLE_PLACES: (readonly number[])[] = [];
 
 export class GpuTable {
   /** GPUs a row has room for in `free`. */
@@ -32,6 +35,8 @@ export class GpuTable {
   model = new Int32Array(0);
   /** Thousandths left of each GPU: `free[row * width + place]`. */
   free = new Int32Array(0);
+  /** By row, the sum of the positive values in `free`. */
+  freeMilli = new Int32Array(0);
   /** Slices that pods hold of each GPU, as bits; empty until one is partitioned. */
   slices = new Uint8Array(0);
   /** Pods on a row by their request: `kinds[row * (width + 1) + whole GPUs]`, 0 = a share. */
@@ -56,6 +61,7 @@ export class GpuTable {
     if (this.width === 0) return;
     this.count = grown(this.count, capacity);
     this.model = grown(this.model, capacity);
+    this.freeMilli = grown(this.freeMilli, capacity);
     this.free = grown(this.free, capacity * this.width);
     if (this.slices.length > 0) this.slices = grown(this.slices, capacity * this.width);
     this.kinds = grown(this.kinds, capacity * (this.width + 1));
@@ -71,6 +77,7 @@ export class GpuTable {
       const offered = Number(place < count) - Number(place < before);
       this.free[row * this.width + place] += GPU_MILLI * offered;
     }
+    this.#sum(row);
     this.totalCount += count - before;
     this.count[row] = count;
     this.model[row] = offer === undefined ? NO_MODEL : this.#modelId(offer.model);
@@ -81,8 +88,10 @@ export class GpuTable {
     if (this.width === 0) this.#widen(Math.max(1, demand.count));
     const given = sign < 0 ? this.givenTo(pod) : this.#placesFor(pod, demand, row);
     if (given !== pod.gpus) this.#given.set(pod, given);
-    else this.#given.delete(pod);
-    for (const place of given) this.free[row * this.width + place] -= sign * demand.milli;
+    else if (sign > 0) this.#given.delete(pod);
+    const { free, width } = this;
+    for (let i = 0; i < given.length; i++) free[row * width + given[i]] -= sign * demand.milli;
+    this.#sum(row);
     if (demand.slices !== undefined) this.#changeSlices(pod, demand.slices, given, row, sign);
     this.usedMilli += sign * given.length * demand.milli;
     const kind = isShare(demand) ? 0 : Math.min(demand.count, this.width);
@@ -106,6 +115,7 @@ export class GpuTable {
   /** True if a row has enough free for a request. */
   fits(row: number, demand: GpuDemand): boolean {
     const { width } = this;
+    if (this.freeMilli[row] < demand.count * demand.milli) return false;
     let found = 0;
     for (let at = row * width, end = at + this.count[row]; at < end; at++) {
       if (this.takes(at, demand) && ++found === demand.count) return true;
@@ -157,6 +167,9 @@ export class GpuTable {
     seed: number,
   ): readonly number[] | null {
     const at = row * this.width;
+    if (demand.count === 1 && (selection !== "random" || demand.milli >= GPU_MILLI)) {
+      return this.#selectOne(row, demand, selection === "worst" ? -1 : 1);
+    }
     const fitting: number[] = [];
     for (let place = 0; place < this.count[row]; place++) {
       if (this.takes(at + place, demand)) fitting.push(place);
@@ -170,10 +183,31 @@ export class GpuTable {
     return fitting.slice(0, demand.count);
   }
 
+  /** @param sign 1 = the GPU with the least room, -1 = with the most */
+  #selectOne(row: number, demand: GpuDemand, sign: 1 | -1): readonly number[] | null {
+    const { free } = this;
+    const at = row * this.width;
+    let best = -1;
+    for (let place = 0; place < this.count[row]; place++) {
+      if (!this.takes(at + place, demand)) continue;
+      if (best < 0 || sign * (free[at + place] - free[at + best]) < 0) best = place;
+    }
+    return best < 0 ? null : SINGLE_PLACES[best] ??= [best];
+  }
+
+  #sum(row: number): void {
+    const { free, width } = this;
+    let sum = 0;
+    for (let at = row * width; at < (row + 1) * width; at++) if (free[at] > 0) sum += free[at];
+    this.freeMilli[row] = sum;
+  }
+
   #placesFor(pod: GpuHolder, demand: GpuDemand, row: number): readonly number[] {
-    const chosen = pod.gpus?.filter((place) => place >= 0 && place < this.width);
-    if (chosen !== undefined && chosen.length > 0) {
-      return chosen.length === pod.gpus!.length ? pod.gpus! : chosen;
+    const { gpus = NO_PLACES } = pod;
+    let valid = 0;
+    for (let i = 0; i < gpus.length; i++) if (gpus[i] >= 0 && gpus[i] < this.width) valid++;
+    if (valid > 0) {
+      return valid === gpus.length ? gpus : gpus.filter((it) => it >= 0 && it < this.width);
     }
     const before = this.#given.get(pod);
     const at = row * this.width;
@@ -226,6 +260,7 @@ export class GpuTable {
     }
     if (this.width === 0) {
       this.count = new Int32Array(rows);
+      this.freeMilli = new Int32Array(rows);
       this.model = new Int32Array(rows).fill(NO_MODEL);
     }
     this.free = free;

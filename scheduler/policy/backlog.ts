@@ -48,13 +48,13 @@ export class Backlog {
   readonly #table: NodeTable;
   readonly #profile: Profile;
   readonly #lanes = new Map<string, EqualJobs>();
+  readonly #all: EqualJobs[] = [];
   /** Jobs that have not been tried, the first last. */
   #fresh: WaitingJob[] = [];
   /** Rows that pods have left since the end of the last `schedule`. */
   readonly #released: number[] = [];
-  /** The most that is free on one of them. */
-  #freeCpuMilli = 0;
-  #freeGpuMilli = 0;
+  /** Jobs with a lower rank might evict a pod. */
+  #evictsBelow = -Infinity;
   #verdicts = new Uint32Array(0);
   readonly #range = { from: 0, to: 0 };
   #nextId = 0;
@@ -100,14 +100,11 @@ export class Backlog {
     let sorted = 1;
     for (;;) {
       if (this.#fresh.length > sorted) this.#fresh.sort((a, b) => isBefore(a, b) ? 1 : -1);
-      if (this.#isStale && this.#lanes.size > 0) open = this.#openAmong(this.#lanes.values());
+      if (this.#isStale) open = this.#openAmong(this.#all);
       else if (open.length > 0) open = this.#openAmong(open);
       this.#isStale = false;
-      let job = this.#fresh.at(-1);
-      let from: EqualJobs | undefined;
-      for (const lane of open) {
-        if (job === undefined || isBefore(lane.head!, job)) [job, from] = [lane.head!, lane];
-      }
+      const from = this.#firstFitting(open, this.#fresh.at(-1));
+      const job = from?.head ?? this.#fresh.at(-1);
       if (job === undefined) break;
       if (from === undefined) this.#fresh.pop();
       sorted = Math.max(1, this.#fresh.length);
@@ -116,20 +113,52 @@ export class Backlog {
     this.#released.length = 0;
   }
 
-  #openAmong(lanes: Iterable<EqualJobs>): EqualJobs[] {
+  /** @returns the lanes that the amounts of the released rows don't rule out */
+  #openAmong(lanes: readonly EqualJobs[]): EqualJobs[] {
     const open: EqualJobs[] = [];
-    const { cpuAllocatable, cpuRequested, gpus } = this.#table;
-    this.#freeCpuMilli = this.#freeGpuMilli = 0;
-    for (const row of this.#released) {
-      this.#freeCpuMilli = Math.max(this.#freeCpuMilli, cpuAllocatable[row] - cpuRequested[row]);
-      let gpuMilli = 0;
-      for (let place = 0; place < gpus.width; place++) {
-        gpuMilli += Math.max(0, gpus.free[row * gpus.width + place]);
-      }
-      this.#freeGpuMilli = Math.max(this.#freeGpuMilli, gpuMilli);
+    if (lanes.length === 0) return open;
+    const table = this.#table;
+    const { hot, gpus, structureGeneration } = table;
+    const { preemption, groupPreemption } = this.#profile;
+    const evictsBelow = this.#evictsBelow = preemption || groupPreemption
+      ? -table.lowestPriority
+      : -Infinity;
+    let cpuMilli = 0;
+    let gpuMilli = 0;
+    for (let i = 0; i < this.#released.length; i++) {
+      const row = this.#released[i];
+      cpuMilli = Math.max(cpuMilli, hot.cpuAllocatable[row] - hot.cpuRequested[row]);
+      if (gpus.width > 0) gpuMilli = Math.max(gpuMilli, gpus.freeMilli[row]);
     }
-    for (const lane of lanes) if (lane.head !== null && this.#mightFit(lane)) open.push(lane);
+    for (let i = 0; i < lanes.length; i++) {
+      const lane = lanes[i];
+      if (lane.head === null) continue;
+      const isKnown = lane.isRestless === false && lane.structure === structureGeneration;
+      if (lane.nodeChanges !== this.#nodeChanges) open.push(lane);
+      else if (!isKnown && this.#isRestless(lane)) {
+        if (lane.changes !== this.#changes) open.push(lane);
+      } else if (lane.releases !== this.#releases) {
+        const hasRoom = lane.cpuMilli <= cpuMilli && lane.gpuMilli <= gpuMilli;
+        if (hasRoom || lane.head.rank < evictsBelow) open.push(lane);
+      }
+    }
     return open;
+  }
+
+  /** Removes the lanes before it from `open`. @returns the first lane that precedes a job and might fit */
+  #firstFitting(open: EqualJobs[], job: WaitingJob | undefined): EqualJobs | undefined {
+    while (open.length > 0) {
+      let first = 0;
+      for (let at = 1; at < open.length; at++) {
+        if (isBefore(open[at].head!, open[first].head!)) first = at;
+      }
+      const lane = open[first];
+      if (job !== undefined && isBefore(job, lane.head!)) break;
+      if (this.#mightFit(lane)) return lane;
+      open[first] = open[open.length - 1];
+      open.pop();
+    }
+    return undefined;
   }
 
   #try(job: WaitingJob, from: EqualJobs | undefined, attempt: Attempt): void {
@@ -144,7 +173,9 @@ export class Backlog {
       this.#changes++;
       this.#isStale ||= this.#hasRestless;
       from?.remove(job);
-      if (from?.head === null) this.#lanes.delete(from.key);
+      if (from?.head !== null) return;
+      this.#lanes.delete(from.key);
+      this.#all.splice(this.#all.indexOf(from), 1);
       return;
     }
     const lane = from ?? this.#park(job);
@@ -159,22 +190,19 @@ export class Backlog {
   #park(job: WaitingJob): EqualJobs {
     const key = keyOf(job.pods);
     let lane = this.#lanes.get(key);
-    if (lane === undefined) this.#lanes.set(key, lane = new EqualJobs());
+    if (lane === undefined) {
+      this.#lanes.set(key, lane = new EqualJobs());
+      this.#all.push(lane);
+    }
     lane.key = key;
     lane.add(job);
     return lane;
   }
 
   #mightFit(lane: EqualJobs): boolean {
-    if (lane.nodeChanges !== this.#nodeChanges) return true;
-    if (this.#isRestless(lane)) return lane.changes !== this.#changes;
-    if (lane.releases === this.#releases) return false;
-    const { preemption, groupPreemption } = this.#profile;
+    if (lane.nodeChanges !== this.#nodeChanges || lane.isRestless) return true;
     const priority = -lane.head!.rank;
-    const mayEvict = (preemption || groupPreemption) && this.#table.lowestPriority < priority;
-    if (!mayEvict && (lane.cpuMilli > this.#freeCpuMilli || lane.gpuMilli > this.#freeGpuMilli)) {
-      return false;
-    }
+    const mayEvict = lane.head!.rank < this.#evictsBelow;
     const range = this.#range;
     for (const row of this.#released) {
       range.from = row;

@@ -109,6 +109,7 @@ export class PolicyCluster implements Cluster {
       return jobs.objection(job, toTargets("fits", job, jobs.seating.table, { nodes, gpus })) ===
         "";
     }
+    if (job.isAbsent && job.state !== "running") return false;
     const pods = job.state === "running" ? job.pods.slice(0, job.seats.length) : job.whole;
     return jobs.lifted(job, () => jobs.seating.fits(job, pods, jobs.untilOf(job)));
   }
@@ -128,9 +129,16 @@ export class PolicyCluster implements Cluster {
     }
     const running = new Set<JobRecord>();
     for (const candidate of candidates) running.add(this.#job("victims", candidate, RUNNING));
-    const allowed = [...running].filter(({ view }) => view.isEvictable);
-    const victims = findVictims(this.#jobs.seating, job, allowed, this.#jobs.untilOf(job));
-    return victims?.map(({ view }) => view) ?? null;
+    const { seating, budgets } = this.#jobs;
+    let allowed = [...running].filter(({ view }) => view.isEvictable);
+    while (!job.isAbsent) {
+      const victims = findVictims(seating, job, allowed, this.#jobs.untilOf(job));
+      if (victims === null) break;
+      const excess = budgets.firstExcess(victims.flatMap(({ seats }) => seats));
+      if (excess === undefined) return victims.map(({ view }) => view);
+      allowed = allowed.filter(({ seats }) => !seats.some((seat) => seat === excess));
+    }
+    return null;
   }
 
   start(given: Job, pods?: number): boolean {
@@ -164,23 +172,29 @@ export class PolicyCluster implements Cluster {
     if (reason !== "") fail("bind", job, reason);
   }
 
-  evict(given: Job): void {
+  evict(given: Job): boolean {
     const job = evictable("evict", this.#job("evict", given, RUNNING));
+    if (this.#jobs.budgets.firstExcess(job.seats) !== undefined) return false;
     this.#jobs.evict(job);
     this.#session.reorder(job);
+    return true;
   }
 
-  migrate(given: Job, nodes: NodeNames, gpus?: GpuIndexes): void {
+  migrate(given: Job, nodes: NodeNames, gpus?: GpuIndexes): boolean {
     const job = evictable("migrate", this.#job("migrate", given, RUNNING));
     const targets = toTargets("migrate", job, this.#jobs.seating.table, { nodes, gpus });
+    if (this.#jobs.budgets.firstExcess(job.seats) !== undefined) return false;
     const reason = this.#jobs.migrate(job, targets);
     if (reason !== "") fail("migrate", job, reason);
+    return true;
   }
 
   resize(given: Job, pods: number): boolean {
     const job = this.#job("resize", given, RUNNING);
     const count = toPodCount("resize", job, pods);
-    return this.#jobs.resize(count < job.seats.length ? evictable("resize", job) : job, count);
+    if (count < job.seats.length) evictable("resize", job);
+    return this.#jobs.budgets.firstExcess(job.seats.slice(count)) === undefined &&
+      this.#jobs.resize(job, count);
   }
 
   reserve(given: Job): Reservation | null {

@@ -39,6 +39,15 @@ export class Demand {
     this.#freeScalars = new Float64Array(scalars.length);
   }
 
+  /** The slots of a row now. Most rows of a busy cluster have none, and need not be loaded. */
+  slotsOf(row: number): number {
+    const { hot, gpus } = this.#table;
+    const cpuMilli = this.#cpuMilli;
+    if (cpuMilli > 0 && hot.cpuAllocatable[row] - hot.cpuRequested[row] < cpuMilli) return 0;
+    if (this.gpus.length > 0 && gpus.freeMilli[row] < this.#gpusPerPod * this.#gpuMilli) return 0;
+    return this.load(row).slots();
+  }
+
   load(row: number): this {
     const table = this.#table;
     const { hot } = table;

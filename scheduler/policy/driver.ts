@@ -3,10 +3,11 @@ import type { Placer } from "../placer.ts";
 import type { Profile } from "../plugins/profile.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { fail, toRank, toText } from "./arguments.ts";
+import { Budgets } from "./budgets.ts";
 import { PolicyCluster, type Session } from "./cluster.ts";
 import { DEFAULT_COSTS, type Driver, type DriverOptions } from "./host.ts";
 import type { Effect, JobInput, StepResult } from "./host.ts";
-import { JobRecord, recordOf } from "./job.ts";
+import { JobRecord, NONE, recordOf } from "./job.ts";
 import { Jobs } from "./jobs.ts";
 import { describeError, show } from "./policy_error.ts";
 import { finishOf } from "./progress.ts";
@@ -32,7 +33,7 @@ export class PolicyDriver implements Driver {
     this.#policy = policy;
     this.#profile = profile;
     const context = { nowMillis: 0, isOracle: policy.oracle === true };
-    this.#jobs = new Jobs(new Seating(placer), context, costs);
+    this.#jobs = new Jobs(new Seating(placer), context, costs, new Budgets(placer.preemptor));
     this.#session = {
       changes: [],
       wakeMillis: Infinity,
@@ -56,7 +57,7 @@ export class PolicyDriver implements Driver {
     const jobs = this.#at(nowMillis);
     const job = new JobRecord(this.#nextId++, input, jobs.context, input.profile ?? this.#profile);
     jobs.byId.set(job.id, job);
-    for (const { uid } of input.pods) this.#podIndex?.set(uid, job);
+    if (this.#podIndex !== null) { for (const { uid } of input.pods) this.#podIndex.set(uid, job); }
     if (input.runningSinceMillis !== undefined) jobs.adopt(job, input.runningSinceMillis);
     if (job.state === "pending") jobs.enqueue(job);
     this.#changes.push({ kind: "arrival", job: job.view });
@@ -72,15 +73,18 @@ export class PolicyDriver implements Driver {
     if (job === undefined) return;
     const jobs = this.#at(nowMillis);
     this.#podIndex?.delete(uid);
-    const isLast = job.pods.length === 1;
-    if (isLast) job.pods.pop();
-    else job.pods.splice(job.pods.findIndex((pod) => pod.uid === uid), 1);
-    const seat = isLast ? job.seats.at(0) : job.seats.find(({ pod }) => pod.uid === uid);
-    if (seat !== undefined) jobs.leave(job, [seat]);
-    if (isLast) {
-      jobs.end(job);
-      this.#changes.push({ kind: "end", job: job.view });
-    } else if (job.state !== "running") this.#recount(job);
+    if (job.pods.length > 1) return this.#removeOneOf(job, uid);
+    job.pods = NONE;
+    jobs.leave(job, job.seats);
+    jobs.end(job);
+    this.#changes.push({ kind: "end", job: job.view });
+  }
+
+  #removeOneOf(job: JobRecord, uid: string): void {
+    job.pods = job.pods.toSpliced(job.pods.findIndex((pod) => pod.uid === uid), 1);
+    const seat = job.seats.find(({ pod }) => pod.uid === uid);
+    if (seat !== undefined) this.#jobs.leave(job, [seat]);
+    if (job.state !== "running") this.#recount(job);
     else if (job.seats.length === 0) this.#emptied.add(job);
   }
 
@@ -89,7 +93,7 @@ export class PolicyDriver implements Driver {
     if (job === undefined) return;
     this.#byPod.delete(uid);
     this.#byPod.set(pod.uid, job);
-    job.pods[job.pods.findIndex((it) => it.uid === uid)] = pod;
+    job.pods = job.pods.map((it) => it.uid === uid ? pod : it);
     job.seats = job.seats.map((seat) =>
       seat.pod.uid === uid ? this.#jobs.reseat(seat, pod, seat.step.atMillis) : seat
     );
@@ -103,6 +107,18 @@ export class PolicyDriver implements Driver {
     }
     this.#changes.push({ kind: "interruption", job: view });
     return this.#at(nowMillis).stop(job, "failure");
+  }
+
+  settleStop(uid: string, hasTerminated: boolean): void {
+    this.#jobs.budgets.settle(uid, hasTerminated);
+  }
+
+  setAbsent(job: Job, isAbsent: boolean): void {
+    this.#jobs.setAbsent(recordOf(job)!, isAbsent);
+  }
+
+  setPaused(job: Job, isPaused: boolean, nowMillis: number): void {
+    this.#at(nowMillis).setPaused(recordOf(job)!, isPaused);
   }
 
   nodeChanged(node: string): void {
@@ -141,6 +157,7 @@ export class PolicyDriver implements Driver {
     const job = recordOf(view)!;
     if (job.state === "held") return "the scheduling policy holds the job";
     if (job.state !== "pending") return "";
+    if (job.isAbsent) return "the job waits for the replacements of its stopped pods";
     const { seating, queues } = this.#jobs;
     const reservation = seating.reservations.of(job);
     const reason = this.#whyNot(job);

@@ -52,13 +52,11 @@ export class EarliestStarts {
     const gaps: Gap[] = [];
     let startMillis = Infinity;
     let enough = count;
-    tree.inOrder((row, firstMillis) => {
-      if (firstMillis > startMillis) return false;
-      this.addGaps(gaps, row, search);
-      if (gaps.length < enough) return true;
+    tree.inOrder(() => startMillis, (row) => {
+      this.#addGaps(gaps, row, search);
+      if (gaps.length < enough) return;
       startMillis = earliestIn(gaps, search);
       enough = 2 * gaps.length;
-      return true;
     });
     if (enough !== 2 * gaps.length) startMillis = earliestIn(gaps, search);
     if (startMillis === Infinity) return null;
@@ -72,8 +70,20 @@ export class EarliestStarts {
     return { startMillis, gaps: usable };
   }
 
+  /** Adds the gaps that begin until a time, the earliest first, if no reservation counts. */
+  addLastingGaps(gaps: Gap[], row: number, { room, count }: Search, untilMillis: number): void {
+    if (room.admits[row] === 0) return;
+    this.#timelines.sweep(room.demand, row, ALL_JOBS, (fromMillis, slots) => {
+      if (fromMillis > untilMillis) return false;
+      while (gaps.length < Math.min(slots, count)) {
+        gaps.push({ row, fromMillis, toMillis: Infinity });
+      }
+      return gaps.length < count;
+    });
+  }
+
   /** Adds the gaps of a row that are long enough, at most `count` at any time. */
-  addGaps(gaps: Gap[], row: number, search: Search): void {
+  #addGaps(gaps: Gap[], row: number, search: Search): void {
     const { room, count, notBeforeMillis, lengthMillis, ignored } = search;
     if (room.admits[row] === 0) return;
     const opened: number[] = [];
@@ -117,7 +127,10 @@ function earliestIn(gaps: readonly Gap[], search: Search): number {
   return Infinity;
 }
 
-/** The time at which each row first has a slot if reservations are ignored, as a tournament tree. */
+/**
+ * The time at which each row first has a slot if reservations are ignored, as a tournament tree. A
+ * row that has changed has only a lower bound until a search reaches it.
+ */
 class FirstSlots {
   readonly #table: NodeTable;
   readonly #timelines: Timelines;
@@ -125,6 +138,8 @@ class FirstSlots {
   /** Node i has the minimum of nodes 2i and 2i + 1; the rows follow from `#leaves` on. */
   #times = new Float64Array(0);
   #leaves = 0;
+  /** 1 for the rows that have only a bound. */
+  #isBound = new Uint8Array(0);
   #structure = -1;
   #seen = 0;
   #seenTimelines = 0;
@@ -136,8 +151,8 @@ class FirstSlots {
     this.#room = room;
   }
 
-  /** @param visit returns false to end */
-  inOrder(visit: (row: number, firstMillis: number) => boolean): void {
+  /** @param limitOf returns the latest time that is of interest */
+  inOrder(limitOf: () => number, visit: (row: number) => void): void {
     this.#refresh();
     const times = this.#times;
     const taken: [row: number, firstMillis: number][] = [];
@@ -145,7 +160,12 @@ class FirstSlots {
       let at = 1;
       while (at < this.#leaves) at = times[2 * at] === times[at] ? 2 * at : 2 * at + 1;
       const row = at - this.#leaves;
-      if (!visit(row, times[at])) break;
+      if (times[at] > limitOf()) break;
+      if (this.#isBound[row] === 1) {
+        this.#read(row);
+        continue;
+      }
+      visit(row);
       taken.push([row, times[at]]);
       this.#set(row, Infinity);
     }
@@ -155,26 +175,44 @@ class FirstSlots {
   #refresh(): void {
     const table = this.#table;
     const { changes } = this.#timelines;
+    this.#room.refresh();
     const isKnown = this.#structure === table.structureGeneration &&
-      table.generation - this.#seen <= table.rows && table.eachChange(this.#seen, this.#read) &&
-      changes.each(this.#seenTimelines, this.#read);
-    if (!isKnown) {
-      this.#leaves = table.capacity;
-      if (this.#times.length !== 2 * this.#leaves) this.#times = new Float64Array(2 * this.#leaves);
-      this.#times.fill(Infinity);
-      for (let row = 0; row < table.rows; row++) this.#read(row);
-    }
+      table.generation - this.#seen <= table.rows && table.eachChange(this.#seen, this.#reset) &&
+      changes.each(this.#seenTimelines, this.#reset);
+    if (!isKnown) this.#resetAll();
     this.#structure = table.structureGeneration;
     this.#seen = table.generation;
     this.#seenTimelines = changes.generation;
   }
 
-  readonly #read = (row: number): void => {
-    if (this.#room.admits[row] === 0) return;
+  #resetAll(): void {
+    const leaves = this.#leaves = this.#table.capacity;
+    if (this.#times.length !== 2 * leaves) {
+      this.#times = new Float64Array(2 * leaves);
+      this.#isBound = new Uint8Array(leaves);
+    }
+    const times = this.#times.fill(Infinity, leaves + this.#table.rows);
+    this.#isBound.fill(1);
+    for (let row = 0; row < this.#table.rows; row++) times[leaves + row] = this.#boundOf(row);
+    for (let at = leaves - 1; at > 0; at--) times[at] = Math.min(times[2 * at], times[2 * at + 1]);
+  }
+
+  readonly #reset = (row: number): void => {
+    this.#isBound[row] = 1;
+    this.#set(row, this.#boundOf(row));
+  };
+
+  #boundOf(row: number): number {
+    if (this.#room.admits[row] === 0) return Infinity;
+    return this.#room.slotsNow(row) > 0 ? -Infinity : this.#timelines.firstEndOf(row);
+  }
+
+  #read(row: number): void {
+    this.#isBound[row] = 0;
     this.#firstMillis = Infinity;
     this.#timelines.sweep(this.#room.demand, row, ALL_JOBS, this.#untilSlot);
     this.#set(row, this.#firstMillis);
-  };
+  }
 
   readonly #untilSlot = (atMillis: number, slots: number): boolean => {
     if (slots > 0) this.#firstMillis = atMillis;

@@ -5,7 +5,7 @@ import { GPU_MILLI } from "../gpus/gpu_row.ts";
 import type { Placer } from "../placer.ts";
 import { type Cycle, FEASIBLE, normaliseScores, verdictOrdinal } from "../plugins/plugin.ts";
 import type { Profile } from "../plugins/profile.ts";
-import type { PodRow } from "../rows/pod_row.ts";
+import type { PodRow, PodTemplate } from "../rows/pod_row.ts";
 import type { RowRange } from "../rows/selector.ts";
 import { FIXED_FILTERS } from "./room.ts";
 
@@ -26,6 +26,10 @@ export class RowEvaluator {
   #raw = new Float64Array(0);
   #totals = new Float64Array(0);
   #feasible = new Int32Array(0);
+  readonly #counted = new WeakMap<
+    PodTemplate,
+    { readonly structure: number; readonly profile: Profile; readonly isCounted: boolean }
+  >();
 
   constructor(placer: Placer) {
     this.#placer = placer;
@@ -60,14 +64,28 @@ export class RowEvaluator {
 
   /** True if the pod fits into every slot that a `Room` counts. */
   isCounted(pod: PodRow, profile: Profile): boolean {
-    const cycle = this.#cycleOf(pod);
-    const { spec: { gpu }, table } = cycle;
-    if (this.#placer.nominated.byNode.size > 0) return false;
+    const { table, nominated } = this.#placer;
+    const { template } = pod;
+    const { gpu } = template.spec;
+    if (nominated.byNode.size > 0) return false;
     if (
       gpu && (gpu.slices || table.gpus.slices.length > 0 || gpu.count > 1 && gpu.milli < GPU_MILLI)
     ) {
       return false;
     }
+    // Only the terms of other pods can add a filter while the nodes stay the same.
+    if (table.index.hasTerms()) return this.#hasOnlyCountedFilters(pod, profile);
+    const structure = table.structureGeneration;
+    let known = this.#counted.get(template);
+    if (known?.structure !== structure || known.profile !== profile) {
+      known = { structure, profile, isCounted: this.#hasOnlyCountedFilters(pod, profile) };
+      this.#counted.set(template, known);
+    }
+    return known.isCounted;
+  }
+
+  #hasOnlyCountedFilters(pod: PodRow, profile: Profile): boolean {
+    const cycle = this.#cycleOf(pod);
     const { filters, rejection, onlyNodes } = prepareFilters(profile, cycle);
     return rejection === "" && onlyNodes === null && filters.every(({ run, mark }) => {
       const { name } = profile.filters[verdictOrdinal(mark) - 1];

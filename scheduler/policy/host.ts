@@ -96,6 +96,15 @@ export interface Driver {
   replacePod(uid: string, pod: PodRow): void;
   /** A running job lost a node, a pod or a binding: all its pods leave the table. */
   interrupt(job: Job, nowMillis: number): Effect;
+  /**
+   * A pod that the policy has stopped has terminated, or was not disrupted: it had no binding yet,
+   * or stays on its node.
+   */
+  settleStop(uid: string, hasTerminated: boolean): void;
+  /** While some pods of a waiting job don't exist, it is in no queue and does not fit. */
+  setAbsent(job: Job, isAbsent: boolean): void;
+  /** While the pods of a running job have no bindings yet, its times stand still. */
+  setPaused(job: Job, isPaused: boolean, nowMillis: number): void;
   /** A node was added to the table, changed or removed. */
   nodeChanged(name: string): void;
   /** Calls the policy, also without changes: other pods may have left. It does not throw. */

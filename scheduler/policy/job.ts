@@ -25,8 +25,12 @@ export interface Part {
 /** A running pod, with its expected end. */
 export interface Seat extends PlacedPod {
   pod: PodRow;
+  /** Of its node, at the time of the placement. */
+  readonly row: number;
   readonly step: Step;
 }
+
+export const NONE: readonly never[] = [];
 
 export class JobRecord extends LaneItem {
   readonly input: JobInput;
@@ -35,12 +39,14 @@ export class JobRecord extends LaneItem {
   readonly view: Job = new JobView(this);
   state: Job["state"] = "pending";
   /** The pods that have not ended. */
-  readonly pods: PodRow[];
+  pods: readonly PodRow[];
   /** The same at the last time that it was not running. */
   whole: readonly PodRow[];
-  seats: Seat[] = [];
+  seats: readonly Seat[] = NONE;
   progress = NO_PROGRESS;
   queue = "";
+  /** See `Driver.setAbsent`. */
+  isAbsent = false;
   /** null = it is in no queue. */
   lane: Lane<JobRecord> | null = null;
   /** Caches of `whole`. */
@@ -52,13 +58,12 @@ export class JobRecord extends LaneItem {
     this.input = input;
     this.context = context;
     this.profile = profile;
-    this.pods = [...input.pods];
-    this.whole = input.pods;
+    this.pods = this.whole = input.pods;
   }
 
   /** Takes note of pods that were removed or replaced. */
   recount(): void {
-    this.whole = [...this.pods];
+    this.whole = this.pods;
     this.parts = this.requests = null;
   }
 }

@@ -1,9 +1,11 @@
 /** The jobs of a driver and their transitions. Callers have checked the arguments. */
 import type { PodRow } from "../rows/pod_row.ts";
 import { addTo, emptySum, requestsOf, type Sum } from "./amounts.ts";
+import type { Budgets } from "./budgets.ts";
 import type { Costs, Effect, PlacedPod } from "./host.ts";
-import type { JobContext, JobRecord, Seat } from "./job.ts";
+import { type JobContext, type JobRecord, NONE, type Seat } from "./job.ts";
 import { doneAt, finishOf, type Progress, started, stopped, type StopReason } from "./progress.ts";
+import { paused, unpaused } from "./progress.ts";
 import { Queues } from "./queues.ts";
 import type { Seating, Target } from "./seating.ts";
 
@@ -16,6 +18,7 @@ export class Jobs {
   readonly seating: Seating;
   readonly queues: Queues;
   readonly context: JobContext;
+  readonly budgets: Budgets;
   readonly byId = new Map<number, JobRecord>();
   readonly running = new Set<JobRecord>();
   /** Since the beginning of the step. */
@@ -24,7 +27,8 @@ export class Jobs {
   /** By tenant; null = no policy has read it. */
   #usage: Map<string, Sum> | null = null;
 
-  constructor(seating: Seating, context: JobContext, costs: Costs) {
+  constructor(seating: Seating, context: JobContext, costs: Costs, budgets: Budgets) {
+    this.budgets = budgets;
     this.seating = seating;
     this.queues = new Queues(seating);
     this.context = context;
@@ -48,7 +52,21 @@ export class Jobs {
   enqueue(job: JobRecord): void {
     job.state = "pending";
     job.lengthMillis = this.#lengthOf(job, started(job.progress, 0, 1, this.#costs), 0);
-    this.queues.add(job);
+    if (!job.isAbsent) this.queues.add(job);
+  }
+
+  setAbsent(job: JobRecord, isAbsent: boolean): void {
+    if (job.isAbsent === isAbsent) return;
+    job.isAbsent = isAbsent;
+    if (job.state !== "pending") return;
+    if (isAbsent) this.dequeue(job);
+    else this.enqueue(job);
+  }
+
+  setPaused(job: JobRecord, isPaused: boolean): void {
+    if (job.state !== "running" || isPaused === (job.progress.worksFromMillis === Infinity)) return;
+    job.progress = (isPaused ? paused : unpaused)(job.progress, this.#now);
+    if (!isPaused) this.seating.postpone(job.seats, this.#now + this.#lengthOf(job, job.progress));
   }
 
   dequeue(job: JobRecord): void {
@@ -58,6 +76,7 @@ export class Jobs {
 
   /** @returns false if it does not fit */
   start(job: JobRecord, count = job.whole.length): boolean {
+    if (job.isAbsent) return false;
     const isWhole = count === job.whole.length;
     const pods = isWhole ? job.whole : job.whole.slice(0, count);
     const until = isWhole ? this.context.nowMillis + job.lengthMillis : this.untilOf(job, count);
@@ -149,9 +168,8 @@ export class Jobs {
   leave(job: JobRecord, seats: readonly Seat[]): void {
     this.seating.unseat(seats);
     this.#charge(job, seats, -1);
-    job.seats = seats.length === job.seats.length
-      ? []
-      : job.seats.filter((seat) => !seats.includes(seat));
+    if (seats.length === job.seats.length) job.seats = NONE;
+    else for (const seat of seats) job.seats = job.seats.toSpliced(job.seats.indexOf(seat), 1);
   }
 
   end(job: JobRecord): void {
@@ -189,12 +207,13 @@ export class Jobs {
 
   #begin(job: JobRecord, seats: Seat[]): void {
     this.dequeue(job);
+    job.parts = null;
     job.progress = this.#resumed(job, seats.length, "migrate");
     this.#run(job, seats);
     this.#emit({ kind: "start", job: job.view, stopped: NO_PODS, started: seats, lostMillis: 0 });
   }
 
-  #run(job: JobRecord, seats: Seat[]): void {
+  #run(job: JobRecord, seats: readonly Seat[]): void {
     job.state = "running";
     job.seats = job.seats.length === 0 ? seats : job.seats.concat(seats);
     this.running.add(job);
@@ -203,6 +222,7 @@ export class Jobs {
 
   #emit(effect: Effect): void {
     this.effects.push(effect);
+    this.budgets.charge(effect.stopped);
     this.queues.actions++;
   }
 

@@ -11,7 +11,7 @@ export interface Progress {
   readonly doneMillis: number;
   /** Work in the last checkpoint. */
   readonly savedMillis: number;
-  /** End of the delay of the current run. */
+  /** End of the delay of the current run; Infinity = it is paused. */
   readonly worksFromMillis: number;
   /** Work per time; 0 = it is not running. */
   readonly rate: number;
@@ -36,8 +36,20 @@ export function doneAt(progress: Progress, nowMillis: number): number {
   return progress.doneMillis + Math.max(0, nowMillis - progress.worksFromMillis) * progress.rate;
 }
 
-export function ranAt({ ranMillis, startMillis, rate }: Progress, nowMillis: number): number {
-  return rate === 0 ? ranMillis : ranMillis + nowMillis - startMillis!;
+export function ranAt(progress: Progress, nowMillis: number): number {
+  const { ranMillis, startMillis, rate, worksFromMillis } = progress;
+  if (rate === 0 || worksFromMillis === Infinity) return ranMillis;
+  return ranMillis + nowMillis - startMillis!;
+}
+
+export function paused(before: Progress, nowMillis: number): Progress {
+  const [ranMillis, doneMillis] = [ranAt(before, nowMillis), doneAt(before, nowMillis)];
+  return { ...before, ranMillis, doneMillis, worksFromMillis: Infinity };
+}
+
+export function unpaused(before: Progress, nowMillis: number): Progress {
+  const ranMillis = before.ranMillis - (nowMillis - before.startMillis!);
+  return { ...before, ranMillis, worksFromMillis: nowMillis };
 }
 
 /** @returns the time at which a running job has done an amount of work */

@@ -142,7 +142,7 @@ export interface Cluster {
   /**
    * Running jobs that have to leave for a pending job to fit. Candidates are taken in the given
    * order until it fits; then those that can stay are dropped, the last first. Jobs that are not
-   * evictable are skipped.
+   * evictable are skipped, and so are those that would exceed a PodDisruptionBudget.
    * @returns [] if it fits already, null if all candidates are not enough
    */
   victims(job: Job, candidates: Iterable<Job>): Job[] | null;
@@ -159,11 +159,14 @@ export interface Cluster {
   startFitting(queue?: string): Job[];
   /** Starts a job on the given nodes, and optionally GPUs. It is an error if it does not fit. */
   bind(job: Job, nodes: NodeNames, gpus?: GpuIndexes): void;
-  /** Stops a running job; it is pending again. */
-  evict(job: Job): void;
-  /** Moves a running job. It is an error if it does not fit. */
-  migrate(job: Job, nodes: NodeNames, gpus?: GpuIndexes): void;
-  /** Changes the number of running pods of an elastic job. @returns false if they don't fit */
+  /** Stops a running job; it is pending again. @returns false if a PodDisruptionBudget forbids it */
+  evict(job: Job): boolean;
+  /** Moves a running job. It is an error if it does not fit. @returns as `evict` */
+  migrate(job: Job, nodes: NodeNames, gpus?: GpuIndexes): boolean;
+  /**
+   * Changes the number of running pods of an elastic job.
+   * @returns false if they don't fit, or a PodDisruptionBudget forbids it
+   */
   resize(job: Job, pods: number): boolean;
   /**
    * Reserves nodes for a pending job, from the earliest time that estimates and other reservations

@@ -9,6 +9,7 @@ import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow, PodTemplate } from "../rows/pod_row.ts";
 import { RowSet } from "../rows/row_set.ts";
 import { Demand } from "./demand.ts";
+import { canRank, CLOSED, LASTING, Ranking, RESERVED } from "./ranking.ts";
 import { ALL_JOBS, type Timelines } from "./timelines.ts";
 
 /** Filters whose verdicts don't depend on the pods of any node. */
@@ -40,6 +41,10 @@ export class Room {
   /** Slots that no reservation needs at any time. */
   #lasting = new Int32Array(0);
   #lastingTotal = 0;
+  #lastingRows = new RowSet(0);
+  /** null = it has not been needed since the room was built. */
+  #ranking: Ranking | null = null;
+  readonly #canRank: boolean;
   #structure = -1;
   #seen = 0;
   #seenTimelines = 0;
@@ -52,6 +57,7 @@ export class Room {
     this.#timelines = timelines;
     this.#profile = profile;
     this.#pod = pod;
+    this.#canRank = canRank(profile);
   }
 
   /** True if only pods have changed since the last `refresh`. */
@@ -61,7 +67,7 @@ export class Room {
 
   /** It needs no `refresh` if the room `isBuilt`. */
   hasSlot(row: number): boolean {
-    return this.admits[row] === 1 && this.demand.load(row).slots() > 0;
+    return this.admits[row] === 1 && this.demand.slotsOf(row) > 0;
   }
 
   refresh(): this {
@@ -81,12 +87,39 @@ export class Room {
     return this;
   }
 
+  slotsNow(row: number): number {
+    return this.#slots[row];
+  }
+
   /** @returns the slots of a row from now until a time, without those of reservations */
   slotsUntil(row: number, untilMillis: number): number {
     const lasting = this.#lasting[row];
     if (lasting === this.#slots[row] || this.#timelines.isAfterAll(untilMillis)) return lasting;
     if (this.#timelines.startBefore(untilMillis) === -Infinity) return this.#slots[row];
     return this.#timelines.slotsUntil(this.demand, row, untilMillis);
+  }
+
+  /** True if `best` is available for a pod that ends at a time. */
+  isRanked(untilMillis: number): boolean {
+    const timelines = this.#timelines;
+    return this.#canRank &&
+      (timelines.isAfterAll(untilMillis) || timelines.startBefore(untilMillis) === -Infinity);
+  }
+
+  /** @returns the first row with the best score that has a slot until a time, -1 = none */
+  best(untilMillis: number): number {
+    if (this.#ranking === null) {
+      this.#ranking = new Ranking(this.#table, this.#profile, this.#pod);
+      for (let row = this.open.next(0); row >= 0; row = this.open.next(row + 1)) {
+        this.#ranking.note(row, this.#lasting[row] > 0 ? LASTING : RESERVED);
+      }
+    }
+    return this.#ranking.best(!this.#timelines.isAfterAll(untilMillis));
+  }
+
+  /** @returns a set with at least the rows that have a slot from now until a time */
+  openUntil(untilMillis: number): RowSet {
+    return this.#timelines.isAfterAll(untilMillis) ? this.#lastingRows : this.open;
   }
 
   /** True if all rows together have that many slots from now until a time. */
@@ -107,8 +140,13 @@ export class Room {
     const table = this.#table;
     if (!this.isBuilt) this.refresh();
     const foreignPods = table.placedCount - this.#timelines.pods;
-    if (foreignPods === this.#foreignPods) return this.#emptyTotal;
+    if (foreignPods !== this.#foreignPods) this.#countEmpty();
     this.#foreignPods = foreignPods;
+    return this.#emptyTotal;
+  }
+
+  #countEmpty(): void {
+    const table = this.#table;
     this.#emptyTotal = 0;
     let last = 0;
     const note = (_atMillis: number, slots: number) => (last = slots) >= 0;
@@ -117,7 +155,6 @@ export class Room {
       this.#timelines.sweep(this.demand, row, ALL_JOBS, note);
       this.#emptyTotal += last;
     }
-    return this.#emptyTotal;
   }
 
   #build(): void {
@@ -137,10 +174,12 @@ export class Room {
     this.demand = new Demand(table, spec, scalars.filter(({ isBacked }) => !isBacked));
     this.admits = new Uint8Array(rows);
     this.open = new RowSet(rows);
+    this.#lastingRows = new RowSet(rows);
     this.#slots = new Int32Array(rows);
     this.#lasting = new Int32Array(rows);
     this.total = this.#lastingTotal = 0;
     this.#foreignPods = -1;
+    this.#ranking = null;
     this.#structure = table.structureGeneration;
     for (let row = 0; row < rows; row++) {
       if (verdicts[row] !== FEASIBLE || (spec.gpu && !gpus.hasModel(row, spec.gpu))) continue;
@@ -150,16 +189,18 @@ export class Room {
   }
 
   readonly #count = (row: number): void => {
-    if (this.admits[row] === 0) return;
-    const slots = this.demand.load(row).slots();
+    const slots = this.demand.slotsOf(row);
+    if (slots === 0 ? !this.open.has(row) : this.admits[row] === 0) return;
     const lasting = slots > 0 && this.#timelines.isReserved(row)
       ? this.#timelines.slotsUntil(this.demand, row, Infinity)
       : slots;
+    this.#ranking?.note(row, slots === 0 ? CLOSED : lasting > 0 ? LASTING : RESERVED);
     this.total += slots - this.#slots[row];
     this.#lastingTotal += lasting - this.#lasting[row];
     this.#slots[row] = slots;
     this.#lasting[row] = lasting;
     this.open.put(row, slots > 0);
+    this.#lastingRows.put(row, lasting > 0);
   };
 }
 
@@ -192,10 +233,10 @@ export class Rooms {
   #keyOf(template: PodTemplate): string {
     let key = this.#keys.get(template);
     if (key !== undefined) return key;
-    const { requests, gpu, tolerations, requiredFeatures } = template.spec;
+    const { requests, nonzeroCpuMilli, gpu, tolerations, requiredFeatures } = template.spec;
     const { requiredNode, nodeSelector, requiredNodeTerms } = template.spec;
     const places = [requiredNode, nodeSelector, requiredNodeTerms, tolerations, requiredFeatures];
-    this.#keys.set(template, key = JSON.stringify([requests, gpu, places]));
+    this.#keys.set(template, key = JSON.stringify([requests, nonzeroCpuMilli, gpu, places]));
     return key;
   }
 }

@@ -5,6 +5,7 @@
 import { explain, NO_NODES_MESSAGE } from "../decide/message.ts";
 import { GPU_MILLI } from "../gpus/gpu_row.ts";
 import type { Placer } from "../placer.ts";
+import type { Profile } from "../plugins/profile.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { type Evaluation, RowEvaluator } from "./evaluate_rows.ts";
@@ -45,17 +46,23 @@ export class Seating {
 
   /** @param pods default: all */
   partsOf(job: JobRecord, pods = job.whole): readonly Part[] {
-    if (pods === job.whole && job.parts !== null) return job.parts;
-    const parts = groupByTemplate(pods)
-      .map((same) => ({ pods: same, room: this.#rooms.of(same[0], job.profile) }));
-    if (pods === job.whole) job.parts = parts;
+    if (pods !== job.whole) return this.#partsOf(pods, job.profile);
+    return job.parts ??= this.#partsOf(pods, job.profile);
+  }
+
+  #partsOf(pods: readonly PodRow[], profile: Profile): readonly Part[] {
+    if (pods.length === 1) return [{ pods, room: this.#rooms.of(pods[0], profile) }];
+    const parts: Part[] = [];
+    for (const same of groupByTemplate(pods)) {
+      parts.push({ pods: same, room: this.#rooms.of(same[0], profile) });
+    }
     return parts;
   }
 
   /** False if the pods certainly don't fit from now until a time; -Infinity ignores reservations. */
   hasRoom(parts: readonly Part[], untilMillis: number): boolean {
-    for (const { room, pods } of parts) {
-      if (!room.refresh().has(pods.length, untilMillis)) return false;
+    for (let i = 0; i < parts.length; i++) {
+      if (!parts[i].room.refresh().has(parts[i].pods.length, untilMillis)) return false;
     }
     return true;
   }
@@ -111,8 +118,9 @@ export class Seating {
   }
 
   unseat(seats: readonly Seat[]): void {
-    for (const { pod, step } of seats) {
-      this.#placer.unreserve(pod.uid);
+    for (const { pod, row, step } of seats) {
+      this.table.removeAt(pod, row);
+      this.#placer.unreserveInPlugins(pod.uid);
       this.timelines.remove(step);
     }
   }
@@ -134,11 +142,21 @@ export class Seating {
     }
   }
 
+  /** Changes the expected end of running pods. */
+  postpone(seats: readonly Seat[], untilMillis: number): void {
+    for (const { nodeName, step } of seats) {
+      this.timelines.remove(step);
+      step.atMillis = untilMillis;
+      this.timelines.add(step);
+      this.timelines.touch(nodeName);
+    }
+  }
+
   /** Enters the expected end of a pod that is in the table. */
   adopt(uid: string, untilMillis: number): Seat {
     const { pod, nodeName } = this.table.pod(uid)!;
     this.timelines.touch(nodeName);
-    return this.#seatOf(pod, nodeName, untilMillis);
+    return this.#seatOf(pod, nodeName, this.table.rowOf(nodeName), untilMillis);
   }
 
   /** Filters and scores all nodes for the first pod of a job without seats. */
@@ -164,6 +182,7 @@ export class Seating {
   #seatDirectly(job: JobRecord, { room, pods }: Part, untilMillis: number): Seat[] | null {
     const { profile } = job;
     if (this.timelines.hasReservations || profile.ties === "random") return null;
+    if (this.#isRanked(job, pods[0], room, untilMillis)) return null;
     const wasAmple = room.isBuilt && room.open.size > FEW_ROWS && room.total >= pods.length;
     if (!wasAmple || !this.order.refresh().isByRow) return null;
     const seats: Seat[] = [];
@@ -179,24 +198,28 @@ export class Seating {
   }
 
   #seatAll(job: JobRecord, parts: readonly Part[], untilMillis: number): Seat[] | null {
-    const seats: Seat[] = [];
+    // An array that grows by `push` has room for 17 elements, and this one lasts as long as the job.
+    const seats = new Array<Seat>(parts.reduce((sum, { pods }) => sum + pods.length, 0));
+    let count = 0;
     for (const { pods, room } of parts) {
       for (const pod of pods) {
         const row = this.#bestRow(job, pod, room.refresh(), untilMillis);
         if (row < 0) {
-          this.unseat(seats);
+          this.unseat(seats.slice(0, count));
           return null;
         }
-        seats.push(this.#put(job, pod, room, { row }, untilMillis));
+        seats[count++] = this.#put(job, pod, room, { row }, untilMillis);
       }
     }
     return seats;
   }
 
   /** @returns -1 = none */
-  #bestRow({ profile }: JobRecord, pod: PodRow, room: Room, untilMillis: number): number {
+  #bestRow(job: JobRecord, pod: PodRow, room: Room, untilMillis: number): number {
+    if (this.#isRanked(job, pod, room, untilMillis)) return room.best(untilMillis);
+    const { profile } = job;
     const { ranks, isByRow } = this.order.refresh();
-    if (profile.ties === "random" || (isByRow && room.open.size > FEW_ROWS)) {
+    if (profile.ties === "random" || (isByRow && room.openUntil(untilMillis).size > FEW_ROWS)) {
       const { decision } = this.#placer.decide({ pod, profile });
       if (decision.kind !== "placed") return -1;
       if (room.slotsUntil(decision.row, untilMillis) > 0) return decision.row;
@@ -212,6 +235,12 @@ export class Seating {
       if (lead > 0) best = row;
     }
     return best;
+  }
+
+  /** True if the room alone knows the best row. */
+  #isRanked({ profile }: JobRecord, pod: PodRow, room: Room, untilMillis: number): boolean {
+    return room.isRanked(untilMillis) && this.order.refresh().isByRow &&
+      this.#evaluator.isCounted(pod, profile);
   }
 
   /** @returns why chosen GPUs or a reservation rule out a target; "" = they don't */
@@ -253,12 +282,13 @@ export class Seating {
       if (usable.length >= gpu.count) gpus = usable.slice(0, gpu.count);
     }
     const nodeName = this.table.nodeName(row);
-    let placed = this.#placer.reserve({ pod, profile: job.profile }, nodeName);
-    if (gpus !== undefined) this.table.addPod(placed = { ...placed, gpus }, nodeName);
-    return this.#seatOf(placed, nodeName, untilMillis);
+    const reserved = this.#placer.reserveInPlugins(pod, job.profile, nodeName);
+    const placed = gpus === undefined ? reserved : { ...reserved, gpus };
+    this.table.addNew(placed, row);
+    return this.#seatOf(placed, nodeName, row, untilMillis);
   }
 
-  #seatOf(pod: PodRow, nodeName: string, atMillis: number): Seat {
+  #seatOf(pod: PodRow, nodeName: string, row: number, atMillis: number): Seat {
     const { spec } = pod.template;
     const gpus = pod.gpus ?? this.table.gpus.givenTo(pod);
     const step: Step = {
@@ -271,13 +301,14 @@ export class Seating {
       timeline: null,
     };
     this.timelines.add(step);
-    return { pod, nodeName, step };
+    return { pod, nodeName, row, step };
   }
 }
 
 function candidatesOf(room: Room, untilMillis: number): number[] {
   const rows: number[] = [];
-  for (let row = room.open.next(0); row >= 0; row = room.open.next(row + 1)) {
+  const open = room.openUntil(untilMillis);
+  for (let row = open.next(0); row >= 0; row = open.next(row + 1)) {
     if (room.slotsUntil(row, untilMillis) > 0) rows.push(row);
   }
   return rows;

@@ -11,7 +11,8 @@ import type { Demand } from "./demand.ts";
 /** A pod that frees its resources (1) or takes them (-1) at some time. */
 export interface Step {
   readonly nodeName: string;
-  readonly atMillis: number;
+  /** In a timeline, only `advance` changes it. */
+  atMillis: number;
   readonly sign: 1 | -1;
   readonly spec: PodSpecRow;
   readonly gpus: readonly number[];
@@ -30,10 +31,26 @@ export type Visit = (atMillis: number, slots: number, gpus: Int32Array) => boole
 /** Makes `sweep` ignore all reservations. */
 export const ALL_JOBS: object = {};
 
+const NO_GPUS: readonly number[] = [];
+
+export function reservedStep(
+  job: object,
+  nodeName: string,
+  spec: PodSpecRow,
+  atMillis: number,
+  sign: 1 | -1,
+): Step {
+  return { nodeName, atMillis, sign, spec, gpus: NO_GPUS, reservedFor: job, timeline: null };
+}
+
 interface Timeline {
   /** By time. */
   readonly steps: Step[];
+  /** Those of `steps`, which are faster to search. */
+  readonly times: number[];
   reservedSteps: number;
+  /** The last row that it had; -1 = none. */
+  row: number;
 }
 
 export class Timelines {
@@ -45,6 +62,8 @@ export class Timelines {
   readonly #byNode = new Map<string, Timeline>();
   /** A cache of `#byNode` for the current nodes. */
   #byRow: (Timeline | undefined)[] = [];
+  /** For the rows of `#byRow`, a time before which no pod ends. */
+  #firstEnds = new Float64Array(0);
   #structure = -1;
   /** Start times of reservations, sorted. */
   readonly #starts: number[] = [];
@@ -63,21 +82,40 @@ export class Timelines {
       step.timeline = row < 0 ? this.#named(step.nodeName) : this.#of(row);
     }
     const { timeline } = step;
-    const { steps } = timeline;
-    let at = steps.length;
-    for (; at > 0 && steps[at - 1].atMillis > step.atMillis; at--) steps[at] = steps[at - 1];
-    steps[at] = step;
+    this.#insert(timeline, timeline.steps.length, step);
     if (step.reservedFor === null) this.pods++;
     else timeline.reservedSteps++;
   }
 
   remove(step: Step): void {
     const timeline = step.timeline!;
-    const { steps } = timeline;
-    for (let at = steps.indexOf(step) + 1; at < steps.length; at++) steps[at - 1] = steps[at];
+    const { steps, times } = timeline;
+    for (let at = steps.indexOf(step) + 1; at < steps.length; at++) {
+      steps[at - 1] = steps[at];
+      times[at - 1] = times[at];
+    }
     steps.pop();
+    times.pop();
+    this.#noteFirst(timeline);
     if (step.reservedFor === null) this.pods--;
     else timeline.reservedSteps--;
+  }
+
+  /** Moves a step to an earlier time. @returns true if it has left or passed the time of another */
+  advance(step: Step, atMillis: number): boolean {
+    const timeline = step.timeline!;
+    const { steps, times } = timeline;
+    let from = steps.length - 1;
+    while (steps[from] !== step) from--;
+    const wasTied = from + 1 < times.length && times[from + 1] === times[from];
+    step.atMillis = atMillis;
+    return this.#insert(timeline, from, step) < from || wasTied;
+  }
+
+  /** @returns a time before which no pod of a row ends */
+  firstEndOf(row: number): number {
+    this.#of(row);
+    return this.#firstEnds[row];
   }
 
   /** Frees the memory of a node that no longer exists. */
@@ -131,21 +169,16 @@ export class Timelines {
    */
   sweep(demand: Demand, row: number, ignored: object | null, visit: Visit): void {
     if (!visit(-Infinity, demand.load(row).slots(), demand.gpus)) return;
-    const { steps } = this.#of(row);
-    const reserved = this.#reserved;
-    if (reserved.length > 0) reserved.length = 0;
+    const { steps, times } = this.#of(row);
+    if (this.#reserved.length > 0) this.#reserved.length = 0;
     for (let i = 0; i < steps.length; i++) {
-      const { atMillis, sign, spec, gpus, reservedFor } = steps[i];
-      if (reservedFor === null) demand.add(spec, 1, gpus);
-      else if (ignored !== ALL_JOBS && reservedFor !== ignored) {
-        demand.add(spec, sign, gpus);
-        if (spec.gpu !== undefined && sign < 0) reserved.push(spec.gpu);
-        else if (reserved.length === 1 && spec.gpu !== undefined) reserved.pop();
-        else if (spec.gpu !== undefined) reserved.splice(reserved.indexOf(spec.gpu), 1);
+      const { reservedFor } = steps[i];
+      if (reservedFor === null || (ignored !== ALL_JOBS && reservedFor !== ignored)) {
+        this.#apply(steps[i], demand);
       }
-      if (i + 1 < steps.length && steps[i + 1].atMillis === atMillis) continue;
-      const free = reserved.length === 0 ? demand.gpus : this.#without(reserved, demand, row);
-      if (!visit(atMillis, demand.slots(free), free)) return;
+      if (i + 1 < steps.length && times[i + 1] === times[i]) continue;
+      const free = this.#unreserved(demand, row);
+      if (!visit(times[i], demand.slots(free), free)) return;
     }
   }
 
@@ -154,19 +187,39 @@ export class Timelines {
    * @returns the slots that a row has from now until a time
    */
   slotsUntil(demand: Demand, row: number, untilMillis: number, gpus?: Int32Array): number {
-    let least = Infinity;
     if (this.#leastGpus.length < demand.gpus.length) this.#leastGpus = demand.gpus.slice();
     const leastGpus = gpus ?? this.#leastGpus;
-    this.sweep(demand, row, null, (atMillis, _slots, free) => {
-      if (atMillis >= untilMillis) return false;
+    let least = demand.load(row).slots();
+    for (let place = 0; place < demand.gpuCount; place++) leastGpus[place] = demand.gpus[place];
+    const { steps, times } = this.#of(row);
+    if (this.#reserved.length > 0) this.#reserved.length = 0;
+    // While no pod is reserved, the row has at least what it has now.
+    let reservedPods = 0;
+    for (let i = 0; i < steps.length && least > 0 && times[i] < untilMillis; i++) {
+      const step = steps[i];
+      this.#apply(step, demand);
+      if (step.reservedFor !== null) reservedPods -= step.sign;
+      if (reservedPods === 0 || (i + 1 < steps.length && times[i + 1] === times[i])) continue;
+      const free = this.#unreserved(demand, row);
       for (let place = 0; place < demand.gpuCount; place++) {
-        const isLess = atMillis === -Infinity || free[place] < leastGpus[place];
-        if (isLess) leastGpus[place] = free[place];
+        if (free[place] < leastGpus[place]) leastGpus[place] = free[place];
       }
       least = Math.min(least, demand.slots(leastGpus));
-      return least > 0;
-    });
+    }
     return least;
+  }
+
+  #apply({ sign, spec, gpus, reservedFor }: Step, demand: Demand): void {
+    demand.add(spec, sign, gpus);
+    if (reservedFor === null || spec.gpu === undefined) return;
+    const reserved = this.#reserved;
+    if (sign < 0) reserved.push(spec.gpu);
+    else if (reserved.length === 1) reserved.pop();
+    else reserved.splice(reserved.indexOf(spec.gpu), 1);
+  }
+
+  #unreserved(demand: Demand, row: number): Int32Array {
+    return this.#reserved.length === 0 ? demand.gpus : this.#without(this.#reserved, demand, row);
   }
 
   #of(row: number): Timeline {
@@ -174,14 +227,43 @@ export class Timelines {
     if (this.#structure !== table.structureGeneration) {
       this.#structure = table.structureGeneration;
       this.#byRow = new Array(table.rows).fill(undefined);
+      this.#firstEnds = new Float64Array(table.rows);
     }
-    return this.#byRow[row] ??= this.#named(table.nodeName(row));
+    return this.#byRow[row] ?? this.#assign(row);
+  }
+
+  #assign(row: number): Timeline {
+    const timeline = this.#byRow[row] = this.#named(this.#table.nodeName(row));
+    timeline.row = row;
+    this.#noteFirst(timeline);
+    return timeline;
+  }
+
+  /** Puts a step into a free position, or before it. @returns its position */
+  #insert(timeline: Timeline, free: number, step: Step): number {
+    const { steps, times } = timeline;
+    const { atMillis } = step;
+    let at = free;
+    for (; at > 0 && times[at - 1] > atMillis; at--) {
+      steps[at] = steps[at - 1];
+      times[at] = times[at - 1];
+    }
+    steps[at] = step;
+    times[at] = atMillis;
+    if (at === 0) this.#noteFirst(timeline);
+    return at;
+  }
+
+  #noteFirst(timeline: Timeline): void {
+    const { row, times } = timeline;
+    if (row < 0 || this.#byRow[row] !== timeline) return;
+    this.#firstEnds[row] = times.length === 0 ? Infinity : times[0];
   }
 
   #named(nodeName: string): Timeline {
     let timeline = this.#byNode.get(nodeName);
     if (timeline === undefined) {
-      this.#byNode.set(nodeName, timeline = { steps: [], reservedSteps: 0 });
+      this.#byNode.set(nodeName, timeline = { steps: [], times: [], reservedSteps: 0, row: -1 });
     }
     return timeline;
   }

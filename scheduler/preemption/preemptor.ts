@@ -62,6 +62,10 @@ export class Preemptor {
     this.#watch = watch;
   }
 
+  get budgets(): readonly DisruptionBudget[] {
+    return this.#budgets;
+  }
+
   setBudget(key: string, budget: DisruptionBudget | null): void {
     if (budget === null) this.#budgetByKey.delete(key);
     else this.#budgetByKey.set(key, budget);

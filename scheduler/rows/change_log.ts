@@ -2,6 +2,7 @@
  * The rows that changed, in order, as far back as caches may lag. A cache that lags further is
  * rebuilt.
  */
+import { grown } from "./columns.ts";
 
 /** Changed rows remembered; a power of two. */
 export const CHANGE_RING = 4096;
@@ -13,23 +14,30 @@ export class ChangeLog {
   /** Moves with every change of any kind. */
   generation = 0;
   readonly #rows = new Int32Array(CHANGE_RING);
+  /** For each change, the generation of the previous one of its row. */
+  readonly #previous = new Float64Array(CHANGE_RING);
+  /** By row, the generation of its last change. */
+  #last = new Float64Array(64);
 
   note(row: number): void {
-    this.generation++;
-    this.#rows[this.generation % CHANGE_RING] = row;
+    const at = ++this.generation % CHANGE_RING;
+    this.#rows[at] = row;
+    if (row < 0) return;
+    if (row >= this.#last.length) this.#last = grown(this.#last, 2 * row);
+    this.#previous[at] = this.#last[row];
+    this.#last[row] = this.generation;
   }
 
   /**
-   * Visits the rows changed since a generation; changes of one row in a row count as one.
+   * Visits each row once that has changed since a generation, in the order of the first changes.
    *
    * @returns false when that is too long ago to know; the caller must start over.
    */
   each(since: number, visit: (row: number) => void): boolean {
     if (this.generation - since > CHANGE_RING) return false;
-    for (let at = since + 1; at <= this.generation; at++) {
+    for (let at = since + 1, last = this.generation; at <= last; at++) {
       const row = this.#rows[at % CHANGE_RING];
-      const isFollowed = at < this.generation && this.#rows[(at + 1) % CHANGE_RING] === row;
-      if (row >= 0 && !isFollowed) visit(row);
+      if (row >= 0 && this.#previous[at % CHANGE_RING] <= since) visit(row);
     }
     return true;
   }

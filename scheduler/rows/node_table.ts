@@ -88,7 +88,9 @@ export class NodeTable implements LabelColumns {
   /** The row that was named last: mostly the one that a pod is put on next. */
   #lastNamed = 0;
   readonly #freeRows: number[] = [];
-  readonly #pods = new Map<string, Placed>();
+  /** By uid; null = all pods came from `addNew`, and none has been looked up. */
+  #byUid: Map<string, Placed> | null = null;
+  #unindexedCount = 0;
   readonly #podsAt: PodRow[][] = [];
   readonly #waiting = new Map<string, Set<string>>();
   readonly #labels = new NodeLabels(FIRST_CAPACITY);
@@ -171,8 +173,8 @@ export class NodeTable implements LabelColumns {
     const row = this.#rowByName.get(name);
     if (row === undefined) return false;
     for (const pod of [...this.#podsAt[row]]) {
-      this.#detach(pod, row);
       this.#pods.get(pod.uid)!.row = -1;
+      this.#detach(pod, row);
       this.#wait(pod.uid, name);
     }
     this.#clearNode(this.nodes[row]!, row);
@@ -221,6 +223,20 @@ export class NodeTable implements LabelColumns {
     else this.#attach(pod, row);
   }
 
+  /** Like `addPod`, for a pod that is not in the table. With `removeAt` it needs no index of pods. */
+  addNew(pod: PodRow, row: number): void {
+    if (this.#byUid !== null) return this.addPod(pod, this.#names[row]);
+    this.#unindexedCount++;
+    this.#attach(pod, row);
+  }
+
+  /** Like `removePod`. @param row as given to `addNew` */
+  removeAt(pod: PodRow, row: number): void {
+    if (this.#byUid !== null) return void this.removePod(pod.uid);
+    this.#unindexedCount--;
+    this.#detach(pod, row);
+  }
+
   /** Forgets a pod. @returns whether it was known. */
   removePod(uid: string): boolean {
     const placed = this.#pods.get(uid);
@@ -248,7 +264,7 @@ export class NodeTable implements LabelColumns {
 
   /** Pods that have a node. */
   get placedCount(): number {
-    return this.#pods.size;
+    return this.#byUid === null ? this.#unindexedCount : this.#byUid.size;
   }
 
   /** The pods on a row, in no particular order. */
@@ -299,6 +315,7 @@ export class NodeTable implements LabelColumns {
    */
   trial<T>(run: () => T): T {
     const outer = this.#onTrial;
+    this.#byUid ??= this.#indexPods();
     this.#onTrial = true;
     try {
       return run();
@@ -328,6 +345,18 @@ export class NodeTable implements LabelColumns {
   }
 
   // ---- inside
+
+  get #pods(): Map<string, Placed> {
+    return this.#byUid ??= this.#indexPods();
+  }
+
+  #indexPods(): Map<string, Placed> {
+    const byUid = new Map<string, Placed>();
+    for (const [row, pods] of this.#podsAt.entries()) {
+      for (const pod of pods) byUid.set(pod.uid, { pod, nodeName: this.#names[row], row });
+    }
+    return byUid;
+  }
 
   #takeRow(name: string): number {
     const row = this.#freeRows.pop() ?? this.rows++;

@@ -20,6 +20,10 @@ export class RowSet implements RankedRows {
     this.groups = new Int32Array(Math.ceil(rows / (1 << GROUP_SHIFT)));
   }
 
+  has(row: number): boolean {
+    return (this.bits[row >> 5] & 1 << (row & 31)) !== 0;
+  }
+
   /** Takes a row in, or out, unless it is so already. */
   put(row: number, isIn: boolean): void {
     const bit = 1 << (row & 31);

@@ -60,7 +60,7 @@ Deno.test("a set of rows agrees with a sorted list after every change", () => {
   }));
 });
 
-Deno.test("consecutive changes of one row are visited once, and none is lost", () => {
+Deno.test("the changes of one row are visited once, and none is lost", () => {
   const changes = fc.array(fc.integer({ min: NO_ROW, max: 2 }), { maxLength: 40 });
   fc.assert(fc.property(changes, fc.nat(40), (rows, since) => {
     const log = new ChangeLog();
@@ -69,7 +69,7 @@ Deno.test("consecutive changes of one row are visited once, and none is lost", (
     const visited: number[] = [];
     assert.ok(log.each(from, (row) => visited.push(row)));
     const wanted = rows.slice(from)
-      .filter((row, at, all) => row !== NO_ROW && row !== all[at + 1]);
+      .filter((row, at, all) => row !== NO_ROW && at === all.indexOf(row));
     assert.deepEqual(visited, wanted);
   }));
 });

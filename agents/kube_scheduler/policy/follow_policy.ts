@@ -181,7 +181,7 @@ export class FollowedPolicy implements ClusterPolicy {
       this.#seen = text;
       if (text !== this.#text && isComplete) {
         this.#text = text;
-        const loaded = await load({ path, text });
+        const loaded = await load({ path, text }, this.#watch(text, clock));
         if (this.#isStopped) return loaded.process.stop();
         this.#use(loaded);
         log("reloaded the scheduling policy after a change of its file", { policy: path });
@@ -190,12 +190,27 @@ export class FollowedPolicy implements ClusterPolicy {
     } catch (error) {
       // An editor might still be writing; the previous policy is used until there is a valid one.
       const { message } = error as Error;
-      if (message !== this.#lastProblem) {
-        log("invalid scheduling policy; the previous one is still used", { path, error: message });
+      if (!this.#isStopped && message !== this.#lastProblem) {
+        const state = this.#loaded === null ? "none is used" : "the previous one is still used";
+        log(`invalid scheduling policy; ${state}`, { path, error: message });
       }
       this.#lastProblem = message;
     }
     this.#checkLater(clock);
+  }
+
+  /** @returns a check for a newer version of the file, which a slow load must not delay */
+  #watch(text: string, clock: Clock): () => Promise<boolean> {
+    let dueMillis = clock.nowMillis() + POLL_MILLIS;
+    return async () => {
+      if (this.#isStopped || clock.nowMillis() < dueMillis) return this.#isStopped;
+      dueMillis = clock.nowMillis() + POLL_MILLIS;
+      this.#seen = await readTextFile(this.#options.path).catch(() => text);
+      if (this.#seen === text) return false;
+      // The version that was loading can return.
+      this.#text = "";
+      return true;
+    };
   }
 }
 
@@ -235,10 +250,10 @@ async function readPolicyFile(path: string): Promise<PolicyFile> {
   return { path: resolve(path), text };
 }
 
-async function load(file: PolicyFile): Promise<Loaded> {
+async function load(file: PolicyFile, isObsolete?: () => Promise<boolean>): Promise<Loaded> {
   const process = new PolicyProcess(file);
   try {
-    return checked(process, await process.whenLoaded());
+    return checked(process, await process.whenLoaded(isObsolete));
   } catch (error) {
     process.stop();
     throw error;

@@ -9,6 +9,8 @@ import type { Pod } from "../../api/types.ts";
 const TERMINATION_MILLIS = 60_000;
 /** Time after that for a controller to create a replacement. */
 const REPLACEMENT_MILLIS = 120_000;
+/** A Job delays the replacement of a failed pod by up to this time. */
+const JOB_BACKOFF_MILLIS = 600_000;
 const COMPLETION_INDEX = "batch.kubernetes.io/job-completion-index";
 
 export interface Terminating {
@@ -19,6 +21,8 @@ export interface Terminating {
 
 interface Vacancy {
   readonly key: string;
+  /** Time for the replacement after the pod has terminated. */
+  readonly waitMillis: number;
   dueMillis: number;
 }
 
@@ -48,7 +52,9 @@ export class Evictions {
     const key = replacementKeyOf(pod);
     // The replacement of a pod that is terminating already has arrived as another job.
     const isAwaited = key !== "" && pod.metadata.deletionTimestamp === undefined;
-    this.#vacancies.set(row.uid, { key, dueMillis: isAwaited ? Infinity : nowMillis });
+    const isOfJob = pod.metadata.ownerReferences?.some((it) => it.controller && it.kind === "Job");
+    const waitMillis = REPLACEMENT_MILLIS + (isOfJob ? JOB_BACKOFF_MILLIS : 0);
+    this.#vacancies.set(row.uid, { key, waitMillis, dueMillis: isAwaited ? Infinity : nowMillis });
     this.#vacantByKey.set(key, (this.#vacantByKey.get(key) ?? new Set<string>()).add(row.uid));
   }
 
@@ -74,7 +80,7 @@ export class Evictions {
     if (count === 0) this.#countByNode.delete(ended.nodeName);
     else this.#countByNode.set(ended.nodeName, count);
     const vacancy = this.#vacancies.get(uid);
-    if (vacancy) vacancy.dueMillis = Math.min(vacancy.dueMillis, nowMillis + REPLACEMENT_MILLIS);
+    if (vacancy) vacancy.dueMillis = Math.min(vacancy.dueMillis, nowMillis + vacancy.waitMillis);
     return ended;
   }
 

@@ -75,6 +75,8 @@ export class PolicyQueue {
   readonly #membersOf = new WeakMap<Job, Set<Member>>();
   /** Jobs with pods that have a place and are not bound yet. */
   readonly #starting = new Set<Job>();
+  /** Stopped jobs with pods that have no replacement yet. */
+  readonly #absent = new Set<Job>();
   /** Pods that are not bound, the one with the oldest report first. */
   readonly #pending = new Set<Member>();
   /** Pending pods whose objects have changed. */
@@ -121,6 +123,8 @@ export class PolicyQueue {
     // The table has a stopped pod where its replacement will run, or not at all.
     if (this.#evictions.isTerminating(uid) || this.#evictions.isVacant(uid)) {
       if (isGone && this.#evictions.end(uid, nowMillis)) {
+        this.#driver.settleStop(uid, true);
+        this.#hasChanged = true;
         this.#scheduler.notify({ resource: "any", label: "PolicyEviction" }, nowMillis);
       }
       return true;
@@ -152,6 +156,7 @@ export class PolicyQueue {
     const stopped = this.#evictions.end(uid, nowMillis);
     if (stopped === undefined) return;
     const { row, nodeName } = stopped;
+    this.#driver.settleStop(uid, false);
     const own = this.#members.get(uid);
     if (own !== undefined) this.#remove(own, nowMillis);
     for (const job of [...this.#starting]) {
@@ -183,13 +188,14 @@ export class PolicyQueue {
       if (member !== undefined) this.#remove(member, nowMillis);
     }
     this.#replaceUpdated();
+    this.#returnReplaced();
     this.#submitArrivals(nowMillis);
     const evictions: Eviction[] = [];
     const problem = this.#step(nowMillis, evictions);
     const all = [...this.#delayed, ...planned];
     const waits = (it: Action) => it.kind === "bind" && this.#evictions.occupies(it.nodeName);
     this.#delayed = all.filter(waits);
-    const actions = all.filter((it) => !waits(it)).concat(this.#bindReady());
+    const actions = all.filter((it) => !waits(it)).concat(this.#bindReady(nowMillis));
     const reports = problem === "" ? this.#report(nowMillis) : [];
     this.#seenGeneration = this.#scheduler.table.generation;
     return { actions: actions.concat(reports), evictions, problem };
@@ -214,7 +220,11 @@ export class PolicyQueue {
       const { isBound } = member;
       Object.assign(member, { place: null, isBound: false });
       this.#pending.add(member);
-      if (!isBound) continue;
+      if (!isBound) {
+        // A pod that has no replacement yet was stopped before.
+        if (!this.#evictions.isTerminating(row.uid)) this.#driver.settleStop(row.uid, false);
+        continue;
+      }
       const pod = this.#options.lookUp(row) ?? member.pod;
       this.#evictions.add(pod, row, nodeName, nowMillis);
       const message = `the policy ${this.#options.name} ${VERBS[kind]} job ${job.name}`;
@@ -222,16 +232,35 @@ export class PolicyQueue {
     }
     for (const place of started) this.#members.get(place.pod.uid)!.place = place;
     if (started.length > 0) this.#starting.add(job);
+    if (kind !== "evict" || !this.#lacksPods(job)) return;
+    this.#absent.add(job);
+    this.#driver.setAbsent(job, true);
+  }
+
+  #lacksPods(job: Job): boolean {
+    return this.#membersOf.get(job)!.values().some(({ row }) => this.#evictions.isVacant(row.uid));
+  }
+
+  #returnReplaced(): void {
+    for (const job of this.#absent) {
+      if (this.#lacksPods(job)) continue;
+      this.#absent.delete(job);
+      this.#driver.setAbsent(job, false);
+      this.#hasChanged = true;
+    }
   }
 
   /** Binds the pods of a job together, when all exist and their nodes have room. */
-  #bindReady(): Action[] {
+  #bindReady(nowMillis: number): Action[] {
     const actions: Action[] = [];
     for (const job of this.#starting) {
-      const placed = [...this.#membersOf.get(job)!].filter((it) => it.place && !it.isBound);
+      const members = [...this.#membersOf.get(job)!];
+      const placed = members.filter((it) => it.place && !it.isBound);
       const waits = ({ row, place }: Member) =>
         this.#evictions.isVacant(row.uid) || this.#evictions.occupies(place!.nodeName);
-      if (placed.some(waits)) continue;
+      const isWaiting = placed.some(waits);
+      this.#driver.setPaused(job, isWaiting && !members.some((it) => it.isBound), nowMillis);
+      if (isWaiting) continue;
       this.#starting.delete(job);
       for (const member of placed) {
         member.isBound = true;

@@ -1,6 +1,14 @@
 /** Tests of queue policies with the real API server and controllers, in the virtual time of forks. */
 import assert from "node:assert/strict";
-import { deployment, node, podsIn, podSpec, send, withFork } from "../../../tests/fork_objects.ts";
+import {
+  budget,
+  deployment,
+  node,
+  podsIn,
+  podSpec,
+  send,
+  withFork,
+} from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { events, pods } from "../../api/resources.ts";
 import type { Fork } from "../../lab/fork/fork.ts";
@@ -125,6 +133,69 @@ Deno.test("a migration binds the replacement to the target; a pod without a cont
       await fork.advance(60_000);
       assert.equal(await places(fork), "bare@a db@b db@b");
       assert.equal(fork.policyProblem, "");
+    },
+  ));
+
+Deno.test("a policy stops no more pods than their PodDisruptionBudget allows", () =>
+  withPolicy(
+    [
+      "def schedule(cluster):",
+      "    for job in cluster.pending():",
+      "        running = cluster.running()",
+      "        if job.name == 'wide':",
+      "            assert cluster.victims(job, running) is None",
+      "        if job.name == 'urgent':",
+      "            assert len(cluster.victims(job, running)) == 1",
+      "            assert [cluster.evict(it) for it in running] == [True, False, False]",
+      "            assert not cluster.migrate(running[2], 'a')",
+      "        cluster.start(job)",
+    ],
+    [node("a", 3), deployment("web", 3, podSpec(1)), budget("web", { minAvailable: 2 })],
+    async (fork) => {
+      await fork.advance(10_000);
+      await createPod(fork, "wide", 2);
+      await createPod(fork, "urgent", 1);
+      await fork.advance(60_000);
+      assert.equal(fork.policyProblem, "");
+      const placed = (await places(fork)).split(" ").sort().join(" ");
+      assert.equal(placed, "urgent@a web@ web@a web@a wide@");
+    },
+  ));
+
+Deno.test("a job whose Job backs off stays the same job, and its time stands still", () =>
+  withPolicy(
+    [
+      "def schedule(cluster):",
+      "    for change in cluster.changes:",
+      "        assert change.job is None or change.job.id == 0, 'it is another job'",
+      "    job = cluster.job(0)",
+      "    if job is None: return",
+      "    if job.state == 'pending':",
+      "        assert (cluster.first() is None) == (not cluster.start(job))",
+      "    elif job.ran_millis >= 60_000 * (1 + len(stops)):",
+      "        assert job.ran_millis == 60_000 * (1 + len(stops)), job.ran_millis",
+      "        stops.append(cluster.evict(job) if len(stops) % 2 else cluster.migrate(job, 'a'))",
+      "        assert len(stops) < 7, 'seventh stop after %d minutes' % ((cluster.now_millis - job.arrival_millis) / 60_000)",
+      "    if job.state == 'running':",
+      "        cluster.wake(cluster.now_millis + 60_000 * (1 + len(stops)) - job.ran_millis)",
+      "stops = []",
+    ],
+    [node("a", 4)],
+    async (fork) => {
+      const rules = [{ action: "Ignore", onPodConditions: [{ type: "DisruptionTarget" }] }];
+      await send(fork, "POST", "/apis/batch/v1/namespaces/default/jobs", {
+        metadata: { name: "train" },
+        spec: {
+          podFailurePolicy: { rules },
+          template: {
+            metadata: { annotations: { "balsa.dev/duration": "5h" } },
+            spec: podSpec(1, { restartPolicy: "Never" }),
+          },
+        },
+      });
+      await fork.advance(3_600_000);
+      // Seven minutes of work, and delays of 10, 20, … 320 s.
+      assert.match(fork.policyProblem, /seventh stop after 17 minutes/);
     },
   ));
 

@@ -69,6 +69,29 @@ Deno.test("the policy decides, and is replaced when its file changes", async () 
   }
 });
 
+Deno.test("a version that never loads does not delay the next one", async () => {
+  const path = await fileOf("slow.ts", preferring("b"));
+  const { policy, place, logged } = await start(path);
+  try {
+    policy.fail("for this test");
+    const mark = join(directory, "loading");
+    await Deno.writeTextFile(
+      path,
+      `Deno.writeTextFileSync(${JSON.stringify(mark)}, ""); for (;;);`,
+    );
+    await until(() => Deno.stat(mark).then(() => true, () => false));
+    await Deno.writeTextFile(path, preferring("a"));
+    await until(() => logged.length === 3);
+    assert.equal(
+      logged[1],
+      "invalid scheduling policy; none is used: its file changed before it had loaded",
+    );
+    assert.equal(place(), "a");
+  } finally {
+    policy.stop();
+  }
+});
+
 Deno.test("a policy that never returns is disabled; the result of one that throws is ignored", async () => {
   const hanging = "export default { score() { for (;;); } };";
   const hung = await start(await fileOf("hangs.js", hanging), 300);

@@ -25,15 +25,19 @@ export class Admission {
   readonly #tenants = new Map<string, Tenant>();
   /** By gang: its pods that have not ended, and how many have not arrived. */
   readonly #gangs = new Map<string, { readonly pods: Set<number>; missing: number }>();
+  /** By pod; faster to read than the pod. */
+  readonly #isInGang: Uint8Array;
 
   constructor({ pods, quotas }: Workload) {
     this.#pods = pods;
+    this.#isInGang = new Uint8Array(pods.length);
     for (const [name, quota] of quotas ?? []) {
       this.#tenants.set(name, { quota, gpuMilli: 0, cpuMilli: 0, queue: [], next: 0 });
     }
     pods.forEach(({ gang: name }, at) => {
       if (name === undefined) return;
       const gang = this.#gangs.get(name) ?? { pods: new Set(), missing: 0 };
+      this.#isInGang[at] = 1;
       gang.pods.add(at);
       gang.missing++;
       this.#gangs.set(name, gang);
@@ -61,8 +65,7 @@ export class Admission {
 
   /** @returns the jobs that are admitted now */
   end(at: number): Jobs {
-    const { gang } = this.#pods[at];
-    if (gang !== undefined) this.#gangs.get(gang)!.pods.delete(at);
+    if (this.#isInGang[at] === 1) this.#gangs.get(this.#pods[at].gang!)!.pods.delete(at);
     const tenant = this.#tenantOf(at);
     if (tenant === undefined) return NONE;
     this.#charge(tenant, at, -1);
@@ -71,6 +74,7 @@ export class Admission {
 
   /** A gang belongs to the tenant of its pods; `WorkloadBuilder` checks that they agree. */
   #tenantOf(at: number): Tenant | undefined {
+    if (this.#tenants.size === 0) return undefined;
     const { tenant, isSpot } = this.#pods[at];
     return tenant === undefined || isSpot ? undefined : this.#tenants.get(tenant);
   }

@@ -106,7 +106,7 @@ export class ClusterMeter {
   /** Reads the nodes that changed since the last call. */
   refresh(): void {
     const { table } = this.#scheduler;
-    if (!table.eachChange(this.#seen, (row) => this.#check(row))) {
+    if (!table.eachChange(this.#seen, this.#check)) {
       for (let row = 0; row < table.rows; row++) this.#check(row);
     }
     this.#seen = table.generation;
@@ -149,7 +149,7 @@ export class ClusterMeter {
     };
   }
 
-  #check(row: number): void {
+  readonly #check = (row: number): void => {
     const { table } = this.#scheduler;
     const share = part(table.cpuRequested[row], table.cpuAllocatable[row]);
     const before = this.#cpuShare[row];
@@ -165,7 +165,7 @@ export class ClusterMeter {
     const isUsed = Number(table.podCount[row] > 0);
     this.#used += isUsed - this.#isUsed[row];
     this.#isUsed[row] = isUsed;
-  }
+  };
 }
 
 function part(amount: number, whole: number): number {

@@ -16,7 +16,7 @@ export class Departures {
     while (this.#pods.length > 0 && this.#endMillis[this.#pods[0]] !== this.#dueMillis[0]) {
       this.#pop();
     }
-    return this.#dueMillis[0] ?? Infinity;
+    return this.#pods.length === 0 ? Infinity : this.#dueMillis[0];
   }
 
   /** Replaces the end time of a pod; Infinity = none. */
@@ -24,14 +24,17 @@ export class Departures {
     if (this.#endMillis[pod] === atMillis) return;
     this.#endMillis[pod] = atMillis;
     if (atMillis === Infinity) return;
-    this.#pods.push(pod);
-    this.#dueMillis.push(atMillis);
-    for (let at = this.#pods.length - 1; at > 0;) {
+    const due = this.#dueMillis;
+    const pods = this.#pods;
+    let at = pods.length;
+    for (; at > 0; at = (at - 1) >> 1) {
       const parent = (at - 1) >> 1;
-      if (!this.#isBefore(at, parent)) break;
-      this.#swap(at, parent);
-      at = parent;
+      if (!isBefore(atMillis, pod, due[parent], pods[parent])) break;
+      due[at] = due[parent];
+      pods[at] = pods[parent];
     }
+    due[at] = atMillis;
+    pods[at] = pod;
   }
 
   /** @returns the next pod that ends until a time, -1 = none */
@@ -44,28 +47,26 @@ export class Departures {
   }
 
   #pop(): void {
-    this.#swap(0, this.#pods.length - 1);
-    this.#pods.pop();
-    this.#dueMillis.pop();
-    for (let at = 0;;) {
-      let first = at;
-      for (let child = 2 * at + 1; child <= 2 * at + 2; child++) {
-        if (child < this.#pods.length && this.#isBefore(child, first)) first = child;
+    const due = this.#dueMillis;
+    const pods = this.#pods;
+    const atMillis = due.pop()!;
+    const pod = pods.pop()!;
+    if (pods.length === 0) return;
+    let at = 0;
+    for (let child = 1; child < pods.length; at = child, child = 2 * at + 1) {
+      const other = child + 1;
+      if (other < pods.length && isBefore(due[other], pods[other], due[child], pods[child])) {
+        child++;
       }
-      if (first === at) return;
-      this.#swap(at, first);
-      at = first;
+      if (!isBefore(due[child], pods[child], atMillis, pod)) break;
+      due[at] = due[child];
+      pods[at] = pods[child];
     }
+    due[at] = atMillis;
+    pods[at] = pod;
   }
+}
 
-  #isBefore(a: number, b: number): boolean {
-    const [due, pods] = [this.#dueMillis, this.#pods];
-    return due[a] < due[b] || (due[a] === due[b] && pods[a] < pods[b]);
-  }
-
-  #swap(a: number, b: number): void {
-    const [due, pods] = [this.#dueMillis, this.#pods];
-    [due[a], due[b]] = [due[b], due[a]];
-    [pods[a], pods[b]] = [pods[b], pods[a]];
-  }
+function isBefore(aMillis: number, a: number, bMillis: number, b: number): boolean {
+  return aMillis < bMillis || (aMillis === bMillis && a < b);
 }

@@ -61,7 +61,7 @@ export class GpuSampler {
   /** Measures the nodes that changed since the last call. */
   refresh(): void {
     const { table } = this.#scheduler;
-    if (!table.eachChange(this.#seen, (row) => this.#check(row))) {
+    if (!table.eachChange(this.#seen, this.#check)) {
       for (let row = 0; row < table.rows; row++) this.#check(row);
     }
     this.#seen = table.generation;
@@ -111,7 +111,7 @@ export class GpuSampler {
     };
   }
 
-  #check(row: number): void {
+  readonly #check = (row: number): void => {
     const { gpus, cpuAllocatable, cpuRequested } = this.#scheduler.table;
     if (gpus.width === 0 || row >= this.#fragmented.length) return;
     const cpuFree = cpuAllocatable[row] - cpuRequested[row];
@@ -120,5 +120,5 @@ export class GpuSampler {
     const now = this.#fragmentation.measure(free, row * width, count[row], model, cpuFree);
     this.#fragmentedSum += now - this.#fragmented[row];
     this.#fragmented[row] = now;
-  }
+  };
 }

@@ -14,6 +14,8 @@ export class PlacementDispatcher implements Dispatcher {
   /** null = a stopped pod starts over, without a delay. */
   readonly #costs: Costs | null;
   readonly #progress = new Map<number, Progress>();
+  /** If false, only the table and the plugins know the pods. */
+  #hasUsedQueue = false;
 
   constructor(run: RunState) {
     const { costs } = run.workload;
@@ -82,6 +84,7 @@ export class PlacementDispatcher implements Dispatcher {
   #attempt(pods: readonly PodRow[], now: number): ReadonlySet<string> | null {
     const { scheduler, profile } = this.#run;
     const [{ group, uid }] = pods;
+    this.#hasUsedQueue = true;
     if (group !== "") scheduler.setGroup(group, { minCount: pods.length }, now);
     for (const pod of pods) scheduler.setPending(pod, profile.schedulerName, now);
     for (let hasEvicted = true; hasEvicted;) {
@@ -141,6 +144,7 @@ export class PlacementDispatcher implements Dispatcher {
   #remove(at: number, now: number): void {
     const uid = uidOf(at);
     this.#backlog.release(this.#run.scheduler.table.pod(uid)!.nodeName);
-    this.#run.scheduler.removePod(uid, now);
+    if (this.#hasUsedQueue) this.#run.scheduler.removePod(uid, now);
+    else this.#run.scheduler.placer.unreserve(uid);
   }
 }

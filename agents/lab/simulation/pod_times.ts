@@ -122,7 +122,9 @@ export class PodTimes {
     const { pods } = this.#workload;
     // A gang can run as long as its longest pod.
     const endless = new Set(pods.filter((it) => it.durationMillis === null).map((it) => it.gang));
-    for (const [at, { name, after, gang, durationMillis }] of pods.entries()) {
+    for (let at = 0; at < pods.length; at++) {
+      if (this.#states[at] === ENDED) continue;
+      const { name, after, gang, durationMillis } = pods[at];
       // A pod that follows another one does not arrive unless that one ends.
       if (this.#states[at] === ABSENT && after === undefined) return `pod ${name} never arrived`;
       if (this.#states[at] !== RUNNING || durationMillis === null) continue;

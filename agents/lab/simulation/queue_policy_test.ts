@@ -382,3 +382,52 @@ Deno.test("a gang of different pods gets a reservation for all of them", () => {
   const { starts } = record(baseline("easy-backfill"), NODES, [], { pods });
   assert.deepEqual(starts, { a: 0, short: 3, mpi: 50, long: 60 });
 });
+
+/** Gangs of up to 12 pods on 40 nodes, with estimates that are too long or too short. */
+function crowdOf(seed: number): TestJob[] {
+  const random = new SeededRandom(seed);
+  return Array.from({ length: 400 }, (_, index) => {
+    const seconds = 1 + random.below(100);
+    return {
+      ...{ name: `j${index}`, at: index >> 1, seconds, cpus: 1 + random.below(4) },
+      estimate: random.below(30) === 0 ? seconds / 2 : seconds * (1 + random.below(4)),
+      gpus: [0, 0.5, 1, 2][random.below(4)],
+      pods: random.below(8) === 0 ? 2 + random.below(11) : 1,
+    };
+  });
+}
+
+const CROWDED = Array.from({ length: 40 }, (_, at) => nodeOf(`n${at}`, 4 + 4 * (at % 2), 2));
+
+Deno.test("a reservation that is kept up to date equals a new one, also for later jobs", () => {
+  const logOf = (seed: number, isRenewed: boolean) => {
+    const log: unknown[] = [];
+    const schedule = (cluster: Cluster) => {
+      let head = cluster.first();
+      while (head !== undefined && cluster.start(head)) head = cluster.first();
+      if (head === undefined) return;
+      if (isRenewed) cluster.unreserve(head);
+      log.push(cluster.reserve(head), cluster.startFitting().map((it) => [it.name, it.nodes]));
+    };
+    record({ schedule }, CROWDED, crowdOf(seed));
+    assert(log.length > 200);
+    return log;
+  };
+  for (const seed of [1, 2, 3]) assert.deepEqual(logOf(seed, false), logOf(seed, true));
+});
+
+Deno.test("start chooses the first node of scores, also beside a reservation", () => {
+  const placements = ["best-fit", "worst-fit", "first-fit", "gpu-packing", "gpu-clustering"];
+  for (const [seed, placement] of [...placements, "dot-product"].entries()) {
+    const schedule = (cluster: Cluster) => {
+      for (const job of cluster.fitting()) {
+        const [{ node }] = cluster.scores(job);
+        assert(cluster.start(job));
+        assert.equal(job.nodes[0], node, placement);
+      }
+      const head = cluster.first();
+      if (head !== undefined) cluster.reserve(head);
+    };
+    record({ schedule, placement }, CROWDED, crowdOf(seed));
+  }
+});

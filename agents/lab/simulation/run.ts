@@ -201,15 +201,15 @@ class Run implements RunState {
    * @returns false if nothing is left
    */
   #step(): boolean {
-    const { pods, nodeChanges = [] } = this.workload;
-    const changed = nodeChanges[this.#change]?.atMillis ?? Infinity;
+    const { pods } = this.workload;
+    const changed = this.#nextChangeMillis();
     const event = Math.min(this.#nextArrivalMillis(), changed, this.#departures.nextMillis);
     const now = Math.min(event, this.#dispatcher.wakeMillis);
     if (now === Infinity || !this.#countTimer(now, event)) return false;
     const isBatch = this.#input.policy.queue !== undefined;
     this.#meter.advance(now);
-    while (nodeChanges[this.#change]?.atMillis === now) {
-      this.#changeNode(nodeChanges[this.#change++], now);
+    while (this.#nextChangeMillis() === now) {
+      this.#changeNode(this.workload.nodeChanges![this.#change++], now);
       if (!isBatch) break;
     }
     const arrived: number[] = [];
@@ -236,7 +236,12 @@ class Run implements RunState {
 
   #nextArrivalMillis(): number {
     while (this.#waiting.size > 0 && this.#waiting.has(this.#next)) this.#next++;
-    return this.workload.pods[this.#next]?.arrivalMillis ?? Infinity;
+    const { pods } = this.workload;
+    return this.#next < pods.length ? pods[this.#next].arrivalMillis : Infinity;
+  }
+
+  #nextChangeMillis(): number {
+    return this.workload.nodeChanges?.[this.#change]?.atMillis ?? Infinity;
   }
 
   /**

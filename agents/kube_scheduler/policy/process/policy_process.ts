@@ -72,9 +72,13 @@ export class PolicyProcess {
     return this.#guard("loading", new Budget(LOAD_MILLIS), () => this.#result());
   }
 
-  /** Like `loaded`, but lets other work run. */
-  async whenLoaded(): Promise<unknown> {
+  /**
+   * Like `loaded`, but lets other work run.
+   * @param isObsolete ends the wait with an error
+   */
+  async whenLoaded(isObsolete?: () => Promise<boolean>): Promise<unknown> {
     for (const budget = new Budget(LOAD_MILLIS);;) {
+      if (await isObsolete?.()) throw new Error("its file changed before it had loaded");
       const message = this.#guard("loading", budget, () => {
         if (budget.isSpent) throw new TimeIsUp();
         return this.#receive(null);

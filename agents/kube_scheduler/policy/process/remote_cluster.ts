@@ -169,9 +169,9 @@ export class RemoteCluster implements Cluster {
   start = (job: Job, pods?: number) => this.#on<boolean>("start", job, pods);
   startFitting = (queue?: string) => this.#list("startFitting", queue);
   bind = (job: Job, nodes: NodeNames, gpus?: GpuIndexes) => void this.#on("bind", job, nodes, gpus);
-  evict = (job: Job) => void this.#on("evict", job);
+  evict = (job: Job) => this.#on<boolean>("evict", job);
   migrate = (job: Job, nodes: NodeNames, gpus?: GpuIndexes) =>
-    void this.#on("migrate", job, nodes, gpus);
+    this.#on<boolean>("migrate", job, nodes, gpus);
   resize = (job: Job, pods: number) => this.#on<boolean>("resize", job, pods);
   reserve = (job: Job) => this.#on<Reservation | null>("reserve", job);
   unreserve = (job: Job) => void this.#deferred.push(["unreserve", this.#idOf("unreserve", job)]);
