@@ -6,19 +6,14 @@ import { requireTool, systemTest } from "../tools.ts";
 
 const DAY = 86_400;
 /** GPUs, arrival, run time and the expected start, in days, on one node with two GPUs. */
-const PODS = [
-  [2, 0, 100, 0],
-  [2, 1, 10, 100],
-  [1, 2, 1, 110],
-  [2, 3, 5, 111],
-  [1, 400, 100, 400],
-] as const;
+type Pod = readonly [gpus: number, arrival: number, days: number, start: number | null];
 
-systemTest("virtual time replays more than a year, to the second", ["kube-scheduler"], async () => {
+/** Checks the times of all pods for both schedulers. @returns their runs in `results.json` */
+async function replay(trace: readonly Pod[]) {
   const directory = await Deno.makeTempDir();
   const [nodes, pods] = ["nodes.csv", "pods.csv"].map((name) => join(directory, name));
   await Deno.writeTextFile(nodes, "sn,cpu_milli,memory_mib,gpu,model\na,8000,8192,2,T4\n");
-  const rows = PODS.map(([gpus, arrival, days], at) =>
+  const rows = trace.map(([gpus, arrival, days], at) =>
     `p${at},1000,1024,${gpus},1000,${arrival * DAY},${(arrival + days) * DAY}\n`
   );
   const head = "name,cpu_milli,memory_mib,num_gpu,gpu_milli,creation_time,deletion_time\n";
@@ -30,17 +25,47 @@ systemTest("virtual time replays more than a year, to the second", ["kube-schedu
   );
   assert.equal(code, 0, stderr);
   const lines = (await Deno.readTextFile(join(directory, "tables/pods.csv"))).trim().split(/\r?\n/);
-  const times = lines.map((line) => line.split(",")).filter((row) => row[1] === "kube-scheduler")
-    .map((row) => row.slice(3, 5).map((micros) => Math.floor(Number(micros) / 1e6) / DAY));
-  assert.deepEqual(times, PODS.map(([, arrival, , start]) => [arrival, start]));
+  const daysOf = (micros: string) => Math.floor(Number(micros) / 1e6) / DAY;
+  const expected = trace.flatMap(([, arrival, , start], at) =>
+    start === null ? [] : [[arrival, start, `pod-${at}`, "a"]]
+  );
+  for (const scheduler of ["kube-scheduler", "balsa"]) {
+    const found = lines.map((line) => line.split(",")).filter((row) => row[1] === scheduler)
+      .map((row) => [...row.slice(3, 5).map(daysOf), ...row.slice(5, 7)]);
+    assert.deepEqual(found, expected, scheduler);
+  }
   const { runs } = JSON.parse(await Deno.readTextFile(join(directory, "results.json")));
-  const gpuDays = PODS.reduce((sum, [gpus, , days]) => sum + gpus * days, 0);
   assert.equal(runs.length, 2);
-  for (const { metrics } of runs) {
+  await Deno.remove(directory, { recursive: true });
+  return runs;
+}
+
+systemTest("virtual time replays more than a year, to the second", ["kube-scheduler"], async () => {
+  const trace: Pod[] = [
+    [1, 0, 100, 0],
+    [1, 1, 50, 1],
+    // It fails twice, and still goes before the next pod, which has failed once.
+    [2, 2, 10, 100],
+    [2, 60, 1, 110],
+    [2, 61, 5, 111],
+    // It arrives when a pod ends, and does not overtake the waiting one.
+    [2, 111, 1, 116],
+    [1, 400, 100, 400],
+  ];
+  const gpuDays = trace.reduce((sum, [gpus, , days]) => sum + gpus * days, 0);
+  for (const { metrics } of await replay(trace)) {
     assert.equal(metrics.unbound_pods, 0);
     assert.equal(metrics.gpu_allocated_percent.toFixed(2), (100 * gpuDays / (2 * 500)).toFixed(2));
   }
-  await Deno.remove(directory, { recursive: true });
+});
+
+systemTest("a batch has an allocation, and a pod without room is named", [
+  "kube-scheduler",
+], async () => {
+  for (const { metrics, notes } of await replay([[1, 0, 10, 0], [4, 0, 1, null]])) {
+    assert.equal(Math.round(metrics.gpu_allocated_percent), 50);
+    assert.match(notes.join("\n"), /1 waiting pods had room on no node\n.* s of virtual time$/);
+  }
 });
 
 Deno.test("virtual time is rejected without a trace", async () => {

@@ -71,8 +71,9 @@ Deno.test("a waiting pod is a candidate when it gets room on a node that it acce
 
 Deno.test("the listener for socket turns closes the connection of another program", async () => {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  using other = await Deno.connect(listener.addr);
-  using own = await Deno.connect(listener.addr);
+  const { hostname, port } = listener.addr;
+  using other = await Deno.connect({ hostname, port });
+  using own = await Deno.connect({ hostname, port });
   using accepted = await acceptFrom(listener, own.localAddr);
   assert.equal(accepted.remoteAddr.port, own.localAddr.port);
   assert.equal(await other.read(new Uint8Array(1)), null);
