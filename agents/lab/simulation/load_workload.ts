@@ -1,7 +1,9 @@
 /** Finds the workload of an experiment: a trace, manifests, a recording, or a cluster as it is. */
 import { gpuDemandIn } from "../../../scheduler/mod.ts";
 import { type ListingClient, readSnapshot } from "../explain/cluster.ts";
-import { isFinished } from "../../kube_scheduler/encode.ts";
+import { podGroups } from "../../api/resources.ts";
+import type { PodGroup } from "../../api/types.ts";
+import { encodeGroup, isFinished } from "../../kube_scheduler/encode.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { describeSkipped } from "./describe_skipped.ts";
 import { withSlices } from "./mig.ts";
@@ -12,6 +14,7 @@ import { toWorkload } from "./recording/to_workload.ts";
 import { readManifests } from "./traces/manifests.ts";
 import { openb, OPENB_NODES, OPENB_PODS } from "./traces/openb.ts";
 import { readQuotas } from "./traces/quotas.ts";
+import { withGangs } from "./traces/pod_groups.ts";
 import { readTrace, type TraceOptions } from "./traces/read_trace.ts";
 import { type LoadedTrace, WorkloadBuilder } from "./traces/workload_builder.ts";
 import { withGpuResource, withWholeGpus } from "./whole_gpus.ts";
@@ -175,14 +178,18 @@ function splitSkipped({ skipped, ...workload }: LoadedTrace): LoadedWorkload {
 
 /** The nodes of a cluster, and its pods with the same arrival time. */
 async function workloadOf(client: ListingClient): Promise<Workload> {
-  const { scheduler, pods, rowOf } = await readSnapshot(client);
+  const { scheduler, pods, rowOf, read } = await readSnapshot(client);
+  const all = pods.filter((pod) => !isFinished(pod)).map((pod) => {
+    const { template: { spec }, group } = rowOf(pod, true);
+    const name = `${pod.metadata.namespace}/${pod.metadata.name}`;
+    return { pod: { name, spec, arrivalMillis: 0, durationMillis: null }, group, wave: 0 };
+  });
+  const groups = all.some(({ group }) => group !== "") ? await read<PodGroup>(podGroups) : [];
+  const policies = new Map(
+    groups.map((it) => [`${it.metadata.namespace}/${it.metadata.name}`, encodeGroup(it)]),
+  );
   return {
     nodes: scheduler.table.nodes.filter((node) => node !== undefined),
-    pods: pods.filter((pod) => !isFinished(pod)).map((pod) => ({
-      name: `${pod.metadata.namespace}/${pod.metadata.name}`,
-      spec: rowOf(pod, true).template.spec,
-      arrivalMillis: 0,
-      durationMillis: null,
-    })),
+    ...withGangs(all, (group) => policies.get(group)),
   };
 }

@@ -1,5 +1,6 @@
 /** Tests of policies that do not return. */
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { EMPTY_NODE, EMPTY_SPEC } from "../../../../scheduler/mod.ts";
 import { runWorkloadExperiment } from "../experiment.ts";
 import { findPolicySources } from "./load_policy.ts";
@@ -25,9 +26,10 @@ Deno.test("a policy with an endless loop fails, and its thread runs the next pol
 });
 
 Deno.test("a policy that exits fails, while it loads and during a run", async () => {
-  const path = await Deno.makeTempFile({ suffix: ".js" });
+  const directory = await Deno.makeTempDir();
   try {
     for (const call of ["Deno.exit(0)", "process.exit(0)", "close()"]) {
+      const path = await Deno.makeTempFile({ dir: directory, suffix: ".js" });
       await Deno.writeTextFile(path, `export default { schedule() { ${call}; } };`);
       const experiment = {
         trace: {
@@ -40,9 +42,12 @@ Deno.test("a policy that exits fails, while it loads and during a run", async ()
       const [{ problem }] = await runWorkloadExperiment(experiment, 1, () => {});
       assert.match(problem, /^it called (exit|close)\(\); .*line 1/);
     }
-    await Deno.writeTextFile(path, "Deno.exit(0);");
-    await assert.rejects(findPolicySources([path]), /can't be loaded: it called exit/);
+    await Deno.writeTextFile(join(directory, "top.js"), "Deno.exit(0);");
+    await assert.rejects(
+      findPolicySources([join(directory, "top.js")]),
+      /can't be loaded: it called exit/,
+    );
   } finally {
-    await Deno.remove(path);
+    await Deno.remove(directory, { recursive: true });
   }
 });

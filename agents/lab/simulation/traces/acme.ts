@@ -13,7 +13,10 @@ function layout(name: string, own: readonly string[]): TableLayout {
   return { name, columns: [...COLUMNS, ...own], required: [...COLUMNS, ...own], hasHeader: true };
 }
 
-/** Kalos is first: a renamed file is recognised by its header, and Seren's is a part of it. */
+/**
+ * Kalos is first: a renamed file is recognised by its header, and Seren's is a part of it. The trace
+ * has no table of nodes; together these have the 4,704 GPUs that its authors report.
+ */
 const CLUSTERS = [
   { table: layout("trace_kalos", ["mem_per_pod_gb"]), nodes: 302 },
   { table: layout("trace_seren", []), nodes: 286 },

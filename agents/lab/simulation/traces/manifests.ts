@@ -4,12 +4,13 @@
 import type { KubeObject } from "../../../api/meta.ts";
 import { pods as podResource, resources } from "../../../api/resources.ts";
 import { checkAs } from "../../../api/schema/strict.ts";
-import type { Deployment, Node, Pod } from "../../../api/types.ts";
+import type { Deployment, Node, Pod, PodGroup } from "../../../api/types.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
-import { encodeNode, encodeSpec } from "../../../kube_scheduler/encode.ts";
+import { encodeGroup, encodeNode, encodeSpec } from "../../../kube_scheduler/encode.ts";
 import { estimateMillisOf } from "../../../kube_scheduler/policy/job_attributes.ts";
-import type { NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
-import type { NodeChange, SimulatedPod, SkippedRow, Workload } from "../workload.ts";
+import type { GroupPolicy, NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
+import type { NodeChange, SkippedRow, Workload } from "../workload.ts";
+import { type GroupedPod, withGangs } from "./pod_groups.ts";
 import { readTimes } from "./times.ts";
 
 export interface ManifestFile {
@@ -82,7 +83,8 @@ export function toWorkload(
 ): Workload & { readonly skipped: readonly SkippedRow[] } {
   const nodes: NodeRow[] = [];
   const nodeChanges: NodeChange[] = [];
-  const pods: SimulatedPod[] = [];
+  const pods: GroupedPod[] = [];
+  const groups = new Map<string, GroupPolicy>();
   const skipped: SkippedRow[] = [];
   const specs = new SpecPool();
   const owners = ownersIn(objects);
@@ -90,7 +92,10 @@ export function toWorkload(
     const skip = (reason: string) => skipped.push({ file, line, reason });
     if (object.kind === "Node") addNode(object as Node, { nodes, nodeChanges, skip });
     else if (object.kind === "Pod") addPods(pods, object as Pod, ONE, specs, skip);
-    else if (isController(object.kind)) {
+    else if (object.kind === "PodGroup") {
+      const { namespace = "default", name } = object.metadata;
+      groups.set(`${namespace}/${name}`, encodeGroup(object as PodGroup));
+    } else if (isController(object.kind)) {
       // A dump of a cluster also has the pods or the ReplicaSets, which count instead.
       if (owners.has(placeOf(object.metadata.namespace, object.kind, object.metadata.name))) {
         continue;
@@ -99,9 +104,10 @@ export function toWorkload(
       addPods(pods, pod, copies, specs, skip);
     } else skip(`a ${object.kind ?? "document without kind"} has no part in scheduling`);
   }
-  pods.sort((a, b) => a.arrivalMillis - b.arrivalMillis);
+  pods.sort((a, b) => a.pod.arrivalMillis - b.pod.arrivalMillis);
   nodeChanges.sort((a, b) => a.atMillis - b.atMillis);
-  return { nodes, ...(nodeChanges.length > 0 && { nodeChanges }), pods, skipped };
+  const ganged = withGangs(pods, (group) => groups.get(group));
+  return { nodes, ...(nodeChanges.length > 0 && { nodeChanges }), ...ganged, skipped };
 }
 
 /** The places of the owners of all pods and controllers. */
@@ -169,7 +175,7 @@ export function podsOf(
 }
 
 function addPods(
-  pods: SimulatedPod[],
+  pods: GroupedPod[],
   pod: Pod,
   { count, atOnce }: Copies,
   specs: SpecPool,
@@ -187,8 +193,10 @@ function addPods(
   const estimateMillis = estimateMillisOf(pod);
   // A pod that never ends leaves no place for the next.
   const isWaitedFor = durationMillis !== null && atOnce >= 1;
+  const groupName = pod.spec.schedulingGroup?.podGroupName;
+  const group = groupName ? `${namespace}/${groupName}` : "";
   for (let at = 0; at < count; at++) {
-    pods.push({
+    const copy = {
       name: count === 1 ? name : `${name}-${at}`,
       ...(isWaitedFor && at >= atOnce && { after: `${name}-${at - atOnce}` }),
       spec,
@@ -196,7 +204,8 @@ function addPods(
       durationMillis,
       ...(estimateMillis !== (durationMillis ?? Infinity) && { estimateMillis }),
       tenant: namespace,
-    });
+    };
+    pods.push({ pod: copy, group, wave: isWaitedFor ? Math.floor(at / atOnce) : 0 });
   }
 }
 
