@@ -33,6 +33,8 @@ interface Measured {
   readonly threadSeconds: number;
   readonly peakMb: number;
   readonly waitingSeconds: number;
+  /** In whole percents. */
+  readonly waitedPercent: number;
   readonly gpuAllocated: number;
 }
 
@@ -134,6 +136,7 @@ async function measureHere(it: Case): Promise<Measured> {
     peakMb: Number(/VmHWM:\s*(\d+)/.exec(Deno.readTextFileSync("/proc/self/status"))![1]) * 1024 /
       1e6,
     waitingSeconds: result.waitingSeconds.mean,
+    waitedPercent: result.jobs!.waitingSeconds.percentiles.slice(1, -1).filter(Boolean).length,
     gpuAllocated: result.means.gpuAllocated,
   };
 }
@@ -205,6 +208,11 @@ export async function benchQueues(options: QueuesOptions): Promise<DataItem[]> {
     const large = await measure({ kind: "generated", policy, nodes, jobs, load: 0.95 }, 1);
     items.push(
       timeItem(`${policy}: ${count(jobs)} jobs on ${count(nodes)} nodes at load 0.95`, large),
+      {
+        data: { Average: large.waitedPercent },
+        unit: "%",
+        labels: { Name: "jobs that waited in that run" },
+      },
       { data: { Average: large.peakMb }, unit: "MB", labels: { Name: "peak memory of that run" } },
     );
   }
