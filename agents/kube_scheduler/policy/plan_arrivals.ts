@@ -80,6 +80,9 @@ export class Arrivals {
   }
 }
 
+/** After a restart and in a fork, the queue has pods by name; their versions keep more of the order. */
 function byCreation(a: Arrival, b: Arrival): number {
-  return createdMillisOf(a.pod) - createdMillisOf(b.pod) || a.entry.sequence - b.entry.sequence;
+  const versionOf = ({ pod }: Arrival) => Number(pod.metadata.resourceVersion);
+  return createdMillisOf(a.pod) - createdMillisOf(b.pod) || versionOf(a) - versionOf(b) ||
+    a.entry.sequence - b.entry.sequence;
 }

@@ -276,6 +276,20 @@ Deno.test("a policy can't delay DaemonSets; after its failure, the pods that it 
   );
 });
 
+Deno.test("a fork keeps the order of pending pods that were created in one second", () =>
+  withPolicy("fifo", [node("a", 1)], async (fork) => {
+    for (const name of ["block", "z", "x", "w"]) await createPod(fork, name, 1, {}, "1m");
+    const copy = fork.from(await fork.image());
+    try {
+      await copy.advance(70_000);
+      assert.equal(await places(copy), "w@ x@ z@a");
+      await copy.advance(60_000);
+      assert.equal(await places(copy), "w@ x@a");
+    } finally {
+      await copy.close();
+    }
+  }));
+
 Deno.test("a built-in placement chooses the nodes", () =>
   withPolicy(
     "best-fit",
