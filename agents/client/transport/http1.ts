@@ -6,7 +6,7 @@
 import * as http from "node:http";
 import * as https from "node:https";
 import type { Duplex } from "node:stream";
-import { abandonRequest } from "../../../store/base/deno/abandon_request.ts";
+import { abandonRequest, sendOnlyOnce } from "../../../store/base/deno/abandon_request.ts";
 import type { WatchStream } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { ApiError } from "../../api/status.ts";
@@ -32,6 +32,9 @@ import {
   type TransportRequest,
 } from "./transport.ts";
 import type { Trimmer } from "./trimming.ts";
+
+/** For the users of `openAgent` that keep connections. */
+export { abandonRequest, sendOnlyOnce };
 
 export class Http1Transport implements Transport {
   readonly #options: TransportOptions;

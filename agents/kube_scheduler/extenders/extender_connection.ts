@@ -5,9 +5,8 @@
 import * as http from "node:http";
 import * as https from "node:https";
 import type * as z from "zod";
-import { abandonRequest, sendOnlyOnce } from "../../../store/base/deno/abandon_request.ts";
 import { proxyFromEnvironment } from "../../client/kubeconfig/environment_proxy.ts";
-import { openAgent } from "../../client/transport/http1.ts";
+import { abandonRequest, openAgent, sendOnlyOnce } from "../../client/transport/http1.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { type ExtenderConfig, withoutCredentials } from "./extender_config.ts";
 
