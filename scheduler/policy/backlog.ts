@@ -210,13 +210,32 @@ export class Backlog {
       for (const filtering of lane.filterings) {
         filterRows(this.#table, filtering, this.#verdicts, range);
         const verdict = this.#verdicts[row];
-        if (verdict === FEASIBLE) return true;
+        if (verdict === FEASIBLE) return this.#hasSlots(lane);
         if (mayEvict && (verdict & UNRESOLVABLE) === 0 && this.#hasVictim(row, priority)) {
           return true;
         }
       }
     }
     return false;
+  }
+
+  /** False if the amounts of all rows rule out a gang, which saves placing most of its pods. */
+  #hasSlots({ head, cpuMilli, gpuMilli }: EqualJobs): boolean {
+    let missing = head!.pods.length;
+    // Each attempt advances the seed, on which random ties and the choice of victims depend.
+    const { ties, preemption, groupPreemption } = this.#profile;
+    if (missing === 1 || ties !== "first" || preemption || groupPreemption) return true;
+    const { rows, hot, gpus } = this.#table;
+    for (let row = 0; row < rows && missing > 0; row++) {
+      if (gpuMilli > 0 && gpus.freeMilli[row] < gpuMilli) continue;
+      const freeCpuMilli = hot.cpuAllocatable[row] - hot.cpuRequested[row];
+      if (cpuMilli > 0 && freeCpuMilli < cpuMilli) continue;
+      missing -= Math.min(
+        cpuMilli > 0 ? Math.floor(freeCpuMilli / cpuMilli) : missing,
+        gpuMilli > 0 ? Math.floor(gpus.freeMilli[row] / gpuMilli) : missing,
+      );
+    }
+    return missing <= 0;
   }
 
   #hasVictim(row: number, priority: number): boolean {

@@ -43,8 +43,8 @@ export class Demand {
   slotsOf(row: number): number {
     const { hot, gpus } = this.#table;
     const cpuMilli = this.#cpuMilli;
-    if (cpuMilli > 0 && hot.cpuAllocatable[row] - hot.cpuRequested[row] < cpuMilli) return 0;
     if (this.gpus.length > 0 && gpus.freeMilli[row] < this.#gpusPerPod * this.#gpuMilli) return 0;
+    if (cpuMilli > 0 && hot.cpuAllocatable[row] - hot.cpuRequested[row] < cpuMilli) return 0;
     return this.load(row).slots();
   }
 

@@ -44,6 +44,8 @@ export class JobRecord extends LaneItem {
   whole: readonly PodRow[];
   seats: readonly Seat[] = NONE;
   progress = NO_PROGRESS;
+  /** Counts the starts of all jobs. */
+  startNumber = 0;
   queue = "";
   /** See `Driver.setAbsent`. */
   isAbsent = false;

@@ -20,10 +20,12 @@ export class Jobs {
   readonly context: JobContext;
   readonly budgets: Budgets;
   readonly byId = new Map<number, JobRecord>();
-  readonly running = new Set<JobRecord>();
   /** Since the beginning of the step. */
   effects: Effect[] = [];
   readonly #costs: Costs;
+  /** null = no policy has read it. */
+  #running: Set<JobRecord> | null = null;
+  #starts = 0;
   /** By tenant; null = no policy has read it. */
   #usage: Map<string, Sum> | null = null;
 
@@ -33,6 +35,14 @@ export class Jobs {
     this.queues = new Queues(seating);
     this.context = context;
     this.#costs = costs;
+  }
+
+  /** In the order of their starts. */
+  get running(): ReadonlySet<JobRecord> {
+    return this.#running ??= new Set(
+      [...this.byId.values().filter(({ state }) => state === "running")]
+        .sort((a, b) => a.startNumber - b.startNumber),
+    );
   }
 
   get usage(): ReadonlyMap<string, Sum> {
@@ -111,7 +121,7 @@ export class Jobs {
     const { seats } = job;
     this.leave(job, seats);
     const lostMillis = this.#advance(job, stopped(job.progress, this.#now, reason, this.#costs));
-    this.running.delete(job);
+    this.#running?.delete(job);
     job.recount();
     this.enqueue(job);
     return { kind: "evict", job: job.view, stopped: seats, started: NO_PODS, lostMillis };
@@ -174,7 +184,8 @@ export class Jobs {
 
   end(job: JobRecord): void {
     this.dequeue(job);
-    if (this.running.delete(job)) {
+    if (job.state === "running") {
+      this.#running?.delete(job);
       job.progress = stopped(job.progress, this.#now, "end", this.#costs);
     }
     job.state = "ended";
@@ -214,9 +225,10 @@ export class Jobs {
   }
 
   #run(job: JobRecord, seats: readonly Seat[]): void {
+    if (job.state !== "running") job.startNumber = this.#starts++;
     job.state = "running";
     job.seats = job.seats.length === 0 ? seats : job.seats.concat(seats);
-    this.running.add(job);
+    this.#running?.add(job);
     this.#charge(job, seats, 1);
   }
 
@@ -251,8 +263,9 @@ export class Jobs {
     );
   }
 
-  #charge({ input: { tenant } }: JobRecord, seats: readonly Seat[], sign: 1 | -1): void {
+  #charge(job: JobRecord, seats: readonly Seat[], sign: 1 | -1): void {
     if (this.#usage === null || seats.length === 0) return;
+    const { tenant } = job.input;
     const sum = this.#usage.get(tenant) ?? emptySum();
     for (const { pod } of seats) addTo(sum, requestsOf(pod.template.spec), sign);
     if (Object.values(sum).every((amount) => amount === 0)) this.#usage.delete(tenant);

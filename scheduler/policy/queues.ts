@@ -19,7 +19,10 @@ class JobLane extends Lane<JobRecord> {
 
   /** True if its jobs would fit if no job ran. */
   get isViable(): boolean {
-    for (const { room, pods } of this.parts) if (room.emptyTotal < pods.length) return false;
+    const { parts } = this;
+    for (let i = 0; i < parts.length; i++) {
+      if (parts[i].room.emptyTotal < parts[i].pods.length) return false;
+    }
     return true;
   }
 }

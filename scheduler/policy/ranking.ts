@@ -18,7 +18,11 @@ const OWN_SCORES: ReadonlySet<string> = new Set([
 ]);
 
 /** The state of a row: it has no slot, a slot that no reservation needs, or only other slots. */
-export const [CLOSED, LASTING, RESERVED] = [1, 2, 3];
+export const CLOSED = 1;
+export const LASTING = 2;
+export const RESERVED = 3;
+const STATE_BITS = 2;
+const STATE_MASK = 3;
 /** Each element of a level of `Maxima` covers 16 of the level below. */
 const SHIFT = 4;
 
@@ -34,10 +38,10 @@ export function canRank({ scores, ties }: Profile): boolean {
 export class Ranking {
   /** null = all rows are equal. */
   readonly #score: ScoreRun | null;
-  /** The scores plus 1 of the rows with any slot, and of those that are `LASTING`. */
-  readonly #open: Maxima;
+  /** The scores plus 1 of the rows in these two states. */
   readonly #lasting: Maxima;
-  /** The new state of each row of `#stale`; 0 for other rows. */
+  readonly #reserved: Maxima;
+  /** For each row, its state in the scores, and above it the new one if the row is in `#stale`. */
   readonly #states: Uint8Array;
   readonly #stale: number[] = [];
   readonly #range = { from: 0, to: 0 };
@@ -49,28 +53,37 @@ export class Ranking {
     const cycle = { table, pod, spec: pod.template.spec, verdicts };
     const [score] = prepareScores(profile, cycle, { rows: new Int32Array(0), count: 0 });
     this.#score = score?.run ?? null;
-    this.#open = new Maxima(rows);
+    this.#reserved = new Maxima(rows);
     this.#lasting = new Maxima(rows);
     this.#states = new Uint8Array(rows);
   }
 
   /** Takes note that a row has changed. */
   note(row: number, state: number): void {
-    if (this.#states[row] === 0) this.#stale.push(row);
-    this.#states[row] = state;
+    const known = this.#states[row];
+    if (known >> STATE_BITS === 0) this.#stale.push(row);
+    this.#states[row] = state << STATE_BITS | known & STATE_MASK;
   }
 
   /** @returns the first row with the best score, -1 = none */
   best(takesReserved: boolean): number {
     while (this.#stale.length > 0) {
       const row = this.#stale.pop()!;
-      const state = this.#states[row];
-      const value = state === CLOSED ? 0 : 1 + this.#scoreOf(row);
-      this.#states[row] = 0;
-      this.#open.set(row, value);
-      this.#lasting.set(row, state === LASTING ? value : 0);
+      const before = this.#states[row] & STATE_MASK;
+      const state = this.#states[row] >>= STATE_BITS;
+      if (before !== state) this.#scoresOf(before)?.set(row, 0);
+      this.#scoresOf(state)?.set(row, 1 + this.#scoreOf(row));
     }
-    return (takesReserved ? this.#open : this.#lasting).first();
+    const lasting = this.#lasting;
+    const reserved = this.#reserved;
+    if (!takesReserved || reserved.most < lasting.most) return lasting.first();
+    return reserved.most > lasting.most
+      ? reserved.first()
+      : Math.min(reserved.first(), lasting.first());
+  }
+
+  #scoresOf(state: number): Maxima | null {
+    return state === LASTING ? this.#lasting : state === RESERVED ? this.#reserved : null;
   }
 
   #scoreOf(row: number): number {
@@ -97,6 +110,10 @@ class Maxima {
     this.#values = new Uint8Array(length + 1);
   }
 
+  get most(): number {
+    return this.#values[this.#values.length - 1];
+  }
+
   set(row: number, value: number): void {
     const values = this.#values;
     const offsets = this.#offsets;
@@ -109,7 +126,10 @@ class Maxima {
       if (value >= most) continue;
       if (before < most) return;
       const from = offsets[level] + (at >> SHIFT << SHIFT);
-      for (let i = from; i < from + (1 << SHIFT); i++) if (values[i] > value) value = values[i];
+      for (let i = from; i < from + (1 << SHIFT); i++) {
+        if (values[i] === most) return;
+        value = Math.max(value, values[i]);
+      }
     }
   }
 
@@ -117,7 +137,7 @@ class Maxima {
   first(): number {
     const values = this.#values;
     const offsets = this.#offsets;
-    const most = values[values.length - 1];
+    const { most } = this;
     if (most === 0) return -1;
     let at = 0;
     for (let level = offsets.length - 2; level >= 0; level--) {

@@ -37,9 +37,8 @@ export class Room {
   readonly #timelines: Timelines;
   readonly #profile: Profile;
   readonly #pod: PodRow;
+  /** Two for each row: its slots, and those that no reservation needs at any time. */
   #slots = new Int32Array(0);
-  /** Slots that no reservation needs at any time. */
-  #lasting = new Int32Array(0);
   #lastingTotal = 0;
   #lastingRows = new RowSet(0);
   /** null = it has not been needed since the room was built. */
@@ -88,14 +87,14 @@ export class Room {
   }
 
   slotsNow(row: number): number {
-    return this.#slots[row];
+    return this.#slots[2 * row];
   }
 
   /** @returns the slots of a row from now until a time, without those of reservations */
   slotsUntil(row: number, untilMillis: number): number {
-    const lasting = this.#lasting[row];
-    if (lasting === this.#slots[row] || this.#timelines.isAfterAll(untilMillis)) return lasting;
-    if (this.#timelines.startBefore(untilMillis) === -Infinity) return this.#slots[row];
+    const lasting = this.#slots[2 * row + 1];
+    if (lasting === this.#slots[2 * row] || this.#timelines.isAfterAll(untilMillis)) return lasting;
+    if (this.#timelines.startBefore(untilMillis) === -Infinity) return this.#slots[2 * row];
     return this.#timelines.slotsUntil(this.demand, row, untilMillis);
   }
 
@@ -111,7 +110,7 @@ export class Room {
     if (this.#ranking === null) {
       this.#ranking = new Ranking(this.#table, this.#profile, this.#pod);
       for (let row = this.open.next(0); row >= 0; row = this.open.next(row + 1)) {
-        this.#ranking.note(row, this.#lasting[row] > 0 ? LASTING : RESERVED);
+        this.#ranking.note(row, this.#slots[2 * row + 1] > 0 ? LASTING : RESERVED);
       }
     }
     return this.#ranking.best(!this.#timelines.isAfterAll(untilMillis));
@@ -175,8 +174,7 @@ export class Room {
     this.admits = new Uint8Array(rows);
     this.open = new RowSet(rows);
     this.#lastingRows = new RowSet(rows);
-    this.#slots = new Int32Array(rows);
-    this.#lasting = new Int32Array(rows);
+    this.#slots = new Int32Array(2 * rows);
     this.total = this.#lastingTotal = 0;
     this.#foreignPods = -1;
     this.#ranking = null;
@@ -195,10 +193,10 @@ export class Room {
       ? this.#timelines.slotsUntil(this.demand, row, Infinity)
       : slots;
     this.#ranking?.note(row, slots === 0 ? CLOSED : lasting > 0 ? LASTING : RESERVED);
-    this.total += slots - this.#slots[row];
-    this.#lastingTotal += lasting - this.#lasting[row];
-    this.#slots[row] = slots;
-    this.#lasting[row] = lasting;
+    this.total += slots - this.#slots[2 * row];
+    this.#lastingTotal += lasting - this.#slots[2 * row + 1];
+    this.#slots[2 * row] = slots;
+    this.#slots[2 * row + 1] = lasting;
     this.open.put(row, slots > 0);
     this.#lastingRows.put(row, lasting > 0);
   };

@@ -86,6 +86,12 @@ export class Seating {
     const seats = parts.length === 1 ? this.#seatDirectly(job, parts[0], untilMillis) : null;
     if (seats !== null) return seats;
     if (!this.hasRoom(parts, -Infinity)) return null;
+    if (this.reservations.of(job) !== undefined) return this.#seatReserved(job, parts, untilMillis);
+    return this.hasRoom(parts, untilMillis) ? this.#seatAll(job, parts, untilMillis) : null;
+  }
+
+  /** It is a method of its own because each call of a method with a closure allocates. */
+  #seatReserved(job: JobRecord, parts: readonly Part[], untilMillis: number): Seat[] | null {
     return this.reservations.without(
       job,
       () => this.hasRoom(parts, untilMillis) ? this.#seatAll(job, parts, untilMillis) : null,

@@ -96,10 +96,17 @@ export class SoleBooking implements Booking {
   }
 
   readonly #read = (row: number): void => {
-    const gaps: Gap[] = [];
     const { startMillis } = this.reservation;
-    this.#deps.starts.addLastingGaps(gaps, row, this.#search, startMillis);
     const before = this.#byRow.get(row) ?? NO_SLOTS;
+    const { timelines, starts } = this.#deps;
+    const mayOpen = timelines.firstEndOf(row) <= startMillis || this.#search.room.hasSlot(row);
+    if (before.length === 0 && !mayOpen) return;
+    const gaps: Gap[] = [];
+    starts.addLastingGaps(gaps, row, this.#search, startMillis);
+    this.#replace(row, before, gaps);
+  };
+
+  #replace(row: number, before: readonly Slot[], gaps: Gap[]): void {
     if (gaps.length === 0 && before.length === 0) return;
     gaps.reverse();
     const isSame = gaps.length === before.length &&
@@ -114,7 +121,7 @@ export class SoleBooking implements Booking {
     for (const slot of slots) this.#slots.splice(this.#positionOf(slot), 0, slot);
     if (slots.length === 0) this.#byRow.delete(row);
     else this.#byRow.set(row, slots);
-  };
+  }
 
   /** @param startMillis not later than before */
   #choose(startMillis: number): void {
