@@ -4,14 +4,17 @@
  * with the real kubectl for the apply. The peer for the start and the memory is only kube-apiserver
  * with etcd.
  */
+import { temporaryDirectory } from "../agents/package/files.ts";
 import { deployments } from "../agents/api/resources.ts";
 import { freePort } from "../tests/free_port.ts";
 import {
-  balsa,
+  balsaBy,
   clientOf,
   Kubectl,
   makeDataDir,
+  SOURCES,
   startCluster,
+  type StartWay,
   type TestCluster,
 } from "../tests/system/cluster.ts";
 import { startTestApi } from "../tests/system/envtest.ts";
@@ -27,8 +30,11 @@ import { jsonFlag, readFlags } from "./flags.ts";
 import { cpuShare, residentBytes } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
 import { hollowNodes } from "./hollow_nodes.ts";
+import { compareStarts, unpackArchive, unpackCommit } from "./up_archive.ts";
 
 const READY_RUNS = 5;
+/** The last release that started from its sources. */
+const EARLIER = "2f0afb1a";
 const SETTLE_MILLIS = 5_000;
 const READY_ROW = "time to ready, 3 hollow nodes";
 const ENVTEST_ROW = "time to a test API, started and polled as by envtest";
@@ -42,13 +48,14 @@ export interface UpBenchOptions {
   readonly idleNodes: readonly number[];
   /** Absent = no comparison. */
   readonly peer?: Kubernetes;
+  /** The command that writes envtest's programs; absent = the sources. */
+  readonly packed?: StartWay;
 }
 
 /** Runs every part and returns the measurements. */
 export async function benchUp(options: UpBenchOptions): Promise<DataItem[]> {
   const items = [await timeToReady(options.readyRuns), await applyReplicas(options.replicas)];
-  const data = await timeToTestApi(options.readyRuns, (assets) => balsa("envtest", assets));
-  items.push({ data, unit: "ms", labels: { Name: ENVTEST_ROW } });
+  items.push(await testApiRow(options.packed ?? SOURCES, options.readyRuns));
   for (const nodes of options.idleNodes) items.push(...await idle(nodes, options.idleSeconds));
   if (options.peer === undefined) return items;
   const peer = await measurePeer(options.peer, options);
@@ -86,6 +93,11 @@ async function measurePeer(
     [ENVTEST_ROW, testApi.Perc50],
     [memoryRow(3), bytes / 2 ** 20],
   ]);
+}
+
+async function testApiRow(way: StartWay, runs: number): Promise<DataItem> {
+  const data = await timeToTestApi(runs, (assets) => balsaBy(way, [], ["envtest", assets]));
+  return { data, unit: "ms", labels: { Name: ENVTEST_ROW } };
 }
 
 /** @param fill writes a directory for KUBEBUILDER_ASSETS */
@@ -209,16 +221,24 @@ if (import.meta.main) {
     ],
     "replicas": [integer(1), "1000", "pods of the Deployment that is applied"],
     "alone": [boolean, "false", "measure no peer"],
+    "only-archive": [boolean, "false", "print only the rows of the release archive; write no file"],
     "json": jsonFlag("up"),
   });
   await ensureTools(console.log);
-  const items = await benchUp({
+  using directory = temporaryDirectory();
+  const packed = await unpackArchive(directory.path);
+  const items = values.onlyArchive ? [await testApiRow(packed, READY_RUNS)] : await benchUp({
+    packed,
     idleSeconds: values.idleSeconds,
     replicas: values.replicas,
     readyRuns: READY_RUNS,
     idleNodes: [3, 1000],
     peer: values.alone ? undefined : testKubernetes(),
   });
+  const earlier = await unpackCommit(EARLIER, directory.path);
+  const idleMillis = SETTLE_MILLIS + values.idleSeconds * 1000;
+  const sides = { own: packed, earlier, earlierName: EARLIER };
+  items.push(...await compareStarts({ ...sides, runs: READY_RUNS, idleMillis }));
   printTable([
     ["what", "median", "peer", "unit"],
     ...items.map(({ data, labels, unit }) => [
@@ -228,5 +248,7 @@ if (import.meta.main) {
       unit,
     ]),
   ]);
-  console.log(`written to ${await writeResult("up", items, values.json ?? undefined)}`);
+  if (!values.onlyArchive) {
+    console.log(`written to ${await writeResult("up", items, values.json ?? undefined)}`);
+  }
 }
