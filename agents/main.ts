@@ -5,7 +5,7 @@ import { type ExitCode, formatHelp } from "./commands/command.ts";
 import { describeFailure } from "./commands/failure.ts";
 import { formatCommands, OVERVIEW } from "./commands/help.ts";
 import { ALIASES, COMMANDS } from "./commands/list.ts";
-import { denoProblem } from "./machine/platform.ts";
+import { denoProblem, requireLinux } from "./machine/platform.ts";
 
 const HELP: readonly (string | undefined)[] = ["help", "--help", "-h"];
 const ACCEPTED = { ...COMMANDS, ...ALIASES };
@@ -29,6 +29,8 @@ export async function main(words: readonly string[]): Promise<ExitCode> {
   if (!Object.hasOwn(ACCEPTED, name)) return refuseCommand(name, args[0]);
   const { command } = await ACCEPTED[name].load();
   try {
+    const wantsHelp = args.includes("--help") || args.includes("-h");
+    if (ACCEPTED[name].needsLinux && !wantsHelp) requireLinux("this command");
     return await command.run(name, args);
   } catch (error) {
     const failure = describeFailure(error);

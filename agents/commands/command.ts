@@ -48,6 +48,8 @@ export interface Command {
 
 interface Entry {
   readonly summary: string;
+  /** Absent = the command also runs on macOS. */
+  readonly needsLinux?: true;
   readonly load: () => Promise<{ readonly command: Command }>;
 }
 

@@ -8,10 +8,12 @@ export const COMMANDS: CommandList = {
   },
   server: {
     summary: "Run a server of the cluster on this machine: control plane and store member",
+    needsLinux: true,
     load: () => import("./server.ts"),
   },
   agent: {
     summary: "Run this machine as a node; it joins the cluster with a token",
+    needsLinux: true,
     load: () => import("./agent.ts"),
   },
   "token create": {
@@ -60,22 +62,27 @@ export const COMMANDS: CommandList = {
   },
   kubelet: {
     summary: "Run this machine as a node of a cluster whose API server runs elsewhere",
+    needsLinux: true,
     load: () => import("./kubelet.ts"),
   },
   install: {
     summary: "Install a server or an agent as a systemd service",
+    needsLinux: true,
     load: () => import("./install.ts"),
   },
   uninstall: {
     summary: "Remove the files that balsa install created",
+    needsLinux: true,
     load: () => import("./uninstall.ts"),
   },
   cleanup: {
     summary: "Remove containers, networks, rules and mounts that up or an agent left",
+    needsLinux: true,
     load: () => import("./cleanup.ts"),
   },
   check: {
     summary: "Check this machine: kernel, ports, clock, cgroups, certificates, disk",
+    needsLinux: true,
     load: () => import("./check.ts"),
   },
   status: {
@@ -150,6 +157,7 @@ export const COMMANDS: CommandList = {
   },
   "kube-proxy": {
     summary: "Run the service proxy of a node as its own process",
+    needsLinux: true,
     load: () => import("./kube_proxy.ts"),
   },
   ui: {
@@ -170,6 +178,7 @@ export const COMMANDS: CommandList = {
   },
   benchmark: {
     summary: "Measure Balsa's scheduler and any other on the same workloads, and write a report",
+    needsLinux: true,
     load: () => import("./benchmark.ts"),
   },
   "trace describe": {
@@ -254,6 +263,7 @@ export const COMMANDS: CommandList = {
   },
   "experiment score": {
     summary: "Score a scheduling policy as JSON, within time and memory limits",
+    needsLinux: true,
     load: () => import("./experiment/score.ts"),
   },
   completion: {

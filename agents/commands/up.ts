@@ -1,5 +1,6 @@
 /** `balsa up`: a whole cluster in one process. */
 import { join } from "node:path";
+import { requireLinux } from "../machine/platform.ts";
 import { rangeProblems } from "../controller_manager/nodes/node_ranges.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
@@ -53,6 +54,8 @@ export const command = defineCommand({
     ...securityProblems(flags),
   ],
   async run(flags) {
+    if (flags.cri.kind === "socket") requireLinux("--cri");
+    if (flags.localPrograms.length > 0) requireLinux("--local-program");
     warmRandom();
     const { bringUp } = await import("../up/cluster.ts");
     const { cloudProvider, cri, dataDir, rootDir } = flags;

@@ -1,8 +1,22 @@
 /** The system that this process runs on, and the oldest Deno that can run it. */
+import { StartupError } from "./startup_error.ts";
 
 /** By Go's name. */
 export const ARCHITECTURE: "amd64" | "arm64" = Deno.build.arch === "aarch64" ? "arm64" : "amd64";
 export const PLATFORM: string = `${Deno.build.os}/${ARCHITECTURE}`;
+
+/**
+ * The one check before a feature that uses /proc, glibc, systemd or other parts of Linux.
+ * Errors: throws StartupError on another system.
+ */
+export function requireLinux(feature: string): void {
+  const { os } = Deno.build;
+  if (os === "linux") return;
+  throw new StartupError(
+    `${feature} needs Linux, and this machine runs ${os === "darwin" ? "macOS" : os}`,
+    "use a Linux machine, virtual machine or container",
+  );
+}
 
 /** Earlier versions can't parse `import defer`. */
 const MIN_DENO = "2.8";

@@ -48,6 +48,7 @@ export interface RuntimeUser {
 export async function findRuntime(cri: RuntimeChoice, user: RuntimeUser): Promise<RuntimeSearch> {
   if (cri.kind === "none") return { kind: "none", reasons: [] };
   if (cri.kind === "socket") return { kind: "found", ...await connectRuntime(cri.path, user.root) };
+  if (Deno.build.os !== "linux") return { kind: "none", reasons: ["containers need Linux"] };
   const reasons: string[] = [];
   for (const path of USUAL_SOCKETS) {
     if (await connectProblem(path) === "permission denied") {

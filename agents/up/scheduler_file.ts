@@ -3,6 +3,7 @@ import { isKeyOf, parseCertificate } from "../../store/base/tls/pem.ts";
 import { type ConfigResult, parseSchedulerConfig } from "../kube_scheduler/config.ts";
 import type { ExtenderConfig } from "../kube_scheduler/extenders/extender_config.ts";
 import { checkPolicy } from "../kube_scheduler/policy/follow_policy.ts";
+import { requireLinux } from "../machine/platform.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { readNamed, refused } from "./named_file.ts";
 
@@ -14,6 +15,7 @@ export type LoadedSchedulerConfig = Omit<Extract<ConfigResult, { kind: "ok" }>, 
  */
 export async function checkPolicyFile(path: string | null): Promise<void> {
   if (path === null) return;
+  requireLinux("--policy");
   try {
     await checkPolicy(path);
   } catch (error) {

@@ -134,7 +134,7 @@ systemTest(
       for (const path in files) assert.equal(sha256Of(join(root, path)), files[path], path);
       assert.equal(formats.storeLog, 1);
       const { optionalDependencies } = JSON.parse(read("package.json"));
-      assert.deepEqual(Object.values(optionalDependencies), [deno, deno]);
+      assert.deepEqual(new Set(Object.values(optionalDependencies)), new Set([deno]));
       assert.match(read("licences/deno.txt"), /the Deno authors/);
       for (const name of ["zod", "yaml", "ws", "@peculiar/x509", "tslib"]) {
         assert(read("licences/packages.txt").includes(`=== ${name} `), name);

@@ -5,10 +5,13 @@ import { projectRoot } from "../../../tests/source_tree.ts";
 import { bundledTask, parseTask, startCommand } from "./start_command.ts";
 
 const VARIABLE = "DENO_TLS_CA_STORE";
-const platform = Deno.build.arch === "aarch64" ? "linux-arm64-glibc" : "linux-x64-glibc";
+const PLATFORM = Deno.build.arch === "aarch64" ? "linux-arm64-glibc" : "linux-x64-glibc";
 
 /** Runs the installed command with a program that prints its arguments instead of Deno. */
-async function installedCommand(env: Record<string, string>): Promise<readonly string[]> {
+async function installedCommand(
+  env: Record<string, string>,
+  platform = PLATFORM,
+): Promise<readonly string[]> {
   const root = await Deno.realPath(await Deno.makeTempDir());
   try {
     const deno = join(root, "node_modules/@deno", platform, "deno");
@@ -44,6 +47,24 @@ Deno.test("tasks, installed command and systemd units start Balsa in the same wa
   assert.deepEqual(await installedCommand({}), ["", environment[VARIABLE], "1", ...bundled]);
   const [, chosen] = await installedCommand({ [VARIABLE]: "system" });
   assert.equal(chosen, "system");
+});
+
+Deno.test("the installed command chooses the package of Deno for its system", async () => {
+  const bin = await Deno.makeTempDir();
+  const PATH = `${bin}:${Deno.env.get("PATH")}`;
+  const { optionalDependencies } = JSON.parse(
+    await Deno.readTextFile(join(projectRoot(), "package.json")),
+  );
+  const systems = {
+    ...{ "Darwin arm64": "darwin-arm64", "Darwin x86_64": "darwin-x64" },
+    ...{ "Linux aarch64": "linux-arm64-glibc", "Linux x86_64": "linux-x64-glibc" },
+  };
+  for (const [system, platform] of Object.entries(systems)) {
+    await Deno.writeTextFile(join(bin, "uname"), `#!/bin/sh\necho ${system}\n`, { mode: 0o755 });
+    assert.equal((await installedCommand({ PATH }, platform)).at(-1), "up", system);
+    assert(`@deno/${platform}` in optionalDependencies, platform);
+  }
+  await Deno.remove(bin, { recursive: true });
 });
 
 Deno.test("everything that downloads packages trusts the CAs of the machine", async () => {

@@ -8,6 +8,7 @@ import {
   remoteQueuePolicy,
   type Requests,
 } from "../../../kube_scheduler/policy/process/remote_policy.ts";
+import { requireLinux } from "../../../machine/platform.ts";
 import { readTextFile } from "../../../machine/text_file.ts";
 
 /** Time for one call of the policy. */
@@ -28,6 +29,7 @@ const texts = new Map<string, string>();
  * Errors: rejects with the reason why the file is not a policy.
  */
 export async function importPython(path: string): Promise<PythonPolicy> {
+  requireLinux("a policy in Python");
   if (!texts.has(path)) texts.set(path, await readTextFile(path));
   const process = new PolicyProcess({ path, text: texts.get(path)! });
   let members: Members;
