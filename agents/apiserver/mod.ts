@@ -45,7 +45,7 @@ import { isPage, servePage } from "./http/pages.ts";
 import { storedSignOuts } from "./http/sign_outs.ts";
 import { createPaths } from "./http/paths.ts";
 import { joinKubelets, RemoteKubelets } from "./kubelets/remote_kubelets.ts";
-import { listen, type Listener } from "./serving/listen.ts";
+import { listen, type Listener, type ListenOptions } from "./serving/listen.ts";
 import { createMetrics } from "./metrics.ts";
 import { CallPipeline, openRecords, type Records } from "./pipeline/call_pipeline.ts";
 import { createPipeline, type Handler, type Pipeline } from "./pipeline/pipeline.ts";
@@ -103,6 +103,8 @@ export interface ApiServerPorts {
   readonly threads?: Omit<ThreadLimits, "syncsInBackground"> & { readonly busy?: Busy };
   /** Wraps the handler of the listener's requests once, e.g. to measure them. */
   readonly intercept?: (handle: Handler) => Handler;
+  /** Provides the connections that were accepted on the port during the start. */
+  readonly takeWaiting?: ListenOptions["takeWaiting"];
 }
 
 export interface ApiServer {
@@ -233,13 +235,13 @@ async function introduce(
 /** The address of the listener, its certificates, and the handler of its requests. */
 function listenerOptions(
   { bindAddress, port }: ApiServerConfig,
-  { clock, intercept, log, threads }: ApiServerPorts,
+  { clock, intercept, log, takeWaiting, threads }: ApiServerPorts,
   { ca, pipeline: steps, server }: Pki & { readonly pipeline: Pipeline },
 ) {
   const socketThreads = threads?.socketThreads;
   const pipeline = intercept === undefined ? steps : { ...steps, handle: intercept(steps.handle) };
   const clientCa = ca.certificate;
-  return { bindAddress, port, server, clientCa, pipeline, clock, log, socketThreads };
+  return { bindAddress, port, server, clientCa, pipeline, clock, log, socketThreads, takeWaiting };
 }
 
 /** Closes the connections to authentication, authorization and admission webhooks. */

@@ -1,6 +1,7 @@
 /** `balsa server`: one of the servers of a cluster of several machines. */
 import { join } from "node:path";
 import { rangeProblems } from "../controller_manager/nodes/node_ranges.ts";
+import { warmRandom } from "../../store/base/deno/warm_random.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
 import { securityOf, securityProblems, settingsOf } from "../flags/api_server_flags.ts";
@@ -40,6 +41,7 @@ export const command = defineCommand({
     ...securityProblems(flags),
   ],
   async run(flags) {
+    warmRandom();
     const { bringUpServer } = await import("../up/server/server.ts");
     const config = {
       ...flags,

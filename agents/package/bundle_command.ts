@@ -4,8 +4,8 @@
  */
 import { join } from "node:path";
 import { BUNDLE, bundledName } from "../up/machine/start_command.ts";
-import { copy, filesIn, isShippedSource, run, temporaryDirectory, write } from "./files.ts";
-import { relocate } from "./relocate.ts";
+import { filesIn, isShippedSource, run, temporaryDirectory, write } from "./files.ts";
+import { delayRequire, relocate } from "./relocate.ts";
 
 const PROGRAMS = ["agents/main.ts", "store/server.ts"];
 /** The bundler writes the path of each module above its code. */
@@ -27,8 +27,8 @@ export async function bundleCommand(root: string): Promise<void> {
   await Deno.remove(output, { recursive: true });
   const packages = new Set<string>();
   for (const name of filesIn(join(stage.path, "bundle"))) {
-    copy(join(stage.path, "bundle", name), join(output, name));
-    const text = Deno.readTextFileSync(join(output, name));
+    const text = Deno.readTextFileSync(join(stage.path, "bundle", name));
+    write(join(output, name), delayRequire(text));
     for (const [, path] of text.matchAll(PACKAGE_OF_MODULE)) packages.add(path);
   }
   const licences = [...packages].sort().map((path) => licenceOf(join(stage.path, path)));

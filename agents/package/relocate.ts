@@ -45,3 +45,10 @@ export function relocate(path: string, source: string, isMain: boolean): Relocat
   });
   return { text, entries };
 }
+
+/** The bundler's `require` would load `node:module` at each start, which takes 10 ms. */
+export function delayRequire(output: string): string {
+  const eager =
+    /^import \{ createRequire as (\w+) \} from "node:module";\nvar __require = \1\(.*$/m;
+  return output.replace(eager, `var __require = (name) => ${REQUIRE}(name);`);
+}

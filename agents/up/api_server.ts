@@ -26,7 +26,7 @@ import { followAuthority, takeAuthority } from "./authority/follow_authority.ts"
 import { ServerCapacity } from "./capacity/capacity.ts";
 import type { Datastore } from "./datastore.ts";
 import { readKubeletClient } from "./kubelet_client_files.ts";
-import { checkAddress } from "./listen_address.ts";
+import { checkAddress, holdConnections } from "./listen_address.ts";
 import type { Step } from "./progress.ts";
 import { ReloadCounters } from "./reloadable_file.ts";
 import { followRing, noteOwnFile } from "./secrets_encryption/follow_ring.ts";
@@ -53,6 +53,8 @@ export interface ServingConfig {
   readonly readGivenPki?: ApiServerConfig["readGivenPki"];
   /** True if other API servers use `pkiDirectory` too. */
   readonly sharesPki: boolean;
+  /** Lets clients wait during the start; absent = they are refused, and can try another server. */
+  readonly holdsConnections?: boolean;
   /** How to reach kubelets of other machines; null = defaults. */
   readonly kubelet: KubeletClientFlags | null;
 }
@@ -112,6 +114,8 @@ export async function prepareApiServer(
   });
   const host = isUnspecified(config.bind) ? advertiseAddress : config.bind;
   return async (deps) => {
+    const holds = config.holdsConnections && config.port !== 0;
+    using held = holds ? holdConnections(config.bind, config.port) : null;
     const metrics = () => [...deps.metrics?.() ?? [], ...counters.lines()];
     const { store } = deps.datastore;
     const shared = { store, pkiDirectory: config.pkiDirectory, log };
@@ -121,6 +125,7 @@ export async function prepareApiServer(
     const api = await create({ ...server, encryption }, config.tokenAuthFile, {
       ...deps,
       metrics,
+      takeWaiting: held?.take,
     });
     try {
       const url = `https://${formatHostPort(host, await api.listen())}`;
@@ -176,7 +181,9 @@ function checkConfig(server: ApiServerConfig, log: Log): void {
 async function create(
   config: ApiServerConfig,
   tokenAuthFile: string | null,
-  { datastore, kubelets, components, metrics, log }: ServingDeps,
+  { datastore, kubelets, components, metrics, log, takeWaiting }:
+    & ServingDeps
+    & Pick<ApiServerPorts, "takeWaiting">,
 ): Promise<ApiServer> {
   const { every } = systemClock;
   const tokenFile = tokenAuthFile === null
@@ -202,6 +209,7 @@ async function create(
     ...(components === undefined ? {} : { components }),
     ...(metrics === undefined ? {} : { metrics }),
     log,
+    takeWaiting,
     limits,
     capacity,
     threads: readThreadLimits(),

@@ -1,5 +1,4 @@
 /** Reads the keys and certificates that kube-apiserver's flags name, instead of Balsa's own. */
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parseCertificate, selectPem } from "../../store/base/tls/pem.ts";
 import type { GivenPki } from "../apiserver/auth/ca.ts";
@@ -37,7 +36,7 @@ async function readServer(
   }
   if (certDir === null) return undefined;
   const [certificate, key] = [join(certDir, "apiserver.crt"), join(certDir, "apiserver.key")];
-  if (!existsSync(certificate)) {
+  if (await Deno.stat(certificate).catch(() => null) === null) {
     throw new StartupError(
       `--cert-dir ${certDir} has no apiserver.crt`,
       "put it there with apiserver.key, or use --pki-dir, in which Balsa creates certificates",

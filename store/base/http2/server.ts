@@ -4,7 +4,7 @@
  * decides. Only verified client certificates are trusted (see `client_certificate.ts`).
  * Source: RFC 9113 section 3.
  */
-import { type AddressInfo, createServer, type Server } from "node:net";
+import { type AddressInfo, createServer, type Server, type Socket as NetSocket } from "node:net";
 import type { Server as TlsServer, TLSSocket } from "node:tls";
 import type { ConnectionBudget } from "../connection_budget.ts";
 import { HANDSHAKE_MILLIS, keepAccepting } from "../node_server.ts";
@@ -52,6 +52,13 @@ export interface Http2ServerOptions extends ConnectionLimits {
   readonly onSocketError?: (detail: string, address?: string) => void;
   /** The process has too many open files, or a socket thread has failed; for a log. */
   readonly onExhausted?: (detail: string) => void;
+}
+
+export interface ListenAddress {
+  readonly hostname: string;
+  readonly port: number;
+  /** Frees the port of an earlier listener. @returns its paused connections, which are served */
+  readonly takeWaiting?: () => readonly NetSocket[];
 }
 
 export interface Listening {
@@ -113,7 +120,7 @@ export class Http2Server {
 
   /** Resolves once bound; rejects with Deno's error. */
   listenTls(
-    address: { readonly hostname: string; readonly port: number },
+    address: ListenAddress,
     tls: TlsServerConfig,
   ): Promise<Listening> {
     const server = this.#createTls(tls);
@@ -125,7 +132,7 @@ export class Http2Server {
    * @param limit maximum number of threads
    */
   async listenWithThreads(
-    address: { readonly hostname: string; readonly port: number },
+    address: ListenAddress,
     tls: TlsServerConfig | null,
     limit: number,
   ): Promise<Listening> {
@@ -154,13 +161,15 @@ export class Http2Server {
 
   async #listen(
     server: Server,
-    { hostname, port }: { readonly hostname: string; readonly port: number },
+    { hostname, port, takeWaiting }: ListenAddress,
     setTls: Listening["setTls"],
   ): Promise<Listening> {
+    const waiting = takeWaiting?.() ?? [];
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject).listen(port, hostname, resolve);
     });
     const stopResuming = keepAccepting(server, this.#options.onExhausted);
+    for (const socket of waiting) server.emit("connection", socket);
     const close = () => {
       stopResuming();
       server.close();
