@@ -1,4 +1,4 @@
-/** PURE. Diagnoses why a node or a pod doesn't work, and suggests a remedy. */
+/** PURE. Diagnoses why a node doesn't work, with a remedy, and the state of a pod. */
 import { findCondition, isConditionTrue } from "./conditions.ts";
 import type { KubeObject } from "./meta.ts";
 import { parseMillis } from "./time.ts";
@@ -15,7 +15,9 @@ interface ContainerStatus {
   readonly state?: { readonly waiting?: { readonly reason?: string; readonly message?: string } };
 }
 
-function since(condition: Partial<StatusCondition> | undefined): Pick<Problem, "sinceMillis"> {
+export function since(
+  condition: Partial<StatusCondition> | undefined,
+): Pick<Problem, "sinceMillis"> {
   const time = condition?.lastTransitionTime;
   return typeof time === "string" ? { sinceMillis: parseMillis(time) } : {};
 }
@@ -51,7 +53,8 @@ function phaseOf({ status }: KubeObject): string {
   return (status as { readonly phase?: string } | undefined)?.phase ?? "Pending";
 }
 
-function waitingOf({ status }: KubeObject) {
+/** The first container that waits for more than its start. */
+export function waitingOf({ status }: KubeObject) {
   const { containerStatuses = [], initContainerStatuses = [] } = (status ?? {}) as {
     readonly containerStatuses?: readonly ContainerStatus[];
     readonly initContainerStatuses?: readonly ContainerStatus[];

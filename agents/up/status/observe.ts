@@ -4,7 +4,16 @@ import { join, resolve } from "node:path";
 import type { RemoteStoreConfig } from "../../../store/client.ts";
 import { connectTls, isCertificateError } from "../../../store/base/tls/client.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { endpointSlices, leases, nodes, pods } from "../../api/resources.ts";
+import {
+  daemonSets,
+  deployments,
+  endpointSlices,
+  jobs,
+  leases,
+  nodes,
+  pods,
+  statefulSets,
+} from "../../api/resources.ts";
 import type { Resource } from "../../api/resource.ts";
 import type { EndpointSlice } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
@@ -51,6 +60,9 @@ export function observeStatus(
     if (quorum !== null) throw new StartupError(quorum.what, quorum.advice);
     const { mtime } = await Deno.stat(join(dataDir, "pki/ca.crt"));
     const [ownNodes, ownPods] = [follow(client, nodes), follow(client, pods)];
+    const workloads = [deployments, statefulSets, daemonSets, jobs]
+      .map((resource) => ({ kind: resource.kind, ...follow(client, resource) }));
+    const followed = [ownNodes, ownPods, ...workloads];
     const lastSnapshot = remember(SNAPSHOT_MILLIS, async () => {
       const cluster = place.isShared ? await knownCluster(dataDir) : null;
       const own = ownSnapshots(await place.list(), { cluster, isShared: place.isShared });
@@ -65,7 +77,7 @@ export function observeStatus(
         urls: [],
       })));
     try {
-      await Promise.all([ownNodes.ready, ownPods.ready]);
+      await Promise.all(followed.map(({ ready }) => ready));
       let goesOn = true;
       while (goesOn) {
         const servers = await observeServers(dataDir);
@@ -75,6 +87,9 @@ export function observeStatus(
           servers,
           nodes: ownNodes.informer.lister.list(),
           pods: ownPods.informer.lister.list(),
+          workloads: workloads.flatMap(({ informer, kind }) =>
+            informer.lister.list().map((object) => ({ ...object, kind }))
+          ),
           ...times,
           limits: await observeLimits(dataDir, urls),
           checks: planCheck(await readFacts(dataDir, null)),
@@ -84,8 +99,7 @@ export function observeStatus(
         }));
       }
     } finally {
-      ownNodes.informer.stop();
-      ownPods.informer.stop();
+      for (const { informer } of followed) informer.stop();
     }
   });
 }

@@ -1,15 +1,9 @@
 /** PURE. A summary of a cluster's state: its problems, and their solutions. */
 import { escapeControls } from "../../../store/base/process_output.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import {
-  isReady,
-  isSimulated,
-  nodeProblem,
-  podProblem,
-  type Problem,
-  stateOf,
-} from "../../api/diagnose.ts";
+import { isReady, isSimulated, nodeProblem, type Problem, stateOf } from "../../api/diagnose.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";
+import { workloadProblems } from "../../api/workload_problems.ts";
 import { CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
 import type { CheckResult } from "../machine/plan_check.ts";
 
@@ -46,6 +40,8 @@ export interface ClusterFacts {
   /** The limits that the servers have reached; absent = none. */
   readonly limits?: readonly ServerLimit[];
   readonly pods: readonly KubeObject[];
+  /** Deployments, StatefulSets, DaemonSets and Jobs, each with its `kind`; absent = none. */
+  readonly workloads?: readonly KubeObject[];
   /** Results of `balsa check` on this machine. */
   readonly checks: readonly CheckResult[];
   /** Null = no snapshot was found. */
@@ -116,11 +112,17 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
       ...(facts.limits ?? []).map(({ advice, url, what }) => ({ what: `${url}: ${what}`, advice })),
       ...short(nodes.filter((node) => !isReady(node)).map(nodeProblem), "nodes are not ready"),
       ...short(clockProblems(facts), "clocks differ"),
-      ...short(pods.flatMap(podProblem), "pods don't run"),
+      ...short(problemsOfWorkloads(facts), "workloads have problems"),
       ...machineProblems(facts),
       ...snapshotProblem(facts),
     ],
   };
+}
+
+function problemsOfWorkloads({ nodes, pods, workloads = [] }: ClusterFacts): readonly Problem[] {
+  const nodeLabels = nodes.map(({ metadata }) => metadata.labels);
+  return workloadProblems({ pods: pods.map((pod) => ({ pod, count: 1 })), workloads, nodeLabels })
+    .map(({ advice, sinceMillis, what }) => ({ what, advice, sinceMillis }));
 }
 
 /** Subjects of `balsa check` that matter only for containers. */

@@ -37,6 +37,12 @@ const GOOD: ClusterFacts = {
   nowMillis: NOW,
 };
 
+const STUCK = {
+  kind: "Deployment",
+  metadata: { namespace: "shop", name: "web" },
+  status: { conditions: [{ type: "Progressing", reason: "ProgressDeadlineExceeded" }] },
+};
+
 Deno.test("a healthy cluster fits on a screen", () => {
   assert.deepEqual(formatStatus(planStatus(GOOD)), [
     "servers       1 of 1 respond",
@@ -92,19 +98,24 @@ Deno.test("each problem has advice", () => {
       /^this machine's clock is 60m ahead of node one's$/,
       /chrony/,
     ],
-    [{ pods: [pod("x", waiting("CrashLoopBackOff"))] }, /x: CrashLoop/, /logs -n default x --prev/],
+    [
+      { pods: [pod("x", waiting("CrashLoopBackOff"))] },
+      /x: in CrashLoop/,
+      /logs -n default x --prev/,
+    ],
     [
       { pods: [pod("x", waiting("ImagePullBackOff"))] },
-      /x: ImagePull/,
+      /x: in ImagePull/,
       /describe pod -n default x/,
     ],
-    [{ pods: [pod("x", unscheduled)] }, /x has no node: 0\/1 nodes/, /^balsa explain pod x --name/],
-    [{ pods: [pod("x", { phase: "Failed" })] }, /^pod default\/x failed$/, /describe pod/],
+    [{ pods: [pod("x", unscheduled)] }, /x: pending, /, /^balsa explain pod x --name/],
+    [{ pods: [pod("x", { phase: "Failed" })] }, /^Pod default\/x: failed$/, /describe pod/],
     [
       { checks: [{ state: "problem", subject: "disk", detail: "0.1 GiB free: free some" }] },
       /^this machine's disk$/,
       /free some$/,
     ],
+    [{ workloads: [STUCK] }, /^Deployment shop\/web: no pod ready, rollout stuck$/, /rollout undo/],
     [{ lastSnapshotMillis: null }, /^there is no snapshot$/, /^balsa snapshot save$/],
     [{ lastSnapshotMillis: NOW - 5 * 86_400_000 }, /is 5 days old$/, /^balsa snapshot save$/],
   ];
@@ -126,7 +137,7 @@ Deno.test("many failing pods do not hide other problems", () => {
   const pods = Array.from({ length: 40 }, (_, i) => pod(`p${i}`, waiting("CrashLoopBackOff")));
   const { problems, pods: counts } = planStatus({ ...GOOD, pods });
   assert.equal(problems.length, 5);
-  assert.equal(problems[4].what, "36 more pods don't run");
+  assert.equal(problems[4].what, "36 more workloads have problems");
   assert.deepEqual(counts, { CrashLoopBackOff: 40 });
 });
 

@@ -1,0 +1,215 @@
+/**
+ * PURE. The problems of pods by workload and cause, worst first: for `balsa status`, `balsa fork diff`
+ * and the web UI.
+ */
+import { findCondition, isConditionTrue } from "./conditions.ts";
+import { type Problem, since, waitingOf } from "./diagnose.ts";
+import type { KubeObject } from "./meta.ts";
+
+export interface WorkloadName {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+}
+
+type Labels = Readonly<Record<string, string>> | undefined;
+
+export interface WorkloadProblem extends Problem {
+  readonly workload: WorkloadName;
+  /** True if the workload has no ready pod, or has failed. */
+  readonly isDown: boolean;
+  /** Such as `rollout stuck`, `6 pods pending`. */
+  readonly facts: readonly string[];
+  readonly causes: readonly string[];
+  /** `pod` is the name of an affected pod. */
+  readonly remedies: readonly Remedy[];
+}
+
+export type Remedy =
+  | { readonly kind: "explain" | "logs" | "describe"; readonly pod: string }
+  | { readonly kind: "rollBack" | "events" };
+
+export interface WorkloadFacts {
+  /** `count`: the number of pods that this one represents. */
+  readonly pods: readonly { readonly pod: KubeObject; readonly count: number }[];
+  /** Deployments, StatefulSets, DaemonSets and Jobs, each with its `kind`. */
+  readonly workloads: readonly KubeObject[];
+  /** Of all nodes; empty = unknown. */
+  readonly nodeLabels: readonly Labels[];
+}
+
+/** Further causes of one workload are only counted. */
+const MAX_CAUSES = 3;
+
+/** The controller of a pod, or the Deployment of its ReplicaSet; the pod itself if it has none. */
+export function workloadNameOf(metadata: KubeObject["metadata"]): WorkloadName {
+  const { labels, name = "", namespace = "", ownerReferences } = metadata;
+  const owner = ownerReferences?.find(({ controller }) => controller);
+  if (owner === undefined || owner.kind === "Node") return { kind: "Pod", namespace, name };
+  const suffix = `-${labels?.["pod-template-hash"]}`;
+  return owner.kind === "ReplicaSet" && owner.name.endsWith(suffix)
+    ? { kind: "Deployment", namespace, name: owner.name.slice(0, -suffix.length) }
+    : { kind: owner.kind, namespace, name: owner.name };
+}
+
+/** `Deployment shop/web` */
+export function formatWorkload({ kind, name, namespace }: WorkloadName): string {
+  return `${kind} ${namespace}/${name}`;
+}
+
+/** The scheduler's message without the results of preemption and other PostFilter plugins. */
+export function filterMessage(message = ""): string {
+  return message.replace(/ (no new claims to deallocate|preemption:).*/s, "");
+}
+
+/** The reasons in the scheduler's message, the most frequent one first. */
+export function shortReasons(message: string): string {
+  const text = filterMessage(message).replace(/\.$/, "");
+  const [, total, rest] = /^0\/(\d+) nodes are available: (.*)$/s.exec(text) ?? [];
+  if (rest === undefined || !/^\d+ /.test(rest)) return rest ?? text;
+  return rest.split(/, (?=\d+ )/).sort((a, b) => parseInt(b) - parseInt(a)).map((part, at) =>
+    part.replace(/^(\d+) Insufficient (.*)/, "$1 node(s) have too little free $2")
+      .replace(/^(\d+) node\(s\)/, at === 0 ? `$1 of ${total} nodes` : "$1")
+      .replace("had untolerated taint(s)", "have an untolerated taint")
+      .replace("didn't match Pod's node affinity/selector", "don't match the selector or affinity")
+  ).join(", ");
+}
+
+/** Why a pod has no node; "" if the scheduler has not rejected it. */
+export function pendingCause({ spec, status }: KubeObject, nodeLabels: readonly Labels[]): string {
+  const scheduled = findCondition(status?.conditions, "PodScheduled");
+  if (scheduled?.status !== "False") return "";
+  const missing = scheduled.reason !== "Unschedulable" || nodeLabels.length === 0
+    ? []
+    : Object.entries(spec?.nodeSelector ?? {})
+      .filter(([key, value]) => !nodeLabels.some((labels) => labels?.[key] === value));
+  return missing.length > 0
+    ? `no node has ${missing.map((pair) => pair.join("=")).join(" or ")}`
+    : shortReasons(scheduled.message ?? scheduled.reason ?? "it is not scheduled");
+}
+
+/** Ready and wanted pods; null for kinds without replicas. */
+export function replicasOf({ kind, spec, status }: KubeObject) {
+  if (kind === "DaemonSet") {
+    return { ready: status?.numberReady ?? 0, wanted: status?.desiredNumberScheduled ?? 0 };
+  }
+  if (kind !== "Deployment" && kind !== "StatefulSet" && kind !== "ReplicaSet") return null;
+  return { ready: status?.readyReplicas ?? 0, wanted: spec?.replicas ?? 1 };
+}
+
+interface Fault extends Pick<Problem, "sinceMillis"> {
+  readonly state: string;
+  readonly cause: string;
+  readonly remedy: Remedy;
+}
+
+/** The failures that a workload's controller reports. */
+export function faultsOf({ kind, status }: KubeObject): Fault[] {
+  const reported = (type: string, state: string, causeOf: "reason" | "message"): Fault[] => {
+    if (!isConditionTrue(status?.conditions, type)) return [];
+    const found = findCondition(status.conditions, type)!;
+    return [{ ...since(found), state, cause: found[causeOf] ?? "", remedy: { kind: "events" } }];
+  };
+  if (kind === "Job") return reported("Failed", "failed", "reason");
+  const progress = findCondition(status?.conditions, "Progressing");
+  const stuck: Fault[] = progress?.reason === "ProgressDeadlineExceeded"
+    ? [{ ...since(progress), state: "rollout stuck", cause: "", remedy: { kind: "rollBack" } }]
+    : [];
+  return [...stuck, ...reported("ReplicaFailure", "can't create pods", "message")];
+}
+
+function faultOfPod(pod: KubeObject, pending: (pod: KubeObject) => string): Fault | null {
+  const { metadata: { name = "", deletionTimestamp }, status } = pod;
+  if (deletionTimestamp !== undefined) return null;
+  const waiting = waitingOf(pod);
+  if (waiting !== undefined) {
+    const kind = waiting.reason === "CrashLoopBackOff" ? "logs" : "describe";
+    const time = since(findCondition(status.conditions, "ContainersReady"));
+    const cause = kind === "logs" ? "" : waiting.message ?? "";
+    return { ...time, state: `in ${waiting.reason}`, cause, remedy: { kind, pod: name } };
+  }
+  const cause = pending(pod);
+  if (cause !== "") {
+    const time = since(findCondition(status.conditions, "PodScheduled"));
+    return { ...time, state: "pending", cause, remedy: { kind: "explain", pod: name } };
+  }
+  if (status?.phase !== "Failed") return null;
+  return { state: "failed", cause: status.reason ?? "", remedy: { kind: "describe", pod: name } };
+}
+
+interface Found {
+  readonly workload: WorkloadName;
+  readonly faults: (Fault & { readonly count: number })[];
+}
+
+export function workloadProblems({ nodeLabels, pods, workloads }: WorkloadFacts) {
+  const found = new Map<string, Found>();
+  const add = (workload: WorkloadName, fault: Fault, count: number) => {
+    const key = formatWorkload(workload);
+    if (!found.has(key)) found.set(key, { workload, faults: [] });
+    found.get(key)!.faults.push({ ...fault, count });
+  };
+  const objects = new Map<string, KubeObject>();
+  for (const object of workloads) {
+    const { kind = "", metadata: { name = "", namespace = "" } } = object;
+    objects.set(formatWorkload({ kind, name, namespace }), object);
+    for (const fault of faultsOf(object)) add({ kind, name, namespace }, fault, 0);
+  }
+  for (const { count, pod } of pods) {
+    const fault = faultOfPod(pod, (it) => pendingCause(it, nodeLabels));
+    if (fault !== null) add(workloadNameOf(pod.metadata), fault, count);
+  }
+  return [...found]
+    // The failed attempts of a Job that has succeeded need no attention.
+    .filter(([key]) => !isConditionTrue(objects.get(key)?.status?.conditions, "Complete"))
+    .map(([key, one]) => problemOf(one, objects.get(key)))
+    .sort((a, b) => a.rank - b.rank || b.count - a.count || (a.what < b.what ? -1 : 1))
+    .map(({ count: _count, rank: _rank, ...problem }): WorkloadProblem => problem);
+}
+
+function problemOf({ faults, workload }: Found, object: KubeObject | undefined) {
+  const replicas = object === undefined ? null : replicasOf(object);
+  const own = faults.filter(({ count }) => count === 0);
+  const sum = (some: Found["faults"]) => some.reduce((total, { count }) => total + count, 0);
+  const ofPods = [...Map.groupBy(faults.slice(own.length), ({ state }) => state)]
+    .map(([state, some]) => {
+      const count = sum(some);
+      return workload.kind === "Pod" ? state : `${count} pod${count === 1 ? "" : "s"} ${state}`;
+    });
+  const hasNone = replicas !== null && replicas.ready === 0 && replicas.wanted > 0;
+  const facts = [...hasNone ? ["no pod ready"] : [], ...own.map(({ state }) => state), ...ofPods];
+  const all = [...new Set(faults.map(({ cause }) => cause))].filter((cause) => cause !== "");
+  const more = all.length > MAX_CAUSES ? [`${all.length - MAX_CAUSES} more causes`] : [];
+  const causes = [...all.slice(0, MAX_CAUSES), ...more];
+  // The cause comes before the action that only undoes a change.
+  const remedies = [
+    ...Map.groupBy([...faults.slice(own.length), ...own], ({ remedy }) => remedy.kind).values(),
+  ].map(([{ remedy }]) => remedy);
+  const times = faults.flatMap(({ sinceMillis }) => sinceMillis ?? []);
+  const isDown = hasNone || own.some(({ state }) => state === "failed");
+  const isPast = faults.every(({ state }) => state === "failed");
+  return {
+    ...{ workload, facts, causes, remedies, isDown, count: sum(faults) },
+    ...times.length > 0 ? { sinceMillis: times.reduce((a, b) => Math.min(a, b)) } : {},
+    what: `${formatWorkload(workload)}: ${
+      [...facts, causes.join("; ")].filter(Boolean).join(", ")
+    }`,
+    advice: remedies.map((remedy) => commandOf(remedy, workload)).join("; or "),
+    rank: hasNone ? 0 : own.length > 0 ? 1 : isPast ? 3 : 2,
+  };
+}
+
+function commandOf(remedy: Remedy, { kind, name, namespace }: WorkloadName): string {
+  switch (remedy.kind) {
+    case "explain":
+      return `balsa explain pod ${remedy.pod} --namespace ${namespace}`;
+    case "logs":
+      return `kubectl logs -n ${namespace} ${remedy.pod} --previous`;
+    case "describe":
+      return `kubectl describe pod -n ${namespace} ${remedy.pod}`;
+    case "rollBack":
+      return `kubectl rollout undo -n ${namespace} ${kind.toLowerCase()}/${name}`;
+    case "events":
+      return `kubectl describe -n ${namespace} ${kind.toLowerCase()}/${name}`;
+  }
+}

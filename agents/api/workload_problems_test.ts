@@ -1,0 +1,89 @@
+/** Tests of the problems by workload and cause. */
+import assert from "node:assert/strict";
+import type { KubeObject } from "./meta.ts";
+import { shortReasons, workloadProblems } from "./workload_problems.ts";
+
+const TAIL = " no new claims to deallocate, preemption: 0/200 nodes are available: 200 No victims.";
+const FULL = "0/200 nodes are available: 153 Insufficient memory, 180 Insufficient cpu, " +
+  `20 node(s) had untolerated taint(s).${TAIL}`;
+
+function pod(owner: string, status: object, spec = {}, kind = "ReplicaSet"): KubeObject {
+  const name = kind === "ReplicaSet" ? `${owner}-h` : owner;
+  const ownerReferences = [{ apiVersion: "v1", kind, name, uid: "u", controller: true }];
+  const labels = { "pod-template-hash": "h" };
+  return {
+    metadata: { name: `${owner}-1`, namespace: "shop", labels, ownerReferences },
+    spec,
+    status,
+  };
+}
+
+const workload = (kind: string, name: string, readyReplicas: number, ...conditions: object[]) => ({
+  ...{ kind, metadata: { name, namespace: "shop" } },
+  ...{ spec: { replicas: 12 }, status: { readyReplicas, conditions } },
+});
+
+const pending = {
+  conditions: [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message: FULL }],
+};
+
+Deno.test("each workload has one problem with its cause and remedies, the worst first", () => {
+  const crashing = { containerStatuses: [{ state: { waiting: { reason: "CrashLoopBackOff" } } }] };
+  const pods = [
+    pod("evicted", { phase: "Failed", reason: "Evicted" }),
+    pod("retried", { phase: "Failed" }, {}, "Job"),
+    pod("healthy", { phase: "Running" }),
+    pod("cart", pending, { nodeSelector: { disk: "ssd" } }),
+    ...Array.from(
+      { length: 6 },
+      () => pod("checkout", pending, { nodeSelector: { disk: "nvme" } }),
+    ),
+    pod("search", crashing),
+  ];
+  const stuck = { type: "Progressing", status: "False", reason: "ProgressDeadlineExceeded" };
+  const problems = workloadProblems({
+    pods: pods.map((pod) => ({ pod, count: 1 })),
+    workloads: [
+      workload("Deployment", "checkout", 9, stuck),
+      workload("Deployment", "search", 0),
+      workload("Deployment", "starting", 0),
+      workload("Deployment", "pay", 3, {
+        type: "ReplicaFailure",
+        status: "True",
+        message: "quota",
+      }),
+      workload("Job", "retried", 0, { type: "Complete", status: "True" }),
+      workload("Job", "train", 0, { type: "Failed", status: "True", reason: "DeadlineExceeded" }),
+    ],
+    nodeLabels: [{ disk: "ssd" }, undefined],
+  });
+  assert.deepEqual(problems.map(({ what }) => what), [
+    "Deployment shop/search: no pod ready, 1 pod in CrashLoopBackOff",
+    "Deployment shop/checkout: rollout stuck, 6 pods pending, no node has disk=nvme",
+    "Deployment shop/pay: can't create pods, quota",
+    "Job shop/train: failed, DeadlineExceeded",
+    `Deployment shop/cart: 1 pod pending, ${shortReasons(FULL)}`,
+    "Deployment shop/evicted: 1 pod failed, Evicted",
+  ]);
+  assert.equal(
+    problems[1].advice,
+    "balsa explain pod checkout-1 --namespace shop; or kubectl rollout undo -n shop deployment/checkout",
+  );
+});
+
+Deno.test("a label is not called missing if the nodes are unknown", () => {
+  const pods = [{ pod: pod("web", pending, { nodeSelector: { disk: "nvme" } }), count: 4 }];
+  const [{ facts, causes }] = workloadProblems({ pods, workloads: [], nodeLabels: [] });
+  assert.deepEqual([facts, causes], [["4 pods pending"], [shortReasons(FULL)]]);
+});
+
+Deno.test("the scheduler's reasons are sorted by their nodes, and other messages are kept", () => {
+  assert.equal(
+    shortReasons(FULL),
+    "180 of 200 nodes have too little free cpu, 153 have too little free memory, " +
+      "20 have an untolerated taint",
+  );
+  const claim = 'persistentvolumeclaim "d" not found';
+  assert.equal(shortReasons(`0/3 nodes are available: ${claim}.${TAIL}`), claim);
+  assert.equal(shortReasons("no nodes available"), "no nodes available");
+});
