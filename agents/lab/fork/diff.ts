@@ -4,18 +4,20 @@ import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { events, leases, pods } from "../../api/resources.ts";
 import type { Pod } from "../../api/types.ts";
+import { formatWorkload, workloadNameOf } from "../../api/workload_problems.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import { isFinished } from "../../kube_scheduler/encode.ts";
 import { workloadOf } from "./fork_pods.ts";
 import { counted, filterMessage, listed, section } from "./format_report.ts";
 import { decodeEntry, type Image, nameOf } from "./image.ts";
 import type { ForkDiff, ObjectChange, Omission, PodChange, Section } from "./reports.ts";
-
-/** An object in both states; absent = it does not exist. */
-interface Pair<T> {
-  readonly before?: T;
-  readonly after?: T;
-}
+import {
+  countChanges,
+  type Pair,
+  summarizeWorkloads,
+  workloadChanges,
+  workloadSection,
+} from "./workload_changes.ts";
 
 const POD_PREFIX = storagePrefix(pods);
 /** Records of the server and of components. */
@@ -27,19 +29,20 @@ const ORDER = ["pending", "moved", "restarted", "started", "finished", "removed"
 
 export function diffImages(before: Image, after: Image): Omit<ForkDiff, "report"> {
   const podPairs: Pair<Pod>[] = [];
-  const objects: ObjectChange[] = [];
+  const others: Pair<KubeObject>[] = [];
   const keys = new Set([...before.entries.keys(), ...after.entries.keys()]);
   const differing = [...keys].filter((key) => before.entries.get(key) !== after.entries.get(key));
   for (const key of differing.sort()) {
     if (IGNORED.some((prefix) => key.startsWith(prefix))) continue;
     const [old, next] = [before, after].map(({ entries }) => entries.get(key))
       .map((entry) => entry && decodeEntry<Pod>(entry));
-    if (!key.startsWith(POD_PREFIX)) objects.push(...objectChange({ before: old, after: next }));
+    if (!key.startsWith(POD_PREFIX)) others.push({ before: old, after: next });
     else if (old?.metadata.uid === next?.metadata.uid) podPairs.push({ before: old, after: next });
     else podPairs.push(...old ? [{ before: old }] : [], ...next ? [{ after: next }] : []);
   }
   const changes = withReplacements(podPairs).flatMap(podChange);
-  return { pods: ORDER.flatMap((kind) => changes.filter((it) => it.change === kind)), objects };
+  const pods = ORDER.flatMap((kind) => changes.filter((it) => it.change === kind));
+  return { workloads: workloadChanges(others, pods), pods, objects: others.flatMap(objectChange) };
 }
 
 export function reportDiff(
@@ -47,16 +50,17 @@ export function reportDiff(
   title: string,
   omissions: readonly Omission[],
 ): ForkDiff {
-  const counts = [...Map.groupBy(diff.pods, ({ change }) => change)]
-    .map(([change, { length }]) => `${length} ${change}`);
-  const summary = diff.pods.length + diff.objects.length === 0 ? ["No differences."] : [
-    `Pods: ${counts.join(", ") || "no changes"}. ` +
+  const count = diff.workloads.length + diff.pods.length + diff.objects.length;
+  const summary = count === 0 ? ["No differences."] : [
+    ...summarizeWorkloads(diff.workloads),
+    `Pods: ${countChanges(diff.pods) || "no changes"}. ` +
     `Changes of ${counted(diff.objects.length, "other object")}.`,
   ];
   const rows = diff.objects.map(({ change, kind, name, detail }) => [change, kind, name, detail]);
   const sections = [
+    ...workloadSection(diff.workloads),
     ...podSection(diff.pods),
-    ...section("Other objects", ["change", "kind", "name", "detail"], rows),
+    ...section("Other objects", ["change", "kind", "name", "detail"], rows, 0),
   ];
   return { ...diff, report: { title, summary, sections, omissions } };
 }
@@ -66,7 +70,7 @@ export function podSection(changes: readonly PodChange[]): Section[] {
     const notes = [replaces !== "" && replaces !== pod ? `replaces ${replaces}` : "", detail];
     return [change, pod, from || "-", to || "-", notes.filter(Boolean).join("; ")];
   });
-  return section("Pods", ["change", "pod", "from", "to", "detail"], rows);
+  return section("Pods", ["change", "pod", "from", "to", "detail"], rows, 0);
 }
 
 /** Pairs deleted pods with new ones of the same workload: by name, then by node, then in order. */
@@ -112,8 +116,9 @@ function podChange({ before, after }: Pair<Pod>): PodChange[] {
   const isReplaced = before && after && before.metadata.uid !== after.metadata.uid;
   const [from, to] = [before?.spec.nodeName ?? "", after?.spec.nodeName ?? ""];
   const pod = nameOf((after ?? before)!);
+  const workload = formatWorkload(workloadNameOf((after ?? before)!.metadata));
   const as = (change: PodChange["change"], detail = "") => [
-    { change, pod, replaces: isReplaced ? nameOf(before) : "", from, to, detail },
+    { change, pod, workload, replaces: isReplaced ? nameOf(before) : "", from, to, detail },
   ];
   if (after === undefined) return as("removed", before!.status?.phase);
   if (isFinished(after)) {

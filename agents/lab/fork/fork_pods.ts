@@ -4,6 +4,7 @@
  */
 import { isConditionTrue } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import { workloadNameOf } from "../../api/workload_problems.ts";
 import { milliOf } from "../../api/quantity.ts";
 import { autoscalers, pods } from "../../api/resources.ts";
 import { parseMillis } from "../../api/time.ts";
@@ -63,13 +64,10 @@ function runMillisOf(pod: Pod, origin: Origin): number {
 }
 
 /** `namespace/Kind/name` of the workload that an autoscaler would refer to; "" = none. */
-export function workloadOf({ metadata: { namespace, labels, ownerReferences } }: KubeObject) {
-  const owner = ownerReferences?.find(({ controller }) => controller);
-  if (owner === undefined) return "";
-  const suffix = `-${labels?.["pod-template-hash"]}`;
-  return owner.kind === "ReplicaSet" && owner.name.endsWith(suffix)
-    ? `${namespace}/Deployment/${owner.name.slice(0, -suffix.length)}`
-    : `${namespace}/${owner.kind}/${owner.name}`;
+export function workloadOf({ metadata }: KubeObject) {
+  if (!metadata.ownerReferences?.some(({ controller }) => controller)) return "";
+  const { kind, name, namespace } = workloadNameOf(metadata);
+  return `${namespace}/${kind}/${name}`;
 }
 
 /**

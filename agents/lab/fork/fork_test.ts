@@ -10,6 +10,7 @@ import {
   podSpec,
   send,
   withFork,
+  workload,
 } from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { events, jobs, persistentVolumes } from "../../api/resources.ts";
@@ -134,7 +135,11 @@ Deno.test("a fork and its forks are identical after a day, regardless of reads i
     if (watch.body.kind === "stream") watch.body.stream.close();
     assert.deepEqual(await contentOf(first), await contentOf(parent));
     assert.deepEqual(await contentOf(second), await contentOf(parent));
-    assert.deepEqual(diffImages(other.start, await other.image()), { pods: [], objects: [] });
+    assert.deepEqual(diffImages(other.start, await other.image()), {
+      workloads: [],
+      pods: [],
+      objects: [],
+    });
     assert.equal(
       diffImages(other.start, await first.image()).pods.filter(({ replaces }) =>
         replaces.includes("web")
@@ -253,3 +258,34 @@ Deno.test("Jobs that ran in both of two forks are no difference", () =>
     const { pods, objects } = diffImages(await fork.image(), await other.image());
     assert.deepEqual([pods, objects.filter(({ kind }) => kind === "Job")], [[], []]);
   }));
+
+Deno.test("a diff begins with the failed and degraded workloads, and shortens the list of pods", () => {
+  const onA = { nodeSelector: { "kubernetes.io/hostname": "a" } };
+  const train = workload("Job", "train", 2, podSpec(0.1, onA));
+  train.spec.backoffLimit = 0;
+  train.spec.template.metadata = { annotations: { "balsa.dev/duration": "3h" } };
+  const apps = [deployment("any", 45, podSpec(0.1)), deployment("db", 1, podSpec(0.1, onA))];
+  return withFork([...NODES, train, ...apps, budget("db", { minAvailable: 1 })], async (fork) => {
+    await fork.advance(60_000);
+    const before = await fork.image();
+    await send(fork, "DELETE", "/api/v1/nodes/a");
+    await fork.advance(600_000);
+    const diff = reportDiff(diffImages(before, await fork.image()), "t", fork.origin.omissions);
+    assert.deepEqual(diff.workloads.map(({ effect, workload }) => `${effect} ${workload}`), [
+      "failed Job default/train",
+      "down Deployment default/db",
+      "degraded PodDisruptionBudget default/db",
+      "changed Deployment default/any",
+    ]);
+    const text = formatResult(diff, "text");
+    assert.match(
+      text,
+      /^t\nFailed: Job default\/train\.\nWithout a ready pod: Deployment default\/db/,
+    );
+    assert.match(text, /2 active → failed .* BackoffLimitExceeded/);
+    assert.match(text, /1\/1 ready → 0\/1 ready +1 pending +2 of 2 nodes don't match the selector/);
+    assert.match(text, /… and \d+ more; --output html or json shows all/);
+    assert.ok(text.split("\n").length < 40, text);
+    assert.ok(diff.pods.every(({ pod }) => formatResult(diff, "html").includes(pod)));
+  });
+});

@@ -5,10 +5,14 @@ import defer * as yaml from "../../api/text/yaml.ts";
 import { escapeXml } from "../simulation/report/line_chart.ts";
 import type { Omission, Report, Section } from "./reports.ts";
 
+export { filterMessage } from "../../api/workload_problems.ts";
+
 export type ReportFormat = "text" | "yaml" | "json" | "html";
 
 /** Maximum number of listed names; the rest are counted. */
 const MAX_NAMES = 5;
+/** Rows of details that are shown at first. */
+const FEW_ROWS = 12;
 const LEFT_OUT = "Left out of the simulation";
 const STYLE = `:root{color-scheme:light dark}
 body{font:15px/1.5 system-ui,sans-serif;max-width:75rem;margin:2rem auto;padding:0 1rem}
@@ -25,14 +29,19 @@ export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-/** The scheduler's message without the results of preemption and other PostFilter plugins. */
-export function filterMessage(message = ""): string {
-  return message.replace(/ (no new claims to deallocate|preemption:).*/s, "");
-}
-
-/** @returns the section, or none if it has no rows */
-export function section(title: string, columns: string[], rows: Section["rows"]): Section[] {
-  return rows.length === 0 ? [] : [{ title, columns, rows }];
+/**
+ * @param important the number of first rows that are always shown; absent = all
+ * @returns the section, or none if it has no rows
+ */
+export function section(
+  title: string,
+  columns: string[],
+  rows: Section["rows"],
+  important = rows.length,
+): Section[] {
+  const shownRows = Math.max(important, FEW_ROWS);
+  if (rows.length === 0) return [];
+  return [{ title, columns, rows, ...shownRows < rows.length ? { shownRows } : {} }];
 }
 
 export function formatResult(result: { readonly report: Report }, format: ReportFormat): string {
@@ -60,13 +69,20 @@ function oneLine(text: string): string {
 }
 
 function formatText({ title, summary, sections, omissions }: Report): string {
-  const tables = sections.map(({ title, columns, rows }) => {
-    const cells = rows.map((row) => row.map(oneLine));
+  const tables = sections.map(({ title, columns, rows, shownRows }) => {
+    const cells = rows.slice(0, shownRows).map((row) => row.map(oneLine));
     const lines = formatColumns([columns.map((it) => it.toUpperCase()), ...cells]);
+    const hidden = rows.length - cells.length;
+    if (hidden > 0) lines.push(`… and ${hidden} more; --output html or json shows all`);
     return [`${title}:`, ...lines.map((line) => `  ${line}`)].join("\n");
   });
   const head = [title, ...summary].map(oneLine).join("\n");
-  return [head, ...tables, formatOmissions(omissions)].join("\n\n");
+  const general = omissions.filter(({ isGeneral }) => isGeneral).map(({ what }) => what);
+  const shortened = [
+    ...general.length > 0 ? [{ what: "in every fork", effect: general.join("; ") }] : [],
+    ...omissions.filter(({ isGeneral }) => !isGeneral),
+  ];
+  return [head, ...tables, formatOmissions(shortened)].join("\n\n");
 }
 
 function formatHtml({ title, summary, sections, omissions }: Report): string {

@@ -59,7 +59,7 @@ export function omissionsOf(
     effect: "their pods are placed by the rules of the default scheduler",
   };
   return [
-    ...always,
+    ...always.map((it) => ({ ...it, isGeneral: !it.what.includes("(here: ") })),
     ...gaps,
     ...denied.length > 0 ? [unread] : [],
     ...schedulers.length > 0 ? [unknown] : [],

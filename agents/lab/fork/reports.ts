@@ -5,12 +5,16 @@ export interface Omission {
   readonly what: string;
   /** How results can differ because of it. */
   readonly effect: string;
+  /** True if it applies to every fork, and no object of this cluster is known to be affected. */
+  readonly isGeneral?: boolean;
 }
 
 export interface Section {
   readonly title: string;
   readonly columns: readonly string[];
   readonly rows: readonly (readonly string[])[];
+  /** Rows that a terminal and a page show at first; absent = all. */
+  readonly shownRows?: number;
 }
 
 /** A result for display; it has no empty sections. */
@@ -46,6 +50,8 @@ export interface PodChange {
   readonly change: "pending" | "moved" | "restarted" | "started" | "finished" | "removed";
   /** `namespace/name` */
   readonly pod: string;
+  /** Such as `Deployment shop/web`; a pod without a controller is its own workload. */
+  readonly workload: string;
   /** The pod that it replaces; "" = none. */
   readonly replaces: string;
   /** Nodes; "" = none. */
@@ -61,7 +67,21 @@ export interface ObjectChange {
   readonly detail: string;
 }
 
+export interface WorkloadChange {
+  /** down: no pod is ready. degraded: more pods are missing or pending, or its rollout is stuck. */
+  readonly effect: "failed" | "down" | "degraded" | "changed";
+  /** Such as `Deployment shop/web`, or a PodDisruptionBudget. */
+  readonly workload: string;
+  /** Such as `3/3 ready`; both are "" if the object has not changed. */
+  readonly before: string;
+  readonly after: string;
+  /** Such as `1 pending, 2 moved`. */
+  readonly pods: string;
+  readonly cause: string;
+}
+
 export interface ForkDiff {
+  readonly workloads: readonly WorkloadChange[];
   readonly pods: readonly PodChange[];
   readonly objects: readonly ObjectChange[];
   readonly report: Report;
@@ -160,6 +180,7 @@ export interface ApplyAdvice {
   readonly quotas: readonly Finding[];
   /** Pods that the scheduler preempted. */
   readonly evicted: readonly Finding[];
+  readonly workloads: readonly WorkloadChange[];
   readonly pods: readonly PodChange[];
   readonly report: Report;
 }

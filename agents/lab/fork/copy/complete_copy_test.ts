@@ -72,7 +72,11 @@ Deno.test("fields and kinds of a newer release are named, and start no rollout",
   const text = JSON.stringify(await saved()).replaceAll('"dnsPolicy":', '"future":1,"dnsPolicy":');
   await withFork([...JSON.parse(text), objectOf("v9", "Novelty", "n")], async (fork) => {
     await fork.advance(5 * 60_000);
-    assert.deepEqual(diffImages(fork.start, await fork.image()), { pods: [], objects: [] });
+    assert.deepEqual(diffImages(fork.start, await fork.image()), {
+      workloads: [],
+      pods: [],
+      objects: [],
+    });
     const named = fork.origin.omissions.map(({ what }) => what).join("\n");
     assert.match(named, /^fields .*Pod spec.future.*\nkinds .*here: Novelty of v9/m);
   });
