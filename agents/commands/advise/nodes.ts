@@ -14,7 +14,11 @@ export const command = defineCommand({
     "Cluster": SOURCE_FLAGS,
     "Flags": {
       "prices": [file, "", "YAML with prices per hour: nodes, instanceTypes, resources; currency"],
-      "keep": [repeatable(name), "", "node that is to stay; repeatable"],
+      "keep": [
+        repeatable(name),
+        "",
+        "node that is to stay, or a label of such nodes as KEY=VALUE; repeatable",
+      ],
       "headroom": [
         integer(0, 99),
         "0",

@@ -11,6 +11,7 @@ import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
 import { resourceOf } from "../simulation/controllers/timeline.ts";
 import { formatRoughly } from "../fork/duration.ts";
 import { diffImages, podSection } from "../fork/diff.ts";
+import { workloadSection } from "../fork/workload_changes.ts";
 import { type Fork, FORK_USER } from "../fork/fork.ts";
 import { counted, section } from "../fork/format_report.ts";
 import { decodeEntry, nameOf, objectsOf } from "../fork/image.ts";
@@ -71,14 +72,20 @@ export async function adviseApply(
       ]),
     ];
     // Jobs end in any case.
-    const pods = diffImages(before, after).pods.filter(({ change, detail }) =>
+    const diff = diffImages(before, after);
+    const pods = diff.pods.filter(({ change, detail }) =>
       change !== "finished" && detail !== "Succeeded"
     );
     const [budgets, quotas, evicted] = [seen.budgets, seen.quotas, seen.evicted]
       .map((found) => [...found].map(([object, message]) => ({ object, message })));
     const succeeds = rejected.length === 0 && pods.every(({ change }) => change !== "pending") &&
       rollouts.every(({ state }) => state === "complete");
-    const advice = { succeeds, caveats, rejected, rollouts, budgets, quotas, evicted, pods };
+    const affected = new Set(pods.map(({ workload }) => workload));
+    const workloads = diff.workloads.filter(({ effect, workload }) =>
+      effect !== "changed" || affected.has(workload)
+    );
+    const findings = { rejected, rollouts, budgets, quotas, evicted, workloads, pods };
+    const advice = { succeeds, caveats, ...findings };
     const counts = { count: objects.length, violated: seen.violated.size };
     return { ...advice, report: reportOf(advice, counts, fork.origin.omissions) };
   } finally {
@@ -248,6 +255,13 @@ function reportOf(
   const summary = [
     `The change ${verdict}${violated > 0 ? violation : ""}.`,
     ...advice.caveats.map((caveat) => `Note: ${caveat}.`),
+    ...inState("running") > 0
+      ? [
+        `The simulation stopped after ${
+          formatRoughly(LIMIT_MILLIS)
+        }; a rollout can complete later.`,
+      ]
+      : [],
     `${counted(rejected.length, "object")} rejected; ${inState("complete")} of ` +
     `${counted(rollouts.length, "rollout")} complete, ${inState("stalled")} stalled; ` +
     `${counted(pending, "pod")} without a node, ${evicted.length} evicted.`,
@@ -267,6 +281,7 @@ function reportOf(
     ...findings("Disruption budgets reached", "budget", budgets),
     ...findings("Quotas reached", "quota", quotas),
     ...findings("Evicted", "pod", evicted),
+    ...workloadSection(advice.workloads),
     ...podSection(pods),
   ];
   return { title: `Applying ${counted(count, "object")}`, summary, sections, omissions };

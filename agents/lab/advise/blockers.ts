@@ -31,6 +31,11 @@ const ON_PODS = {
 };
 const CONTROL_PLANE = ["node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"];
 
+/** A static pod with the label of kubeadm and of `balsa up`. */
+function isOfControlPlane({ metadata: { annotations, labels } }: Pod): boolean {
+  return annotations?.[MIRROR_ANNOTATION] !== undefined && labels?.tier === "control-plane";
+}
+
 export function isActive(pod: Pod): boolean {
   return !isFinished(pod) && pod.metadata.deletionTimestamp === undefined;
 }
@@ -82,7 +87,8 @@ export function protectionsOf(
   if (keep.includes(nameOf(node))) {
     blockers.push({ kind: "kept", pod: "", message: "--keep names it" });
   }
-  if (CONTROL_PLANE.some((label) => node.metadata.labels?.[label] !== undefined)) {
+  const isLabelled = CONTROL_PLANE.some((label) => node.metadata.labels?.[label] !== undefined);
+  if (isLabelled || pods.some(isOfControlPlane)) {
     blockers.push({ kind: "controlPlane", pod: "", message: "it runs the control plane" });
   }
   for (const pod of pods.filter((it) => !isFinished(it))) {

@@ -124,6 +124,25 @@ export function withinHeadroom(
   });
 }
 
+/** The percentages of CPU and memory that are requested if only these nodes stay. */
+export function requestedPercents(
+  { nodes, snapshot: { scheduler: { table } } }: NodeTrials,
+  staying: readonly string[],
+): number[] {
+  const all = nodes.map(({ metadata }) => table.rowOf(metadata.name!));
+  const open = staying.map((name) => table.rowOf(name))
+    .filter((row) => !table.nodes[row]!.unschedulable);
+  const sum = (rows: readonly number[], column: ArrayLike<number>) =>
+    rows.reduce((total, row) => total + column[row], 0);
+  return [[table.cpuRequested, table.cpuAllocatable], [
+    table.memoryRequested,
+    table.memoryAllocatable,
+  ]]
+    .map(([requested, room]) =>
+      Math.round(100 * sum(all, requested) / (sum(open, room) || Infinity))
+    );
+}
+
 /** Leaves the cluster as it was. */
 function removeInOrder(cluster: NodeTrials, order: readonly Removal[]) {
   const { trials, snapshot: { scheduler: { table } } } = cluster;

@@ -16,6 +16,7 @@ import {
   type NodeTrials,
   prepareTrials,
   priceOfAll,
+  requestedPercents,
   round,
   withinHeadroom,
 } from "./estimate_nodes.ts";
@@ -24,7 +25,7 @@ import { EXAMPLE_PRICES, hasPrice, HOURS_PER_MONTH, type Prices } from "./prices
 
 export interface NodesQuestion {
   readonly prices?: Prices;
-  /** Nodes that are to stay. */
+  /** Nodes that are to stay: names, or labels as `key=value`. */
   readonly keep?: readonly string[];
   /** Share of the remaining nodes' CPU and memory that is to stay unrequested. Default 0. */
   readonly headroomPercent?: number;
@@ -36,14 +37,14 @@ export interface NodesQuestion {
  * Errors: rejects with ApiError if the question does not match the nodes.
  */
 export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Promise<NodesAdvice> {
-  const { cluster, estimates } = await estimate(fork.origin, await fork.image(), question);
+  const { cluster, estimates, keep } = await estimate(fork.origin, await fork.image(), question);
   const rehearsal = await Rehearsal.open(fork);
   try {
     const start = await rehearsal.fork.image();
     const removals: Removal[] = [];
     for (const [at, estimated] of estimates.entries()) {
       const { node } = estimated;
-      const rules = { nowMillis: start.nowMillis, keep: question.keep };
+      const rules = { nowMillis: start.nowMillis, keep };
       const protections = protectionsOf(cluster.nodes[at], rehearsal.podsOn(node), rules);
       const { moves, blockers, caveats } = protections.length > 0
         ? { moves: [], blockers: protections, caveats: [] }
@@ -78,10 +79,18 @@ export async function estimateNodes(
 }
 
 async function estimate(origin: Origin, image: Image, question: NodesQuestion) {
-  const { prices = EXAMPLE_PRICES, keep = [] } = question;
+  const { prices = EXAMPLE_PRICES } = question;
   const cluster = await prepareTrials(origin, image);
+  const keep = (question.keep ?? []).flatMap((text) => nodesNamedBy(text, cluster.nodes));
   checkQuestion(cluster.nodes, prices, keep);
-  return { cluster, estimates: evaluateRemovals(cluster, prices, keep) };
+  return { cluster, keep, estimates: evaluateRemovals(cluster, prices, keep) };
+}
+
+/** A label that no node has is returned as it is, and then rejected like an unknown name. */
+function nodesNamedBy(text: string, nodes: readonly KubeObject[]): string[] {
+  const [, key, value] = /^([^=]+)=(.*)$/.exec(text) ?? [];
+  const labelled = nodes.filter(({ metadata }) => key && metadata.labels?.[key] === value);
+  return labelled.length > 0 ? labelled.map(nameOf) : [text];
 }
 
 /** Errors: throws ApiError for an unknown node, or for example prices in another currency. */
@@ -149,7 +158,12 @@ function adviceOf(
     savingsPerMonth: perMonth(removals.filter(({ node }) => removed.has(node))),
   };
   const examples = cluster.nodes.filter((node) => !hasPrice(node, prices)).length;
-  return { ...advice, report: reportNodes(advice, origin, examples) };
+  const facts = {
+    examples,
+    nodes: cluster.nodes,
+    percents: requestedPercents(cluster, advice.keep),
+  };
+  return { ...advice, report: reportNodes(advice, origin, facts) };
 }
 
 function stepOf(

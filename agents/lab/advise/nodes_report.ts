@@ -1,8 +1,9 @@
 /** PURE. The report of `balsa advise nodes`. */
+import type { KubeObject } from "../../api/meta.ts";
 import { shellWord } from "../../api/text/shell_word.ts";
 import { counted, listed, section } from "../fork/format_report.ts";
 import type { Origin } from "../fork/image.ts";
-import type { Move, NodesAdvice, Report } from "../fork/reports.ts";
+import type { Move, NodesAdvice, Removal, Report, Section } from "../fork/reports.ts";
 import { unreadOf, withoutBudgets } from "./caveats.ts";
 import { HOURS_PER_MONTH } from "./prices.ts";
 
@@ -10,11 +11,22 @@ const ESTIMATE =
   "This is an estimate: the scheduler has placed copies of the running pods, and no " +
   "drain was performed. Repeat without --estimate before you follow the steps.";
 
-/** @param examples number of nodes with the example prices */
+const RESERVE = "The steps were not checked against autoscalers' maxima, rollouts or the loss of " +
+  "a zone: --headroom keeps a reserve, and balsa advise resilience checks a fork after the steps.";
+const GROUPS = ["node.kubernetes.io/instance-type", "topology.kubernetes.io/zone"];
+
+export interface NodeFacts {
+  readonly nodes: readonly KubeObject[];
+  /** Number of nodes with the example prices. */
+  readonly examples: number;
+  /** Requested CPU and memory of the nodes that stay. */
+  readonly percents: readonly number[];
+}
+
 export function reportNodes(
   advice: Omit<NodesAdvice, "report">,
   origin: Origin,
-  examples: number,
+  { examples, nodes, percents: [cpu, memory] }: NodeFacts,
 ): Report {
   const { removals, steps, keep, currency, costPerMonth, savingsPerMonth } = advice;
   const removable = removals.filter(({ isRemovable }) => isRemovable);
@@ -32,30 +44,15 @@ export function reportNodes(
     `${money(savingsPerMonth)} of ${money(costPerMonth)} per month` +
     (examples > 0 ? `, at example prices${forSome} (--prices sets others).` : "."),
     ...withoutBudgets(origin),
+    ...steps.length === 0 ? [] : [
+      `Afterwards, ${cpu} % of the CPU and ${memory} % of the memory are requested. ${RESERVE}`,
+    ],
   ];
   const formatMoves = (moves: readonly Move[]) =>
     listed(moves.map(({ pod, to }) => `${pod} → ${to}`)) || "no pods to move";
   const cordon = `kubectl cordon ${steps.map(({ node }) => shellWord(node)).join(" ")}`;
   const sections = [
-    ...section(
-      "Nodes that can be removed one at a time",
-      ["node", "per month", "its pods would run on"],
-      removable.map((
-        it,
-      ) => [
-        it.node,
-        money(it.pricePerHour * HOURS_PER_MONTH),
-        [formatMoves(it.moves), ...it.caveats].join("; "),
-      ]),
-    ),
-    ...section(
-      "Nodes that can't be removed",
-      ["node", "pod", "reason"],
-      removals.flatMap(({ node, blockers, caveats }) => [
-        ...blockers.map(({ pod, message }) => [node, pod || "-", message]),
-        ...blockers.length > 0 ? caveats.map((caveat) => [node, "-", `note: ${caveat}`]) : [],
-      ]),
-    ),
+    ...groupSection(nodes, new Set(keep)),
     ...section(
       unread.length > 0 ? "Steps, not checked against the objects that could not be read" : "Steps",
       ["step", "command"],
@@ -67,6 +64,42 @@ export function reportNodes(
         ]),
       ],
     ),
+    ...blockerSection(removals),
+    ...section(
+      "Nodes that can be removed one at a time",
+      ["node", "per month", "its pods would run on"],
+      removable.toSorted((a, b) => b.caveats.length - a.caveats.length).map((it) => [
+        it.node,
+        money(it.pricePerHour * HOURS_PER_MONTH),
+        [formatMoves(it.moves), ...it.caveats].join("; "),
+      ]),
+      removable.filter(({ caveats }) => caveats.length > 0).length,
+    ),
   ];
   return { title: `Nodes of ${origin.source}`, summary, sections, omissions: origin.omissions };
+}
+
+function groupSection(nodes: readonly KubeObject[], keep: ReadonlySet<string>): Section[] {
+  const groupOf = ({ metadata }: KubeObject) => GROUPS.map((key) => metadata.labels?.[key] ?? "-");
+  const rows = [...Map.groupBy(nodes, (node) => groupOf(node).join(" "))]
+    .sort(([a], [b]) => a < b ? -1 : 1).map(([, some]) => {
+      const kept = some.filter(({ metadata }) => keep.has(metadata.name!)).length;
+      return [...groupOf(some[0]), ...[some.length, some.length - kept, kept].map(String)];
+    });
+  return section("Nodes by type and zone", ["type", "zone", "now", "remove", "keep"], rows);
+}
+
+/** One row for each reason, the one with the most nodes first. */
+function blockerSection(removals: readonly Removal[]): Section[] {
+  const all = removals.flatMap(({ node, blockers, caveats }) => [
+    ...blockers.map(({ pod, message }) => ({ node, pod, message })),
+    ...blockers.length > 0 ? caveats.map((it) => ({ node, pod: "", message: `note: ${it}` })) : [],
+  ]);
+  const rows = [...Map.groupBy(all, ({ message }) => message)].map(([message, some]) => ({
+    message,
+    nodes: [...new Set(some.map(({ node }) => node))],
+    pods: some.map(({ pod }) => pod).filter(Boolean),
+  })).sort((a, b) => b.nodes.length - a.nodes.length)
+    .map(({ message, nodes, pods }) => [listed(nodes), listed(pods) || "-", message]);
+  return section("Nodes that can't be removed", ["nodes", "pods", "reason"], rows);
 }

@@ -201,3 +201,29 @@ Deno.test("a pod with an affinity follows a pod of its node that is scheduled af
     assert.deepEqual([moves.map(({ to }) => to), blockers], [["c", "c"], []]);
   });
 });
+
+Deno.test("labels and the control plane's static pods keep nodes, and equal reasons share a row", () => {
+  const inZone = (name: string, zone: string) =>
+    node(name, 4, { labels: { "topology.kubernetes.io/zone": zone } });
+  const etcd = {
+    ...{ apiVersion: "v1", kind: "Pod", spec: podSpec(1, { nodeName: "c" }) },
+    metadata: {
+      ...{ name: "etcd-c", labels: { tier: "control-plane" } },
+      annotations: { "kubernetes.io/config.mirror": "hash" },
+    },
+  };
+  const nodes = [inZone("a", "x"), inZone("b", "x"), inZone("c", "y"), inZone("d", "y")];
+  return withFork([...nodes, etcd], async (fork) => {
+    const { keep, report } = await adviseNodes(fork, { keep: ["topology.kubernetes.io/zone=x"] });
+    assert.deepEqual(keep, ["a", "b", "c"]);
+    assert.match(report.summary.at(-1)!, /^Afterwards, 8 % of the CPU and 0 % of the memory/);
+    const [groups, steps, blocked] = report.sections;
+    assert.deepEqual(groups.rows, [["-", "x", "2", "0", "2"], ["-", "y", "2", "1", "1"]]);
+    assert.equal(steps.title, "Steps");
+    assert.deepEqual(blocked.rows, [
+      ["a, b", "-", "--keep names it"],
+      ["c", "-", "it runs the control plane"],
+    ]);
+    await assert.rejects(adviseNodes(fork, { keep: ["pool=none"] }), /has no node pool=none/);
+  });
+});
