@@ -2,13 +2,23 @@
 import { file, integer, optional } from "../../store/base/flags/flag_types.ts";
 import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
 import { outputFlag } from "../flags/types.ts";
-import { defineCommand } from "./command.ts";
+import { type Command, defineCommand } from "./command.ts";
 import { NAMESPACE_FLAG } from "./source_flags.ts";
 
-export const command = defineCommand({
+/** The workloads that stand for one of their pods, by the names that kubectl accepts. */
+const WORKLOADS = {
+  Deployment: /^deploy(ments?)?$/,
+  StatefulSet: /^(sts|statefulsets?)$/,
+  DaemonSet: /^(ds|daemonsets?)$/,
+  Job: /^jobs?$/,
+};
+
+const defined = defineCommand({
   description:
     "Explains a scheduling decision: the nodes that were filtered out, with reasons, and the scores\n" +
-    "of the others. Works for running and pending pods. Example: balsa explain pod web-0",
+    "of the others. Works for running and pending pods. Example: balsa explain pod web-0\n" +
+    "deployment/NAME, statefulset/NAME, daemonset/NAME or job/NAME selects one of its pods,\n" +
+    "preferably a pending one.",
   operands: ["pod", "NAME"],
   sections: {
     "Flags": {
@@ -29,7 +39,8 @@ export const command = defineCommand({
     },
   },
   async run(flags, [kind, name]) {
-    if (!["pod", "pods", "po"].includes(kind)) {
+    const [workload] = Object.entries(WORKLOADS).find(([, names]) => names.test(kind)) ?? [];
+    if (workload === undefined && !["pod", "pods", "po"].includes(kind)) {
       console.error(
         `balsa explain: "${kind}" can't be explained, only pods: balsa explain pod NAME`,
       );
@@ -45,6 +56,7 @@ export const command = defineCommand({
       kubeconfig: flags.kubeconfig ?? undefined,
       context: flags.context ?? undefined,
       namespace: flags.namespace ?? undefined,
+      kind: workload,
       at: flags.at?.toString(),
       policy: flags.policy ?? undefined,
       output: flags.output,
@@ -58,3 +70,13 @@ export const command = defineCommand({
     return 0;
   },
 });
+
+/** Accepts `KIND/NAME` as the first argument, too. */
+export const command: Command = {
+  ...defined,
+  run: (name, args) =>
+    defined.run(
+      name,
+      args.flatMap((arg, at) => at === 0 && /^\w+\/[^/]+$/.test(arg) ? arg.split("/") : [arg]),
+    ),
+};

@@ -33,6 +33,8 @@ export interface EvaluatedNode {
   }[];
 }
 
+const NONE_FREE = "none of it is free on these nodes";
+
 /** Combinations to show if no single constraint is the cause. */
 const MAX_COMBINATIONS = 5;
 
@@ -62,7 +64,7 @@ function distinctTaints({ nodes }: NodeTable): Taint[] {
 function instead(table: NodeTable, key: AmountKey | undefined, rows: readonly number[]): string {
   if (key === undefined) return "";
   const most = rows.reduce((best, row) => Math.max(best, offeredAt(table, key, row).free), 0);
-  return most > 0 ? `${formatAmount(key, most)} would fit` : "none of it is free";
+  return most > 0 ? `${formatAmount(key, most)} would fit` : NONE_FREE;
 }
 
 interface Objection {
@@ -95,8 +97,10 @@ function byObjections(nodes: readonly EvaluatedNode[]): Relaxation[] {
     }));
 }
 
+/** A pod rarely works without any of a resource, such as its GPU: that remedy comes last. */
 function byNodes(a: Relaxation, b: Relaxation): number {
-  return b.nodes - a.nodes || (a.demand < b.demand ? -1 : 1);
+  return Number(a.instead === NONE_FREE) - Number(b.instead === NONE_FREE) || b.nodes - a.nodes ||
+    (a.demand < b.demand ? -1 : 1);
 }
 
 /**

@@ -97,7 +97,7 @@ Deno.test("reports each constraint with the nodes that it alone excludes", () =>
       "nothing left",
       { nodes: [node("a")], placed: [[cpu(4000), "a"]] },
       cpu(1),
-      ["NodeResourcesFit: requests cpu 1m, 1, none of it is free"],
+      ["NodeResourcesFit: requests cpu 1m, 1, none of it is free on these nodes"],
     ],
     [
       "taints and a cordon",
@@ -126,6 +126,16 @@ Deno.test("reports each constraint with the nodes that it alone excludes", () =>
   for (const [name, world, spec, expected] of cases) {
     assert.deepEqual(relaxations(world, spec), expected, name);
   }
+});
+
+Deno.test("a toleration is suggested before doing without a resource", () => {
+  const taints = [{ key: "db", value: "", effect: "NoSchedule" }];
+  const nodes = [node("a"), node("b"), node("c", { taints })];
+  const found = relaxations({ nodes, placed: [[cpu(4000), "a"], [cpu(4000), "b"]] }, cpu(1));
+  assert.deepEqual(found.map((line) => line.split(":")[0]), [
+    "TaintToleration",
+    "NodeResourcesFit",
+  ]);
 });
 
 Deno.test("if no single constraint is the cause, reports the combinations that are", () => {

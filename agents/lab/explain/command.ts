@@ -2,6 +2,9 @@
  * `balsa explain pod NAME`: explains a pod's placement. Errors that the user can fix are returned
  * as problems, not thrown.
  */
+import { pods } from "../../api/resources.ts";
+import { ApiError } from "../../api/status.ts";
+import { workloadNameOf } from "../../api/workload_problems.ts";
 import type { Client } from "../../client/client.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
@@ -50,6 +53,8 @@ export interface ExplainFlags {
   readonly context?: string;
   readonly namespace?: string;
   readonly at?: string;
+  /** The kind of the named workload, such as `Deployment`; absent = the name is that of a pod. */
+  readonly kind?: string;
   /** Path of a KubeSchedulerConfiguration. */
   readonly schedulerConfig?: string;
   /** The policy that the scheduler runs. */
@@ -83,7 +88,9 @@ export async function runExplain(
   const client = createHttpsClient(connection.options);
   try {
     const namespace = flags.namespace ?? connection.namespace;
-    const target = { namespace, name, at: flags.at ?? "" };
+    const named = { namespace, name, at: flags.at ?? "" };
+    const target = flags.kind === undefined ? named : await findPodOf(client, flags.kind, named);
+    if ("message" in target) return { kind: "problem", message: target.message };
     const config = schedulerConfig === undefined ? await runningConfig(client) : given.config;
     const format = flags.output as ExplainFormat;
     const running = await publishedPolicy(client);
@@ -95,6 +102,28 @@ export async function runExplain(
     return await explainPod(client, target, format, config, policy);
   } finally {
     client.close();
+  }
+}
+
+/** A pod of a workload, preferably one without a node. */
+export async function findPodOf(
+  client: Pick<Client, "list">,
+  kind: string,
+  { namespace, name, at }: ExplainTarget,
+): Promise<ExplainTarget | { readonly message: string }> {
+  const revision = at === "" ? {} : { resourceVersion: at, resourceVersionMatch: "Exact" } as const;
+  try {
+    const { items } = await client.list(pods, { namespace, ...revision });
+    const own = items.filter(({ metadata }) => {
+      const workload = workloadNameOf(metadata);
+      return workload.kind === kind && workload.name === name;
+    });
+    const pod = own.find(({ spec }) => !spec.nodeName) ?? own[0];
+    if (pod !== undefined) return { namespace, name: pod.metadata.name!, at };
+    return { message: `no pod in the namespace ${namespace} belongs to ${kind} ${name}` };
+  } catch (error) {
+    if (error instanceof ApiError) return { message: error.message };
+    return { message: `can't list the pods of ${kind} ${name}: ${(error as Error).message}` };
   }
 }
 

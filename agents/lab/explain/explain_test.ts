@@ -181,3 +181,16 @@ Deno.test("kubeconfigs: the current context is used, and invalid files are repor
     assert.doesNotMatch(JSON.stringify(broken), /secret/);
   }
 });
+
+Deno.test("many nodes with the same reason share a line, so that no reason is hidden", async () => {
+  const taints = [{ key: "gpu", effect: "NoSchedule" }];
+  const nodes = Array.from(
+    { length: 60 },
+    (_, at) => at < 30 ? node(`a-${at}`, "8", { taints }) : node(`b-${at}`, "1"),
+  );
+  const target = { namespace: "default", name: "huge", at: "" };
+  const result = await explainPod(clientOf({ nodes, pods: [pod("huge", "6")] }), target, "text");
+  const text = result.kind === "text" ? result.text : "";
+  assert.match(text, /a-\d+ and 29 more +TaintToleration/);
+  assert.match(text, /b-\d+ and 29 more +NodeResourcesFit +Insufficient cpu/);
+});

@@ -39,11 +39,17 @@ export function inFavourOf(account: Account, nodeName: string): Account {
   return { ...account, winner: nodeName, nodes: [own, ...others] };
 }
 
-/** @returns sentences with the result and its main reasons. */
-export function summaryOf({ account, nodeName, context, policy }: Explanation): string[] {
+/**
+ * @param earlier the control with which the reader selects an earlier state
+ * @returns sentences with the result and its main reasons.
+ */
+export function summaryOf(
+  { account, nodeName, context, policy }: Explanation,
+  earlier = "--at REVISION",
+): string[] {
   const isPartial = policy?.isIncluded === false || policy?.hasQueue === true;
   return [
-    ...placeLines(account, nodeName).slice(0, isPartial ? 1 : undefined),
+    ...placeLines(account, nodeName, earlier).slice(0, isPartial ? 1 : undefined),
     ...policy === undefined ? [] : [policyLine(policy)],
     ...context.heldBy.map((reason) => `Scheduling is blocked: ${reason}.`),
     ...isPartial && account.winner !== ""
@@ -66,14 +72,14 @@ function policyLine({ name, isIncluded, hasQueue, isBuiltIn }: ExplainedPolicy):
     `here; balsa explain --policy ${name} includes them.`;
 }
 
-function placeLines({ winner, nodes }: Account, nodeName: string): string[] {
+function placeLines({ winner, nodes }: Account, nodeName: string, earlier: string): string[] {
   if (nodeName === "") return [];
   const line = `The pod is on ${nodeName}.`;
   if (!nodes.some((node) => node.nodeName === nodeName)) return [line];
   if (winner === nodeName) return [line];
   return [
     line,
-    "If it were scheduled now, it would not get that node; --at REVISION explains an earlier state.",
+    `If it were scheduled now, it would not get that node; ${earlier} explains an earlier state.`,
   ];
 }
 

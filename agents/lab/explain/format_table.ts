@@ -22,9 +22,8 @@ function section(title: string, header: string[], rows: readonly string[][]): st
   return rows.length === 0 ? [] : ["", title, ...formatColumns([header, ...rows])];
 }
 
-function rest(nodes: readonly NodeAccount[]): string[] {
-  if (nodes.length <= SHOWN_NODES) return [];
-  return [`… and ${nodes.length - SHOWN_NODES} more; --output json or html shows all`];
+function rest(hidden: number): string[] {
+  return hidden > 0 ? [`… and ${hidden} more; --output json or html shows all`] : [];
 }
 
 function scoreLines(feasible: readonly NodeAccount[]): string[] {
@@ -37,20 +36,31 @@ function scoreLines(feasible: readonly NodeAccount[]): string[] {
   const header = ["NODE", "TOTAL", ...plugins];
   return [
     ...section("Scores: raw -> normalised x weight = weighted", header, rows),
-    ...rest(feasible),
+    ...rest(feasible.length - SHOWN_NODES),
   ];
 }
 
-/** The first reason is on the line of the node's name, others follow below. */
+/** Nodes with the same reasons share their lines; the first reason is on the line of their names. */
 function refusalLines(refused: readonly NodeAccount[]): string[] {
-  const rows = refused.slice(0, SHOWN_NODES).flatMap((node) =>
-    node.filters.filter(({ reasons }) => reasons.length > 0).map((filter, index) => [
-      index === 0 ? node.nodeName : "",
-      filter.plugin,
-      objectionOf(filter),
-    ])
-  );
-  return [...section("Filtered out:", ["NODE", "PLUGIN", "REASON"], rows), ...rest(refused)];
+  const objectionsOf = ({ filters }: NodeAccount) => filters.filter((it) => it.reasons.length > 0);
+  const keyOf = (node: NodeAccount) => objectionsOf(node).flatMap((it) => it.reasons).join("\n");
+  // The details, such as free amounts, differ by node: few nodes are listed one by one.
+  const groups = refused.length <= SHOWN_NODES
+    ? refused.map((node) => [node])
+    : [...Map.groupBy(refused, keyOf).values()];
+  const rows = groups.slice(0, SHOWN_NODES).flatMap(([first, ...others]) => {
+    const names = others.length === 0
+      ? first.nodeName
+      : `${first.nodeName} and ${others.length} more`;
+    return objectionsOf(first).map((
+      it,
+      index,
+    ) => [index === 0 ? names : "", it.plugin, objectionOf(it)]);
+  });
+  return [
+    ...section("Filtered out:", ["NODE", "PLUGIN", "REASON"], rows),
+    ...rest(groups.slice(SHOWN_NODES).flat().length),
+  ];
 }
 
 /** @returns text with a final line break. */
