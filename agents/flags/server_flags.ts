@@ -63,6 +63,7 @@ const STORE_FLAGS = {
   "peer-port": [port, "2380", "TCP port for the stores of the other servers"],
   "etcd-port": [port, "2379", "TCP port of the etcd v3 API, for clients with a certificate of DATA-DIR/pki/etcd"],
   "quota-backend-bytes": CLUSTER_FLAGS["quota-backend-bytes"],
+  "history-retention": CLUSTER_FLAGS["history-retention"],
 } as const satisfies FlagTable;
 
 /** By their heading in the help text. */

@@ -53,6 +53,8 @@ export interface DatastoreConfig {
   readonly etcdClientCertAuth: boolean;
   /** Quota of the built-in store; 0 or absent = by the process's memory, negative = none. */
   readonly quotaBackendBytes?: number;
+  /** Seconds for which the built-in store retains revisions; null or absent = five minutes. */
+  readonly historyRetention?: number | null;
   /** Membership in a store cluster; null = single member. */
   readonly group: GroupConfig | null;
 }
@@ -60,13 +62,16 @@ export interface DatastoreConfig {
 /** Errors: rejects with StartupError. */
 export function openDatastore(config: DatastoreConfig, log: Log): Promise<Datastore> {
   const { datastoreEndpoint: endpoints, datastoreTls: tls, readDatastoreTls: readTls } = config;
-  if (endpoints.length > 0 && config.quotaBackendBytes) {
-    return Promise.reject(
-      new StartupError(
-        "--quota-backend-bytes limits the built-in store, which --datastore-endpoint replaces",
-        "leave it out, and set the quota of that etcd",
-      ),
-    );
+  const { historyRetention = null, quotaBackendBytes } = config;
+  if (endpoints.length > 0 && (quotaBackendBytes || historyRetention !== null)) {
+    const [flag, advice] = quotaBackendBytes
+      ? ["--quota-backend-bytes", "leave it out, and set the quota of that etcd"]
+      : ["--history-retention", "leave it out"];
+    const problem = `${flag} limits the built-in store, which --datastore-endpoint replaces`;
+    return Promise.reject(new StartupError(problem, advice));
+  }
+  if (historyRetention !== null && historyRetention < 1) {
+    return Promise.reject(new StartupError("--history-retention must be at least 1s"));
   }
   return endpoints.length > 0
     ? openRemoteDatastore({ endpoints, tls, readTls }, log)
@@ -84,7 +89,8 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
     maxHistoryBytes: budgets.historyBytes,
     snapshotLogBytes: budgets.logBytes,
     autoCompactionMode: "periodic",
-    autoCompactionRetention: COMPACT_AFTER_MILLIS,
+    autoCompactionRetention: Math.round(1000 * (config.historyRetention ?? 0)) ||
+      COMPACT_AFTER_MILLIS,
   } as const;
   const ports = { ...denoPorts(), log, socketThreads: readThreadLimits().socketThreads };
   try {
