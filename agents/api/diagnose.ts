@@ -66,27 +66,3 @@ export function waitingOf({ status }: KubeObject) {
 
 /** Reasons that every container has temporarily. */
 const HARMLESS: ReadonlySet<string> = new Set(["", "ContainerCreating", "PodInitializing"]);
-
-export function podProblem(pod: KubeObject): readonly Problem[] {
-  const { name, namespace } = pod.metadata;
-  const at = `-n ${namespace} ${name}`;
-  const waiting = waitingOf(pod);
-  if (waiting !== undefined) {
-    const advice = waiting.reason === "CrashLoopBackOff"
-      ? `kubectl logs ${at} --previous`
-      : `kubectl describe pod ${at}`;
-    return [{
-      ...since(findCondition(pod.status?.conditions, "ContainersReady")),
-      what: `pod ${namespace}/${name}: ${waiting.reason}`,
-      advice,
-    }];
-  }
-  const scheduled = findCondition(pod.status?.conditions, "PodScheduled");
-  if (scheduled?.status === "False") {
-    const what = `pod ${namespace}/${name} has no node: ${scheduled.message ?? scheduled.reason}`;
-    const advice = `balsa explain pod ${name} --namespace ${namespace}`;
-    return [{ ...since(scheduled), what, advice }];
-  }
-  if (phaseOf(pod) !== "Failed") return [];
-  return [{ what: `pod ${namespace}/${name} failed`, advice: `kubectl describe pod ${at}` }];
-}

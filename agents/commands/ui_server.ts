@@ -36,7 +36,11 @@ export function serveCluster(
   const forwards = new PortForwards((path, protocol) => remote.openSocket(path, protocol));
   const backends = [forwards, forksOf(cluster), remote];
   const subject = ["cluster", cluster.options.server] as const;
-  const features = { canForward: true, canFork: true };
+  const features = {
+    cluster: new URL(cluster.options.server).host,
+    canForward: true,
+    canFork: true,
+  };
   return serve({ subject, backends, features }, port, new Progress(print));
 }
 

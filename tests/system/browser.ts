@@ -75,7 +75,7 @@ export function press(page: Page, label: string): Promise<void> {
 /** Replaces a text in the editor, as soon as it appears. */
 export async function edit(page: Page, from: string, to: string): Promise<void> {
   const isReplaced = (from: string, to: string) => {
-    const area = document.querySelector("textarea");
+    const area = document.querySelector<HTMLTextAreaElement>("code-editor");
     if (!area?.value.includes(from)) return false;
     area.value = area.value.replace(from, to);
     return area.dispatchEvent(new Event("input", { bubbles: true }));

@@ -65,7 +65,7 @@ systemTest(
         await kubectl.ok('run waiting --image=x --overrides={"spec":{"nodeSelector":{"a":"b"}}}');
         await kubectl.until("get deployment web", (text) => text.includes("2/2"));
         await page.goto(linkOf(cluster));
-        await click(page, "nav a::-p-text(forks)");
+        await click(page, "nav a::-p-text(Forks)");
         await shows(page, "Open this page with balsa ui");
         const way = { ...SOURCES, env: { XDG_STATE_HOME: cluster.dataDir } };
         const ui = await startBalsa(["ui", "--kubeconfig", cluster.kubeconfig], [], way);

@@ -48,7 +48,7 @@ async function explore(page: Page, waiting: number): Promise<void> {
   await page.locator("input[type=range]").fill(String(waiting));
   await shows(page, /picky\s+0\/1\s+Pending[^]*web-\S+\s+1\/1\s+Running/);
   assert.equal(await page.$("button::-p-text(Delete)"), null);
-  await click(page, "nav a::-p-text(scheduler)");
+  await click(page, "nav a::-p-text(Scheduler)");
   await shows(page, /Waiting pods 1\s+default\/picky/);
   await page.waitForFunction(() =>
     /: [1-9]\d %/.test(document.querySelector(".heat")!.textContent)
@@ -77,7 +77,7 @@ systemTest(
         await withBrowser(async (page) => {
           await page.goto(linkOf(ui));
           await explore(page, waiting);
-          await page.locator("nav a::-p-text(forks)").click();
+          await page.locator("nav a::-p-text(Forks)").click();
           await press(page, "Fork the end of the recording");
           await shows(page, /fork-1\s+of \S+monday\.cbor: 3 nodes/);
           await page.locator("a::-p-text(Advice on nodes)").click();

@@ -67,9 +67,9 @@ async function textStaysText(page: Page, kubectl: Kubectl): Promise<void> {
   await page.keyboard.press("Enter");
   await shows(page, `ClusterRole ${MARKUP}#?`);
   await page.waitForFunction(() =>
-    document.querySelector("textarea")?.value.includes("</textarea>")
+    document.querySelector<HTMLTextAreaElement>("code-editor")?.value.includes("</textarea>")
   );
-  assert.equal(await page.$("img"), null);
+  assert.equal(await page.$("img, code-editor >>> img"), null);
 }
 
 /** Simulates a fault of the UI. */
@@ -92,7 +92,7 @@ async function policyBlocksCode(page: Page, elsewhere: string): Promise<void> {
     elsewhere,
   );
   assert.deepEqual(blocked, ["connect-src", "script-src-attr", "script-src-elem"]);
-  assert.equal(await page.title(), "Balsa");
+  assert.match(await page.title(), / – Balsa$/);
 }
 
 async function otherSiteIsRejected(page: Page, kubectl: Kubectl, elsewhere: string): Promise<void> {
@@ -127,7 +127,7 @@ async function impersonationLimits(page: Page, cluster: TestCluster): Promise<vo
   try {
     await page.goto(linkOf(ui));
     await shows(page, 'pods is forbidden: User "guest"');
-    assert.equal(await page.$("nav a::-p-text(create)"), null);
+    assert.equal(await page.$("nav a::-p-text(Create)"), null);
     for (const path of ["/ui/local/forwards", "/ui/local/features", "/balsa/v1/forks"]) {
       assert.equal(await page.evaluate(async (path) => (await fetch(path)).status, path), 401);
     }

@@ -36,14 +36,14 @@ systemTest(
             spec: { nodeSelector: { disk: "none" } },
           }),
         );
-        await shows(page, /pod default\/too-big has no node: 0\/3 nodes are available/);
+        await shows(page, /Pod default\/too-big: pending \S+\s+no node has disk=none/);
         await page.evaluateOnNewDocument(() =>
           new MutationObserver(() => {
             if (document.body?.textContent.includes("needs attention")) sessionStorage.wasClear = 1;
           }).observe(document, { subtree: true, childList: true })
         );
         await page.reload();
-        await shows(page, "pod default/too-big has no node");
+        await shows(page, "Pod default/too-big: pending");
         assert.equal(
           await page.evaluate(() => sessionStorage.wasClear),
           undefined,
@@ -73,7 +73,7 @@ systemTest(
         await edit(page, "replicas: 3", "replicas: 4");
         await press(page, "Save");
         await kubectl.until("get deployment web", (text) => text.includes("4/4"));
-        assert.equal(await page.title(), "Balsa", "an annotation is only text");
+        assert.match(await page.title(), /^web – .* – Balsa$/, "an annotation is only text");
 
         await visit(page, "#/scheduler");
         await shows(page, /Waiting pods 1\s+default\/too-big/);
@@ -87,7 +87,7 @@ systemTest(
         await shows(page, /Pods without a node\s+1\s+1/);
         await shows(
           page,
-          /Pods that would move \d+\s+Pod\s+Current node\s+A\s+B\s+default\/web\S+\s+hollow/,
+          /place differently \d+\s+Pod\s+Current node\s+A\s+B\s+default\/web\S+\s+hollow/,
         );
         assert.equal(await page.$("a::-p-text(kube-system/etcd)"), null, "a static pod stays");
 
@@ -192,7 +192,8 @@ systemTest(
 
         await visit(page, "#/object/serviceaccounts/default/one");
         await kubectl.ok("label serviceaccount one tier=front");
-        const isFollowed = () => document.querySelector("textarea")?.value.includes("tier: front");
+        const isFollowed = () =>
+          document.querySelector<HTMLTextAreaElement>("code-editor")?.value.includes("tier: front");
         await page.waitForFunction(isFollowed, { polling: 100 });
         await edit(page, "tier: front", "tier: mine");
         await kubectl.ok("label --overwrite serviceaccount one tier=theirs");
@@ -260,9 +261,10 @@ systemTest(
         const image = "get deployment web -o jsonpath={..image}";
         await kubectl.until(image, (text) => text === "nginx:2");
         await kubectl.until("get deployment web", (text) => /2\/2 +2 +2/.test(text));
-        await page.locator("textarea").click();
+        await page.locator("code-editor").click();
+        await page.keyboard.down("Control");
         await page.keyboard.press("End");
-        await page.keyboard.press("Enter");
+        await page.keyboard.up("Control");
         await page.keyboard.type("sta");
         await press(page, "status");
         await press(page, "Discard changes");

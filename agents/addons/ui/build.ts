@@ -14,6 +14,8 @@ export const BUNDLES: Readonly<Record<string, string>> = {
   "app.js": "app/main.tsx",
   /** Loaded when a page needs the scheduler. */
   "scheduler.js": "scheduling/worker.ts",
+  /** Loaded when a page shows an object's text. */
+  "editor.js": "editor/main.ts",
   "terminal.js": "terminal/main.ts",
 };
 

@@ -5,18 +5,24 @@ import { brotliDecompressSync } from "node:zlib";
 import { ASSETS, BUNDLES, bundleUi } from "./build.ts";
 import { uiFile } from "../../apiserver/http/ui_files.ts";
 
-const MAX_BYTES = 300_000;
+const [MAX_FIRST_BYTES, MAX_BYTES] = [70_000, 300_000];
+/** The parts that are loaded on demand; no page needs two of them. */
+const PARTS = [["scheduler.js"], ["editor.js"], ["terminal.js", "terminal.css"]];
 
-Deno.test("a browser receives less than 300 kB, and each file that the page names", async () => {
+Deno.test("the first page needs less than 70 kB, and with any part on demand less than 300 kB", async () => {
   const page = await uiFile("")!;
   const html = brotliDecompressSync(page.bytes).toString();
   const names = [...html.matchAll(/(?:src|href)="([^"]+)"/g)].map(([, name]) => name);
   assert.equal(names.length, 3);
-  const files = await Promise.all(
-    [...names, "scheduler.js", "terminal.js", "terminal.css"].map((name) => uiFile(name)!),
-  );
-  const size = [page, ...files].reduce((sum, { bytes }) => sum + bytes.length, 0);
-  assert.ok(size < MAX_BYTES, `${size} bytes`);
+  const sizeOf = async (some: readonly string[]) =>
+    (await Promise.all(some.map((name) => uiFile(name)!)))
+      .reduce((sum, { bytes }) => sum + bytes.length, 0);
+  const first = await sizeOf(["", ...names]);
+  assert.ok(first < MAX_FIRST_BYTES, `${first} bytes`);
+  for (const part of PARTS) {
+    const size = first + await sizeOf(part);
+    assert.ok(size < MAX_BYTES, `${size} bytes with ${part}`);
+  }
   assert.equal(uiFile("../files.ts"), null);
 });
 

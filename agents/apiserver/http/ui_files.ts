@@ -21,6 +21,7 @@ const TYPES: Readonly<Record<string, string>> = {
   "": "text/html; charset=utf-8",
   "app.css": "text/css; charset=utf-8",
   "app.js": "text/javascript; charset=utf-8",
+  "editor.js": "text/javascript; charset=utf-8",
   "icon.svg": "image/svg+xml",
   "scheduler.js": "text/javascript; charset=utf-8",
   "terminal.css": "text/css; charset=utf-8",

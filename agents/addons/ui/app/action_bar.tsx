@@ -6,7 +6,8 @@ import { type ApiResource, idOf } from "./discovery.ts";
 import { DrainQuestion } from "./drain_question.tsx";
 import { describeProblem } from "./live_list.ts";
 import { objectPath, PODS } from "./paths.ts";
-import { allows, type ResourceRule, rulesIn } from "./permissions.ts";
+import { allows, NODES, type ResourceRule, rulesIn } from "./permissions.ts";
+import { RollBackQuestion } from "./roll_back_question.tsx";
 import { linkTo, type Page } from "./route.ts";
 import { selectorText } from "./selectors.ts";
 
@@ -16,17 +17,20 @@ const MAX_NAMED = 10;
 export interface Chosen {
   readonly namespace: string;
   readonly name: string;
-  readonly isCordoned: boolean;
+  /** True for a cordoned node and a suspended CronJob. */
+  readonly isPaused: boolean;
 }
 
 export interface ActionBarProps {
   readonly resource: ApiResource;
   readonly rows: readonly Chosen[];
   /** False if the rows are only under the cursor. */
-  readonly isSelected: boolean;
+  readonly isSelected?: boolean;
+  /** The label of the one action to offer, without its key. */
+  readonly only?: string;
 }
 
-export function ActionBar({ resource, rows, isSelected }: ActionBarProps) {
+export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) {
   const shell = useShell();
   const { announce, at, session } = shell;
   const [asked, setAsked] = useState<Asked | null>(null);
@@ -34,9 +38,10 @@ export function ActionBar({ resource, rows, isSelected }: ActionBarProps) {
   // An earlier state can't be changed.
   const usable = rows.length === 0 || at !== ""
     ? []
-    : ACTIONS.filter(({ applies, cordons, subresource, verb }) =>
-      applies(resource) && rows.some(({ isCordoned }) => isCordoned !== cordons) &&
-      rows.every(({ name }) => allows(rules, { verb, resource, subresource, name }))
+    : ACTIONS.filter(({ applies, label, needs = resource, pauses, subresource, verb }) =>
+      label === (only ?? label) && applies(resource) &&
+      rows.some(({ isPaused }) => isPaused !== pauses) &&
+      rows.every(({ name }) => allows(rules, { verb, resource: needs, subresource, name }))
     );
   const start = (action: Action) => {
     if (action.confirm === undefined && action.question === undefined && !action.isDrain) {
@@ -52,11 +57,13 @@ export function ActionBar({ resource, rows, isSelected }: ActionBarProps) {
     const done = `${action.label}: ${nameOf(resource, rows)}`;
     announce(failed === undefined ? done : `${done}: ${describeProblem(failed.reason)}`);
   };
-  const pages = rows.length === 0 ? [] : linksOf(shell, { resource, rows }, rules);
-  useKeys({
-    ...Object.fromEntries(usable.map((action) => [action.key, () => start(action)])),
-    ...Object.fromEntries(pages.flatMap(({ keys, open }) => keys.map((key) => [key, open]))),
-  });
+  const pages = rows.length === 0 || only ? [] : linksOf(shell, { resource, rows }, rules);
+  useKeys(
+    only ? {} : {
+      ...Object.fromEntries(usable.map((action) => [action.key, () => start(action)])),
+      ...Object.fromEntries(pages.flatMap(({ keys, open }) => keys.map((key) => [key, open]))),
+    },
+  );
   return (
     <div class="actions" role="toolbar" aria-label="Actions">
       {isSelected && <span>{rows.length} selected</span>}
@@ -71,12 +78,13 @@ export function ActionBar({ resource, rows, isSelected }: ActionBarProps) {
           type="button"
           onClick={() => start(action)}
         >
-          {action.label} <kbd>{action.key}</kbd>
+          {action.label} {!only && <kbd>{action.key}</kbd>}
         </button>
       ))}
       {asked && (
         <Question
           {...asked}
+          resource={resource}
           object={nameOf(resource, asked.rows)}
           onAnswer={(value) => run(asked, value)}
           onCancel={() => setAsked(null)}
@@ -141,8 +149,6 @@ function linksOf(
   return all.flatMap(([isOffered, label, keys, open]) => isOffered ? [{ label, keys, open }] : []);
 }
 
-const NODES = { group: "", plural: "nodes" };
-
 const place = ({ name, namespace }: Chosen) => ({ name, namespace });
 
 function nameOf({ kind, plural }: ApiResource, rows: readonly Chosen[]): string {
@@ -169,14 +175,19 @@ export function useRules(namespace: string): readonly ResourceRule[] {
 }
 
 interface QuestionProps extends Asked {
+  readonly resource: ApiResource;
   readonly object: string;
   readonly onAnswer: (value: string) => void;
   readonly onCancel: () => void;
 }
 
 function Question(props: QuestionProps) {
-  if (!props.action.isDrain) return <ShortQuestion {...props} />;
-  return <DrainQuestion {...props} nodes={props.rows.map(({ name }) => name)} />;
+  const { action, resource, rows } = props;
+  if (action.label === "Roll back" && rows.length === 1) {
+    return <RollBackQuestion {...props} target={{ resource, ...place(rows[0]) }} />;
+  }
+  if (!action.isDrain) return <ShortQuestion {...props} />;
+  return <DrainQuestion {...props} nodes={rows.map(({ name }) => name)} />;
 }
 
 function ShortQuestion({ action, object, onAnswer, onCancel }: QuestionProps) {

@@ -1,15 +1,9 @@
 /** Changes that the UI offers for objects, each as the requests that kubectl sends. */
 import type { ApiResource } from "./discovery.ts";
 import { drain } from "./drain.ts";
-import { MANAGER, objectPath } from "./paths.ts";
+import { listPath, MANAGER, objectPath, type Target } from "./paths.ts";
 import { rollBack } from "./roll_back.ts";
 import type { Session } from "./session.ts";
-
-export interface Target {
-  readonly resource: ApiResource;
-  readonly namespace: string;
-  readonly name: string;
-}
 
 export interface Action {
   readonly label: string;
@@ -17,8 +11,10 @@ export interface Action {
   readonly verb: string;
   readonly subresource?: string;
   readonly applies: (resource: ApiResource) => boolean;
-  /** The state that it gives a node; it is offered only for nodes in the other one. */
-  readonly cordons?: boolean;
+  /** The resource for which `verb` is needed; absent = that of the target. */
+  readonly needs?: Pick<ApiResource, "group" | "plural">;
+  /** True = cordons or suspends, false = the reverse. Offered only for objects in the other state. */
+  readonly pauses?: boolean;
   /** Text of the question before the action; {} names the objects. */
   readonly confirm?: string;
   /** Text of a question for a value. */
@@ -37,6 +33,7 @@ export interface Action {
 const MERGE = "application/merge-patch+json";
 const WORKLOADS: readonly string[] = ["deployments", "statefulsets", "daemonsets"];
 const isNode = ({ group, plural }: ApiResource) => group === "" && plural === "nodes";
+const isCronJob = ({ group, plural }: ApiResource) => group === "batch" && plural === "cronjobs";
 
 export const ACTIONS: readonly Action[] = [
   {
@@ -69,12 +66,37 @@ export const ACTIONS: readonly Action[] = [
     verb: "patch",
     applies: ({ group, plural }) => group === "apps" && WORKLOADS.includes(plural),
     confirm: "Return {} to the previous revision?",
-    run: (session, { resource, ...place }) => rollBack(session, resource, place),
+    run: rollBack,
+  },
+  {
+    label: "Run now",
+    key: "r",
+    verb: "create",
+    needs: { group: "batch", plural: "jobs" },
+    applies: isCronJob,
+    confirm: "Start a Job of {} now?",
+    run: createJob,
+  },
+  {
+    label: "Suspend",
+    key: "c",
+    pauses: true,
+    verb: "patch",
+    applies: isCronJob,
+    run: (session, target) => patch(session, target, { spec: { suspend: true } }),
+  },
+  {
+    label: "Resume",
+    key: "u",
+    pauses: false,
+    verb: "patch",
+    applies: isCronJob,
+    run: (session, target) => patch(session, target, { spec: { suspend: false } }),
   },
   {
     label: "Cordon",
     key: "c",
-    cordons: true,
+    pauses: true,
     verb: "patch",
     applies: isNode,
     run: (session, target) => patch(session, target, { spec: { unschedulable: true } }),
@@ -82,7 +104,7 @@ export const ACTIONS: readonly Action[] = [
   {
     label: "Uncordon",
     key: "u",
-    cordons: false,
+    pauses: false,
     verb: "patch",
     applies: isNode,
     run: (session, target) => patch(session, target, { spec: { unschedulable: null } }),
@@ -110,6 +132,25 @@ export const ACTIONS: readonly Action[] = [
     },
   },
 ];
+
+/** A Job's name has at most 63 characters, with `-manual-` and five random ones. */
+const MAX_PREFIX = 50;
+
+/** Like `kubectl create job --from=cronjob/NAME`. */
+async function createJob(session: Session, { resource, namespace, name }: Target): Promise<void> {
+  const { apiVersion, kind, metadata: { uid }, spec: { jobTemplate } } = await session
+    .json(objectPath(resource, namespace, name));
+  const { annotations, labels } = jobTemplate.metadata ?? {};
+  const metadata = {
+    generateName: `${name.slice(0, MAX_PREFIX)}-manual-`,
+    labels,
+    annotations: { "cronjob.kubernetes.io/instantiate": "manual", ...annotations },
+    ownerReferences: [{ apiVersion, kind, name, uid, controller: true }],
+  };
+  const body = { apiVersion, kind: "Job", metadata, spec: jobTemplate.spec };
+  const path = listPath({ ...resource, plural: "jobs" }, namespace);
+  await session.request(`${path}?${MANAGER}`, { method: "POST", body });
+}
 
 async function patch(
   session: Session,

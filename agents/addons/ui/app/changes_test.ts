@@ -1,6 +1,6 @@
 /** Tests of the pure parts of roll back. */
 import assert from "node:assert/strict";
-import { previousOf, type Revision, templateOf } from "./roll_back.ts";
+import { changedFields, type Revision, revisionsOf, templateOf } from "./roll_back.ts";
 
 Deno.test("roll back finds the second newest revision of the workload", () => {
   const set = (revision: string, uid: string): Revision => ({
@@ -10,13 +10,13 @@ Deno.test("roll back finds the second newest revision of the workload", () => {
     },
   });
   const sets = [set("9", "mine"), set("10", "mine"), set("2", "mine"), set("11", "other")];
-  assert.equal(previousOf(sets, "mine"), sets[0]);
-  assert.equal(previousOf(sets, "other"), undefined);
+  assert.equal(revisionsOf(sets, "mine")[1], sets[0]);
+  assert.equal(revisionsOf(sets, "other")[1], undefined);
   const revisions = [2, 3, 1].map((revision) => ({
     revision,
     metadata: { ownerReferences: [{ uid: "mine" }] },
   }));
-  assert.equal(previousOf(revisions, "mine")!.revision, 2);
+  assert.equal(revisionsOf(revisions, "mine")[1].revision, 2);
 });
 
 Deno.test("roll back restores the template without the controller's label", () => {
@@ -26,4 +26,12 @@ Deno.test("roll back restores the template without the controller's label", () =
     metadata: { labels: { app: "web" } },
     spec: { containers: [] },
   });
+});
+
+Deno.test("the changes of a rollback name each field with both values", () => {
+  const from = { containers: [{ name: "c", image: "a:2" }], nodeSelector: { disk: "nvme" } };
+  assert.deepEqual(changedFields(from, { containers: [{ name: "c", image: "a:1" }] }), [
+    ["containers[0].image", "a:2", "a:1"],
+    ["nodeSelector.disk", "nvme", "not set"],
+  ]);
 });

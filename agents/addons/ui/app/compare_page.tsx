@@ -1,4 +1,4 @@
-/** Two scheduler configurations on the same state: which pods each of them would place elsewhere. */
+/** Two scheduler configurations on the same state: their results, and the pods that they place differently. */
 import { useEffect, useState } from "preact/hooks";
 import type { Comparison, Side } from "../scheduling/questions.ts";
 import { useShell } from "./context.ts";
@@ -48,9 +48,9 @@ export function ComparePage() {
     <section class="compare">
       <h1>Compare scheduler configurations</h1>
       <p>
-        Places all pods again on empty nodes, in the order of their creation, so the cluster's own
-        configuration can move pods, too. Changes nothing in the cluster. An empty text stands for
-        the defaults.
+        Places all pods again, in the order of their creation; static pods and those of DaemonSets
+        stay, and don't make a node count as used. Changes nothing in the cluster. An empty text
+        stands for the defaults.
       </p>
       <form
         onSubmit={(event) => {
@@ -87,7 +87,6 @@ export function ComparePage() {
 const percent = (share: number) => `${Math.round(share * 100)} %`;
 
 const MEASURES: readonly (readonly [name: string, text: (side: Side) => string | number])[] = [
-  ["Pods that would leave their node", ({ leaving }) => leaving],
   ["Nodes in use", ({ usedNodes }) => usedNodes],
   ["Pods without a node", ({ pending }) => pending],
   ["CPU requests of the fullest node", ({ fullest }) => percent(fullest.cpu)],
@@ -100,7 +99,7 @@ function Result({ moved, sides }: Comparison) {
       <table class="numbers">
         <thead>
           <tr>
-            <th></th>
+            <th>Result</th>
             {NAMES.map((name) => <th key={name}>{name}</th>)}
           </tr>
         </thead>
@@ -114,9 +113,9 @@ function Result({ moved, sides }: Comparison) {
         </tbody>
       </table>
       <h2>
-        Pods that would move <b>{moved.length}</b>
+        Pods that A and B place differently <b>{moved.length}</b>
       </h2>
-      <table aria-label="Pods that would move">
+      <table>
         <thead>
           <tr>{["Pod", "Current node", ...NAMES].map((name) => <th key={name}>{name}</th>)}</tr>
         </thead>

@@ -17,6 +17,7 @@ import type { Session } from "./session.ts";
 
 /** Not an element that was clicked with the mouse earlier. */
 const PRESSED = ["a", "button", "summary"].map((name) => `${name}:focus-visible`).join();
+const FIELDS = "input, textarea, select, dialog, code-editor";
 /** Ages are drawn again although nothing changes. */
 const REDRAW_MILLIS = 10_000;
 const PACE_MILLIS = 1_000;
@@ -124,7 +125,7 @@ export function useKeys(keys: Readonly<Record<string, () => void>>): void {
   useEffect(() => {
     const onKey = (event: KeyboardEvent) => {
       const { target } = event;
-      if (target instanceof Element && target.closest("input, textarea, select, dialog")) return;
+      if (target instanceof Element && target.closest(FIELDS)) return;
       if (event.altKey || event.metaKey) return;
       // The focused button or link keeps its own keys.
       const isPress = event.key === "Enter" || event.key === " ";

@@ -65,6 +65,12 @@ export function idOf({ group, plural }: Pick<ApiResource, "group" | "plural">): 
   return group === "" ? plural : `${plural}.${group}`;
 }
 
+/** PURE. The plural with the capitals of the kind: `NetworkPolicies`. */
+export function titleOf({ kind, plural }: Pick<ApiResource, "kind" | "plural">): string {
+  return [...plural].map((letter, at) => kind[at]?.toLowerCase() === letter ? kind[at] : letter)
+    .join("");
+}
+
 /** PURE. Finds a resource by id, plural, kind or short name, in any case; the first group wins. */
 export function findResource(all: readonly ApiResource[], name: string): ApiResource | undefined {
   const wanted = name.trim().toLowerCase();

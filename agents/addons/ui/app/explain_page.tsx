@@ -45,7 +45,7 @@ function Relaxations({ rows }: { readonly rows: ExplainedPod["relaxations"] }) {
   return (
     <>
       <h2>What would make it fit</h2>
-      <table aria-label="What would make it fit">
+      <table class="numbers">
         <thead>
           <tr>
             <th>Without</th>
@@ -81,7 +81,7 @@ function Scores({ nodes }: NodesProps) {
       <h2>
         Scores <b>{nodes.length}</b>
       </h2>
-      <div class="wide">
+      <div class="wide" role="region" aria-label="Scores" tabIndex={0}>
         <table>
           <thead>
             <tr>

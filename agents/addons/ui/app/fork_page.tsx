@@ -9,10 +9,18 @@ import { linkTo } from "./route.ts";
 
 export function NoForks() {
   return (
-    <p>
-      Forks run on your machine, not in the control plane. Open this page with{" "}
-      <code>balsa ui</code>, or open the link that <code>balsa fork</code> prints.
-    </p>
+    <section>
+      <h1>Forks and advice</h1>
+      <p>
+        A fork is a copy of this cluster with simulated nodes and a clock of its own. It shows what
+        a change would do, which nodes can be removed, and when a pod will start.
+      </p>
+      <p>
+        Forks run on your machine, not in the control plane. Open this page with{" "}
+        <code>balsa ui</code>, or open the link that <code>balsa fork</code> prints:
+      </p>
+      <pre class="log">balsa ui --kubeconfig FILE</pre>
+    </section>
   );
 }
 

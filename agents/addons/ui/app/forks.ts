@@ -16,6 +16,8 @@ export interface Report {
     readonly title: string;
     readonly columns: readonly string[];
     readonly rows: readonly (readonly string[])[];
+    /** Rows that are shown at first; absent = all. */
+    readonly shownRows?: number;
   }[];
   readonly omissions: readonly Omission[];
 }

@@ -1,8 +1,9 @@
-/** All nodes as tiles, coloured by a resource, a label or a taint. */
+/** All nodes as tiles by zone and pool, coloured by a resource, a label or a taint. */
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { NodeLoad } from "../scheduling/questions.ts";
 import { useShell } from "./context.ts";
 import { describeProblem } from "./live_list.ts";
+import { poolOf, zoneOf } from "./node_groups.ts";
 import { linkTo } from "./route.ts";
 import { askScheduler } from "./scheduler_client.ts";
 
@@ -22,6 +23,9 @@ const TITLES: Readonly<Record<Kind, string>> = {
 };
 /** A label with a different value on each node is useless for grouping. */
 const MAX_VALUES = 24;
+/** Up to this number of nodes, tiles are large enough for their names. */
+const MAX_NAMED = 60;
+const NAMES = new Intl.Collator("en", { numeric: true });
 
 /** @param version changes when the nodes or their pods change */
 function useNodeLoads(version: string) {
@@ -61,9 +65,9 @@ export function HeatMap({ version }: { readonly version: string }) {
   return (
     <section>
       <header class="bar">
-        <h1>
+        <h2>
           Nodes <b>{count}</b>
-        </h1>
+        </h2>
         <label>
           Colour by{" "}
           <select value={choice} onChange={({ currentTarget }) => setChoice(currentTarget.value)}>
@@ -79,27 +83,55 @@ export function HeatMap({ version }: { readonly version: string }) {
       </header>
       {problem && <p class="problem" role="status">{problem}</p>}
       <Legend values={values} hasClosed={nodes.some(({ isOpen }) => !isOpen)} />
-      <ul class="heat">
-        {measure && nodes.map((node) => {
-          const value = valueOf(node, measure);
-          const text = typeof value === "number" ? `${Math.round(value * 100)} %` : value || "none";
-          return (
-            <li key={node.name}>
-              <a
-                href={linkTo("object", ["nodes", "", node.name])}
-                title={`${node.name}: ${text}`}
-                data-closed={!node.isOpen}
-                style={typeof value === "number"
-                  ? { "--share": `${Math.min(100, Math.round(value * 100))}%` }
-                  : { background: colourOf(values.indexOf(value), values.length) }}
-              >
-                <span>{node.name}: {text}</span>
-              </a>
-            </li>
-          );
-        })}
-      </ul>
+      <div class="heat" data-named={nodes.length <= MAX_NAMED}>
+        {measure && groupsOf(nodes, zoneOf).map(([zone, inZone]) => (
+          <article key={zone}>
+            <h3>
+              {zone || "no zone"} <b>{inZone.length}</b>
+            </h3>
+            {groupsOf(inZone, poolOf).map(([pool, inPool]) => (
+              <div key={pool}>
+                {pool && <small>{pool}</small>}
+                <ul>
+                  {inPool.map((node) => <Tile key={node.name} {...{ measure, node, values }} />)}
+                </ul>
+              </div>
+            ))}
+          </article>
+        ))}
+      </div>
     </section>
+  );
+}
+
+function groupsOf(nodes: readonly NodeLoad[], keyOf: (labels: NodeLoad["labels"]) => string) {
+  const sorted = nodes.toSorted((a, b) => NAMES.compare(a.name, b.name));
+  return [...Map.groupBy(sorted, ({ labels }) => keyOf(labels))].sort(([a], [b]) =>
+    NAMES.compare(a, b)
+  );
+}
+
+interface TileProps extends Pick<LegendProps, "values"> {
+  readonly node: NodeLoad;
+  readonly measure: Measure;
+}
+
+function Tile({ measure, node, values }: TileProps) {
+  const value = valueOf(node, measure);
+  const text = typeof value === "number" ? `${Math.round(value * 100)} %` : value || "none";
+  return (
+    <li>
+      <a
+        href={linkTo("object", ["nodes", "", node.name])}
+        title={`${node.name}: ${text}`}
+        data-closed={!node.isOpen}
+        style={typeof value === "number"
+          ? { "--share": `${Math.min(100, Math.round(value * 100))}%` }
+          : { "--tile": colourOf(values.indexOf(value), values.length) }}
+      >
+        <span>{node.name}: {text}</span>
+      </a>
+    </li>
   );
 }
 

@@ -2,9 +2,10 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { ActionBar, type Chosen } from "./action_bar.tsx";
 import { useKeys, useLiveList, useNow, useShell } from "./context.ts";
-import { type ApiResource, findResource, idOf } from "./discovery.ts";
+import { type ApiResource, findResource, idOf, titleOf } from "./discovery.ts";
 import { formatAge, toneOf, withVisibleMarks } from "./formats.ts";
-import type { Column, LiveList } from "./live_list.ts";
+import type { AddedColumns, Column, LiveList } from "./live_list.ts";
+import { poolOf, zoneOf } from "./node_groups.ts";
 import { linkTo, type Route } from "./route.ts";
 import { UnknownResource } from "./unknown_resource.tsx";
 import { useMetricsOf, useUsageColumns } from "./usage_columns.tsx";
@@ -17,7 +18,18 @@ const [NARROWEST, WIDEST] = [6, 48];
 /** Of namespaces, and of all columns on a phone: the name stays visible. */
 const SHORT = 24;
 /** In pixels. */
-const CHARACTER_WIDTH = 9;
+const [CHARACTER_WIDTH, MENU_WIDTH] = [9, 216];
+/** By the first column, the time, in descending order. */
+const NEWEST_FIRST = "-10";
+
+const NODE_COLUMNS: AddedColumns = {
+  columns: [
+    { name: "Zone", priority: 0 },
+    { name: "Pool", priority: 0 },
+    { name: "GPUs", priority: 0, type: "integer" },
+  ],
+  cellsOf: ({ labels, size }) => [zoneOf(labels), poolOf(labels), size?.gpu ?? null],
+};
 
 /** The object under the cursor, and its place when the user moved there. */
 interface Cursor {
@@ -44,12 +56,37 @@ export function ListPage({ route }: { readonly route: Route }) {
   return <List key={idOf(resource)} {...{ resource, route }} />;
 }
 
+/** `node` and `selector` in the link restrict the list on the server. */
+function useListOf(resource: ApiResource, { query: { node = "", selector = "" } }: Route) {
+  const { namespace } = useShell();
+  const served = useMetricsOf(resource);
+  // With a selector, the server does not report whether the list is too long for sizes.
+  const metrics = selector === "" ? served : undefined;
+  const isNodes = idOf(resource) === "nodes";
+  const list = useLiveList(resource, namespace, {
+    ...{ fieldSelector: node && `spec.nodeName=${node}`, labelSelector: selector },
+    ...{ isSized: isNodes || metrics !== undefined, isKept: true },
+    derived: isNodes ? NODE_COLUMNS : undefined,
+  })!;
+  const scope = [node && `on ${node}`, selector && `with ${selector}`].filter(Boolean).join(" ");
+  return { list, scope, usageNote: useUsageColumns(list, metrics) };
+}
+
+function emptyText({ isComplete, problem, view }: LiveList, title: string, namespace: string) {
+  if (!isComplete || problem !== null || view.shown.length > 0) return null;
+  if (view.size > 0) return "The filter matches nothing.";
+  return `There are no ${title}${namespace && ` in the namespace ${namespace}`}.`;
+}
+
 function List({ resource, route }: { readonly resource: ApiResource; readonly route: Route }) {
   const { discoverAgain, namespace } = useShell();
-  const { filter = "", sort = "" } = route.query;
-  const metrics = useMetricsOf(resource);
-  const list = useLiveList(resource, namespace, { isSized: metrics !== undefined, isKept: true })!;
-  const usageNote = useUsageColumns(list, metrics);
+  const { filter = "", sort = idOf(resource) === "events" ? NEWEST_FIRST : "" } = route.query;
+  const { list, scope, usageNote } = useListOf(resource, route);
+  const empty = emptyText(
+    list,
+    `${titleOf(resource)} ${scope}`.trim(),
+    resource.isNamespaced ? namespace : "",
+  );
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const [cursor, setCursor] = useState(START);
   const column = sort === "" ? BY_NAMESPACE : Math.trunc(Math.abs(Number(sort))) - 10;
@@ -70,7 +107,9 @@ function List({ resource, route }: { readonly resource: ApiResource; readonly ro
   // Some may be deleted by now, or hidden by the filter.
   const marked = [...selected].flatMap((uid) => list.view.get(uid) ?? [])
     .filter((row) => list.view.isShown(row));
-  const chosen = (marked.length > 0 ? marked : rows.slice(at, at + 1)).map(chosenOf);
+  const chosen = (marked.length > 0 ? marked : rows.slice(at, at + 1)).map((row) =>
+    chosenOf(row, list)
+  );
   const open = (row: Row) =>
     location.hash = linkTo("object", [idOf(resource), row.namespace, row.name]);
   const move = (by: number) => {
@@ -89,7 +128,7 @@ function List({ resource, route }: { readonly resource: ApiResource; readonly ro
   return (
     <section class="list">
       <header class="bar">
-        <h1>{resource.kind}</h1>
+        <h1>{titleOf(resource)} {scope}</h1>
         <output aria-live="polite">
           {rows.length === list.view.size ? rows.length : `${rows.length} of ${list.view.size}`}
           {list.isComplete ? "" : " …"}
@@ -98,6 +137,7 @@ function List({ resource, route }: { readonly resource: ApiResource; readonly ro
         <ActionBar resource={resource} rows={chosen} isSelected={marked.length > 0} />
       </header>
       {list.problem && <p class="problem" role="status">{list.problem}</p>}
+      {empty && <p role="status">{empty}</p>}
       <Rows
         {...{ list, sortBy, open, toggle, selected }}
         cursor={at}
@@ -109,12 +149,11 @@ function List({ resource, route }: { readonly resource: ApiResource; readonly ro
   );
 }
 
-function chosenOf({ cells, name, namespace }: Row): Chosen {
-  return {
-    name,
-    namespace,
-    isCordoned: cells.some((cell) => /SchedulingDisabled/.test(`${cell}`)),
-  };
+function chosenOf({ cells, name, namespace }: Row, { columns }: LiveList): Chosen {
+  const isPaused = columns.some(({ name }, at) =>
+    (name === "Suspend" ? /^true$/i : /SchedulingDisabled/).test(`${cells[at]}`)
+  );
+  return { name, namespace, isPaused };
 }
 
 /** The cursor stays on its object while others are added and removed. */
@@ -272,13 +311,15 @@ function columnsOf(
     at: column.name === "Age" ? BY_AGE : at,
   })).sort((a, b) => Math.sign(a.priority) - Math.sign(b.priority));
   const namespace = withNamespace ? [{ name: "Namespace", priority: 0, at: BY_NAMESPACE }] : [];
-  // A phone has room for the name and the state.
-  const isState = ({ name }: Column) => name === "Status";
-  const rest = own.slice(1).filter((column) => !isState(column));
-  const first = [...own.slice(0, 1), ...own.slice(1).filter(isState)];
+  // A phone has room for the name and the state, or for the object and the message of an event.
+  const wanted = own.some(({ name }) => name === "Last Seen")
+    ? ["Object", "Message"]
+    : [own[0]?.name, "Status"];
+  const first = own.filter(({ name }) => wanted.includes(name));
+  const rest = own.filter((column) => !first.includes(column));
   const all = (isPhone() ? [...first, ...namespace, ...rest] : [...namespace, ...own])
     .map((column) => ({ ...column, width: widthOf(column, rows), isNumber: isNumber(column) }));
-  let room = globalThis.innerWidth / CHARACTER_WIDTH;
+  let room = (globalThis.innerWidth - MENU_WIDTH) / CHARACTER_WIDTH;
   for (const { priority, width } of all) if (priority === 0) room -= width;
   return all.filter(({ priority, width }) => priority === 0 || (room -= width) >= 0);
 }

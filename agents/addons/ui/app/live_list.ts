@@ -2,6 +2,8 @@
  * A list that follows the server: pages of rows, then one watch. Pauses while the tab is hidden, and
  * continues after lost connections and expired versions by itself.
  */
+import type { KubeObject } from "../../../api/meta.ts";
+import { workloadNameOf } from "../../../api/workload_problems.ts";
 import { type ApiResource, idOf } from "./discovery.ts";
 import { timeOfAge } from "./formats.ts";
 import { lastChange, type ManagedFields } from "./last_change.ts";
@@ -9,7 +11,7 @@ import { TABLE } from "./media_types.ts";
 import { listPath } from "./paths.ts";
 import { type Row, RowView } from "./rows.ts";
 import { RequestProblem, type Session } from "./session.ts";
-import { type Sized, sizeOf } from "./usage_cells.ts";
+import { isOnNode, type Sized, sizeOf } from "./usage_cells.ts";
 import { inWatchSlot } from "./watch_slots.ts";
 import { pause, retryMillis } from "./while_visible.ts";
 
@@ -79,6 +81,10 @@ export interface ListSource {
   readonly labelSelector?: string;
   /** True = rows have a `change`. */
   readonly withChanges?: boolean;
+  /** True = rows have a `workload`. */
+  readonly withWorkloads?: boolean;
+  /** Columns that follow from each row alone. */
+  readonly derived?: AddedColumns;
   /** True = rows have a `size`, unless there are more than `MAX_SIZED`. */
   readonly isSized?: boolean;
   /** The time of a server with a clock of its own. */
@@ -303,8 +309,9 @@ export class LiveList {
     this.#changed();
   }
 
-  #use(columns: readonly Column[] | undefined): void {
-    if (columns === undefined || columns.length === 0) return;
+  #use(given: readonly Column[] | undefined): void {
+    if (given === undefined || given.length === 0) return;
+    const columns = [...given, ...this.#source.derived?.columns ?? []];
     if (JSON.stringify(columns) === JSON.stringify(this.#own)) return;
     this.#own = columns;
     this.#times = columns.flatMap((column, at) => isTime(column) ? [at] : []);
@@ -315,7 +322,9 @@ export class LiveList {
     const { metadata } = object;
     const nowMillis = this.#source.serverMillis ?? Date.now();
     for (const at of this.#times) cells[at] = timeOfAge(cells[at], nowMillis);
-    return this.#extended({
+    const { derived, isSized, withChanges, withWorkloads } = this.#source;
+    const owner = withWorkloads && workloadNameOf(metadata as KubeObject["metadata"]);
+    const row = {
       uid: metadata.uid ?? `${metadata.namespace}/${metadata.name}`,
       version: metadata.resourceVersion,
       namespace: metadata.namespace ?? "",
@@ -323,9 +332,13 @@ export class LiveList {
       created: Date.parse(metadata.creationTimestamp ?? ""),
       labels: metadata.labels,
       cells,
-      size: this.#source.isSized && object.spec !== undefined ? sizeOf(object) : undefined,
-      change: this.#source.withChanges ? lastChange(metadata.managedFields) : undefined,
-    });
+      size: isSized && object.spec !== undefined ? sizeOf(object) : undefined,
+      isOnNode: isSized && isOnNode(object),
+      workload: owner ? `${owner.kind}/${owner.name}` : undefined,
+      change: withChanges ? lastChange(metadata.managedFields) : undefined,
+    };
+    if (derived !== undefined) cells.push(...derived.cellsOf(row));
+    return this.#extended(row);
   }
 }
 

@@ -3,6 +3,8 @@
 export const LOCAL = "/ui/local/";
 
 export interface LocalFeatures {
+  /** The host and port of the cluster's API server. */
+  readonly cluster?: string;
   /** True = `forwards` opens ports on the user's machine. */
   readonly canForward?: boolean;
   /** True = the routes of forks are served, although no page has requested them yet. */

@@ -3,7 +3,7 @@ import { render } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { AdvisePage } from "./advise_page.tsx";
 import { ComparePage } from "./compare_page.tsx";
-import { forgetLists, type Shell, ShellContext, useKeys } from "./context.ts";
+import { forgetLists, type Shell, ShellContext, useKeys, useShell } from "./context.ts";
 import { CreatePage } from "./create_page.tsx";
 import { type ApiResource, discover } from "./discovery.ts";
 import { ExplainPage } from "./explain_page.tsx";
@@ -14,11 +14,13 @@ import { ListPage } from "./list_page.tsx";
 import { describeProblem } from "./live_list.ts";
 import { LOCAL, type LocalFeatures } from "./local_features.ts";
 import { LogsPage } from "./logs_page.tsx";
-import { Help, Menu } from "./navigation.tsx";
+import { Menu } from "./menu.tsx";
+import { Help, Search } from "./navigation.tsx";
 import { ObjectPage } from "./object_page.tsx";
 import { OverviewPage } from "./overview_page.tsx";
 import { finishIssuerSignIn } from "./issuer_sign_in.ts";
 import { forgetDrafts } from "./object_text.tsx";
+import { Part } from "./part.tsx";
 import { linkTo, parseRoute, type Route } from "./route.ts";
 import { SchedulerPage } from "./scheduler_page.tsx";
 import { Session } from "./session.ts";
@@ -195,16 +197,56 @@ function Frame({ discoverAgain, forks: first, local, resources, signOut, user }:
   useKeys({ "?": () => setHelp(true) });
   return (
     <ShellContext.Provider value={shell}>
-      <nav>
-        <Menu route={route} />
-        <TimeControl route={route} />
-        <small class="user">{user.replace(/^system:serviceaccount:(.*):/, "$1/")}</small>
-        <button type="button" title={`Signed in as ${user}`} onClick={signOut}>Sign out</button>
-      </nav>
-      <main>{pageOf(route)}</main>
+      <Layout {...{ route, signOut }} />
       <div class="notice" role="status">{notice.text}</div>
       {isHelp && <Help onClose={() => setHelp(false)} />}
     </ShellContext.Provider>
+  );
+}
+
+function Layout({ route, signOut }: Pick<FrameProps, "signOut"> & { readonly route: Route }) {
+  const { at, forks, local, namespace, user } = useShell();
+  const [isMenuOpen, setMenuOpen] = useState(false);
+  const cluster = forks?.current
+    ? `fork ${forks.current}`
+    : local.recording?.file ?? local.cluster ?? location.host;
+  const place = [route.page, ...route.parts].join("/");
+  useEffect(() => {
+    document.title = `${route.parts.at(-1) || route.page} – ${cluster} – Balsa`;
+    setMenuOpen(false);
+  }, [place, cluster]);
+  return (
+    <div class="frame" data-menu={isMenuOpen} data-fork={Boolean(forks?.current)}>
+      <header class="top">
+        <button
+          type="button"
+          class="menu"
+          aria-controls="menu"
+          aria-expanded={isMenuOpen}
+          onClick={() => setMenuOpen(!isMenuOpen)}
+        >
+          Menu
+        </button>
+        <a class="brand" href={linkTo("overview", [], { at, namespace })}>Balsa</a>
+        <b class="cluster">{cluster}</b>
+        <Part name="The search">
+          <Search route={route} />
+        </Part>
+        <Part name="The history">
+          <TimeControl route={route} />
+        </Part>
+        <small class="user">{user.replace(/^system:serviceaccount:(.*):/, "$1/")}</small>
+        <button type="button" class="leave" title={`Signed in as ${user}`} onClick={signOut}>
+          Sign out
+        </button>
+      </header>
+      <Part name="The menu">
+        <Menu route={route} />
+      </Part>
+      <main tabIndex={0}>
+        <Part key={place} name="This page">{pageOf(route)}</Part>
+      </main>
+    </div>
   );
 }
 

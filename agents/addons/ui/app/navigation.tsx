@@ -1,11 +1,9 @@
-/** The menu: pages, the command palette, the namespace, the filter, and the list of keys. */
+/** The header's controls: the command palette, the namespace, the filter, and the list of keys. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import { useRules } from "./action_bar.tsx";
 import { useKeys, useLiveList, useShell } from "./context.ts";
 import { findResource, idOf } from "./discovery.ts";
 import { linkTo, type Page, type Route } from "./route.ts";
 
-const PINNED = ["pods", "deployments", "services", "nodes", "events"];
 /** Pages that the palette opens by their name. */
 const COMMANDS: ReadonlyMap<string, string> = new Map<Page, string>([
   ["overview", "problems and recent changes"],
@@ -25,46 +23,14 @@ const KEYS: readonly (readonly [keys: string, meaning: string])[] = [
   ["l", "logs of the selected pods, or of a workload"],
   ["s F e", "shell, port forwarding, explain the pod's node"],
   ["w", "estimate when the pod or Job will start"],
-  ["s r b", "scale, restart, roll back"],
-  ["c u x", "cordon, uncordon, drain"],
+  ["s r b", "scale, restart or run now, roll back"],
+  ["c u x", "cordon or suspend, uncordon or resume, drain"],
   ["ctrl+d", "delete"],
   ["?", "this help"],
 ];
 
-export function Menu({ route }: { readonly route: Route }) {
-  const { at, forks, local, namespace, resources } = useShell();
-  const canCreate = useRules(namespace).some(({ verbs }) =>
-    verbs.includes("patch") || verbs.includes("*")
-  );
-  const link = (text: string, page: Page, ...parts: string[]) => {
-    const isCurrent = route.page === page && route.parts[0]?.split(".")[0] === parts[0];
-    return (
-      <a
-        key={text}
-        href={linkTo(page, parts, { at: page === "create" ? "" : at, namespace })}
-        aria-current={isCurrent ? "page" : undefined}
-      >
-        {text}
-      </a>
-    );
-  };
-  return (
-    <>
-      <div class="pages">
-        <a class="brand" href={linkTo("overview", [], { at, namespace })}>Balsa</a>
-        {PINNED.filter((id) => findResource(resources, id)).map((id) => link(id, "list", id))}
-        {link("scheduler", "scheduler")}
-        {(at === "" || local.recording) &&
-          link(forks?.current ? `fork ${forks.current}` : "forks", "forks")}
-        {canCreate && link("create", "create")}
-      </div>
-      <Search route={route} />
-    </>
-  );
-}
-
 /** The resource, the namespace and the filter of the page. */
-function Search({ route }: { readonly route: Route }) {
+export function Search({ route }: { readonly route: Route }) {
   const { at, namespace, resources } = useShell();
   const [wanted, setWanted] = useState("");
   const palette = useRef<HTMLInputElement>(null);

@@ -1,19 +1,24 @@
 /** One object: its state, usage, owners and dependents, its text, which can be changed, and events. */
+import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { KubeObject } from "../../../api/meta.ts";
 import { ActionBar } from "./action_bar.tsx";
 import { useBackKey, useLiveList, useNow, usePaced, useShell } from "./context.ts";
-import { findResource, idOf } from "./discovery.ts";
+import { type ApiResource, findResource, idOf } from "./discovery.ts";
 import { formatAge, toneOf } from "./formats.ts";
 import { exactly } from "./live_list.ts";
+import { ObjectData } from "./object_data.tsx";
 import { ObjectText, type ObjectTextProps } from "./object_text.tsx";
+import { OwnPods, OwnProblems } from "./own_pods.tsx";
 import { OwnerGraph } from "./owner_graph.tsx";
+import { Part } from "./part.tsx";
 import { isName, listPath, objectPath } from "./paths.ts";
 import { linkTo, type Route } from "./route.ts";
 import { askScheduler } from "./scheduler_client.ts";
-import { Summary } from "./summary.tsx";
+import { Facts, Summary } from "./summary.tsx";
 import { UnknownResource } from "./unknown_resource.tsx";
 import { UsageCharts } from "./usage/charts.tsx";
+import { sizeOf } from "./usage_cells.ts";
 
 type Place = Omit<ObjectTextProps, "version">;
 
@@ -37,7 +42,6 @@ export function ObjectPage({ route }: { readonly route: Route }) {
   return (
     <section class="object">
       <Content key={`${id}/${namespace}/${name}`} {...{ resource, namespace, name }} />
-      <Events kind={resource.kind} {...{ namespace, name }} />
     </section>
   );
 }
@@ -47,7 +51,8 @@ function Heading(
   { name, namespace, object, resource }: Place & { readonly object?: KubeObject | null },
 ) {
   const { at } = useShell();
-  const rows = object ? [{ namespace, name, isCordoned: object.spec?.unschedulable === true }] : [];
+  const isPaused = (object?.spec?.unschedulable ?? object?.spec?.suspend) === true;
+  const rows = object ? [{ namespace, name, isPaused }] : [];
   return (
     <header class="bar">
       <h1>
@@ -55,7 +60,7 @@ function Heading(
         {namespace && <small>{namespace}/</small>}
         {name}
       </h1>
-      <ActionBar resource={resource} rows={rows} isSelected={false} />
+      <ActionBar resource={resource} rows={rows} />
     </header>
   );
 }
@@ -75,10 +80,22 @@ function Current({ resource, namespace, name }: Place) {
   return (
     <>
       <Heading {...{ resource, namespace, name, object }} />
-      {object && <Summary object={object} />}
-      {node && <UsageCharts {...{ name, namespace, node }} />}
-      {object && <OwnerGraph {...{ object, resource }} />}
-      <ObjectText {...{ resource, namespace, name, version }} />
+      {object && (
+        <Details {...{ object, resource }}>
+          {node && (
+            <UsageCharts
+              {...{ name, namespace, node }}
+              most={object.kind === "Node" ? sizeOf(object) : undefined}
+            />
+          )}
+        </Details>
+      )}
+      <Part name="The events">
+        <Events kind={resource.kind} {...{ namespace, name }} />
+      </Part>
+      <Yaml resource={resource}>
+        <ObjectText {...{ resource, namespace, name, version }} />
+      </Yaml>
     </>
   );
 }
@@ -105,12 +122,80 @@ function Earlier({ resource, namespace, name }: Place) {
   return (
     <>
       <Heading {...{ resource, namespace, name, object }} />
-      {object && <Summary object={object} />}
-      {object && <OwnerGraph {...{ object, resource }} />}
-      {object
-        ? <pre class="log" tabIndex={0} aria-label={`${resource.kind} ${name} as YAML`}>{text}</pre>
-        : text && <p class="problem" role="status">{text}</p>}
+      {object && <Details {...{ object, resource }} />}
+      {!object && text && <p class="problem" role="status">{text}</p>}
+      <Part name="The events">
+        <Events kind={resource.kind} {...{ namespace, name }} />
+      </Part>
+      {object && (
+        <Yaml resource={resource}>
+          <pre
+            class="log"
+            tabIndex={0}
+            role="region"
+            aria-label={`${resource.kind} ${name} as YAML`}
+          >{text}</pre>
+        </Yaml>
+      )}
     </>
+  );
+}
+
+interface PartsProps {
+  readonly resource: ApiResource;
+  readonly children?: ComponentChildren;
+}
+
+const WORKLOAD = /^((deployments|statefulsets|daemonsets)\.apps|jobs\.batch)$/;
+
+/** @param children the charts */
+function Details({ children, object, resource }: PartsProps & { readonly object: KubeObject }) {
+  const id = idOf(resource);
+  return (
+    <>
+      {WORKLOAD.test(id) && (
+        <Part name="The problems">
+          <OwnProblems {...{ object, resource }} />
+        </Part>
+      )}
+      <Part name="The facts">
+        <Facts {...{ id, object }} />
+      </Part>
+      {["nodes", "services"].includes(id) && (
+        <Part name="The pods">
+          <OwnPods object={object} />
+        </Part>
+      )}
+      {["configmaps", "secrets"].includes(id) && (
+        <Part name="The data">
+          <ObjectData object={object} />
+        </Part>
+      )}
+      <Part name="The usage">{children}</Part>
+      <Part name="The conditions">
+        <Summary object={object} />
+      </Part>
+      <Part name="The owners and dependents">
+        <OwnerGraph {...{ object, resource }} />
+      </Part>
+    </>
+  );
+}
+
+/** The text of a Secret contains its values, so it is shown only on request. */
+function Yaml({ children, resource }: PartsProps) {
+  const [isShown, setShown] = useState(idOf(resource) !== "secrets");
+  return (
+    <section>
+      <h2>YAML</h2>
+      {isShown
+        ? <Part name="The text">{children}</Part>
+        : (
+          <button type="button" onClick={() => setShown(true)}>
+            Show the text with all values
+          </button>
+        )}
+    </section>
   );
 }
 

@@ -180,7 +180,7 @@ function Changes({ from, title, to }: Preview) {
     <section>
       <h2>{title}</h2>
       {parts.length === 0 ? <p>Nothing.</p> : (
-        <pre class="diff">
+        <pre class="diff" tabIndex={0}>
           {parts.map((line, at) =>
             line === null
               ? <span key={at}>…</span>

@@ -1,93 +1,83 @@
 /** The cluster's problems with their remedies, as in `balsa status`, and its counts. */
-import { useEffect, useMemo, useState } from "preact/hooks";
-import type { KubeObject } from "../../../api/meta.ts";
-import { isReady, nodeProblem, podProblem, type Problem } from "../../../api/diagnose.ts";
+import { useEffect, useMemo } from "preact/hooks";
 import { useLiveList, useNow, useShell } from "./context.ts";
-import { type ApiResource, findResource } from "./discovery.ts";
+import { findResource } from "./discovery.ts";
 import { formatAge, toneOf } from "./formats.ts";
-import { describeProblem, exactly, type LiveList } from "./live_list.ts";
-import { listPath } from "./paths.ts";
-import { RecentChanges, useDeployed, Workloads } from "./recent_changes.tsx";
+import type { LiveList } from "./live_list.ts";
+import { Part } from "./part.tsx";
+import { countOf, Problems, useProblems } from "./problems.tsx";
+import { isWorkload, RecentChanges, useDeployed, Workloads } from "./recent_changes.tsx";
+import { Requests } from "./requests.tsx";
 import { linkTo } from "./route.ts";
-import type { Row } from "./rows.ts";
+import { statesOf } from "./suspects.ts";
+import { filterMessage } from "../../../api/workload_problems.ts";
 
-/** More objects with the same problem are only counted. */
-const MAX_PROBLEMS = 8;
+const MAX_WARNINGS = 10;
 
 export function OverviewPage() {
   const { at, namespace, resources, user } = useShell();
   const [podResource, nodeResource, eventResource] = ["pods", "nodes", "events"]
     .map((name) => findResource(resources, name)!);
-  const pods = useLiveList(podResource, namespace);
-  const nodes = useLiveList(nodeResource, "");
+  const pods = useLiveList(podResource, namespace, { isSized: true, withWorkloads: true })!;
+  const nodes = useLiveList(nodeResource, "", { isSized: true })!;
   const warnings = useLiveList(eventResource, namespace, { fieldSelector: "type=Warning" });
   const deployed = useDeployed();
-  const nowMillis = useNow();
-  const [podStates, nodeStates] = [useStates(pods), useStates(nodes)];
-  const checks = [
-    useProblems(nodeResource, nodeStates, (node) => isReady(node) ? [] : [nodeProblem(node)]),
-    useProblems(podResource, podStates, podProblem),
-  ];
-  const problems = checks.flatMap((check) => check.problems);
+  const workloads = deployed.filter(isWorkload);
+  const own = [{ resource: podResource, list: pods }, { resource: nodeResource, list: nodes }];
+  const check = useProblems([...own, ...workloads], nodes);
   useEffect(() => {
     // A service account often has permissions only in its own namespace.
     const [, own] = /^system:serviceaccount:([^:]+):/.exec(user) ?? [];
-    if (own && pods?.needsNamespace) {
+    if (own && pods.needsNamespace) {
       location.replace(linkTo("overview", [], { at, namespace: own }));
     }
-  }, [pods?.needsNamespace]);
+  }, [pods.needsNamespace]);
   // Many users may not list nodes.
-  const hasNodes = nodes !== null && (nodes.columns.length > 0 || nodes.problem === null);
-  const isLoaded = pods?.isComplete && (!hasNodes || nodes.isComplete);
-  const lost = pods?.problem ?? (hasNodes ? nodes.problem : null);
-  const isClear = isLoaded && !lost && problems.length === 0 &&
-    checks.every(({ isDone }) => isDone);
+  const hasNodes = nodes.columns.length > 0 || nodes.problem === null;
+  const isLoaded = [pods, nodes, ...workloads.map(({ list }) => list)]
+    .every(({ isComplete, problem }) => isComplete || problem !== null);
+  const lost = pods.problem ?? (hasNodes ? nodes.problem : null);
+  const isClear = isLoaded && !lost && check.isDone && countOf(check) === 0;
+  const allocatable = nodes.isSized && nodes.isComplete
+    ? nodes.view.shown.map(({ size }) => size)
+    : [];
   return (
     <section class="overview">
+      <h1>Overview</h1>
       {lost && <p class="problem" role="status">{lost}</p>}
       <div class="counts">
-        <Counts title="Nodes" id="nodes" list={nodes} states={nodeStates} />
-        <Counts title="Pods" id="pods" list={pods} states={podStates} />
-        <Workloads deployed={deployed} />
+        <Part name="The counts">
+          <Counts title="Nodes" id="nodes" list={nodes} />
+          <Counts title="Pods" id="pods" list={pods} />
+          <Workloads deployed={deployed} />
+          <Requests {...{ allocatable, pods }} />
+        </Part>
       </div>
-      {(!lost || problems.length > 0) && <h2>Problems</h2>}
-      {isClear && <p>No {hasNodes && "node or "}pod needs attention.</p>}
-      <ul class="problems">
-        {problems.map(({ advice, what, link, since }) => (
-          <li key={what}>
-            <a href={link}>{what}</a> <time>{formatAge(since, nowMillis)}</time>
-            <code>{advice}</code>
-          </li>
-        ))}
-      </ul>
-      <RecentChanges deployed={deployed} />
-      <Warnings list={warnings} />
+      {(!lost || countOf(check) > 0) && <h2>Problems</h2>}
+      {isClear && <p class="good">No {hasNodes && "node or "}pod needs attention.</p>}
+      <Part name="The problems">
+        <Problems check={check} />
+      </Part>
+      <Part name="The changes">
+        <RecentChanges deployed={deployed} />
+      </Part>
+      <Part name="The warnings">
+        <Warnings list={warnings} />
+      </Part>
     </section>
   );
-}
-
-/** Rows by their status, the most frequent one first. */
-type States = readonly (readonly [status: string, rows: readonly Row[]])[];
-
-function useStates(list: LiveList | null): States {
-  return useMemo(() => {
-    if (list === null) return [];
-    const at = list.columns.findIndex(({ name }) => name === "Status");
-    return [...Map.groupBy(list.view.shown, ({ cells }) => String(cells[at]))]
-      .sort(([, a], [, b]) => b.length - a.length);
-  }, [list?.view.shown, list?.version]);
 }
 
 interface CountsProps {
   readonly title: string;
   readonly id: string;
-  readonly list: LiveList | null;
-  readonly states: States;
+  readonly list: LiveList;
 }
 
-function Counts({ id, list, states, title }: CountsProps) {
+function Counts({ id, list, title }: CountsProps) {
+  const states = useMemo(() => statesOf(list), [list.view.shown, list.version]);
   const { at, namespace } = useShell();
-  if (list === null || list.columns.length === 0) return null;
+  if (list.columns.length === 0) return null;
   return (
     <article>
       <h2>
@@ -106,79 +96,29 @@ function Counts({ id, list, states, title }: CountsProps) {
   );
 }
 
-interface FoundProblem extends Problem {
-  readonly link: string;
-  readonly since: number;
-}
-
-interface Check {
-  readonly problems: readonly FoundProblem[];
-  /** True if the rules have run for the current rows. */
-  readonly isDone: boolean;
-}
-
-/** Reads only the objects whose status shows a problem. */
-function useProblems(
-  resource: ApiResource,
-  states: States,
-  problemsOf: (object: KubeObject) => readonly Problem[],
-): Check {
-  const { at, session } = useShell();
-  const [found, setFound] = useState({ key: "", problems: [] as readonly FoundProblem[] });
-  const suspects = ["bad", "waiting"].flatMap((tone) =>
-    states.filter(([status]) =>
-      toneOf("Status", status) === tone && !/^(Terminating|Ready,)/.test(status)
-    )
-  ).flatMap(([, rows]) => rows);
-  const shown = suspects.slice(0, MAX_PROBLEMS);
-  const key = shown.map(({ uid, version }) => `${uid} ${version}`).join();
-  useEffect(() => {
-    let isCurrent = true;
-    const read = async ({ created, name, namespace }: Row) => {
-      const query = new URLSearchParams({ fieldSelector: `metadata.name=${name}`, ...exactly(at) });
-      const { items: [object] } = await session.json(`${listPath(resource, namespace)}?${query}`);
-      const link = linkTo("object", [resource.plural, namespace, name]);
-      // An object that was deleted meanwhile has no problem any more.
-      if (object === undefined) return [];
-      return problemsOf(object).map((one) => ({ ...one, link, since: one.sinceMillis ?? created }));
-    };
-    const unread = ({ name, namespace }: Row, error: unknown) => [{
-      what: `${resource.kind} ${name} can't be checked`,
-      advice: describeProblem(error),
-      link: linkTo("object", [resource.plural, namespace, name]),
-      since: NaN,
-    }];
-    Promise.all(shown.map((row) => read(row).catch((error) => unread(row, error))))
-      .then((all) => isCurrent && setFound({ key, problems: all.flat() }));
-    return () => void (isCurrent = false);
-  }, [key, at]);
-  const rest = suspects.length - shown.length;
-  const isDone = found.key === key;
-  if (rest === 0) return { problems: found.problems, isDone };
-  const advice = `kubectl get ${resource.plural}${resource.isNamespaced ? " -A" : ""}`;
-  const more = { what: `${rest} more ${resource.plural}`, advice, since: NaN };
-  const link = linkTo("list", [resource.plural], { at });
-  return { problems: [...found.problems, { ...more, link }], isDone };
-}
-
+/** Equal warnings about several objects share a row. */
 function Warnings({ list }: { readonly list: LiveList | null }) {
   const nowMillis = useNow();
   if (list === null || list.view.size === 0) return null;
   const column = (wanted: string) => list.columns.findIndex(({ name }) => name === wanted);
   const [seen, reason, object, message] = ["Last Seen", "Reason", "Object", "Message"].map(column);
   const newest = [...list.view.all()].sort((a, b) => Number(b.cells[seen]) - Number(a.cells[seen]))
-    .slice(0, 20);
+    .map(({ cells }) => cells);
+  const textOf = (cells: readonly unknown[]) => filterMessage(String(cells[message]));
+  const groups = [...Map.groupBy(newest, (cells) => `${cells[reason]} ${textOf(cells)}`)];
   return (
     <section>
       <h2>Recent warnings</h2>
       <table>
         <tbody>
-          {newest.map(({ cells, uid }) => (
-            <tr key={uid}>
+          {groups.slice(0, MAX_WARNINGS).map(([key, [cells, ...others]]) => (
+            <tr key={key}>
               <td class="age">{formatAge(Number(cells[seen]), nowMillis)}</td>
               <td>{cells[reason]}</td>
-              <td>{cells[object]}</td>
-              <td>{cells[message]}</td>
+              <td>
+                {cells[object]} {others.length > 0 && <small>and {others.length} more</small>}
+              </td>
+              <td>{textOf(cells)}</td>
             </tr>
           ))}
         </tbody>

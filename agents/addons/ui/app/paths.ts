@@ -7,6 +7,13 @@ import type { ApiResource } from "./discovery.ts";
 
 type Located = Pick<ApiResource, "group" | "version" | "plural" | "isNamespaced">;
 
+/** The object of an action. */
+export interface Target {
+  readonly resource: ApiResource;
+  readonly namespace: string;
+  readonly name: string;
+}
+
 export const PODS: Located = { group: "", version: "v1", plural: "pods", isNamespaced: true };
 
 /** The parameter of each write: without it, the server names the browser as the author. */

@@ -16,6 +16,8 @@ export interface Access {
   readonly name?: string;
 }
 
+export const NODES = { group: "", plural: "nodes" };
+
 /** PURE. True if one of the rules allows it. */
 export function allows(
   rules: readonly ResourceRule[],

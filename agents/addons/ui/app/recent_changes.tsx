@@ -1,9 +1,9 @@
 /** The workloads of the overview, and the objects that clients have changed last. */
 import { useLiveList, useNow, useShell } from "./context.ts";
-import { type ApiResource, findResource, idOf } from "./discovery.ts";
+import { findResource, idOf } from "./discovery.ts";
 import { formatAge } from "./formats.ts";
-import type { LiveList } from "./live_list.ts";
 import { linkTo } from "./route.ts";
+import { type Followed, shortRows } from "./suspects.ts";
 
 const WORKLOADS = ["deployments", "statefulsets", "daemonsets", "jobs", "cronjobs"];
 const OTHERS = ["services", "ingresses", "configmaps"];
@@ -12,11 +12,6 @@ const MAX_CHANGES = 12;
 const AUTOMATIC = /^(kube-controller-manager|kube-apiserver|balsa)$/;
 /** Between the creation time and the time of the first write, which are rounded separately. */
 const CREATION_MILLIS = 1_000;
-
-export interface Followed {
-  readonly resource: ApiResource;
-  readonly list: LiveList;
-}
 
 /** Follows the kinds that users deploy. */
 export function useDeployed(): readonly Followed[] {
@@ -28,20 +23,11 @@ export function useDeployed(): readonly Followed[] {
   });
 }
 
-/** Objects with fewer ready pods than they should have, by kubectl's columns. */
-function countUnready({ columns, view }: LiveList): number {
-  const [ready, desired] = ["Ready", "Desired"]
-    .map((wanted) => columns.findIndex(({ name }) => name === wanted));
-  if (ready < 0) return 0;
-  return [...view.all()].filter(({ cells }) => {
-    const [have, want = cells[desired]] = String(cells[ready]).split("/");
-    return Number(have) < Number(want);
-  }).length;
-}
+export const isWorkload = ({ resource }: Followed) => WORKLOADS.includes(resource.plural);
 
 export function Workloads({ deployed }: { readonly deployed: readonly Followed[] }) {
   const { at, namespace } = useShell();
-  const kinds = deployed.filter(({ resource }) => WORKLOADS.includes(resource.plural));
+  const kinds = deployed.filter(isWorkload);
   if (kinds.every(({ list }) => list.columns.length === 0)) return null;
   return (
     <article>
@@ -50,7 +36,7 @@ export function Workloads({ deployed }: { readonly deployed: readonly Followed[]
       </h2>
       <ul>
         {kinds.filter(({ list }) => list.view.size > 0).map(({ list, resource }) => {
-          const unready = countUnready(list);
+          const unready = shortRows(list, "Ready").length;
           return (
             <li key={resource.plural}>
               <a href={linkTo("list", [idOf(resource)], { at, namespace })}>

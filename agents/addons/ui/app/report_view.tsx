@@ -37,33 +37,44 @@ export function ReportView({ isBusy, problem, report }: Result) {
     <section class="report" aria-busy={isBusy}>
       <h2>{report.title}</h2>
       <div role="status">{report.summary.map((text) => <p key={text}>{text}</p>)}</div>
-      {report.sections.map(({ columns, rows, title }) => (
-        <div key={title} class="wide">
-          <h2>
-            {title} <b>{rows.length > MAX_ROWS && `first ${MAX_ROWS} of `}{rows.length}</b>
-          </h2>
-          <table>
-            <thead>
-              <tr>{columns.map((name) => <th key={name}>{name}</th>)}</tr>
-            </thead>
-            <tbody>
-              {rows.slice(0, MAX_ROWS).map((cells, at) => (
-                <tr key={at}>{cells.map((cell, at) => <td key={at}>{cell}</td>)}</tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
-      ))}
+      {report.sections.map((section) => <Table key={section.title} {...section} />)}
       <Omissions omissions={report.omissions} />
     </section>
+  );
+}
+
+function Table({ columns, rows, shownRows = Infinity, title }: Report["sections"][number]) {
+  const [isWhole, setWhole] = useState(false);
+  const shown = rows.slice(0, isWhole ? undefined : Math.min(shownRows, MAX_ROWS));
+  return (
+    <div class="wide" role="region" aria-label={title} tabIndex={0}>
+      <h2>
+        {title} <b>{rows.length}</b>
+      </h2>
+      <table>
+        <thead>
+          <tr>{columns.map((name) => <th key={name}>{name}</th>)}</tr>
+        </thead>
+        <tbody>
+          {shown.map((cells, at) => (
+            <tr key={at}>{cells.map((cell, at) => <td key={at}>{cell}</td>)}</tr>
+          ))}
+        </tbody>
+      </table>
+      {shown.length < rows.length && (
+        <button type="button" onClick={() => setWhole(true)}>
+          Show {rows.length - shown.length} more
+        </button>
+      )}
+    </div>
   );
 }
 
 export function Omissions({ omissions }: { readonly omissions: readonly Omission[] }) {
   if (omissions.length === 0) return null;
   return (
-    <>
-      <h2>Not simulated</h2>
+    <details>
+      <summary>Not simulated: {omissions.map(({ what }) => what).join("; ")}</summary>
       <ul>
         {omissions.map(({ effect, what }) => (
           <li key={what}>
@@ -71,6 +82,6 @@ export function Omissions({ omissions }: { readonly omissions: readonly Omission
           </li>
         ))}
       </ul>
-    </>
+    </details>
   );
 }

@@ -6,6 +6,8 @@
 export interface Amounts {
   readonly cpu: number;
   readonly memory: number;
+  /** Whole GPUs of any vendor; absent = none. */
+  readonly gpu?: number;
 }
 
 export interface Change {
@@ -27,10 +29,16 @@ export interface Row {
   readonly cells: readonly Cell[];
   /** Requests of a pod, or allocatable resources of a node; only in lists that need them. */
   readonly size?: Amounts;
+  /** True if a pod has a node and has not ended; only in lists with sizes. */
+  readonly isOnNode?: boolean;
+  /** `Deployment/web`; only in lists that need it. */
+  readonly workload?: string;
   /** The last change by a client, other than of the status; only in lists that need it. */
   readonly change?: Change;
   /** The text that a filter searches; set by the view. */
   text?: string;
+  /** Replaces the name of a cluster-scoped object for sorting: gpu-2 before gpu-10. Set by the view. */
+  order?: string;
 }
 
 /** The server formats times as ages, which would go stale; here they are timestamps. */
@@ -158,6 +166,9 @@ export class RowView {
     let text = row.namespace;
     for (const cell of row.cells) if (typeof cell !== "object") text += `\n${cell}`;
     row.text = text.toLowerCase();
+    if (row.namespace === "") {
+      row.order = row.name.replace(/\d+/g, (digits) => digits.padStart(8, "0"));
+    }
     this.#rows.set(row.uid, row);
   }
 }
@@ -236,7 +247,8 @@ function testOf(word: string): Test {
 function keyIn({ column }: RowQuery): (row: Row) => string | number {
   if (column === BY_NAMESPACE) return ({ namespace }) => namespace;
   if (column === BY_AGE) return ({ created }) => created || 0;
-  return ({ cells }) => keyOfCell(cells[column]);
+  return ({ cells, name, order }) =>
+    order !== undefined && cells[column] === name ? order : keyOfCell(cells[column]);
 }
 
 /** A total order: rows that are equal in the column are sorted by namespace, name and uid. */
@@ -247,7 +259,8 @@ function comparison(query: RowQuery): Compare {
 }
 
 function byName(a: Row, b: Row): number {
-  return compare(a.namespace, b.namespace) || compare(a.name, b.name) || compare(a.uid, b.uid);
+  return compare(a.namespace, b.namespace) || compare(a.order ?? a.name, b.order ?? b.name) ||
+    compare(a.uid, b.uid);
 }
 
 const UNITS: Readonly<Record<string, number>> = {

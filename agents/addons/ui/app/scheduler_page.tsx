@@ -1,43 +1,53 @@
-/** The pods that wait for a node, with the scheduler's reason, and a heat map of all nodes. */
+/** The pods that wait for a node, by workload and cause, and a map of all nodes. */
 import { useEffect, useState } from "preact/hooks";
+import type { KubeObject } from "../../../api/meta.ts";
+import { formatWorkload, pendingCause, workloadNameOf } from "../../../api/workload_problems.ts";
+import { useRules } from "./action_bar.tsx";
 import { useLiveList, useNow, usePaced, useShell } from "./context.ts";
 import { findResource } from "./discovery.ts";
 import { formatAge } from "./formats.ts";
 import { HeatMap } from "./heat_map.tsx";
 import { describeProblem, exactly, type LiveList } from "./live_list.ts";
+import { Part } from "./part.tsx";
+import { listPath, PODS } from "./paths.ts";
+import { allows, NODES } from "./permissions.ts";
 import { linkTo } from "./route.ts";
 import type { Session } from "./session.ts";
 
-const MAX_WAITING = 200;
-
-interface WaitingPod {
-  readonly namespace: string;
-  readonly name: string;
-  readonly created: number;
-  readonly reason: string;
-}
+const MAX_WAITING = 500;
 
 export function SchedulerPage() {
-  const { resources } = useShell();
-  const waiting = useLiveList(findResource(resources, "pods"), "", {
-    fieldSelector: "spec.nodeName=",
-  });
-  const pods = useLiveList(findResource(resources, "pods"), "");
-  const nodes = useLiveList(findResource(resources, "nodes"), "");
+  const { namespace, resources } = useShell();
+  const [podResource, nodeResource] = ["pods", "nodes"].map((id) => findResource(resources, id));
+  const hasNodes = allows(useRules(namespace), { verb: "list", resource: NODES });
+  const waiting = useLiveList(podResource, namespace, { fieldSelector: "spec.nodeName=" });
+  const pods = useLiveList(hasNodes ? podResource : undefined, "");
+  const nodes = useLiveList(hasNodes ? nodeResource : undefined, "");
   // Changes when a pod gets a node or is deleted, and with the state of nodes.
-  const placed = (pods?.view.size ?? 0) - (waiting?.view.size ?? 0);
+  const counts = `${pods?.view.size} ${waiting?.view.size}`;
   const isComplete = nodes?.isComplete && pods?.isComplete;
-  const version = usePaced(isComplete ? `${placed} ${statesOf(nodes)} ${!nodes.problem}` : "");
+  const version = usePaced(isComplete ? `${counts} ${statesOf(nodes)} ${!nodes.problem}` : "");
   const lost = [waiting, pods, nodes].find((list) => list?.problem && list.columns.length > 0);
+  const queued = usePaced(`${waiting?.version} ${lost === undefined}`);
   return (
     <section class="scheduler">
+      <header class="bar">
+        <h1>Scheduler</h1>
+        {hasNodes && (
+          <a class="button" href={linkTo("compare")}>
+            Compare scheduler configurations
+          </a>
+        )}
+      </header>
       {lost && <p class="problem" role="status">{lost.problem}</p>}
-      <Queue version={usePaced(`${waiting?.version} ${lost === undefined}`)} />
-      <HeatMap version={version} />
-      <p>
-        <a href={linkTo("compare")}>Compare scheduler configurations</a>{" "}
-        on the pods of this cluster.
-      </p>
+      <Part name="The waiting pods">
+        <Queue version={queued} total={waiting?.view.size ?? 0} nodes={nodes} />
+      </Part>
+      {hasNodes && (
+        <Part name="The map">
+          <HeatMap version={version} />
+        </Part>
+      )}
     </section>
   );
 }
@@ -47,63 +57,75 @@ function statesOf(nodes: LiveList | null): string {
   return [...nodes?.view.all() ?? []].map(({ cells }) => cells[at]).join();
 }
 
-/** @param version changes with the set of waiting pods */
-function Queue({ version }: { readonly version: unknown }) {
-  const { at, session } = useShell();
+interface QueueProps {
+  /** Changes with the set of waiting pods. */
+  readonly version: unknown;
+  readonly total: number;
+  /** Null if the user may not list them. */
+  readonly nodes: LiveList | null;
+}
+
+function Queue({ nodes, total, version }: QueueProps) {
+  const { at, namespace, session } = useShell();
   const nowMillis = useNow();
-  const [queue, setQueue] = useState<readonly WaitingPod[] | null>(null);
+  const [queue, setQueue] = useState<readonly KubeObject[] | null>(null);
   const [problem, setProblem] = useState<string | null>(null);
   useEffect(() => {
     // The page reports a lost connection.
-    waitingPods(session, at).then((found) => {
+    waitingPods(session, namespace, at).then((found) => {
       setQueue(found);
       setProblem(null);
     }, (error) => setProblem(error instanceof TypeError ? null : describeProblem(error)));
-  }, [version, at]);
+  }, [version, at, namespace]);
+  const labels = nodes?.isComplete ? nodes.view.shown.map((row) => row.labels) : [];
+  const all = (queue ?? []).map((pod) => ({
+    ...pod.metadata,
+    workload: workloadNameOf(pod.metadata),
+    reason: reasonOf(pod, labels),
+  }));
+  const groups = [...Map.groupBy(all, (it) => `${formatWorkload(it.workload)} ${it.reason}`)]
+    .sort(([, a], [, b]) => b.length - a.length);
+  const isCut = all.length === MAX_WAITING && total > MAX_WAITING;
   return (
     <section>
-      <h1>
-        Waiting pods <b>{queue?.length}</b>
-      </h1>
+      <h2>
+        Waiting pods <b>{isCut ? `first ${MAX_WAITING} of ${total}` : queue?.length}</b>
+      </h2>
       {problem && <p class="problem" role="status">{problem}</p>}
       {queue?.length === 0 && <p>Every pod has a node.</p>}
       <table>
         <tbody>
-          {queue?.map(({ created, name, namespace, reason }) => (
-            <tr key={`${namespace}/${name}`}>
-              <td>
-                <a href={linkTo("explain", [namespace, name])}>{namespace}/{name}</a>
-              </td>
-              <td class="age">{formatAge(created, nowMillis)}</td>
-              <td>{reason}</td>
-            </tr>
-          ))}
+          {groups.map(
+            ([key, { 0: { creationTimestamp, name = "", reason, workload }, length }]) => {
+              const pod = [workload.namespace, name];
+              return (
+                <tr key={key}>
+                  <td>
+                    <a href={nodes ? linkTo("explain", pod) : linkTo("object", ["pods", ...pod])}>
+                      {workload.namespace}/{workload.name}
+                    </a>{" "}
+                    <small>{workload.kind}</small>
+                  </td>
+                  <td class="number">{length} {length === 1 ? "pod" : "pods"}</td>
+                  <td class="age">{formatAge(Date.parse(creationTimestamp ?? ""), nowMillis)}</td>
+                  <td>{reason}</td>
+                </tr>
+              );
+            },
+          )}
         </tbody>
       </table>
     </section>
   );
 }
 
-interface Condition {
-  readonly type: string;
-  readonly message?: string;
+function reasonOf(pod: KubeObject, nodeLabels: Parameters<typeof pendingCause>[1]): string {
+  const gates = (pod.spec.schedulingGates ?? []).map(({ name }: { name: string }) => name);
+  if (gates.length > 0) return `waits for its scheduling gates: ${gates.join(", ")}`;
+  return pendingCause(pod, nodeLabels) || `not yet tried by ${pod.spec.schedulerName}`;
 }
 
-async function waitingPods(session: Session, at: string): Promise<readonly WaitingPod[]> {
+async function waitingPods(session: Session, namespace: string, at: string): Promise<KubeObject[]> {
   const query = { fieldSelector: "spec.nodeName=", limit: `${MAX_WAITING}`, ...exactly(at) };
-  const { items } = await session.json(`/api/v1/pods?${new URLSearchParams(query)}`);
-  // deno-lint-ignore no-explicit-any
-  return items.map(({ metadata, spec, status }: any) => {
-    const conditions: readonly Condition[] = status.conditions ?? [];
-    const scheduled = conditions.find(({ type }) => type === "PodScheduled");
-    const gates = (spec.schedulingGates ?? []).map(({ name }: { name: string }) => name);
-    return {
-      namespace: metadata.namespace,
-      name: metadata.name,
-      created: Date.parse(metadata.creationTimestamp),
-      reason: gates.length > 0
-        ? `waits for its scheduling gates: ${gates.join(", ")}`
-        : scheduled?.message ?? `not yet tried by ${spec.schedulerName}`,
-    };
-  });
+  return (await session.json(`${listPath(PODS, namespace)}?${new URLSearchParams(query)}`)).items;
 }

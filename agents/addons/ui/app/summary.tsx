@@ -1,7 +1,9 @@
-/** The summary of an object: its conditions, and the containers of a pod. */
+/** The summary of an object: its facts and labels, its conditions, and the containers of a pod. */
 import type { KubeObject } from "../../../api/meta.ts";
+import { filterMessage } from "../../../api/workload_problems.ts";
 import { useRules } from "./action_bar.tsx";
-import { useNow, useShell } from "./context.ts";
+import { useNow } from "./context.ts";
+import { factsOf, toneOfCondition } from "./facts.ts";
 import { formatAge, toneOf } from "./formats.ts";
 import { PODS } from "./paths.ts";
 import { allows } from "./permissions.ts";
@@ -58,10 +60,31 @@ interface Condition {
   readonly lastTransitionTime?: string | null;
 }
 
+/** @param id of the object's resource */
+export function Facts({ id, object }: { readonly id: string; readonly object: KubeObject }) {
+  const labels = Object.entries(object.metadata.labels ?? {}).map((pair) => pair.join("="));
+  return (
+    <div class="facts">
+      <dl>
+        {factsOf(id, object, useNow()).map(({ label, link, text, tone }) => (
+          <div key={label}>
+            <dt>{label}</dt>
+            <dd class={tone}>{link ? <a href={link}>{text}</a> : text}</dd>
+          </div>
+        ))}
+      </dl>
+      {labels.length > 0 && (
+        <ul aria-label="Labels">{labels.map((it) => <li key={it}>{it}</li>)}</ul>
+      )}
+    </div>
+  );
+}
+
 export function Summary({ object }: { readonly object: KubeObject }) {
   const conditions: readonly Condition[] = object.status?.conditions ?? [];
+  const hasConditions = Array.isArray(conditions) && conditions.length > 0;
   const containers = containersOf(object);
-  const [{ at }, nowMillis] = [useShell(), useNow()];
+  const nowMillis = useNow();
   const { namespace = "", name = "" } = object.metadata;
   const hasLogs = allows(useRules(namespace), {
     verb: "get",
@@ -70,15 +93,10 @@ export function Summary({ object }: { readonly object: KubeObject }) {
     name,
   });
   return (
-    <>
-      {object.kind === "Node" && (
-        <p>
-          {object.spec?.unschedulable && <span class="waiting">Cordoned: takes no new pods.</span>}
-          <a href={linkTo("list", ["pods"], { at, filter: name })}>Its pods</a>
-        </p>
-      )}
+    <section>
+      {containers.length > 0 && <h2>Containers</h2>}
       {containers.length > 0 && (
-        <table aria-label="Containers">
+        <table>
           <tbody>
             {containers.map(({ image, name: container, restarts, state }) => (
               <tr key={container}>
@@ -95,20 +113,21 @@ export function Summary({ object }: { readonly object: KubeObject }) {
           </tbody>
         </table>
       )}
-      {Array.isArray(conditions) && conditions.length > 0 && (
-        <table aria-label="Conditions">
+      {hasConditions && <h2>Conditions</h2>}
+      {hasConditions && (
+        <table>
           <tbody>
             {conditions.map(({ lastTransitionTime, message, reason, status, type }) => (
               <tr key={type}>
                 <td>{type}</td>
-                <td>{status}</td>
+                <td class={toneOfCondition(type, status, reason)}>{status}</td>
                 <td class="age">{formatAge(Date.parse(lastTransitionTime ?? ""), nowMillis)}</td>
-                <td>{[reason, message].filter(Boolean).join(": ")}</td>
+                <td>{[reason, filterMessage(message)].filter(Boolean).join(": ")}</td>
               </tr>
             ))}
           </tbody>
         </table>
       )}
-    </>
+    </section>
   );
 }

@@ -2,20 +2,25 @@
 import { useEffect, useState } from "preact/hooks";
 import { useShell } from "./context.ts";
 import { describeProblem, exactly } from "./live_list.ts";
+import { listPath, PODS } from "./paths.ts";
 import { linkTo, type Route } from "./route.ts";
 import { RequestProblem, type Session } from "./session.ts";
+
+const LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
 
 interface Range {
   readonly oldest: number;
   readonly newest: number;
+  /** The path of the list that shows which revisions are retained; absent for a recording. */
+  readonly probe?: string;
 }
 
 export function TimeControl({ route }: { readonly route: Route }) {
   const { announce, at, atMillis, local: { recording }, namespace, session } = useShell();
-  const probe = `/api/v1/namespaces/${encodeURIComponent(namespace || "kube-system")}/events`;
+  const probes = [LEASES, listPath(PODS, namespace)];
   const [range, setRange] = useState<Range | null>(recording ?? null);
   useEffect(() => {
-    if (at !== "" && range === null) retained(session, probe).then(setRange, () => {});
+    if (at !== "" && range === null) retained(session, probes).then(setRange, () => {});
   }, [at]);
   const show = (revision: string) => {
     const { at: _, ...query } = route.query;
@@ -25,12 +30,22 @@ export function TimeControl({ route }: { readonly route: Route }) {
   };
   const open = async () => {
     try {
-      const found = await retained(session, probe);
+      const found = await retained(session, probes);
       setRange(found);
       show(String(found.newest));
     } catch (error) {
       announce(describeProblem(error));
     }
+  };
+  /** The store discards revisions while the slider is open. */
+  const move = async (revision: string) => {
+    if (!range?.probe || await isRetained(session, range.probe, Number(revision))) {
+      return show(revision);
+    }
+    const found = await retained(session, probes);
+    setRange(found);
+    show(String(found.oldest));
+    announce(`The store has discarded revision ${revision}; this is the oldest one now.`);
   };
   if (at === "") {
     return <button type="button" class="history" onClick={open}>History</button>;
@@ -43,7 +58,8 @@ export function TimeControl({ route }: { readonly route: Route }) {
         min={range?.oldest ?? at}
         max={range?.newest ?? at}
         value={at}
-        onChange={({ currentTarget }) => show(currentTarget.value)}
+        onChange={({ currentTarget }) =>
+          move(currentTarget.value).catch((error) => announce(describeProblem(error)))}
       />
       <output>
         {recording && `${recording.file}, `}revision {at}
@@ -57,10 +73,13 @@ export function TimeControl({ route }: { readonly route: Route }) {
 /**
  * Finds the oldest revision by bisection, as the API does not name it.
  *
- * @param probe the path of a list that the user may read
+ * @param probes paths of lists; the first that the user may read is used. It has to change often:
+ *   a server's cache serves an unchanged resource also at discarded revisions
  */
-async function retained(session: Session, probe: string): Promise<Range> {
-  const { metadata } = await session.json(`${probe}?limit=1`);
+async function retained(session: Session, [probe, ...others]: readonly string[]): Promise<Range> {
+  const { metadata } = await session.json(`${probe}?limit=1`)
+    .catch((error) => others.length > 0 ? {} : Promise.reject(error));
+  if (metadata === undefined) return await retained(session, others);
   const newest = Number(metadata.resourceVersion);
   let [gone, kept] = [0, newest];
   while (kept - gone > 1) {
@@ -68,7 +87,7 @@ async function retained(session: Session, probe: string): Promise<Range> {
     if (await isRetained(session, probe, middle)) kept = middle;
     else gone = middle;
   }
-  return { oldest: kept, newest };
+  return { oldest: kept, newest, probe };
 }
 
 async function isRetained(session: Session, probe: string, revision: number): Promise<boolean> {
@@ -85,8 +104,7 @@ async function isRetained(session: Session, probe: string, revision: number): Pr
 
 /** The leader of the controllers renews its lease every few seconds, so the lease holds the time. */
 async function timeOf(session: Session, at: string): Promise<number | null> {
-  const path = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
-  const { items } = await session.json(`${path}?${new URLSearchParams(exactly(at))}`);
+  const { items } = await session.json(`${LEASES}?${new URLSearchParams(exactly(at))}`);
   const times: string[] = items.map((one: { spec?: { renewTime?: string } }) =>
     one.spec?.renewTime ?? ""
   );

@@ -5,7 +5,7 @@
 import { milliOf, unitsOf } from "../../../api/quantity.ts";
 import { Amount, type Amounts, type Cell, type Row } from "./rows.ts";
 
-type Quantities = Partial<Readonly<Record<"cpu" | "memory", string>>>;
+type Quantities = Partial<Readonly<Record<string, string>>>;
 
 interface Container {
   readonly restartPolicy?: string;
@@ -14,12 +14,14 @@ interface Container {
 
 /** The parts of a Pod or Node that limit its usage. */
 export interface Sized {
+  readonly kind?: string;
   readonly spec?: {
+    readonly nodeName?: string;
     readonly containers?: readonly Container[];
     readonly initContainers?: readonly Container[];
     readonly resources?: { readonly requests?: Quantities };
   };
-  readonly status?: { readonly allocatable?: Quantities };
+  readonly status?: { readonly allocatable?: Quantities; readonly phase?: string };
 }
 
 /** An item of `metrics.k8s.io`: a NodeMetrics, or a PodMetrics with its containers. */
@@ -29,14 +31,16 @@ export interface Measured {
   readonly containers?: readonly { readonly usage: Quantities }[];
 }
 
-const amountsOf = ({ cpu, memory }: Quantities = {}): Amounts => ({
-  cpu: milliOf(cpu) / 1000,
-  memory: unitsOf(memory),
-});
+function amountsOf({ cpu, memory, ...others }: Quantities = {}): Amounts {
+  const gpu = Object.keys(others).filter((name) => name.endsWith("/gpu"))
+    .reduce((count, name) => count + unitsOf(others[name]), 0);
+  return { cpu: milliOf(cpu) / 1000, memory: unitsOf(memory), ...gpu > 0 && { gpu } };
+}
 
 function sum(all: readonly Amounts[]): Amounts {
-  const total = (name: keyof Amounts) => all.reduce((so, one) => so + one[name], 0);
-  return { cpu: total("cpu"), memory: total("memory") };
+  const total = (name: keyof Amounts) => all.reduce((so, one) => so + (one[name] ?? 0), 0);
+  const gpu = total("gpu");
+  return { cpu: total("cpu"), memory: total("memory"), ...gpu > 0 && { gpu } };
 }
 
 /** A node's allocatable resources, or the requests of a pod's running containers; 0 = none. */
@@ -48,7 +52,12 @@ export function sizeOf({ spec = {}, status }: Sized): Amounts {
     [...containers, ...sidecars].map((one) => amountsOf(one.resources?.requests)),
   );
   const whole = amountsOf(resources?.requests);
-  return { cpu: whole.cpu || requests.cpu, memory: whole.memory || requests.memory };
+  return { ...requests, cpu: whole.cpu || requests.cpu, memory: whole.memory || requests.memory };
+}
+
+/** True for a pod whose requests count on a node. */
+export function isOnNode({ spec, status }: Sized): boolean {
+  return Boolean(spec?.nodeName) && status?.phase !== "Succeeded" && status?.phase !== "Failed";
 }
 
 /** The usage of each object, by namespace and name. */
@@ -64,7 +73,7 @@ export function usagesOf(items: readonly Measured[]): ReadonlyMap<string, Amount
 /** CPU and memory, such as `250m 50%`; empty if the object was not measured. */
 export function usageCells(usage: Amounts | undefined, size: Row["size"]): readonly Cell[] {
   if (usage === undefined) return [null, null];
-  const cell = (name: keyof Amounts, text: string) => {
+  const cell = (name: "cpu" | "memory", text: string) => {
     const whole = size?.[name] ?? 0;
     const share = whole === 0 ? "" : ` ${Math.round(usage[name] / whole * 100)}%`;
     return new Amount(usage[name], text + share);
@@ -75,7 +84,7 @@ export function usageCells(usage: Amounts | undefined, size: Row["size"]): reado
 /** `5m`, `1.25`, `32` cores. */
 export function formatCores(cores: number): string {
   if (cores < 1) return `${Math.round(cores * 1000)}m`;
-  return String(Number(cores.toPrecision(3)));
+  return String(cores >= 1000 ? Math.round(cores) : Number(cores.toPrecision(3)));
 }
 
 const UNITS = ["", "Ki", "Mi", "Gi", "Ti", "Pi"];

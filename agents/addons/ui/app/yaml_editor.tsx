@@ -1,4 +1,4 @@
-/** A text area for an object, with the fields that its schema allows at the cursor. */
+/** An editor for an object, with the fields that its schema allows at the cursor. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useShell } from "./context.ts";
 import type { ApiResource } from "./discovery.ts";
@@ -6,6 +6,19 @@ import { type Field, fieldsAt, placeAt, schemaOf, type Schemas } from "./schema_
 import type { Session } from "./session.ts";
 
 const MAX_FIELDS = 40;
+
+const EDITOR = "code-editor";
+
+/** Loads the editor. @returns its tag; that of a text area if it can't be loaded; null until then */
+function useEditorTag(): "textarea" | null {
+  const [tag, setTag] = useState(customElements.get(EDITOR) ? EDITOR : null);
+  useEffect(() => {
+    const { href } = new URL("editor.js", location.href);
+    import(href).then(() => setTag(EDITOR), () => setTag("textarea"));
+  }, []);
+  // The editor has the members of a text area that are used here.
+  return tag as "textarea" | null;
+}
 
 export interface YamlEditorProps {
   readonly label: string;
@@ -18,6 +31,7 @@ export interface YamlEditorProps {
 
 export function YamlEditor({ label, readOnly = false, resource, setText, text }: YamlEditorProps) {
   const { session } = useShell();
+  const Area = useEditorTag();
   const area = useRef<HTMLTextAreaElement>(null);
   const [schemas, setSchemas] = useState<Schemas | null>(null);
   const [cursor, setCursor] = useState<number | null>(null);
@@ -41,12 +55,14 @@ export function YamlEditor({ label, readOnly = false, resource, setText, text }:
     });
   };
   const follow = () => setCursor(area.current?.selectionStart ?? null);
+  if (Area === null) return <div class="yaml" />;
   return (
     <div class="yaml">
-      <textarea
+      <Area
         ref={area}
-        aria-label={label}
-        spellcheck={false}
+        {...Area === "textarea"
+          ? { "aria-label": label, spellcheck: false }
+          : { "data-label": label }}
         readOnly={readOnly}
         value={text}
         onInput={({ currentTarget }) => {

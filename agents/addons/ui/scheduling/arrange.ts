@@ -14,6 +14,7 @@ export interface Arrangement {
   /** The same for the cluster as it is. */
   readonly current: ReadonlyMap<string, string>;
   readonly pending: number;
+  /** Nodes with a pod that could run elsewhere. */
   readonly usedNodes: number;
   /** Share of the fullest node's CPU and memory that is requested, 0 to 1. */
   readonly fullest: { readonly cpu: number; readonly memory: number };
@@ -24,17 +25,17 @@ export async function arrange(
   client: ListingClient,
   { at, config }: { readonly at: string; readonly config: SchedulerConfig },
 ): Promise<Arrangement> {
-  const snapshot = await readSnapshot(client, { at, config, isLeftOut: (pod) => !isStatic(pod) });
+  const snapshot = await readSnapshot(client, { at, config, isLeftOut: (pod) => !stays(pod) });
   const { pods, read, rowOf, scheduler } = snapshot;
   for (const group of await read<PodGroup>(podGroups)) {
     scheduler.setGroup(keyOf(group), encodeGroup(group), 0);
   }
   const wanted = pods.filter((pod) => !isFinished(pod)).sort(byCreation);
   const nodes = new Map(
-    wanted.map((pod) => [keyOf(pod), isStatic(pod) ? pod.spec.nodeName ?? "" : ""]),
+    wanted.map((pod) => [keyOf(pod), stays(pod) ? pod.spec.nodeName ?? "" : ""]),
   );
   const keys = new Map<string, string>();
-  for (const pod of wanted.filter((pod) => !isStatic(pod))) {
+  for (const pod of wanted.filter((pod) => !stays(pod))) {
     const row = { ...rowOf(pod, true), nominatedNode: "" };
     keys.set(row.uid, keyOf(pod));
     scheduler.setPending(row, pod.spec.schedulerName ?? "default-scheduler", 0);
@@ -42,7 +43,9 @@ export async function arrange(
   for (const action of scheduler.plan(0, Infinity)) {
     if (action.kind === "bind") nodes.set(keys.get(action.entry.pod.uid)!, action.nodeName);
   }
-  const used = new Set(nodes.values());
+  const used = new Set(
+    wanted.filter((pod) => !belongsToNode(pod)).map((pod) => nodes.get(keyOf(pod))),
+  );
   used.delete("");
   return {
     nodes,
@@ -75,10 +78,13 @@ function fullestOf(
   return { cpu, memory };
 }
 
-/** A kubelet runs it from a file, so no scheduler can move it. */
-function isStatic({ metadata }: Pod): boolean {
-  return metadata.annotations?.["kubernetes.io/config.mirror"] !== undefined;
+/** True for a static pod and for the pod of a DaemonSet: no scheduler can move them. */
+function belongsToNode({ metadata: { annotations, ownerReferences } }: Pod): boolean {
+  return annotations?.["kubernetes.io/config.mirror"] !== undefined ||
+    ownerReferences?.some(({ controller, kind }) => controller && kind === "DaemonSet") === true;
 }
+
+const stays = (pod: Pod) => belongsToNode(pod) && Boolean(pod.spec.nodeName);
 
 function byCreation({ metadata: a }: Pod, { metadata: b }: Pod): number {
   const [first, second] = [a, b].map(({ creationTimestamp }) => creationTimestamp ?? "");

@@ -1,4 +1,4 @@
-/** PURE. Compares arrangements of pods with each other and with the cluster. */
+/** PURE. Compares arrangements of pods with each other. */
 import type { Arrangement } from "./arrange.ts";
 import type { Comparison } from "./questions.ts";
 
@@ -9,15 +9,11 @@ export function comparisonOf(sides: readonly Arrangement[]): Comparison {
     current,
     nodes: sides.map(({ nodes }) => nodes.get(pod) ?? ""),
   }));
-  const isDisputed = ({ nodes }: Comparison["moved"][0]) => new Set(nodes).size > 1;
+  const lacksNode = ({ nodes }: Comparison["moved"][0]) => Number(nodes.includes(""));
   return {
-    moved: pods.filter(({ current, nodes }) => nodes.some((node) => node !== current))
-      .sort((a, b) => Number(isDisputed(b)) - Number(isDisputed(a))),
-    sides: sides.map(({ fullest, pending, usedNodes }, at) => ({
-      fullest,
-      pending,
-      usedNodes,
-      leaving: pods.filter(({ current, nodes }) => current !== "" && nodes[at] !== current).length,
-    })),
+    moved: pods.filter(({ nodes }) => new Set(nodes).size > 1).sort((a, b) =>
+      lacksNode(b) - lacksNode(a)
+    ),
+    sides: sides.map(({ fullest, pending, usedNodes }) => ({ fullest, pending, usedNodes })),
   };
 }

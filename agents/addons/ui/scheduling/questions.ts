@@ -23,7 +23,7 @@ export interface ExplainedNode {
 
 export interface Comparison {
   readonly sides: readonly Side[];
-  /** Pods that a configuration places elsewhere than the cluster has; "" = no node. */
+  /** Pods that the configurations place differently; "" = no node. */
   readonly moved: readonly {
     readonly pod: string;
     readonly current: string;
@@ -32,8 +32,6 @@ export interface Comparison {
 }
 
 export interface Side {
-  /** Number of pods that would leave their current node. */
-  readonly leaving: number;
   readonly pending: number;
   readonly usedNodes: number;
   readonly fullest: { readonly cpu: number; readonly memory: number };

@@ -90,7 +90,7 @@ function configOf(text: string): SchedulerConfig {
 
 function explainedPod(explanation: Explanation): ExplainedPod {
   return {
-    sentences: summaryOf(explanation),
+    sentences: summaryOf(explanation, "History"),
     relaxations: relaxationRows(explanation.account),
     nodes: nodesOf(explanation).map(({ filters, nodeName, scores, total }) => ({
       name: nodeName,

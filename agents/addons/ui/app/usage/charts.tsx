@@ -1,6 +1,7 @@
 /** The usage of a pod or node over time: from Prometheus if there is one, else from this browser. */
 import { useEffect, useState } from "preact/hooks";
 import { useShell } from "../context.ts";
+import type { Amounts } from "../rows.ts";
 import { LEAST_PAUSE_MILLIS, whileVisible } from "../while_visible.ts";
 import { historyOf, record } from "./kept_history.ts";
 import { type Chart, CHARTS, type History, type Point, type Subject } from "./measures.ts";
@@ -15,6 +16,8 @@ const [WIDTH, HEIGHT] = [300, 60];
 export interface UsageProps extends Subject {
   /** The node itself, or the pod's node. */
   readonly node: string;
+  /** A node's allocatable resources: the top of its charts. */
+  readonly most?: Amounts;
 }
 
 function useUsage({ name, namespace, node }: UsageProps, seconds: number) {
@@ -85,6 +88,7 @@ export function UsageCharts(props: UsageProps) {
           <Figure
             key={one.chart.title}
             {...{ ...one, fromMillis, toMillis }}
+            most={{ CPU: props.most?.cpu, Memory: props.most?.memory }[one.chart.title]}
           />
         ))}
       </div>
@@ -97,10 +101,11 @@ interface FigureProps {
   readonly lines: readonly (readonly Point[])[];
   readonly fromMillis: number;
   readonly toMillis: number;
+  readonly most?: number;
 }
 
 function Figure(
-  { chart: { format, lines: names, title }, fromMillis, lines, toMillis }: FigureProps,
+  { chart: { format, lines: names, title }, fromMillis, lines, most = 0, toMillis }: FigureProps,
 ) {
   /** Share of the width that is left of the pointer. */
   const [pointer, setPointer] = useState<number | null>(null);
@@ -109,7 +114,7 @@ function Figure(
   const peak = Math.max(...lines.flat().map(([, value]) => value));
   const place = ([time, value]: Point) =>
     `${((time - fromMillis) / span * WIDTH).toFixed(1)} ${
-      (HEIGHT * (1 - 0.92 * value / (peak || 1))).toFixed(1)
+      (HEIGHT * (1 - 0.92 * value / (Math.max(peak, most) || 1))).toFixed(1)
     }`;
   const clock = (millis: number) =>
     new Date(millis).toLocaleString([], span > 86_400_000 ? DAY : TIME);
@@ -138,7 +143,7 @@ function Figure(
       </svg>
       <footer aria-hidden="true">
         <time>{clock(fromMillis)}</time>
-        <span>peak {format(peak)}</span>
+        <span>peak {format(peak)}{most > 0 && ` of ${format(most)}`}</span>
         <time>{clock(shownMillis)}</time>
       </footer>
     </figure>

@@ -1,0 +1,188 @@
+/** Tests of the answers that the web UI and the commands give for a stuck rollout, in Chromium. */
+import assert from "node:assert/strict";
+import axe from "axe-core";
+import type { Page } from "puppeteer-core";
+import { untilPasses } from "../until.ts";
+import { click, press, shows, visit, withBrowser } from "./browser.ts";
+import { balsa, HOLLOW, Kubectl, type TestCluster, withCluster } from "./cluster.ts";
+import { systemTest } from "./tools.ts";
+import { deploymentOf, linkOf } from "./web_ui_helpers.ts";
+
+const FLAGS = [...HOLLOW, "--hollow-nodes", "12"];
+const STUCK = "rollout stuck, 2 pods pending";
+
+async function populate(kubectl: Kubectl): Promise<void> {
+  await kubectl.ok(
+    "apply -f -",
+    deploymentOf("web", 4, "image: a:1, resources: {requests: {cpu: 2}}"),
+  );
+  await kubectl.ok("rollout status deployment/web");
+  const spec = {
+    progressDeadlineSeconds: 1,
+    template: { spec: { nodeSelector: { disk: "nvme" } } },
+  };
+  await kubectl.ok(`patch deployment web -p ${JSON.stringify({ spec })}`);
+  for (const node of ["hollow-1", "hollow-10"]) {
+    await kubectl.ok(`run on-${node} --image=x --overrides={"spec":{"nodeName":"${node}"}}`);
+  }
+  await kubectl.ok("create secret generic db --from-literal=password=example-only");
+  await kubectl.ok("create service clusterip web --tcp=80:8080");
+  await kubectl.ok("create cronjob report --image=x --schedule=@yearly");
+}
+
+async function problemIsNamed(page: Page, { dataDir, kubeconfig }: TestCluster): Promise<void> {
+  await shows(page, new RegExp(`Deployment default/web: ${STUCK} \\S+\\s+no node has disk=nvme`));
+  await shows(page, /Requested\s+CPU\s+\d+ % \d+ of \d+/);
+  assert.equal((await page.$$(".problems > li")).length, 1);
+  assert.equal(await page.title(), `overview – ${new URL(page.url()).host} – Balsa`);
+  const { stdout } = await balsa("status", "--data-dir", dataDir);
+  assert.ok(stdout.includes(`! Deployment default/web: ${STUCK}, no node has disk=nvme`), stdout);
+  const explained = await balsa("explain", "deploy/web", "--kubeconfig", kubeconfig);
+  assert.match(explained.stdout, /^Pod default\/web-[^]*0 of 12 nodes/, explained.stderr);
+  await click(page, ".problems a::-p-text(Explain)");
+  await shows(page, "0 of 12 nodes are feasible.");
+}
+
+/** Each page, with a text that shows that it is complete. */
+const PAGES: readonly (readonly [hash: string, text: RegExp])[] = [
+  ["overview", /disk=nvme[^]*Recent warnings/],
+  ["scheduler", /default\/web Deployment\s+2 pods[^]*region-1-a 4\s+hollow\s[^]*hollow-3/],
+  ["list/nodes", /Zone[^]*hollow-2\s[^]*hollow-10\s/],
+  ["list/statefulsets", /There are no StatefulSets\./],
+  ["object/deployments/default/web", /rollout stuck[^]*Ready\s+3 of 4[^]*Images\s+a:1[^]*Events/],
+  ["object/nodes/-/hollow-1", /Zone\s+region-1-b[^]*Its pods[^]*Requested/],
+  ["object/services/default/web", /80\/TCP → 8080[^]*Its pods\s+5/],
+  ["object/pods/default/on-hollow-1", /Node\s+hollow-1\s+IP\s+\d/],
+  ["forks", /Forks and advice/],
+];
+
+async function pagesAreAccessible(page: Page): Promise<void> {
+  await page.evaluate(axe.source);
+  const found: string[] = [];
+  for (const [width, value] of [[390, "dark"], [1280, "light"]] as const) {
+    await page.setViewport({ width, height: 800 });
+    await page.emulateMediaFeatures([{ name: "prefers-color-scheme", value }]);
+    for (const [hash, text] of PAGES) {
+      await visit(page, `#/${hash}`);
+      await shows(page, text);
+      if (hash.startsWith("object")) await page.waitForSelector("code-editor >>> .cm-lineNumbers");
+      const { violations } = await page.evaluate(
+        "axe.run({resultTypes: ['violations']})",
+      ) as axe.AxeResults;
+      found.push(
+        ...violations.map(({ id, nodes }) => `${hash} at ${width}: ${id} ${nodes[0].html}`),
+      );
+    }
+  }
+  assert.deepEqual(found, []);
+}
+
+async function nodeHasOnlyItsPods(page: Page): Promise<void> {
+  await visit(page, "#/object/nodes/-/hollow-1");
+  await click(page, "a::-p-text(Its pods)");
+  await shows(page, /Pods on hollow-1[^]*on-hollow-1\s/);
+  assert.doesNotMatch(await page.evaluate(() => document.body.innerText), /hollow-10/);
+}
+
+async function secretIsMasked(page: Page): Promise<void> {
+  await click(page, "nav a::-p-text(Secrets)");
+  await click(page, "[role=gridcell]::-p-text(db)");
+  await shows(page, /password\s+Reveal/);
+  assert.doesNotMatch(await page.content(), /example-only|ZXhhbXBsZS1vbmx5/);
+  assert.equal(await page.$("code-editor, textarea"), null);
+  await press(page, "Reveal");
+  await shows(page, "example-only");
+}
+
+async function cronJobRuns(page: Page, kubectl: Kubectl): Promise<void> {
+  await visit(page, "#/object/cronjobs/default/report");
+  await press(page, "Suspend");
+  await shows(page, /Resume[^]*Suspended/);
+  await press(page, "Run now");
+  await click(page, "dialog button.main");
+  await kubectl.until("get jobs", (text) => text.includes("report-manual-"));
+}
+
+/** The conditions of a custom object can have any form. */
+async function failingPartIsConfined(page: Page, kubectl: Kubectl): Promise<void> {
+  const schema = {
+    openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true },
+  };
+  await kubectl.ok(
+    "create -f -",
+    JSON.stringify({
+      ...{ apiVersion: "apiextensions.k8s.io/v1", kind: "CustomResourceDefinition" },
+      metadata: { name: "odds.example.com" },
+      spec: {
+        ...{ group: "example.com", scope: "Cluster", names: { plural: "odds", kind: "Odd" } },
+        versions: [{ name: "v1", served: true, storage: true, schema }],
+      },
+    }),
+  );
+  const odd = { apiVersion: "example.com/v1", kind: "Odd", metadata: { name: "first" } };
+  await untilPasses(() =>
+    kubectl.ok("create -f -", JSON.stringify({ ...odd, status: { conditions: [null] } }))
+  );
+  await click(page, "summary::-p-text(All kinds)");
+  await click(page, "nav a::-p-text(Odds)");
+  await click(page, "[role=gridcell]::-p-text(first)");
+  await shows(page, /Created[^]*The conditions can't be shown[^]*YAML/);
+  await page.waitForSelector("code-editor >>> ::-p-text(example.com/v1)");
+}
+
+async function rollbackIsShown(page: Page, kubectl: Kubectl): Promise<void> {
+  await visit(page, "#/overview");
+  await click(page, ".problems button::-p-text(Roll back)");
+  await shows(page, /From revision 2: a:1[^]*1: a:1[^]*spec.nodeSelector.disk\s+nvme\s+not set/);
+  await click(page, "dialog button.main");
+  await kubectl.until("get deployment web", (text) => /4\/4 +4/.test(text));
+  await shows(page, "No node or pod needs attention.");
+}
+
+systemTest(
+  "the overview and balsa status name a stuck rollout, and pages show the facts of objects",
+  ["chromium", "kubectl-1.36"],
+  (test) =>
+    withCluster(FLAGS, (cluster) =>
+      withBrowser(async (page) => {
+        const kubectl = new Kubectl("kubectl-1.36", cluster);
+        await populate(kubectl);
+        await page.goto(linkOf(cluster));
+        await test.step("one problem, with its cause", () => problemIsNamed(page, cluster));
+        await test.step("facts, and no violation in axe-core", () => pagesAreAccessible(page));
+        await test.step("the pods of a node", () => nodeHasOnlyItsPods(page));
+        await test.step("a Secret", () => secretIsMasked(page));
+        await test.step("a CronJob", () => cronJobRuns(page, kubectl));
+        await test.step("a custom kind, and a part that fails", () =>
+          failingPartIsConfined(page, kubectl));
+        await test.step("a rollback", () => rollbackIsShown(page, kubectl));
+      })),
+);
+
+systemTest(
+  "--history-retention sets how far History reaches, and the slider stops at its end",
+  ["chromium", "kubectl-1.36"],
+  () =>
+    withCluster(
+      [...HOLLOW, "--history-retention", "5s"],
+      (cluster) =>
+        withBrowser(async (page) => {
+          const kubectl = new Kubectl("kubectl-1.36", cluster);
+          await page.goto(linkOf(cluster));
+          await press(page, "History");
+          const oldest = await page.locator("input[type=range]").map(({ min }) => min).wait();
+          const query = `resourceVersion=${oldest}&resourceVersionMatch=Exact&limit=1`;
+          await untilPasses(() =>
+            assert.rejects(
+              kubectl.ok(`get --raw /apis/coordination.k8s.io/v1/leases?${query}`),
+              /too old/,
+            )
+          );
+          await page.locator("input[type=range]").fill(oldest);
+          await shows(
+            page,
+            `The store has discarded revision ${oldest}; this is the oldest one now.`,
+          );
+        }),
+    ),
+);
