@@ -86,7 +86,8 @@ export async function adviseApply(
     );
     const findings = { rejected, rollouts, budgets, quotas, evicted, workloads, pods };
     const advice = { succeeds, caveats, ...findings };
-    const counts = { count: objects.length, violated: seen.violated.size };
+    const millis = after.nowMillis - before.nowMillis;
+    const counts = { count: objects.length, violated: seen.violated.size, millis };
     return { ...advice, report: reportOf(advice, counts, fork.origin.omissions) };
   } finally {
     await fork.close();
@@ -243,7 +244,7 @@ async function follow(
 
 function reportOf(
   advice: Omit<ApplyAdvice, "report">,
-  { count, violated }: { readonly count: number; readonly violated: number },
+  { count, millis, violated }: Readonly<Record<"count" | "millis" | "violated", number>>,
   omissions: readonly Omission[],
 ): Report {
   const { rejected, rollouts, budgets, quotas, evicted, pods } = advice;
@@ -252,16 +253,12 @@ function reportOf(
     rollouts.filter(({ state }) => state === wanted).length;
   const [verdict, joint] = advice.succeeds ? ["succeeds", "but"] : ["does not succeed", "and"];
   const violation = `, ${joint} violates ${counted(violated, "disruption budget")}`;
+  const stopped = `The simulation stopped after ${formatRoughly(millis)}. Pods can start later, ` +
+    "when others end: balsa advise start finds that time.";
   const summary = [
     `The change ${verdict}${violated > 0 ? violation : ""}.`,
     ...advice.caveats.map((caveat) => `Note: ${caveat}.`),
-    ...inState("running") > 0
-      ? [
-        `The simulation stopped after ${
-          formatRoughly(LIMIT_MILLIS)
-        }; a rollout can complete later.`,
-      ]
-      : [],
+    ...inState("running") + pending > 0 ? [stopped] : [],
     `${counted(rejected.length, "object")} rejected; ${inState("complete")} of ` +
     `${counted(rollouts.length, "rollout")} complete, ${inState("stalled")} stalled; ` +
     `${counted(pending, "pod")} without a node, ${evicted.length} evicted.`,

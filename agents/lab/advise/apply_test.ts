@@ -164,3 +164,10 @@ Deno.test("the writes of other workloads don't hide a stalled rollout", async ()
   const { succeeds, rollouts } = await adviceFor([cronJob("often", "*/5 * * * *")], [stuck]);
   assert.deepEqual([succeeds, rollouts[0].state], [false, "stalled"]);
 });
+
+Deno.test("for a Job that waits for another one, the report states when the simulation stopped", async () => {
+  const long = workload("Job", "long", 2, podSpec(4));
+  long.spec.template.metadata = { annotations: { "balsa.dev/duration": "3h" } };
+  const { report } = await adviceFor([long], [workload("Job", "next", 1, podSpec(4))]);
+  assert.match(report.summary.join("\n"), /stopped after 11m.* balsa advise start finds that time/);
+});
