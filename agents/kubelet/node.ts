@@ -76,7 +76,8 @@ export function readMachine(): MachineFacts {
   const read = (path: string) => readSmallFile(path).trim();
   const pretty = /^PRETTY_NAME="?(.*?)"?$/m.exec(read("/etc/os-release"));
   return {
-    cpus: navigator.hardwareConcurrency,
+    // Unlike the fallback, the list does not follow the affinity and the quota of this process.
+    cpus: countCpus(read("/sys/devices/system/cpu/online")) || navigator.hardwareConcurrency,
     memoryBytes: Deno.systemMemoryInfo().total,
     diskBytes: 0,
     kernelVersion: Deno.osRelease(),
@@ -87,6 +88,12 @@ export function readMachine(): MachineFacts {
     isInUserNamespace: isUserNamespace(read("/proc/self/uid_map")),
     addresses: [machineAddress()],
   };
+}
+
+/** @param list the kernel's, such as `0-3,6` */
+export function countCpus(list: string): number {
+  return [...list.matchAll(/(\d+)(?:-(\d+))?/g)]
+    .reduce((sum, [, first, last = first]) => sum + Number(last) - Number(first) + 1, 0);
 }
 
 /** @param uidMap "" for a kernel without user namespaces; the initial one maps all IDs to themselves */

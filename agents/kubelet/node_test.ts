@@ -1,14 +1,17 @@
 /** Tests of a node's registration and status. */
 import assert from "node:assert/strict";
+import { cpus } from "node:os";
 import { fakeRuntime } from "../../tests/fakes/container_runtime.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
 import { MemoryApi } from "../../tests/fakes/memory_api.ts";
 import { nodes } from "../api/resources.ts";
 import {
+  countCpus,
   isUserNamespace,
   type MachineFacts,
   newNode,
   type NodeIdentity,
+  readMachine,
   registerNode,
   reportNode,
 } from "./node.ts";
@@ -223,4 +226,15 @@ Deno.test("a node reports whether its kubelet runs in a user namespace", async (
   const dropped = await client.patch(nodes, target, { type: "application/merge-patch+json", body });
   const next = await reportNode(client, IDENTITY, facts, { ...context, quietMillis: 300_000 });
   assert.deepEqual(next, dropped, "an older server, which drops it, gets no further writes");
+});
+
+Deno.test("the capacity has the machine's CPUs, also if this process may use fewer or more", () => {
+  assert.deepEqual(["0", "0-3,6,8-9", ""].map(countCpus), [1, 7, 0]);
+  const online = cpus().length;
+  Object.defineProperty(navigator, "hardwareConcurrency", { value: 999, configurable: true });
+  try {
+    assert.equal(readMachine().cpus, online);
+  } finally {
+    Reflect.deleteProperty(navigator, "hardwareConcurrency");
+  }
 });
