@@ -132,8 +132,8 @@ function kubeconfigOf(cluster: object, user: object): string {
 }
 
 /** Sends one list request with the connection of a kubeconfig. */
-async function listWith(path: string): Promise<void> {
-  const connection = await loadKubeconfig({ path, environment: nothing });
+async function listWith(path: string, variables: Record<string, string> = {}): Promise<void> {
+  const connection = await loadKubeconfig({ path, environment: (name) => variables[name] });
   assert.equal(connection.kind, "ok", JSON.stringify(connection));
   if (connection.kind !== "ok") return;
   assert.equal(connection.namespace, "team");
@@ -217,6 +217,10 @@ for (const protocol of ["h2", "http/1.1"] as const) {
             );
           }
         }
+        const named = `https://cluster.test:${new URL(server).port}`;
+        await Deno.writeTextFile(path, kubeconfigOf({ server: named, ...OTHER_NAME }, user));
+        await listWith(path, { HTTPS_PROXY: `socks5h://127.0.0.1:${proxy.port}` });
+        assert.deepEqual(new Set(proxy.asked), new Set([named.replace("https://", "socks5 ")]));
         const away = { server: "https://refused:1", "proxy-url": `http://127.0.0.1:${proxy.port}` };
         await Deno.writeTextFile(path, kubeconfigOf(away, user));
         await assert.rejects(listWith(path), /rejects the connection: HTTP\/1.1 403 Forbidden/);
