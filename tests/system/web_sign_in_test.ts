@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { withProvider } from "../fakes/oidc_provider.ts";
 import { serveSignIn } from "../fakes/oidc_sign_in.ts";
 import { freePort } from "../free_port.ts";
+import { violationsOf } from "./accessibility.ts";
 import { press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, makeDataDir, startCluster } from "./cluster.ts";
 import { checkStop, systemTest } from "./tools.ts";
@@ -42,6 +43,10 @@ systemTest(
           await page.goto(`${address}#/list/configmaps?namespace=default`);
           await signIn();
           await shows(page, `${provider.url}: access_denied: ann has left`);
+          pages.refusal = { error: "invalid_scope", error_description: "no groups" };
+          await signIn();
+          await shows(page, "no groups; the server's --oidc-scopes sets others");
+          assert.deepEqual(await violationsOf(page), []);
 
           pages.refusal = null;
           const exp = () => Math.floor(Date.now() / 1000) + LIFE_SECONDS;

@@ -1,8 +1,8 @@
 /** Tests of the answers that the web UI and the commands give for a stuck rollout, in Chromium. */
 import assert from "node:assert/strict";
-import axe from "axe-core";
 import type { Page } from "puppeteer-core";
 import { untilPasses } from "../until.ts";
+import { violationsOf } from "./accessibility.ts";
 import { click, press, shows, visit, withBrowser } from "./browser.ts";
 import { balsa, HOLLOW, Kubectl, type TestCluster, withCluster } from "./cluster.ts";
 import { systemTest } from "./tools.ts";
@@ -40,7 +40,8 @@ async function problemIsNamed(page: Page, { dataDir, kubeconfig }: TestCluster):
   const explained = await balsa("explain", "deploy/web", "--kubeconfig", kubeconfig);
   assert.match(explained.stdout, /^Pod default\/web-[^]*0 of 12 nodes/, explained.stderr);
   await click(page, ".problems a::-p-text(Explain)");
-  await shows(page, "0 of 12 nodes are feasible.");
+  await shows(page, /0 of 12 nodes are feasible[^]*nodeSelector disk=nvme\s+Remove selector/);
+  assert.deepEqual(await violationsOf(page), []);
 }
 
 /** Each page, with a text that shows that it is complete. */
@@ -53,11 +54,15 @@ const PAGES: readonly (readonly [hash: string, text: RegExp])[] = [
   ["object/nodes/-/hollow-1", /Zone\s+region-1-b[^]*Its pods[^]*Requested/],
   ["object/services/default/web", /80\/TCP → 8080[^]*Its pods\s+5/],
   ["object/pods/default/on-hollow-1", /Node\s+hollow-1\s+IP\s+\d/],
+  ["object/cronjobs/default/report", /Schedule\s+@yearly/],
+  ["explain/default/on-hollow-1", /In the current state[^]*Scores/],
+  ["list/events", /Object\s+Message/],
+  ["compare", /Compare/],
+  ["create", /Create/],
   ["forks", /Forks and advice/],
 ];
 
 async function pagesAreAccessible(page: Page): Promise<void> {
-  await page.evaluate(axe.source);
   const found: string[] = [];
   for (const [width, value] of [[390, "dark"], [1280, "light"]] as const) {
     await page.setViewport({ width, height: 800 });
@@ -66,12 +71,7 @@ async function pagesAreAccessible(page: Page): Promise<void> {
       await visit(page, `#/${hash}`);
       await shows(page, text);
       if (hash.startsWith("object")) await page.waitForSelector("code-editor >>> .cm-lineNumbers");
-      const { violations } = await page.evaluate(
-        "axe.run({resultTypes: ['violations']})",
-      ) as axe.AxeResults;
-      found.push(
-        ...violations.map(({ id, nodes }) => `${hash} at ${width}: ${id} ${nodes[0].html}`),
-      );
+      found.push(...(await violationsOf(page)).map((text) => `${hash} at ${width}: ${text}`));
     }
   }
   assert.deepEqual(found, []);
@@ -134,9 +134,48 @@ async function rollbackIsShown(page: Page, kubectl: Kubectl): Promise<void> {
   await visit(page, "#/overview");
   await click(page, ".problems button::-p-text(Roll back)");
   await shows(page, /From revision 2: a:1[^]*1: a:1[^]*spec.nodeSelector.disk\s+nvme\s+not set/);
+  assert.deepEqual(await violationsOf(page), []);
   await click(page, "dialog button.main");
   await kubectl.until("get deployment web", (text) => /4\/4 +4/.test(text));
   await shows(page, "No node or pod needs attention.");
+}
+
+async function historyHasMarks(page: Page): Promise<void> {
+  await press(page, "History");
+  const revision = await page.locator("option::-p-text(nodes are available)")
+    .setVisibility(null).map((option) => option.getAttribute("value")!).wait();
+  assert.ok(await page.$(`datalist#marks option[value="${revision}"]`));
+  await page.select("select[aria-label=Change]", revision);
+  await shows(page, new RegExp(`revision ${revision},[^]*no node has disk=nvme`));
+  assert.deepEqual(await violationsOf(page), []);
+  await press(page, "Now");
+}
+
+async function tolerationIsAdded(page: Page, kubectl: Kubectl): Promise<void> {
+  await kubectl.ok("taint nodes --all gpu=true:NoSchedule");
+  await kubectl.ok("apply -f -", deploymentOf("notebook", 1));
+  await click(page, ".problems a::-p-text(Explain)");
+  await press(page, "Add toleration");
+  await shows(page, "Let Deployment default/notebook tolerate the taint gpu=true:NoSchedule?");
+  await click(page, "dialog button.main");
+  await shows(page, /Ready\s+1 of 1/);
+  const running = "get pods -l app=notebook --field-selector status.phase=Running";
+  const name = await kubectl.ok(`${running} -o jsonpath={.items[0].metadata.name}`);
+  await kubectl.ok("cordon -l kubernetes.io/hostname");
+  await visit(page, `#/explain/default/${name}`);
+  await shows(page, /At the time of its binding[^]*12 of 12 nodes are feasible/);
+  await click(page, "a::-p-text(Explain the current state)");
+  await shows(page, /In the current state[^]*0 of 12 nodes are feasible/);
+}
+
+async function eventsAreNewestFirst(page: Page, kubectl: Kubectl): Promise<void> {
+  const lastTimestamp = new Date(Date.now() + 60_000).toISOString().replace(/\.\d+/, "");
+  const involvedObject = { kind: "Pod", namespace: "kube-public", name: "newest" };
+  const metadata = { name: "z", namespace: "kube-public" };
+  const event = { apiVersion: "v1", kind: "Event", metadata, involvedObject, lastTimestamp };
+  await kubectl.ok("create -f -", JSON.stringify(event));
+  await visit(page, "#/list/events");
+  await page.waitForSelector("[aria-rowindex='1'] ::-p-text(pod/newest)");
 }
 
 systemTest(
@@ -156,6 +195,9 @@ systemTest(
         await test.step("a custom kind, and a part that fails", () =>
           failingPartIsConfined(page, kubectl));
         await test.step("a rollback", () => rollbackIsShown(page, kubectl));
+        await test.step("marks in History", () => historyHasMarks(page));
+        await test.step("a toleration, and the binding", () => tolerationIsAdded(page, kubectl));
+        await test.step("events", () => eventsAreNewestFirst(page, kubectl));
       })),
 );
 

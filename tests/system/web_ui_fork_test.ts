@@ -1,6 +1,7 @@
 /** Tests of forks and advice in the web UI, in Chromium. */
 import assert from "node:assert/strict";
 import type { Page } from "puppeteer-core";
+import { violationsOf } from "./accessibility.ts";
 import { click, press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, SOURCES, startBalsa, withCluster } from "./cluster.ts";
 import { checkStop, systemTest } from "./tools.ts";
@@ -12,10 +13,12 @@ async function advises(page: Page): Promise<void> {
   await visit(page, "#/advise");
   await press(page, "Simulate");
   await shows(page, /Nodes of https:[^]*hollow-\d[^]*Not simulated/);
+  assert.deepEqual(await violationsOf(page), []);
   await click(page, "a::-p-text(What will this change do)");
   await page.locator("textarea[required]").fill(deploymentOf("huge", 1, asking(999)));
   await press(page, "Simulate");
   await shows(page, /Applying 1 object[^]*Insufficient cpu/);
+  assert.deepEqual(await violationsOf(page), []);
   await visit(page, "#/object/pods/default/waiting");
   await press(page, "Start time");
   await shows(page, "Start of Pod default/waiting");
@@ -45,6 +48,7 @@ async function forks(page: Page): Promise<void> {
   await fork.locator("input[aria-label^=Duration]").fill("20h");
   await press(fork, "Advance");
   await shows(fork, /started[^]*default\/web-[^]*Not simulated/);
+  assert.deepEqual(await violationsOf(fork), []);
   await fork.waitForSelector("button.main:not(:disabled)");
   await visit(fork, "#/list/deployments");
   await shows(fork, /web\s+3\/3\s+3\s+3\s+20h/);

@@ -1,6 +1,7 @@
 /** Tests of the web UI's drain and sign-out in Chromium. */
 import assert from "node:assert/strict";
 import type { Page } from "puppeteer-core";
+import { violationsOf } from "./accessibility.ts";
 import { click, press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, startBalsa, withCluster } from "./cluster.ts";
 import { checkStop, systemTest } from "./tools.ts";
@@ -37,6 +38,7 @@ async function drainAsks(page: Page, kubectl: Kubectl): Promise<void> {
   await shows(page, /only-copy\s+Will not return: .* Loses the data of emptyDir work\./);
   await shows(page, /web-\S+\s+Is evicted; .* Waits until PodDisruptionBudget all allows it/);
   await shows(page, /agent-\S+\s+Stays: belongs to DaemonSet agent/);
+  assert.deepEqual(await violationsOf(page), []);
   assert.equal(await canDrain(), false);
   await click(page, "dialog input[name=pod]");
   assert.equal(await canDrain(), false);

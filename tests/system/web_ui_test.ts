@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { join } from "node:path";
 import { freePort } from "../free_port.ts";
+import { violationsOf } from "./accessibility.ts";
 import { click, edit, press, shows, visit, withBrowser } from "./browser.ts";
 import { HOLLOW, Kubectl, makeDataDir, startBalsa, startCluster, withCluster } from "./cluster.ts";
 import { systemTest } from "./tools.ts";
@@ -90,13 +91,14 @@ systemTest(
           /place differently \d+\s+Pod\s+Current node\s+A\s+B\s+default\/web\S+\s+hollow/,
         );
         assert.equal(await page.$("a::-p-text(kube-system/etcd)"), null, "a static pod stays");
+        assert.deepEqual(await violationsOf(page), []);
 
         await visit(page, "#/list/pods?namespace=default");
         await shows(page, /web-\w+-\w+\s+1\/1\s+Running/);
         await press(page, "History");
         await shows(page, /revision \d+, \d+:\d+/);
         await page.locator("input[type=range]").fill("1");
-        await page.waitForFunction(() => !document.body.innerText.includes("web-"));
+        await page.waitForSelector("main ::-p-text(web-)", { hidden: true });
         await press(page, "Now");
         await shows(page, /web-\w+-\w+\s+1\/1\s+Running/);
 
@@ -201,6 +203,18 @@ systemTest(
         await shows(page, /Changes of others[^]*- +tier: front[^]*\+ +tier: theirs/);
         await press(page, "Discard changes");
         await page.waitForSelector(".diff", { hidden: true });
+        await edit(page, "tier: theirs", "tier: mine");
+        await kubectl.ok("label --overwrite serviceaccount one tier=later");
+        await press(page, "Save");
+        await press(page, "Keep my lines");
+        await shows(page, /What saving would change[^]*- +tier: later[^]*\+ +tier: mine/);
+        assert.deepEqual(await violationsOf(page), []);
+        await press(page, "Save");
+        await kubectl.until("get sa one --show-labels", (text) => text.includes("tier=mine"));
+
+        await visit(page, "#/scheduler?namespace=default");
+        await shows(page, "Every pod has a node.");
+        assert.equal(await page.$("nav a::-p-text(Nodes), main .problem"), null);
 
         await visit(page, "#/create");
         const file = join(cluster.dataDir, "windows.yaml");

@@ -128,6 +128,10 @@ systemTest(
             await visit(page, `#/object/${object}`);
             await shows(page, new RegExp(`${object.split("/")[2]}\\n[^]*${all.source}`));
           }
+          await visit(page, `#/object/nodes/-/${node}`);
+          await shows(page, /peak \S+ of \d/);
+          const heights = await page.$eval("figure path", (path) => path.getAttribute("d")!);
+          assert.ok(parseFloat(heights.split(" ")[1]) > 20, "the top is the node's capacity");
         });
       })),
 );

@@ -39,17 +39,20 @@ export function inFavourOf(account: Account, nodeName: string): Account {
   return { ...account, winner: nodeName, nodes: [own, ...others] };
 }
 
+const MISMATCH =
+  "If it were scheduled now, it would not get that node; --at REVISION explains an earlier state.";
+
 /**
- * @param earlier the control with which the reader selects an earlier state
+ * @param mismatch the sentence for a pod that would get another node than its own
  * @returns sentences with the result and its main reasons.
  */
 export function summaryOf(
   { account, nodeName, context, policy }: Explanation,
-  earlier = "--at REVISION",
+  mismatch = MISMATCH,
 ): string[] {
   const isPartial = policy?.isIncluded === false || policy?.hasQueue === true;
   return [
-    ...placeLines(account, nodeName, earlier).slice(0, isPartial ? 1 : undefined),
+    ...placeLines(account, nodeName, mismatch).slice(0, isPartial ? 1 : undefined),
     ...policy === undefined ? [] : [policyLine(policy)],
     ...context.heldBy.map((reason) => `Scheduling is blocked: ${reason}.`),
     ...isPartial && account.winner !== ""
@@ -72,15 +75,12 @@ function policyLine({ name, isIncluded, hasQueue, isBuiltIn }: ExplainedPolicy):
     `here; balsa explain --policy ${name} includes them.`;
 }
 
-function placeLines({ winner, nodes }: Account, nodeName: string, earlier: string): string[] {
+function placeLines({ winner, nodes }: Account, nodeName: string, mismatch: string): string[] {
   if (nodeName === "") return [];
   const line = `The pod is on ${nodeName}.`;
   if (!nodes.some((node) => node.nodeName === nodeName)) return [line];
   if (winner === nodeName) return [line];
-  return [
-    line,
-    `If it were scheduled now, it would not get that node; ${earlier} explains an earlier state.`,
-  ];
+  return [line, mismatch];
 }
 
 function verdictLines(account: Account): string[] {

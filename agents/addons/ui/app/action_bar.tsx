@@ -26,8 +26,8 @@ export interface ActionBarProps {
   readonly rows: readonly Chosen[];
   /** False if the rows are only under the cursor. */
   readonly isSelected?: boolean;
-  /** The label of the one action to offer, without its key. */
-  readonly only?: string;
+  /** The one action to offer, without its key; a text is the label of a usual one. */
+  readonly only?: Action | string;
 }
 
 export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) {
@@ -35,11 +35,14 @@ export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) 
   const { announce, at, session } = shell;
   const [asked, setAsked] = useState<Asked | null>(null);
   const rules = useRules(rows[0]?.namespace ?? "");
+  const offered = typeof only === "object"
+    ? [only]
+    : ACTIONS.filter(({ label }) => label === (only ?? label));
   // An earlier state can't be changed.
   const usable = rows.length === 0 || at !== ""
     ? []
-    : ACTIONS.filter(({ applies, label, needs = resource, pauses, subresource, verb }) =>
-      label === (only ?? label) && applies(resource) &&
+    : offered.filter(({ applies, needs = resource, pauses, subresource, verb }) =>
+      applies(resource) &&
       rows.some(({ isPaused }) => isPaused !== pauses) &&
       rows.every(({ name }) => allows(rules, { verb, resource: needs, subresource, name }))
     );

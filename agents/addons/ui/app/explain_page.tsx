@@ -1,10 +1,14 @@
 /** The scheduling explanation of a pod, as of `balsa explain pod`. */
 import { useEffect, useState } from "preact/hooks";
+import type { WorkloadName } from "../../../api/workload_problems.ts";
 import type { ExplainedNode, ExplainedPod } from "../scheduling/questions.ts";
+import { ActionBar } from "./action_bar.tsx";
 import { useBackKey, useShell } from "./context.ts";
+import { findResource, idOf } from "./discovery.ts";
 import { describeProblem } from "./live_list.ts";
 import { linkTo, type Route } from "./route.ts";
 import { askScheduler } from "./scheduler_client.ts";
+import { actionOf, fixOf } from "./scheduling_fixes.ts";
 
 /** More nodes with the same result teach nothing. */
 const MAX_NODES = 200;
@@ -12,6 +16,7 @@ const MAX_NODES = 200;
 export function ExplainPage({ route }: { readonly route: Route }) {
   const { at, session } = useShell();
   const [namespace = "", name = ""] = route.parts;
+  const prefersBinding = at === "" && route.query.state !== "now";
   const [found, setFound] = useState<ExplainedPod | null>(null);
   const [problem, setProblem] = useState<string | null>(null);
   useBackKey(linkTo("object", ["pods", namespace, name]));
@@ -22,10 +27,10 @@ export function ExplainPage({ route }: { readonly route: Route }) {
       setFound(pod);
       setProblem(text);
     };
-    askScheduler(session, "explain", { namespace, name, at })
+    askScheduler(session, "explain", { namespace, name, at, prefersBinding })
       .then((pod) => show(pod, null), (error) => show(null, describeProblem(error)));
     return () => void (isCurrent = false);
-  }, [namespace, name, at]);
+  }, [namespace, name, at, prefersBinding]);
   return (
     <section class="explain">
       <h1>
@@ -33,15 +38,24 @@ export function ExplainPage({ route }: { readonly route: Route }) {
       </h1>
       {!found && !problem && <p role="status">Checking the nodes…</p>}
       {problem && <p class="problem" role="alert">{problem}</p>}
-      <ul>{found?.sentences.map((text) => <li key={text}>{text}</li>)}</ul>
-      {found && found.relaxations.length > 0 && <Relaxations rows={found.relaxations} />}
+      {found?.binding && (
+        <p>
+          At the time of its binding, revision {found.binding}.{" "}
+          <a href={linkTo("explain", route.parts, { ...route.query, state: "now" })}>
+            Explain the current state
+          </a>
+        </p>
+      )}
+      {found && !found.binding && at === "" && <p>In the current state of the cluster.</p>}
+      {found && <ul>{found.sentences.map((text) => <li key={text}>{text}</li>)}</ul>}
+      {found && found.relaxations.length > 0 && <Relaxations {...found} />}
       {found && <Scores nodes={found.nodes.filter(({ total }) => total !== null)} />}
       {found && <Rejections nodes={found.nodes.filter(({ total }) => total === null)} />}
     </section>
   );
 }
 
-function Relaxations({ rows }: { readonly rows: ExplainedPod["relaxations"] }) {
+function Relaxations({ pendingOf, relaxations: rows }: ExplainedPod) {
   return (
     <>
       <h2>What would make it fit</h2>
@@ -57,7 +71,10 @@ function Relaxations({ rows }: { readonly rows: ExplainedPod["relaxations"] }) {
         <tbody>
           {rows.map(([plugin, demand, nodes, instead]) => (
             <tr key={demand}>
-              <td>{demand}</td>
+              <td>
+                {demand}
+                {pendingOf && <FixButton demand={demand} {...pendingOf} />}
+              </td>
               <td>{nodes}</td>
               <td>{instead}</td>
               <td>{plugin}</td>
@@ -67,6 +84,15 @@ function Relaxations({ rows }: { readonly rows: ExplainedPod["relaxations"] }) {
       </table>
     </>
   );
+}
+
+function FixButton({ demand, kind, name, namespace }: WorkloadName & { readonly demand: string }) {
+  const resource = findResource(useShell().resources, kind);
+  const fix = fixOf(demand, kind);
+  if (fix === null || resource === undefined) return null;
+  const open = () => location.hash = linkTo("object", [idOf(resource), namespace, name]);
+  const rows = [{ name, namespace, isPaused: false }];
+  return <ActionBar {...{ resource, rows }} only={actionOf(fix, open)} />;
 }
 
 interface NodesProps {

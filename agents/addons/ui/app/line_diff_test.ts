@@ -1,7 +1,7 @@
 /** Tests of the difference that the editor shows. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { changedParts, lineDiff, mergeChanges } from "./line_diff.ts";
+import { changedParts, lineDiff, mergeChanges, mergePreferringOwn } from "./line_diff.ts";
 
 const textOf = (lines: ReturnType<typeof lineDiff>, own: string) =>
   lines.filter(({ sign }) => sign !== (own === "-" ? "+" : "-")).map(({ text }) => text).join("\n");
@@ -44,4 +44,13 @@ Deno.test("changes of two users are merged unless they change the same place", (
     assert.equal(mergeChanges(first, second, first), second);
     assert.equal(mergeChanges(first, first, second), second);
   }));
+});
+
+Deno.test("in a conflict, the own lines are kept with the other changes and the new version", () => {
+  const text = (version: number, uid: string, image: string, ready: number) =>
+    `  resourceVersion: ${version}\n  uid: ${uid}\nspec:\n  image: ${image}\nstatus:\n  ready: ${ready}`;
+  assert.equal(
+    mergePreferringOwn(text(1, "u", "a", 0), text(1, "v", "b", 0), text(2, "u", "c", 1)),
+    text(2, "v", "b", 1),
+  );
 });

@@ -4,7 +4,7 @@ import { useRules } from "./action_bar.tsx";
 import { useShell } from "./context.ts";
 import type { ApiResource } from "./discovery.ts";
 import { withoutManagedFields, withoutStatus } from "./formats.ts";
-import { changedParts, lineDiff, mergeChanges } from "./line_diff.ts";
+import { changedParts, lineDiff, mergeChanges, mergePreferringOwn } from "./line_diff.ts";
 import { describeProblem } from "./live_list.ts";
 import { MANAGER, objectPath } from "./paths.ts";
 import { allows } from "./permissions.ts";
@@ -14,6 +14,9 @@ import { YamlEditor } from "./yaml_editor.tsx";
 const YAML = "application/yaml";
 const CONFLICT = 409;
 const MAX_ATTEMPTS = 5;
+const SAME_LINES = "Others have changed the same lines. Keep your lines, or discard your changes.";
+const MERGED =
+  "Others have changed the object. The text has their changes and yours: save it again.";
 
 interface Draft {
   readonly stored: string;
@@ -40,11 +43,18 @@ export interface ObjectTextProps {
 export function ObjectText(props: ObjectTextProps) {
   const { name, namespace, resource } = props;
   const rules = useRules(namespace);
-  const { discard, preview, problem, save, setText, show, stored, text } = useObjectText(props);
+  const { discard, keepOwn, preview, problem, save, setText, show, stored, text } = useObjectText(
+    props,
+  );
   return (
     <>
       {problem && <p class="problem" role="alert">{problem}</p>}
       {preview && <Changes {...preview} />}
+      {preview?.conflicting && (
+        <p>
+          <button type="button" onClick={keepOwn}>Keep my lines</button>
+        </p>
+      )}
       {stored !== null && (
         <form
           class="editor"
@@ -96,18 +106,13 @@ function useObjectText({ resource, namespace, name, version }: ObjectTextProps) 
       if (!isConflict(error)) return;
       const latest = await read();
       const title = "Changes of others since you opened the object";
-      setPreview({ title, from: withoutStatus(stored!), to: withoutStatus(latest) });
       const merged = mergeChanges(stored!, text, latest);
-      if (merged === null) {
-        return setProblem(
-          "Others have changed the same lines. Discard your changes and make them again.",
-        );
-      }
+      const conflicting = merged === null ? latest : undefined;
+      setPreview({ title, from: withoutStatus(stored!), to: withoutStatus(latest), conflicting });
+      if (merged === null) return setProblem(SAME_LINES);
       setStored(latest);
       setText(merged);
-      setProblem(
-        "Others have changed the object. The text has their changes and yours: save it again.",
-      );
+      setProblem(MERGED);
     }
   };
   const follow = async () => {
@@ -131,7 +136,15 @@ function useObjectText({ resource, namespace, name, version }: ObjectTextProps) 
     announce(`Saved ${name}`);
     await load();
   });
-  return { discard: attempt(load), preview, problem, save, setText, show, stored, text };
+  const keepOwn = () => {
+    const latest = preview!.conflicting!;
+    const merged = mergePreferringOwn(stored!, text, latest);
+    setStored(latest);
+    setText(merged);
+    setPreview({ title: "What saving would change", from: latest, to: merged });
+    setProblem(null);
+  };
+  return { discard: attempt(load), keepOwn, preview, problem, save, setText, show, stored, text };
 }
 
 function useDraft(key: string) {
@@ -172,6 +185,8 @@ interface Preview {
   readonly title: string;
   readonly from: string;
   readonly to: string;
+  /** The latest text, if others have changed the same lines as the user. */
+  readonly conflicting?: string;
 }
 
 function Changes({ from, title, to }: Preview) {

@@ -1,6 +1,7 @@
 /** Shows an earlier state of the cluster: a slider over the revisions of the store or a recording. */
 import { useEffect, useState } from "preact/hooks";
 import { useShell } from "./context.ts";
+import { type Mark, readMarks } from "./history_marks.ts";
 import { describeProblem, exactly } from "./live_list.ts";
 import { listPath, PODS } from "./paths.ts";
 import { linkTo, type Route } from "./route.ts";
@@ -47,6 +48,8 @@ export function TimeControl({ route }: { readonly route: Route }) {
     show(String(found.oldest));
     announce(`The store has discarded revision ${revision}; this is the oldest one now.`);
   };
+  const go = (revision: string) =>
+    move(revision).catch((error) => announce(describeProblem(error)));
   if (at === "") {
     return <button type="button" class="history" onClick={open}>History</button>;
   }
@@ -55,18 +58,50 @@ export function TimeControl({ route }: { readonly route: Route }) {
       <input
         type="range"
         aria-label="Revision"
+        list="marks"
         min={range?.oldest ?? at}
         max={range?.newest ?? at}
         value={at}
-        onChange={({ currentTarget }) =>
-          move(currentTarget.value).catch((error) => announce(describeProblem(error)))}
+        onChange={({ currentTarget }) => go(currentTarget.value)}
       />
+      {range?.probe && <Marks {...{ go, range }} />}
       <output>
         {recording && `${recording.file}, `}revision {at}
         {atMillis !== null && `, ${timeText(atMillis)}`}
       </output>
       {!recording && <button type="button" onClick={() => show("")}>Now</button>}
     </div>
+  );
+}
+
+/** The ticks of the slider, and the same changes by name. */
+function Marks({ go, range }: { readonly go: (revision: string) => void; readonly range: Range }) {
+  const { at, namespace, session } = useShell();
+  const [marks, setMarks] = useState<readonly Mark[]>([]);
+  useEffect(() => {
+    let isCurrent = true;
+    void readMarks(session, namespace, range).then((found) => isCurrent && setMarks(found));
+    return () => void (isCurrent = false);
+  }, [range, namespace]);
+  if (marks.length === 0) return null;
+  return (
+    <>
+      <datalist id="marks">
+        {marks.map(({ revision }) => <option key={revision} value={revision} />)}
+      </datalist>
+      <select
+        aria-label="Change"
+        value={marks.some(({ revision }) => `${revision}` === at) ? at : ""}
+        onChange={({ currentTarget }) => go(currentTarget.value)}
+      >
+        <option value="" disabled>go to a change</option>
+        {marks.map(({ atMillis, revision, text }) => (
+          <option key={revision} value={revision}>
+            {atMillis ? timeText(atMillis) : ""} {text}
+          </option>
+        ))}
+      </select>
+    </>
   );
 }
 

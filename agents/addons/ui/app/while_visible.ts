@@ -25,11 +25,15 @@ export function pause(millis: number, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Calls a function until it is aborted; never in hidden tabs. Errors are left to the function. */
+/**
+ * Calls a function until it is aborted; never in hidden tabs. Errors are left to the function.
+ * @param pausePerMilli the least pause for each millisecond of a call
+ */
 export async function whileVisible(
   signal: AbortSignal,
   act: () => Promise<void>,
   leastPauseMillis = () => LEAST_PAUSE_MILLIS,
+  pausePerMilli = PAUSE_PER_MILLI,
 ): Promise<void> {
   while (!signal.aborted) {
     if (document.hidden) {
@@ -41,6 +45,6 @@ export async function whileVisible(
     const started = performance.now();
     await act();
     const took = performance.now() - started;
-    await pause(Math.max(leastPauseMillis(), PAUSE_PER_MILLI * took), signal);
+    await pause(Math.max(leastPauseMillis(), pausePerMilli * took), signal);
   }
 }

@@ -25,9 +25,10 @@ export class ApiReader implements Pick<Client, "get" | "list"> {
   /** Reads each list once, so that two configurations are compared on the same state. */
   async list<T extends KubeObject>(
     resource: Resource,
-    options: Parameters<Client["list"]>[1] = {},
+    { namespace, ...options }: Parameters<Client["list"]>[1] = {},
   ): Promise<KubeList<T>> {
-    const path = `${rootOf(resource)}/${resource.plural}?${new URLSearchParams(
+    const place = namespace ? `/namespaces/${segment(namespace)}` : "";
+    const path = `${rootOf(resource)}${place}/${resource.plural}?${new URLSearchParams(
       Object.entries(options).map(([name, value]) => [name, String(value)]),
     )}`;
     const found = this.#lists.get(path) ?? this.#read<KubeList>(path).catch(nothingIfUnknown);

@@ -1,7 +1,12 @@
 /** The requests that pages send to the scheduler's worker, and its responses. */
+import type { WorkloadName } from "../../../api/workload_problems.ts";
 
 export interface ExplainedPod {
   readonly sentences: readonly string[];
+  /** The revision of the pod's binding, if that state is explained. */
+  readonly binding: string | null;
+  /** Null if the pod has a node. */
+  readonly pendingOf: WorkloadName | null;
   /** Requirements that exclude nodes, and how many nodes each of them excludes. */
   readonly relaxations: readonly (readonly string[])[];
   readonly nodes: readonly ExplainedNode[];
@@ -62,7 +67,13 @@ export interface Manifest {
 /** Parameters and result of each request, by name. */
 export interface Questions {
   explain: {
-    readonly parameters: { readonly namespace: string; readonly name: string; readonly at: string };
+    readonly parameters: {
+      readonly namespace: string;
+      readonly name: string;
+      readonly at: string;
+      /** True = explain the state at the pod's binding instead, if the history has it. */
+      readonly prefersBinding: boolean;
+    };
     readonly answer: ExplainedPod;
   };
   nodes: {

@@ -6,8 +6,10 @@ import { stringify } from "yaml";
 import { nodeMetrics, nodes, pods } from "../../../api/resources.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import type { Node, Pod } from "../../../api/types.ts";
+import { workloadNameOf } from "../../../api/workload_problems.ts";
 import { parseSchedulerConfig } from "../../../kube_scheduler/config.ts";
 import { publishedConfiguration } from "../../../kube_scheduler/config/published.ts";
+import { bindingRevision } from "../../../lab/explain/binding_revision.ts";
 import {
   type Explanation,
   formatScore,
@@ -23,7 +25,7 @@ import { ApiReader } from "./api_reader.ts";
 import { arrange } from "./arrange.ts";
 import { comparisonOf } from "./comparison.ts";
 import { nodeLoads, type NodeUsage } from "./node_loads.ts";
-import type { ExplainedPod, Question, Questions, WorkerResponse } from "./questions.ts";
+import type { Question, Questions, WorkerResponse } from "./questions.ts";
 
 type Handlers = {
   readonly [Name in keyof Questions]: (
@@ -32,13 +34,33 @@ type Handlers = {
   ) => Promise<Questions[Name]["answer"]>;
 };
 
+const NOW = "If it were scheduled in this state, it would not get that node.";
+const THEN =
+  "Another node has a higher score in this state. The scheduler also counts pods whose " +
+  "bindings are in progress, and can score only a part of a large cluster.";
+
 const HANDLERS: Handlers = {
-  async explain(client, target) {
-    const found = await findExplanation(client, target, await runningConfig(client));
+  async explain(client, { prefersBinding, ...target }) {
+    const config = await runningConfig(client);
+    const binding = prefersBinding ? await bindingRevision(client, target).catch(() => null) : null;
+    const earlier = binding === null
+      ? null
+      : await findExplanation(client, { ...target, at: binding }, config);
+    // The store can have discarded that revision meanwhile.
+    const found = earlier?.kind === "explanation"
+      ? earlier
+      : await findExplanation(client, target, config);
     if (found.kind === "problem") throw new Error(found.message);
     const name = await publishedPolicy(client);
     const policy = name === undefined ? undefined : { name, isIncluded: false };
-    return explainedPod({ ...found.explanation, policy });
+    const pod = found.explanation.nodeName === "" && target.at === ""
+      ? await client.get(pods, target).catch(() => null)
+      : null;
+    return {
+      ...explainedPod({ ...found.explanation, policy }, found === earlier ? THEN : NOW),
+      binding: found === earlier ? binding : null,
+      pendingOf: pod && workloadNameOf(pod.metadata),
+    };
   },
 
   async nodes(client, { at }) {
@@ -88,9 +110,9 @@ function configOf(text: string): SchedulerConfig {
   return parsed.config;
 }
 
-function explainedPod(explanation: Explanation): ExplainedPod {
+function explainedPod(explanation: Explanation, mismatch: string) {
   return {
-    sentences: summaryOf(explanation, "History"),
+    sentences: summaryOf(explanation, mismatch),
     relaxations: relaxationRows(explanation.account),
     nodes: nodesOf(explanation).map(({ filters, nodeName, scores, total }) => ({
       name: nodeName,

@@ -32,11 +32,14 @@ function useUsage({ name, namespace, node }: UsageProps, seconds: number) {
     const sampler = new Sampler(session, subject, node);
     let samples = 0;
     void findPrometheus(session).then(setPrometheus);
-    void whileVisible(run.signal, async () => {
+    const sample = async () => {
       record(subject, await sampler.sample(run.signal));
       setOwn(historyOf(subject));
       setForbidden(sampler.isForbidden);
-    }, () => samples++ === 0 ? SECOND_SAMPLE_MILLIS : LEAST_PAUSE_MILLIS);
+    };
+    const leastPause = () => samples++ === 0 ? SECOND_SAMPLE_MILLIS : LEAST_PAUSE_MILLIS;
+    // The cost does not grow with the cluster: a slow first sample means that the page was loading.
+    void whileVisible(run.signal, sample, leastPause, 1);
     return () => run.abort();
   }, [node]);
   useEffect(() => {

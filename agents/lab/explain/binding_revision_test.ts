@@ -1,0 +1,30 @@
+/** Tests of the search for the revision of a pod's binding. */
+import assert from "node:assert/strict";
+import { ApiError } from "../../api/status.ts";
+import { bindingRevision } from "./binding_revision.ts";
+import type { ListingClient } from "./cluster.ts";
+
+const NEWEST = 1_000;
+
+/** An earlier pod of the same name had a node until the creation. */
+function find(oldest: number, created: number, bound: number): Promise<string | null> {
+  const list = (_: unknown, { resourceVersion = `${NEWEST}` }) => {
+    const revision = Number(resourceVersion);
+    if (revision < oldest) {
+      return Promise.reject(new ApiError({ code: 410, reason: "Expired", message: "" } as never));
+    }
+    const uid = revision < created ? "earlier" : "current";
+    const spec = revision < created || revision >= bound ? { nodeName: "a" } : {};
+    return Promise.resolve({ items: [{ metadata: { uid }, spec }], metadata: { resourceVersion } });
+  };
+  return bindingRevision({ list } as unknown as ListingClient, { namespace: "n", name: "p" });
+}
+
+Deno.test("a binding is found only if the history shows the same pod without a node", async () => {
+  assert.equal(await find(1, 300, 301), "301");
+  assert.equal(await find(699, 300, 700), "700");
+  assert.equal(await find(1, 300, NEWEST), `${NEWEST}`);
+  assert.equal(await find(700, 300, 700), null, "compacted");
+  assert.equal(await find(1, 300, 300), null, "created with a node");
+  assert.equal(await find(1, 300, Infinity), null, "pending");
+});
