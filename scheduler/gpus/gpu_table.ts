@@ -37,6 +37,8 @@ export class GpuTable {
   free = new Int32Array(0);
   /** By row, the sum of the positive values in `free`. */
   freeMilli = new Int32Array(0);
+  /** By row, the GPUs that are not in use. */
+  #whole = new Int32Array(0);
   /** Slices that pods hold of each GPU, as bits; empty until one is partitioned. */
   slices = new Uint8Array(0);
   /** Pods on a row by their request: `kinds[row * (width + 1) + whole GPUs]`, 0 = a share. */
@@ -47,7 +49,7 @@ export class GpuTable {
   usedMilli = 0;
   readonly models: string[] = [];
   /** The GPUs of pods that name none; a pod put back after a trial gets the same again. */
-  readonly #given = new WeakMap<GpuHolder, readonly number[]>();
+  #given: WeakMap<GpuHolder, readonly number[]> | null = null;
   /** The slices that they hold of these. */
   readonly #sliced = new WeakMap<GpuHolder, readonly number[]>();
   #capacity: number;
@@ -62,6 +64,7 @@ export class GpuTable {
     this.count = grown(this.count, capacity);
     this.model = grown(this.model, capacity);
     this.freeMilli = grown(this.freeMilli, capacity);
+    this.#whole = grown(this.#whole, capacity);
     this.free = grown(this.free, capacity * this.width);
     if (this.slices.length > 0) this.slices = grown(this.slices, capacity * this.width);
     this.kinds = grown(this.kinds, capacity * (this.width + 1));
@@ -87,8 +90,8 @@ export class GpuTable {
   change(pod: GpuHolder, demand: GpuDemand, row: number, sign: 1 | -1): void {
     if (this.width === 0) this.#widen(Math.max(1, demand.count));
     const given = sign < 0 ? this.givenTo(pod) : this.#placesFor(pod, demand, row);
-    if (given !== pod.gpus) this.#given.set(pod, given);
-    else if (sign > 0) this.#given.delete(pod);
+    if (given !== pod.gpus) (this.#given ??= new WeakMap()).set(pod, given);
+    else if (sign > 0) this.#given?.delete(pod);
     const { free, width } = this;
     for (let i = 0; i < given.length; i++) free[row * width + given[i]] -= sign * demand.milli;
     this.#sum(row);
@@ -100,7 +103,7 @@ export class GpuTable {
 
   /** @returns the places of the GPUs that a pod on a row holds. */
   givenTo(pod: GpuHolder): readonly number[] {
-    return this.#given.get(pod) ?? pod.gpus ?? [];
+    return this.#given?.get(pod) ?? pod.gpus ?? [];
   }
 
   modelOf(row: number): string {
@@ -146,12 +149,7 @@ export class GpuTable {
 
   /** GPUs of a row that are not in use. */
   wholeOf(row: number): number {
-    let whole = 0;
-    const at = row * this.width;
-    for (let place = 0; place < this.count[row]; place++) {
-      if (this.free[at + place] === GPU_MILLI) whole++;
-    }
-    return whole;
+    return this.width === 0 ? 0 : this.#whole[row];
   }
 
   /**
@@ -198,8 +196,13 @@ export class GpuTable {
   #sum(row: number): void {
     const { free, width } = this;
     let sum = 0;
-    for (let at = row * width; at < (row + 1) * width; at++) if (free[at] > 0) sum += free[at];
+    let whole = 0;
+    for (let at = row * width; at < (row + 1) * width; at++) {
+      sum += Math.max(0, free[at]);
+      whole += Number(free[at] === GPU_MILLI);
+    }
     this.freeMilli[row] = sum;
+    this.#whole[row] = whole;
   }
 
   #placesFor(pod: GpuHolder, demand: GpuDemand, row: number): readonly number[] {
@@ -209,7 +212,7 @@ export class GpuTable {
     if (valid > 0) {
       return valid === gpus.length ? gpus : gpus.filter((it) => it >= 0 && it < this.width);
     }
-    const before = this.#given.get(pod);
+    const before = this.#given?.get(pod);
     const at = row * this.width;
     if (before?.every((place) => this.takes(at + place, demand))) return before;
     return this.select(row, demand, "best", 0) ?? this.#emptiest(at, demand.count);
@@ -261,6 +264,7 @@ export class GpuTable {
     if (this.width === 0) {
       this.count = new Int32Array(rows);
       this.freeMilli = new Int32Array(rows);
+      this.#whole = new Int32Array(rows);
       this.model = new Int32Array(rows).fill(NO_MODEL);
     }
     this.free = free;

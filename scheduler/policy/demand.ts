@@ -20,6 +20,8 @@ export class Demand {
   readonly #ephemeralBytes: number = 0;
   readonly #scalars: readonly ScalarAmount[];
   readonly #freeScalars: Float64Array;
+  /** True if it requests only CPU, memory and whole GPUs. */
+  readonly #isPlain: boolean;
   #freeCpu = 0;
   #freeMemory = 0;
   #freeEphemeral = 0;
@@ -37,15 +39,27 @@ export class Demand {
     this.#ephemeralBytes = requests.ephemeralBytes;
     this.#scalars = scalars;
     this.#freeScalars = new Float64Array(scalars.length);
+    this.#isPlain = scalars.length === 0 && requests.ephemeralBytes === 0 &&
+      (gpu === undefined || gpu.milli === GPU_MILLI);
   }
 
   /** The slots of a row now. Most rows of a busy cluster have none, and need not be loaded. */
   slotsOf(row: number): number {
-    const { hot, gpus } = this.#table;
+    const table = this.#table;
+    const { hot, gpus } = table;
     const cpuMilli = this.#cpuMilli;
     if (this.gpus.length > 0 && gpus.freeMilli[row] < this.#gpusPerPod * this.#gpuMilli) return 0;
-    if (cpuMilli > 0 && hot.cpuAllocatable[row] - hot.cpuRequested[row] < cpuMilli) return 0;
-    return this.load(row).slots();
+    const freeCpu = hot.cpuAllocatable[row] - hot.cpuRequested[row];
+    if (cpuMilli > 0 && freeCpu < cpuMilli) return 0;
+    if (!this.#isPlain) return this.load(row).slots();
+    let slots = limited(table.podsAllowed[row] - table.podCount[row], freeCpu, cpuMilli);
+    slots = limited(
+      slots,
+      hot.memoryAllocatable[row] - hot.memoryRequested[row],
+      this.#memoryBytes,
+    );
+    if (this.gpu !== undefined) slots = limited(slots, gpus.wholeOf(row), this.#gpusPerPod);
+    return slots > 0 ? slots : 0;
   }
 
   load(row: number): this {

@@ -15,7 +15,7 @@ import {
   type TypicalPod,
   typicalPodsOf,
 } from "../../../scheduler/mod.ts";
-import { collectGarbage } from "../../machine/collect_garbage.ts";
+import { garbageLimit } from "../../machine/collect_garbage.ts";
 import { Admission } from "./admission.ts";
 import { boundsOf } from "./bounds.ts";
 import { type ClusterMeans, ClusterMeter } from "./cluster_meter.ts";
@@ -79,8 +79,9 @@ export interface RunResult extends TimesResult {
 const PROFILE = "default-scheduler";
 /** Up to this many nodes, built-in plugins decide faster without shared columns. */
 const FEW_NODES = 32;
-/** Ends of pods between two collections of the garbage that they leave. */
-const COLLECTION_PODS = 2 ** 17;
+/** Ends of pods between two checks of the garbage that they leave, and the amount that can stay. */
+const COLLECTION_PODS = 2 ** 14;
+const GARBAGE_BYTES = 2 ** 28;
 const PROGRESS_STEPS = 4096;
 /** Limits of steps by a policy's timer: between two other events, and after the last of them. */
 const MAX_TIMER_STEPS = 10_000_000;
@@ -128,6 +129,7 @@ class Run implements RunState {
   readonly #followers = new Map<string, number[]>();
   /** Arrival times of pods that waited for another pod's end. */
   readonly #arrivals = new Map<number, number>();
+  readonly #limitGarbage = garbageLimit(GARBAGE_BYTES);
   /** Indexes of the next pod and of the next change of a node. */
   #next = 0;
   #change = 0;
@@ -292,7 +294,7 @@ class Run implements RunState {
   }
 
   #depart(at: number, now: number): void {
-    if (++this.#ended % COLLECTION_PODS === 0) collectGarbage();
+    if (++this.#ended % COLLECTION_PODS === 0) this.#limitGarbage();
     this.#times.end(at, now);
     this.#dispatcher.end(at, now);
     for (const job of this.#admission.end(at)) this.#dispatcher.submit(job, now);

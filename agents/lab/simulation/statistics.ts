@@ -11,7 +11,7 @@ export interface Spread {
 
 /** @returns all 0 for no values */
 export function spreadOf(values: readonly number[]): Spread {
-  const sorted = Float64Array.from(values).sort();
+  const sorted = new Float64Array(values).sort();
   const at = (part: number) => sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] ?? 0;
   return {
     count: sorted.length,
