@@ -82,6 +82,17 @@ export function defineResource(parts: RowParts): Resource {
   };
 }
 
+/** For a version v1beta1 that is stored as v1, and differs from it only in `apiVersion`. */
+export function sameFieldsAsV1(group: string, plural: string): NonNullable<Resource["storedAs"]> {
+  return {
+    group,
+    version: "v1",
+    plural,
+    fromStored: (stored) => ({ ...stored, apiVersion: `${group}/v1beta1` }),
+    toStored: (object) => ({ ...object, apiVersion: `${group}/v1` }),
+  };
+}
+
 /** Disabled and empty fields are dropped before the defaults of a kind are set. */
 function droppingFields(rules: Rules, kind: string, typeName: string): Rules {
   const dropEmptyFields = noteEmptyFields(kind, typeName);

@@ -24,7 +24,6 @@ const OPTIONAL: ReadonlySet<Resource> = new Set(optionalResources);
 /** Versions that kube-apiserver can serve, and this server can't. Test suites often enable them. */
 const UNSERVED: ReadonlySet<string> = new Set([
   "admissionregistration.k8s.io/v1alpha1",
-  "admissionregistration.k8s.io/v1beta1",
   "certificates.k8s.io/v1alpha1",
   "certificates.k8s.io/v1beta1",
   "coordination.k8s.io/v1alpha2",

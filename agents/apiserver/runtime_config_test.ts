@@ -82,3 +82,52 @@ apiTest("runtime-config: an enabled API has discovery, OpenAPI, writes and reads
   ]);
   assert.ok((await api.ask("GET", `/openapi/v3${path}`)).text.includes("StorageVersionMigration"));
 }, { runtimeConfig: [["storagemigration.k8s.io/v1beta1", true]] });
+
+const ADMISSION = "/apis/admissionregistration.k8s.io";
+
+apiTest(
+  "runtime-config: mutating policies of v1beta1 are checked, stored as v1, and applied",
+  async (api) => {
+    const policyWith = (expression: string) => ({
+      kind: "MutatingAdmissionPolicy",
+      metadata: { name: "label" },
+      spec: {
+        matchConstraints: {
+          resourceRules: [
+            {
+              apiGroups: [""],
+              apiVersions: ["v1"],
+              operations: ["CREATE"],
+              resources: ["configmaps"],
+            },
+          ],
+        },
+        reinvocationPolicy: "Never",
+        mutations: [{ patchType: "ApplyConfiguration", applyConfiguration: { expression } }],
+      },
+    });
+    const policies = `${ADMISSION}/v1beta1/mutatingadmissionpolicies`;
+    const invalid = await api.ask("POST", policies, policyWith("Object{"));
+    assert.equal(invalid.status, 422, invalid.text);
+    const created = await api.ask("POST", policies, policyWith(`Object{data: {"by": "policy"}}`));
+    assert.equal(created.json.apiVersion, "admissionregistration.k8s.io/v1beta1", created.text);
+    const stored = await api.ask("GET", `${ADMISSION}/v1/mutatingadmissionpolicies/label`);
+    assert.equal(stored.json.apiVersion, "admissionregistration.k8s.io/v1");
+    assert.deepEqual(stored.json.spec, created.json.spec);
+    const bound = await api.ask("POST", `${ADMISSION}/v1beta1/mutatingadmissionpolicybindings`, {
+      kind: "MutatingAdmissionPolicyBinding",
+      metadata: { name: "label" },
+      spec: { policyName: "label" },
+    });
+    assert.equal(bound.status, 201, bound.text);
+    const map = await api.ask("POST", "/api/v1/namespaces/default/configmaps", {
+      metadata: { name: "a" },
+    });
+    assert.deepEqual(map.json.data, { by: "policy" });
+    assert.match(
+      (await api.ask("GET", `/openapi/v3${ADMISSION}/v1beta1`)).text,
+      /v1beta1.Mutation"/,
+    );
+  },
+  { runtimeConfig: [["admissionregistration.k8s.io/v1beta1", true]] },
+);

@@ -4,7 +4,7 @@
  */
 import { versionMigrationRules } from "../kinds/storage/version_migration.ts";
 import type { Resource } from "../resource.ts";
-import { defineResource, partOf, type RowParts } from "../row.ts";
+import { defineResource, partOf, type RowParts, sameFieldsAsV1 } from "../row.ts";
 
 const group = "storagemigration.k8s.io";
 const plural = "storageversionmigrations";
@@ -27,11 +27,5 @@ export const storageVersionMigrations: Resource = defineResource({
 export const storageVersionMigrationsV1beta1: Resource = defineResource({
   ...parts,
   version: "v1beta1",
-  storedAs: {
-    group,
-    version: "v1",
-    plural,
-    fromStored: (stored) => ({ ...stored, apiVersion: `${group}/v1beta1` }),
-    toStored: (object) => ({ ...object, apiVersion: `${group}/v1` }),
-  },
+  storedAs: sameFieldsAsV1(group, plural),
 });

@@ -3,6 +3,22 @@
  * Source: DefaultAPIResourceConfigSource of pkg/controlplane/instance.go (v1.37).
  */
 import type { Resource } from "../resource.ts";
+import { defineResource, sameFieldsAsV1 } from "../row.ts";
+import { mutatingAdmissionPolicies, mutatingAdmissionPolicyBindings } from "./extensions.ts";
 import { storageVersionMigrationsV1beta1 } from "./migrations.ts";
 
-export const optionalResources: readonly Resource[] = [storageVersionMigrationsV1beta1];
+/** The version v1beta1 of a resource without a namespace, with the same fields and the same store. */
+function asV1beta1({ group, kind, plural, categories, rules }: Resource): Resource {
+  return defineResource({
+    ...{ group, version: "v1beta1", kind, plural, categories, scope: "Cluster", rules },
+    storedAs: sameFieldsAsV1(group, plural),
+  });
+}
+
+export const mutatingAdmissionPoliciesV1beta1: Resource = asV1beta1(mutatingAdmissionPolicies);
+
+export const optionalResources: readonly Resource[] = [
+  storageVersionMigrationsV1beta1,
+  mutatingAdmissionPoliciesV1beta1,
+  asV1beta1(mutatingAdmissionPolicyBindings),
+];

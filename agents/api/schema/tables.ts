@@ -4,6 +4,8 @@ import { metrics_v1beta1 } from "./metrics_v1beta1.ts";
 
 export const tableTexts: Readonly<Record<string, string>> = {
   ...generatedTexts,
+  // Its kinds that are served have the fields of v1.
+  "admissionregistration.v1beta1": generatedTexts["admissionregistration.v1"],
   "metrics.v1": metrics_v1beta1,
   "metrics.v1beta1": metrics_v1beta1,
 };

@@ -89,7 +89,8 @@ function texts(): ReadonlyMap<string, TypeText> {
   ]);
 }
 
-const shortName = (typeName: string) => typeName.split(".").slice(-3).join(".");
+const shortName = (typeName: string) =>
+  typeName.split(".").slice(-3).join(".").replace(/^(admissionregistration\.v1)beta1/, "$1");
 
 /** @param typeName full name, such as `io.k8s.api.core.v1.Pod`. */
 export function describeType(typeName: string): string {

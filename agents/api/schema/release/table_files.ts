@@ -4,13 +4,13 @@ import { formatGroup, formatHeader, formatIndex } from "./format_table.ts";
 import type { GoGroup, GoType } from "./go_types.ts";
 import { groupKeyOf, readGroup, requireGroup, type Sources } from "./sources.ts";
 
-/** The served kinds by `group.version`. The tables of metrics are not generated. */
+/** The served kinds by `group.version`. The tables that `../tables.ts` adds are not generated. */
 export const SERVED_KINDS: ReadonlyMap<string, readonly string[]> = new Map(
   [...Map.groupBy(
     [...resources, ...optionalResources, ...virtualResources],
     (row) => groupKeyOf(row.typeName),
   )]
-    .filter(([key]) => !key.startsWith("metrics."))
+    .filter(([key]) => !key.startsWith("metrics.") && key !== "admissionregistration.v1beta1")
     .map(([key, rows]) => [key, rows.map(({ kind }) => kind)]),
 );
 

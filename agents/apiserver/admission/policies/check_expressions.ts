@@ -11,6 +11,7 @@ import {
   validatingAdmissionPolicies,
   validatingWebhookConfigurations,
 } from "../../../api/resources.ts";
+import { mutatingAdmissionPoliciesV1beta1 } from "../../../api/rows/optional.ts";
 import { compileConditions } from "../../expressions/conditions.ts";
 import { compileProblem, type Expression } from "../../expressions/expression.ts";
 import { CONDITION_NAMES } from "../webhooks/hooks.ts";
@@ -46,6 +47,7 @@ export function expressionErrors(
 const PLACES = new Map([
   [validatingAdmissionPolicies, validationsOf],
   [mutatingAdmissionPolicies, mutationsOf],
+  [mutatingAdmissionPoliciesV1beta1, mutationsOf],
   [validatingWebhookConfigurations, hooksOf],
   [mutatingWebhookConfigurations, hooksOf],
 ]);
