@@ -15,6 +15,7 @@ import { constantLoad, simulatedPod, workloadOf } from "./fork_pods.ts";
 import type { Origin } from "./image.ts";
 import { simulatedProvisioner } from "./plan_volumes.ts";
 import { PodStarts } from "./pod_starts.ts";
+import { quietPort } from "./quiet_port.ts";
 
 /** Controllers for networks, credentials and drivers, which a fork lacks. */
 const WITHOUT = [
@@ -33,17 +34,22 @@ export function continueOrigin(
   { server, store }: VirtualApi,
   clock: ManualClock,
   origin: Origin,
-  onProblem: (problem: string) => void,
+  { onProblem, isRehearsal }: { onProblem: (problem: string) => void; isRehearsal: boolean },
 ): Components {
   // Without the volumes, the binder would mark all claims as lost.
   const binder = origin.unread.has("persistentvolumes") ? ["persistentvolume-controller"] : [];
-  const components: Components = startComponents(forComponents(server.port, origin), clock, {
-    scheduler: origin.scheduler,
+  const quiet = () => quietPort(server.port, store.image(), (it) => components.pods.lister.get(it));
+  const port = forComponents(isRehearsal ? quiet() : server.port, origin);
+  const components: Components = startComponents(port, clock, {
+    // Each cordon would invalidate the shared columns.
+    scheduler: { ...origin.scheduler, ...isRehearsal && { shareColumns: false } },
     policy: startPolicyOf(origin, onProblem),
     controllers: {
       disabled: [...WITHOUT, ...binder],
-      others: [simulatedProvisioner, quietPodCollector(), defaultAccounts],
-      nodeLifecycle: { pollMillis: POLL_MILLIS },
+      // No verdict of a rehearsal waits for the collector, which reads all pods for each deleted node.
+      others: [simulatedProvisioner, ...isRehearsal ? [] : [quietPodCollector()], defaultAccounts],
+      // A rehearsal lets one node fail at a time; the rate limit would count those before a rewind.
+      nodeLifecycle: { pollMillis: POLL_MILLIS, ...isRehearsal && { nodeEvictionRate: Infinity } },
     },
     adoptsNodes: true,
     podIndexes: { [BY_WORKLOAD]: (pod) => [workloadOf(pod)] },

@@ -39,6 +39,9 @@ const CONNECTS =
 const METRICS = /^\/apis\/metrics\.k8s\.io\/[^/]+\/./;
 const REVIEWS = /^\/apis\/auth(orization|entication)\.k8s\.io\//;
 
+/** rehearsal: its time is set back, and its Events are read only for pods that were not created. */
+export type Purpose = "general" | "rehearsal";
+
 export interface ForkParts extends VirtualApi {
   readonly components: Components;
   readonly clock: ManualClock;
@@ -64,6 +67,7 @@ export class Fork {
   /** The first error of the scheduler's policy; "" = none. */
   policyProblem = "";
   readonly #pkiDirectory: string;
+  readonly #purpose: Purpose;
   readonly #clock: ForkClock;
   #start: Image;
   #starting: Promise<VirtualApi> | null = null;
@@ -75,8 +79,9 @@ export class Fork {
   #interruptions = 0;
 
   /** @param pkiDirectory keys of the API server; forks can share them */
-  constructor(origin: Origin, image: Image, pkiDirectory: string) {
+  constructor(origin: Origin, image: Image, pkiDirectory: string, purpose: Purpose = "general") {
     this.origin = origin;
+    this.#purpose = purpose;
     this.#start = image;
     this.#pkiDirectory = pkiDirectory;
     this.#clock = new ForkClock(image.nowMillis);
@@ -113,8 +118,8 @@ export class Fork {
   }
 
   /** Another fork of the same origin. */
-  from(image: Image): Fork {
-    return new Fork(this.origin, image, this.#pkiDirectory);
+  from(image: Image, purpose?: Purpose): Fork {
+    return new Fork(this.origin, image, this.#pkiDirectory, purpose);
   }
 
   /** Starts the API server. */
@@ -213,7 +218,10 @@ export class Fork {
     if (this.#components !== null) await this.#drive(this.#components.stop());
     this.#clock.source = seeded(`${store.revision} ${this.nowMillis}`);
     const onProblem = (problem: string) => void (this.policyProblem ||= problem);
-    this.#components = continueOrigin({ server, store }, this.#clock, this.origin, onProblem);
+    this.#components = continueOrigin({ server, store }, this.#clock, this.origin, {
+      onProblem,
+      isRehearsal: this.#purpose === "rehearsal",
+    });
     await this.#drive(this.#components.ready);
     await this.#clock.advance(0);
   }

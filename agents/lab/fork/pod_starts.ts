@@ -3,11 +3,12 @@
  * its admission of pods that bypass the scheduler, missing ConfigMaps, and volumes that are attached
  * to another node.
  */
+import { Buffer } from "node:buffer";
 import { isConditionTrue } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import * as rows from "../../api/resources.ts";
 import { parseMillis } from "../../api/time.ts";
-import { storagePrefix } from "../../apiserver/registry.ts";
+import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
 import type { Informer } from "../../client/informer.ts";
 import { refusalByPlacement } from "../../kubelet/admit_placement.ts";
 import { refusalByRoom } from "../../kubelet/admit_room.ts";
@@ -16,10 +17,10 @@ import { BY_NODE, type Obstacle, type PodRules } from "../cluster/simulated_node
 import { controllerOf, isImplied } from "./copy/copied_objects.ts";
 import { requiredConfigMaps } from "./copy/implied_references.ts";
 import { findObject } from "./find_object.ts";
-import type { Image } from "./image.ts";
+import { decodeEntry, type Image } from "./image.ts";
 
 const BY_CLAIM = "claim";
-const CONFIG_MAPS = storagePrefix(rows.configMaps);
+const [CONFIG_MAPS, PODS] = [rows.configMaps, rows.pods].map(storagePrefix);
 
 export class PodStarts implements PodRules {
   readonly #store: ForkStore;
@@ -48,8 +49,11 @@ export class PodStarts implements PodRules {
 
   /** A pod that was terminating in the original can need all of its grace period. */
   removalMillis({ metadata }: KubeObject): number {
-    const original = findObject(this.#origin.entries, rows.pods, metadata)?.metadata;
-    if (original?.uid !== metadata.uid || original?.deletionTimestamp === undefined) return 0;
+    const entry = this.#origin.entries.get(storageKey(PODS, metadata.namespace!, metadata.name!));
+    // Searching is much faster than decoding.
+    if (entry === undefined || !Buffer.from(entry.value).includes("deletionTimestamp")) return 0;
+    const original = decodeEntry(entry).metadata;
+    if (original.uid !== metadata.uid || original.deletionTimestamp === undefined) return 0;
     return parseMillis(metadata.deletionTimestamp);
   }
 

@@ -7,6 +7,8 @@ import { nodes, pods } from "../../../api/resources.ts";
 import { ApiError } from "../../../api/status.ts";
 import type { Pod } from "../../../api/types.ts";
 import type { Client } from "../../../client/client.ts";
+import type { Change } from "../../../client/informer.ts";
+import { isFinished } from "../../../kube_scheduler/encode.ts";
 import { nameOf } from "../../fork/image.ts";
 import type { Blocker, Move } from "../../fork/reports.ts";
 import { isDispensable, isEvictedByDrain } from "../blockers.ts";
@@ -47,20 +49,26 @@ export function cordon(
 }
 
 /**
- * @param node is cordoned, and stays so if its drain does not end
- * @param then the action on the empty node
+ * @param node is cordoned first, and stays so if its drain does not end
+ * @param then the action on the empty node; "rewind" deletes it only if pods are still waiting
  */
 export async function drain(
   rehearsal: Rehearsal,
   node: string,
-  then: "delete" | "uncordon" = "delete",
+  then: "delete" | "uncordon" | "rewind" = "delete",
 ): Promise<Drained> {
-  const evicted = rehearsal.podsOn(node).filter(isEvictedByDrain);
   const [displaced, failures] = [new Displacements(), new CreationFailures()];
+  if (then !== "uncordon") rehearsal.holdPods(node);
   const stops = [
+    rehearsal.followPods((changes) => {
+      if (changes.some((it) => freesOtherNode(it, node))) rehearsal.releasePods();
+    }),
     rehearsal.followPods((changes) => displaced.observe(changes)),
     await rehearsal.fork.listen((changes) => changes.forEach((it) => failures.observe(it))),
   ];
+  // The cordon alone can let a pending pod start, which then makes up for an evicted one.
+  await cordon(rehearsal, [node]);
+  const evicted = rehearsal.podsOn(node).filter(isEvictedByDrain);
   const context = { rehearsal, node, failures };
   const open = () => displaced.list().filter((it) => !isReplaced(it) && !isDispensable(it.pod));
   const isSlow = () => open().some((it) => canTakeLong(it, context));
@@ -76,7 +84,9 @@ export async function drain(
     await rehearsal.fork.advance(FIRST_STEP_MILLIS);
     waited = open().filter(isUnschedulable).map(({ pod }) => nameOf(pod));
     if (then === "uncordon") await cordon(rehearsal, [node], false);
-    else await rehearsal.request((client) => client.delete(nodes, { name: node }));
+    else if (then === "delete" || open().length > 0) {
+      await rehearsal.request((client) => client.delete(nodes, { name: node }));
+    }
     await whileProgressing(rehearsal, isSlow, () => Promise.resolve(open().length));
   }
   for (const stop of stops) stop();
@@ -97,6 +107,11 @@ export async function drain(
     ],
     caveats: caveatsOfDrain(all, displaced.ended, context),
   };
+}
+
+function freesOtherNode({ type, object }: Change, drained: string): boolean {
+  const { nodeName = drained } = object.spec;
+  return nodeName !== drained && (type === "delete" || isFinished(object as Pod));
 }
 
 /** @param attempt returns the amount of work that remains */

@@ -17,6 +17,7 @@ import * as rows from "../../../api/resources.ts";
 import type { Fork } from "../../fork/fork.ts";
 import type { Removal } from "../../fork/reports.ts";
 import { adviseNodes } from "../nodes.ts";
+import { drain } from "./drain.ts";
 import { Rehearsal } from "./rehearsal.ts";
 import { drainAlone } from "./verify_removals.ts";
 
@@ -73,6 +74,41 @@ Deno.test("a drain that a budget and a spread constraint keep from ending is a b
     // Without the budget, the drain ends, and the pods start when the node is deleted.
     await send(fork, "DELETE", "/apis/policy/v1/namespaces/default/poddisruptionbudgets/web");
     assert.equal(textOf((await adviseNodes(fork)).removals[0]), "to b,b");
+  });
+});
+
+Deno.test("a pending pod that starts because of the cordon makes up for an evicted one", () => {
+  const [spread] = spreadOver(ZONE, "web").topologySpreadConstraints;
+  const topologySpreadConstraints = [{ ...spread, nodeTaintsPolicy: "Honor" }];
+  const web = deployment("web", 3, podSpec(2, { topologySpreadConstraints }));
+  // The small node's zone stays empty, so the other zone can have only one pod.
+  return withFork([A, inZone("small", 1, "z2"), web], async (fork) => {
+    await fork.advance(30_000);
+    await send(fork, "POST", "/api/v1/nodes", inZone("c", 4, "z1"));
+    assert.match(textOf((await adviseNodes(fork)).removals[0]), /^to c$/);
+  });
+});
+
+Deno.test("a pending pod takes the room that a preemption leaves during a drain", async () => {
+  const high = objectOf("scheduling.k8s.io/v1", "PriorityClass", "high", { value: 9 });
+  const inZ2 = { nodeSelector: { [ZONE]: "z2" } };
+  const objects = [A, high, deployment("urgent", 1, podSpec(1, { priorityClassName: "high" }))];
+  await withFork(objects, async (fork) => {
+    await fork.advance(30_000);
+    await send(fork, "POST", "/api/v1/nodes", B);
+    for (const [name, cpu] of [["large", 2], ["waiting", 1]] as const) {
+      await send(
+        fork,
+        "POST",
+        `${CORE}/pods`,
+        objectOf("v1", "Pod", name, { spec: podSpec(cpu, inZ2) }),
+      );
+    }
+    const rehearsal = await Rehearsal.open(fork);
+    await drain(rehearsal, "a");
+    const names = rehearsal.podsOn("b").map(({ metadata }) => metadata.name!.split("-")[0]);
+    await rehearsal.close();
+    assert.deepEqual(names, ["urgent", "waiting"]);
   });
 });
 

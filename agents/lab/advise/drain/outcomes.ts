@@ -11,6 +11,7 @@ import { isDispensable } from "../blockers.ts";
 import { caveatsOfFailure, otherScheduler } from "../caveats.ts";
 import type { CreationFailures } from "../observations.ts";
 import type { Displacement } from "./displacements.ts";
+import { CORDON } from "./hopeless_pods.ts";
 import type { Rehearsal } from "./rehearsal.ts";
 
 export interface DrainContext {
@@ -18,8 +19,6 @@ export interface DrainContext {
   readonly node: string;
   readonly failures: CreationFailures;
 }
-
-const CORDON = { key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" } as const;
 
 function ownerOf(pod: KubeObject, { rehearsal, failures }: DrainContext) {
   const reference = controllerOf(pod);

@@ -10,10 +10,12 @@ import { storagePrefix } from "../../../apiserver/registry.ts";
 import type { Client } from "../../../client/client.ts";
 import { createInProcessClient } from "../../../client/in_process.ts";
 import type { ChangeHandler } from "../../../client/informer.ts";
+import type { StoredChange } from "../../cluster/fork_store.ts";
 import { BY_NODE } from "../../cluster/simulated_nodes.ts";
 import { findObject } from "../../fork/find_object.ts";
 import { type Fork, FORK_USER, type ForkParts } from "../../fork/fork.ts";
-import { decodeEntry, type Image, nameOf } from "../../fork/image.ts";
+import { decodeEntry, type Entry, type Image, nameOf } from "../../fork/image.ts";
+import { HopelessPods } from "./hopeless_pods.ts";
 
 const [PODS, EVENTS] = [rows.pods, rows.events].map(storagePrefix);
 /** If a controller writes one of them after a rewind, it has acted on a mixture of both states. */
@@ -24,25 +26,39 @@ const DECISIVE = [
 /** Time in which the pending pods that fit get their nodes. */
 const START_MILLIS = 5_000;
 
+/** A state to return to. It ends with a rewind to an earlier one. */
+export interface Mark {
+  readonly nowMillis: number;
+  /** The entries of that state that were written until the next mark; undefined = there was none. */
+  readonly earlier: Map<string, Entry | undefined>;
+}
+
 export class Rehearsal {
   #fork: Fork;
   #parts: ForkParts;
+  /** null = the fork has started again in a later state. */
+  #hopeless: HopelessPods | null = null;
+  readonly #marks: Mark[] = [];
   /** Number of rewinds that needed a new fork. */
   restarts = 0;
 
   private constructor(fork: Fork, parts: ForkParts) {
     this.#fork = fork;
     this.#parts = parts;
+    parts.store.listen((changes) => this.#remember(changes));
   }
 
   /** @param original stays as it is */
   static async open(original: Fork): Promise<Rehearsal> {
     const image = await original.image();
-    // Each rewind compares all entries, and most of those of a busy fork are Events.
+    // Most entries of a busy fork are Events.
     const entries = new Map([...image.entries].filter(([key]) => !key.startsWith(EVENTS)));
-    const fork = original.from({ ...image, entries });
+    const fork = original.from({ ...image, entries }, "rehearsal");
     await fork.advance(START_MILLIS);
-    return new Rehearsal(fork, await partsOf(fork));
+    const parts = await partsOf(fork);
+    const rehearsal = new Rehearsal(fork, parts);
+    rehearsal.#hopeless = new HopelessPods(await parts.components.ready, rehearsal.podsOn(""));
+    return rehearsal;
   }
 
   get fork(): Fork {
@@ -71,23 +87,57 @@ export class Rehearsal {
     );
   }
 
-  /** Returns to an earlier image of this rehearsal, and to its time. */
-  async rewind(image: Image): Promise<void> {
+  /** Keeps pods that the drain of a node can't help from being tried, until `releasePods`. */
+  holdPods(name: string): void {
+    const node = this.find(rows.nodes, { name })!;
+    this.#hopeless?.hold(node, this.podsOn(name), this.#fork.nowMillis);
+  }
+
+  releasePods(): void {
+    this.#hopeless?.release();
+  }
+
+  mark(): Mark {
+    this.#marks.push({ nowMillis: this.#fork.nowMillis, earlier: new Map() });
+    return this.#marks.at(-1)!;
+  }
+
+  imageAt(mark: Mark): Image {
+    const { entries, revision } = this.#parts.store;
+    const all = new Map(entries);
+    for (const [key, entry] of this.#changedSince(mark)) {
+      if (entry === undefined) all.delete(key);
+      else all.set(key, entry);
+    }
+    return { nowMillis: mark.nowMillis, revision, entries: all };
+  }
+
+  /** Creates deleted objects again, as they were. */
+  restore(entries: Image["entries"]): Promise<void> {
+    return this.#fork.act(({ store }) =>
+      Promise.resolve(store.restore(entries, [...entries.keys()], () => false))
+    );
+  }
+
+  /** Returns to the state of a mark, and to its time. */
+  async rewind(mark: Mark): Promise<void> {
     let isDisturbed = false;
     const stopListening = await this.#fork.act(({ store, clock }) => {
-      const keys = [...image.entries.keys()].filter((key) => !store.entries.has(key));
-      for (const [key, { value }] of store.entries) {
-        if (image.entries.get(key)?.value !== value) keys.push(key);
-      }
-      const uidOf = ({ entries }: Pick<Image, "entries">, key: string) =>
+      const changed = this.#changedSince(mark);
+      const earlier = new Map([...changed].flatMap(([key, it]) => it ? [[key, it] as const] : []));
+      const keys = [...changed.keys()]
+        .filter((key) => earlier.get(key)?.value !== store.entries.get(key)?.value);
+      const uidOf = (entries: Image["entries"], key: string) =>
         entries.has(key) && decodeEntry(entries.get(key)!).metadata.uid;
-      clock.jump(image.nowMillis - clock.nowMillis());
+      clock.jump(mark.nowMillis - clock.nowMillis());
       // No update unbinds a pod or ends its termination, so components don't expect one.
       store.restore(
-        image.entries,
+        earlier,
         keys,
-        (key) => key.startsWith(PODS) || uidOf(store, key) !== uidOf(image, key),
+        (key) => key.startsWith(PODS) || uidOf(store.entries, key) !== uidOf(earlier, key),
       );
+      this.#marks.length = this.#marks.indexOf(mark) + 1;
+      mark.earlier.clear();
       return Promise.resolve(store.listen((changes) => {
         isDisturbed ||= changes.some(({ key }) => DECISIVE.some((it) => key.startsWith(it)));
       }));
@@ -95,13 +145,27 @@ export class Rehearsal {
     stopListening();
     if (!isDisturbed) return;
     this.restarts++;
+    this.#hopeless = null;
+    const image = this.imageAt(mark);
     await this.#fork.close();
-    this.#fork = this.#fork.from(image);
+    mark.earlier.clear();
+    this.#fork = this.#fork.from(image, "rehearsal");
+    await this.#fork.listen((changes) => this.#remember(changes));
     this.#parts = await partsOf(this.#fork);
   }
 
   close(): Promise<void> {
     return this.#fork.close();
+  }
+
+  #remember(changes: readonly StoredChange[]): void {
+    const earlier = this.#marks.at(-1)?.earlier;
+    for (const { key, before } of changes) if (!earlier?.has(key)) earlier?.set(key, before);
+  }
+
+  #changedSince(mark: Mark): Mark["earlier"] {
+    const marks = this.#marks.slice(this.#marks.indexOf(mark));
+    return new Map(marks.reverse().flatMap(({ earlier }) => [...earlier]));
   }
 }
 

@@ -1,5 +1,4 @@
 /** Decides by drains in a fork whether nodes can be removed, alone and together. */
-import type { Image } from "../../fork/image.ts";
 import { cordon, drain, type Drained } from "./drain.ts";
 import type { Rehearsal } from "./rehearsal.ts";
 
@@ -8,10 +7,10 @@ export type DrainedNode = Drained & { readonly node: string };
 /** Up to this number of failed nodes, some get another attempt. */
 const FEW = 4;
 
-/** Leaves the rehearsal at `start`. */
-export async function drainAlone(rehearsal: Rehearsal, start: Image, node: string) {
-  await cordon(rehearsal, [node]);
-  const drained = await drain(rehearsal, node);
+/** Leaves the rehearsal as it was. */
+export async function drainAlone(rehearsal: Rehearsal, _start: unknown, node: string) {
+  const start = rehearsal.mark();
+  const drained = await drain(rehearsal, node, "rewind");
   await rehearsal.rewind(start);
   return drained;
 }
@@ -22,14 +21,16 @@ export async function drainAlone(rehearsal: Rehearsal, start: Image, node: strin
  */
 export async function drainTogether(
   rehearsal: Rehearsal,
-  start: Image,
+  _start: unknown,
   wanted: readonly string[],
 ): Promise<DrainedNode[]> {
+  const start = rehearsal.mark();
   for (let order = wanted;;) {
+    rehearsal.releasePods();
     await cordon(rehearsal, order);
     const [done, failed]: [DrainedNode[], string[]] = [[], []];
     for (const node of order) {
-      const before = await rehearsal.fork.image();
+      const before = rehearsal.mark();
       const drained = await drain(rehearsal, node);
       if (drained.blockers.length === 0) done.push({ ...drained, node });
       else {

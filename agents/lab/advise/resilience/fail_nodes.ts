@@ -2,10 +2,12 @@
 import { findCondition } from "../../../api/conditions.ts";
 import { tolerates } from "../../../api/kinds/pod/node_match.ts";
 import type { KubeObject } from "../../../api/meta.ts";
+import * as rows from "../../../api/resources.ts";
 import type { Toleration } from "../../../api/types.ts";
 import { controllerOf, resourceOfOwner } from "../../fork/copy/copied_objects.ts";
 import type { Fork } from "../../fork/fork.ts";
 import { filterMessage } from "../../fork/format_report.ts";
+import type { Rehearsal } from "../drain/rehearsal.ts";
 import { CreationFailures } from "../observations.ts";
 import { isServing, serviceOf } from "./serving_pods.ts";
 
@@ -26,7 +28,6 @@ const TAINT_MILLIS = 10_000;
 const LONGEST_TOLERATION_SECONDS = 3_600;
 
 /**
- * @param fork is closed afterwards
  * @param services their ready pods, by their names
  */
 export async function failNodes(
@@ -34,39 +35,56 @@ export async function failNodes(
   nodes: ReadonlySet<string>,
   services: ReadonlyMap<string, readonly KubeObject[]>,
 ): Promise<Map<string, Recovery>> {
-  try {
-    const recoveries = new Map<string, Recovery>();
-    const replacements = new Map<string, KubeObject>();
-    const failures = new CreationFailures();
-    await fork.listen((changes) => changes.forEach((change) => failures.observe(change)));
-    const startMillis = fork.nowMillis;
-    await fork.act(async ({ components }) => {
-      components.pods.addHandler((changes) => {
-        for (const { type, object: pod } of changes) {
-          const name = serviceOf(pod);
-          if (type === "delete" || nodes.has(pod.spec.nodeName) || !services.has(name)) continue;
-          replacements.set(name, pod);
-          if (!isServing(pod) || recoveries.has(name)) continue;
-          const seconds = Math.round((fork.nowMillis - startMillis) / 1000);
-          recoveries.set(name, { seconds, obstacle: "" });
-        }
-      }, "skip");
-      for (const node of nodes) await components.nodes.fail(node);
-    });
-    const tolerated = [...services.values()].flat().map(toleratedSeconds).filter(Number.isFinite);
-    const endMillis = startMillis + REACTION_MILLIS + TAINT_MILLIS * nodes.size +
-      1000 * tolerated.reduce((a, b) => Math.max(a, b), 0);
-    while (recoveries.size < services.size && fork.nowMillis < endMillis) {
-      await fork.advance(STEP_MILLIS);
-    }
-    return new Map([...services].map(([name, [pod]]) => [
-      name,
-      recoveries.get(name) ??
-        { seconds: null, obstacle: obstacleOf(pod, replacements.get(name), failures) },
-    ]));
-  } finally {
-    await fork.close();
+  const recoveries = new Map<string, Recovery>();
+  const replacements = new Map<string, KubeObject>();
+  const failures = new CreationFailures();
+  const stopListening = await fork.listen((changes) =>
+    changes.forEach((change) => failures.observe(change))
+  );
+  const startMillis = fork.nowMillis;
+  const stopFollowing = await fork.act(async ({ components }) => {
+    const stop = components.pods.addHandler((changes) => {
+      for (const { type, object: pod } of changes) {
+        const name = serviceOf(pod);
+        if (type === "delete" || nodes.has(pod.spec.nodeName) || !services.has(name)) continue;
+        replacements.set(name, pod);
+        if (!isServing(pod) || recoveries.has(name)) continue;
+        const seconds = Math.round((fork.nowMillis - startMillis) / 1000);
+        recoveries.set(name, { seconds, obstacle: "" });
+      }
+    }, "skip");
+    for (const node of nodes) await components.nodes.fail(node);
+    return stop;
+  });
+  const tolerated = [...services.values()].flat().map(toleratedSeconds).filter(Number.isFinite);
+  const endMillis = startMillis + REACTION_MILLIS + TAINT_MILLIS * nodes.size +
+    1000 * tolerated.reduce((a, b) => Math.max(a, b), 0);
+  while (recoveries.size < services.size && fork.nowMillis < endMillis) {
+    await fork.advance(STEP_MILLIS);
   }
+  stopListening();
+  stopFollowing();
+  return new Map([...services].map(([name, [pod]]) => [
+    name,
+    recoveries.get(name) ??
+      { seconds: null, obstacle: obstacleOf(pod, replacements.get(name), failures) },
+  ]));
+}
+
+/** As `failNodes` for one node; leaves the rehearsal as it was. */
+export async function rehearseFailure(
+  rehearsal: Rehearsal,
+  name: string,
+  services: ReadonlyMap<string, readonly KubeObject[]>,
+): Promise<Map<string, Recovery>> {
+  const start = rehearsal.mark();
+  const recoveries = await failNodes(rehearsal.fork, new Set([name]), services);
+  await rehearsal.rewind(start);
+  await rehearsal.fork.act(({ components: { nodes } }) => {
+    nodes.release(name);
+    return nodes.adopt(rehearsal.find(rows.nodes, { name })!, false);
+  });
+  return recoveries;
 }
 
 function toleratedSeconds({ spec }: KubeObject): number {

@@ -11,7 +11,8 @@ import { counted, listed, section } from "../../fork/format_report.ts";
 import { nameOf, objectsOf, type Origin } from "../../fork/image.ts";
 import type { Report } from "../../fork/reports.ts";
 import { unreadOf, withoutBudgets } from "../caveats.ts";
-import { failNodes } from "./fail_nodes.ts";
+import { Rehearsal } from "../drain/rehearsal.ts";
+import { failNodes, type Recovery, rehearseFailure } from "./fail_nodes.ts";
 import { isServing, serviceOf } from "./serving_pods.ts";
 import { upgradeNodes } from "./upgrade_nodes.ts";
 
@@ -51,37 +52,71 @@ export async function adviseResilience(fork: Fork): Promise<ResilienceAdvice> {
   const services = Map.groupBy(objectsOf(image, rows.pods).filter(isServing), serviceOf);
   const zones = Map.groupBy(nodes, ({ metadata }) => metadata.labels?.[ZONE] ?? "");
   zones.delete("");
-  const domains = { node: Map.groupBy(nodes, nameOf), zone: zones.size > 1 ? zones : [] };
   const outages: Outage[] = [];
-  for (const event of ["node", "zone"] as const) {
-    for (const [place, members] of domains[event]) {
-      const names = new Set(members.map(nameOf));
-      const exposed = new Map(
-        [...services].filter(([, pods]) => pods.every(({ spec }) => names.has(spec.nodeName))),
-      );
-      if (exposed.size === 0) continue;
-      const recoveries = await failNodes(fork.from(image), names, exposed);
-      for (const [workload, { seconds, obstacle }] of recoveries) {
-        const { length } = exposed.get(workload)!;
-        const all = length === 1 ? "it has one ready pod" : `all ${length} ready pods are there`;
-        const cause = [all, obstacle].filter(Boolean).join("; ");
-        const fix = `${length === 1 ? "run 2 replicas, and " : ""}spread its pods by ${
-          KEYS[event]
-        }`;
-        outages.push({ workload, event, places: [place], seconds, cause, fix });
-      }
+  const rehearsal = await Rehearsal.open(fork);
+  try {
+    for (const [name, exposed] of exposedTo(services, Map.groupBy(nodes, nameOf))) {
+      const recoveries = await rehearseFailure(rehearsal, name, exposed);
+      outages.push(...failureOutages("node", name, exposed, recoveries));
     }
+    // The rate at which the node controller evicts needs a fork that is never set back.
+    for (const [zone, exposed] of zones.size > 1 ? exposedTo(services, zones) : []) {
+      const failing = fork.from(image);
+      const recoveries = await failNodes(failing, new Set(zones.get(zone)!.map(nameOf)), exposed)
+        .finally(() => failing.close());
+      outages.push(...failureOutages("zone", zone, exposed, recoveries));
+    }
+    const schedulable = nodes.filter(({ spec }) => !spec?.unschedulable).map(nameOf);
+    outages.push(...await upgradeOutages(rehearsal, schedulable, services));
+  } finally {
+    await rehearsal.close();
   }
-  const schedulable = nodes.filter(({ spec }) => !spec?.unschedulable).map(nameOf);
-  outages.push(...await upgradeOutages(fork, schedulable, services));
   const lengthOf = ({ seconds }: Outage) => seconds ?? Number.MAX_SAFE_INTEGER;
   outages.sort((a, b) => lengthOf(b) - lengthOf(a));
   const counts = { services: services.size, nodes: nodes.length, zones: zones.size };
   return { outages, report: reportOf(outages, counts, fork.origin) };
 }
 
-async function upgradeOutages(fork: Fork, nodes: string[], services: Services): Promise<Outage[]> {
-  const { down, waiting, obstacles } = await upgradeNodes(fork, nodes, services);
+/**
+ * @param domains nodes that fail together, by a name
+ * @returns the workloads that have all their ready pods in a domain, by its name
+ */
+function exposedTo(
+  services: Services,
+  domains: ReadonlyMap<string, readonly KubeObject[]>,
+): [string, Services][] {
+  const domainOf = new Map(
+    [...domains].flatMap(([name, nodes]) => nodes.map((node) => [nameOf(node), name] as const)),
+  );
+  const exposed = Map.groupBy(services, ([, pods]) => {
+    const names = new Set(pods.map(({ spec }) => domainOf.get(spec.nodeName)));
+    return names.size === 1 ? [...names][0] : undefined;
+  });
+  return [...domains.keys()].filter((it) => exposed.has(it))
+    .map((name) => [name, new Map(exposed.get(name))]);
+}
+
+function failureOutages(
+  event: keyof typeof KEYS,
+  place: string,
+  exposed: Services,
+  recoveries: ReadonlyMap<string, Recovery>,
+): Outage[] {
+  return [...recoveries].map(([workload, { seconds, obstacle }]) => {
+    const { length } = exposed.get(workload)!;
+    const all = length === 1 ? "it has one ready pod" : `all ${length} ready pods are there`;
+    const cause = [all, obstacle].filter(Boolean).join("; ");
+    const fix = `${length === 1 ? "run 2 replicas, and " : ""}spread its pods by ${KEYS[event]}`;
+    return { workload, event, places: [place], seconds, cause, fix };
+  });
+}
+
+async function upgradeOutages(
+  rehearsal: Rehearsal,
+  nodes: string[],
+  services: Services,
+): Promise<Outage[]> {
+  const { down, waiting, obstacles } = await upgradeNodes(rehearsal, nodes, services);
   const stuck = Map.groupBy(obstacles.filter(({ isStuck }) => isStuck), (it) => it.workload);
   const isSingle = (workload: string) => services.get(workload)?.length === 1;
   return [

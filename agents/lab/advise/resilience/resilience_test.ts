@@ -56,6 +56,16 @@ Deno.test("each outage has its duration and its cause, the longest first", () =>
     assert.equal(find("zonal zone").fix, `spread its pods by ${ZONE}`);
   }));
 
+Deno.test("the failures of several nodes of one zone take the same time", () => {
+  const nodes = ["a", "b", "c", "d"].map((name) => node(name, 8));
+  const singles = nodes.map((_, at) => deployment(`single-${at}`, 1, podSpec(3)));
+  return withFork([...nodes, ...singles], async (fork) => {
+    await fork.advance(30_000);
+    const failures = (await adviseResilience(fork)).outages.filter(({ event }) => event === "node");
+    assert.deepEqual(failures.map(({ seconds }) => seconds), [350, 350, 350, 350]);
+  });
+});
+
 Deno.test("a workload that fits on no other node is down for the whole upgrade of its node", () =>
   withFork([node("a", 4), node("b", 2), deployment("web", 1, podSpec(3))], async (fork) => {
     await fork.advance(30_000);

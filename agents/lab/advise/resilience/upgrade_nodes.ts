@@ -1,9 +1,8 @@
 /** Drains and uncordons all nodes of a fork in turn, as a rolling upgrade without a spare node does. */
 import type { KubeObject } from "../../../api/meta.ts";
-import type { Fork } from "../../fork/fork.ts";
 import { nameOf } from "../../fork/image.ts";
 import { cordon, drain } from "../drain/drain.ts";
-import { Rehearsal } from "../drain/rehearsal.ts";
+import type { Rehearsal } from "../drain/rehearsal.ts";
 import { isServing, serviceOf } from "./serving_pods.ts";
 
 export interface Upgraded {
@@ -22,11 +21,10 @@ export interface Upgraded {
 
 /** @param services their ready pods, by their names */
 export async function upgradeNodes(
-  original: Fork,
+  rehearsal: Rehearsal,
   nodes: readonly string[],
   services: ReadonlyMap<string, readonly KubeObject[]>,
 ): Promise<Upgraded> {
-  const rehearsal = await Rehearsal.open(original);
   const uidsOf = (pods: readonly KubeObject[]) => new Set(pods.map((it) => it.metadata.uid));
   const ready = new Map([...services].map(([name, pods]) => [name, uidsOf(pods)]));
   const down = new Map<string, string[]>();
@@ -43,22 +41,17 @@ export async function upgradeNodes(
       }
     }
   });
-  try {
-    for (const node of nodes) {
-      current = node;
-      await cordon(rehearsal, [node]);
-      const { pods, blockers, waited } = await drain(rehearsal, node, "uncordon");
-      for (const pod of pods) if (waited.includes(nameOf(pod))) waiting.add(serviceOf(pod));
-      for (const { kind, pod: name, message } of blockers) {
-        const pod = pods.find((it) => nameOf(it) === name);
-        const workload = pod === undefined ? `Pod ${name}` : serviceOf(pod);
-        obstacles.push({ workload, node, isStuck: kind === "budget", message });
-      }
-      // After a drain that does not end, the upgrade is tried with the remaining nodes.
-      await cordon(rehearsal, [node], false);
+  for (const node of nodes) {
+    current = node;
+    const { pods, blockers, waited } = await drain(rehearsal, node, "uncordon");
+    for (const pod of pods) if (waited.includes(nameOf(pod))) waiting.add(serviceOf(pod));
+    for (const { kind, pod: name, message } of blockers) {
+      const pod = pods.find((it) => nameOf(it) === name);
+      const workload = pod === undefined ? `Pod ${name}` : serviceOf(pod);
+      obstacles.push({ workload, node, isStuck: kind === "budget", message });
     }
-    return { down, waiting, obstacles };
-  } finally {
-    await rehearsal.close();
+    // After a drain that does not end, the upgrade is tried with the remaining nodes.
+    await cordon(rehearsal, [node], false);
   }
+  return { down, waiting, obstacles };
 }

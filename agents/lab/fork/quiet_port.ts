@@ -1,0 +1,57 @@
+/** Omits the writes of components that no rehearsal reads; they would be most of its work. */
+import type { ApiPort, CallTarget, PodReport } from "../../api/call.ts";
+import { findCondition } from "../../api/conditions.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { replicaSets } from "../../api/resources.ts";
+import { parseMillis } from "../../api/time.ts";
+import { portWith } from "../cluster/components.ts";
+import { controllerOf } from "./copy/copied_objects.ts";
+import { type Image, objectsOf } from "./image.ts";
+
+/**
+ * Also omits new messages of the pods that were unschedulable at the start: each message has the
+ * number of nodes, which every drain changes.
+ */
+export function quietPort(
+  port: ApiPort,
+  start: Image,
+  podOf: (report: PodReport) => KubeObject | undefined,
+): ApiPort {
+  const sets = Map.groupBy(objectsOf(start, replicaSets), (it) => controllerOf(it)?.uid ?? "");
+  // Only a rollout reads the counts of a ReplicaSet, and it has two of them, or a new generation.
+  const steady = new Map(
+    [...sets.values()].map((some) => some.filter((it) => it.spec.replicas || it.status?.replicas))
+      .filter((active) => active.length === 1 && isObserved(active[0]))
+      .map(([{ metadata }]) => [metadata.uid, metadata.generation]),
+  );
+  const isUnread = ({ resource, subresource, object }: CallTarget & { object: KubeObject }) =>
+    resource.kind === "Event"
+      ? object.reason !== "FailedCreate"
+      : subresource === "status" && resource.kind === replicaSets.kind &&
+        steady.get(object.metadata.uid) === object.metadata.generation &&
+        (object.status.conditions ?? []).length === 0;
+  const isNeeded = (report: PodReport) => {
+    const { condition, nominatedNodeName, evicts } = report;
+    if (evicts || nominatedNodeName !== undefined || condition?.type !== "PodScheduled") {
+      return true;
+    }
+    const pod = podOf(report);
+    return findCondition(pod?.status?.conditions, "PodScheduled")?.reason !== condition.reason ||
+      !(parseMillis(pod?.metadata.creationTimestamp) <= start.nowMillis);
+  };
+  const call: ApiPort["call"] = (it) =>
+    (it.verb === "create" || it.verb === "update") && isUnread(it)
+      ? Promise.resolve({ kind: "object", object: it.object, created: it.verb === "create" })
+      : port.call(it);
+  return {
+    ...portWith(port, call),
+    reportMany: (user, reports) =>
+      reports.some(isNeeded)
+        ? port.reportMany(user, reports)
+        : Promise.resolve(reports.map(() => null)),
+  };
+}
+
+function isObserved({ metadata, status = {} }: KubeObject): boolean {
+  return status.observedGeneration === metadata.generation && !status.conditions?.length;
+}
