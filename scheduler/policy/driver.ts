@@ -56,7 +56,7 @@ export class PolicyDriver implements Driver {
   submit(input: JobInput, nowMillis: number): Job {
     const jobs = this.#at(nowMillis);
     const job = new JobRecord(this.#nextId++, input, jobs.context, input.profile ?? this.#profile);
-    jobs.byId.set(job.id, job);
+    jobs.byId.add(job);
     if (this.#podIndex !== null) { for (const { uid } of input.pods) this.#podIndex.set(uid, job); }
     if (input.runningSinceMillis !== undefined) jobs.adopt(job, input.runningSinceMillis);
     if (job.state === "pending") jobs.enqueue(job);
@@ -70,7 +70,7 @@ export class PolicyDriver implements Driver {
 
   removePod(uid: string, nowMillis: number, owner?: Job): void {
     const job = owner === undefined ? this.#byPod.get(uid) : recordOf(owner);
-    if (job === undefined) return;
+    if (job === undefined || job.state === "ended") return;
     const jobs = this.#at(nowMillis);
     this.#podIndex?.delete(uid);
     if (job.pods.length > 1) return this.#removeOneOf(job, uid);
@@ -81,7 +81,7 @@ export class PolicyDriver implements Driver {
   }
 
   #removeOneOf(job: JobRecord, uid: string): void {
-    job.pods = job.pods.toSpliced(job.pods.findIndex((pod) => pod.uid === uid), 1);
+    job.dropPod(uid);
     const seat = job.seats.find(({ pod }) => pod.uid === uid);
     if (seat !== undefined) this.#jobs.leave(job, [seat]);
     if (job.state !== "running") this.#recount(job);

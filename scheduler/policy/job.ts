@@ -54,6 +54,8 @@ export class JobRecord extends LaneItem {
   /** Caches of `whole`. */
   parts: readonly Part[] | null = null;
   requests: Amounts | null = null;
+  /** A copy of `seats` that no effect refers to. */
+  #ownSeats: Seat[] | null = null;
 
   constructor(id: number, input: JobInput, context: JobContext, profile: Profile) {
     super(id);
@@ -63,11 +65,29 @@ export class JobRecord extends LaneItem {
     this.pods = this.whole = input.pods;
   }
 
+  /** The pods of a gang end one by one, so only the first call copies the list. */
+  dropPod(uid: string): void {
+    const pods = this.pods === this.whole ? this.pods.slice() : this.pods as PodRow[];
+    removeAt(this.pods = pods, pods.findIndex((pod) => pod.uid === uid));
+  }
+
+  /** The same for one of its seats. */
+  dropSeat(seat: Seat): void {
+    if (this.seats !== this.#ownSeats) this.seats = this.#ownSeats = this.seats.slice();
+    removeAt(this.#ownSeats!, this.seats.indexOf(seat));
+  }
+
   /** Takes note of pods that were removed or replaced. */
   recount(): void {
     this.whole = this.pods;
     this.parts = this.requests = null;
   }
+}
+
+/** `shift` does not move the other elements. */
+function removeAt(list: unknown[], at: number): void {
+  if (at === 0) list.shift();
+  else list.splice(at, 1);
 }
 
 /** @returns undefined if the value is not a job */

@@ -3,6 +3,7 @@ import type { PodRow } from "../rows/pod_row.ts";
 import { addTo, emptySum, requestsOf, type Sum } from "./amounts.ts";
 import type { Budgets } from "./budgets.ts";
 import type { Costs, Effect, PlacedPod } from "./host.ts";
+import { IdTable } from "./id_table.ts";
 import { type JobContext, type JobRecord, NONE, type Seat } from "./job.ts";
 import { doneAt, finishOf, type Progress, started, stopped, type StopReason } from "./progress.ts";
 import { paused, unpaused } from "./progress.ts";
@@ -19,7 +20,7 @@ export class Jobs {
   readonly queues: Queues;
   readonly context: JobContext;
   readonly budgets: Budgets;
-  readonly byId = new Map<number, JobRecord>();
+  readonly byId = new IdTable<JobRecord>();
   /** Since the beginning of the step. */
   effects: Effect[] = [];
   readonly #costs: Costs;
@@ -179,7 +180,7 @@ export class Jobs {
     this.seating.unseat(seats);
     this.#charge(job, seats, -1);
     if (seats.length === job.seats.length) job.seats = NONE;
-    else for (const seat of seats) job.seats = job.seats.toSpliced(job.seats.indexOf(seat), 1);
+    else for (const seat of seats) job.dropSeat(seat);
   }
 
   end(job: JobRecord): void {
