@@ -15,6 +15,7 @@ import {
 import { performFit } from "../agents/lab/advise/fit/perform_fit.ts";
 import { adviseNodes, estimateNodes } from "../agents/lab/advise/nodes.ts";
 import { EXAMPLE_PRICES } from "../agents/lab/advise/prices.ts";
+import { adviseResilience } from "../agents/lab/advise/resilience/resilience.ts";
 import { originOf, readOrigin } from "../agents/lab/fork/read_origin.ts";
 import { Fork } from "../agents/lab/fork/fork.ts";
 import { ForkHost } from "../agents/lab/fork/host.ts";
@@ -35,7 +36,7 @@ const ROWS = [
   { id: "forks", name: "forks of a fork: time and memory" },
   { id: "day", name: "a virtual day in two equal forks, and their differences" },
   { id: "removals", name: "the estimate: the removal of every node, and the cheapest set" },
-  { id: "advice", name: "advise nodes and advise fit, performed in a fork" },
+  { id: "advice", name: "advise fit, nodes and resilience, performed in a fork" },
   {
     id: "live",
     name: "balsa fork of a real kube-apiserver, until kubectl has nodes, and all pods",
@@ -170,6 +171,12 @@ async function measureAdvice(origin: Origin, directory: string): Promise<void> {
     "advise nodes: all drains and the steps, in a fork",
     1,
     () => adviseNodes(fork()),
+  );
+  await measure(
+    "ResilienceTime",
+    "advise resilience: failures and the upgrade of all nodes, in a fork",
+    1,
+    () => adviseResilience(fork()),
   );
 }
 

@@ -1,6 +1,15 @@
 /** `balsa advise nodes`. */
-import { boolean, file, integer, name, repeatable } from "../../../store/base/flags/flag_types.ts";
+import {
+  boolean,
+  choice,
+  file,
+  integer,
+  list,
+  name,
+  repeatable,
+} from "../../../store/base/flags/flag_types.ts";
 import { nodesCommand } from "../../lab/advise/command.ts";
+import { RESERVES } from "../../lab/fork/reports.ts";
 import { defineCommand } from "../command.ts";
 import { checkSource, OUTPUT_FLAG, SOURCE_FLAGS } from "../source_flags.ts";
 
@@ -25,10 +34,21 @@ export const command = defineCommand({
         "% of the remaining CPU and memory that the steps leave unrequested",
         "headroomPercent",
       ],
+      "reserve": [
+        list(choice(RESERVES, "EVENT")),
+        "",
+        "keep room for autoscalers (at their maxima), rollouts, or the loss of a node or zone",
+        "reserves",
+      ],
       "estimate": [boolean, "false", "only consult the scheduler: faster, but can be wrong"],
       ...OUTPUT_FLAG,
     },
   },
-  check: checkSource,
+  check: (flags) => [
+    ...checkSource(flags),
+    ...flags.estimate && flags.reserves.length > 0
+      ? ["set either --estimate or --reserve, not both"]
+      : [],
+  ],
   run: nodesCommand,
 });

@@ -5,7 +5,7 @@ import { readTextFile } from "../../machine/text_file.ts";
 import { formatResult, type ReportFormat } from "../fork/format_report.ts";
 import { findSource } from "../fork/remote.ts";
 import type { SourceFlags } from "../sources/source.ts";
-import type { ApplyAdvice, NodesAdvice, Report, StartAdvice } from "../fork/reports.ts";
+import type { ApplyAdvice, NodesAdvice, Report, Reserve, StartAdvice } from "../fork/reports.ts";
 import type { Topic } from "../fork/routes.ts";
 import type { Fit } from "./fit/fit.ts";
 import { formatFits } from "./fit/format_fits.ts";
@@ -29,12 +29,14 @@ export async function nodesCommand(
     keep: readonly string[];
     estimate: boolean;
     headroomPercent: number;
+    reserves: readonly Reserve[];
   },
 ): Promise<0> {
   const prices = flags.prices === null ? null : await readTextFile(flags.prices);
   if (prices?.trim() === "") throw new StartupError(`--prices ${flags.prices}: the file is empty`);
-  const { keep, estimate, headroomPercent } = flags;
-  await ask<NodesAdvice>(flags, "nodes", () => ({ prices, keep, estimate, headroomPercent }));
+  const { keep, estimate, headroomPercent, reserves } = flags;
+  const question = { prices, keep, estimate, headroomPercent, reserves };
+  await ask<NodesAdvice>(flags, "nodes", () => question);
   return 0;
 }
 

@@ -6,9 +6,10 @@ import { controllerOf } from "../fork/copy/copied_objects.ts";
 import type { Fork } from "../fork/fork.ts";
 import { listed } from "../fork/format_report.ts";
 import { type Image, nameOf, type Origin } from "../fork/image.ts";
-import type { NodesAdvice, Removal, RemovalStep } from "../fork/reports.ts";
+import type { NodesAdvice, Removal, RemovalStep, Reserve } from "../fork/reports.ts";
 import { protectionsOf } from "./blockers.ts";
 import { Rehearsal } from "./drain/rehearsal.ts";
+import { keepReserve } from "./drain/reserve.ts";
 import { drainAlone, type DrainedNode, drainTogether } from "./drain/verify_removals.ts";
 import {
   cheapestSteps,
@@ -29,6 +30,8 @@ export interface NodesQuestion {
   readonly keep?: readonly string[];
   /** Share of the remaining nodes' CPU and memory that is to stay unrequested. Default 0. */
   readonly headroomPercent?: number;
+  /** Events for which the nodes that stay are to have room. Default: none. */
+  readonly reserves?: readonly Reserve[];
 }
 
 /**
@@ -40,7 +43,7 @@ export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Pro
   const { cluster, estimates, keep } = await estimate(fork.origin, await fork.image(), question);
   const rehearsal = await Rehearsal.open(fork);
   try {
-    const start = await rehearsal.fork.image();
+    const start = rehearsal.mark();
     const removals: Removal[] = [];
     for (const [at, estimated] of estimates.entries()) {
       const { node } = estimated;
@@ -48,16 +51,13 @@ export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Pro
       const protections = protectionsOf(cluster.nodes[at], rehearsal.podsOn(node), rules);
       const { moves, blockers, caveats } = protections.length > 0
         ? { moves: [], blockers: protections, caveats: [] }
-        : await drainAlone(rehearsal, start, node);
+        : await drainAlone(rehearsal, node);
       removals.push({ ...estimated, isRemovable: blockers.length === 0, moves, blockers, caveats });
     }
-    const steps = await removeTogether(
-      rehearsal,
-      start,
-      { cluster, estimates, removals },
-      question,
-    );
-    return adviceOf(fork.origin, cluster, question, { removals, steps, isEstimate: false });
+    const steps = await removeTogether(rehearsal, { cluster, estimates, removals }, question);
+    const reserves = [...new Set(question.reserves)];
+    const reduced = await keepReserve(rehearsal, start, { steps, reserves });
+    return adviceOf(fork.origin, cluster, question, { removals, ...reduced, isEstimate: false });
   } finally {
     await rehearsal.close();
   }
@@ -69,13 +69,15 @@ export async function estimateNodes(
   image: Image,
   question: NodesQuestion = {},
 ): Promise<NodesAdvice> {
+  if (question.reserves?.length) throw badRequest("an estimate can't check reserves");
   const { cluster, estimates: removals } = await estimate(origin, image, question);
   const steps = cheapestSteps(cluster, removals, question.headroomPercent).map((it) => ({
     ...it,
     caveats: [],
     waited: [],
   }));
-  return adviceOf(origin, cluster, question, { removals, steps, isEstimate: true });
+  const reserve = { reserves: [], kept: [], shortages: [] };
+  return adviceOf(origin, cluster, question, { removals, steps, reserve, isEstimate: true });
 }
 
 async function estimate(origin: Origin, image: Image, question: NodesQuestion) {
@@ -114,7 +116,6 @@ function checkQuestion(nodes: readonly KubeObject[], prices: Prices, keep: reado
 
 async function removeTogether(
   rehearsal: Rehearsal,
-  start: Image,
   { cluster, estimates, removals }: Record<"estimates" | "removals", readonly Removal[]> & {
     readonly cluster: NodeTrials;
   },
@@ -129,13 +130,13 @@ async function removeTogether(
   const disputed = removals.filter((it, at) => it.isRemovable && !estimates[at].isRemovable);
   const limited = (nodes: Iterable<string>) => withinHeadroom(cluster, [...nodes], headroomPercent);
   const order = limited(new Set([...proposed, ...dearestFirst(disputed)]));
-  const steps = await drainTogether(rehearsal, start, order.slice(0, removals.length - 1));
+  const steps = await drainTogether(rehearsal, order.slice(0, removals.length - 1));
   if (steps.length > 0 || removals.length === 1) return steps;
   const single = limited(dearestFirst(removals.filter(({ isRemovable }) => isRemovable))).slice(
     0,
     1,
   );
-  return await drainTogether(rehearsal, start, single);
+  return await drainTogether(rehearsal, single);
 }
 
 type Step = Omit<DrainedNode, "blockers">;
@@ -144,7 +145,9 @@ function adviceOf(
   origin: Origin,
   cluster: NodeTrials,
   { prices = EXAMPLE_PRICES }: NodesQuestion,
-  found: Pick<NodesAdvice, "removals" | "isEstimate"> & { readonly steps: readonly Step[] },
+  found: Pick<NodesAdvice, "removals" | "reserve" | "isEstimate"> & {
+    readonly steps: readonly Step[];
+  },
 ): NodesAdvice {
   const { removals, steps } = found;
   const removed = new Set(steps.map(({ node }) => node));

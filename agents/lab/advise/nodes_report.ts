@@ -3,7 +3,16 @@ import type { KubeObject } from "../../api/meta.ts";
 import { shellWord } from "../../api/text/shell_word.ts";
 import { counted, listed, section } from "../fork/format_report.ts";
 import type { Origin } from "../fork/image.ts";
-import type { Move, NodesAdvice, Removal, Report, Section } from "../fork/reports.ts";
+import {
+  type Move,
+  type NodesAdvice,
+  type Removal,
+  type Report,
+  type Reserve,
+  type ReserveAdvice,
+  RESERVES,
+  type Section,
+} from "../fork/reports.ts";
 import { unreadOf, withoutBudgets } from "./caveats.ts";
 import { HOURS_PER_MONTH } from "./prices.ts";
 
@@ -11,8 +20,10 @@ const ESTIMATE =
   "This is an estimate: the scheduler has placed copies of the running pods, and no " +
   "drain was performed. Repeat without --estimate before you follow the steps.";
 
-const RESERVE = "The steps were not checked against autoscalers' maxima, rollouts or the loss of " +
-  "a zone: --headroom keeps a reserve, and balsa advise resilience checks a fork after the steps.";
+const EVENTS: Readonly<Record<Reserve, string>> = {
+  ...{ autoscalers: "autoscalers' maxima", rollouts: "the surge of rollouts" },
+  ...{ node: "the loss of a node", zone: "the loss of a zone" },
+};
 const GROUPS = ["node.kubernetes.io/instance-type", "topology.kubernetes.io/zone"];
 
 export interface NodeFacts {
@@ -45,8 +56,9 @@ export function reportNodes(
     (examples > 0 ? `, at example prices${forSome} (--prices sets others).` : "."),
     ...withoutBudgets(origin),
     ...steps.length === 0 ? [] : [
-      `Afterwards, ${cpu} % of the CPU and ${memory} % of the memory are requested. ${RESERVE}`,
+      `Afterwards, ${cpu} % of the CPU and ${memory} % of the memory are requested.`,
     ],
+    ...reserveSummary(advice.reserve, steps.length > 0),
   ];
   const formatMoves = (moves: readonly Move[]) =>
     listed(moves.map(({ pod, to }) => `${pod} → ${to}`)) || "no pods to move";
@@ -64,6 +76,7 @@ export function reportNodes(
         ]),
       ],
     ),
+    ...reserveSections(advice.reserve),
     ...blockerSection(removals),
     ...section(
       "Nodes that can be removed one at a time",
@@ -77,6 +90,32 @@ export function reportNodes(
     ),
   ];
   return { title: `Nodes of ${origin.source}`, summary, sections, omissions: origin.omissions };
+}
+
+function reserveSummary({ reserves, kept, shortages }: ReserveAdvice, hasSteps: boolean): string[] {
+  const named = (some: readonly Reserve[]) => some.map((it) => EVENTS[it]).join(", ");
+  const others = RESERVES.filter((it) => !reserves.includes(it));
+  const lacking = `, but room is still lacking for ${counted(shortages.length, "event")}`;
+  return [
+    ...reserves.length === 0 ? [] : [
+      `Reserve for ${named(reserves)}: it keeps ${counted(kept.length, "node")}` +
+      `${shortages.length > 0 ? lacking : ""}.`,
+    ],
+    ...others.length === 0 || !hasSteps ? [] : [
+      `The steps were not checked against ${named(others)}: --reserve ${others} does that.`,
+    ],
+  ];
+}
+
+function reserveSections({ kept, shortages }: ReserveAdvice): Section[] {
+  const events = [...Map.groupBy(kept, ({ event }) => event)]
+    .map(([event, some]) => [event, listed(some.map(({ node }) => node))]);
+  const lacking = shortages.toSorted((a, b) => b.pods - a.pods)
+    .map(({ event, pods, workloads }) => [event, String(pods), listed(workloads)]);
+  return [
+    ...section("Room that no removed node provides", ["event", "pods", "workloads"], lacking),
+    ...section("Nodes that stay as a reserve", ["event", "nodes"], events),
+  ];
 }
 
 function groupSection(nodes: readonly KubeObject[], keep: ReadonlySet<string>): Section[] {

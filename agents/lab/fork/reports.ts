@@ -128,6 +128,23 @@ export interface RemovalStep {
   readonly notes: readonly string[];
 }
 
+/** Autoscalers at their maxima, the surge of any Deployment, the loss of any node or of any zone. */
+export const RESERVES = ["autoscalers", "rollouts", "node", "zone"] as const;
+export type Reserve = typeof RESERVES[number];
+
+export interface ReserveAdvice {
+  /** Those that were checked. */
+  readonly reserves: readonly Reserve[];
+  /** The nodes that stay only for an event, such as `the loss of zone a`. */
+  readonly kept: readonly { readonly node: string; readonly event: string }[];
+  /** The events that leave pods without a node, and for which no removed node would help. */
+  readonly shortages: readonly {
+    readonly event: string;
+    readonly pods: number;
+    readonly workloads: readonly string[];
+  }[];
+}
+
 export interface NodesAdvice {
   /** True = only the scheduler was consulted; false = the drains were performed in a fork. */
   readonly isEstimate: boolean;
@@ -135,6 +152,7 @@ export interface NodesAdvice {
   /** Nodes that can be removed together, in order; all are cordoned first. */
   readonly steps: readonly RemovalStep[];
   readonly keep: readonly string[];
+  readonly reserve: ReserveAdvice;
   readonly currency: string;
   readonly costPerMonth: number;
   readonly savingsPerMonth: number;

@@ -19,7 +19,7 @@ import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
 import type { Fork } from "./fork.ts";
 import { ROUTES } from "./fork_files.ts";
 import type { Image } from "./image.ts";
-import type { ForkInfo } from "./reports.ts";
+import { type ForkInfo, RESERVES } from "./reports.ts";
 
 /** The forks of a process. Errors: all throw or reject with ApiError. */
 export interface Forks {
@@ -47,6 +47,7 @@ const QUESTIONS = {
     prices: z.string().nullish(),
     keep: z.array(z.string()).default([]),
     headroomPercent: z.number().min(0).max(99).default(0),
+    reserves: z.array(z.enum(RESERVES)).default([]),
     estimate: z.boolean().default(false),
   }),
   start: z.strictObject({

@@ -285,10 +285,9 @@ Deno.test("drains after a rewind have the verdicts of drains in new forks", () =
     await fork.advance(30_000);
     const verdictsOf = async (nodes: readonly string[]) => {
       const rehearsal = await Rehearsal.open(fork);
-      const start = await rehearsal.fork.image();
       const found: string[] = [];
       for (const name of nodes) {
-        const { moves, blockers, caveats } = await drainAlone(rehearsal, start, name);
+        const { moves, blockers, caveats } = await drainAlone(rehearsal, name);
         found.push(JSON.stringify([moves.map(({ pod }) => pod), blockers, caveats]));
       }
       await rehearsal.close();

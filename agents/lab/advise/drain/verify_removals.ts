@@ -8,7 +8,7 @@ export type DrainedNode = Drained & { readonly node: string };
 const FEW = 4;
 
 /** Leaves the rehearsal as it was. */
-export async function drainAlone(rehearsal: Rehearsal, _start: unknown, node: string) {
+export async function drainAlone(rehearsal: Rehearsal, node: string) {
   const start = rehearsal.mark();
   const drained = await drain(rehearsal, node, "rewind");
   await rehearsal.rewind(start);
@@ -21,7 +21,6 @@ export async function drainAlone(rehearsal: Rehearsal, _start: unknown, node: st
  */
 export async function drainTogether(
   rehearsal: Rehearsal,
-  _start: unknown,
   wanted: readonly string[],
 ): Promise<DrainedNode[]> {
   const start = rehearsal.mark();
