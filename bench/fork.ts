@@ -19,7 +19,7 @@ import { adviseResilience } from "../agents/lab/advise/resilience/resilience.ts"
 import { originOf, readOrigin } from "../agents/lab/fork/read_origin.ts";
 import { Fork } from "../agents/lab/fork/fork.ts";
 import { ForkHost } from "../agents/lab/fork/host.ts";
-import type { Image, Origin } from "../agents/lab/fork/image.ts";
+import { type Image, type Origin, withoutEvents } from "../agents/lab/fork/image.ts";
 import { SeededRandom } from "../agents/lab/simulation/random.ts";
 import { file, integer } from "../store/base/flags/flag_types.ts";
 import { deployment, node, podSpec, send } from "../tests/fork_objects.ts";
@@ -158,7 +158,8 @@ async function measureRemovals(origin: Origin): Promise<void> {
 }
 
 async function measureAdvice(origin: Origin, directory: string): Promise<void> {
-  const fork = () => new Fork(origin, origin.image, directory);
+  const image = withoutEvents(origin.image);
+  const fork = () => new Fork(origin, image, directory);
   const app = [deployment("new", 20, podSpec(1))];
   await measure(
     "FitTime",

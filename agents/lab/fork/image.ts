@@ -4,6 +4,7 @@
  */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
+import { events } from "../../api/resources.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { parseExactJson } from "../../api/large_integers.ts";
@@ -61,6 +62,13 @@ export function keysOf(entries: Image["entries"], resource: Resource): string[] 
   const keys: string[] = [];
   for (const key of entries.keys()) if (key.startsWith(prefix)) keys.push(key);
   return keys;
+}
+
+/** Most entries of a busy fork are Events, and no advice reads those of the past. */
+export function withoutEvents(image: Image): Image {
+  const entries = new Map(image.entries);
+  for (const key of keysOf(entries, events)) entries.delete(key);
+  return { ...image, entries };
 }
 
 /** Lists like a cluster; each resource is decoded once. */

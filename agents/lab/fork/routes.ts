@@ -18,7 +18,7 @@ import { diffImages, reportDiff } from "./diff.ts";
 import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
 import type { Fork } from "./fork.ts";
 import { ROUTES } from "./fork_files.ts";
-import type { Image } from "./image.ts";
+import { type Image, withoutEvents } from "./image.ts";
 import { type ForkInfo, RESERVES } from "./reports.ts";
 
 /** The forks of a process. Errors: all throw or reject with ApiError. */
@@ -153,7 +153,7 @@ export async function advise(fork: Fork, topic: Topic, body: unknown): Promise<o
       if (topic === "apply") return await adviseApply(fork.from(image), objects, namespace);
       // It needs the components, which a new fork loads with its first change.
       const { performFit } = await import("../advise/fit/perform_fit.ts");
-      return { fits: await performFit(fork.from(image), objects, namespace) };
+      return { fits: await performFit(fork.from(withoutEvents(image)), objects, namespace) };
     }
   }
 }

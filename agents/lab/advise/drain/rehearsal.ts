@@ -14,10 +14,10 @@ import type { StoredChange } from "../../cluster/fork_store.ts";
 import { BY_NODE } from "../../cluster/simulated_nodes.ts";
 import { findObject } from "../../fork/find_object.ts";
 import { type Fork, FORK_USER, type ForkParts } from "../../fork/fork.ts";
-import { decodeEntry, type Entry, type Image, nameOf } from "../../fork/image.ts";
+import { decodeEntry, type Entry, type Image, nameOf, withoutEvents } from "../../fork/image.ts";
 import { HopelessPods } from "./hopeless_pods.ts";
 
-const [PODS, EVENTS] = [rows.pods, rows.events].map(storagePrefix);
+const PODS = storagePrefix(rows.pods);
 /** If a controller writes one of them after a rewind, it has acted on a mixture of both states. */
 const DECISIVE = [
   ...[rows.pods, rows.nodes, rows.jobs, rows.resourceClaims],
@@ -50,10 +50,7 @@ export class Rehearsal {
 
   /** @param original stays as it is */
   static async open(original: Fork): Promise<Rehearsal> {
-    const image = await original.image();
-    // Most entries of a busy fork are Events.
-    const entries = new Map([...image.entries].filter(([key]) => !key.startsWith(EVENTS)));
-    const fork = original.from({ ...image, entries }, "rehearsal");
+    const fork = original.from(withoutEvents(await original.image()), "rehearsal");
     await fork.advance(START_MILLIS);
     const parts = await partsOf(fork);
     const rehearsal = new Rehearsal(fork, parts);
