@@ -216,7 +216,7 @@ Deno.test("labels and the control plane's static pods keep nodes, and equal reas
   return withFork([...nodes, etcd], async (fork) => {
     const { keep, report } = await adviseNodes(fork, { keep: ["topology.kubernetes.io/zone=x"] });
     assert.deepEqual(keep, ["a", "b", "c"]);
-    assert.match(report.summary.at(-1)!, /^Afterwards, 8 % of the CPU and 0 % of the memory/);
+    assert.match(report.summary.at(-2)!, /^Afterwards, 8 % of the CPU and 0 % of the memory/);
     const [groups, steps, blocked] = report.sections;
     assert.deepEqual(groups.rows, [["-", "x", "2", "0", "2"], ["-", "y", "2", "1", "1"]]);
     assert.equal(steps.title, "Steps");
