@@ -1,4 +1,5 @@
 /** A real kube-apiserver with an audit log, two users with tokens, and the chosen components. */
+import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { join } from "node:path";
 import { issueCertificate, makeAuthority } from "../../agents/apiserver/auth/certificates.ts";
@@ -26,6 +27,14 @@ const AUDIT_POLICY = {
   ...{ apiVersion: "audit.k8s.io/v1", kind: "Policy", omitStages: ["ResponseComplete"] },
   rules: [{ level: "Metadata", users: ["reader"] }],
 };
+
+/** kube-controller-manager exits if the server is not healthy within ten seconds. */
+async function untilHealthy({ ca, server }: Record<"ca" | "server", string>, token: string) {
+  using client = Deno.createHttpClient({ caCerts: [ca] });
+  const options = { client, headers: { authorization: `Bearer ${token}` } };
+  const read = async () => await (await fetch(`${server}/healthz`, options)).text();
+  await untilPasses(async () => assert.equal(await read(), "ok"), 300, START_MILLIS);
+}
 
 /** @param components flags by program */
 export async function startBareKubernetes(
@@ -87,6 +96,7 @@ export async function startBareKubernetes(
     `--audit-policy-file=${write("audit.json", JSON.stringify(AUDIT_POLICY))}`,
   ]);
   await untilPasses(() => client.get(namespaces, { name: "default" }), 300, START_MILLIS)
+    .then(() => untilHealthy(cluster, admin))
     .catch(async (cause) => {
       await stop();
       throw new Error("kube-apiserver is not ready", { cause });
