@@ -10,13 +10,11 @@ export const command = defineCommand({
   async run({ cri, dataDir, server }) {
     const { findDataDirectory } = await import("../up/data_directory.ts");
     const { checkNode } = await import("../up/machine/check_node.ts");
-    const { planCheck } = await import("../up/machine/plan_check.ts");
+    const { formatResult, planCheck } = await import("../up/machine/plan_check.ts");
     const { readFacts } = await import("../up/machine/read_facts.ts");
     const directory = dataDir ?? await findDataDirectory(null).catch(() => "/var/lib/balsa");
     const results = [...planCheck(await readFacts(directory, server)), ...await checkNode(cri)];
-    for (const { state, subject, detail } of results) {
-      console.log(`${state.padEnd(7)}  ${subject.padEnd(12)}  ${detail}`);
-    }
+    for (const result of results) console.log(formatResult(result));
     return results.some(({ state }) => state === "problem") ? 1 : 0;
   },
 });

@@ -5,9 +5,9 @@ import { COMMANDS } from "./list.ts";
 export const OVERVIEW = `Usage: balsa COMMAND [flags]
 Run a cluster:
   up, envtest         Start a cluster on this machine, or an API for Go tests
+  setup, teardown     Install a cluster on this machine or join one; remove it
   server, agent       Run a server or a node of a cluster of several machines
-  install, uninstall  Add or remove the systemd service of a server or an agent
-  check, cleanup      Check this machine; remove what a stopped cluster left
+  check, install, uninstall, cleanup  Do single steps of setup and teardown
 Operate a cluster:
   status, ui          Show the state of a cluster, as text or in a browser
   snapshot, config    Save and restore a cluster; check its configuration files

@@ -1,5 +1,6 @@
 /** Runs a command until a signal, or until it fails. */
 import { guardConsole } from "../machine/log.ts";
+import { notifyReady } from "../machine/service_manager.ts";
 import { returnFreedMemory } from "../../store/base/deno/returned_memory.ts";
 import type { RunningCluster } from "../up/progress.ts";
 import type { ExitCode } from "./command.ts";
@@ -32,6 +33,7 @@ async function runUntilSignal(
     console.log(`\n${cluster}: stopped before it was ready`);
     return 0;
   }
+  await notifyReady();
   const reason = await Promise.race([signal, cluster.failed]);
   const hasFailed = reason instanceof Error;
   if (hasFailed) console.error(`\n${reason.message}`);

@@ -6,6 +6,16 @@ export const COMMANDS: CommandList = {
     summary: "Start a cluster on this machine and keep it running until Ctrl-C",
     load: () => import("./up.ts"),
   },
+  setup: {
+    summary: "Make this machine a cluster, or join it to one, with systemd services",
+    needsLinux: true,
+    load: () => import("./setup.ts"),
+  },
+  teardown: {
+    summary: "Remove the services, containers and network of this machine",
+    needsLinux: true,
+    load: () => import("./teardown.ts"),
+  },
   server: {
     summary: "Run a server of the cluster on this machine: control plane and store member",
     needsLinux: true,

@@ -15,18 +15,20 @@ import { setOwnOomScoreAdj } from "../machine/oom_score_adj.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
 
+export const SECTIONS = {
+  ...SERVER_SECTIONS,
+  "Configuration": CONFIG_FLAGS,
+  "Snapshots": SCHEDULE_FLAGS,
+  "Cloud": CLOUD_FLAGS,
+} as const;
+
 export const command = defineCommand({
   description:
     "Runs the control plane and a member of the store on this machine. One server is a cluster;\n" +
     "three tolerate the loss of one, five the loss of two. Further servers join with the command\n" +
     "that `balsa token create --role server` prints. Pods run on machines with `balsa agent`, which\n" +
     "can be the same machines.",
-  sections: {
-    ...SERVER_SECTIONS,
-    "Configuration": CONFIG_FLAGS,
-    "Snapshots": SCHEDULE_FLAGS,
-    "Cloud": CLOUD_FLAGS,
-  },
+  sections: SECTIONS,
   check: (flags) => [
     ...unpaired({
       "--datastore-certfile": flags.datastoreCertfile,

@@ -17,6 +17,7 @@ import { RESERVABLE } from "../kubelet/reserved.ts";
 import { patternProblem } from "../kubelet/sysctls.ts";
 import { ID_UNIT, MAX_IDS } from "../kubelet/user_namespaces/id_ranges.ts";
 import { NODE_CLOUD_FLAGS } from "./cloud_flags.ts";
+import { IMAGE_FLAGS } from "./image_flags.ts";
 import { OOM_FLAGS } from "./oom_flags.ts";
 import { SHUTDOWN_FLAGS } from "./shutdown_flags.ts";
 import { unpaired } from "./unpaired.ts";
@@ -64,6 +65,7 @@ export const KUBELET_FLAGS = {
   "root-dir": [path, ".balsa/kubelet", "directory of volumes and plugins of pods"],
   "pod-logs-dir": [optional(path), "", "directory of containers' logs, e.g. /var/log/pods: log collectors then find links in /var/log/containers (default: /var/log/pods if --root-dir is /var/lib/kubelet, else logs in --root-dir)"],
   "pod-manifest-path": [file, "", "directory with manifests of static pods"],
+  ...IMAGE_FLAGS,
   "kube-reserved": [amounts(RESERVABLE), "", "resources reserved for the cluster's programs on this machine, e.g. cpu=200m,memory=500Mi,ephemeral-storage=1Gi"],
   "system-reserved": [amounts(RESERVABLE), "", "resources reserved for all other programs on this machine, as in --kube-reserved"],
   "enforce-node-allocatable": [list(choice(["pods", "none"])), "pods", "pods = the kernel limits all pods together to the resources that aren't reserved"],

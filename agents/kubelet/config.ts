@@ -8,10 +8,17 @@ import type { PodCgroups } from "./cgroups/pod_cgroups.ts";
 import type { DnsDefaults } from "./dns_config.ts";
 import type { MachineFacts, NodeIdentity } from "./node.ts";
 import type { ApiServerAddress } from "./pod_api.ts";
-import type { ContainerRuntime } from "./runtime_port.ts";
+import type { ContainerRuntime, ImageCredentials } from "./runtime_port.ts";
 import type { ShutdownManager } from "./shutdown/logind.ts";
 import type { ShutdownPeriod } from "./shutdown/plan_shutdown.ts";
 import type { VolumeContext } from "./volumes/contract.ts";
+
+export interface NodeImages {
+  /** Names of images that garbage collection keeps. */
+  readonly kept: readonly string[];
+  /** The node's own logins for an image, which all pods can use. */
+  readonly logins: (image: string) => Promise<readonly ImageCredentials[]>;
+}
 
 export interface KubeletConfig extends Pick<VolumeContext, "mountForFiles"> {
   readonly client: Client;
@@ -27,6 +34,7 @@ export interface KubeletConfig extends Pick<VolumeContext, "mountForFiles"> {
   readonly volumesDirectory?: string;
   /** Directory with manifests of static pods; absent = none. */
   readonly staticPods?: string;
+  readonly images?: NodeImages;
   readonly dns: DnsDefaults;
   /** Service variables of every container in addition to those of its namespace. */
   readonly apiServer: ApiServerAddress;

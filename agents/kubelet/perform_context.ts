@@ -9,7 +9,7 @@ import type { DevicePlugins } from "./devices/device_plugins.ts";
 import type { PullRecords } from "./images/pull_records.ts";
 import type { Observed, PodMemory } from "./pod_state.ts";
 import type { DnsDefaults } from "./dns_config.ts";
-import type { ContainerRuntime } from "./runtime_port.ts";
+import type { ContainerRuntime, ImageCredentials } from "./runtime_port.ts";
 import type { IdRange } from "./user_namespaces/id_ranges.ts";
 import type { StartSlots } from "./start_slots.ts";
 import type { VolumeContext } from "./volumes/contract.ts";
@@ -30,6 +30,8 @@ export interface PerformContext extends VolumeContext, EnvironmentContext {
   /** Reports to the API server that nothing of the pod remains on this node. */
   readonly deletePod: (pod: KubeObject) => Promise<void>;
   readonly pullRecords: PullRecords;
+  /** The node's own logins for an image. */
+  readonly nodeLogins?: (image: string) => Promise<readonly ImageCredentials[]>;
   /**
    * Name of the pod's runtime class in the runtime's own configuration; rejects if it's missing.
    */

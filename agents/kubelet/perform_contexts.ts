@@ -53,6 +53,7 @@ export class PerformContexts {
       nowMillis: () => clock.nowMillis(),
       signal: new AbortController().signal,
       pullRecords: this.#pullRecords,
+      nodeLogins: this.#config.images?.logins,
       runtimeHandler: (target) => api.runtimeHandlerOf(target),
       idsOf: (target) => userNamespaces.of(target, () => api.runtimeHandlerOf(target)),
       lookup: api.lookupFor(pod),

@@ -131,6 +131,7 @@ class Kubelet implements RunningKubelet {
       memoryBytes: config.facts.memoryBytes,
       nowMillis: () => clock.nowMillis(),
       pods: () => this.#sync.running(),
+      keptImages: config.images?.kept,
       warn: this.#parts.warn,
       evict: (pod, ending) => this.#sync.evict(pod, ending),
     });

@@ -137,6 +137,8 @@ export interface RuntimeImage {
 export interface ImageCredentials {
   readonly username: string;
   readonly password: string;
+  /** URL of the only host that gets them; absent = the registry and its mirrors. */
+  readonly serverAddress?: string;
 }
 
 /** One way to run containers, which a runtime class names; the usual one has no name. */
@@ -199,6 +201,10 @@ export interface ContainerRuntime {
   cgroupDriver(): Promise<CgroupDriver | null>;
   /** Directories in which it searches for CNI plugins; empty or absent if it does not report them. */
   cniPluginDirectories?(): Promise<readonly string[]>;
+  /** containerd's `config_path` of registries; "" = none, null or absent = not reported. */
+  hostsDirectories?(): Promise<string | null>;
+  /** The image of its sandboxes; null or absent if it does not report it. */
+  sandboxImage?(): Promise<string | null>;
   /**
    * Every sandbox, and every container that carries the kubelet's labels.
    * @param podUid those of this pod; others may be among them

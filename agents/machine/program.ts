@@ -4,16 +4,22 @@
 const PACKAGES: Readonly<Record<string, string>> = {
   bridge: "iproute2",
   busctl: "systemd",
+  ctr: "containerd",
   du: "coreutils",
   find: "findutils",
   ip: "iproute2",
   mount: "mount",
   nft: "nftables",
+  "systemd-notify": "systemd",
   sysctl: "procps",
   umount: "mount",
   wg: "wireguard-tools",
   "wireguard-go": "wireguard-go",
 };
+
+export function packageOf(program: string): string {
+  return PACKAGES[program] ?? program;
+}
 
 export interface Finished {
   readonly success: boolean;
@@ -25,11 +31,16 @@ export interface Finished {
 /**
  * @param words the program and its arguments, visible to every user of the machine
  * @param stdin input of the program, not visible to other users
+ * @param env variables in addition to those of this process
  * Errors: rejects if this machine has no such program, or this process lacks permission to run it.
  */
-export async function runProgram(words: readonly string[], stdin = ""): Promise<Finished> {
+export async function runProgram(
+  words: readonly string[],
+  stdin = "",
+  env: Record<string, string> = {},
+): Promise<Finished> {
   const [program, ...args] = words;
-  const child = spawn(program, args);
+  const child = spawn(program, args, env);
   const writer = child.stdin.getWriter();
   const written = writer.write(new TextEncoder().encode(stdin)).then(() => writer.close());
   // The program can exit before it has read all input; then its own message has the reason.
@@ -51,10 +62,11 @@ export async function mustRun(words: readonly string[], stdin = ""): Promise<str
   return stdout;
 }
 
-function spawn(program: string, args: string[]): Deno.ChildProcess {
+function spawn(program: string, args: string[], env: Record<string, string>): Deno.ChildProcess {
   try {
     return new Deno.Command(program, {
       args,
+      env,
       // Ctrl-C must stop only this process: changes of rules are atomic, and wireguard-go keeps
       // running.
       detached: true,
@@ -67,7 +79,6 @@ function spawn(program: string, args: string[]): Deno.ChildProcess {
       throw new Error(`this process can't run ${program}: give Deno the permission --allow-run`);
     }
     if (!(error instanceof Deno.errors.NotFound)) throw error;
-    const packageName = PACKAGES[program] ?? program;
-    throw new Error(`no ${program} program: install the package ${packageName}`);
+    throw new Error(`no ${program} program: install the package ${packageOf(program)}`);
   }
 }

@@ -17,6 +17,7 @@ import { labelControlPlane } from "./control_plane_label.ts";
 import { type DatastoreConfig, makeDataDirectory, openDatastore } from "./datastore.ts";
 import { noteDatastore } from "./datastore_access.ts";
 import type { DatastoreTlsFlags } from "./datastore_tls.ts";
+import { howToStop } from "../machine/service_manager.ts";
 import { addToKubeconfig, type KubeconfigOptions, readKubeconfigFile } from "./kubeconfig_file.ts";
 import { checkAddress } from "./listen_address.ts";
 import { checkLocalPrograms, removeLocalPrograms, startLocalPrograms } from "./local_programs.ts";
@@ -158,7 +159,7 @@ export async function bringUp(
   progress.ready([
     ...commands.map((command, i) => [i === 0 ? "next" : "", command] as const),
     ...links,
-    ["stop", `Ctrl-C; the cluster's data stays in ${resolve(config.dataDir)}`],
+    ["stop", `${howToStop()}; the cluster's data stays in ${resolve(config.dataDir)}`],
   ]);
   return hasContainers ? { ...running, remains: CONTAINERS_REMAIN } : running;
 }

@@ -15,11 +15,13 @@ import {
   listenKubelet,
 } from "../kubelet/serve/listen.ts";
 import { systemClock } from "../machine/clock.ts";
+import { howToStop } from "../machine/service_manager.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { KUBELET_VERSION } from "../machine/version.ts";
 import { type AccessAttributes, delegateAccess } from "../runtime/serving/delegated_access.ts";
 import { bringUpComponent, type ComponentContext, readKubeconfig } from "./component.ts";
 import { connectRuntime } from "./container_runtime.ts";
+import { openNodeImages } from "./images/node_images.ts";
 import { joinCluster } from "./join_cluster.ts";
 import { checkAddress } from "./listen_address.ts";
 import { CertificateMetrics } from "./node_certificates/certificate_metrics.ts";
@@ -110,6 +112,7 @@ export async function bringUpKubelet(
         runtime: found.runtime,
         clusterDomain: config.clusterDomain,
         cgroups: config,
+        images: await openNodeImages(config, found, { ...context, root }),
         podLogsDir: config.podLogsDir,
         ...podSettings(config),
         metrics: () => metrics.lines(Date.now()),
@@ -122,7 +125,7 @@ export async function bringUpKubelet(
       });
       return `${name} listens on port ${listener.port}`;
     },
-    stop: "Ctrl-C; containers keep running",
+    stop: `${howToStop()}; containers keep running`,
   }, print);
 }
 

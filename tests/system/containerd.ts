@@ -140,6 +140,8 @@ state = "${directory}/state"
   disable_apparmor = true
   stream_server_address = "127.0.0.1"
   stream_server_port = "0"
+  [${cri}.registry]
+    config_path = "${directory}/hosts"
   [${cri}.cni]
     bin_dir = "${plugins}"
     conf_dir = "${directory}/cni"

@@ -16,7 +16,9 @@ systemTest(
       assert.equal(await logind.longestDelayMillis(), 5_000);
       await logind.extendDelay(30_500);
       const written = await Deno.readTextFile(join(directory, "logind.conf.d/99-kubelet.conf"));
-      assert.equal(written, "[Login]\nInhibitDelayMaxSec=31\n");
+      assert.match(written, /^#.*\n\[Login\]\nInhibitDelayMaxSec=31\n$/);
+      await logind.removeDelay();
+      assert.deepEqual([...Deno.readDirSync(directory)], []);
 
       const lock = await logind.lock();
       assert.match(await machine.locks(), /^\S+ 1 "shutdown" "kubelet" ".*" "delay"/);

@@ -183,6 +183,14 @@ class CriClient implements ContainerRuntime {
     return JSON.parse(cniconfig || "null")?.PluginDirs ?? [];
   }
 
+  async hostsDirectories(): Promise<string | null> {
+    return JSON.parse((await this.#statusInfo()).config || "null")?.registry?.configPath ?? null;
+  }
+
+  async sandboxImage(): Promise<string | null> {
+    return JSON.parse((await this.#statusInfo()).config || "null")?.sandboxImage || null;
+  }
+
   /** containerd's configuration, as JSON texts by name. */
   async #statusInfo(): Promise<Readonly<Record<string, string | undefined>>> {
     const messages = ["StatusRequest", "StatusResponse"] as const;

@@ -54,12 +54,17 @@ type Warn = (message: string, error: Error) => void;
 export class ImageCollector {
   readonly #runtime: ContainerRuntime;
   readonly #warn: Warn;
+  readonly #kept: readonly string[];
   /** Ids of images whose last removal failed; the failure is logged once. */
   readonly #refused = new Set<string>();
   readonly #seen = new Map<string, SeenImage>();
 
-  /** @param warn called for each image that the runtime does not remove */
-  constructor(runtime: ContainerRuntime, warn: Warn) {
+  /**
+   * @param warn called for each image that the runtime does not remove
+   * @param kept names of images that count as used
+   */
+  constructor(runtime: ContainerRuntime, warn: Warn, kept: readonly string[] = []) {
+    this.#kept = kept.flatMap(spellingsOf);
     this.#warn = warn;
     this.#runtime = runtime;
   }
@@ -70,7 +75,7 @@ export class ImageCollector {
       this.#runtime.listImages(),
       this.#runtime.imagesInUse(),
     ]);
-    const wanted = new Set([...used, ...pods.flatMap(imagesOf)]);
+    const wanted = new Set([...used, ...this.#kept, ...pods.flatMap(imagesOf)]);
     const ids = new Set(images.map(({ id }) => id));
     for (const id of this.#seen.keys()) if (!ids.has(id)) this.#seen.delete(id);
     for (const id of this.#refused) if (!ids.has(id)) this.#refused.delete(id);
@@ -114,10 +119,12 @@ function imagesOf({ spec, status }: KubeObject): string[] {
     ...[...(spec.initContainers ?? []), ...(spec.containers ?? [])].map(({ image }) => image),
     ...(spec.volumes ?? []).flatMap((one: KubeObject["spec"]) => one.image?.reference ?? []),
   ];
-  return all.flatMap((image) => {
-    const tagged = /[@:][^/]*$/.test(image) ? image : `${image}:latest`;
-    const [first] = tagged.split("/");
-    if (!tagged.includes("/")) return [tagged, `docker.io/library/${tagged}`];
-    return /[.:]|^localhost$/.test(first) ? [tagged] : [tagged, `docker.io/${tagged}`];
-  });
+  return all.flatMap(spellingsOf);
+}
+
+function spellingsOf(image: string): string[] {
+  const tagged = /[@:][^/]*$/.test(image) ? image : `${image}:latest`;
+  const [first] = tagged.split("/");
+  if (!tagged.includes("/")) return [tagged, `docker.io/library/${tagged}`];
+  return /[.:]|^localhost$/.test(first) ? [tagged] : [tagged, `docker.io/${tagged}`];
 }

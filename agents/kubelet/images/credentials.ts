@@ -23,7 +23,27 @@ const DEFAULT_REGISTRY = "index.docker.io";
  * Errors: throws with the name of an unreadable Secret, and never with its contents.
  */
 export function credentialsFor(image: string, secrets: readonly KubeObject[]): Login[] {
-  const entries = secrets.flatMap(entriesOf).sort((a, b) => a.place < b.place ? 1 : -1);
+  return select(image, secrets.flatMap(entriesOf));
+}
+
+/** Like `credentialsFor`. @param logins by registry, as in a Docker configuration */
+export function selectLogins(
+  image: string,
+  logins: Readonly<Record<string, ImageCredentials>>,
+): Login[] {
+  return select(
+    image,
+    Object.entries(logins).map(([key, login]) => ({ ...login, place: placeOf(key) })),
+  );
+}
+
+/** @param pattern a registry, as in a Docker configuration */
+export function matches(pattern: string, image: string): boolean {
+  return fits(placeOf(pattern), fullName(image));
+}
+
+function select(image: string, all: readonly Entry[]): Login[] {
+  const entries = all.toSorted((a, b) => a.place < b.place ? 1 : -1);
   const name = fullName(image);
   const found = entries.filter(({ place }) => fits(place, name));
   const own = found.length > 0 || !name.startsWith("docker.io/")

@@ -51,10 +51,14 @@ export async function ensureImage(
 async function pull(
   image: string,
   logins: () => Promise<readonly Login[]>,
-  { pullRecords, runtime }: PerformContext,
+  { nodeLogins, pullRecords, runtime }: PerformContext,
 ): Promise<ImageFacts> {
   await pullRecords.begin(image);
-  const login = await logins().then((all) => pullAs(image, all, runtime)).catch(async (error) => {
+  const login = await logins().then(async (own) => {
+    const accepted = await pullAs(image, [...own, ...await nodeLogins?.(image) ?? []], runtime);
+    // An image that the node's login has pulled is available to all pods.
+    return own.find((one) => one === accepted) ?? null;
+  }).catch(async (error) => {
     await pullRecords.end(image, null);
     throw error;
   });
@@ -82,7 +86,8 @@ async function pullAs(
   const errors: unknown[] = [];
   for (const login of logins) {
     try {
-      await runtime.pullImage(image, { username: login.username, password: login.password });
+      const { secret: _, ...credentials } = login;
+      await runtime.pullImage(image, credentials);
       return login;
     } catch (error) {
       errors.push(error);

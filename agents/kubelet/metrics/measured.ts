@@ -9,6 +9,8 @@ const OPERATIONS: Readonly<Record<Exclude<keyof ContainerRuntime, "close">, stri
   problems: "status",
   features: "status",
   cniPluginDirectories: "status",
+  hostsDirectories: "status",
+  sandboxImage: "status",
   cgroupDriver: "runtime_config",
   listSandboxes: "list_podsandbox",
   listContainers: "list_containers",

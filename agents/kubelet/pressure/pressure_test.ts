@@ -138,11 +138,13 @@ Deno.test("images of pods that are about to start, and of all existing container
   const removed: string[] = [];
   const runtime = fakeRuntime(() => {});
   Object.assign(runtime, {
-    listImages: () => Promise.resolve(["soon", "foreign", "old"].map((id) => image(id))),
+    listImages: () => Promise.resolve(["soon", "foreign", "old", "kept"].map((id) => image(id))),
     imagesInUse: () => Promise.resolve(new Set(["foreign"])),
     removeImage: (id: string) => Promise.resolve(void removed.push(id)),
   });
-  const collector = new ImageCollector(runtime, (_, error) => assert.fail(error));
+  const collector = new ImageCollector(runtime, (_, error) => assert.fail(error), [
+    "registry.example/kept:1",
+  ]);
   const pods = [pod({ containers: [{ name: "c", image: "registry.example/soon:1" }] })];
   await collector.look(pods, 0);
   assert.equal(await collector.free(Infinity, pods, 200_000), 10);

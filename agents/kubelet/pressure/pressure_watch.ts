@@ -41,6 +41,8 @@ export interface PressureWatchOptions {
   /** Pods of this machine that run. */
   readonly pods: () => readonly WatchedPod[];
   readonly evict: (pod: KubeObject, ending: PodEnding) => void;
+  /** Names of images that are never removed. */
+  readonly keptImages?: readonly string[];
   readonly warn: (message: string, error: Error) => void;
   /** Default: those of this machine. */
   readonly readResources?: () => Promise<Resources>;
@@ -62,7 +64,7 @@ export class PressureWatch {
 
   constructor(options: PressureWatchOptions) {
     this.#options = options;
-    this.#images = new ImageCollector(options.runtime, options.warn);
+    this.#images = new ImageCollector(options.runtime, options.warn, options.keptImages);
   }
 
   /** As the node reports them. */

@@ -19,6 +19,8 @@ const MATCH = `type='signal',path='${MANAGER[1]}',interface='${MANAGER[2]}',memb
 
 export const LOGIND_DIRECTORY = "/etc/systemd/logind.conf.d";
 const OVERRIDE_FILE = "99-kubelet.conf";
+/** Upstream's kubelet writes a file of the same name. */
+const MARK = "# Written by Balsa's kubelet.\n";
 
 /** Prints a line when it runs, which is when the lock is held; ends with the pipe that it reads. */
 const HOLD = "echo held; read -r _ || :";
@@ -57,10 +59,19 @@ export class Logind implements ShutdownManager {
 
   async extendDelay(millis: number): Promise<void> {
     await Deno.mkdir(this.#directory, { recursive: true });
-    const text = `[Login]\nInhibitDelayMaxSec=${Math.ceil(millis / 1_000)}\n`;
+    const text = `${MARK}[Login]\nInhibitDelayMaxSec=${Math.ceil(millis / 1_000)}\n`;
     await Deno.writeTextFile(join(this.#directory, OVERRIDE_FILE), text);
     const hangUp = ["systemd-logind.service", "all", "1"];
     await callSystemd(["call", ...SYSTEMD, "KillUnit", "ssi", ...hangUp]);
+  }
+
+  /** Removes the file of `extendDelay`; logind keeps the delay until its next start. */
+  async removeDelay(): Promise<void> {
+    const path = join(this.#directory, OVERRIDE_FILE);
+    if (!(await Deno.readTextFile(path).catch(() => "")).startsWith(MARK)) return;
+    await Deno.remove(path);
+    // Only if it contains no other files.
+    await Deno.remove(this.#directory).catch(() => {});
   }
 
   async lock(): Promise<ShutdownLock> {

@@ -34,7 +34,14 @@ export async function checkPlugins(
     return { state: "ok", subject, detail: `not checked: pods use the network of ${foreign}` };
   }
   const problem = await cniPluginProblem(runtime);
-  if (problem !== null) return { state: "problem", subject, detail: problem };
+  if (problem !== null) {
+    return {
+      state: "problem",
+      subject,
+      detail: problem,
+      packages: ["containernetworking-plugins"],
+    };
+  }
   const directories = await runtime.cniPluginDirectories?.() ?? [];
   const detail = directories.length === 0
     ? "not checked: the runtime does not report their directory"

@@ -1,7 +1,7 @@
 /** The checks of `balsa check` for a machine that runs pods. They change nothing. */
 import { messageOf } from "../../machine/log.ts";
 import { isAtLeast } from "../../machine/platform.ts";
-import { runProgram } from "../../machine/program.ts";
+import { packageOf, runProgram } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { checkPlugins } from "../addons/cni_plugins.ts";
 import { CNI_DIRECTORY } from "../addons/pod_network.ts";
@@ -9,19 +9,27 @@ import { connectRuntime, usualSocket } from "../container_runtime.ts";
 import { USUAL_ROOT } from "../node_directories.ts";
 import type { CheckResult } from "./plan_check.ts";
 
-const PACKAGES = "containerd containernetworking-plugins nftables iproute2 iptables conntrack";
+const PACKAGES =
+  "containerd containernetworking-plugins nftables iproute2 iptables conntrack procps";
 const MIN_NFT = "1.0.6";
 
 /** The state and the consequence if a program is missing. */
 const PROGRAMS = [
   ["nft", "--version", "problem", "pods have no network and no Services"],
   ["ip", "-Version", "problem", "pods have no network"],
+  ["sysctl", "--version", "problem", "pods have no network"],
   ["iptables", "--version", "warning", "pods with a hostPort can't start"],
   ["conntrack", "--version", "warning", "UDP flows continue to deleted endpoints"],
 ] as const;
 
-/** @param socket of the container runtime; null = the usual one, which a server does not need */
-export async function checkNode(socket: string | null): Promise<readonly CheckResult[]> {
+/**
+ * @param socket of the container runtime; null = the usual one, which a server does not need
+ * @param state if no runtime responds
+ */
+export async function checkNode(
+  socket: string | null,
+  state: CheckResult["state"] = socket === null ? "warning" : "problem",
+): Promise<readonly CheckResult[]> {
   const subject = "runtime";
   let found;
   try {
@@ -30,7 +38,7 @@ export async function checkNode(socket: string | null): Promise<readonly CheckRe
     if (!(error instanceof StartupError)) throw error;
     const detail = `${error.message}: ${error.advice}. A node needs these Debian packages: ` +
       PACKAGES;
-    return [{ state: socket === null ? "warning" : "problem", subject, detail }];
+    return [{ state, subject, detail, packages: socket === null ? PACKAGES.split(" ") : [] }];
   }
   const { identity: { name, version }, path, runtime } = found;
   try {
@@ -55,6 +63,7 @@ async function checkProgram(
     }
     return { state: "ok", subject, detail: version ?? "installed" };
   } catch (error) {
-    return { state, subject, detail: `${messageOf(error)}; without it, ${consequence}` };
+    const detail = `${messageOf(error)}; without it, ${consequence}`;
+    return { state, subject, detail, packages: [packageOf(subject)] };
   }
 }

@@ -4,15 +4,14 @@
  * PersistentVolumeClaims.
  */
 import { dirname, join } from "node:path";
-import { removeDirectories } from "../../kubelet/cgroups/cgroup_directories.ts";
-import { findHierarchy } from "../../kubelet/cgroups/hierarchy.ts";
-import { cgroupPath, possibleCgroups } from "../../kubelet/cgroups/plan_cgroups.ts";
 import { removeLogs } from "../../kubelet/perform.ts";
+import { Logind } from "../../kubelet/shutdown/logind.ts";
 import { mountsBelow, namesIn, removeTree } from "../../kubelet/volumes/remove_tree.ts";
 import { findNft } from "../../machine/nft.ts";
 import { mustRun } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { connectRuntime, usualSocket } from "../container_runtime.ts";
+import { replaceHostsFiles } from "../images/hosts_files.ts";
 import { removeRules } from "../kube_proxy_process.ts";
 import {
   directoriesOf,
@@ -23,6 +22,8 @@ import {
 } from "../node_directories.ts";
 import { CNI_DIRECTORY } from "../addons/pod_network.ts";
 import { removeNetwork } from "../addons/remove_network.ts";
+import { removeHostPortChains } from "../addons/remove_host_ports.ts";
+import { removeCgroups } from "./remove_cgroups.ts";
 
 /** Default data directories of `balsa up` and `balsa agent`. */
 const USUAL_DATA = [".balsa", "/var/lib/balsa-agent"];
@@ -71,23 +72,26 @@ export async function cleanUp(
   return problems;
 }
 
-/** Removes the rules and networks that all nodes of a machine share. */
+/** Removes the rules, networks and settings that all nodes of a machine share. */
 async function removeRulesAndNetworks(cniConfDirs: ReadonlySet<string>): Promise<string> {
   for (const root of [...await findRoots(USUAL_DATA), USUAL_ROOT]) {
     const isOurs = await readRecord(root) !== null;
     if (isOurs && await isKubeletRunning(root)) return `kept, because the node of ${root} uses it`;
   }
+  await new Logind().removeDelay();
   const { problem } = await findNft();
   if (problem !== null) return `no rules to remove: ${problem}`;
   await removeRules();
   for (const directory of cniConfDirs) await removeNetwork(directory);
+  await removeHostPortChains();
   return "the pod network and the rules for services and network policies were removed";
 }
 
 /** @param uids receives the uids of the sandboxes' pods */
 async function removeSandboxes(root: string, uids: Set<string>): Promise<string> {
   const path = (await readRecord(root))?.runtime ?? await usualSocket();
-  const { runtime } = await connectRuntime(path, root);
+  const found = await connectRuntime(path, root);
+  const { runtime } = found;
   try {
     const own = (await runtime.listSandboxes()).filter(({ isForeign }) => !isForeign);
     for (const { id, podUid } of own) {
@@ -95,6 +99,7 @@ async function removeSandboxes(root: string, uids: Set<string>): Promise<string>
       await runtime.removeSandbox(id);
       uids.add(podUid);
     }
+    await replaceHostsFiles(new Map(), found, root);
     return `${own.length} pods removed from unix://${path}`;
   } finally {
     runtime.close();
@@ -108,17 +113,6 @@ async function unmountAll(root: string): Promise<string> {
   );
   for (const path of mounts) await mustRun(["umount", path]);
   return `${mounts.length} mounts removed below ${root}`;
-}
-
-async function removeCgroups(uids: ReadonlySet<string>): Promise<string> {
-  const hierarchy = await findHierarchy();
-  const names = [...uids].flatMap((uid) => possibleCgroups(["kubepods"], uid));
-  for (const name of hierarchy === null ? [] : names) {
-    for (const driver of ["cgroupfs", "systemd"] as const) {
-      await removeDirectories(cgroupPath(name, driver), hierarchy!);
-    }
-  }
-  return `those of ${uids.size} pods were removed`;
 }
 
 /**

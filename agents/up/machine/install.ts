@@ -3,13 +3,16 @@
  * removes only unchanged files that it created.
  */
 import { createHash } from "node:crypto";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { OOM_SCORE_ADJ } from "../../flags/oom_flags.ts";
 import { mustRun } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { type StartCommand, startCommand } from "./start_command.ts";
+import { IS_BUNDLED, type StartCommand, startCommand } from "./start_command.ts";
 
 export type Role = "server" | "agent";
+
+/** Values of flags by their names. */
+export type Settings = Readonly<Record<string, string>>;
 
 interface InstalledFile {
   /** Path on the installed machine. */
@@ -19,6 +22,8 @@ interface InstalledFile {
 }
 
 const UNITS = "/etc/systemd/system";
+/** Deno's compiled code. */
+export const CACHE = "/var/cache/balsa";
 
 const ABOUT = {
   server: { text: "Balsa server: Kubernetes control plane and store", after: [], lines: [] },
@@ -26,8 +31,13 @@ const ABOUT = {
     text: "Balsa agent: Kubernetes node",
     // At a shutdown, they are stopped after the agent. systemd ignores units that don't exist.
     after: ["containerd.service", "crio.service", "balsa-server.service"],
-    // Containers keep running while the agent restarts.
-    lines: ["KillMode=process", "Delegate=yes"],
+    lines: [
+      // Containers keep running while the agent restarts.
+      "KillMode=process",
+      "Delegate=yes",
+      // As upstream's kubelet sets them: a node reboots after a kernel fault.
+      "ExecStartPre=-sysctl -qw kernel.panic=10 kernel.panic_on_oops=1 vm.overcommit_memory=1",
+    ],
   },
 } as const;
 
@@ -35,30 +45,40 @@ export function configPath(role: Role): string {
   return `/etc/balsa/${role}.yaml`;
 }
 
+export function unitPath(role: Role): string {
+  return `${UNITS}/balsa-${role}.service`;
+}
+
+export function isInstalled(role: Role, root: string): Promise<boolean> {
+  return isThere(join(root, recordPath(role)));
+}
+
 function recordPath(role: Role): string {
   return `/etc/balsa/.${role}-installed.json`;
 }
 
 /**
+ * @param settings for the configuration file, or for a drop-in if that exists
  * @returns paths of the created files.
  * Errors: rejects with StartupError, without leaving files.
  */
-export async function install(role: Role, root: string): Promise<readonly string[]> {
-  const files = new Map([
-    [
-      configPath(role),
-      `# Flags of balsa ${role} by their names; balsa ${role} --help lists them.\n`,
-    ],
-    [
-      `${UNITS}/balsa-${role}.service`,
-      formatUnit(role, await serviceCommand(role)),
-    ],
-  ]);
+export async function install(
+  role: Role,
+  root: string,
+  settings: Settings = {},
+): Promise<readonly string[]> {
+  const lines = Object.entries(settings).map(([name, text]) =>
+    `${name}: ${JSON.stringify(text)}\n`
+  );
+  const files = new Map<string, string>();
+  if (!await isThere(join(root, configPath(role)))) {
+    const header = `# Flags of balsa ${role} by their names; balsa ${role} --help lists them.\n`;
+    files.set(configPath(role), header + lines.join(""));
+  } else if (lines.length > 0) files.set(`${configPath(role)}.d/setup.yaml`, lines.join(""));
+  files.set(unitPath(role), formatUnit(role, await serviceCommand(role)));
   const record: InstalledFile[] = [];
   try {
     for (const [path, text] of files) {
-      // An existing configuration file is kept and used.
-      if (path === configPath(role) && await isThere(join(root, path))) continue;
       await writeNew(root, path, text);
       record.push({ path, digest: digestOf(text) });
     }
@@ -75,9 +95,7 @@ export async function uninstall(
   role: Role,
   root: string,
 ): Promise<{ readonly removed: readonly string[]; readonly kept: readonly string[] }> {
-  const recorded = join(root, recordPath(role));
-  const text = await Deno.readTextFile(recorded).catch(() => null);
-  if (text === null) {
+  if (!await isInstalled(role, root)) {
     throw new StartupError(
       `balsa install ${role} has created nothing here`,
       "name another root with --root if it was installed there",
@@ -87,29 +105,65 @@ export async function uninstall(
   if (await Deno.lstat(link).then(() => true, () => false)) {
     throw new StartupError(
       `the service balsa-${role} is still enabled`,
-      `run systemctl disable --now balsa-${role} first`,
+      `run systemctl disable --now balsa-${role} first, or balsa teardown instead`,
     );
   }
-  const [removed, kept]: string[][] = [[], []];
-  for (const { path, digest } of JSON.parse(text) as readonly InstalledFile[]) {
-    const now = await Deno.readTextFile(join(root, path)).catch(() => null);
-    if (now === null) continue;
-    if (digestOf(now) === digest) {
-      await Deno.remove(join(root, path));
-      removed.push(path);
-    } else kept.push(path);
-  }
-  await Deno.remove(recorded);
-  // Only if it contains no other files.
-  await Deno.remove(dirname(recorded)).catch(() => {});
-  return { removed, kept };
+  const { changed, unchanged } = await readInstalled(role, root);
+  await removeFiles(role, root, unchanged);
+  return { removed: unchanged, kept: changed };
 }
 
-/** Uses the installed packages of this process: the service might not be able to download them. */
+/**
+ * Prepares for another installation, while the service keeps running.
+ * Errors: rejects with StartupError, before it removes anything, if the unit is the user's.
+ */
+export async function removeInstalled(role: Role, root: string): Promise<void> {
+  const { unchanged } = await readInstalled(role, root);
+  if (!unchanged.includes(unitPath(role)) && await isThere(join(root, unitPath(role)))) {
+    throw new StartupError(
+      `${unitPath(role)} was changed, or not created by Balsa`,
+      `move your changes to a drop-in with systemctl edit balsa-${role}, and delete the file`,
+    );
+  }
+  if (await isInstalled(role, root)) await removeFiles(role, root, unchanged);
+}
+
+/** @returns paths of the installed files that still exist */
+async function readInstalled(role: Role, root: string) {
+  const read = (path: string) => Deno.readTextFile(join(root, path)).catch(() => null);
+  const record: readonly InstalledFile[] = JSON.parse(await read(recordPath(role)) ?? "[]");
+  const [unchanged, changed]: string[][] = [[], []];
+  for (const { path, digest } of record) {
+    const now = await read(path);
+    if (now !== null) (digestOf(now) === digest ? unchanged : changed).push(path);
+  }
+  return { unchanged, changed };
+}
+
+async function removeFiles(role: Role, root: string, paths: readonly string[]): Promise<void> {
+  for (const path of [...paths, recordPath(role)]) await Deno.remove(join(root, path));
+  for (const directory of [`${configPath(role)}.d`, dirname(recordPath(role))]) {
+    // Only if it contains no other files.
+    await Deno.remove(join(root, directory)).catch(() => {});
+  }
+}
+
+/**
+ * The sources use the packages in the cache of this process, because the service might not be able
+ * to download them. The bundle needs none, and so no home directory.
+ */
 async function serviceCommand(role: Role): Promise<StartCommand> {
   const { command, environment } = startCommand([role, "--config", configPath(role)]);
-  const { denoDir } = JSON.parse(await mustRun([Deno.execPath(), "info", "--json"]));
+  const denoDir = IS_BUNDLED
+    ? chosenCache() ?? CACHE
+    : JSON.parse(await mustRun([Deno.execPath(), "info", "--json"])).denoDir;
   return { command, environment: { DENO_DIR: denoDir, ...environment } };
+}
+
+/** The script `balsa` sets a temporary directory if the home directory is not writable. */
+function chosenCache(): string | null {
+  const path = Deno.env.get("DENO_DIR");
+  return !path || /\/balsa-deno-\d+$/.test(path) ? null : resolve(path);
 }
 
 /** @param start program and arguments, with any characters */
@@ -123,6 +177,11 @@ export function formatUnit(role: Role, { command, environment }: StartCommand): 
     `After=${["network-online.target", ...after].join(" ")}`,
     "",
     "[Service]",
+    "Type=notify",
+    // The program that notifies is a child of the main process.
+    "NotifyAccess=all",
+    // A server waits for the quorum.
+    "TimeoutStartSec=infinity",
     ...variables.map(([name, value]) => `Environment=${quote(`${name}=${value}`)}`),
     `ExecStart=${command.map((word) => quote(word).replaceAll("$", "$$$$")).join(" ")}`,
     "Restart=always",

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { projectRoot } from "../../../tests/source_tree.ts";
 import { balsa } from "../../../tests/system/cluster.ts";
-import { configPath, formatUnit, install, uninstall } from "./install.ts";
+import { configPath, formatUnit, install, removeInstalled, uninstall } from "./install.ts";
 
 const UNIT = "/etc/systemd/system/balsa-server.service";
 
@@ -44,6 +44,22 @@ Deno.test("changed files are kept, before and after; an enabled service is not r
     await Deno.remove(wants, { recursive: true });
     assert.deepEqual(await uninstall("server", root), { removed: [], kept: [UNIT] });
     assert.equal(await Deno.readTextFile(config), "port: 1\n");
+  }));
+
+Deno.test("a repeated setup replaces its own files, and never those of the user", () =>
+  withRoot(async (root) => {
+    const read = (path: string) => Deno.readTextFile(join(root, path));
+    const config = configPath("server");
+    await install("server", root, { server: "https://a:1" });
+    assert.match(await read(config), /^server: "https:\/\/a:1"$/m);
+    await Deno.writeTextFile(join(root, config), "port: 1\n");
+    await removeInstalled("server", root);
+    await install("server", root, { server: "https://b:1" });
+    assert.equal(await read(config), "port: 1\n");
+    assert.equal(await read(`${config}.d/setup.yaml`), 'server: "https://b:1"\n');
+    await Deno.writeTextFile(join(root, UNIT), "changed");
+    await assert.rejects(() => removeInstalled("server", root), /was changed/);
+    assert.deepEqual((await uninstall("server", root)).removed, [`${config}.d/setup.yaml`]);
   }));
 
 Deno.test("balsa uninstall names the data and the containers that it keeps", () =>

@@ -23,6 +23,12 @@ export interface CheckResult {
   readonly subject: string;
   /** The result, with advice if there is a problem. */
   readonly detail: string;
+  /** Debian's packages that are missing. */
+  readonly packages?: readonly string[];
+}
+
+export function formatResult({ detail, state, subject }: CheckResult): string {
+  return `${state.padEnd(7)}  ${subject.padEnd(12)}  ${detail}`;
 }
 
 /** The first version with the features of cgroups v2 and nftables that pods and Services need. */

@@ -9,7 +9,11 @@ import type { MachineFacts } from "./plan_check.ts";
 const SERVER_PORTS = [6443, 2379, 2380];
 const DAY_MILLIS = 86_400_000;
 
-export async function readFacts(dataDir: string, server: string | null): Promise<MachineFacts> {
+export async function readFacts(
+  dataDir: string,
+  server: string | null,
+  ports: readonly number[] = SERVER_PORTS,
+): Promise<MachineFacts> {
   const { bavail, blocks, bsize } = statfsSync(nearestDirectory(resolve(dataDir)));
   const certificates = await readCertificates(dataDir).catch(() => []);
   const [first] = certificates;
@@ -20,7 +24,7 @@ export async function readFacts(dataDir: string, server: string | null): Promise
       : isThere("/sys/fs/cgroup/memory")
       ? 1
       : null,
-    takenPorts: await isStoreRunning(dataDir) ? [] : SERVER_PORTS.filter(isTaken),
+    takenPorts: await isStoreRunning(dataDir) ? [] : ports.filter(isTaken),
     clockAheadMillis: server === null ? null : await compareClocks(server),
     freeBytes: bavail * bsize,
     totalBytes: blocks * bsize,

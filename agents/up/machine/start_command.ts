@@ -15,7 +15,7 @@ const SOURCES = resolve(import.meta.dirname!, "../../..");
 /** In a package or a release archive, relative to its sources. */
 export const BUNDLE = "dist/command";
 /** In the bundle, `import.meta.dirname` means the source, but `filename` the file that is running. */
-const IS_BUNDLED = import.meta.filename!.endsWith(".js");
+export const IS_BUNDLED = import.meta.filename!.endsWith(".js");
 
 /** @returns the name, without extension, of an entry point's file in the bundle */
 export function bundledName(path: string): string {

@@ -2,7 +2,7 @@
  * `balsa agent`: a machine that joins a cluster by a token, and is its node from then on; later
  * starts need neither address nor token.
  */
-import { createHash, X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import { configMaps } from "../../api/resources.ts";
@@ -25,7 +25,7 @@ import { CONTAINERS_REMAIN, type RunningCluster } from "../progress.ts";
 import { findAgentServices } from "./agent_services.ts";
 import { fetchAuthority, hashCertificate } from "./authority.ts";
 import { readJoinToken } from "./join_group.ts";
-import { type JoinFlags, readJoining } from "./joining.ts";
+import { digestOf, JOINED_FILE, type JoinFlags, readJoining } from "./joining.ts";
 import type { JoinToken } from "./join_token.ts";
 import { KnownServers } from "./known_servers.ts";
 import { type Invitation, type Membership, planJoin } from "./plan_join.ts";
@@ -115,7 +115,7 @@ async function joinWhereNeeded(
   print: (line: string) => void,
 ): Promise<boolean> {
   const { dataDir } = config;
-  const notes = join(dataDir, "joined-with");
+  const notes = join(dataDir, JOINED_FILE);
   const name = config.nodeName ?? Deno.hostname().toLowerCase();
   const before = await hasCertificate(kubeconfig, Date.now())
     ? await readMembership(kubeconfig, notes)
@@ -185,11 +185,10 @@ async function readLaterInvitation(
 async function readInvitation(flags: JoinFlags): Promise<TokenInvitation> {
   const joining = await readJoining(flags);
   const parsed = readJoinToken(joining.token);
-  const digest = createHash("sha256").update(`${joining.server}\n${joining.token.trim()}`);
   return {
     server: joining.server,
     caHash: parsed.caHash,
-    digest: digest.digest("hex"),
+    digest: digestOf(joining),
     token: parsed,
   };
 }

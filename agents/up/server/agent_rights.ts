@@ -82,6 +82,15 @@ export async function renewGrants(client: Client): Promise<void> {
   if (items.length > 0) await grantAgents(client);
 }
 
+/** Permits a node to serve Ingresses. Errors: rejects with ApiError. */
+export function grantIngress(client: Client, nodeName: string): Promise<void> {
+  return put(client, clusterRoleBindings, {
+    metadata: { name: `${INGRESS_ROLE}:${nodeName}` },
+    roleRef: { apiGroup: RBAC, kind: "ClusterRole", name: INGRESS_ROLE },
+    subjects: [{ apiGroup: RBAC, kind: "User", name: `system:node:${nodeName}` }],
+  });
+}
+
 async function put(client: Client, resource: Resource, object: KubeObject): Promise<void> {
   try {
     await client.create(resource, object);

@@ -1,4 +1,5 @@
 /** The flags by which a machine joins a cluster: the address of a server, and a token. */
+import { createHash } from "node:crypto";
 import { readTextFile } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 
@@ -8,10 +9,22 @@ export interface JoinFlags {
   readonly tokenFile: string | null;
 }
 
+export interface Joining {
+  readonly server: string;
+  readonly token: string;
+}
+
+/** File in an agent's data directory with the digest of its last successful joining. */
+export const JOINED_FILE = "joined-with";
+
+export function digestOf({ server, token }: Joining): string {
+  return createHash("sha256").update(`${server}\n${token.trim()}`).digest("hex");
+}
+
 /** Errors: rejects with StartupError if only one of the two is set. */
 export async function readJoining(
   { server, token, tokenFile }: JoinFlags,
-): Promise<{ readonly server: string; readonly token: string }> {
+): Promise<Joining> {
   const text = token ?? (tokenFile === null ? null : await readTextFile(tokenFile));
   if (server !== null && text !== null) return { server, token: text };
   throw new StartupError(

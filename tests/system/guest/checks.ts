@@ -7,7 +7,7 @@ import { run } from "../runtime/directory.ts";
 import { requireTool } from "../tools.ts";
 import { IMAGE_TEXT } from "./images.ts";
 import { apply, type GuestCluster } from "./install.ts";
-import { guaranteedPod, HOST_NAME, NODE_PORT, SECRET_TEXT, WEB } from "./workload.ts";
+import { guaranteedPod, HOST_NAME, NODE_PORT, SECRET_TEXT } from "./workload.ts";
 
 export const INGRESS_PORT = 80;
 const CLAIM_TEXT = "written once";
@@ -17,10 +17,9 @@ function inWeb({ guest, kubectl }: GuestCluster, script: string): Promise<string
   return guest.eventually(() => kubectl.ok(`exec deployment/web -- sh -c '${script}'`));
 }
 
-/** Creates the web server, and writes a file to its claim. */
-export async function deploy(cluster: GuestCluster): Promise<void> {
+/** Waits for the web server, and writes a file to its claim. */
+export async function fillClaim(cluster: GuestCluster): Promise<void> {
   const { guest, kubectl } = cluster;
-  await apply(cluster, WEB);
   await guest.eventually(async () =>
     assert.equal(await kubectl.ok("get deployment web -o jsonpath={.status.readyReplicas}"), "1")
   );

@@ -1,10 +1,11 @@
-/** Installs a single-machine cluster in the guest, with the commands that an operator types. */
+/** Installs a single-machine cluster in the guest, with the commands of the guide. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { projectRoot } from "../../source_tree.ts";
 import { Kubectl } from "../cluster.ts";
-import { NODE_ADDRESS, NODE_NAME } from "./base_image.ts";
 import type { Guest } from "./machine.ts";
-import { BALSA } from "./payload.ts";
+import { DOWNLOADS, USE_CACHE } from "./payload.ts";
+import { WEB } from "./workload.ts";
 
 export const API_PORT = 6443;
 
@@ -15,44 +16,57 @@ export interface GuestCluster {
   readonly kubectl: Kubectl;
 }
 
-/** Resolves when the node is ready. */
+/** Moves the package `conntrack` from the machine to its only repository. */
+const REMOVE_PACKAGE = `mkdir -p /srv/packages /run/conntrack/DEBIAN /run/conntrack/usr/sbin
+cd /srv/packages
+cp /usr/sbin/conntrack /run/conntrack/usr/sbin
+dpkg --status conntrack | grep -v ^Status > /run/conntrack/DEBIAN/control
+dpkg-deb -Znone --build /run/conntrack conntrack.deb
+dpkg-deb --field conntrack.deb > Packages
+printf 'Filename: ./conntrack.deb\\nSize: %s\\nSHA256: %.64s\\n' \\
+  $(stat --format %s conntrack.deb) "$(sha256sum conntrack.deb)" >> Packages
+echo 'deb [trusted=yes] file:/srv/packages ./' > /etc/apt/sources.list
+dpkg --remove conntrack`;
+
+/** With this flag, the kubelet writes a file for logind. */
+const OWN_FLAGS = `mkdir -p /etc/balsa/agent.yaml.d
+echo 'shutdown-grace-period: 6s' > /etc/balsa/agent.yaml.d/own.yaml`;
+
+async function readGuide(): Promise<string> {
+  const page = await Deno.readTextFile(join(projectRoot(), "agents/docs/run_a_cluster.md"));
+  const commands = /^## On real machines\n[^]*?\n((?: {4}.+\n)+)/m.exec(page)![1];
+  assert.equal(commands.trim().split("\n").length, 3, commands);
+  return commands;
+}
+
+/** Resolves when a pod has run, and the web server's manifest is in place. */
 export async function installCluster(guest: Guest): Promise<GuestCluster> {
-  await guest.shell(`${BALSA} install server
-${BALSA} install agent
-systemctl enable --now balsa-server`);
-  // Repeated logins would slow the server's start.
-  const config = await guest.shell(`until test -s /var/lib/balsa/kubeconfig; do sleep 2; done
-cat /var/lib/balsa/kubeconfig`);
+  const manifest = WEB.map((object) => JSON.stringify(object)).join("\n---\n");
+  await guest.shell(`cat > ${DOWNLOADS}/app.yaml\n${OWN_FLAGS}\n${REMOVE_PACKAGE}`, manifest);
+  const printed = await guest.shell(`${USE_CACHE}\ncd ${DOWNLOADS}\n${await readGuide()}`);
+  assert.match(printed, /^installing conntrack$/m);
+  assert.match(printed, /^ready: the node node1 has run a pod$/m);
+  const config = await guest.shell(`cat ${/KUBECONFIG=(\S+)/.exec(printed)?.[1]}`);
   const kubeconfig = join(guest.directory, "kubeconfig");
   const server = `https://127.0.0.1:${guest.port(API_PORT)}`;
   await Deno.writeTextFile(kubeconfig, config.replace(/https:\/\/[\d.]+:\d+/, server));
   const kubectl = new Kubectl("kubectl-1.36", { dataDir: guest.directory, kubeconfig });
-  const cluster = { guest, kubeconfig, kubectl };
-  await guest.eventually(() => kubectl.ok("get --raw /readyz"));
+  return { guest, kubeconfig, kubectl };
+}
 
-  const printed = await guest.eventually(() => guest.shell(`${BALSA} token create`));
-  const token = /--token (\S+)/.exec(printed)?.[1];
-  assert(token !== undefined, printed);
-  await apply(cluster, [{
-    apiVersion: "rbac.authorization.k8s.io/v1",
-    kind: "ClusterRoleBinding",
-    metadata: { name: `balsa:ingress:${NODE_NAME}` },
-    roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "balsa:ingress" },
-    subjects: [{ kind: "User", name: `system:node:${NODE_NAME}` }],
-  }]);
-  await guest.shell(
-    `(umask 077; cat > /etc/balsa/token)
-cat >> /etc/balsa/agent.yaml <<END
-server: https://${NODE_ADDRESS}:${API_PORT}
-token-file: /etc/balsa/token
-ingress: "on"
-END
-systemctl enable --now balsa-agent`,
-    token,
-  );
-  const ready = `get node ${NODE_NAME} -o jsonpath={.status.conditions[?(@.type=="Ready")].status}`;
-  await guest.eventually(async () => assert.equal(await kubectl.ok(ready), "True"));
-  return cluster;
+/** The services have reported that they are ready, and the setup has left no token. */
+export async function checkServices({ guest, kubectl }: GuestCluster): Promise<void> {
+  const facts = await guest.shell(`conntrack --version
+systemctl show --property Type,ActiveState balsa-server balsa-agent
+journalctl --unit balsa-server --unit balsa-agent --output cat | grep '^  stop'
+sysctl kernel.panic kernel.panic_on_oops vm.overcommit_memory
+ls /etc/balsa`);
+  assert.equal(facts.match(/^Type=notify\nActiveState=active$/gm)?.length, 2, facts);
+  assert.match(facts, /systemctl stop balsa-server; [^]*systemctl stop balsa-agent; /);
+  assert.match(facts, /panic = 10\n.*oops = 1\n.*memory = 1\n/);
+  assert.doesNotMatch(facts, /token|Ctrl-C/);
+  const secrets = await guest.eventually(() => kubectl.ok("get secrets -n kube-system -o name"));
+  assert.doesNotMatch(secrets, /bootstrap-token/);
 }
 
 /** Repeats the request if it fails: the emulated server can exceed its own timeouts. */

@@ -23,6 +23,7 @@ const WEB_POD = {
     name: "web",
     image: PULLED_IMAGE,
     command: ["sh", "-c", "trap exit TERM; httpd -f -p 80 -h /www & wait"],
+    ports: [{ containerPort: 80, hostPort: 8080 }],
     volumeMounts: [
       ...Object.keys(VOLUMES).map((name) => ({ name, mountPath: `/www/${name}` })),
       { name: "secret", mountPath: "/www/word", subPath: "word" },

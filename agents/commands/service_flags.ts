@@ -1,0 +1,33 @@
+/** Reads the flags of this machine's services from their configuration files. */
+import { existsSync } from "node:fs";
+import { type FlagSections, parseFlags } from "../../store/base/flags/flag_table.ts";
+import { StartupError } from "../machine/startup_error.ts";
+import { configPath, type Role } from "../up/machine/install.ts";
+import type { ServiceFlags } from "../up/machine/setup/service_flags.ts";
+import { AGENT_SECTIONS } from "../flags/server_flags.ts";
+import { readConfiguration } from "./configuration.ts";
+import { SECTIONS as SERVER_SECTIONS } from "./server.ts";
+
+/** Errors: rejects with StartupError. */
+export async function readServiceFlags(): Promise<ServiceFlags> {
+  return {
+    server: await read("server", SERVER_SECTIONS),
+    agent: await read("agent", AGENT_SECTIONS),
+  };
+}
+
+async function read<const Sections extends FlagSections>(role: Role, sections: Sections) {
+  const path = configPath(role);
+  // The services don't get the variables of this process.
+  const { problems, values } = await readConfiguration(sections, ["--config", path], {});
+  // Drop-in files can exist before the main file.
+  const isAbsent = (problem: string) =>
+    problem.startsWith(`--config ${path}:`) && !existsSync(path);
+  const parsed = parseFlags(sections, [], { environment: (name) => values.get(name)?.texts });
+  const all = [
+    ...problems.filter((one) => !isAbsent(one)),
+    ...parsed.kind === "problems" ? parsed.problems.map((one) => `${path}: ${one}`) : [],
+  ];
+  if (parsed.kind !== "values" || all.length > 0) throw new StartupError(all.join("; "));
+  return Object.assign({ configured: new Set(values.keys()) }, parsed.values);
+}

@@ -1,0 +1,17 @@
+/** `balsa teardown`: removes Balsa from this machine. */
+import { TEARDOWN_FLAGS } from "../flags/setup_flags.ts";
+import { defineCommand } from "./command.ts";
+
+export const command = defineCommand({
+  description:
+    "Stops and removes the services of balsa setup or balsa install, with the node's containers,\n" +
+    "mounts, cgroups, network and rules. It prints what it keeps; with that data, balsa setup resumes\n" +
+    "the cluster.",
+  sections: { "Flags": TEARDOWN_FLAGS },
+  async run({ deleteData }) {
+    const { tearDown } = await import("../up/machine/setup/tear_down.ts");
+    const { readServiceFlags } = await import("./service_flags.ts");
+    await tearDown(deleteData, readServiceFlags, (line) => console.log(line));
+    return 0;
+  },
+});

@@ -1,0 +1,58 @@
+/** Writes and removes a node's files in containerd's directory of registries. */
+import { join } from "node:path";
+import { namesIn } from "../../kubelet/volumes/remove_tree.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import type { FoundRuntime } from "../container_runtime.ts";
+
+const FILE = "hosts.toml";
+/** containerd 2 does not report its directory. */
+const USUAL = "/etc/containerd/certs.d";
+
+/**
+ * Replaces the files that this node has written before.
+ * @param files by registry
+ * @param root the kubelet's directory, which identifies the node
+ * @returns the directory; null if the runtime has none
+ * Errors: rejects with StartupError if the runtime would not read them, or a file is the user's.
+ */
+export async function replaceHostsFiles(
+  files: ReadonlyMap<string, string>,
+  found: FoundRuntime,
+  root: string,
+): Promise<string | null> {
+  const directory = await findDirectory(found);
+  if (directory === null) {
+    if (files.size === 0) return null;
+    throw new StartupError(
+      "the mirrors and TLS settings of --private-registry need containerd with a directory of hosts",
+      `in /etc/containerd/config.toml, set config_path = "${USUAL}" under ` +
+        '[plugins."io.containerd.grpc.v1.cri".registry], and restart containerd',
+    );
+  }
+  const mark = `# Written by the node of ${root}, from --private-registry.\n`;
+  for (const name of await namesIn(directory)) {
+    const path = join(directory, name, FILE);
+    const text = await Deno.readTextFile(path).catch(() => null);
+    if (text?.startsWith(mark) && !files.has(name)) {
+      await Deno.remove(path);
+      // Only if it contains no other files.
+      await Deno.remove(join(directory, name)).catch(() => {});
+    } else if (text?.startsWith(mark) === false && files.has(name)) {
+      throw new StartupError(
+        `${path} also configures a registry of --private-registry`,
+        "remove one of them",
+      );
+    }
+  }
+  for (const [name, text] of files) {
+    await Deno.mkdir(join(directory, name), { recursive: true });
+    await Deno.writeTextFile(join(directory, name, FILE), mark + text);
+  }
+  return directory;
+}
+
+async function findDirectory({ identity, runtime }: FoundRuntime): Promise<string | null> {
+  if (identity.name !== "containerd") return null;
+  const reported = await runtime.hostsDirectories?.() ?? USUAL;
+  return reported === "" ? null : reported.split(":")[0];
+}

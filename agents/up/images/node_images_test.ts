@@ -1,0 +1,74 @@
+/** Tests of the file of registries, and of credential provider plugins. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { systemClock } from "../../machine/clock.ts";
+import { temporaryDirectory } from "../../package/files.ts";
+import { openProviders } from "./credential_providers.ts";
+import { loginsFor, readRegistries } from "./registries.ts";
+
+Deno.test("each login is bound to its host, and unknown settings are rejected", async () => {
+  using directory = temporaryDirectory();
+  const path = join(directory.path, "registries.yaml");
+  const read = (text: string) => Deno.writeTextFile(path, text).then(() => readRegistries(path));
+  const registries = await read(`mirrors: {docker.io: {endpoint: ["https://m.example:5000"]}}
+configs:
+  "m.example:5000": {auth: {username: m, password: 0123}, tls: {insecure_skip_verify: false}}
+  docker.io: {auth: {username: hub, password: p}}`);
+  assert.deepEqual(loginsFor(registries, "nginx"), [
+    { username: "m", password: "0123", serverAddress: "https://m.example:5000" },
+    { username: "hub", password: "p", serverAddress: "https://registry-1.docker.io" },
+  ]);
+  assert.equal(registries.configs["m.example:5000"].tls?.insecure_skip_verify, false);
+  assert.deepEqual(loginsFor(registries, "other.example/app"), []);
+  const rejected = {
+    "mirrors: {a: {endpoint: [], rewrite: {x: y}}}": /mirrors\.a: .*rewrite/,
+    'mirrors: {"../a": {endpoint: []}}': /mirrors\.\.\.\/a: /,
+    'mirrors: {a: {endpoint: ["https://u:secret@b"]}}': /^(?!.*secret).*without credentials/,
+    "configs: {a: {tls: {ca_file: absent}}}": /absent/,
+    "configs: {a: {tls: {cert_file: c}}}": /need each other/,
+  };
+  for (const [text, message] of Object.entries(rejected)) {
+    await assert.rejects(read(text), { message });
+  }
+});
+
+Deno.test("a plugin is called for its images, cached as it requests, and its failure is logged", async () => {
+  using directory = temporaryDirectory();
+  const at = (name: string) => join(directory.path, name);
+  const apiVersion = "credentialprovider.kubelet.k8s.io/v1";
+  const respond = (text: string) =>
+    Deno.writeTextFile(at("plugin"), `#!/bin/sh\ncat >> $CALLS; echo >> $CALLS; echo '${text}'`, {
+      mode: 0o755,
+    });
+  const login = { username: "u", password: "secret" };
+  const kind = "CredentialProviderResponse";
+  const auth = { "*.example": login };
+  await respond(JSON.stringify({ apiVersion, kind, cacheKeyType: "Registry", auth }));
+  let nowMillis = 0;
+  const logged: unknown[] = [];
+  const open = async (others: object) => {
+    const env = [{ name: "CALLS", value: at("calls") }];
+    const provider = { name: "plugin", matchImages: ["*.example"], apiVersion, env, ...others };
+    const config = { apiVersion: "kubelet.config.k8s.io/v1", kind: "CredentialProviderConfig" };
+    const providers = [{ ...provider, defaultCacheDuration: "1m" }];
+    await Deno.writeTextFile(at("config"), JSON.stringify({ ...config, providers }));
+    const clock = { ...systemClock, nowMillis: () => nowMillis };
+    return openProviders(at("config"), directory.path, {
+      clock,
+      log: (...all) => logged.push(all),
+    });
+  };
+  const logins = await open({});
+  assert.deepEqual(await logins("nginx"), []);
+  for (const image of ["a.example/x:1", "a.example/y", "b.example/x"]) {
+    assert.deepEqual(await logins(image), [login]);
+  }
+  const calls = (await Deno.readTextFile(at("calls"))).trim().split("\n");
+  assert.deepEqual(calls.map((line) => JSON.parse(line).image), ["a.example/x", "b.example/x"]);
+  nowMillis = 60_000;
+  await respond("secret");
+  assert.deepEqual(await logins("a.example/x"), []);
+  assert.match(JSON.stringify(logged), /^(?!.*secret).*not a CredentialProviderResponse/);
+  await assert.rejects(open({ tokenAttributes: {} }), /tokenAttributes: .*not supported/);
+  await assert.rejects(open({ name: "absent" }), /the program absent is not in/);
+});

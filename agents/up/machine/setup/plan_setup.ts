@@ -1,0 +1,54 @@
+/** PURE. The services that `balsa setup` installs on a machine, and their settings. */
+import { StartupError } from "../../../machine/startup_error.ts";
+import type { Role, Settings } from "../install.ts";
+
+/** The kubelet's static pods, unless its configuration names another directory. */
+export const STATIC_PODS = "/etc/balsa/pods";
+/** The default of `--image-dir`. */
+export const IMAGES = "/var/lib/balsa-images";
+
+/** The roles in which a machine is a member of a cluster. */
+export type Membership = Readonly<Record<Role, boolean>>;
+
+/**
+ * @param token the role of the token with which the machine joins; null = no token
+ * @returns the roles, in the order they start
+ * Errors: throws StartupError if the token does not fit the machine.
+ */
+export function planRoles(token: Role | null, member: Membership): readonly Role[] {
+  if (token !== null && member.server) {
+    throw new StartupError(
+      "this machine has the data of a server, so it can't join a cluster",
+      "leave out --server and the token to continue with that data, or first run " +
+        "balsa teardown --delete-data",
+    );
+  }
+  const isOnlyNode = token === null ? member.agent && !member.server : token === "agent";
+  return isOnlyNode ? ["agent"] : ["server", "agent"];
+}
+
+export function tokenPath(role: Role): string {
+  return `/etc/balsa/${role}-token`;
+}
+
+export interface ServiceFacts {
+  readonly role: Role;
+  /** The server at which it joins; null = it does not join. */
+  readonly server: string | null;
+  /** Names of the flags that the user's configuration sets. */
+  readonly configured: ReadonlySet<string>;
+  readonly hasLocalServer: boolean;
+}
+
+export function planSettings({ configured, hasLocalServer, role, server }: ServiceFacts): Settings {
+  const defaults = role === "server" ? [] : [
+    ["pod-manifest-path", STATIC_PODS],
+    ["image-dir", IMAGES],
+    // The ingress proxy reads all Secrets, which only a server's machine has anyway.
+    ...hasLocalServer ? [["ingress", "auto"]] : [],
+  ];
+  return {
+    ...server === null ? {} : { server, "token-file": tokenPath(role) },
+    ...Object.fromEntries(defaults.filter(([name]) => !configured.has(name))),
+  };
+}

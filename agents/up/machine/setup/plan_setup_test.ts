@@ -1,0 +1,32 @@
+/** Tests of the roles and settings that `balsa setup` chooses. */
+import assert from "node:assert/strict";
+import { balsa } from "../../../../tests/system/cluster.ts";
+import { planRoles, planSettings } from "./plan_setup.ts";
+
+const NEW = { server: false, agent: false };
+
+Deno.test("a machine gets the role of its token, and keeps its roles without one", () => {
+  assert.deepEqual(planRoles(null, NEW), ["server", "agent"]);
+  assert.deepEqual(planRoles("agent", NEW), ["agent"]);
+  assert.deepEqual(planRoles("server", NEW), ["server", "agent"]);
+  assert.deepEqual(planRoles(null, { ...NEW, agent: true }), ["agent"]);
+  assert.deepEqual(planRoles(null, { server: true, agent: true }), ["server", "agent"]);
+  assert.throws(() => planRoles("agent", { ...NEW, server: true }), /has the data of a server/);
+});
+
+Deno.test("only a server's node serves Ingresses, and the user's flags stay in effect", () => {
+  const facts = { role: "agent", server: null, configured: new Set<string>() } as const;
+  assert.equal(planSettings({ ...facts, hasLocalServer: true }).ingress, "auto");
+  assert.equal(planSettings({ ...facts, hasLocalServer: false }).ingress, undefined);
+  const configured = new Set(["image-dir", "ingress", "pod-manifest-path", "server"]);
+  assert.deepEqual(
+    planSettings({ ...facts, configured, hasLocalServer: true, server: "https://a:6443" }),
+    { "server": "https://a:6443", "token-file": "/etc/balsa/agent-token" },
+  );
+});
+
+Deno.test("balsa setup rejects a server without a token, and a malformed token", async () => {
+  const server = "--server=https://127.0.0.1:1";
+  assert.match((await balsa("setup", server)).stderr, /joining needs --server and a token/);
+  assert.match((await balsa("setup", server, "--token=x")).stderr, /is not a token/);
+});

@@ -1,0 +1,194 @@
+/**
+ * `balsa setup`: checks the machine, installs and starts its services, and runs a pod. It can be
+ * repeated, also by another release.
+ */
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { ApiError } from "../../../api/status.ts";
+import { writeSecret } from "../../../apiserver/auth/ca.ts";
+import { sleep, systemClock } from "../../../machine/clock.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { connectRuntime, usualSocket } from "../../container_runtime.ts";
+import { USUAL_ROOT } from "../../node_directories.ts";
+import { administer, type Administration } from "../../server/administration.ts";
+import { grantAgents, grantIngress } from "../../server/agent_rights.ts";
+import { readJoinToken } from "../../server/join_group.ts";
+import {
+  digestOf,
+  JOINED_FILE,
+  type JoinFlags,
+  type Joining,
+  readJoining,
+} from "../../server/joining.ts";
+import { createToken, deleteToken, listTokens } from "../../server/tokens.ts";
+import { readStorePresence } from "../../store_presence.ts";
+import { configPath, install, removeInstalled, type Role } from "../install.ts";
+import { linkCommand } from "./command_link.ts";
+import { IMAGES, planRoles, planSettings, STATIC_PODS, tokenPath } from "./plan_setup.ts";
+import { prepareMachine } from "./prepare_machine.ts";
+import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
+import { requireSystemd, startService } from "./systemctl.ts";
+import { runTestPod } from "./test_pod.ts";
+
+/** The default of containerd 2, which does not report its sandbox image. */
+const USUAL_SANDBOX_IMAGE = "registry.k8s.io/pause:3.10";
+/** The token of the machine's own agent is deleted after its use, or else expires. */
+const TOKEN = { description: "the node of balsa setup", ttlSeconds: 3_600 };
+
+export interface SetupRequest extends JoinFlags {
+  readonly installPackages: boolean;
+  readonly testImage: string | null;
+  /** Seconds, for each step that waits. */
+  readonly timeout: number;
+}
+
+interface Setup extends SetupRequest {
+  readonly roles: readonly Role[];
+  readonly readFlags: ReadServiceFlags;
+  readonly print: (line: string) => void;
+}
+
+/** Errors: rejects with StartupError. */
+export async function setUp(
+  request: SetupRequest,
+  readFlags: ReadServiceFlags,
+  print: (line: string) => void,
+): Promise<void> {
+  const joining = request.server === null ? null : await readJoining(request);
+  const tokenRole = joining && (readJoinToken(joining.token).key === null ? "agent" : "server");
+  requireSystemd();
+  const { agent, server } = await readFlags();
+  const roles = planRoles(tokenRole, {
+    server: await isMember(server.dataDir),
+    agent: existsSync(join(agent.dataDir, "kubeconfig")),
+  });
+  const hasServer = roles.includes("server");
+  await prepareMachine({
+    dataDir: hasServer ? server.dataDir : agent.dataDir,
+    ports: hasServer && server.datastoreEndpoint.length === 0
+      ? [server.port, server.etcdPort, server.peerPort]
+      : [],
+    server: request.server,
+    socket: agent.containerRuntimeEndpoint,
+    installsPackages: request.installPackages,
+  }, print);
+  const image = request.testImage ?? await findSandboxImage(agent.containerRuntimeEndpoint);
+  await linkCommand(print);
+  const setup = { ...request, roles, readFlags, print };
+  if (hasServer) {
+    await runService("server", joining, setup);
+    await Deno.mkdir(join(server.dataDir, "manifests"), { recursive: true, mode: 0o700 });
+    await runLocalAgent(server.dataDir, setup);
+  } else await runService("agent", joining, setup);
+  const flags = await readFlags();
+  await checkPods(flags.agent, image, setup);
+  for (const line of nextSteps(flags, hasServer)) print(line);
+}
+
+/** An interrupted joining does not count. */
+async function isMember(serverData: string): Promise<boolean> {
+  const { hasLog, hasSnapshots, record } = await readStorePresence(serverData);
+  return hasSnapshots || hasLog && record !== "joining" ||
+    existsSync(join(serverData, "datastore.json"));
+}
+
+async function runService(role: Role, joining: Joining | null, setup: Setup): Promise<void> {
+  const { print, readFlags, roles, timeout } = setup;
+  await removeInstalled(role, "/");
+  const { configured, dataDir } = (await readFlags())[role];
+  const facts = { role, configured, hasLocalServer: roles.includes("server") };
+  const settings = planSettings({ ...facts, server: joining?.server ?? null });
+  for (const path of await install(role, "/", settings)) print(`created ${path}`);
+  for (const directory of role === "agent" ? [STATIC_PODS, IMAGES] : []) {
+    await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
+  }
+  if (joining !== null) await writeSecret(tokenPath(role), joining.token);
+  print(`starting balsa-${role}`);
+  await startService(role, timeout);
+  if (joining === null) return;
+  // Later starts need no token.
+  await Deno.remove(tokenPath(role));
+  if (role === "server") return;
+  const joined = await Deno.readTextFile(join(dataDir, JOINED_FILE)).catch(() => null);
+  if (joined === digestOf(joining)) return;
+  throw new StartupError(
+    `the node can't join at ${joining.server}, and stays in its previous cluster`,
+    "journalctl --unit balsa-agent has the reason",
+  );
+}
+
+/** Joins the node to the server of its machine. */
+async function runLocalAgent(serverData: string, setup: Setup): Promise<void> {
+  const caPem = await Deno.readTextFile(join(serverData, "pki/ca.crt"));
+  const joining = await retry(serverData, setup, async ({ client, server }) => {
+    await grantAgents(client);
+    return { server, token: await createToken(client, { ...TOKEN, caPem, serverKeys: null }) };
+  });
+  await runService("agent", joining, setup);
+  const { agent } = await setup.readFlags();
+  await retry(serverData, setup, async ({ client }) => {
+    if (agent.ingress !== "none") await grantIngress(client, nodeNameOf(agent));
+    // Those of failed attempts too.
+    for (const token of await listTokens(client)) {
+      if (token.description === TOKEN.description) await deleteToken(client, token);
+    }
+  });
+}
+
+/** Requests can time out while a small machine starts its services. */
+async function retry<T>(
+  serverData: string,
+  { timeout }: Setup,
+  work: (administration: Administration) => Promise<T>,
+): Promise<T> {
+  const deadline = performance.now() + timeout * 1000;
+  for (;; await sleep(systemClock, 1_000)) {
+    try {
+      return await administer(serverData, work);
+    } catch (error) {
+      const isPassing = error instanceof ApiError && (error.code >= 500 || error.code === 429);
+      if (!isPassing || performance.now() > deadline) throw error;
+    }
+  }
+}
+
+async function checkPods(agent: ServiceFlags["agent"], image: string, setup: Setup): Promise<void> {
+  setup.print(`running a pod with the image ${image}`);
+  await runTestPod({
+    kubeconfig: join(agent.dataDir, "kubeconfig"),
+    nodeName: nodeNameOf(agent),
+    directory: agent.podManifestPath ?? STATIC_PODS,
+    image,
+    timeoutSeconds: setup.timeout,
+  }, setup.print);
+}
+
+/** Every pod needs this image, so the test needs no other. */
+async function findSandboxImage(socket: string | null): Promise<string> {
+  const { runtime } = await connectRuntime(socket ?? await usualSocket(), USUAL_ROOT);
+  try {
+    return await runtime.sandboxImage?.() ?? USUAL_SANDBOX_IMAGE;
+  } finally {
+    runtime.close();
+  }
+}
+
+function nodeNameOf({ nodeName }: ServiceFlags["agent"]): string {
+  return nodeName ?? Deno.hostname().toLowerCase();
+}
+
+function nextSteps({ agent, server }: ServiceFlags, hasServer: boolean): readonly string[] {
+  const kubeconfig = server.kubeconfig ?? join(server.dataDir, "kubeconfig");
+  return [
+    `ready: the node ${nodeNameOf(agent)} has run a pod`,
+    ...hasServer
+      ? [
+        `  kubectl     export KUBECONFIG=${kubeconfig} (kubectl is a separate program)`,
+        `  manifests   files in ${join(server.dataDir, "manifests")} are applied`,
+        "  more nodes  balsa token create prints the flags for balsa setup on another machine",
+      ]
+      : [],
+    `  settings    ${dirname(configPath("agent"))}`,
+    "  removal     balsa teardown",
+  ];
+}

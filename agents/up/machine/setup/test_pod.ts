@@ -1,0 +1,76 @@
+/** Runs one pod on this machine's node. It is a static pod, because nodes can't create others. */
+import { join } from "node:path";
+import { nodes, pods } from "../../../api/resources.ts";
+import { ApiError } from "../../../api/status.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import { createHttpsClient } from "../../../client/https.ts";
+import { sleep, systemClock } from "../../../machine/clock.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { readKubeconfig } from "../../component.ts";
+
+const NAMESPACE = "kube-system";
+const POLL_MILLIS = 1_000;
+
+export interface TestPod {
+  /** The node's own. */
+  readonly kubeconfig: string;
+  readonly nodeName: string;
+  /** The kubelet's directory of static pods. */
+  readonly directory: string;
+  readonly image: string;
+  readonly timeoutSeconds: number;
+}
+
+/**
+ * Resolves when the node is ready and the pod runs; the kubelet then deletes it.
+ * Errors: rejects with StartupError after the timeout.
+ */
+export async function runTestPod(test: TestPod, print: (line: string) => void): Promise<void> {
+  const { directory, image, kubeconfig, nodeName, timeoutSeconds } = test;
+  // The pod of an earlier setup might still exist.
+  const name = `balsa-setup-${crypto.randomUUID().slice(0, 5)}`;
+  const containers = [{ name: "test", image, imagePullPolicy: "IfNotPresent" }];
+  const spec = { containers, terminationGracePeriodSeconds: 1 };
+  const pod = { apiVersion: "v1", kind: "Pod", metadata: { name, namespace: NAMESPACE }, spec };
+  const file = join(directory, "balsa-setup.json");
+  const client = createHttpsClient({ ...await readKubeconfig(kubeconfig), userAgent: "balsa" });
+  const target = { namespace: NAMESPACE, name: `${name}-${nodeName}` };
+  const deadline = performance.now() + timeoutSeconds * 1000;
+  try {
+    await Deno.writeTextFile(file, JSON.stringify(pod));
+    for (let printed = "";; await sleep(systemClock, POLL_MILLIS)) {
+      const reason = await client.get<KubeObject>(nodes, { name: nodeName }).then(async (node) =>
+        nodeProblem(node) ?? podProblem(await client.get<KubeObject>(pods, target))
+      ).catch((error) => {
+        if (!(error instanceof ApiError)) throw error;
+        // A node may read only the pods that exist on it.
+        return error.code === 403 || error.code === 404 ? "the pod is not created" : error.message;
+      });
+      if (reason === null) return;
+      if (reason !== printed) print(`  ${printed = reason}`);
+      if (performance.now() < deadline) continue;
+      throw new StartupError(
+        `no pod has run after ${timeoutSeconds} s: ${reason}`,
+        `kubectl get events -n ${NAMESPACE} has the cause; the container runtime needs the image ` +
+          `${image}, from its registry or from --image-dir. The services keep running`,
+      );
+    }
+  } finally {
+    client.close();
+    await Deno.remove(file).catch(() => {});
+  }
+}
+
+function nodeProblem({ status }: KubeObject): string | null {
+  const ready = status?.conditions?.find(({ type }: { type: string }) => type === "Ready");
+  return ready?.status === "True"
+    ? null
+    : `the node is not ready: ${ready?.message ?? "no status"}`;
+}
+
+function podProblem({ status }: KubeObject): string | null {
+  const state = status?.containerStatuses?.[0]?.state;
+  if (state?.running !== undefined) return null;
+  const { reason = "Pending", message = "" } = state?.waiting ?? state?.terminated ?? status ?? {};
+  return `the pod is not running: ${reason} ${message}`.trim();
+}

@@ -1,0 +1,54 @@
+/** Checks that `balsa teardown` leaves the guest as it was before the installation. */
+import assert from "node:assert/strict";
+import type { GuestCluster } from "./install.ts";
+import type { Guest } from "./machine.ts";
+import { USE_CACHE } from "./payload.ts";
+
+/** Services that have exited are left out: they differ between the first boot and later ones. */
+const STATE =
+  `systemctl list-units --plain --no-legend --state=running,failed,mounted | cut -d' ' -f1
+systemctl list-units --plain --no-legend --type=slice | cut -d' ' -f1
+findmnt --raw --noheadings --output TARGET
+find /sys/fs/cgroup -type d
+nft list ruleset
+ls /sys/class/net
+ip route
+find /etc/systemd /etc/cni /usr/local/bin ! -type d
+ls -d /etc/balsa /var/lib/kubelet /var/log/pods /var/log/containers 2>/dev/null || true
+ctr --namespace k8s.io containers list --quiet`;
+
+/** @returns lines that describe the units, mounts, cgroups, rules, network and containers */
+export async function readState(guest: Guest): Promise<readonly string[]> {
+  return (await guest.shell(STATE)).split("\n").sort();
+}
+
+export async function checkTeardown(
+  { guest, kubectl }: GuestCluster,
+  before: readonly string[],
+): Promise<void> {
+  const uid = await guest.eventually(() =>
+    kubectl.ok("get pods -l app=web -o jsonpath={.items[0].metadata.uid}")
+  );
+  // The slice that the pod would have with the cgroup driver `systemd`.
+  await guest.shell(`systemctl start kubepods-besteffort-pod${uid.replaceAll("-", "_")}.slice
+! mountpoint -q /mnt || umount /mnt`);
+  const running = (await readState(guest)).join("\n");
+  for (const part of ["CNI-HOSTPORT-DNAT", "kubepods.slice", "/kubepods/", "99-kubelet.conf"]) {
+    assert(running.includes(part), `${part} is not in\n${running}`);
+  }
+  const printed = await guest.shell(`${USE_CACHE}\nbalsa teardown`);
+  assert.match(printed, /^kept \/var\/lib\/balsa: the cluster's data/m);
+  assert.match(printed, /^kept \/var\/lib\/balsa-agent: /m);
+  await guest.shell("ls /var/lib/balsa/store /var/lib/balsa-agent/volumes/*");
+  // The file is the test's own.
+  await guest.shell(
+    "rm /etc/balsa/agent.yaml.d/own.yaml; rmdir /etc/balsa/agent.yaml.d /etc/balsa",
+  );
+  const after = await readState(guest);
+  assert.deepEqual({
+    added: after.filter((line) => !before.includes(line)),
+    removed: before.filter((line) => !after.includes(line)),
+  }, { added: [], removed: [] });
+  const left = `${USE_CACHE}\n/opt/balsa-*/bin/balsa teardown --delete-data >&2\nls /var/lib`;
+  assert.doesNotMatch(await guest.shell(left), /^(balsa|balsa-agent|kubelet)$/m);
+}
