@@ -10,7 +10,7 @@ import { type Manifest, sha256Of } from "../../agents/package/manifest.ts";
 import { ARCHITECTURE } from "../../agents/machine/platform.ts";
 import { projectRoot } from "../source_tree.ts";
 import { checkUp } from "./node_checks.ts";
-import { checkPacked, isolated } from "./packed_checks.ts";
+import { checkCluster, checkPacked, isolated } from "./packed_checks.ts";
 import { RUNTIME_NEEDS } from "./runtime/start.ts";
 import { requireTool, systemTest } from "./tools.ts";
 import { withMachines } from "./two_machines.ts";
@@ -90,8 +90,8 @@ systemTest(
 );
 
 systemTest(
-  "npm creates the same package from a git URL, and an installation that would link the clone is rejected",
-  ["npm"],
+  "the package from a git URL runs a cluster, and an installation that would link the clone is rejected",
+  ["npm", "curl", "kubectl-1.36"],
   () =>
     withDirectory(async (directory) => {
       const npm = requireTool("npm");
@@ -108,6 +108,12 @@ systemTest(
       ) {
         assert(files.includes(`package/${name}`), `${tarball} lacks ${name}`);
       }
+      const prefix = join(directory, "packed");
+      await run(
+        [npm, "install", "--global", "--prefix", prefix, join(directory, tarball)],
+        directory,
+      );
+      await checkCluster(isolated(join(prefix, "bin/balsa"), directory), directory);
       const install = [npm, "install", "--global", "--prefix", join(directory, "installed"), url];
       const { stderr, success } = await attempt(install, directory);
       assert.equal(success, false);

@@ -50,7 +50,7 @@ export async function checkPacked(t: Deno.TestContext, way: StartWay, directory:
   });
 }
 
-async function checkCluster(way: StartWay, directory: string): Promise<void> {
+export async function checkCluster(way: StartWay, directory: string): Promise<void> {
   const [dataDir, port] = [join(directory, "data"), freePort()];
   const cluster = await startCluster({ dataDir, port, flags: HOLLOW, way });
   try {
