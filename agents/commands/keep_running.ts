@@ -1,6 +1,6 @@
 /** Runs a command until a signal, or until it fails. */
 import { guardConsole } from "../machine/log.ts";
-import { notifyReady } from "../machine/service_manager.ts";
+import { notifyReady, takeNotifySocket } from "../machine/service_manager.ts";
 import { returnFreedMemory } from "../../store/base/deno/returned_memory.ts";
 import type { RunningCluster } from "../up/progress.ts";
 import type { ExitCode } from "./command.ts";
@@ -16,6 +16,7 @@ export async function keepRunning(
   start: (print: (line: string) => void) => Promise<RunningCluster>,
 ): Promise<ExitCode> {
   guardConsole();
+  takeNotifySocket();
   const stopReturning = returnFreedMemory();
   try {
     return await runUntilSignal(start);

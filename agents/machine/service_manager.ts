@@ -3,21 +3,29 @@
  * Source: sd_notify(3).
  */
 import { messageOf } from "./log.ts";
-import { mustRun } from "./program.ts";
+import { runProgram } from "./program.ts";
 
-const SOCKET = "NOTIFY_SOCKET";
+const VARIABLE = "NOTIFY_SOCKET";
+
+let socket: string | undefined;
+
+/** Hides the socket from children: `busctl monitor` would report that the unit is ready. */
+export function takeNotifySocket(): void {
+  socket ??= Deno.env.get(VARIABLE);
+  Deno.env.delete(VARIABLE);
+}
 
 /** @returns how the user stops this process */
 export function howToStop(): string {
-  if (!Deno.env.has(SOCKET)) return "Ctrl-C";
+  if (socket === undefined) return "Ctrl-C";
   const unit = /([^/\n]+)\.service$/m.exec(Deno.readTextFileSync("/proc/self/cgroup"))?.[1];
   return unit === undefined ? "Ctrl-C" : `systemctl stop ${unit}`;
 }
 
 /** Completes the start of the unit. A failure is printed. */
 export async function notifyReady(): Promise<void> {
-  if (!Deno.env.has(SOCKET)) return;
-  await mustRun(["systemd-notify", "--ready"]).catch((error) => {
-    console.error(`can't report to systemd that the service is ready: ${messageOf(error)}`);
-  });
+  if (socket === undefined) return;
+  const problem = await runProgram(["systemd-notify", "--ready"], "", { [VARIABLE]: socket })
+    .then(({ stderr, success }) => success ? null : stderr, messageOf);
+  if (problem !== null) console.error(`can't report to systemd that this is ready: ${problem}`);
 }
