@@ -58,7 +58,7 @@ export async function drain(
   then: "delete" | "uncordon" | "rewind" = "delete",
 ): Promise<Drained> {
   const [displaced, failures] = [new Displacements(), new CreationFailures()];
-  if (then !== "uncordon") rehearsal.holdPods(node);
+  rehearsal.holdPods(node, then === "uncordon");
   const stops = [
     rehearsal.followPods((changes) => {
       if (changes.some((it) => freesOtherNode(it, node))) rehearsal.releasePods();

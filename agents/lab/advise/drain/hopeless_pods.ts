@@ -1,12 +1,19 @@
 /**
- * Keeps the scheduler from retrying those pending pods of the original that a drain can't help.
- * Otherwise each eviction and each rewind would retry all of them.
+ * Keeps the scheduler from retrying the pending pods that a drain can't help. Otherwise each
+ * eviction and each rewind would retry all of them.
  */
-import { tolerates } from "../../../api/kinds/pod/node_match.ts";
+import { nodeMatcher, tolerates } from "../../../api/kinds/pod/node_match.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { matchesLabelSelector } from "../../../api/selector.ts";
 import type { Pod } from "../../../api/types.ts";
 import type { Scheduler } from "../../../../scheduler/mod.ts";
+
+export interface NextDrain {
+  readonly node: KubeObject;
+  readonly leaving: readonly Pod[];
+  /** True = the node is uncordoned afterwards. */
+  readonly returns: boolean;
+}
 
 export const CORDON = { key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" } as const;
 /** Filters that keep rejecting a node until a pod leaves it, or the pod's spreading changes. */
@@ -16,48 +23,42 @@ const LASTING = new Set([
 ]);
 const HELD = "the drain can't help it";
 
-export class HopelessPods {
-  readonly #queue: Scheduler["queue"];
-  readonly #pods: readonly Pod[];
-
-  /** @param pending have been tried in the state to which all rewinds return */
-  constructor({ queue }: Scheduler, pending: readonly Pod[]) {
-    this.#queue = queue;
-    this.#pods = pending.filter(({ metadata, spec }) => {
-      const { pod, rejectedBy } = queue.find(metadata.uid!)?.entry ?? {};
-      return pod?.group === "" && pod.nominatedNode === "" && rejectedBy!.size > 0 &&
-        rejectedBy!.isSubsetOf(LASTING) && !spec.tolerations?.some((it) => tolerates(it, CORDON));
-    });
-  }
-
-  /** Valid while no other pods than `leaving` leave their node, and no other node changes. */
-  hold(cordoned: KubeObject, leaving: readonly Pod[], nowMillis: number): void {
-    for (const pod of this.#pods) {
-      if (changesSpreading(pod, cordoned, leaving)) this.#release(pod);
-      else {
-        const entry = this.#queue.take(pod.metadata.uid!);
-        if (entry !== undefined) this.#queue.failed(entry, LASTING, nowMillis, HELD);
-      }
+/** Valid while no other pods leave their node, and no other node changes. */
+export function holdHopeless(
+  { queue }: Scheduler,
+  pending: readonly Pod[],
+  drain: NextDrain,
+  nowMillis: number,
+): void {
+  for (const pod of pending) {
+    const { place, entry } = queue.find(pod.metadata.uid!) ?? {};
+    if (entry === undefined || place !== "unschedulable") continue;
+    const { pod: { uid, group, nominatedNode }, rejectedBy, gate } = entry;
+    if (canHelp(drain, pod)) {
+      if (gate === HELD) queue.release(uid, true);
+    } else if (gate === "" && group === "" && nominatedNode === "") {
+      const taken = rejectedBy.size > 0 && rejectedBy.isSubsetOf(LASTING) && queue.take(uid);
+      if (taken) queue.failed(taken, rejectedBy, nowMillis, HELD);
     }
-  }
-
-  release(): void {
-    for (const pod of this.#pods) this.#release(pod);
-  }
-
-  #release({ metadata: { uid = "" } }: Pod): void {
-    if (this.#queue.find(uid)?.entry.gate === HELD) this.#queue.release(uid, true);
   }
 }
 
-/** False if the node is in none of the pod's domains, and no leaving pod counts in them. */
-function changesSpreading({ metadata, spec }: Pod, node: KubeObject, leaving: readonly Pod[]) {
-  const matchLabels = spec.nodeSelector;
-  return spec.topologySpreadConstraints?.some(({ nodeAffinityPolicy, labelSelector }) =>
+export function releaseHopeless({ queue }: Scheduler, pending: readonly Pod[]): void {
+  for (const { metadata: { uid = "" } } of pending) {
+    if (queue.find(uid)?.entry.gate === HELD) queue.release(uid, true);
+  }
+}
+
+/** True if the pod might get the node, or the node or a leaving pod counts in its spreading. */
+function canHelp({ node, leaving, returns }: NextDrain, { metadata, spec }: Pod): boolean {
+  const constraints = spec.topologySpreadConstraints ?? [];
+  const usesNode = returns || constraints.length > 0 ||
+    spec.tolerations?.some((it) => tolerates(it, CORDON));
+  if (usesNode && nodeMatcher(spec)(node)) return true;
+  return constraints.some(({ nodeAffinityPolicy, labelSelector }) =>
     nodeAffinityPolicy === "Ignore" ||
-    matchesLabelSelector({ matchLabels }, node.metadata.labels) ||
     leaving.some(({ metadata: { namespace, labels } }) =>
       namespace === metadata.namespace && matchesLabelSelector(labelSelector, labels)
     )
-  ) ?? false;
+  );
 }

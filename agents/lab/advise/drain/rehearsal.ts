@@ -10,12 +10,13 @@ import { storagePrefix } from "../../../apiserver/registry.ts";
 import type { Client } from "../../../client/client.ts";
 import { createInProcessClient } from "../../../client/in_process.ts";
 import type { ChangeHandler } from "../../../client/informer.ts";
+import type { Scheduler } from "../../../../scheduler/mod.ts";
 import type { StoredChange } from "../../cluster/fork_store.ts";
 import { BY_NODE } from "../../cluster/simulated_nodes.ts";
 import { findObject } from "../../fork/find_object.ts";
 import { type Fork, FORK_USER, type ForkParts } from "../../fork/fork.ts";
 import { decodeEntry, type Entry, type Image, nameOf, withoutEvents } from "../../fork/image.ts";
-import { HopelessPods } from "./hopeless_pods.ts";
+import { holdHopeless, releaseHopeless } from "./hopeless_pods.ts";
 
 const PODS = storagePrefix(rows.pods);
 /** If a controller writes one of them after a rewind, it has acted on a mixture of both states. */
@@ -33,16 +34,16 @@ export interface Mark {
   readonly earlier: Map<string, Entry | undefined>;
 }
 
+type Parts = ForkParts & { readonly scheduler: Scheduler };
+
 export class Rehearsal {
   #fork: Fork;
-  #parts: ForkParts;
-  /** null = the fork has started again in a later state. */
-  #hopeless: HopelessPods | null = null;
+  #parts: Parts;
   readonly #marks: Mark[] = [];
   /** Number of rewinds that needed a new fork. */
   restarts = 0;
 
-  private constructor(fork: Fork, parts: ForkParts) {
+  private constructor(fork: Fork, parts: Parts) {
     this.#fork = fork;
     this.#parts = parts;
     parts.store.listen((changes) => this.#remember(changes));
@@ -52,10 +53,7 @@ export class Rehearsal {
   static async open(original: Fork): Promise<Rehearsal> {
     const fork = original.from(withoutEvents(await original.image()), "rehearsal");
     await fork.advance(START_MILLIS);
-    const parts = await partsOf(fork);
-    const rehearsal = new Rehearsal(fork, parts);
-    rehearsal.#hopeless = new HopelessPods(await parts.components.ready, rehearsal.podsOn(""));
-    return rehearsal;
+    return new Rehearsal(fork, await partsOf(fork));
   }
 
   get fork(): Fork {
@@ -65,7 +63,8 @@ export class Rehearsal {
   /** Sorted by name; the order of the index changes with each rewind. */
   podsOn(node: string): readonly Pod[] {
     const pods = this.#parts.components.pods.lister.byIndex(BY_NODE, node) as readonly Pod[];
-    return pods.toSorted((a, b) => nameOf(a) < nameOf(b) ? -1 : 1);
+    return pods.map((pod) => ({ pod, name: nameOf(pod) }))
+      .sort((a, b) => a.name < b.name ? -1 : 1).map(({ pod }) => pod);
   }
 
   find(resource: Resource, place: { namespace?: string; name?: string }): KubeObject | undefined {
@@ -85,13 +84,13 @@ export class Rehearsal {
   }
 
   /** Keeps pods that the drain of a node can't help from being tried, until `releasePods`. */
-  holdPods(name: string): void {
-    const node = this.find(rows.nodes, { name })!;
-    this.#hopeless?.hold(node, this.podsOn(name), this.#fork.nowMillis);
+  holdPods(name: string, returns: boolean): void {
+    const drain = { node: this.find(rows.nodes, { name })!, leaving: this.podsOn(name), returns };
+    holdHopeless(this.#parts.scheduler, this.podsOn(""), drain, this.#fork.nowMillis);
   }
 
   releasePods(): void {
-    this.#hopeless?.release();
+    releaseHopeless(this.#parts.scheduler, this.podsOn(""));
   }
 
   mark(): Mark {
@@ -142,7 +141,6 @@ export class Rehearsal {
     stopListening();
     if (!isDisturbed) return;
     this.restarts++;
-    this.#hopeless = null;
     const image = this.imageAt(mark);
     await this.#fork.close();
     mark.earlier.clear();
@@ -166,6 +164,6 @@ export class Rehearsal {
   }
 }
 
-function partsOf(fork: Fork): Promise<ForkParts> {
-  return fork.act((parts) => Promise.resolve(parts));
+function partsOf(fork: Fork): Promise<Parts> {
+  return fork.act(async (parts) => ({ ...parts, scheduler: await parts.components.ready }));
 }
