@@ -1,0 +1,129 @@
+/** Puts each question to Balsa, carries out the answer on the real cluster, and compares. */
+import type { KubeObject } from "../../../agents/api/meta.ts";
+import type { Resource } from "../../../agents/api/resource.ts";
+import { nodes } from "../../../agents/api/resources.ts";
+import { adviseApply } from "../../../agents/lab/advise/apply.ts";
+import { performFit } from "../../../agents/lab/advise/fit/perform_fit.ts";
+import { adviseNodes } from "../../../agents/lab/advise/nodes.ts";
+import { pruneWorkloads } from "../../../agents/lab/fork/copy/unknown_fields.ts";
+import { defaultProfileOf } from "../../../agents/lab/fork/earlier_balance.ts";
+import { Fork } from "../../../agents/lab/fork/fork.ts";
+import { nameOf } from "../../../agents/lab/fork/image.ts";
+import { toOrigin } from "../../../agents/lab/fork/import_objects.ts";
+import { versionOf } from "../../../bench/apiserver/kubernetes.ts";
+import { requireTool } from "../../system/tools.ts";
+import { RealCluster } from "./real_actions.ts";
+import { RealPlane } from "./real_plane.ts";
+import { type Question, randomCluster } from "./scenarios.ts";
+
+/** Everything that an answer follows from. */
+export interface Scenario {
+  readonly namespace: string;
+  readonly version: string;
+  readonly nowMillis: number;
+  readonly objects: Map<Resource, KubeObject[]>;
+  readonly question: Question;
+}
+
+export interface Answer {
+  readonly isPositive: boolean;
+  /** The reasons of a negative answer, and the notes beside it. */
+  readonly details: readonly string[];
+  /** The nodes to remove. */
+  readonly nodes?: readonly string[];
+}
+
+export interface Comparison {
+  readonly seed: number;
+  readonly scenario: Scenario;
+  readonly answer: Answer;
+  /** Those of the real cluster; none = the action has worked. */
+  readonly problems: readonly string[];
+}
+
+export function isRight({ answer, problems }: Comparison): boolean {
+  return answer.isPositive === (problems.length === 0);
+}
+
+export function describe({ seed, scenario: { question }, answer, problems }: Comparison): string {
+  return [
+    `seed ${seed}, ${question.kind} ${answer.nodes ?? ""}`,
+    `  Balsa: ${[answer.isPositive ? "yes" : "no", ...answer.details].join("; ")}`,
+    `  Kubernetes: ${problems.join("; ") || "yes"}`,
+  ].join("\n");
+}
+
+/** @param seeds is read by `parallel` loops, one cluster at a time each */
+export async function compareAdvice(
+  seeds: IterableIterator<number>,
+  parallel: number,
+  onResult: (comparison: Comparison) => void,
+): Promise<void> {
+  const version = `v${await versionOf(requireTool("kube-scheduler"))}`;
+  const pki = await Deno.makeTempDir();
+  const plane = await RealPlane.start();
+  // One answer at a time: the first fork creates the keys for all.
+  let answering = Promise.resolve<Answer | null>(null);
+  const compareCluster = async (seed: number) => {
+    const { name, stages, questions } = randomCluster(seed);
+    const real = new RealCluster(plane, name);
+    for (const objects of stages.filter(({ length }) => length > 0)) {
+      for (const object of objects) await plane.apply(name, object);
+      await real.settle();
+    }
+    for (const question of questions) {
+      const objects = plane.copyOf(name);
+      const scenario = { namespace: name, version, nowMillis: Date.now(), objects, question };
+      const answer = await (answering = answering.then(() => answerOf(scenario, pki)));
+      if (answer === null) continue;
+      const problems = "objects" in question
+        ? await real.apply(question.objects, question.kind === "apply")
+        : await real.removeNodes(answer.nodes!);
+      onResult({ seed, scenario, answer, problems });
+    }
+    await plane.remove(name);
+  };
+  try {
+    await Promise.all(Array.from({ length: parallel }, async () => {
+      for (const seed of seeds) await compareCluster(seed);
+    }));
+  } finally {
+    await plane.stop();
+    await Deno.remove(pki, { recursive: true });
+  }
+}
+
+/** @returns null if there is nothing to carry out */
+export async function answerOf(scenario: Scenario, pki: string): Promise<Answer | null> {
+  const { namespace, version, nowMillis, question } = scenario;
+  const objects = new Map([...scenario.objects].map(([key, it]) => [key, structuredClone(it)]));
+  const names = objects.get(nodes)!.map(nameOf).sort();
+  if (names.length === 0) return null;
+  const origin = toOrigin({
+    ...{ source: namespace, nowMillis, objects, unknownFields: pruneWorkloads(objects) },
+    scheduler: { profiles: [defaultProfileOf(version)] },
+  });
+  const fork = new Fork(origin, origin.image, pki);
+  if (!("objects" in question)) {
+    const chosen = names[question.choice % names.length];
+    const keep = question.kind === "node" ? names.filter((it) => it !== chosen) : [];
+    const { removals, steps } = await adviseNodes(fork, { keep });
+    if (question.kind === "steps") {
+      const [nodes, details] = [steps.map(({ node }) => node), steps.flatMap(({ notes }) => notes)];
+      return nodes.length === 0 ? null : { isPositive: true, nodes, details };
+    }
+    const { isRemovable, blockers, caveats } = removals.find(({ node }) => node === chosen)!;
+    const details = [...blockers.map(({ pod, message }) => `${pod}: ${message}`), ...caveats];
+    return { isPositive: isRemovable, nodes: [chosen], details };
+  }
+  if (question.kind === "fit") {
+    const [{ wanted, placements, message, caveats }] = await performFit(
+      fork,
+      question.objects,
+      namespace,
+    );
+    return { isPositive: placements.length === wanted, details: [message, ...caveats] };
+  }
+  const { succeeds, report, rollouts } = await adviseApply(fork, question.objects, namespace);
+  return { isPositive: succeeds, details: [...report.summary, ...rollouts.map((it) => it.detail)] };
+}

@@ -1,0 +1,164 @@
+/** Carries out advice on a real cluster, and decides from its objects alone whether that worked. */
+import { isConditionTrue } from "../../../agents/api/conditions.ts";
+import type { KubeObject } from "../../../agents/api/meta.ts";
+import * as rows from "../../../agents/api/resources.ts";
+import { ApiError } from "../../../agents/api/status.ts";
+import { resourceOf } from "../../../agents/lab/simulation/controllers/timeline.ts";
+import type { RealPlane } from "./real_plane.ts";
+
+/** Times without a change, after which a cluster has settled; volumes are checked each second. */
+const SUCCESS_MILLIS = 2_000;
+const FAILURE_MILLIS = 5_000;
+/** A Job replaces a pod after 10 s, and doubles that with each failure. */
+const JOB_MILLIS = 10_000;
+/** The longest delay after a failed sync of a Job; the finalizers of its pods wait for that. */
+const SYNC_MILLIS = 60_000;
+
+/** Each method returns the problems that remain when the cluster has settled. */
+export class RealCluster {
+  readonly #plane: RealPlane;
+  readonly #name: string;
+
+  constructor(plane: RealPlane, name: string) {
+    this.#plane = plane;
+    this.#name = name;
+  }
+
+  async settle(problems: () => string[] | Promise<string[]> = () => []): Promise<string[]> {
+    let found: string[] = [];
+    await this.#plane.wait(this.#name, async (quietMillis) => {
+      found = await problems();
+      const millis = found.length === 0 ? SUCCESS_MILLIS : FAILURE_MILLIS;
+      return quietMillis >= millis + this.#backoffMillis();
+    });
+    return found;
+  }
+
+  /** @param isAlone true = no other pod may be left without a node */
+  async apply(objects: readonly KubeObject[], isAlone: boolean): Promise<string[]> {
+    const waited = new Set(this.#pending().map(({ metadata }) => metadata.uid));
+    const rejected: string[] = [];
+    const applied: KubeObject[] = [];
+    for (const object of objects) {
+      await this.#plane.apply(this.#name, object).then((it) => applied.push(it), (error) => {
+        if (!(error instanceof ApiError) || error.code !== 403) throw error;
+        rejected.push(error.message);
+      });
+    }
+    return await this.settle(() => [
+      ...rejected,
+      ...applied.filter((it) => !this.#isRolledOut(it))
+        .map(({ kind, metadata }) => `${kind} ${metadata.name} is incomplete`),
+      ...this.#pending().filter(({ metadata }) => isAlone && !waited.has(metadata.uid))
+        .map(({ metadata, status }) => `${metadata.name}: ${status.conditions?.[0].message}`),
+    ]);
+  }
+
+  /** Cordons all nodes, then drains and deletes one after the other. No workload may lose a pod. */
+  async removeNodes(names: readonly string[]): Promise<string[]> {
+    const { client } = this.#plane;
+    const before = this.#readyPods()
+      .filter((pod) => !isDaemon(pod) || !names.includes(pod.spec.nodeName));
+    await this.#cordon(names, true);
+    for (const [at, name] of names.entries()) {
+      const refusals = await this.#drain(name);
+      if (refusals.length > 0) {
+        await this.#cordon(names.slice(at), false);
+        await this.settle();
+        return refusals;
+      }
+      await client.delete(rows.nodes, { name });
+      // The pod garbage collector would wait for 40 s.
+      const list = { fieldSelector: `spec.nodeName=${name}` };
+      const options = { namespace: this.#name, gracePeriodSeconds: 0, list };
+      await client.deleteCollection(rows.pods, options);
+    }
+    return await this.settle(() => {
+      const now = Map.groupBy(this.#readyPods(), appOf);
+      return [...Map.groupBy(before, appOf)]
+        .map(([app, { length }]) => ({ app, length, left: now.get(app)?.length ?? 0 }))
+        .filter(({ length, left }) => left < length)
+        .map(({ app, length, left }) => `${app} has ${left} ready pods instead of ${length}`);
+    });
+  }
+
+  async #cordon(names: readonly string[], unschedulable: boolean): Promise<void> {
+    for (const name of names) {
+      const patch = { type: "application/merge-patch+json", body: { spec: { unschedulable } } };
+      await this.#plane.client.patch(rows.nodes, { name }, patch as never);
+    }
+    const isTainted = ({ spec }: KubeObject) =>
+      spec.taints?.some(({ key }: KubeObject) => key === "node.kubernetes.io/unschedulable") ??
+        false;
+    await this.#plane.wait(this.#name, () =>
+      this.#plane.list(this.#name, rows.nodes)
+        .every((it) => !names.includes(it.metadata.name!) || isTainted(it) === unschedulable));
+  }
+
+  /** As kubectl: evicts all pods at the same time, repeats rejected evictions, and waits. */
+  async #drain(node: string): Promise<string[]> {
+    const podsOn = () => this.#pods().filter((it) => it.spec.nodeName === node && !isDaemon(it));
+    const evict = ({ metadata: { namespace, name } }: KubeObject) => {
+      const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { namespace, name } };
+      return this.#plane.client.create(rows.pods, eviction, { subresource: "eviction" })
+        .catch((error) => [404, 429].includes(error.code) || Promise.reject(error));
+    };
+    await this.#plane.wait(this.#name, async (quietMillis) => {
+      if (podsOn().length === 0) return true;
+      // A rejected eviction changes nothing, so it is repeated only after changes and at the end.
+      const isLast = quietMillis >= FAILURE_MILLIS + this.#backoffMillis();
+      if (quietMillis > SUCCESS_MILLIS && !isLast) return false;
+      await Promise.all(podsOn().filter((it) => !it.metadata.deletionTimestamp).map(evict));
+      return isLast;
+    });
+    return podsOn().map(({ metadata }) => `${metadata.name} is not evicted`);
+  }
+
+  /** The longest delay of a Job that has yet to release or replace a pod. */
+  #backoffMillis(): number {
+    const delays = this.#plane.list(this.#name, rows.jobs).filter(({ spec, status }) =>
+      (status.active ?? 0) < spec.parallelism && !isConditionTrue(status.conditions, "Failed")
+    ).map(({ status }) => JOB_MILLIS * 2 ** Math.max(1, (status.failed ?? 0) - 1));
+    const isTerminating = this.#pods().some(({ metadata }) => metadata.deletionTimestamp);
+    return Math.max(isTerminating ? SYNC_MILLIS : 0, ...delays);
+  }
+
+  #isRolledOut(applied: KubeObject): boolean {
+    const { kind, metadata: { uid, name, generation } } = applied;
+    if (kind === "PodDisruptionBudget") return true;
+    const now = this.#plane.list(this.#name, resourceOf(applied)!)
+      .find(({ metadata }) => metadata.uid === uid);
+    if (now === undefined) return false;
+    const { spec, status } = now;
+    const ready = this.#readyPods().filter((pod) => appOf(pod) === name).length;
+    if (kind === "Pod") return ready === 1;
+    if (kind === "Job") return ready === spec.parallelism;
+    const wanted = spec.replicas ?? status.desiredNumberScheduled;
+    const updated = status.updatedReplicas ?? status.updatedNumberScheduled ?? 0;
+    return status.observedGeneration === generation && ready === wanted &&
+      (status.replicas ?? wanted) === wanted &&
+      (updated === wanted || spec.updateStrategy?.type === "OnDelete");
+  }
+
+  #pods(): readonly KubeObject[] {
+    return this.#plane.list(this.#name, rows.pods);
+  }
+
+  #pending(): KubeObject[] {
+    return this.#pods().filter(({ spec }) => !spec.nodeName);
+  }
+
+  #readyPods(): KubeObject[] {
+    return this.#pods().filter(({ metadata, status }) =>
+      !metadata.deletionTimestamp && isConditionTrue(status.conditions, "Ready")
+    );
+  }
+}
+
+function appOf({ metadata }: KubeObject): string {
+  return metadata.labels!.app;
+}
+
+function isDaemon({ metadata }: KubeObject): boolean {
+  return metadata.ownerReferences?.[0].kind === "DaemonSet";
+}
