@@ -251,9 +251,15 @@ systemTest(
         await kubectl.until("get deployment web", (text) => text.includes("2/2"));
 
         await visit(page, "#/object/deployments/default/web");
-        await shows(page, /Deployment web\s+ReplicaSet web-\w+ 2 ready\s+Pod web-\S+ Running/);
+        await shows(
+          page,
+          /Deployment web\s+ReplicaSet web-\w+ revision 1, 2 ready\s+Pod web-\S+ Running/,
+        );
         await click(page, ".graph ul ul a");
-        await shows(page, /ReplicaSet web-\w+ 2 ready\s+Deployment web 2\/2 ready\s+Pod web-/);
+        await shows(
+          page,
+          /ReplicaSet web-\w+ revision 1, 2 ready\s+Deployment web 2\/2 ready\s+Pod web-/,
+        );
         await page.keyboard.press(":");
         await page.keyboard.type("overview\n");
         await shows(
@@ -268,7 +274,10 @@ systemTest(
         await kubectl.ok("delete pods -l app=web");
         await kubectl.until("get deployment web", (text) => text.includes("2/2"));
         await visit(page, "#/object/deployments/default/web");
-        await shows(page, /web-\w+ 2 ready(\s+Pod web-\S+ Running){2}[^]*ScalingReplicaSet/);
+        await shows(
+          page,
+          /web-\w+ revision \d, 2 ready(\s+Pod web-\S+ Running){2}[^]*ScalingReplicaSet/,
+        );
         await press(page, "Preview");
         await shows(page, /- .*image: nginx:1\s+\+ .*image: nginx:2/);
         await press(page, "Save");

@@ -33,7 +33,7 @@ export interface Relative {
   readonly resource?: ApiResource;
   readonly namespace: string;
   readonly name: string;
-  /** Its column Status or Ready; "" = it has none. */
+  /** Its column Status or Ready, after the revision of a ReplicaSet; "" = it has none. */
   readonly state: string;
   /** Its owners, or its dependents: further away from the object. */
   readonly next: readonly Relative[];
@@ -111,8 +111,11 @@ interface Table {
 function listedIn({ columnDefinitions, rows }: Table): Listed[] {
   const [status, ready] = ["Status", "Ready"]
     .map((wanted) => columnDefinitions.findIndex(({ name }) => name === wanted));
-  return rows.map(({ cells, object: { metadata } }) => ({
-    metadata,
-    state: String(cells[status] ?? (ready < 0 ? "" : `${cells[ready]} ready`)),
-  }));
+  return rows.map(({ cells, object: { metadata } }) => {
+    const state = String(cells[status] ?? (ready < 0 ? "" : `${cells[ready]} ready`));
+    // A Deployment has the annotation, too, but not the label.
+    const revision = metadata.labels?.["pod-template-hash"] &&
+      metadata.annotations?.["deployment.kubernetes.io/revision"];
+    return { metadata, state: revision ? `revision ${revision}, ${state}` : state };
+  });
 }

@@ -6,7 +6,7 @@ import { stringify } from "yaml";
 import { nodeMetrics, nodes, pods } from "../../../api/resources.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import type { Node, Pod } from "../../../api/types.ts";
-import { workloadNameOf } from "../../../api/workload_problems.ts";
+import { filterMessage, workloadNameOf } from "../../../api/workload_problems.ts";
 import { parseSchedulerConfig } from "../../../kube_scheduler/config.ts";
 import { publishedConfiguration } from "../../../kube_scheduler/config/published.ts";
 import { bindingRevision } from "../../../lab/explain/binding_revision.ts";
@@ -112,7 +112,7 @@ function configOf(text: string): SchedulerConfig {
 
 function explainedPod(explanation: Explanation, mismatch: string) {
   return {
-    sentences: summaryOf(explanation, mismatch),
+    sentences: summaryOf(explanation, mismatch).map((text) => filterMessage(text)),
     relaxations: relaxationRows(explanation.account),
     nodes: nodesOf(explanation).map(({ filters, nodeName, scores, total }) => ({
       name: nodeName,
