@@ -20,7 +20,7 @@ const MATCH = `type='signal',path='${MANAGER[1]}',interface='${MANAGER[2]}',memb
 export const LOGIND_DIRECTORY = "/etc/systemd/logind.conf.d";
 const OVERRIDE_FILE = "99-kubelet.conf";
 /** Upstream's kubelet writes a file of the same name. */
-const MARK = "# Written by Balsa's kubelet.\n";
+export const MARK = "# Written by Balsa's kubelet.\n";
 
 /** Prints a line when it runs, which is when the lock is held; ends with the pipe that it reads. */
 const HOLD = "echo held; read -r _ || :";

@@ -28,10 +28,6 @@ printf 'Filename: ./conntrack.deb\\nSize: %s\\nSHA256: %.64s\\n' \\
 echo 'deb [trusted=yes] file:/srv/packages ./' > /etc/apt/sources.list
 dpkg --remove conntrack`;
 
-/** With this flag, the kubelet writes a file for logind. */
-const OWN_FLAGS = `mkdir -p /etc/balsa/agent.yaml.d
-echo 'shutdown-grace-period: 6s' > /etc/balsa/agent.yaml.d/own.yaml`;
-
 async function readGuide(): Promise<string> {
   const page = await Deno.readTextFile(join(projectRoot(), "agents/docs/run_a_cluster.md"));
   const commands = /^## On real machines\n[^]*?\n((?: {4}.+\n)+)/m.exec(page)![1];
@@ -42,7 +38,7 @@ async function readGuide(): Promise<string> {
 /** Resolves when a pod has run, and the web server's manifest is in place. */
 export async function installCluster(guest: Guest): Promise<GuestCluster> {
   const manifest = WEB.map((object) => JSON.stringify(object)).join("\n---\n");
-  await guest.shell(`cat > ${DOWNLOADS}/app.yaml\n${OWN_FLAGS}\n${REMOVE_PACKAGE}`, manifest);
+  await guest.shell(`cat > ${DOWNLOADS}/app.yaml\n${REMOVE_PACKAGE}`, manifest);
   const printed = await guest.shell(`${USE_CACHE}\ncd ${DOWNLOADS}\n${await readGuide()}`);
   assert.match(printed, /^installing conntrack$/m);
   assert.match(printed, /^ready: the node node1 has run a pod$/m);

@@ -1,5 +1,6 @@
 /** Checks that `balsa teardown` leaves the guest as it was before the installation. */
 import assert from "node:assert/strict";
+import { LOGIND_DIRECTORY, MARK } from "../../../agents/kubelet/shutdown/logind.ts";
 import type { GuestCluster } from "./install.ts";
 import type { Guest } from "./machine.ts";
 import { USE_CACHE } from "./payload.ts";
@@ -27,11 +28,17 @@ export async function checkTeardown(
   before: readonly string[],
 ): Promise<void> {
   const uid = await guest.eventually(() =>
-    kubectl.ok("get pods -l app=web -o jsonpath={.items[0].metadata.uid}")
+    kubectl.ok(
+      "get pods -l app=web --field-selector status.phase=Running -o jsonpath={.items[0].metadata.uid}",
+    )
   );
-  // The slice that the pod would have with the cgroup driver `systemd`.
-  await guest.shell(`systemctl start kubepods-besteffort-pod${uid.replaceAll("-", "_")}.slice
-! mountpoint -q /mnt || umount /mnt`);
+  // The pod's slice with the cgroup driver `systemd`, and the file of --shutdown-grace-period.
+  await guest.shell(
+    `systemctl start kubepods-besteffort-pod${uid.replaceAll("-", "_")}.slice
+mkdir -p ${LOGIND_DIRECTORY}; cat > ${LOGIND_DIRECTORY}/99-kubelet.conf
+! mountpoint -q /mnt || umount /mnt`,
+    MARK,
+  );
   const running = (await readState(guest)).join("\n");
   for (const part of ["CNI-HOSTPORT-DNAT", "kubepods.slice", "/kubepods/", "99-kubelet.conf"]) {
     assert(running.includes(part), `${part} is not in\n${running}`);
@@ -40,10 +47,6 @@ export async function checkTeardown(
   assert.match(printed, /^kept \/var\/lib\/balsa: the cluster's data/m);
   assert.match(printed, /^kept \/var\/lib\/balsa-agent: /m);
   await guest.shell("ls /var/lib/balsa/store /var/lib/balsa-agent/volumes/*");
-  // The file is the test's own.
-  await guest.shell(
-    "rm /etc/balsa/agent.yaml.d/own.yaml; rmdir /etc/balsa/agent.yaml.d /etc/balsa",
-  );
   const after = await readState(guest);
   assert.deepEqual({
     added: after.filter((line) => !before.includes(line)),
