@@ -11,7 +11,7 @@ const SUCCESS_MILLIS = 2_000;
 const FAILURE_MILLIS = 5_000;
 /** A Job replaces a pod after 10 s, and doubles that with each failure. */
 const JOB_MILLIS = 10_000;
-/** The longest delay after a failed sync of a Job; the finalizers of its pods wait for that. */
+/** For a pod that is terminating or not tried yet: a Job's longest delay after a failed sync. */
 const SYNC_MILLIS = 60_000;
 
 /** Each method returns the problems that remain when the cluster has settled. */
@@ -114,13 +114,15 @@ export class RealCluster {
     return podsOn().map(({ metadata }) => `${metadata.name} is not evicted`);
   }
 
-  /** The longest delay of a Job that has yet to release or replace a pod. */
+  /** The longest delay until a pod is first tried by the scheduler, released or replaced. */
   #backoffMillis(): number {
     const delays = this.#plane.list(this.#name, rows.jobs).filter(({ spec, status }) =>
       (status.active ?? 0) < spec.parallelism && !isConditionTrue(status.conditions, "Failed")
     ).map(({ status }) => JOB_MILLIS * 2 ** Math.max(1, (status.failed ?? 0) - 1));
-    const isTerminating = this.#pods().some(({ metadata }) => metadata.deletionTimestamp);
-    return Math.max(isTerminating ? SYNC_MILLIS : 0, ...delays);
+    const isBusy = this.#pods().some(({ metadata, status }) =>
+      metadata.deletionTimestamp || status.conditions === undefined
+    );
+    return Math.max(isBusy ? SYNC_MILLIS : 0, ...delays);
   }
 
   #isRolledOut(applied: KubeObject): boolean {
