@@ -79,7 +79,8 @@ export class PodReporter {
     });
   }
 
-  announceBound(pod: PodRow, schedulerName: string, nodeName: string): void {
+  /** @param begunMillis when the binding was sent; a kubelet can see it before the response arrives */
+  announceBound(pod: PodRow, schedulerName: string, nodeName: string, begunMillis: number): void {
     const { namespace } = pod.template.spec;
     this.#recorder(schedulerName).record({
       about: aboutPod(pod),
@@ -87,6 +88,7 @@ export class PodReporter {
       reason: "Scheduled",
       action: "Binding",
       isTimed: true,
+      begunMillis,
       message: `Successfully assigned ${namespace}/${pod.name} to ${nodeName}`,
     });
   }

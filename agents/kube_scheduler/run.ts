@@ -361,7 +361,7 @@ class Runner implements RunningKubeScheduler {
       nodeName,
       ...(gpus && { annotations: gpuAnnotations(gpus) }),
     }));
-    const begun = this.#metrics.now();
+    const [begun, sentMillis] = [this.#metrics.now(), this.#clock.nowMillis()];
     const outcomes = await (this.#extenders ?? this.#client).bindMany(bindings).catch(
       (error: unknown) => {
         if (!(error instanceof ApiError)) throw error;
@@ -381,7 +381,7 @@ class Runner implements RunningKubeScheduler {
       else if (outcome !== null) this.#refused(actions[i], `${BINDER}: ${outcome.message}`);
       else {
         this.#metrics.bound(actions[i].entry, this.#clock.nowMillis());
-        this.#reporter.announceBound(pod, profile.schedulerName, nodeName);
+        this.#reporter.announceBound(pod, profile.schedulerName, nodeName, sentMillis);
       }
     }
   }

@@ -30,6 +30,8 @@ export interface EventNote {
   readonly host?: string;
   /** True sets `eventTime`, which has fractions of a second. Requires `action`. */
   readonly isTimed?: boolean;
+  /** When the action began; default: now. Name and timestamps have it, so lists are in its order. */
+  readonly begunMillis?: number;
 }
 
 export interface EventRecorderOptions {
@@ -111,11 +113,12 @@ export class EventRecorder {
 
   #build(note: EventNote, nowMillis: number): EventObject {
     const { about, type, reason, message, action, related, fieldPath } = note;
+    const { begunMillis = nowMillis } = note;
     const { component } = this.#options;
     const host = note.host ?? this.#options.host;
     const { namespace, name } = about.metadata;
-    const timestamp = formatTime(nowMillis);
-    const nanos = BigInt(Math.floor(nowMillis)) * 1_000_000n + this.#sequence++ % 1_000_000n;
+    const timestamp = formatTime(begunMillis);
+    const nanos = BigInt(Math.floor(begunMillis)) * 1_000_000n + this.#sequence++ % 1_000_000n;
     return {
       apiVersion: "v1",
       kind: "Event",

@@ -167,3 +167,22 @@ Deno.test("events: the queue is limited in bytes, and accepts events again when 
   await recorder.flush();
   assert.equal(api.all("events").length, 33);
 });
+
+Deno.test("events: an action that began earlier sorts before its effects, and has the time of its end", async () => {
+  const { api, recorder, note, clock } = world();
+  const begunMillis = clock.nowMillis();
+  await clock.advance(1500);
+  recorder.record(note("Started", "the effect"));
+  recorder.record({
+    ...note("Scheduled", "the cause"),
+    action: "Binding",
+    isTimed: true,
+    begunMillis,
+  });
+  await recorder.flush();
+  const [started, scheduled] = ["Started", "Scheduled"]
+    .map((reason) => api.all("events").find((it) => it.reason === reason)!);
+  assert(scheduled.metadata.name! < started.metadata.name!);
+  assert.equal(scheduled.lastTimestamp, "2026-01-01T00:00:00Z");
+  assert.equal(scheduled.eventTime, "2026-01-01T00:00:01.500000Z");
+});
