@@ -11,7 +11,7 @@ const POOLS = [
 
 export const zoneOf = (labels: Labels) => labels?.["topology.kubernetes.io/zone"] ?? "";
 
-/** The instance type stands in for a pool, or else the word of a name such as `gpu-12`. */
+/** Without a label for the pool: the instance type, or the word of a name such as `gpu-12`. */
 export function poolOf(labels: Labels): string {
   const [, word = ""] = /^([a-z]+)-\d+$/.exec(labels?.["kubernetes.io/hostname"] ?? "") ?? [];
   return POOLS.map((key) => labels?.[key]).find(Boolean) ?? word;
