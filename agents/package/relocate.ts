@@ -4,6 +4,7 @@
  */
 import { dirname, join, relative } from "node:path";
 import { BUNDLE, bundledName } from "../up/machine/start_command.ts";
+import { REQUIRE } from "./loader/module_script.ts";
 
 export interface Relocated {
   readonly text: string;
@@ -14,7 +15,6 @@ export interface Relocated {
 const META =
   /new URL\("([^"]*worker\.ts)", import\.meta\.url\)|import\.meta\.(url|dirname|main)\b/g;
 const DEFERRED = /^import defer \* as (\w+) from "(.*)";$/gm;
-const REQUIRE = 'globalThis.process.getBuiltinModule("module").createRequire(import.meta.url)';
 
 /**
  * `import.meta` continues to mean the source file, so that data files are found next to it.

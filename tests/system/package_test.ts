@@ -9,6 +9,7 @@ import { filesIn } from "../../agents/package/files.ts";
 import { type Manifest, sha256Of } from "../../agents/package/manifest.ts";
 import { ARCHITECTURE } from "../../agents/machine/platform.ts";
 import { projectRoot } from "../source_tree.ts";
+import { checkRewriting } from "./bundle_checks.ts";
 import { checkUp } from "./node_checks.ts";
 import { checkCluster, checkPacked, isolated } from "./packed_checks.ts";
 import { RUNTIME_NEEDS } from "./runtime/start.ts";
@@ -153,6 +154,7 @@ systemTest(
       assert.equal(new Set(stamps).size, 1);
       const bundle = filesIn(root, "dist");
       assert.deepEqual(bundle.filter((path) => /balsa-build-|\/deno\/npm\//.test(read(path))), []);
+      checkRewriting(join(root, "dist/command"));
 
       await checkPacked(t, isolated(join(root, "bin/balsa"), directory), directory);
     }),
