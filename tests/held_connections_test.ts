@@ -1,12 +1,14 @@
 /** Tests of connections that arrive while a server starts. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { connect as connectTcp } from "node:net";
 import { connect } from "node:tls";
-import { Http2Server } from "../../store/base/http2/server.ts";
-import { freePort } from "../../tests/free_port.ts";
-import { untilPasses } from "../../tests/until.ts";
-import { issueCertificate, makeAuthority } from "../apiserver/auth/certificates.ts";
-import { holdConnections } from "./listen_address.ts";
+import { CLIENT_PREFACE } from "../store/base/http2/frames.ts";
+import { Http2Server } from "../store/base/http2/server.ts";
+import { freePort } from "./free_port.ts";
+import { untilPasses } from "./until.ts";
+import { issueCertificate, makeAuthority } from "../agents/apiserver/auth/certificates.ts";
+import { holdConnections } from "../store/base/held_connections.ts";
 
 const HOST = "127.0.0.1";
 const validity = { nowMillis: Date.now(), lifetimeMillis: 86_400_000 };
@@ -44,6 +46,22 @@ for (const threads of [0, 1]) {
     await server.endThreads();
   });
 }
+
+Deno.test("a held connection without TLS is served by the next listener", async () => {
+  const port = freePort();
+  using held = holdConnections(HOST, port);
+  await held.bound;
+  const socket = connectTcp({ host: HOST, port });
+  socket.write(CLIENT_PREFACE);
+  await new Promise((resolve) => setTimeout(resolve, 200));
+  const received = once(socket, "data");
+  const server = new Http2Server({ now: () => performance.now(), onStream: () => {} });
+  server.listenTcp({ hostname: HOST, port, takeWaiting: held.take });
+  await received;
+  assert.equal(server.connectionCount, 1);
+  socket.destroy();
+  await server.shutdown(0);
+});
 
 Deno.test("held connections are closed if the start fails", async () => {
   const port = freePort();

@@ -1,7 +1,8 @@
-/** Binds an address before anything starts: to check it, or to let clients wait. */
-import { createServer, type Socket } from "node:net";
+/** Binds an address before anything starts, to check it. */
 import { formatHostPort } from "../api/ip.ts";
 import { StartupError } from "../machine/startup_error.ts";
+
+export { holdConnections } from "../../store/base/held_connections.ts";
 
 /**
  * Checks the address by listening on it for a moment.
@@ -17,29 +18,6 @@ export function checkAddress(
   } catch (error) {
     throw listenProblem(error, { address, port }, flags);
   }
-}
-
-const MAX_WAITING = 64;
-
-export interface HeldConnections extends Disposable {
-  /** Frees the port. @returns the connections, paused; the caller then owns them */
-  readonly take: () => readonly Socket[];
-}
-
-/** Accepts connections without reading them, as kube-apiserver's port does during its start. */
-export function holdConnections(address: string, port: number): HeldConnections {
-  const waiting: Socket[] = [];
-  const server = createServer({ pauseOnConnect: true }, (socket) => {
-    if (waiting.length < MAX_WAITING) waiting.push(socket.on("error", () => {}));
-    else socket.destroy();
-  });
-  // The server that takes the port reports problems of the address.
-  server.on("error", () => {}).listen(port, address);
-  const take = () => {
-    server.close();
-    return waiting.splice(0).filter(({ destroyed }) => !destroyed);
-  };
-  return { take, [Symbol.dispose]: () => take().forEach((socket) => socket.destroy()) };
 }
 
 function listenProblem(

@@ -18,7 +18,12 @@ import type { HttpExchange, HttpHandler } from "../base/http/exchange.ts";
 import { Http1Connection } from "../base/http/http1.ts";
 import { Http2Exchange } from "../base/http/http2_exchange.ts";
 import { parseListenUrl } from "./listen_url.ts";
-import { Http2Server, type Listening, type TlsServerConfig } from "../base/http2/server.ts";
+import {
+  Http2Server,
+  type ListenAddress,
+  type Listening,
+  type TlsServerConfig,
+} from "../base/http2/server.ts";
 import { commonNameOf, type PeerIdentity } from "../base/http2/socket.ts";
 import type { Http2Stream } from "../base/http2/stream.ts";
 
@@ -44,6 +49,8 @@ export interface ServeConfig extends PlainHttpOptions, AccessOptions {
   readonly maxConcurrentStreams?: number;
   /** True if JSON is served below /v3/; etcd's `--enable-grpc-gateway`. Default true. */
   readonly gateway?: boolean;
+  /** Provides the connections that wait on the port of the only client URL. */
+  readonly takeWaiting?: ListenAddress["takeWaiting"];
 }
 
 export interface ServeDeps {
@@ -78,7 +85,7 @@ export async function serveEtcd(
   const parts = { timer: deps.timer, refused, warn: (detail: string) => log("warn", detail) };
   const clients = clientServer(config, member, parts);
   const scrapers = httpServer(metricsHandler(member, config), parts);
-  const [{ tls }, { socketThreads }] = [config, deps];
+  const [{ takeWaiting, tls }, { socketThreads }] = [config, deps];
   const listening: Listening[] = [];
   const shutdown = async (graceMillis: number) => {
     await Promise.all([clients.shutdown(graceMillis), scrapers.shutdown(graceMillis)]);
@@ -92,7 +99,7 @@ export async function serveEtcd(
       const isBoth = new Set(urls).size > 1;
       opened.set(
         place,
-        await listen(clients, urls[0], { tls, isBoth, socketThreads }),
+        await listen(clients, urls[0], { tls, isBoth, socketThreads, takeWaiting }),
       );
     }
     for (const url of config.listenClientUrls) {
@@ -194,7 +201,7 @@ function refuseCertificate(exchange: HttpExchange): void {
     );
 }
 
-interface PortOptions {
+interface PortOptions extends Pick<ListenAddress, "takeWaiting"> {
   readonly tls: TlsServerConfig | undefined;
   /** True if the port accepts both plain and TLS connections, regardless of the URL's scheme. */
   readonly isBoth?: boolean;
@@ -204,7 +211,7 @@ interface PortOptions {
 async function listen(
   server: Http2Server,
   url: string,
-  { tls, isBoth = false, socketThreads = 0 }: PortOptions,
+  { tls, isBoth = false, socketThreads = 0, takeWaiting }: PortOptions,
 ): Promise<Listening> {
   const address = parseListenUrl(url);
   if (address === null) {
@@ -220,10 +227,11 @@ async function listen(
       await removeStaleSocket(address.path);
       return server.listenUnix(address.path);
     }
-    if (isBoth) return server.listenTcp(address, tls);
+    const at = { hostname: address.hostname, port: address.port, takeWaiting };
+    if (isBoth) return server.listenTcp(at, tls);
     const secure = address.kind === "https" ? tls! : null;
-    if (socketThreads > 0) return await server.listenWithThreads(address, secure, socketThreads);
-    return secure === null ? server.listenTcp(address) : await server.listenTls(address, secure);
+    if (socketThreads > 0) return await server.listenWithThreads(at, secure, socketThreads);
+    return secure === null ? server.listenTcp(at) : await server.listenTls(at, secure);
   } catch (error) {
     throw new Error(`can't listen at ${url}: ${reasonOf(error)}`, { cause: error });
   }

@@ -105,12 +105,12 @@ export class Http2Server {
    * @param tls if given, the port accepts TLS in addition to plain connections
    * Errors: throws Deno's error when the address can't be bound.
    */
-  listenTcp(
-    address: { readonly hostname: string; readonly port: number },
-    tls?: TlsServerConfig,
-  ): Listening {
-    const listener = Deno.listen({ ...address, transport: "tcp" });
-    return this.#accepting(listener, listener.addr.port, tls && this.#createTls(tls));
+  listenTcp({ hostname, port, takeWaiting }: ListenAddress, tls?: TlsServerConfig): Listening {
+    const waiting = takeWaiting?.() ?? [];
+    const listener = Deno.listen({ hostname, port, transport: "tcp" });
+    const tlsServer = tls && this.#createTls(tls);
+    for (const socket of waiting) this.#sniff(socketOfNet(socket.resume()), tlsServer);
+    return this.#accepting(listener, listener.addr.port, tlsServer);
   }
 
   /** @param path file of the socket; must not exist */

@@ -4,12 +4,18 @@ export const [BOOLEAN, INTEGER, BIT_STRING, OCTET_STRING, OID] = [0x01, 0x02, 0x
 export const [SEQUENCE, SET] = [0x30, 0x31];
 
 /** Encodes one value. */
-export function der(tag: number, ...parts: readonly Iterable<number>[]): Uint8Array {
-  const content = parts.flatMap((part) => [...part]);
+export function der(tag: number, ...parts: readonly ArrayLike<number>[]): Uint8Array {
+  const total = parts.reduce((sum, part) => sum + part.length, 0);
   const size: number[] = [];
-  for (let rest = content.length; rest > 0; rest >>= 8) size.unshift(rest & 0xff);
-  const length = content.length < 0x80 ? [content.length] : [0x80 + size.length, ...size];
-  return Uint8Array.from([tag, ...length, ...content]);
+  for (let rest = total; rest > 0; rest >>= 8) size.unshift(rest & 0xff);
+  const head = total < 0x80 ? [tag, total] : [tag, 0x80 + size.length, ...size];
+  const value = new Uint8Array(head.length + total);
+  let at = 0;
+  for (const part of [head, ...parts]) {
+    value.set(part, at);
+    at += part.length;
+  }
+  return value;
 }
 
 /** The bytes of a value after its tag and length. */

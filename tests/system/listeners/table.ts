@@ -75,7 +75,8 @@ export const OTHER_SOCKETS: Readonly<Record<string, string>> = {
   "agents/runtime/grpc/service_server.ts": "unix sockets in the kubelet's directory",
   "agents/kubelet/serve/in_process.ts": "has no socket; called by the API server of its process",
   "agents/lab/benchmark/virtual/socket_turns.ts": "accepts only its own connection, then closes",
-  "agents/up/listen_address.ts": "checks a port, or holds unread connections for the API server",
+  "agents/up/listen_address.ts": "only checks that a port is free",
   "agents/up/machine/read_facts.ts": "only checks that a port is free",
-  "store/server.ts": "only checks that a port is free",
+  "store/base/held_connections.ts": "holds unread connections for a server that starts",
+  "store/start_server.ts": "only checks that a port is free",
 };
