@@ -38,7 +38,12 @@ export async function bringUpApiServer(
   }
   const given = await readGivenPki(config);
   const tls = await readDatastoreTls(config);
-  const serving = { ...config, readGivenPki: () => readGivenPki(config) };
+  // The start uses what was just read; renewals read the files again.
+  const unused = [given];
+  const serving = {
+    ...config,
+    readGivenPki: async () => unused.pop() ?? await readGivenPki(config),
+  };
   const startServer = await prepareApiServer(serving, log);
   if (config.kubeconfig !== null) await readKubeconfigFile(config.kubeconfig);
   const running = await runParts(async (parts) => {

@@ -48,10 +48,11 @@ export class Registration {
   async sync(): Promise<void> {
     const wanted = this.#wanted();
     const current = this.#current();
-    for (const name of new Set([...wanted.keys(), ...current.keys()])) {
+    const names = [...new Set([...wanted.keys(), ...current.keys()])];
+    await Promise.all(names.map(async (name) => {
       const isSettled = await this.#settle(name, current.get(name), wanted.get(name));
       if (isSettled) this.#synced.add(name);
-    }
+    }));
   }
 
   #settle(

@@ -24,10 +24,8 @@ export function followClusterRoles(deps: WriteDependencies): void {
 export async function aggregateAll(deps: WriteDependencies): Promise<void> {
   const cache = cacheOf(deps.watchCache, clusterRoles);
   const all = cache.readable({ keyPrefix: prefixOf(clusterRoles) }) as ClusterRole[];
-  for (const role of all) {
-    const config = aggregationOf(role, all);
-    if (config !== null) await applyRules(deps, config);
-  }
+  const configs = all.flatMap((role) => aggregationOf(role, all) ?? []);
+  await Promise.all(configs.map((config) => applyRules(deps, config)));
 }
 
 async function applyRules(deps: WriteDependencies, config: KubeObject): Promise<void> {

@@ -18,7 +18,7 @@ import {
 import { ApiError } from "../../api/status.ts";
 import { APISERVER } from "../auth/authorize.ts";
 import { FRONT_PROXY_CLIENT } from "../auth/ca.ts";
-import { bootstrapRoles } from "./bootstrap_roles.ts";
+import { bootstrapClusterRoles, bootstrapNamespaceRoles } from "./bootstrap_roles.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import { copyJson, equalJson } from "../../api/json_values.ts";
 import type { WriteDependencies } from "../dependencies.ts";
@@ -43,12 +43,16 @@ const SYSTEM_CLASSES = [
   },
 ] as const;
 
+/** Objects are written concurrently, because each round trip to the store delays the start. */
 export async function bootstrap(deps: WriteDependencies): Promise<void> {
-  for (const name of SYSTEM_NAMESPACES) await ensure(deps, namespaces, { metadata: { name } });
-  for (const { name, ...parts } of SYSTEM_CLASSES) {
-    await ensure(deps, priorityClasses, { metadata: { name }, ...parts });
-  }
-  await bootstrapRoles(deps);
+  const created = SYSTEM_NAMESPACES.map((name) => ensure(deps, namespaces, { metadata: { name } }));
+  await Promise.all([
+    Promise.all(created).then(() => bootstrapNamespaceRoles(deps)),
+    ...SYSTEM_CLASSES.map(({ name, ...parts }) =>
+      ensure(deps, priorityClasses, { metadata: { name }, ...parts })
+    ),
+    bootstrapClusterRoles(deps),
+  ]);
 }
 
 /**

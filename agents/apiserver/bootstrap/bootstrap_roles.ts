@@ -34,12 +34,18 @@ export function defaultClusterRoles(): ClusterRole[] {
 }
 
 /** Errors: rejects with ApiError when the store can't write. */
-export async function bootstrapRoles(deps: WriteDependencies): Promise<void> {
+export async function bootstrapClusterRoles(deps: WriteDependencies): Promise<void> {
   await removeRetiredRoles(deps);
   await Promise.all([
     ...defaultClusterRoles().map((role) => ensure(deps, clusterRoles, role)),
-    ...parseRoles(NAMESPACE_ROLES).map((role) => ensure(deps, roles, role)),
     ...parseBindings(CLUSTER_BINDINGS).map((one) => ensure(deps, clusterRoleBindings, one)),
+  ]);
+}
+
+/** The system namespaces must exist. Errors: rejects with ApiError when the store can't write. */
+export async function bootstrapNamespaceRoles(deps: WriteDependencies): Promise<void> {
+  await Promise.all([
+    ...parseRoles(NAMESPACE_ROLES).map((role) => ensure(deps, roles, role)),
     ...parseBindings(NAMESPACE_BINDINGS).map((one) => ensure(deps, roleBindings, one)),
   ]);
 }

@@ -16,13 +16,13 @@ export async function reportDangling(
   schemas: readonly FlowSchema[],
   hasLevel: (name: string) => boolean,
 ): Promise<void> {
-  for (const schema of schemas) {
+  await Promise.all(schemas.map(async (schema) => {
     const level = schema.spec.priorityLevelConfiguration.name;
     const known = schema.status?.conditions;
     const wanted = danglingCondition(level, hasLevel(level));
     const conditions = setCondition(known, wanted, deps.clock.nowMillis());
     if (!equalJson(conditions, known)) await writeStatus(deps, schema, { conditions });
-  }
+  }));
 }
 
 function danglingCondition(level: string, isThere: boolean): FlowSchemaCondition {
