@@ -4,11 +4,11 @@ import { escapeConsole } from "../store/base/process_output.ts";
 import { type ExitCode, formatHelp } from "./commands/command.ts";
 import { describeFailure } from "./commands/failure.ts";
 import { formatCommands, OVERVIEW } from "./commands/help.ts";
-import { ALIASES, COMMANDS } from "./commands/list.ts";
+import { ALIASES, COMMANDS, INTERNAL } from "./commands/list.ts";
 import { denoProblem, requireLinux } from "./machine/platform.ts";
 
 const HELP: readonly (string | undefined)[] = ["help", "--help", "-h"];
-const ACCEPTED = { ...COMMANDS, ...ALIASES };
+const ACCEPTED = { ...COMMANDS, ...ALIASES, ...INTERNAL };
 
 /** @returns the exit code */
 export async function main(words: readonly string[]): Promise<ExitCode> {

@@ -35,6 +35,8 @@ export interface ApiServerConfig {
   readonly pkiDirectory: string;
   /** Reads those that flags name; called at the start and each minute. Default none. */
   readonly readGivenPki?: () => Promise<GivenPki>;
+  /** Directory of the release archives that it serves during an upgrade. Default: none. */
+  readonly archivesDirectory?: string;
   /** True if /debug/pprof is served. Default false. */
   readonly profiling?: boolean;
   /** Names and addresses of the server for clients, in addition to `advertiseAddress`. */

@@ -12,8 +12,8 @@ Operate a cluster:
   status, ui          Show the state of a cluster, as text or in a browser
   snapshot, config    Save and restore a cluster; check its configuration files
   token, member       Manage join tokens and servers
-  certificate         Check and rotate certificates
-  secrets-encrypt     Encrypt Secrets in the store, and rotate the key
+  upgrade             Upgrade all machines to a release archive, or undo that
+  certificate, secrets-encrypt  Rotate certificates; encrypt stored Secrets
 Ask about any Kubernetes cluster:
   explain, advise     Explain where a pod runs; predict the effect of a change
   fork                Copy a cluster into a simulation that kubectl can change

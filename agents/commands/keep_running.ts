@@ -39,6 +39,7 @@ async function runUntilSignal(
   const hasFailed = reason instanceof Error;
   if (hasFailed) console.error(`\n${reason.message}`);
   else console.log(`\n${reason}: stopping`);
+  await cluster.beforeStop?.();
   const deadline = setTimeout(() => {
     console.error(`not stopped after ${STOP_MILLIS / 1000} s, exiting; nothing is lost`);
     Deno.exit(1);

@@ -16,6 +16,11 @@ export const COMMANDS: CommandList = {
     needsLinux: true,
     load: () => import("./teardown.ts"),
   },
+  upgrade: {
+    summary: "Upgrade all machines of the cluster to a release archive, or undo that",
+    needsLinux: true,
+    load: () => import("./upgrade.ts"),
+  },
   server: {
     summary: "Run a server of the cluster on this machine: control plane and store member",
     needsLinux: true,
@@ -286,6 +291,20 @@ export const COMMANDS: CommandList = {
   version: {
     summary: "Print the versions of Balsa and of the Kubernetes API it serves",
     load: () => import("./version.ts"),
+  },
+};
+
+/** Commands that only Balsa's services start. */
+export const INTERNAL: CommandList = {
+  "upgrade-step": {
+    summary: "Restart a service with another release",
+    needsLinux: true,
+    load: async () => ({ command: (await import("./internal.ts")).upgradeStep }),
+  },
+  "dns-standby": {
+    summary: "Replace the DNS server of a stopped agent",
+    needsLinux: true,
+    load: async () => ({ command: (await import("./internal.ts")).dnsStandby }),
   },
 };
 

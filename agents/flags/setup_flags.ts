@@ -1,7 +1,7 @@
-/** Flags of `balsa setup` and `balsa teardown`. */
+/** Flags of `balsa setup`, `balsa teardown` and `balsa upgrade`. */
 import type { FlagTable } from "../../store/base/flags/flag_table.ts";
-import { boolean, name, optional } from "../../store/base/flags/flag_types.ts";
-import { seconds } from "./types.ts";
+import { boolean, list, name, optional } from "../../store/base/flags/flag_types.ts";
+import { nodeName, seconds } from "./types.ts";
 
 // deno-fmt-ignore
 export const SETUP_FLAGS = {
@@ -13,4 +13,12 @@ export const SETUP_FLAGS = {
 // deno-fmt-ignore
 export const TEARDOWN_FLAGS = {
   "delete-data": [boolean, "false", "also delete the data directories: the cluster's objects, keys and local snapshots, and the volumes of claims"],
+} as const satisfies FlagTable;
+
+// deno-fmt-ignore
+export const UPGRADE_FLAGS = {
+  "undo": [boolean, "false", "return to the release before the upgrade, unless that is confirmed; the data stays"],
+  "confirm": [boolean, "false", "keep the new release: this ends --undo, and permits the next upgrade"],
+  "skip-nodes": [list(nodeName), "", "nodes to leave out, such as stopped ones"],
+  "timeout": [seconds, "30s", "time limit for each service to restart and become healthy"],
 } as const satisfies FlagTable;

@@ -15,11 +15,16 @@ export function takeNotifySocket(): void {
   Deno.env.delete(VARIABLE);
 }
 
+/** @returns the unit's name without `.service`; null = none */
+export function serviceUnit(): string | null {
+  if (socket === undefined) return null;
+  return /([^/\n]+)\.service$/m.exec(Deno.readTextFileSync("/proc/self/cgroup"))?.[1] ?? null;
+}
+
 /** @returns how the user stops this process */
 export function howToStop(): string {
-  if (socket === undefined) return "Ctrl-C";
-  const unit = /([^/\n]+)\.service$/m.exec(Deno.readTextFileSync("/proc/self/cgroup"))?.[1];
-  return unit === undefined ? "Ctrl-C" : `systemctl stop ${unit}`;
+  const unit = serviceUnit();
+  return unit === null ? "Ctrl-C" : `systemctl stop ${unit}`;
 }
 
 /** Completes the start of the unit. A failure is printed. */

@@ -5,8 +5,8 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
-import { BALSA_VERSION } from "../machine/version.ts";
 import { BUNDLE } from "../up/machine/start_command.ts";
+import { directoryName } from "../up/upgrade/release.ts";
 import { bundleCommand, LICENCES } from "./bundle_command.ts";
 import { copy, isShippedSource, run, temporaryDirectory, write } from "./files.ts";
 import { describeRelease, sha256Of } from "./manifest.ts";
@@ -64,9 +64,7 @@ export async function buildArchives(
     });
     write(join(tree, "manifest.json"), `${JSON.stringify(manifest, null, 2)}\n`);
     // Releases can be unpacked side by side.
-    const name = `balsa-${BALSA_VERSION}-${
-      commit.replace(/(?<=^.{8})\w+/, "")
-    }-linux-${architecture}`;
+    const name = directoryName(manifest);
     archives.push(resolve(directory, `${name}.tar.gz`));
     await run([
       ...["tar", "--create", "--format=gnu", "--sort=name", `--mtime=@${seconds}`],

@@ -4,27 +4,14 @@ import { join } from "node:path";
 import { SNAPSHOT_VERSION } from "../../store/disk/snapshot_file.ts";
 import { WAL_VERSION } from "../../store/disk/wal_record.ts";
 import { PROTOCOL_VERSION } from "../../store/peer/codec.ts";
+import { resources } from "../api/resources.ts";
+import { optionalResources } from "../api/rows/optional.ts";
 import { BALSA_VERSION, KUBERNETES_VERSION } from "../machine/version.ts";
 import { ARCHIVE_VERSION } from "../up/snapshots/archive.ts";
+import type { Manifest, StorageVersions } from "../up/upgrade/release.ts";
 import { filesIn } from "./files.ts";
 
-export interface Manifest {
-  /** Of this file. */
-  readonly manifestVersion: 1;
-  readonly version: string;
-  /** With `-modified` if files differed from it. */
-  readonly commit: string;
-  /** Such as `linux/arm64`. */
-  readonly platform: string;
-  readonly kubernetes: string;
-  readonly deno: string;
-  /** The versions that the release writes; see agents/docs/formats.md. */
-  readonly formats: Readonly<Record<string, number>>;
-  /** SHA-256 of each regular file except the manifest, by its path. */
-  readonly files: Readonly<Record<string, string>>;
-  /** The target of each symbolic link, by its path. */
-  readonly links: Readonly<Record<string, string>>;
-}
+export type { Manifest };
 
 export function sha256Of(path: string): string {
   return createHash("sha256").update(Deno.readFileSync(path)).digest("hex");
@@ -47,6 +34,30 @@ export function describeRelease(
     storeProtocol: PROTOCOL_VERSION,
     clusterSnapshot: ARCHIVE_VERSION,
   };
+  const storage = objectVersions();
+  for (const [name, version] of Object.entries(formats)) {
+    const reads = Array.from({ length: version }, (_, i) => `v${i + 1}`);
+    storage[name] = { writes: `v${version}`, reads };
+  }
   const versions = { version: BALSA_VERSION, kubernetes: KUBERNETES_VERSION };
-  return { manifestVersion: 1, ...versions, ...facts, formats, files, links };
+  return { manifestVersion: 1, ...versions, ...facts, formats, storage, files, links };
+}
+
+/** The versions in which objects are stored, by their resource. */
+function objectVersions(): Record<string, StorageVersions> {
+  const rows = [...resources, ...optionalResources];
+  const byName = Map.groupBy(
+    rows,
+    ({ group, plural }) => [plural, group].filter(Boolean).join("."),
+  );
+  return Object.fromEntries(
+    [...byName].flatMap(([name, versions]) =>
+      versions.filter(({ storedAs }) => storedAs === undefined).map((
+        { version, writtenVersion },
+      ) => [
+        name,
+        { writes: writtenVersion ?? version, reads: versions.map((one) => one.version) },
+      ])
+    ),
+  );
 }

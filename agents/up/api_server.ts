@@ -51,6 +51,7 @@ export interface ServingConfig {
   /** Directory of keys and certificates. */
   readonly pkiDirectory: string;
   readonly readGivenPki?: ApiServerConfig["readGivenPki"];
+  readonly archivesDirectory?: ApiServerConfig["archivesDirectory"];
   /** True if other API servers use `pkiDirectory` too. */
   readonly sharesPki: boolean;
   /** Lets clients wait during the start; absent = they are refused, and can try another server. */
@@ -101,6 +102,7 @@ export async function prepareApiServer(
     hostname: Deno.hostname().toLowerCase(),
     pkiDirectory: config.pkiDirectory,
     readGivenPki: config.readGivenPki,
+    archivesDirectory: config.archivesDirectory,
     serverNames: [...place.names, ...config.serverNames],
     sharesPki: config.sharesPki,
     ...config.settings,

@@ -17,7 +17,7 @@ import { labelControlPlane } from "./control_plane_label.ts";
 import { type DatastoreConfig, makeDataDirectory, openDatastore } from "./datastore.ts";
 import { noteDatastore } from "./datastore_access.ts";
 import type { DatastoreTlsFlags } from "./datastore_tls.ts";
-import { howToStop } from "../machine/service_manager.ts";
+import { howToStop, serviceUnit } from "../machine/service_manager.ts";
 import { addToKubeconfig, type KubeconfigOptions, readKubeconfigFile } from "./kubeconfig_file.ts";
 import { checkAddress } from "./listen_address.ts";
 import { checkLocalPrograms, removeLocalPrograms, startLocalPrograms } from "./local_programs.ts";
@@ -155,6 +155,7 @@ export async function bringUp(
     await linkConfiguration(config.dataDir, config.namedFiles);
     const ports = { clock: systemClock, log };
     parts.push({ name: "snapshots", stop: startSnapshots(config.dataDir, config, ports) });
+    await acceptUpgrades(starting, server);
   });
   progress.ready([
     ...commands.map((command, i) => [i === 0 ? "next" : "", command] as const),
@@ -209,6 +210,14 @@ interface Starting {
   readonly progress: Progress;
   readonly log: Log;
   readonly logs: ComponentLogs;
+}
+
+async function acceptUpgrades({ config, log, parts }: Starting, { clientOf }: NodesContext) {
+  const { candidate: name, dataDir } = config;
+  if (name === null || serviceUnit() !== "balsa-server") return;
+  const { followOrders } = await import("./upgrade/follow_orders.ts");
+  const stop = await followOrders({ role: "server", name, dataDir }, clientOf("upgrade"), log);
+  parts.push({ name: "upgrade", stop });
 }
 
 async function startPrograms(

@@ -46,7 +46,7 @@ export interface NodeServices extends Pick<StartingNode, "dnsServers"> {
 }
 
 /** Differences between `balsa agent` and `balsa kubelet`. */
-export interface KubeletSurroundings {
+export interface KubeletSurroundings extends Pick<StartingNode, "shareDns"> {
   readonly connection?: Pick<HttpsClientOptions, "otherServers" | "pingMillis">;
   /** Advice for errors if the cluster is unreachable, or rejects the node. */
   readonly advice?: ServerAdvice;
@@ -56,6 +56,8 @@ export interface KubeletSurroundings {
   readonly takeRoot?: () => Promise<string>;
   /** Default: those of `balsa kubelet`. */
   readonly findServices?: (context: ComponentContext) => Promise<NodeServices>;
+  /** Starts further parts when the node runs. */
+  readonly afterStart?: (context: ComponentContext, nodeName: string) => Promise<void>;
 }
 
 /** Errors: rejects with StartupError. */
@@ -64,9 +66,11 @@ export async function bringUpKubelet(
   print: (line: string) => void,
   {
     advice,
+    afterStart,
     connection,
     findServices = () => Promise.resolve(servicesOf(config)),
     followsAuthority = false,
+    shareDns,
     takeRoot = () => Promise.resolve(resolve(config.rootDir)),
   }: KubeletSurroundings = {},
 ): Promise<RunningCluster> {
@@ -119,10 +123,12 @@ export async function bringUpKubelet(
         clientOf: () => client,
         serve: (kubelet) => listener.serve(kubelet),
         hasPeers: true,
+        shareDns,
         addMetrics: () => {},
       }).catch((error) => {
         throw error instanceof ApiError ? refusalOf(error, ACTION, advice) : error;
       });
+      await afterStart?.(context, name);
       return `${name} listens on port ${listener.port}`;
     },
     stop: `${howToStop()}; containers keep running`,

@@ -16,6 +16,8 @@ export interface StartingNode extends
   runtime: KubeletConfig["runtime"];
   /** DNS servers for pods. */
   dnsServers: readonly string[];
+  /** If set, the node's DNS server shares its port with a standby, and calls this when it runs. */
+  readonly shareDns?: (address: string, clusterDomain: string) => void;
   readonly clusterDomain: string;
   readonly cgroups: CgroupChoice;
   /** Value of `--pod-logs-dir`. */

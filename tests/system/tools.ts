@@ -168,6 +168,7 @@ const PATHS = {
   "dbus-daemon": "/usr/bin/dbus-daemon",
   dbusmock: DBUS_MOCK,
   busctl: "/usr/bin/busctl",
+  systemd: "/lib/systemd/systemd",
   npm: NPM,
   bash: "/bin/bash",
   zsh: "/usr/bin/zsh",

@@ -16,6 +16,8 @@ export interface DatagramOptions {
   readonly address: string;
   /** 0 = any free one. */
   readonly port: number;
+  /** True if another socket can have the port too; the last one receives the datagrams. */
+  readonly isShared?: boolean;
   /** The message's bytes are only lent: the next one overwrites them. */
   readonly received: (message: Uint8Array, from: string, answer: Respond) => void;
 }
@@ -29,8 +31,13 @@ export function openDatagrams(options: DatagramOptions): Promise<Datagrams> {
     : Promise.resolve().then(() => openDenoSocket(options));
 }
 
-function openDenoSocket({ address, port, received }: DatagramOptions): Datagrams {
-  const socket = Deno.listenDatagram({ hostname: address, port, transport: "udp" });
+function openDenoSocket({ address, isShared = false, port, received }: DatagramOptions): Datagrams {
+  const socket = Deno.listenDatagram({
+    hostname: address,
+    port,
+    transport: "udp",
+    reuseAddress: isShared,
+  });
   const buffer = new Uint8Array(LARGEST_BYTES);
   let isClosed = false;
   const serve = async () => {
@@ -56,9 +63,12 @@ function openDenoSocket({ address, port, received }: DatagramOptions): Datagrams
 }
 
 async function openNodeSocket(
-  { address, port, received }: DatagramOptions,
+  { address, isShared, port, received }: DatagramOptions,
 ): Promise<Datagrams> {
-  const socket = createSocket(address.includes(":") ? "udp6" : "udp4");
+  const socket = createSocket({
+    type: address.includes(":") ? "udp6" : "udp4",
+    reuseAddr: isShared,
+  });
   await new Promise<void>((resolve, reject) => {
     socket.once("error", reject);
     socket.bind(port, address, () => {

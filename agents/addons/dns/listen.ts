@@ -2,7 +2,7 @@
  * The sockets of the DNS server: UDP and TCP on one port. Limits the connections per client, and
  * closes idle ones.
  */
-import { openDatagrams } from "./datagrams.ts";
+import { type DatagramOptions, openDatagrams } from "./datagrams.ts";
 import { readMessages, writeMessage } from "./forward/stream.ts";
 import type { DnsMetrics } from "./metrics.ts";
 import type { Resolved, Resolver } from "./resolver.ts";
@@ -31,23 +31,25 @@ const MAX_STREAMS = 1_000;
  * Errors: rejects if it can't bind the port.
  */
 export async function listenDns(
-  { address, port }: { readonly address: string; readonly port: number },
+  { address, isShared, port }: Omit<DatagramOptions, "received">,
   answering: Responder,
 ): Promise<Listening> {
   const datagrams = await openDatagrams({
     address,
     port,
+    isShared,
     received: (message, from, send) =>
       answer(message, { transport: "udp", address: from }, answering, send),
   });
   let streams: ReturnType<typeof listenStreams>;
   try {
-    streams = listenStreams({ hostname: address, port: datagrams.port }, answering);
+    const at = { hostname: address, port: datagrams.port, ...isShared && { reusePort: true } };
+    streams = listenStreams(at, answering);
   } catch (error) {
     datagrams.close();
     // The kernel has chosen a port that is free for UDP only.
     if (port === 0 && error instanceof Deno.errors.AddrInUse) {
-      return await listenDns({ address, port }, answering);
+      return await listenDns({ address, isShared, port }, answering);
     }
     throw error;
   }

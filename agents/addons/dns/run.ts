@@ -24,6 +24,8 @@ export interface DnsOptions {
   readonly clock: Clock;
   /** Address to listen on; port 0 = any free port. */
   readonly listen: ServerAddress;
+  /** True if another server can have the port too. It is then bound once all names are known. */
+  readonly isShared?: boolean;
   /** `cluster.local` */
   readonly clusterDomain: string;
   /** Reads the machine's resolv.conf. */
@@ -48,7 +50,7 @@ const CUSTOM = { namespace: "kube-system", name: "coredns-custom" };
 
 /** Errors: rejects if it can't bind the port. */
 export async function runDns(options: DnsOptions): Promise<RunningDns> {
-  const { client, clock, clusterDomain, listen, log } = options;
+  const { client, clock, clusterDomain, isShared = false, listen, log } = options;
   const onFailure = (what: string, { message }: Error) =>
     log("warn", `dns: failed to watch ${what}`, { reason: message });
   const informers = new InformerSet({
@@ -70,10 +72,6 @@ export async function runDns(options: DnsOptions): Promise<RunningDns> {
     machineServers: servers.current,
     forwarder,
   });
-  const listening = await listenDns(listen, { resolver, metrics }).catch((error) => {
-    servers.stop();
-    throw error;
-  });
   const configured = followCustom(options, (changed) => {
     custom = changed;
     forwarder.clear();
@@ -82,6 +80,18 @@ export async function runDns(options: DnsOptions): Promise<RunningDns> {
   const ready = Promise.all([informers.whenSynced(), configured.whenSynced()]).then(() => {
     isSynced = true;
   });
+  const stop = () => {
+    informers.stop();
+    configured.stop();
+    servers.stop();
+  };
+  if (isShared) await ready;
+  const listening = await listenDns({ ...listen, isShared }, { resolver, metrics }).catch(
+    (error) => {
+      stop();
+      throw error;
+    },
+  );
   return {
     port: listening.port,
     ready,
@@ -89,9 +99,7 @@ export async function runDns(options: DnsOptions): Promise<RunningDns> {
     metrics: () => metrics.lines(forwarder),
     stop() {
       listening.close();
-      informers.stop();
-      configured.stop();
-      servers.stop();
+      stop();
     },
   };
 }

@@ -22,6 +22,7 @@ import {
   jsonResponse,
   textResponse,
 } from "../requests/message.ts";
+import { ARCHIVES_PATH, serveArchivePart } from "./release_archives.ts";
 import defer * as profiles from "./profiles/profiles.ts";
 
 /** Clients before 1.30 only support v2beta1: they use the discovery documents of each group. */
@@ -55,6 +56,8 @@ export interface PathParts {
   readonly deps: Pick<Dependencies, "clock" | "limits" | "served" | "tokens">;
   /** The source of the paths for debugging; absent = they are not served. */
   readonly debugged?: { dump(): string };
+  /** Absent = no release archives are served. */
+  readonly archivesDirectory?: string;
   /** The documents of extension API servers. */
   readonly aggregation: Pick<Aggregation, "documents" | "generation" | "forward">;
   /** `10.0.0.1:6443`, for clients that request the server's address. */
@@ -65,7 +68,7 @@ export interface PathParts {
   readonly metrics: () => string;
 }
 
-/** A Promise only if another server has to respond, or for a profile. */
+/** A Promise only if another server has to respond, or for a file or a profile. */
 export type PathResponse = ApiResponse | Promise<ApiResponse> | null;
 
 type PathHandler = (request: ApiRequest, parameters: Record<string, string>) => PathResponse;
@@ -83,7 +86,10 @@ export function createPaths(parts: PathParts): (request: ApiRequest) => PathResp
     return bytesResponse(200, bytes, contentType);
   });
   get("/debug/limits", () => jsonResponse(200, { items: parts.deps.limits.reached() }));
-  const { debugged } = parts;
+  const { archivesDirectory, debugged } = parts;
+  if (archivesDirectory !== undefined) {
+    get(`${ARCHIVES_PATH}/:sha256/:offset`, (_, part) => serveArchivePart(archivesDirectory, part));
+  }
   if (debugged !== undefined) {
     get("/debug/api_priority_and_fairness/dump_priority_levels", () => {
       return textResponse(200, debugged.dump(), "text/plain; charset=utf-8");

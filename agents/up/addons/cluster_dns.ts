@@ -11,6 +11,7 @@ import type { DnsChoice } from "../../flags/dns_flags.ts";
 import type { Log } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { checkAddress } from "../listen_address.ts";
+import type { StartingNode } from "../starting_node.ts";
 
 const FLAG = "--cluster-dns";
 
@@ -19,6 +20,7 @@ export interface DnsContext {
   readonly clock: Clock;
   readonly nodeName: string;
   readonly log: Log;
+  readonly shareDns?: StartingNode["shareDns"];
   readonly addMetrics: (lines: () => readonly string[]) => void;
 }
 
@@ -57,7 +59,7 @@ export async function startClusterDns(
 async function startServer(
   choice: DnsChoice,
   clusterDomain: string,
-  { addMetrics, clientOf, clock, log }: DnsContext,
+  { addMetrics, clientOf, clock, log, shareDns }: DnsContext,
 ): Promise<ClusterDns & { readonly isOwn: boolean }> {
   const without = (detail: string, servers: readonly string[] = []) => ({
     servers,
@@ -82,16 +84,19 @@ async function startServer(
   if (isAsked && !isHere) return without(`pods use the DNS server at ${address}`, [address]);
   const listen = { address, port: DNS_PORT };
   try {
-    checkAddress(listen, { address: FLAG, port: FLAG });
+    const isShared = shareDns !== undefined;
+    if (!isShared) checkAddress(listen, { address: FLAG, port: FLAG });
     const dns = await runDns({
       client: clientOf("kube-dns"),
       clock,
       listen,
+      isShared,
       clusterDomain,
       readResolvConf: followResolvConf(),
       log,
     });
     await dns.ready;
+    shareDns?.(address, clusterDomain);
     addMetrics(() => dns.metrics());
     const detail = `DNS server for pods at ${address}`;
     return { servers: [address], detail, isOwn: true, stop: () => dns.stop() };

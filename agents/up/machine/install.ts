@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { dirname, join, resolve } from "node:path";
 import { OOM_SCORE_ADJ } from "../../flags/oom_flags.ts";
+import { writeDurably } from "../../kubelet/durable_file.ts";
 import { mustRun } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { IS_BUNDLED, type StartCommand, startCommand } from "./start_command.ts";
@@ -120,12 +121,35 @@ export async function uninstall(
 export async function removeInstalled(role: Role, root: string): Promise<void> {
   const { unchanged } = await readInstalled(role, root);
   if (!unchanged.includes(unitPath(role)) && await isThere(join(root, unitPath(role)))) {
-    throw new StartupError(
-      `${unitPath(role)} was changed, or not created by Balsa`,
-      `move your changes to a drop-in with systemctl edit balsa-${role}, and delete the file`,
-    );
+    throw changedUnit(role, "delete the file");
   }
   if (await isInstalled(role, root)) await removeFiles(role, root, unchanged);
+}
+
+function changedUnit(role: Role, next: string): StartupError {
+  return new StartupError(
+    `${unitPath(role)} was changed, or not created by Balsa`,
+    `move your changes to a drop-in with systemctl edit balsa-${role}, and ${next}`,
+  );
+}
+
+/** @returns the text of the unit. Errors: rejects with StartupError if it is the user's. */
+export async function readOwnUnit(role: Role): Promise<string> {
+  const { unchanged } = await readInstalled(role, "/");
+  if (unchanged.includes(unitPath(role))) return await Deno.readTextFile(unitPath(role));
+  throw changedUnit(role, "install the unit again");
+}
+
+/** Replaces an installed unit. After a power failure, the record has the old or the new one. */
+export async function replaceUnit(role: Role, text: string): Promise<void> {
+  const path = unitPath(role);
+  const record: readonly InstalledFile[] = JSON.parse(await Deno.readTextFile(recordPath(role)));
+  const own = { path, digest: digestOf(text) };
+  await writeDurably(recordPath(role), `${JSON.stringify([...record, own])}\n`);
+  await writeDurably(path, text);
+  await Deno.chmod(path, 0o644);
+  const others = record.filter((one) => one.path !== path);
+  await writeDurably(recordPath(role), `${JSON.stringify([...others, own])}\n`);
 }
 
 /** @returns paths of the installed files that still exist */

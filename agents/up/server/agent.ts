@@ -13,8 +13,11 @@ import { createHttpsClient, type HttpsClientOptions } from "../../client/https.t
 import type { KubeletFlags } from "../../flags/kubelet_flags.ts";
 import type { NodeSettings } from "../../flags/node_flags.ts";
 import { TextFileError } from "../../machine/text_file.ts";
+import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { serviceUnit } from "../../machine/service_manager.ts";
 import { usualSocket } from "../container_runtime.ts";
+import { keepStandby, type Standby } from "../addons/dns_standby.ts";
 import { makeDataDirectory } from "../datastore.ts";
 import { readKubeconfig } from "../component.ts";
 import { hasCertificate, joinCluster } from "../join_cluster.ts";
@@ -27,11 +30,9 @@ import { fetchAuthority, hashCertificate } from "./authority.ts";
 import { readJoinToken } from "./join_group.ts";
 import { digestOf, JOINED_FILE, type JoinFlags, readJoining } from "./joining.ts";
 import type { JoinToken } from "./join_token.ts";
-import { KnownServers } from "./known_servers.ts";
+import { KnownServers, SERVERS_FILE } from "./known_servers.ts";
 import { type Invitation, type Membership, planJoin } from "./plan_join.ts";
 
-/** File in the data directory with the URLs of the cluster's servers. */
-const SERVERS_FILE = "servers.json";
 const ADVICE: ServerAdvice = {
   unreachable: "start a server of the cluster; if it has another address now, change --server here",
   rejected:
@@ -73,6 +74,8 @@ export async function bringUpAgent(
   const kubeconfig = join(dataDir, "kubeconfig");
   const hasJoined = await joinWhereNeeded(kubeconfig, config, print);
   const servers = await KnownServers.read(join(dataDir, SERVERS_FILE));
+  const isService = serviceUnit() === "balsa-agent";
+  let standby: Standby | null = null;
   const running = await bringUpKubelet(
     {
       ...config,
@@ -100,9 +103,18 @@ export async function bringUpAgent(
         context.parts.push({ name: "servers", stop });
         return findAgentServices(config.node, context);
       },
+      ...isService && {
+        shareDns: (address, clusterDomain) => standby = { dataDir, address, clusterDomain },
+        async afterStart({ client, log, parts }, name) {
+          const { followOrders } = await import("../upgrade/follow_orders.ts");
+          const stop = await followOrders({ role: "agent", name, dataDir }, client, log);
+          parts.push({ name: "upgrade", stop });
+        },
+      },
     },
   );
-  return { ...running, remains: CONTAINERS_REMAIN };
+  const beforeStop = isService ? keepStandby(standby, stderrLog("warn")) : undefined;
+  return { ...running, beforeStop, remains: CONTAINERS_REMAIN };
 }
 
 /**

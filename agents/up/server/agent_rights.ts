@@ -8,6 +8,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { clusterRoleBindings, clusterRoles, roleBindings, roles } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
+import { ARCHIVES_PATH } from "../../apiserver/http/release_archives.ts";
 import type { Client } from "../../client/client.ts";
 import { PUBLISHED } from "../client_ca.ts";
 
@@ -23,6 +24,7 @@ const CLUSTER_RULES = [
   { apiGroups: [""], resources: ["endpoints", "namespaces", "pods", "services"], verbs: VERBS },
   { apiGroups: ["discovery.k8s.io"], resources: ["endpointslices"], verbs: VERBS },
   { apiGroups: ["networking.k8s.io"], resources: ["networkpolicies"], verbs: VERBS },
+  { nonResourceURLs: [`${ARCHIVES_PATH}/*`], verbs: ["get"] },
 ];
 const GATEWAYS = "gateway.networking.k8s.io";
 const NETWORKING = "networking.k8s.io";

@@ -11,6 +11,9 @@ import type { Clock } from "../../machine/clock.ts";
 import { Informer } from "../../client/informer.ts";
 import type { Log } from "../../machine/log.ts";
 
+/** File in an agent's data directory with the URLs of the cluster's servers. */
+export const SERVERS_FILE = "servers.json";
+
 /** EndpointSlices of the Service `kubernetes`: its endpoints are the servers. */
 export const SERVER_SLICES = {
   namespace: "default",

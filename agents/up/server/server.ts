@@ -1,5 +1,7 @@
 /** `balsa server`: the control plane and one member of the store, as one of several machines. */
+import { join } from "node:path";
 import type { ClusterMember } from "../../../store/client.ts";
+import { ARCHIVES_DIRECTORY } from "../../apiserver/http/release_archives.ts";
 import { bringUp, type UpConfig } from "../cluster.ts";
 import { makeDataDirectory } from "../datastore.ts";
 import { type DatastoreTlsFlags, readDatastoreTls } from "../datastore_tls.ts";
@@ -24,9 +26,10 @@ export interface ServerConfig
 
 /** Errors: rejects with StartupError. */
 export async function bringUpServer(
-  config: ServerConfig,
+  given: ServerConfig,
   print: (line: string) => void,
 ): Promise<RunningCluster> {
+  const config = { ...given, archivesDirectory: join(given.dataDir, ARCHIVES_DIRECTORY) };
   const candidate = config.nodeName ?? Deno.hostname().toLowerCase();
   await makeDataDirectory(config.dataDir);
   if (config.datastoreEndpoint.length > 0) {

@@ -95,7 +95,7 @@ export type ParsedFlags<Sections extends FlagSections> =
   | { readonly kind: "problems"; readonly problems: readonly string[] };
 
 export interface ParseOptions {
-  /** Names of the required operands; a last `NAME...` can repeat. */
+  /** Names of the required operands; a last `NAME...` can repeat, and `[NAME...]` be absent. */
   readonly operands?: readonly string[];
   /** A flag's value from elsewhere, by its first name; the command line wins. */
   readonly environment?: (name: string) => string | readonly string[] | undefined;
@@ -123,9 +123,9 @@ export function parseFlags<const Sections extends FlagSections>(
     if ("value" in parsed) values[flag.member] = parsed.value;
     else problems.push(describeProblem(name, texts, parsed.problem));
   }
-  const missing = wanted.slice(operands.length);
+  const missing = wanted.slice(operands.length).filter((name) => !name.startsWith("["));
   if (missing.length > 0) problems.push(`${missing.join(" ")} is missing`);
-  const extra = wanted.at(-1)?.endsWith("...") ? [] : operands.slice(wanted.length);
+  const extra = wanted.at(-1)?.includes("...") ? [] : operands.slice(wanted.length);
   for (const word of extra) problems.push(`unexpected argument "${word}"`);
   if (problems.length > 0) return { kind: "problems", problems };
   return { kind: "values", values: values as FlagValues<Sections>, operands };

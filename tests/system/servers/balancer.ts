@@ -4,16 +4,19 @@
  * connection to another backend.
  */
 
+/** A number is a port of 127.0.0.1. */
+type Backend = number | { readonly hostname: string; readonly port: number };
+
 export class Balancer {
   readonly port: number;
   readonly #listener: Deno.TcpListener;
-  readonly #backends: readonly number[];
+  readonly #backends: readonly Backend[];
   readonly #connections = new Set<Deno.TcpConn>();
   #next = 0;
   /** Connections made to each backend. */
   readonly accepted: number[];
 
-  constructor(backends: readonly number[]) {
+  constructor(backends: readonly Backend[]) {
     this.#backends = backends;
     this.accepted = backends.map(() => 0);
     this.#listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
@@ -50,11 +53,11 @@ export class Balancer {
   async #dial(): Promise<Deno.TcpConn | null> {
     for (let tries = 0; tries < this.#backends.length; tries++) {
       const index = this.#next++ % this.#backends.length;
+      const backend = this.#backends[index];
       try {
-        const connection = await Deno.connect({
-          hostname: "127.0.0.1",
-          port: this.#backends[index],
-        });
+        const connection = await Deno.connect(
+          typeof backend === "number" ? { hostname: "127.0.0.1", port: backend } : backend,
+        );
         this.accepted[index]++;
         return connection;
       } catch {

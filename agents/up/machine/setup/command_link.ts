@@ -16,9 +16,11 @@ async function linkedRelease(): Promise<string | null> {
   return target === null ? null : releaseOf(target);
 }
 
-/** Links this release, unless another program has the name. */
-export async function linkCommand(print: (line: string) => void): Promise<void> {
-  const root = releaseOf(Deno.execPath());
+/** Links a release, by default this one, unless another program has the name. */
+export async function linkCommand(
+  print: (line: string) => void,
+  root = releaseOf(Deno.execPath()),
+): Promise<void> {
   if (root === null) return;
   if (await linkedRelease() !== null) await Deno.remove(LINK);
   await Deno.symlink(join(root, "bin/balsa"), LINK).then(

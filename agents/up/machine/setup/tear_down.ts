@@ -8,6 +8,7 @@ import { knownMembers } from "../../server/administration.ts";
 import { cleanUp } from "../clean_up.ts";
 import { removeParentCgroups } from "../remove_cgroups.ts";
 import { CACHE, isInstalled, type Role, uninstall, unitPath } from "../install.ts";
+import { DNS_STANDBY, stopTransient } from "../transient_unit.ts";
 import { unlinkCommand } from "./command_link.ts";
 import { IMAGES, STATIC_PODS, tokenPath } from "./plan_setup.ts";
 import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
@@ -33,10 +34,12 @@ export async function tearDown(
   const members = await knownMembers(flags.server.dataDir);
   const isLast = members.length === 1;
   const wasNode = existsSync(unitPath("agent"));
+  for (const role of ROLES) await stopTransient(`balsa-upgrade-${role}`);
   for (const role of ROLES.filter((one) => existsSync(unitPath(one)))) {
     await stopService(role);
     print(`stopped balsa-${role}`);
   }
+  await stopTransient(DNS_STANDBY);
   await cleanUpNode(flags.agent.dataDir, print);
   for (const role of ROLES) await removeService(role, print);
   await systemctl("daemon-reload");

@@ -1,0 +1,61 @@
+/**
+ * The object whose annotations have a service's order and report: an agent's Node, and a Lease for
+ * a server, which need not have a Node.
+ */
+import type { KubeObject } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
+import { leases, nodes } from "../../api/resources.ts";
+import { ApiError } from "../../api/status.ts";
+import type { Client, ObjectName } from "../../client/client.ts";
+import { openTransport } from "../../client/transport/https.ts";
+import type { TransportOptions } from "../../client/transport/transport.ts";
+import { messageOf } from "../../machine/log.ts";
+import type { Report, ServiceName } from "./orders.ts";
+
+export const ORDER = "balsa.dev/upgrade-order";
+export const REPORT = "balsa.dev/release";
+export const NAMESPACE = "kube-system";
+export const LEASE_PREFIX = "balsa-release-";
+
+export function mailboxOf({ name, role }: ServiceName): readonly [Resource, ObjectName] {
+  return role === "agent"
+    ? [nodes, { name }]
+    : [leases, { namespace: NAMESPACE, name: LEASE_PREFIX + name }];
+}
+
+/** @param text null removes the annotation. Errors: rejects with ApiError. */
+export async function post(client: Client, service: ServiceName, key: string, text: string | null) {
+  const body = { metadata: { annotations: { [key]: text } } };
+  await client.patch(...mailboxOf(service), { type: "application/merge-patch+json", body });
+}
+
+/** @returns null if the object has no valid report */
+export function reportOf({ metadata }: KubeObject): Report | null {
+  try {
+    const report = JSON.parse(metadata.annotations?.[REPORT] ?? "");
+    const texts = [report.release, report.platform, report.server, report.challenge];
+    return texts.every((one) => typeof one === "string") ? report : null;
+  } catch {
+    return null;
+  }
+}
+
+/** @returns null if exactly this server is ready */
+export async function readinessProblem(options: TransportOptions): Promise<string | null> {
+  const transport = openTransport({ ...options, otherServers: undefined });
+  try {
+    await transport.send({ method: "GET", path: "/readyz" });
+    return null;
+  } catch (error) {
+    // The response is `ok`, which the transport can't parse.
+    if (error instanceof ApiError && error.code === 200) return null;
+    return `it is not ready: ${messageOf(error)}`;
+  } finally {
+    transport.close();
+  }
+}
+
+export function isReady({ status }: KubeObject): boolean {
+  const conditions: readonly { type: string; status: string }[] = status?.conditions ?? [];
+  return conditions.some((one) => one.type === "Ready" && one.status === "True");
+}

@@ -1,0 +1,124 @@
+/** PURE. The services that `balsa upgrade` restarts, in their order, and the reasons not to start. */
+import { StartupError } from "../../machine/startup_error.ts";
+import type { Report, ServiceName } from "./orders.ts";
+
+export interface Service extends ServiceName {
+  /** Null = it does not receive orders. */
+  readonly report: Report | null;
+  /** Why it is not healthy; null = it is. */
+  readonly problem: string | null;
+}
+
+export type Reporting = Service & { readonly report: Report };
+
+const MAX_NAMED = 10;
+
+export function titleOf({ name, role }: ServiceName): string {
+  return `${role === "agent" ? "node" : role} ${name}`;
+}
+
+/** Servers come first, because a node must not be newer than a server. */
+export function inOrder(services: readonly Service[]): readonly Service[] {
+  return services.toSorted((a, b) => b.role.localeCompare(a.role) || a.name.localeCompare(b.name));
+}
+
+/**
+ * @param platforms of the archives
+ * @returns the services that don't run the release yet. Errors: throws StartupError.
+ */
+export function planUpgrade(
+  services: readonly Service[],
+  release: string,
+  platforms: readonly string[],
+): readonly Reporting[] {
+  const due = requireHealthy(services).filter(({ report }) => report.release !== release);
+  reject(
+    due.filter(({ report }) => report.previous !== null),
+    ({ report }) => `the upgrade to ${report.release} is not confirmed`,
+    "run balsa upgrade --confirm or balsa upgrade --undo first",
+  );
+  reject(
+    due.filter(({ report }) => !platforms.includes(report.platform)),
+    ({ report }) => `no archive is for ${report.platform}`,
+    "name one archive for each architecture",
+  );
+  return due;
+}
+
+/** @returns the services that have a previous release, the last upgraded one first */
+export function planUndo(services: readonly Service[]): readonly Reporting[] {
+  return reporting(services).filter(({ report }) => report.previous !== null).toReversed();
+}
+
+/** @returns the services that have a previous release. Errors: throws StartupError. */
+export function planConfirmation(services: readonly Service[]): readonly Reporting[] {
+  const due = planUndo(services);
+  if (due.length === 0) return [];
+  reject(
+    requireHealthy(services).filter(({ report }) => report.release !== due[0].report.release),
+    ({ report }) => `it runs ${report.release}, not ${due[0].report.release}`,
+    "finish the upgrade with balsa upgrade ARCHIVE, or run balsa upgrade --undo",
+  );
+  return due;
+}
+
+/**
+ * The health check after a step.
+ * @param upgraded reports from the end of their steps
+ * @returns null if all services are healthy, and the upgraded ones have not restarted
+ */
+export function clusterProblem(
+  services: readonly Service[],
+  upgraded: ReadonlyMap<string, Report>,
+): string | null {
+  for (const service of services) {
+    const [title, { problem, report }] = [titleOf(service), service];
+    if (problem !== null) return `${title}: ${problem}`;
+    if (!upgraded.has(title) || upgraded.get(title)!.instance === report?.instance) continue;
+    return `${title}: ${report?.outcome?.message ?? "it restarted after its upgrade"}`;
+  }
+  return null;
+}
+
+function reporting(services: readonly Service[]): readonly Reporting[] {
+  return inOrder(services).filter((one): one is Reporting => one.report !== null);
+}
+
+function requireHealthy(services: readonly Service[]): readonly Reporting[] {
+  reject(
+    services.filter(({ report }) => report === null),
+    () => "it has not reported a release",
+    "balsa upgrade needs services of balsa setup or balsa install from a release archive " +
+      "(agents/docs/upgrades.md); --skip-nodes leaves out other nodes",
+  );
+  reject(
+    services.filter(({ problem }) => problem !== null),
+    ({ problem }) => problem!,
+    "repair or remove it, or leave out a node with --skip-nodes",
+  );
+  return reporting(services);
+}
+
+function reject<T extends Service>(found: readonly T[], why: (one: T) => string, advice: string) {
+  if (found.length === 0) return;
+  const groups = [...Map.groupBy(found, why)].map(([reason, all]) => {
+    const more = all.length > MAX_NAMED ? ` and ${all.length - MAX_NAMED} more` : "";
+    return `${all.slice(0, MAX_NAMED).map(titleOf).join(", ")}${more}: ${reason}`;
+  });
+  throw new StartupError(groups.join("; "), advice);
+}
+
+/** The table of `balsa upgrade` without arguments. */
+export function formatServices(services: readonly Service[]): string {
+  const rows = inOrder(services).map((service) => {
+    const { problem, report } = service;
+    const isWorking = report?.outcome?.phase === "working";
+    const state = problem ??
+      (isWorking ? "a step is running" : report?.previous ? "not confirmed" : "ok");
+    return [titleOf(service), report?.release ?? "unknown", report?.previous ?? "-", state];
+  });
+  const table = [["SERVICE", "RELEASE", "PREVIOUS", "STATE"], ...rows];
+  const widths = table[0].map((_, i) => Math.max(...table.map((row) => row[i].length)));
+  return table.map((row) => row.map((cell, i) => cell.padEnd(widths[i])).join("  ").trimEnd())
+    .join("\n");
+}

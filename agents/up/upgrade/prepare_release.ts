@@ -1,0 +1,130 @@
+/** Downloads an archive, verifies it, and unpacks it next to the running release. */
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { ARCHIVES_PATH } from "../../apiserver/http/release_archives.ts";
+import { openTransport } from "../../client/transport/https.ts";
+import { messageOf } from "../../machine/log.ts";
+import { PLATFORM } from "../../machine/platform.ts";
+import { mustRun } from "../../machine/program.ts";
+import { unitPath } from "../machine/install.ts";
+import { connectionOf, type Installed, type LocalService } from "./local_service.ts";
+import type { Download } from "./orders.ts";
+import {
+  directoryName,
+  MANIFEST,
+  type Manifest,
+  parseManifest,
+  type Release,
+  releaseName,
+  storageProblem,
+} from "./release.ts";
+
+const RELEASES = "/opt";
+/** Time limit for one part of the archive, and for the command of the new release. */
+const TIMEOUT_SECONDS = 120;
+
+/** Errors: rejects with the reason. */
+export async function prepareRelease(
+  archive: Download,
+  service: LocalService,
+  running: Release,
+): Promise<Installed> {
+  const stage = join(RELEASES, `.balsa-${service.role}-download`);
+  const clear = () => Deno.remove(stage, { recursive: true }).catch(() => {});
+  await clear();
+  await Deno.mkdir(RELEASES, { recursive: true });
+  await Deno.mkdir(stage, { mode: 0o700 });
+  try {
+    const [file, tree] = [join(stage, "archive"), join(stage, "release")];
+    await download(archive, service, file);
+    const manifest = await unpack(file, archive.sha256, tree);
+    const problem = storageProblem(running.manifest, manifest);
+    if (problem !== null) throw new Error(problem);
+    const root = await place(tree, manifest);
+    // The flags of Deno differ between releases, so the new one writes the unit.
+    const install = [join(root, "bin/balsa"), "install", service.role, "--root", stage];
+    await mustRun(["timeout", `${TIMEOUT_SECONDS}`, ...install]).catch((error) => {
+      throw new Error(`the release can't run on this machine: ${messageOf(error).slice(0, 500)}`);
+    });
+    const unit = await Deno.readTextFile(join(stage, unitPath(service.role)));
+    return { release: releaseName(manifest), root, unit };
+  } finally {
+    await clear();
+  }
+}
+
+async function download({ bytes, server, sha256 }: Download, service: LocalService, path: string) {
+  const options = { server, otherServers: undefined, timeoutMillis: TIMEOUT_SECONDS * 1000 };
+  const transport = openTransport({ ...await connectionOf(service), ...options });
+  try {
+    for (let offset = 0; offset < bytes;) {
+      const request = { method: "GET", path: `${ARCHIVES_PATH}/${sha256}/${offset}` };
+      const part = Uint8Array.fromBase64((await transport.send<{ data: string }>(request)).data);
+      if (part.length === 0) throw new Error(`it ends after ${offset} of ${bytes} bytes`);
+      await Deno.writeFile(path, part, { append: true });
+      offset += part.length;
+    }
+  } catch (error) {
+    throw new Error(`can't download the archive from ${server}: ${messageOf(error)}`);
+  } finally {
+    transport.close();
+  }
+}
+
+/** Errors: rejects unless the file has the checksum, and exactly the files of its manifest. */
+export async function unpack(file: string, sha256: string, tree: string): Promise<Manifest> {
+  const found = await hashFile(file);
+  if (found !== sha256) throw new Error(`the download has the SHA-256 ${found}, not ${sha256}`);
+  await Deno.mkdir(tree);
+  const flags = ["--strip-components=1", "--no-same-owner", "--no-same-permissions"];
+  await mustRun(["tar", "--extract", ...flags, `--file=${file}`, `--directory=${tree}`]);
+  const manifest = parseManifest(await Deno.readTextFile(join(tree, MANIFEST)));
+  if (manifest?.platform !== PLATFORM) throw new Error(`the archive is not for ${PLATFORM}`);
+  const path = await findDifference(tree, manifest);
+  if (path !== null) throw new Error(`${path} in the archive differs from its ${MANIFEST}`);
+  return manifest;
+}
+
+/** @returns the release's directory, which the user or the other service can have created */
+async function place(tree: string, manifest: Manifest): Promise<string> {
+  const usual = join(RELEASES, directoryName(manifest));
+  const other = `${usual}-${releaseName(manifest)}`;
+  // The unit must not name files that a power failure loses.
+  await mustRun(["sync", "--file-system", tree]);
+  for (const root of [usual, other]) {
+    if (!existsSync(root) && await Deno.rename(tree, root).then(() => true, () => false)) {
+      return root;
+    }
+    const found = parseManifest(await Deno.readTextFile(join(root, MANIFEST)).catch(() => ""));
+    const isSame = JSON.stringify(found) === JSON.stringify(manifest);
+    if (isSame && await findDifference(root, manifest) === null) return root;
+  }
+  throw new Error(`${other} exists with other files; delete it`);
+}
+
+/** @returns the first path that is changed, missing or not listed; null = none */
+async function findDifference(root: string, { files, links }: Manifest): Promise<string | null> {
+  const missing = new Set(Object.keys({ ...files, ...links }));
+  const directories = [""];
+  for (const directory of directories) {
+    for await (const { isDirectory, isFile, name } of Deno.readDir(join(root, directory))) {
+      const path = join(directory, name);
+      if (isDirectory) directories.push(path);
+      if (isDirectory || path === MANIFEST) continue;
+      const isSame = isFile
+        ? await hashFile(join(root, path)) === files[path]
+        : await Deno.readLink(join(root, path)).catch(() => null) === links[path];
+      if (!isSame) return path;
+      missing.delete(path);
+    }
+  }
+  return [...missing][0] ?? null;
+}
+
+/** SHA-256, hexadecimal. */
+export async function hashFile(path: string): Promise<string> {
+  const hash = createHash("sha256");
+  for await (const chunk of (await Deno.open(path)).readable) hash.update(chunk);
+  return hash.digest("hex");
+}

@@ -1,0 +1,90 @@
+/** An unpacked release archive, as its `manifest.json` describes it. */
+import { createHash } from "node:crypto";
+import { dirname, join } from "node:path";
+import { readState } from "../../kubelet/durable_file.ts";
+
+export const MANIFEST = "manifest.json";
+/** The only file that differs between the architectures of a release. */
+const DENO = "libexec/deno";
+
+export interface StorageVersions {
+  readonly writes: string;
+  readonly reads: readonly string[];
+}
+
+export interface Manifest {
+  /** Of this file. */
+  readonly manifestVersion: 1;
+  readonly version: string;
+  /** With `-modified` if files differed from it. */
+  readonly commit: string;
+  /** Such as `linux/arm64`. */
+  readonly platform: string;
+  readonly kubernetes: string;
+  readonly deno: string;
+  /** The versions that the release writes; see agents/docs/formats.md. */
+  readonly formats: Readonly<Record<string, number>>;
+  /** By the name of a format or a built-in resource. */
+  readonly storage: Readonly<Record<string, StorageVersions>>;
+  /** SHA-256 of each regular file except the manifest, by its path. */
+  readonly files: Readonly<Record<string, string>>;
+  /** The target of each symbolic link, by its path. */
+  readonly links: Readonly<Record<string, string>>;
+}
+
+export interface Release {
+  readonly root: string;
+  readonly manifest: Manifest;
+}
+
+/** @returns null unless this process runs from a release archive */
+export async function runningRelease(): Promise<Release | null> {
+  const root = dirname(dirname(Deno.execPath()));
+  if (join(root, DENO) !== Deno.execPath()) return null;
+  const manifest = await readState<Manifest>(join(root, MANIFEST));
+  return manifest && { root, manifest };
+}
+
+/** PURE. The name of the archive, and of its directory. */
+export function directoryName(
+  { commit, platform, version }: Pick<Manifest, "commit" | "platform" | "version">,
+): string {
+  return `balsa-${version}-${commit.replace(/(?<=^.{8})\w+/, "")}-${platform.replace("/", "-")}`;
+}
+
+/** PURE. `COMMIT.DIGEST`: builds of one commit differ if the checkout was modified. */
+export function releaseName({ commit, files }: Manifest): string {
+  const common = Object.entries(files).filter(([path]) => path !== DENO).sort();
+  const digest = createHash("sha256").update(JSON.stringify(common)).digest("hex");
+  return `${commit.slice(0, 8)}.${digest.slice(0, 6)}`;
+}
+
+/** PURE. @returns null unless the text is a manifest whose names are safe in a path */
+export function parseManifest(text: string): Manifest | null {
+  try {
+    const manifest = JSON.parse(text);
+    const isValid = manifest.manifestVersion === 1 && /^[\w.+-]+$/.test(directoryName(manifest)) &&
+      [manifest.files, manifest.links].every((one) => Object.keys(one).length > 0);
+    return isValid ? manifest : null;
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * PURE. Two releases run side by side during an upgrade, and the earlier one runs again after an
+ * undo, so each must read what the other writes. A release ignores resources that it does not know.
+ * @returns null if they do
+ */
+export function storageProblem(running: Manifest, next: Manifest): string | null {
+  const unreadable = (writer: Manifest, reader: Manifest) =>
+    Object.entries(writer.storage)
+      .filter(([name, { writes }]) => reader.storage[name]?.reads.includes(writes) === false)
+      .map(([name, { writes }]) => `${name} ${writes}`).join(", ");
+  const [added, dropped] = [unreadable(next, running), unreadable(running, next)];
+  if (added === "" && dropped === "") return null;
+  const problem = added !== ""
+    ? `the archive writes storage versions that the running release can't read (${added})`
+    : `the archive can't read storage versions that the running release writes (${dropped})`;
+  return `${problem}; first upgrade to a release between the two, and confirm it`;
+}
