@@ -39,6 +39,7 @@ const NAMES: readonly (readonly [name: string, ...others: string[]])[] = [
   ["node-ipam-controller", "nodeipam"],
   ["node-lifecycle-controller", "nodelifecycle", "node-controller"],
   ["node-route-controller", "route", "route-controller"],
+  ["nvidia-runtimeclass-controller"],
   ["persistentvolume-attach-detach-controller", "attachdetach", "attachdetach-controller"],
   ["persistentvolume-binder-controller", "persistentvolume-binder", "persistentvolume-controller"],
   ["persistentvolume-expander-controller", "persistentvolume-expander", "volume_expand"],

@@ -26,6 +26,7 @@ Deno.test("controller users: each is the subject of a default binding, or is lis
       "cluster-dns-controller": "system:kube-controller-manager",
       "ipallocator-repair-controller": "system:apiserver",
       "local-path-provisioner": "system:kube-controller-manager",
+      "nvidia-runtimeclass-controller": "system:kube-controller-manager",
       "serviceaccount-token-controller": "system:kube-controller-manager",
     });
   });

@@ -50,6 +50,7 @@ import { deviceTaintEvictionController } from "./devices/plan_device_taint_evict
 import { claimReleaseController, podClaimController } from "./devices/plan_resource_claim.ts";
 import { garbageCollector } from "./garbage/plan_garbage_collector.ts";
 import { dnsServiceController } from "./network/plan_dns_service.ts";
+import { runtimeClassController } from "./nodes/plan_runtime_class.ts";
 import { endpointSliceController } from "./network/plan_endpoint_slice.ts";
 import { endpointsController } from "./network/plan_endpoints.ts";
 import { mirroringController } from "./network/plan_mirrored_slices.ts";
@@ -153,6 +154,7 @@ export function controllerRows(
     serviceAddressController,
     serviceCidrController,
     dnsServiceController,
+    runtimeClassController,
     nodeLifecycleController(config.nodeGraceMillis, config.nodeLifecycle),
     taintEvictionController(),
     deviceTaintEvictionController(),

@@ -3,6 +3,7 @@
  * Statuses of containers are read once per state, since a stopped container does not change.
  * Source: the runtime.v1 services (cri-api 0.36).
  */
+import { isNvidiaHandler } from "../../api/nvidia.ts";
 import { MessageCodec } from "../../runtime/grpc/codec.ts";
 import { GrpcCode, GrpcConnection, GrpcError } from "../../runtime/grpc/connection.ts";
 import type { CgroupDriver } from "../cgroups/plan_cgroups.ts";
@@ -26,6 +27,8 @@ import {
 import { stopWithCacheRepair } from "./cni_cache.ts";
 import { MESSAGES } from "./messages.ts";
 
+/** Time until the runtime's configuration is read again. */
+const CONFIG_MILLIS = 10_000;
 /** Sandboxes pull images and set up networks; all other calls should return quickly. */
 const SLOW_TIMEOUT_MILLIS = 240_000;
 const TIMEOUT_MILLIS = 30_000;
@@ -92,6 +95,7 @@ class CriClient implements ContainerRuntime {
   readonly #socketPath: string;
   readonly #connection: GrpcConnection;
   readonly #owner: string;
+  #configured = { names: [] as readonly string[], expiresMillis: 0 };
   /** Container ID and state → result of ContainerStatus. */
   readonly #statuses = new Map<string, { state: number; status: StatusMessage["status"] }>();
   /** Sandbox id → addresses, which don't change during its life. */
@@ -154,9 +158,11 @@ class CriClient implements ContainerRuntime {
     const response = await this.#call<
       { runtimeHandlers: Handler[]; features: { supplementalGroupsPolicy: boolean } | null }
     >("Status", ["StatusRequest", "StatusResponse"], {});
+    const listed = response.runtimeHandlers;
+    const handlers = listed.length > 0 ? listed : await this.#nvidiaHandlers();
     return {
       supplementalGroupsPolicy: response.features?.supplementalGroupsPolicy === true,
-      handlers: response.runtimeHandlers.map(({ features, name }) => ({
+      handlers: handlers.map(({ features, name }) => ({
         name,
         features: {
           recursiveReadOnlyMounts: features?.recursiveReadOnlyMounts === true,
@@ -164,6 +170,16 @@ class CriClient implements ContainerRuntime {
         },
       })),
     };
+  }
+
+  /** containerd before 2.0 lists no handlers, but its configuration has them. */
+  async #nvidiaHandlers() {
+    if (performance.now() >= this.#configured.expiresMillis) {
+      const { config } = await this.#statusInfo();
+      const names = Object.keys(JSON.parse(config || "null")?.containerd?.runtimes ?? {});
+      this.#configured = { names, expiresMillis: performance.now() + CONFIG_MILLIS };
+    }
+    return this.#configured.names.filter(isNvidiaHandler).map((name) => ({ name, features: null }));
   }
 
   async cgroupDriver(): Promise<CgroupDriver | null> {

@@ -1,4 +1,8 @@
 /** The checks of `balsa check` for a machine that runs pods. They change nothing. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { isNvidiaHandler } from "../../api/nvidia.ts";
+import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import { messageOf } from "../../machine/log.ts";
 import { isAtLeast } from "../../machine/platform.ts";
 import { packageOf, runProgram } from "../../machine/program.ts";
@@ -46,10 +50,31 @@ export async function checkNode(
       { state: "ok", subject, detail: `${name} ${version} at unix://${path}` },
       await checkPlugins(runtime, CNI_DIRECTORY),
       ...await Promise.all(PROGRAMS.map(checkProgram)),
+      ...await checkNvidia(runtime, name),
     ];
   } finally {
     runtime.close();
   }
+}
+
+/** @returns nothing unless NVIDIA's container runtime is installed */
+async function checkNvidia(
+  runtime: ContainerRuntime,
+  runtimeName: string,
+): Promise<readonly CheckResult[]> {
+  const subject = "NVIDIA";
+  const names = (await runtime.features()).handlers.map(({ name }) => name).filter(isNvidiaHandler);
+  if (names.length > 0) {
+    return [{ state: "ok", subject, detail: `RuntimeClass ${names.join(", ")}` }];
+  }
+  // The GPU Operator installs it in the last directory.
+  const directories = [...Deno.env.get("PATH")?.split(":") ?? [], "/usr/local/nvidia/toolkit"];
+  if (!directories.some((one) => existsSync(join(one, "nvidia-container-runtime")))) return [];
+  const unit = runtimeName === "cri-o" ? "crio" : runtimeName;
+  const detail = `its runtime is installed, but ${runtimeName} does not offer it; for the ` +
+    `RuntimeClass nvidia, run nvidia-ctk runtime configure --runtime=${unit} && ` +
+    `systemctl restart ${unit}`;
+  return [{ state: "warning", subject, detail }];
 }
 
 async function checkProgram(

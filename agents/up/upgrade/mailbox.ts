@@ -5,7 +5,6 @@
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { leases, nodes } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
 import type { Client, ObjectName } from "../../client/client.ts";
 import { openTransport } from "../../client/transport/https.ts";
 import type { TransportOptions } from "../../client/transport/transport.ts";
@@ -48,7 +47,7 @@ export async function readinessProblem(options: TransportOptions): Promise<strin
     return null;
   } catch (error) {
     // The response is `ok`, which the transport can't parse.
-    if (error instanceof ApiError && error.code === 200) return null;
+    if (messageOf(error).endsWith("code 200: ok")) return null;
     return `it is not ready: ${messageOf(error)}`;
   } finally {
     transport.close();

@@ -1,0 +1,42 @@
+/**
+ * Creates a RuntimeClass for each of NVIDIA's runtime handlers that a node reports, with the
+ * handler's name, as in k3s. It changes and deletes none.
+ */
+import type { KubeObject } from "../../api/meta.ts";
+import { isNvidiaHandler } from "../../api/nvidia.ts";
+import { nodes } from "../../api/resources.ts";
+import { runtimeClasses } from "../../api/rows/core.ts";
+import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
+
+/** The row of run.ts. */
+export const runtimeClassController: Controller = {
+  name: "nvidia-runtimeclass-controller",
+  workers: 1,
+  watches: [
+    {
+      resource: nodes,
+      keysOf: handlersOf,
+      ignoreUpdate: (node, old) => handlersOf(node).join() === handlersOf(old).join(),
+    },
+    {
+      resource: runtimeClasses,
+      keysOf: ({ metadata }) => [metadata.name!].filter(isNvidiaHandler),
+    },
+  ],
+  plan: planRuntimeClass,
+};
+
+function handlersOf({ status }: KubeObject): readonly string[] {
+  const handlers: readonly { name?: string }[] = status?.runtimeHandlers ?? [];
+  return handlers.map(({ name = "" }) => name).filter(isNvidiaHandler);
+}
+
+function planRuntimeClass(name: string, { view }: PlanInput): readonly Action[] {
+  if (view.get(runtimeClasses, { name }) !== undefined) return [];
+  if (!view.list(nodes).some((node) => handlersOf(node).includes(name))) return [];
+  return [{
+    kind: "create",
+    resource: runtimeClasses,
+    object: { metadata: { name }, handler: name },
+  }];
+}

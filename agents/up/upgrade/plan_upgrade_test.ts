@@ -1,0 +1,52 @@
+/** Tests of the order of an upgrade, and of the reasons not to start one. */
+import assert from "node:assert/strict";
+import type { Report } from "./orders.ts";
+import {
+  clusterProblem,
+  planConfirmation,
+  planUndo,
+  planUpgrade,
+  type Service,
+} from "./plan_upgrade.ts";
+
+const AMD = ["linux/amd64"];
+const UPGRADED = { release: "new", previous: "old" };
+
+function service(name: string, change: Partial<Report> = {}): Service & { report: Report } {
+  const report = {
+    ...{ release: "old", previous: null, platform: AMD[0], server: "", instance: "1" },
+    ...{ challenge: "", outcome: null, rejection: null, ...change },
+  };
+  return { role: name.startsWith("s") ? "server" : "agent", name, problem: null, report };
+}
+
+const names = (services: readonly Service[]) => services.map(({ name }) => name).join(" ");
+
+Deno.test("servers are upgraded first and undone last, and a repeated upgrade continues", () => {
+  const all = ["n2", "s2", "n1", "s1"];
+  assert.equal(names(planUpgrade(all.map((name) => service(name)), "new", AMD)), "s1 s2 n1 n2");
+  assert.equal(names(planUndo(all.map((name) => service(name, UPGRADED)))), "n2 n1 s2 s1");
+  const half = [service("s1", UPGRADED), service("s2"), service("n1")];
+  assert.equal(names(planUpgrade(half, "new", AMD)), "s2 n1");
+  assert.equal(names(planUndo(half)), "s1");
+  assert.throws(() => planConfirmation(half), /server s2, node n1: it runs old, not new/);
+});
+
+Deno.test("an upgrade needs healthy services, their archives, and a confirmed release", () => {
+  const cases: readonly (readonly [Service, RegExp])[] = [
+    [{ ...service("n1"), report: null }, /node n1: it has not reported a release/],
+    [{ ...service("s2"), problem: "it is not ready" }, /server s2: it is not ready/],
+    [service("n1", { platform: "linux/arm64" }), /node n1: no archive is for linux\/arm64/],
+    [service("n1", UPGRADED), /node n1: the upgrade to new is not confirmed/],
+  ];
+  for (const [one, message] of cases) {
+    assert.throws(() => planUpgrade([service("s1"), one], "newer", AMD), message);
+  }
+});
+
+Deno.test("the health check notices an upgraded service that has restarted", () => {
+  const upgraded = new Map([["server s1", service("s1").report]]);
+  assert.equal(clusterProblem([service("s1"), service("n1", { instance: "2" })], upgraded), null);
+  assert.match(clusterProblem([service("s1", { instance: "2" })], upgraded)!, /s1: it restarted/);
+  assert.equal(clusterProblem([{ ...service("n1"), problem: "down" }], upgraded), "node n1: down");
+});
