@@ -102,6 +102,8 @@ export interface ControllerManagerConfig {
   readonly maxMirroredEndpoints?: number;
   /** Additional controllers of other components, such as those of a cloud. */
   readonly others?: readonly Controller[];
+  /** Changes each controller before it starts. */
+  readonly adapt?: (controller: Controller) => Controller;
   /** Time without use after which tokens that older clusters made go. Default 8,760 hours. */
   readonly unusedTokenMillis?: number;
   /** Ended pods that may stay. Default 12,500; 0 = all. */
@@ -237,7 +239,7 @@ export function runControllerManager(options: ControllerManagerOptions): Control
       clock,
       informers,
       events,
-      controller,
+      controller: config.adapt?.(controller) ?? controller,
       ...(onFailure && {
         onFailure: (name: string, key: string, failure: Failure) =>
           onFailure(`${name} ${key}`, failure),
