@@ -319,16 +319,16 @@ async function begin(
   pki: Pki,
   serviceCidrs: readonly string[],
 ): Promise<{ readonly aggregation: Aggregation; readonly stopChecks: () => void }> {
-  await bootstrap(deps);
-  await publishAuthorities(deps, pki);
-  await publishServiceRange(deps, serviceCidrs);
-  await bootstrapFlow(deps);
+  const registration = new Registration(deps);
+  await Promise.all([
+    bootstrapFlow(deps),
+    publishServiceRange(deps, serviceCidrs),
+    applyDefinitions(deps).then(() => registration.sync()),
+    bootstrap(deps).then(() => publishAuthorities(deps, pki)),
+  ]);
   followClusterRoles(deps);
-  await applyDefinitions(deps);
   followDefinitions(deps);
   followPolicies(deps);
-  const registration = new Registration(deps);
-  await registration.sync();
   const aggregation = new Aggregation(deps, pki.frontProxy.client);
   return { aggregation, stopChecks: followApiServices(deps, aggregation, registration) };
 }

@@ -17,6 +17,7 @@ import {
 } from "../flags/api_server_flags.ts";
 import type { KubeletClientFlags } from "../flags/apiserver_flags.ts";
 import { flagsOf } from "../../store/base/flags/flag_table.ts";
+import { holdConnections } from "../../store/base/held_connections.ts";
 import { readThreadLimits } from "../../store/base/threads/cores.ts";
 import { systemClock } from "../machine/clock.ts";
 import { type Log } from "../machine/log.ts";
@@ -26,7 +27,7 @@ import { followAuthority, takeAuthority } from "./authority/follow_authority.ts"
 import { ServerCapacity } from "./capacity/capacity.ts";
 import type { Datastore } from "./datastore.ts";
 import { readKubeletClient } from "./kubelet_client_files.ts";
-import { checkAddress, holdConnections } from "./listen_address.ts";
+import { checkAddress } from "./listen_address.ts";
 import type { Step } from "./progress.ts";
 import { ReloadCounters } from "./reloadable_file.ts";
 import { followRing, noteOwnFile } from "./secrets_encryption/follow_ring.ts";
