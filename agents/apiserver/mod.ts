@@ -169,8 +169,7 @@ export async function createApiServer(
     ...guards,
     pages: { has: isPage, answer: (request) => servePage(request, signIn, issuers) },
     paths: createPaths({
-      ...{ deps, aggregation },
-      archivesDirectory: config.archivesDirectory,
+      ...{ deps, aggregation, archivesDirectory: config.archivesDirectory },
       debugged: config.profiling ? guards.flow : undefined,
       serverAddress: () => formatHostPort(config.advertiseAddress, listener?.port ?? config.port),
       metrics: createMetrics(deps, [guards, aggregation, manifests, threads ?? {}, ports]),
