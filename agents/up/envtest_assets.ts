@@ -22,7 +22,7 @@ export async function writeAssets(path: string, controllers: readonly string[]):
   const flags = controllers.length === 0 ? [] : [`--controllers=${controllers.join(",")}`];
   const programs = {
     "etcd": startCommand([], "store"),
-    "kube-apiserver": withFullYoungHeap(startCommand(["apiserver", ...flags])),
+    "kube-apiserver": withLargeYoungHeap(startCommand(["apiserver", ...flags])),
   };
   try {
     await Deno.mkdir(directory, { recursive: true });
@@ -43,10 +43,12 @@ export async function writeAssets(path: string, controllers: readonly string[]):
   return directory;
 }
 
-/** Most objects of a start stay alive; V8 would copy them each time it enlarges the young heap. */
-function withFullYoungHeap({ command, environment }: StartCommand): StartCommand {
-  const limit = /^--v8-flags=--max-semi-space-size=(\d+)$/;
-  const words = command.map((word) => word.replace(limit, "$&,--min-semi-space-size=$1"));
+/** Most objects of a start stay alive. In a young heap that holds them all, V8 copies none. */
+function withLargeYoungHeap({ command, environment }: StartCommand): StartCommand {
+  const sizes = "--v8-flags=--max-semi-space-size=32,--min-semi-space-size=32";
+  const words = command.map((word) =>
+    word.replace(/^--v8-flags=--max-semi-space-size=\d+$/, sizes)
+  );
   return { command: words, environment };
 }
 

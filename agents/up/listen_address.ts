@@ -2,8 +2,6 @@
 import { formatHostPort } from "../api/ip.ts";
 import { StartupError } from "../machine/startup_error.ts";
 
-export { holdConnections } from "../../store/base/held_connections.ts";
-
 /**
  * Checks the address by listening on it for a moment.
  * @param flags flags of address and port, for the message; no address flag = it can't be changed
