@@ -15,6 +15,7 @@ import {
   type LocalService,
   readUpgradeState,
   type Step,
+  trialPath,
   type UpgradeState,
 } from "./local_service.ts";
 import { mailboxOf, ORDER, post, REPORT } from "./mailbox.ts";
@@ -142,7 +143,7 @@ class Follower {
     const outcome = { challenge, phase: "working" } as const;
     await changeState(service, { challenge: crypto.randomUUID(), accepted: digest, outcome });
     try {
-      await this.#publish();
+      await this.#publish().catch(() => {});
       const change = await this.#perform(order.action, state, challenge);
       if (change === null) return this.#loop.changed();
       await changeState(service, { ...change, outcome: { challenge, phase: "done" } });
@@ -173,7 +174,10 @@ class Follower {
     const step: Step = { service, challenge, from, to, isUndo, timeoutSeconds };
     await changeState(service, { step });
     const command = ["upgrade-step", service.dataDir];
-    await startTransient(this.#stepUnit, command, ["Restart=on-abnormal"]);
+    await startTransient(this.#stepUnit, command, [
+      "Restart=on-abnormal",
+      `ExecStopPost=/bin/rm -f ${trialPath(step)}`,
+    ]);
     return null;
   }
 }

@@ -34,6 +34,11 @@ export interface Step {
   readonly timeoutSeconds: number;
 }
 
+/** The drop-in with the release on trial. The user's drop-ins come later, as they do after the unit. */
+export function trialPath({ service }: Step): string {
+  return `/run/systemd/system/balsa-${service.role}.service.d/00-upgrade.conf`;
+}
+
 export interface UpgradeState {
   readonly challenge: string;
   readonly outcome: Outcome | null;

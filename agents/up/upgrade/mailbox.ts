@@ -32,8 +32,10 @@ export async function post(client: Client, service: ServiceName, key: string, te
 export function reportOf({ metadata }: KubeObject): Report | null {
   try {
     const report = JSON.parse(metadata.annotations?.[REPORT] ?? "");
-    const texts = [report.release, report.platform, report.server, report.challenge];
-    return texts.every((one) => typeof one === "string") ? report : null;
+    const texts = [report.release, report.previous ?? "", report.platform, report.challenge];
+    const isValid = texts.every((one) => typeof one === "string") &&
+      new URL(report.server).protocol === "https:";
+    return isValid ? { ...report, previous: report.previous ?? null } : null;
   } catch {
     return null;
   }

@@ -21,6 +21,7 @@ import {
 } from "./release.ts";
 
 const RELEASES = "/opt";
+const CHUNK_BYTES = 128 * 1024;
 /** Time limit for one part of the archive, and for the command of the new release. */
 const TIMEOUT_SECONDS = 120;
 
@@ -125,6 +126,10 @@ async function findDifference(root: string, { files, links }: Manifest): Promise
 /** SHA-256, hexadecimal. */
 export async function hashFile(path: string): Promise<string> {
   const hash = createHash("sha256");
-  for await (const chunk of (await Deno.open(path)).readable) hash.update(chunk);
+  using file = await Deno.open(path);
+  const buffer = new Uint8Array(CHUNK_BYTES);
+  for (let count; (count = await file.read(buffer)) !== null;) {
+    hash.update(buffer.subarray(0, count));
+  }
   return hash.digest("hex");
 }

@@ -13,7 +13,13 @@ import { replaceUnit, unitPath } from "../machine/install.ts";
 import { linkCommand } from "../machine/setup/command_link.ts";
 import { systemctl } from "../machine/setup/systemctl.ts";
 import { unitProperty, unitState } from "../machine/transient_unit.ts";
-import { changeState, connectionOf, type Installed, type Step } from "./local_service.ts";
+import {
+  changeState,
+  connectionOf,
+  type Installed,
+  type Step,
+  trialPath,
+} from "./local_service.ts";
 import { isReady, mailboxOf, readinessProblem, reportOf } from "./mailbox.ts";
 
 /** A new release must stay healthy for this long. */
@@ -39,24 +45,22 @@ export async function runStep(step: Step, print: (line: string) => void): Promis
   } catch (error) {
     const message = `${messageOf(error)}${await lastLines(step)}`;
     print(`returning to the release ${from.release}: ${message}`);
-    await keep(step, from, print);
+    // The service must also return if the disk is full.
+    const report = (error: unknown) => print(messageOf(error));
+    await keep(step, from, print).catch(report);
     // A process that hangs in its start might also ignore SIGTERM.
     if (await unitState(unitOf(step)) === "activating") {
       await runProgram(["systemctl", "kill", "--kill-who=main", "--signal=KILL", unitOf(step)]);
     }
     await runProgram(["systemctl", "reset-failed", unitOf(step)]);
-    await changeState(service, { outcome: { challenge, phase: "failed", message } });
+    const outcome = { challenge, phase: "failed", message } as const;
+    await changeState(service, { outcome, ...!isUndo && { previous: null } }).catch(report);
     await systemctl("restart", "--no-block", unitOf(step));
   }
 }
 
 function unitOf({ service }: Step): string {
   return `balsa-${service.role}`;
-}
-
-/** The user's drop-ins come later, as they do after the unit. */
-function trialPath(step: Step): string {
-  return `/run/systemd/system/${unitOf(step)}.service.d/00-upgrade.conf`;
 }
 
 /** Errors: rejects unless the service is healthy. */
@@ -100,7 +104,8 @@ async function healthProblem({ service, to }: Step): Promise<string | null> {
 
 /** Makes a release the permanent one. */
 async function keep(step: Step, { root, unit }: Installed, print: (line: string) => void) {
-  await replaceUnit(step.service.role, unit);
+  const { role } = step.service;
+  if (await Deno.readTextFile(unitPath(role)) !== unit) await replaceUnit(role, unit);
   for (const path of [trialPath(step), dirname(trialPath(step))]) {
     await Deno.remove(path).catch(() => {});
   }
@@ -110,14 +115,18 @@ async function keep(step: Step, { root, unit }: Installed, print: (line: string)
 
 /** Errors: rejects if the service keeps crashing. The next order stops this process. */
 async function watchForCrashes(step: Step): Promise<void> {
+  const count = async () => Number(await unitProperty(unitOf(step), "NRestarts"));
+  let earlier = await count();
   for (const end = performance.now() + WATCH_MILLIS; performance.now() < end;) {
     await sleep(systemClock, 4 * POLL_MILLIS);
     // The user can have installed another release, or removed the service.
     if (await Deno.readTextFile(unitPath(step.service.role)).catch(() => "") !== step.to.unit) {
       return;
     }
+    const restarts = await count();
     // A restart on request resets the number.
-    const crashes = Number(await unitProperty(unitOf(step), "NRestarts"));
+    earlier = Math.min(earlier, restarts);
+    const crashes = restarts - earlier;
     if (crashes >= MAX_CRASHES) throw new Error(`${step.to.release} exited ${crashes} times`);
   }
 }

@@ -84,21 +84,32 @@ systemTest(
             }
             await cluster.assertRuns(own.release, "ok");
           }, ["request"]));
-        await step("a release whose agent hangs is undone on all machines within 60 s", () =>
+        let millis = NaN;
+        await step("a release whose agent hangs is undone on all machines", () =>
           cluster.withoutFailures(async () => {
             const times = new Map<string, number>();
-            const record = (line: string) =>
+            let unit = Promise.resolve("");
+            const code = await follow(upgrade(broken.path, "s1"), (line) => {
               times.set(line, performance.now());
-            assert.equal(await follow(upgrade(broken.path, "s1"), record), 1);
-            const millis = performance.now() -
-              times.get(`node n1: restarting with ${broken.release}`)!;
-            assert(millis < 60_000, `${millis} ms`);
+              if (!line.startsWith("node n1: restarting")) {
+                return;
+              }
+              unit = cluster.on("n1").ok(`
+                timeout 60 sh -c 'until ls /run/systemd/system/*/*.conf > /dev/null; do sleep 1; done'
+                cat /etc/systemd/system/balsa-agent.service`).catch(String);
+            });
+            millis = performance.now() - times.get(`node n1: restarting with ${broken.release}`)!;
+            assert.equal(code, 1);
             assert.match(
               [...times.keys()].join("\n"),
               /^failed: node n1: .* not ready after 30 s/m,
             );
+            // A machine that restarts during the step loses /run, and starts this.
+            assert.match(await unit, RegExp(`ExecStart=\\S+${own.release.split(".")[0]}`));
             await cluster.assertRuns(own.release, "ok");
           }));
+        await t.step("that takes less than 60 s", () =>
+          assert(millis < 60_000, `${millis} ms`));
         await step(
           "an upgrade outlives its terminal, and another server continues a killed one",
           () =>
