@@ -16,7 +16,10 @@ systemTest(
   ["etcd-3.5", "kube-apiserver", "kube-controller-manager", "kube-scheduler"],
   async () => {
     const results: Comparison[] = [];
-    await compareAdvice(SEEDS.values(), SEEDS.length, (it) => results.push(it));
+    await compareAdvice(SEEDS.values(), {
+      parallel: SEEDS.length,
+      onResult: (it) => results.push(it),
+    });
     assert.deepEqual(results.filter((it) => !isRight(it)).map(describe), []);
     const kinds = new Set(results.map(({ scenario }) => scenario.question.kind));
     assert(kinds.isSupersetOf(new Set(["fit", "apply", "node"])));

@@ -36,9 +36,19 @@ async function untilHealthy({ ca, server }: Record<"ca" | "server", string>, tok
   await untilPasses(async () => assert.equal(await read(), "ok"), 300, START_MILLIS);
 }
 
-/** @param components flags by program */
+type Program = "kube-apiserver" | "kube-scheduler" | "kube-controller-manager";
+
+export function programOf(name: Program, directory?: string): string {
+  return directory === undefined ? requireTool(name) : join(directory, name);
+}
+
+/**
+ * @param flags by program; kube-apiserver always runs
+ * @param programs a directory with another version of them
+ */
 export async function startBareKubernetes(
-  components: Partial<Record<"kube-scheduler" | "kube-controller-manager", readonly string[]>>,
+  { "kube-apiserver": flags = [], ...components }: Partial<Record<Program, readonly string[]>>,
+  programs?: string,
 ): Promise<BareKubernetes> {
   const directory = await Deno.makeTempDir({ prefix: "balsa-kubernetes-" });
   const write = (name: string, text: string) => {
@@ -59,14 +69,14 @@ export async function startBareKubernetes(
     reader: write("reader", formatForkKubeconfig("real", { ...cluster, token: reader })),
   };
   const children: Deno.ChildProcess[] = [];
-  const run = (tool: Parameters<typeof requireTool>[0], args: readonly string[]) => {
+  const run = (program: string, args: readonly string[]) => {
     const options = {
       args: args as string[],
       env: { GOGC: "400" },
       stdout: "null",
       stderr: "null",
     } as const;
-    children.push(new Deno.Command(requireTool(tool), options).spawn());
+    children.push(new Deno.Command(program, options).spawn());
   };
   const client = createHttpsClient({ ...cluster, token: admin });
   const stop = async () => {
@@ -77,13 +87,13 @@ export async function startBareKubernetes(
     }
     await Deno.remove(directory, { recursive: true });
   };
-  run("etcd-3.5", [
+  run(requireTool("etcd-3.5"), [
     ...[`--data-dir=${directory}/etcd`, "--unsafe-no-fsync", `--initial-cluster=default=${peer}`],
     ...[`--listen-client-urls=${etcd}`, `--advertise-client-urls=${etcd}`],
     ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
   ]);
   const auditLog = join(directory, "audit.log");
-  run("kube-apiserver", [
+  run(programOf("kube-apiserver", programs), [
     ...[`--etcd-servers=${etcd}`, "--bind-address=127.0.0.1", `--secure-port=${port}`],
     ...["--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none"],
     `--tls-cert-file=${write("tls.crt", serving.certificate)}`,
@@ -94,6 +104,7 @@ export async function startBareKubernetes(
     ...["--service-account-issuer=https://kubernetes.default.svc", `--audit-log-path=${auditLog}`],
     ...[`--service-account-key-file=${signing}`, `--service-account-signing-key-file=${signing}`],
     `--audit-policy-file=${write("audit.json", JSON.stringify(AUDIT_POLICY))}`,
+    ...flags,
   ]);
   await untilPasses(() => client.get(namespaces, { name: "default" }), 300, START_MILLIS)
     .then(() => untilHealthy(cluster, admin))
@@ -102,7 +113,7 @@ export async function startBareKubernetes(
       throw new Error("kube-apiserver is not ready", { cause });
     });
   for (const [tool, flags] of Object.entries(components)) {
-    run(tool as keyof typeof components, [
+    run(programOf(tool as Program, programs), [
       ...[`--kubeconfig=${kubeconfigs.admin}`, "--leader-elect=false", "--secure-port=0"],
       ...["--kube-api-qps=5000", "--kube-api-burst=5000", ...flags],
     ]);

@@ -11,7 +11,7 @@ import { Fork } from "../../../agents/lab/fork/fork.ts";
 import { nameOf } from "../../../agents/lab/fork/image.ts";
 import { toOrigin } from "../../../agents/lab/fork/import_objects.ts";
 import { versionOf } from "../../../bench/apiserver/kubernetes.ts";
-import { requireTool } from "../../system/tools.ts";
+import { programOf } from "../../system/bare_kubernetes.ts";
 import { RealCluster } from "./real_actions.ts";
 import { RealPlane } from "./real_plane.ts";
 import { type Question, randomCluster } from "./scenarios.ts";
@@ -53,19 +53,28 @@ export function describe({ seed, scenario: { question }, answer, problems }: Com
   ].join("\n");
 }
 
-/** @param seeds is read by `parallel` loops, one cluster at a time each */
+export interface ComparisonOptions {
+  /** Number of clusters at a time. */
+  readonly parallel: number;
+  /** A directory with the Kubernetes programs; default: those of the system tests. */
+  readonly programs?: string;
+  readonly onResult: (comparison: Comparison) => void;
+  readonly onFinished?: (seed: number) => void;
+}
+
+/** Errors: rejects with the first error, after all clusters have finished or failed. */
 export async function compareAdvice(
   seeds: IterableIterator<number>,
-  parallel: number,
-  onResult: (comparison: Comparison) => void,
+  { parallel, programs, onResult, onFinished }: ComparisonOptions,
 ): Promise<void> {
-  const version = `v${await versionOf(requireTool("kube-scheduler"))}`;
+  const version = `v${await versionOf(programOf("kube-scheduler", programs))}`;
+  const hasGangs = Number(version.split(".")[1]) >= 36;
   const pki = await Deno.makeTempDir();
-  const plane = await RealPlane.start();
+  const plane = await RealPlane.start({ programs, hasGangs });
   // One answer at a time: the first fork creates the keys for all.
   let answering = Promise.resolve<Answer | null>(null);
   const compareCluster = async (seed: number) => {
-    const { name, stages, questions } = randomCluster(seed);
+    const { name, stages, questions } = randomCluster(seed, hasGangs);
     const real = new RealCluster(plane, name);
     for (const objects of stages.filter(({ length }) => length > 0)) {
       for (const object of objects) await plane.apply(name, object);
@@ -81,12 +90,14 @@ export async function compareAdvice(
         : await real.removeNodes(answer.nodes!);
       onResult({ seed, scenario, answer, problems });
     }
+    onFinished?.(seed);
     await plane.remove(name);
   };
   try {
-    await Promise.all(Array.from({ length: parallel }, async () => {
+    const loops = await Promise.allSettled(Array.from({ length: parallel }, async () => {
       for (const seed of seeds) await compareCluster(seed);
     }));
+    for (const loop of loops) if (loop.status === "rejected") throw loop.reason;
   } finally {
     await plane.stop();
     await Deno.remove(pki, { recursive: true });

@@ -1,56 +1,121 @@
 /**
  * Compares the answers of `balsa advise` with the results of their actions on the real Kubernetes.
  *
- *     deno run -A tests/compare/advice/main.ts [--seed N] [--count N] [--minutes N] [--parallel N]
+ *     deno run -A tests/compare/advice/main.ts --results DIRECTORY [--count N] [--seed N]...
  *
- * `--save DIRECTORY` stores each scenario as JSON. The exit code is 1 if a positive answer is false,
- * or if more than 2 % of the negative ones are.
+ * A run continues the results in the directory until there are `--count` scenarios.
+ * `--seed` adds a cluster. `--again` first repeats Balsa's answers to the recorded scenarios.
+ * `--programs DIRECTORY` has other Kubernetes programs; from 1.36 on, the clusters have gangs.
+ * The exit code is 1 if a positive answer is false, if more than 2 % of the negative ones are, or if
+ * a cluster is unfinished.
  */
 import { parseArgs } from "node:util";
-import { compareAdvice, type Comparison, describe, isRight } from "./compare_advice.ts";
+import { answerOf, compareAdvice, type Comparison, describe, isRight } from "./compare_advice.ts";
+import { readRecords, type SeedRecord, writeRecord } from "./records.ts";
 
-function save(directory: string, at: number, comparison: Comparison): void {
-  const { scenario, ...result } = comparison;
-  const objects = Object.fromEntries([...scenario.objects].map(([it, all]) => [it.plural, all]));
-  const name = `${result.seed}-${at}-${isRight(comparison) ? "right" : "wrong"}.json`;
-  Deno.writeTextFileSync(
-    `${directory}/${name}`,
-    JSON.stringify({ ...result, ...scenario, objects }),
-  );
+/** Each control plane is replaced after this number of clusters, or after an error. */
+const CLUSTERS_PER_PLANE = 150;
+const MOST_FAILURES = 10;
+
+class Results {
+  readonly #directory: string;
+  readonly records: Map<number, SeedRecord>;
+
+  constructor(directory: string) {
+    Deno.mkdirSync(directory, { recursive: true });
+    this.#directory = directory;
+    this.records = readRecords(directory);
+  }
+
+  get comparisons(): Comparison[] {
+    return [...this.records.values()].flatMap(({ comparisons }) => comparisons);
+  }
+
+  get unfinished(): number[] {
+    return [...this.records.values()].filter((it) => !it.isFinished).map(({ seed }) => seed);
+  }
+
+  of(seed: number): readonly Comparison[] {
+    return this.records.get(seed)?.comparisons ?? [];
+  }
+
+  set(seed: number, isFinished: boolean, comparisons = this.of(seed)): void {
+    this.records.set(seed, { seed, isFinished, comparisons });
+    writeRecord(this.#directory, this.records.get(seed)!);
+  }
+
+  /** The unfinished seeds, then new ones. A repetition does not remove a wrong answer. */
+  *seeds(count: number): Generator<number> {
+    for (const seed of this.unfinished) {
+      this.set(seed, false, this.of(seed).filter((it) => !isRight(it)));
+      yield seed;
+    }
+    for (let seed = 1; this.comparisons.length < count; seed++) {
+      if (this.records.has(seed)) continue;
+      this.set(seed, false);
+      yield seed;
+    }
+  }
+}
+
+/** A recorded result holds for a new answer with the same action; otherwise the seed is repeated. */
+async function answerAgain(results: Results): Promise<void> {
+  const pki = await Deno.makeTempDir();
+  for (const { seed, isFinished, comparisons } of results.records.values()) {
+    const valid: Comparison[] = [];
+    for (const it of comparisons) {
+      const answer = await answerOf(it.scenario, pki);
+      if (answer !== null && `${answer.nodes}` === `${it.answer.nodes}`) {
+        valid.push({ ...it, answer });
+      }
+    }
+    results.set(seed, isFinished && valid.length === comparisons.length, valid);
+  }
+  await Deno.remove(pki, { recursive: true });
+}
+
+/** @returns true if the results meet the goal */
+function report({ comparisons, unfinished, records }: Results): boolean {
+  for (const it of comparisons) if (!isRight(it)) console.log(describe(it));
+  const countsOf = (some: readonly Comparison[]) => {
+    const [yes, no] = [true, false].map((as) => some.filter((it) => it.answer.isPositive === as));
+    const wrong = (part: readonly Comparison[]) => part.filter((it) => !isRight(it)).length;
+    return { yes: yes.length, falseYes: wrong(yes), no: no.length, falseNo: wrong(no) };
+  };
+  const kinds = Map.groupBy(comparisons, ({ scenario }) => scenario.question.kind);
+  const groups = [...kinds, ["all", comparisons] as const];
+  console.table(Object.fromEntries(groups.map(([kind, some]) => [kind, countsOf(some)])));
+  console.log(`${records.size} clusters; unfinished: ${unfinished.join(", ") || "none"}`);
+  const { falseYes, falseNo, no } = countsOf(comparisons);
+  return falseYes === 0 && falseNo <= 0.02 * no && unfinished.length === 0;
 }
 
 async function main(): Promise<number> {
   const { values } = parseArgs({
     args: Deno.args,
     options: {
-      seed: { type: "string", default: "1" },
+      results: { type: "string" },
       count: { type: "string", default: "100" },
-      minutes: { type: "string", default: "1440" },
+      seed: { type: "string", multiple: true, default: [] },
+      again: { type: "boolean", default: false },
       parallel: { type: "string", default: "16" },
-      save: { type: "string" },
+      programs: { type: "string" },
     },
   });
-  const endMillis = Date.now() + 60_000 * Number(values.minutes);
-  const results: { kind: string; isPositive: boolean; isRight: boolean }[] = [];
-  function* seeds() {
-    const isOver = () => results.length >= Number(values.count) || Date.now() > endMillis;
-    for (let seed = Number(values.seed); !isOver(); seed++) yield seed;
+  const directory = values.results ?? await Deno.makeTempDir({ prefix: "balsa-advice-" });
+  console.log(`results: ${directory}`);
+  const [results, count] = [new Results(directory), Number(values.count)];
+  if (values.again) await answerAgain(results);
+  for (const seed of values.seed) results.set(Number(seed), false);
+  const isOver = () => results.unfinished.length === 0 && results.comparisons.length >= count;
+  for (let failures = 0; !isOver() && failures < MOST_FAILURES;) {
+    await compareAdvice(results.seeds(count).take(CLUSTERS_PER_PLANE), {
+      ...{ parallel: Number(values.parallel), programs: values.programs },
+      onResult: (it) => results.set(it.seed, false, [...results.of(it.seed), it]),
+      onFinished: (seed) => results.set(seed, true),
+    }).catch((error) => console.error(`failure ${++failures} of the control plane:`, error));
   }
-  await compareAdvice(seeds(), Number(values.parallel), (it) => {
-    const [{ kind }, { isPositive }] = [it.scenario.question, it.answer];
-    results.push({ kind, isPositive, isRight: isRight(it) });
-    if (!isRight(it)) console.log(describe(it));
-    if (values.save !== undefined) save(values.save, results.length, it);
-  });
-  const countsOf = (some: typeof results) => {
-    const [yes, no] = [true, false].map((wanted) => some.filter((it) => it.isPositive === wanted));
-    const wrong = (part: typeof results) => part.filter((it) => !it.isRight).length;
-    return { yes: yes.length, falseYes: wrong(yes), no: no.length, falseNo: wrong(no) };
-  };
-  const groups = [...Map.groupBy(results, ({ kind }) => kind), ["all", results] as const];
-  console.table(Object.fromEntries(groups.map(([kind, some]) => [kind, countsOf(some)])));
-  const { falseYes, falseNo, no } = countsOf(results);
-  return falseYes > 0 || falseNo > 0.02 * no ? 1 : 0;
+  return report(results) && isOver() ? 0 : 1;
 }
 
 if (import.meta.main) Deno.exit(await main());

@@ -127,7 +127,7 @@ export class RealCluster {
 
   #isRolledOut(applied: KubeObject): boolean {
     const { kind, metadata: { uid, name, generation } } = applied;
-    if (kind === "PodDisruptionBudget") return true;
+    if (kind === "PodDisruptionBudget" || kind === "PodGroup") return true;
     const now = this.#plane.list(this.#name, resourceOf(applied)!)
       .find(({ metadata }) => metadata.uid === uid);
     if (now === undefined) return false;

@@ -7,15 +7,16 @@ import type { Resource } from "../../../agents/api/resource.ts";
 import * as rows from "../../../agents/api/resources.ts";
 import { ApiError } from "../../../agents/api/status.ts";
 import type { Client } from "../../../agents/client/client.ts";
-import { Informer } from "../../../agents/client/informer.ts";
+import { type Change, Informer } from "../../../agents/client/informer.ts";
 import { resourceOf } from "../../../agents/lab/simulation/controllers/timeline.ts";
+import { inCurrentVersion } from "../../../agents/lab/sources/earlier_versions.ts";
 import { sleep, systemClock } from "../../../agents/machine/clock.ts";
 import { deployment, podSpec } from "../../fork_objects.ts";
 import { type BareKubernetes, startBareKubernetes } from "../../system/bare_kubernetes.ts";
 import { until } from "../../until.ts";
 import { CLUSTER, SHARED, ZONE } from "./scenarios.ts";
 
-const TICK_MILLIS = 250;
+const TICK_MILLIS = 400;
 const START_MILLIS = 300_000;
 const CONTROLLERS = [
   ...["deployment", "replicaset", "statefulset", "daemonset", "job", "disruption", "resourcequota"],
@@ -34,6 +35,24 @@ const WATCHED = [
   ...[rows.deviceClasses, rows.resourceClaims, rows.resourceClaimTemplates],
 ];
 
+const POD_GROUPS = rows.findResource("scheduling.k8s.io", "v1alpha2", "podgroups")!;
+const GANG_GATES = ["GenericWorkload", "GangScheduling", "TopologyAwareWorkloadScheduling"];
+
+export interface PlaneOptions {
+  readonly programs?: string;
+  readonly hasGangs: boolean;
+}
+
+/** The messages of pending pods count the nodes of all clusters, so they never stop changing. */
+function isNewMessage({ type, object, old }: Change): boolean {
+  const stateOf = ({ metadata, spec, status }: KubeObject) =>
+    JSON.stringify(
+      [metadata.uid, metadata.deletionTimestamp, spec, status],
+      (key, value) => key === "message" ? undefined : value,
+    );
+  return type !== "delete" && old !== undefined && stateOf(old) === stateOf(object);
+}
+
 /** "" = it belongs to all clusters. */
 function clusterOf({ metadata }: KubeObject): string {
   return metadata.namespace ?? metadata.labels?.[CLUSTER] ?? "";
@@ -42,30 +61,38 @@ function clusterOf({ metadata }: KubeObject): string {
 export class RealPlane {
   readonly client: Client;
   readonly #real: BareKubernetes;
+  readonly #watched: readonly Resource[];
   readonly #informers = new Map<Resource, Informer>();
   /** The tick of each cluster's last change. */
   readonly #changed = new Map<string, number>();
   /** Steps of kubelets and the provisioner that have begun, by the object's uid. */
   readonly #begun = new Set<string>();
   #ticks = 0;
+  #nextTick = Promise.withResolvers<void>();
   #ticking: Promise<void> = Promise.resolve();
   #failure: unknown = null;
   #isStopped = false;
 
-  private constructor(real: BareKubernetes) {
+  private constructor(real: BareKubernetes, watched: readonly Resource[]) {
+    this.#watched = watched;
     this.#real = real;
     this.client = real.client;
   }
 
-  static async start(): Promise<RealPlane> {
+  static async start({ programs, hasGangs }: PlaneOptions): Promise<RealPlane> {
+    const gates = hasGangs ? [`--feature-gates=${GANG_GATES.map((it) => `${it}=true`)}`] : [];
     const plane = new RealPlane(
       await startBareKubernetes({
-        "kube-scheduler": [],
-        "kube-controller-manager": [
-          `--controllers=${CONTROLLERS}`,
-          "--node-monitor-grace-period=99h",
+        "kube-apiserver": [
+          ...["--enable-priority-and-fairness=false", ...gates],
+          ...hasGangs ? ["--runtime-config=scheduling.k8s.io/v1alpha2=true"] : [],
         ],
-      }),
+        "kube-scheduler": gates,
+        "kube-controller-manager": [
+          ...[`--controllers=${CONTROLLERS}`, "--node-monitor-grace-period=99h", ...gates],
+        ],
+      }, programs),
+      hasGangs ? [...WATCHED, POD_GROUPS] : WATCHED,
     );
     try {
       await plane.#prepare();
@@ -89,9 +116,11 @@ export class RealPlane {
 
   /** The objects of a cluster, as if it had the control plane to itself. */
   copyOf(cluster: string): Map<Resource, KubeObject[]> {
-    return new Map(WATCHED.map((resource) => {
-      const all = [...this.list(cluster, resource), ...this.list("", resource)];
-      return [resource, structuredClone(all)];
+    return new Map(this.#watched.map((resource) => {
+      const all = structuredClone([...this.list(cluster, resource), ...this.list("", resource)]);
+      return resource === POD_GROUPS
+        ? [rows.podGroups, all.map(inCurrentVersion)]
+        : [resource, all];
     }));
   }
 
@@ -128,20 +157,21 @@ export class RealPlane {
   ): Promise<void> {
     this.#changed.set(cluster, this.#ticks);
     for (;;) {
-      const ticks = this.#ticks;
-      await until(() => this.#ticks > ticks || this.#failure !== null, 50, START_MILLIS);
+      if (this.#failure === null) await this.#nextTick.promise;
       if (this.#failure !== null) throw this.#failure;
       if (await isOver((this.#ticks - this.#changed.get(cluster)!) * TICK_MILLIS)) return;
     }
   }
 
   async #prepare(): Promise<void> {
-    for (const resource of WATCHED) {
+    for (const resource of this.#watched) {
       const indexes = { [CLUSTER]: (object: KubeObject) => [clusterOf(object)] };
       const informer = new Informer({ client: this.client, clock: systemClock, resource, indexes });
       informer.addHandler((changes) => {
-        for (const { type, object } of changes) {
-          this.#changed.set(clusterOf(object), this.#ticks);
+        for (const change of changes) {
+          const { type, object } = change;
+          const isNoise = [rows.pods, POD_GROUPS].includes(resource) && isNewMessage(change);
+          if (!isNoise) this.#changed.set(clusterOf(object), this.#ticks);
           if (type !== "delete") this.#react(resource, object).catch((it) => this.#fail(it));
         }
       });
@@ -154,11 +184,12 @@ export class RealPlane {
     const isTried = () => this.list("default", rows.pods)[0]?.status?.conditions !== undefined;
     await until(isTried, 50, START_MILLIS);
     await this.client.deleteCollection(rows.deployments, { namespace: "default" });
-    this.#ticking = this.#tick().catch((error) => this.#fail(error));
+    this.#ticking = this.#tick().catch((cause) => this.#fail(new Error("no tick", { cause })));
   }
 
   #fail(error: unknown): void {
     if (!(error instanceof ApiError && [404, 409].includes(error.code))) this.#failure ??= error;
+    if (this.#failure !== null) this.#nextTick.resolve();
   }
 
   async #tick(): Promise<void> {
@@ -172,6 +203,8 @@ export class RealPlane {
           it.metadata.uid === metadata.uid && it.status?.observedGeneration === metadata.generation
         );
       await until(isSeen, 10, START_MILLIS);
+      this.#nextTick.resolve();
+      this.#nextTick = Promise.withResolvers();
     }
   }
 

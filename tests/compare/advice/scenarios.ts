@@ -40,6 +40,8 @@ export const SHARED: readonly KubeObject[] = [
 ];
 
 class Dice extends SeededRandom {
+  hasGangs = false;
+
   percent(chance: number): boolean {
     return this.below(100) < chance;
   }
@@ -49,8 +51,9 @@ class Dice extends SeededRandom {
   }
 }
 
-export function randomCluster(seed: number): RandomCluster {
+export function randomCluster(seed: number, hasGangs = false): RandomCluster {
   const [dice, name] = [new Dice(Math.imul(seed, 0x2545f491)), `c${seed}`];
+  dice.hasGangs = hasGangs;
   const zones = dice.oneOf(1, 2, 2, 3);
   const nodes = Array.from({ length: 3 + dice.below(4) }, (_, at) => nodeOf(dice, name, at, zones));
   const first = Array.from({ length: 2 + dice.below(3) }, (_, at) => appOf(dice, name, `w${at}`));
@@ -109,7 +112,7 @@ function policiesOf(dice: Dice): KubeObject[] {
   ];
 }
 
-/** A workload, and its budget. */
+/** A workload, its gang and its budget. */
 function appOf(dice: Dice, cluster: string, name: string): KubeObject[] {
   const kind = dice.percent(50)
     ? "Deployment"
@@ -119,17 +122,30 @@ function appOf(dice: Dice, cluster: string, name: string): KubeObject[] {
     return [objectOf("v1", kind, name, { metadata: { labels: { app: name } }, spec })];
   }
   const replicas = 1 + dice.below(kind === "Job" ? 2 : 4);
-  const object = workload(kind, name, replicas, spec, settingsOf(dice, kind));
+  const settings = settingsOf(dice, kind);
+  const isGang = dice.hasGangs && kind !== "DaemonSet" && dice.percent(60);
+  if (isGang) spec.schedulingGroup = { podGroupName: name };
+  const object = workload(kind, name, replicas, spec, settings);
+  const group = isGang ? [gangOf(dice, name, replicas)] : [];
   if (kind === "Job") {
     const annotations = { "balsa.dev/duration": "100h" };
     object.spec.template.metadata = { labels: { app: name }, annotations };
   }
-  if (["Job", "DaemonSet"].includes(kind) || dice.percent(60)) return [object];
+  if (["Job", "DaemonSet"].includes(kind) || dice.percent(60)) return [object, ...group];
   const allowed = dice.oneOf<Fields>(
     ...[{ maxUnavailable: 1 }, { maxUnavailable: 1 }, { maxUnavailable: "30%" }],
     ...[{ minAvailable: 1 }, { minAvailable: "50%" }, { minAvailable: replicas }],
   );
-  return [object, budget(name, allowed)];
+  return [object, ...group, budget(name, allowed)];
+}
+
+function gangOf(dice: Dice, name: string, replicas: number): KubeObject {
+  const minCount = dice.oneOf(replicas, replicas, Math.ceil(replicas / 2));
+  const spec = {
+    schedulingPolicy: { gang: { minCount } },
+    ...dice.percent(30) && { schedulingConstraints: { topology: [{ key: ZONE }] } },
+  };
+  return objectOf("scheduling.k8s.io/v1alpha2", "PodGroup", name, { spec });
 }
 
 function settingsOf(dice: Dice, kind: string): Fields {
