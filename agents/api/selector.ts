@@ -278,6 +278,9 @@ export function matchesLabelSelector(
   selector: LabelSelector | undefined,
   labels: Labels | undefined,
 ): boolean {
+  // Most selectors fail at their first label, and then need not be compiled.
+  const required = selector?.matchLabels;
+  for (const key in required) if (labels?.[key] !== required[key]) return false;
   const parsed = fromLabelSelector(selector);
   return parsed !== null && matchesLabels(parsed, labels);
 }

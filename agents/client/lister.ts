@@ -47,6 +47,7 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
   readonly #namespaces = new Map<string, Map<string, Kept<T>>>();
   #size = 0;
   readonly #functions = new Map<string, IndexFunction<T>>();
+  readonly #unread = new Map<string, IndexFunction<T>>();
   /** Index name -> value; most updates of an object don't change its index values. */
   readonly #indexes = new Map<string, Map<string, Set<Kept<T>>>>();
 
@@ -58,14 +59,9 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
     return this.#size;
   }
 
-  /** Adds an index and fills it; an existing one is kept. */
+  /** Adds an index; an existing one is kept. It costs nothing until it is read for the first time. */
   addIndex(name: string, index: IndexFunction<T>): void {
-    if (this.#functions.has(name)) return;
-    this.#functions.set(name, index);
-    this.#indexes.set(name, new Map());
-    for (const named of this.#namespaces.values()) {
-      for (const kept of named.values()) this.#link(name, kept, [], index(kept.object));
-    }
+    if (!this.#functions.has(name) && !this.#unread.has(name)) this.#unread.set(name, index);
   }
 
   /** @returns the previous version. */
@@ -117,9 +113,19 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
   }
 
   byIndex(index: string, value: string): readonly T[] {
-    const values = this.#indexes.get(index);
-    if (values === undefined) throw new Error(`no index named "${index}"`);
-    return objectsOf(values.get(value));
+    return objectsOf((this.#indexes.get(index) ?? this.#fill(index)).get(value));
+  }
+
+  #fill(name: string): Map<string, Set<Kept<T>>> {
+    const index = this.#unread.get(name);
+    if (index === undefined) throw new Error(`no index named "${name}"`);
+    this.#unread.delete(name);
+    this.#functions.set(name, index);
+    this.#indexes.set(name, new Map());
+    for (const named of this.#namespaces.values()) {
+      for (const kept of named.values()) this.#link(name, kept, [], index(kept.object));
+    }
+    return this.#indexes.get(name)!;
   }
 
   /** Updates the entries of an object in an index. */

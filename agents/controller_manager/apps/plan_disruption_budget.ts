@@ -16,7 +16,6 @@ import {
 } from "../../api/resources.ts";
 import type { KubeObject, OwnerReference } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { fromLabelSelector, matchesLabels } from "../../api/selector.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { Pod, PodDisruptionBudget } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
@@ -24,6 +23,7 @@ import type { Action, Controller, PlanInput, View } from "../../runtime/controll
 import { statusWrite } from "../../runtime/status_write.ts";
 import { controllerOf } from "../ownership.ts";
 import { isReady } from "../pod_state.ts";
+import { BUDGET_INDEXES, budgetsOf, POD_INDEXES, podsOf } from "./budget_selection.ts";
 
 /** An eviction that was allowed counts as under way for this long. */
 const DELETION_TIMEOUT_MILLIS = 120_000;
@@ -40,12 +40,42 @@ export const disruptionController: Controller = {
   name: "controllermanager",
   workers: 1,
   watches: [
-    { resource: disruptionBudgets, keysOf: (budget) => [objectKey(budget)] },
-    { resource: pods, keysOf: budgetsOf, keysIn: disruptionBudgets, ignoreUpdate: isSameHealth },
-    { resource: replicaSets, keysOf: budgetsOfNamespace, ignoreUpdate: isSameScale },
-    { resource: statefulSets, keysOf: budgetsOfNamespace, ignoreUpdate: isSameScale },
-    { resource: replicationControllers, keysOf: budgetsOfNamespace, ignoreUpdate: isSameScale },
-    { resource: deployments, keysOf: budgetsOfNamespace, ignoreUpdate: isSameScale },
+    {
+      resource: disruptionBudgets,
+      keysOf: (budget) => [objectKey(budget)],
+      indexes: BUDGET_INDEXES,
+    },
+    {
+      resource: pods,
+      keysOf: (pod, view) => budgetsOf(pod, view).map(objectKey),
+      keysIn: disruptionBudgets,
+      ignoreUpdate: isSameHealth,
+      indexes: POD_INDEXES,
+    },
+    {
+      resource: replicaSets,
+      keysOf: budgetsOfNamespace,
+      keysIn: disruptionBudgets,
+      ignoreUpdate: isSameScale,
+    },
+    {
+      resource: statefulSets,
+      keysOf: budgetsOfNamespace,
+      keysIn: disruptionBudgets,
+      ignoreUpdate: isSameScale,
+    },
+    {
+      resource: replicationControllers,
+      keysOf: budgetsOfNamespace,
+      keysIn: disruptionBudgets,
+      ignoreUpdate: isSameScale,
+    },
+    {
+      resource: deployments,
+      keysOf: budgetsOfNamespace,
+      keysIn: disruptionBudgets,
+      ignoreUpdate: isSameScale,
+    },
   ],
   plan: planDisruptionBudget,
 };
@@ -232,18 +262,10 @@ const MAX_OVERLAP_EVENTS = 10;
 
 /** Warnings about pods that another budget selects too: the API server rejects their eviction. */
 function overlapsOf(budget: PodDisruptionBudget, selected: readonly Pod[], view: View): Action[] {
-  const { namespace, name } = budget.metadata;
-  const others = view.list<PodDisruptionBudget>(disruptionBudgets, namespace)
-    .filter(({ metadata, spec }) => metadata.name !== name && spec.selector !== undefined)
-    .map(({ metadata, spec }) => ({
-      name: metadata.name,
-      selector: fromLabelSelector(spec.selector),
-    }));
+  const { name } = budget.metadata;
   const events: Action[] = [];
   for (const pod of selected) {
-    const names = others
-      .filter(({ selector }) => selector !== null && matchesLabels(selector, pod.metadata.labels))
-      .map((other) => other.name);
+    const names = budgetsOf(pod, view).map((it) => it.metadata.name).filter((it) => it !== name);
     if (names.length === 0) continue;
     const message =
       `Pod matches multiple PodDisruptionBudgets (${[name, ...names].sort().join(", ")}) ` +
@@ -277,23 +299,6 @@ function failSafe(budget: PodDisruptionBudget, message: string, nowMillis: numbe
     reason: "CalculateExpectedPodCountFailed",
     message: `Failed to calculate the number of expected pods: ${message}`,
   }, ...update];
-}
-
-function podsOf(budget: PodDisruptionBudget, view: View): readonly Pod[] {
-  const selector = fromLabelSelector(budget.spec.selector);
-  if (selector === null || budget.spec.selector === undefined) return [];
-  return view.list<Pod>(pods, budget.metadata.namespace)
-    .filter((pod) => matchesLabels(selector, pod.metadata.labels));
-}
-
-function budgetsOf(pod: KubeObject, view: View): string[] {
-  return view.list<PodDisruptionBudget>(disruptionBudgets, pod.metadata.namespace)
-    .filter(({ spec: { selector } }) => {
-      const parsed = fromLabelSelector(selector);
-      return selector !== undefined && parsed !== null &&
-        matchesLabels(parsed, pod.metadata.labels);
-    })
-    .map(objectKey);
 }
 
 function budgetsOfNamespace({ metadata }: KubeObject, view: View): string[] {
