@@ -121,6 +121,14 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const UNIT_MILLIS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 
+/** Flags of etcd that the store lacks, with the alternative. */
+const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
+  ["config-file", "pass each of its keys as a flag, or as a variable such as ETCD_DATA_DIR"],
+  ["max-txn-ops", "a transaction has at most 128 operations in each branch, as by etcd's default"],
+  ["auth-token", "leave it out; clients authenticate as before, and get the store's own tokens"],
+  ["force-new-cluster", "make a new data directory from a snapshot with the command restore"],
+]);
+
 /**
  * Reads a command line; `--flag value` and `--flag=value`, one or two dashes.
  * @param args without the program's name
@@ -131,6 +139,10 @@ export function parseServerFlags(
   environment: Environment,
 ): ServerCommandLine {
   if (args.some((word) => /^--?version$/.test(word))) return { kind: "version" };
+  const unsupported = args.map((word) => /^--?([^=]+)/.exec(word)?.[1] ?? "")
+    .filter((flag) => UNSUPPORTED.has(flag))
+    .map((flag) => `--${flag} of etcd is not supported: ${UNSUPPORTED.get(flag)}`);
+  if (unsupported.length > 0) return { kind: "problems", problems: unsupported };
   const parsed = parseFlags(SERVER_SECTIONS, args, { environment: variablesOf(environment) });
   if (parsed.kind !== "values") return parsed;
   const settings = settingsOf(parsed.values);

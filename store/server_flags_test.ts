@@ -123,6 +123,13 @@ Deno.test("flags that etcd 3.7 removed are rejected; --snapshot-count stays", ()
   equal(parseServerFlags(["--snapshot-count=5"], {}).kind, "settings");
 });
 
+Deno.test("a flag of etcd that the store lacks is rejected with its alternative", () => {
+  const parsed = parseServerFlags(["--force-new-cluster", "--config-file=etcd.yaml"], {});
+  ok(parsed.kind === "problems");
+  ok(/^--force-new-cluster of etcd is not supported: .* restore$/.test(parsed.problems[0]));
+  ok(/^--config-file of etcd is not supported: .* as a flag/.test(parsed.problems[1]));
+});
+
 Deno.test("help names every flag", () => {
   equal(parseServerFlags(["--help"], {}).kind, "help");
   ok(formatHelp().includes("--quota-backend-bytes"));
