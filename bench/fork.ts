@@ -293,13 +293,16 @@ if (import.meta.main) {
   }, ROWS);
   const has = (id: string) => options.only.length === 0 || options.only.includes(id);
   const directory = await Deno.makeTempDir();
-  if (["forks", "day", "removals", "advice", "live", "verdicts"].some(has)) {
+  if (has("advice")) {
+    const image = await largeImage(options.nodes, options.pods, true);
+    await measureAdvice({ ...originOf([node("any", 1)], "bench"), image }, directory);
+  }
+  if (["forks", "day", "removals", "live", "verdicts"].some(has)) {
     const image = await largeImage(options.nodes, options.pods);
     const origin = { ...originOf([node("any", 1)], "bench"), image };
     if (has("forks")) await measureForks(origin, directory);
     if (has("day")) await compareDays(origin, directory);
     if (has("removals")) await measureRemovals(origin);
-    if (has("advice")) await measureAdvice(origin, directory);
     if (has("live") || has("verdicts")) {
       const real = await startBareKubernetes({ "kube-scheduler": [] });
       try {
@@ -310,9 +313,9 @@ if (import.meta.main) {
         await real.stop();
       }
     }
-    const Cluster = `${options.nodes} nodes, ${options.pods} pods`;
-    items.forEach((item, at) => items[at] = { ...item, labels: { ...item.labels, Cluster } });
   }
+  const Cluster = `${options.nodes} nodes, ${options.pods} pods`;
+  items.forEach((item, at) => items[at] = { ...item, labels: { ...item.labels, Cluster } });
   if (has("starts") && options.data !== null) await checkStarts(options.data, options.cuts);
   await Deno.remove(directory, { recursive: true });
   printTable(items.map(({ data: { Average, ...others }, unit, labels }) => [

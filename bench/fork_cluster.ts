@@ -4,7 +4,15 @@ import { deployments, nodes, pods, replicaSets } from "../agents/api/resources.t
 import type { Client } from "../agents/client/client.ts";
 import { type Image, objectsOf } from "../agents/lab/fork/image.ts";
 import { SeededRandom } from "../agents/lab/simulation/random.ts";
-import { cronJob, deployment, node, podSpec, withFork } from "../tests/fork_objects.ts";
+import {
+  budget,
+  cronJob,
+  deployment,
+  node,
+  podSpec,
+  withFork,
+  workload,
+} from "../tests/fork_objects.ts";
 
 const ZONE = "topology.kubernetes.io/zone";
 const HOST = "kubernetes.io/hostname";
@@ -37,10 +45,27 @@ function constraintsOf(kind: number, app: string, port: number): Record<string, 
   };
 }
 
+/** Twenty pods, most of them in workloads that the failure of a node or zone can stop. */
+function smallWorkloads(pool: number, place: Record<"nodeSelector" | "tolerations", object>) {
+  const spec = podSpec(0.1, place);
+  const inZone = { ...spec, nodeSelector: { ...place.nodeSelector, [ZONE]: `zone-${pool % 3}` } };
+  return [
+    ...[0, 1, 2, 3, 4, 5].map((at) => deployment(`single-${pool}-${at}`, 1, spec)),
+    ...[0, 1, 2].map((at) => deployment(`pair-${pool}-${at}`, 2, spec)),
+    ...[0, 1].map((at) => deployment(`zonal-${pool}-${at}`, 2, inZone)),
+    workload("StatefulSet", `queue-${pool}`, 3, spec),
+    budget(`queue-${pool}`, { maxUnavailable: 1 }),
+    workload("StatefulSet", `database-${pool}`, 1, spec),
+    ...pool % 5 === 0 ? [budget(`database-${pool}`, { minAvailable: 1 })] : [],
+  ];
+}
+
 /** Pools of nodes, every other one with a taint, each with its own Deployments. */
-function manifestsOf(nodeCount: number, podCount: number): KubeObject[] {
+function manifestsOf(nodeCount: number, podCount: number, isMixed: boolean): KubeObject[] {
   const random = new SeededRandom(1);
   const objects: KubeObject[] = [cronJob("hourly", "0 * * * *")];
+  const everywhere = podSpec(0.05, { tolerations: [{ operator: "Exists" }] });
+  if (isMixed) objects.push(workload("DaemonSet", "agent", 0, everywhere));
   for (let pool = 0; pool < nodeCount / NODES_PER_POOL; pool++) {
     const taints = pool % 2 === 0 ? [] : [{ key: "pool", value: `p${pool}`, effect: "NoSchedule" }];
     let cores = 0;
@@ -50,23 +75,32 @@ function manifestsOf(nodeCount: number, podCount: number): KubeObject[] {
       objects.push({ ...node(`node-${pool}-${at}`, cpu, { labels }), spec: { taints } });
       cores += cpu;
     }
-    const count = Math.round(podCount / nodeCount * NODES_PER_POOL / 10);
+    const place = { nodeSelector: { pool: `p${pool}` }, tolerations: taints };
+    const count = Math.round(podCount / nodeCount * NODES_PER_POOL / 10) - (isMixed ? 4 : 0);
     const weights = Array.from({ length: count }, () => 1 + random.below(6));
     const unit = cores * (0.75 + random.below(24) / 100) / 10 / weights.reduce((a, b) => a + b);
     weights.sort((a, b) => b - a).forEach((weight, at) => {
       const app = `app-${pool}-${String(at).padStart(2, "0")}`;
-      const place = { nodeSelector: { pool: `p${pool}` }, tolerations: taints };
       const spec = { ...place, ...constraintsOf(at % 6, app, 9000 + at) };
       objects.push(deployment(app, 10, podSpec(Math.round(weight * unit * 100) / 100, spec)));
+      if (isMixed && at % 4 === 0) objects.push(budget(app, { maxUnavailable: 1 }));
     });
+    if (isMixed) objects.push(...smallWorkloads(pool, place));
   }
   return objects;
 }
 
-/** The cluster after Balsa's controllers and scheduler have placed its pods. */
-export async function largeImage(nodeCount: number, podCount: number): Promise<Image> {
+/**
+ * The cluster after Balsa's controllers and scheduler have placed its pods.
+ * @param isMixed true = also a DaemonSet, StatefulSets, budgets and Deployments of one or two pods
+ */
+export async function largeImage(
+  nodeCount: number,
+  podCount: number,
+  isMixed = false,
+): Promise<Image> {
   let image: Image | undefined;
-  await withFork(manifestsOf(nodeCount, podCount), async (fork) => {
+  await withFork(manifestsOf(nodeCount, podCount, isMixed), async (fork) => {
     await fork.advance(60_000);
     image = await fork.image();
   });

@@ -220,7 +220,7 @@ export class Scheduler {
       this.#cycles.interrupt(nowMs);
       waiting = this.queue.find(uid)?.entry.pod;
     }
-    const known = this.table.pod(uid)?.pod;
+    const { pod: known, nodeName } = this.table.pod(uid) ?? {};
     if (waiting !== undefined) this.queue.remove(uid);
     this.#assumed.delete(uid);
     this.#evictions.end(uid);
@@ -230,7 +230,7 @@ export class Scheduler {
     if (pod === undefined) return;
     this.#placer.unreserve(uid);
     this.#placer.nominated.set(pod, "");
-    if (known !== undefined) this.#notifyDeleted(pod, nowMs);
+    if (known !== undefined) this.#notify(podGone(pod, undefined, nodeName), nowMs);
     else this.#endNomination(pod, nowMs);
     if (this.#groups.topologyOf(pod.group) !== "") this.#notifyGroup(pod.group, nowMs);
   }

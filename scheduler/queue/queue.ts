@@ -17,6 +17,7 @@ import type { QueuedGroups, RejectionCount } from "./queue_counts.ts";
 import { KeyedHeap } from "../rows/heap.ts";
 import { ParkedPods } from "./parked_pods.ts";
 import type { QueuedPod } from "./queued_pod.ts";
+import { isIrrelevant } from "./usable_nodes.ts";
 
 /** Backoffs end at window boundaries, so that pods of one window are popped by priority. */
 const WINDOW_MS = 1000;
@@ -38,6 +39,8 @@ export interface QueueConfig {
   readonly longestBackoffMs?: number;
   /** After this long without a helpful event a pod is tried anyway. Default 5 minutes. */
   readonly patienceMs?: number;
+  /** True = events of nodes that a pod can't use don't retry it. Default false, as upstream. */
+  readonly skipsUnusableNodes?: boolean;
 }
 
 const NOTHING: ReadonlySet<string> = new Set();
@@ -56,6 +59,7 @@ export class SchedulingQueue {
   readonly #firstBackoffMs: number;
   readonly #longestBackoffMs: number;
   readonly #patienceMs: number;
+  readonly #skipsUnusableNodes: boolean;
   readonly #table: NodeTable;
   #sequence = 0;
   readonly #active = new KeyedHeap<QueuedPod>(uidOf, goesFirst);
@@ -79,6 +83,7 @@ export class SchedulingQueue {
     this.#firstBackoffMs = config.firstBackoffMs ?? 1000;
     this.#longestBackoffMs = config.longestBackoffMs ?? 10_000;
     this.#patienceMs = config.patienceMs ?? 5 * 60_000;
+    this.#skipsUnusableNodes = config.skipsUnusableNodes ?? false;
     const earlier = (a: QueuedPod, b: QueuedPod) => {
       const untilA = this.backoffUntilMs(a);
       const untilB = this.backoffUntilMs(b);
@@ -349,7 +354,10 @@ export class SchedulingQueue {
     // An event that does not open the gate helps no pod behind it.
     if (entry.gatedBy !== "") return mayHelp(entry.gatedBy) === true;
     if (entry.rejectedBy.size === 0) return true;
-    for (const name of entry.rejectedBy) if (mayHelp(name)) return true;
+    for (const name of entry.rejectedBy) {
+      if (this.#skipsUnusableNodes && isIrrelevant(name, pod, event, this.#table)) continue;
+      if (mayHelp(name)) return true;
+    }
     return false;
   }
 

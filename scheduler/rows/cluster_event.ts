@@ -76,6 +76,8 @@ export type ClusterEvent =
     readonly assigned: boolean;
     /** Set if the pod was an obstacle only for pods up to this priority. */
     readonly upToPriority?: number;
+    /** The node that a deleted pod was bound to, if it is known. */
+    readonly nodeName?: string;
   }
   | StorageEvent
   /** A group or one of its pods was added or changed. */
@@ -201,7 +203,7 @@ export function podAdded(after: PodRow): ClusterEvent {
 }
 
 /** @returns that a pod left its node, or its nominated node. @param upToPriority as there */
-export function podGone(before: PodRow, upToPriority?: number): ClusterEvent {
+export function podGone(before: PodRow, upToPriority?: number, nodeName?: string): ClusterEvent {
   const event = { resource: "pod", change: "delete", before, after: null } as const;
-  return { ...event, assigned: true, upToPriority };
+  return { ...event, assigned: true, upToPriority, nodeName };
 }

@@ -49,6 +49,8 @@ export function nodeIndex(pod: KubeObject): readonly string[] {
 export interface NodeLifecycleConfig extends HealthConfig, DisruptionConfig {
   /** Interval at which the health of zones is computed. Default 5,000. */
   readonly pollMillis?: number;
+  /** Interval at which a node that is not ready is checked. Default 5,000. */
+  readonly lostPollMillis?: number;
 }
 
 /** As kube-controller-manager's. */
@@ -64,6 +66,7 @@ interface Monitor {
   readonly disruption: Disruption;
   /** Nodes that were planned before. */
   readonly met: Set<string>;
+  readonly lostPollMillis: number;
 }
 
 /**
@@ -80,6 +83,7 @@ export function nodeLifecycleController(
     health: new NodeHealth(whole),
     disruption: new Disruption(whole),
     met: new Set<string>(),
+    lostPollMillis: whole.lostPollMillis ?? POLL_MILLIS,
   };
   return {
     name: "node-controller",
@@ -149,7 +153,10 @@ function planNode(key: string, input: PlanInput, monitor: Monitor): Action[] {
     POLL_MILLIS_WHEN_HEALTHY,
     health.graceMillis(key, input.view) / POLLS_IN_GRACE,
   );
-  const pollMillis = isWell ? Math.min(rarely, silentInMillis + 1) : POLL_MILLIS;
+  // Without a rate of evictions, the node's turn depends on the next check of its zone.
+  const isDecided = eviction.taint !== null || eviction.afterMillis < Infinity;
+  const lostMillis = isDecided ? monitor.lostPollMillis : POLL_MILLIS;
+  const pollMillis = isWell ? Math.min(rarely, silentInMillis + 1) : lostMillis;
   return [
     ...planTaints(node, input.nowMillis, eviction.taint),
     ...planPods(node, input),

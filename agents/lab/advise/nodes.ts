@@ -23,6 +23,7 @@ import {
 } from "./estimate_nodes.ts";
 import { reportNodes } from "./nodes_report.ts";
 import { EXAMPLE_PRICES, hasPrice, HOURS_PER_MONTH, type Prices } from "./prices.ts";
+import { LARGE_NODES, startTask } from "./second_thread.ts";
 
 export interface NodesQuestion {
   readonly prices?: Prices;
@@ -40,20 +41,30 @@ export interface NodesQuestion {
  * Errors: rejects with ApiError if the question does not match the nodes.
  */
 export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Promise<NodesAdvice> {
-  const { cluster, estimates, keep } = await estimate(fork.origin, await fork.image(), question);
+  const image = await fork.image();
+  const { cluster, keep } = await prepare(fork.origin, image, question);
+  const podsByNode = Map.groupBy(cluster.snapshot.pods, ({ spec }) => spec.nodeName);
+  const protections = new Map(cluster.nodes.map((it) => [
+    nameOf(it),
+    protectionsOf(it, podsByNode.get(nameOf(it)) ?? [], { nowMillis: image.nowMillis, keep }),
+  ]));
+  const candidates = [...protections].filter(([, it]) => it.length === 0).map(([node]) => node);
+  const isLarge = candidates.length >= LARGE_NODES;
+  const { own = [], other = [] } = Object.groupBy(
+    candidates,
+    (_, at) => isLarge && at % 2 === 1 ? "other" : "own",
+  );
+  using task = await startTask(fork, { name: "drainEach", input: other, isLarge });
+  const estimates = evaluateRemovals(cluster, question.prices ?? EXAMPLE_PRICES, keep);
   const rehearsal = await Rehearsal.open(fork);
   try {
     const start = rehearsal.mark();
-    const removals: Removal[] = [];
-    for (const [at, estimated] of estimates.entries()) {
-      const { node } = estimated;
-      const rules = { nowMillis: start.nowMillis, keep };
-      const protections = protectionsOf(cluster.nodes[at], rehearsal.podsOn(node), rules);
-      const { moves, blockers, caveats } = protections.length > 0
-        ? { moves: [], blockers: protections, caveats: [] }
-        : await drainAlone(rehearsal, node);
-      removals.push({ ...estimated, isRemovable: blockers.length === 0, moves, blockers, caveats });
-    }
+    const verdicts = new Map([...await drainAlone(rehearsal, own), ...await task.result()]);
+    const removals = estimates.map((it): Removal => {
+      const verdict = verdicts.get(it.node) ??
+        { moves: [], blockers: protections.get(it.node)!, caveats: [] };
+      return { ...it, ...verdict, isRemovable: verdict.blockers.length === 0 };
+    });
     const steps = await removeTogether(rehearsal, { cluster, estimates, removals }, question);
     const reserves = [...new Set(question.reserves)];
     const reduced = await keepReserve(rehearsal, start, { steps, reserves });
@@ -70,7 +81,8 @@ export async function estimateNodes(
   question: NodesQuestion = {},
 ): Promise<NodesAdvice> {
   if (question.reserves?.length) throw badRequest("an estimate can't check reserves");
-  const { cluster, estimates: removals } = await estimate(origin, image, question);
+  const { cluster, keep } = await prepare(origin, image, question);
+  const removals = evaluateRemovals(cluster, question.prices ?? EXAMPLE_PRICES, keep);
   const steps = cheapestSteps(cluster, removals, question.headroomPercent).map((it) => ({
     ...it,
     caveats: [],
@@ -80,12 +92,12 @@ export async function estimateNodes(
   return adviceOf(origin, cluster, question, { removals, steps, reserve, isEstimate: true });
 }
 
-async function estimate(origin: Origin, image: Image, question: NodesQuestion) {
+async function prepare(origin: Origin, image: Image, question: NodesQuestion) {
   const { prices = EXAMPLE_PRICES } = question;
   const cluster = await prepareTrials(origin, image);
   const keep = (question.keep ?? []).flatMap((text) => nodesNamedBy(text, cluster.nodes));
   checkQuestion(cluster.nodes, prices, keep);
-  return { cluster, keep, estimates: evaluateRemovals(cluster, prices, keep) };
+  return { cluster, keep };
 }
 
 /** A label that no node has is returned as it is, and then rejected like an unknown name. */

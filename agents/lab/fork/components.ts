@@ -8,13 +8,16 @@ import { planPodGc, podGarbageCollector } from "../../controller_manager/nodes/p
 import { startPolicyBlocking } from "../../kube_scheduler/policy/follow_policy.ts";
 import type { ManualClock } from "../../machine/manual_clock.ts";
 import type { Controller } from "../../runtime/controller.ts";
+import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import type { VirtualApi } from "../cluster/api_server.ts";
 import { type Components, portWith, startComponents } from "../cluster/components.ts";
 import { idOf } from "./copy/copied_objects.ts";
+import type { Purpose } from "./fork.ts";
 import { constantLoad, simulatedPod, workloadOf } from "./fork_pods.ts";
 import type { Origin } from "./image.ts";
 import { simulatedProvisioner } from "./plan_volumes.ts";
 import { PodStarts } from "./pod_starts.ts";
+import { quietController } from "./quiet_controllers.ts";
 import { quietPort } from "./quiet_port.ts";
 
 /** Controllers for networks, credentials and drivers, which a fork lacks. */
@@ -25,6 +28,8 @@ const WITHOUT = [
 ];
 /** Interval of the periodic checks of all nodes and pods. */
 const POLL_MILLIS = 10 * 60_000;
+/** Time after which a trial tries a pod again although no event can have helped it. */
+const PATIENCE_MILLIS = 3_600_000;
 export const BY_WORKLOAD = "workload";
 /** Other virtual clusters disable it by its usual name. */
 const defaultAccounts = { ...serviceAccountController, name: "default-accounts" };
@@ -34,22 +39,27 @@ export function continueOrigin(
   { server, store }: VirtualApi,
   clock: ManualClock,
   origin: Origin,
-  { onProblem, isRehearsal }: { onProblem: (problem: string) => void; isRehearsal: boolean },
+  { onProblem, purpose }: { onProblem: (problem: string) => void; purpose: Purpose },
 ): Components {
+  const isTrial = purpose !== "general";
   // Without the volumes, the binder would mark all claims as lost.
   const binder = origin.unread.has("persistentvolumes") ? ["persistentvolume-controller"] : [];
   const quiet = () => quietPort(server.port, store.image(), (it) => components.pods.lister.get(it));
-  const port = forComponents(isRehearsal ? quiet() : server.port, origin);
+  const port = forComponents(isTrial ? quiet() : server.port, origin);
   const components: Components = startComponents(port, clock, {
-    // Each cordon would invalidate the shared columns.
-    scheduler: { ...origin.scheduler, ...isRehearsal && { shareColumns: false } },
+    scheduler: isTrial ? trialScheduler(origin.scheduler) : origin.scheduler,
     policy: startPolicyOf(origin, onProblem),
     controllers: {
       disabled: [...WITHOUT, ...binder],
-      // No verdict of a rehearsal waits for the collector, which reads all pods for each deleted node.
-      others: [simulatedProvisioner, ...isRehearsal ? [] : [quietPodCollector()], defaultAccounts],
-      // A rehearsal lets one node fail at a time; the rate limit would count those before a rewind.
-      nodeLifecycle: { pollMillis: POLL_MILLIS, ...isRehearsal && { nodeEvictionRate: Infinity } },
+      // No verdict of a trial waits for the collector, which reads all pods for each deleted node.
+      others: [simulatedProvisioner, ...isTrial ? [] : [quietPodCollector()], defaultAccounts],
+      nodeLifecycle: {
+        pollMillis: POLL_MILLIS,
+        ...isTrial && { lostPollMillis: POLL_MILLIS },
+        // In a rehearsal each failure stands for itself; the rate limit would count the others.
+        ...purpose === "rehearsal" && { nodeEvictionRate: Infinity },
+      },
+      ...isTrial && { adapt: quietController },
     },
     adoptsNodes: true,
     podIndexes: { [BY_WORKLOAD]: (pod) => [workloadOf(pod)] },
@@ -58,6 +68,12 @@ export function continueOrigin(
   });
   components.nodes.follow(new PodStarts(store, origin.image, components.pods));
   return components;
+}
+
+function trialScheduler(config: SchedulerConfig): SchedulerConfig {
+  const queue = { ...config.queue, skipsUnusableNodes: true, patienceMs: PATIENCE_MILLIS };
+  // Each cordon would invalidate the shared columns.
+  return { ...config, queue, shareColumns: false };
 }
 
 function startPolicyOf({ policy }: Origin, onProblem: (problem: string) => void) {

@@ -39,8 +39,11 @@ const CONNECTS =
 const METRICS = /^\/apis\/metrics\.k8s\.io\/[^/]+\/./;
 const REVIEWS = /^\/apis\/auth(orization|entication)\.k8s\.io\//;
 
-/** rehearsal: its time is set back, and its Events are read only for pods that were not created. */
-export type Purpose = "general" | "rehearsal";
+/**
+ * trial: it omits work that changes no placement, and its Events are read only for pods that were
+ * not created. rehearsal: a trial whose time is set back.
+ */
+export type Purpose = "general" | "trial" | "rehearsal";
 
 export interface ForkParts extends VirtualApi {
   readonly components: Components;
@@ -66,7 +69,7 @@ export class Fork {
   readonly origin: Origin;
   /** The first error of the scheduler's policy; "" = none. */
   policyProblem = "";
-  readonly #pkiDirectory: string;
+  readonly pkiDirectory: string;
   readonly #purpose: Purpose;
   readonly #clock: ForkClock;
   #start: Image;
@@ -83,7 +86,7 @@ export class Fork {
     this.origin = origin;
     this.#purpose = purpose;
     this.#start = image;
-    this.#pkiDirectory = pkiDirectory;
+    this.pkiDirectory = pkiDirectory;
     this.#clock = new ForkClock(image.nowMillis);
   }
 
@@ -119,7 +122,7 @@ export class Fork {
 
   /** Another fork of the same origin. */
   from(image: Image, purpose?: Purpose): Fork {
-    return new Fork(this.origin, image, this.#pkiDirectory, purpose);
+    return new Fork(this.origin, image, this.pkiDirectory, purpose);
   }
 
   /** Starts the API server. */
@@ -220,7 +223,7 @@ export class Fork {
     const onProblem = (problem: string) => void (this.policyProblem ||= problem);
     this.#components = continueOrigin({ server, store }, this.#clock, this.origin, {
       onProblem,
-      isRehearsal: this.#purpose === "rehearsal",
+      purpose: this.#purpose,
     });
     await this.#drive(this.#components.ready);
     await this.#clock.advance(0);
@@ -264,7 +267,7 @@ export class Fork {
         integer: (below) => clock.source.integer(below),
         suffix: (length) => clock.source.suffix(length),
       },
-      pkiDirectory: this.#pkiDirectory,
+      pkiDirectory: this.pkiDirectory,
       admission: ["ServiceAccount", ...this.origin.admission],
       resourceMetrics: (name) => this.#components?.nodes.resourceMetrics(name),
     });

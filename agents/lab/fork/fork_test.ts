@@ -289,3 +289,18 @@ Deno.test("a diff begins with the failed and degraded workloads, and shortens th
     assert.ok(diff.pods.every(({ pod }) => formatResult(diff, "html").includes(pod)));
   });
 });
+
+Deno.test("the work of an idle hour does not grow with the number of pods", async () => {
+  const ticks: number[] = [];
+  for (const replicas of [1, 100]) {
+    const cluster = [node("a", 64), deployment("web", replicas, podSpec(0.1))];
+    await withFork([...cluster, cronJob("often", "*/2 * * * *")], async (fork) => {
+      await fork.advance(60_000);
+      const clock = await fork.act((parts) => Promise.resolve(parts.clock));
+      const [tick, at] = [clock.tick.bind(clock), ticks.push(0) - 1];
+      clock.tick = () => (ticks[at]++, tick());
+      await fork.advance(HOUR_MILLIS);
+    });
+  }
+  assert(ticks[0] < 1_500 && ticks[1] < 1.1 * ticks[0], `${ticks} timers`);
+});

@@ -4,9 +4,11 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { node, objectOf, podSpec } from "../../../tests/fork_objects.ts";
 import * as rows from "../../api/resources.ts";
+import { systemClock } from "../../machine/clock.ts";
 import { findExplanation } from "../explain/find_explanation.ts";
 import { objectsOf } from "../fork/image.ts";
 import { readOrigin } from "../fork/read_origin.ts";
+import { Recorder } from "../simulation/recording/recorder.ts";
 import { readCluster } from "./read_cluster.ts";
 import type { ClusterSource } from "./source.ts";
 
@@ -81,6 +83,19 @@ Deno.test("a pod of such a cluster is explained, with the resources that were no
     assert.equal(found.explanation.account.winner, "a");
     assert.match(found.explanation.context.unread!.join(), /^devicetaintrules.*,resourceslices/);
   }));
+
+Deno.test("a recording of such a cluster starts with all pages of its pods", () =>
+  withOldServer((source) =>
+    readCluster(source, async ({ live }) => {
+      const events: string[] = [];
+      const recorder = new Recorder({
+        ...{ client: live!.client, clock: systemClock, onFailure() {} },
+        onEvent: (event) => events.push(JSON.stringify(event)),
+      });
+      await recorder.start().finally(() => recorder.stop());
+      assert.match(events.join(), /first.*second.*"synced"/);
+    })
+  ));
 
 Deno.test("a dump is read from its directory, with its typed lists and repeated objects", async () => {
   const directory = await Deno.makeTempDir();

@@ -51,11 +51,14 @@ export function cordon(
 /**
  * @param node is cordoned first, and stays so if its drain does not end
  * @param then the action on the empty node; "rewind" deletes it only if pods are still waiting
+ * @param first kubectl evicts all pods at once, so their replacements can come in any order. The
+ * smallest first leave the least room for the large ones.
  */
 export async function drain(
   rehearsal: Rehearsal,
   node: string,
   then: "delete" | "uncordon" | "rewind" = "delete",
+  first: "smallest" | "largest" = "smallest",
 ): Promise<Drained> {
   const [displaced, failures] = [new Displacements(), new CreationFailures()];
   rehearsal.holdPods(node, then === "uncordon");
@@ -68,12 +71,16 @@ export async function drain(
   ];
   // The cordon alone can let a pending pod start, which then makes up for an evicted one.
   await cordon(rehearsal, [node]);
+  // Controllers finish the work that a rewind has queued; it would determine their order.
+  await rehearsal.fork.advance(FIRST_STEP_MILLIS);
   const evicted = rehearsal.podsOn(node).filter(isEvictedByDrain);
+  const sign = first === "smallest" ? 1 : -1;
+  const ordered = evicted.toSorted((a, b) => sign * (rehearsal.sizeOf(a) - rehearsal.sizeOf(b)));
   const context = { rehearsal, node, failures };
   const open = () => displaced.list().filter((it) => !isReplaced(it) && !isDispensable(it.pod));
   const isSlow = () => open().some((it) => canTakeLong(it, context));
   // The pods that remain, with the reason for their last rejection.
-  const rejected = new Map<KubeObject, string>(evicted.map((pod) => [pod, ""]));
+  const rejected = new Map<KubeObject, string>(ordered.map((pod) => [pod, ""]));
   await whileProgressing(rehearsal, isSlow, async () => {
     await rehearsal.request((client) => evictAll(client, rejected, displaced));
     return rejected.size;
@@ -97,16 +104,22 @@ export async function drain(
   return {
     pods: evicted,
     waited,
-    moves: all.filter(isMoved)
-      .map(({ pod, replacement }) => ({ pod: nameOf(pod), to: replacement!.spec.nodeName })),
+    moves: byPod(
+      all.filter(isMoved)
+        .map(({ pod, replacement }) => ({ pod: nameOf(pod), to: replacement!.spec.nodeName })),
+    ),
     blockers: [
-      ...[...rejected].map(([pod, message]): Blocker => (
+      ...byPod([...rejected].map(([pod, message]): Blocker => (
         { kind: "budget", pod: nameOf(pod), message }
-      )),
-      ...lost.map((it) => blockerOf(it, context)),
+      ))),
+      ...byPod(lost.map((it) => blockerOf(it, context))),
     ],
     caveats: caveatsOfDrain(all, displaced.ended, context),
   };
+}
+
+function byPod<T extends Move | Blocker>(items: readonly T[]): T[] {
+  return items.toSorted((a, b) => a.pod! < b.pod! ? -1 : 1);
 }
 
 function freesOtherNode({ type, object }: Change, drained: string): boolean {
@@ -141,8 +154,13 @@ async function evictAll(
   displaced: Displacements,
 ): Promise<void> {
   for (const pod of remaining.keys()) {
-    const { namespace, name } = pod.metadata;
-    const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { namespace, name } };
+    const { namespace, name, finalizers, deletionTimestamp } = pod.metadata;
+    // A simulated node removes such a pod in the same instant, with one more write.
+    const isInstant = !finalizers?.length && deletionTimestamp === undefined;
+    const eviction = {
+      ...{ apiVersion: "policy/v1", kind: "Eviction", metadata: { namespace, name } },
+      ...isInstant && { deleteOptions: { gracePeriodSeconds: 0 } },
+    };
     try {
       await client.create(pods, eviction, { subresource: "eviction" });
       displaced.evicted(pod);

@@ -26,6 +26,13 @@ const inZone = (name: string, cpu: number, zone: string) =>
   node(name, cpu, { labels: { [ZONE]: zone } });
 const [A, B] = [inZone("a", 4, "z1"), inZone("b", 2, "z2")];
 const CORE = "/api/v1/namespaces/default";
+const OPERATOR = {
+  apiVersion: "example.com/v1",
+  kind: "App",
+  name: "x",
+  uid: "x",
+  controller: true,
+};
 const SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict";
 
 const textOf = ({ moves, blockers, caveats }: Removal) =>
@@ -287,7 +294,7 @@ Deno.test("drains after a rewind have the verdicts of drains in new forks", () =
       const rehearsal = await Rehearsal.open(fork);
       const found: string[] = [];
       for (const name of nodes) {
-        const { moves, blockers, caveats } = await drainAlone(rehearsal, name);
+        const { moves, blockers, caveats } = (await drainAlone(rehearsal, [name])).get(name)!;
         found.push(JSON.stringify([moves.map(({ pod }) => pod), blockers, caveats]));
       }
       await rehearsal.close();
@@ -299,4 +306,37 @@ Deno.test("drains after a rewind have the verdicts of drains in new forks", () =
     assert(fresh.some((it) => it.includes('"budget"')) && fresh.some((it) => it.includes("],[],")));
     assert.deepEqual(await verdictsOf([...names, ...names]), [...fresh, ...fresh]);
   });
+});
+
+/** The verdict for node a; the other nodes join when its pods run. */
+async function verdictWith(others: KubeObject[], objects: KubeObject[]): Promise<string> {
+  let text = "";
+  await withFork([A, ...objects], async (fork) => {
+    await fork.advance(10_000);
+    for (const other of others) await send(fork, "POST", "/api/v1/nodes", other);
+    text = textOf((await adviseNodes(fork)).removals[0]);
+  });
+  return text;
+}
+
+Deno.test("a node stays if its large pod fits only before its small one", async () => {
+  const apps = [deployment("large", 1, podSpec(3)), deployment("small", 1, podSpec(1))];
+  assert.match(await verdictWith([node("b", 3), node("c", 1)], apps), /^noNode: .*cpu/);
+  assert.match(await verdictWith([node("b", 3), node("c", 3)], apps), /^to /);
+});
+
+Deno.test("a node stays if a pod that waits for its deletion can lose its room", async () => {
+  const spread = deployment("spread", 1, podSpec(0.5, spreadOver(ZONE, "spread")));
+  const apps = [deployment("large", 1, podSpec(2)), deployment("small", 1, podSpec(1)), spread];
+  // With a pod of the same app in each other zone, the replacement waits for zone z1 to vanish.
+  const resident = (name: string, nodeName: string, cpu: number) => ({
+    ...{ apiVersion: "v1", kind: "Pod", spec: podSpec(cpu, { nodeName }) },
+    metadata: { name, labels: { app: "spread" }, ownerReferences: [OPERATOR] },
+  });
+  const residents = [resident("p", "b", 1.6), resident("q", "c", 1), resident("r", "c", 1)];
+  const others = [inZone("b", 4, "z2"), inZone("c", 4, "z3")];
+  assert.match(
+    await verdictWith(others, [...apps, ...residents]),
+    /^noNode: in some orders of the evictions, /,
+  );
 });

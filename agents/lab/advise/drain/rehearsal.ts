@@ -67,6 +67,14 @@ export class Rehearsal {
       .sort((a, b) => a.name < b.name ? -1 : 1).map(({ pod }) => pod);
   }
 
+  /** The requests of a bound pod, in CPUs; 4 GiB of memory or one device count as one. */
+  sizeOf({ metadata }: Pod): number {
+    const placed = this.#parts.scheduler.table.pod(metadata.uid!);
+    if (placed === undefined) return 0;
+    const { cpuMilli, memoryBytes, scalars } = placed.pod.template.spec.requests;
+    return cpuMilli / 1000 + memoryBytes / 2 ** 32 + scalars.length;
+  }
+
   find(resource: Resource, place: { namespace?: string; name?: string }): KubeObject | undefined {
     return findObject(this.#fork.entries, resource, place);
   }

@@ -1,18 +1,53 @@
 /** Decides by drains in a fork whether nodes can be removed, alone and together. */
+import type { Fork } from "../../fork/fork.ts";
 import { cordon, drain, type Drained } from "./drain.ts";
-import type { Rehearsal } from "./rehearsal.ts";
+import { type Mark, Rehearsal } from "./rehearsal.ts";
 
 export type DrainedNode = Drained & { readonly node: string };
 
 /** Up to this number of failed nodes, some get another attempt. */
 const FEW = 4;
 
-/** Leaves the rehearsal as it was. */
-export async function drainAlone(rehearsal: Rehearsal, node: string) {
-  const start = rehearsal.mark();
-  const drained = await drain(rehearsal, node, "rewind");
+export type Verdict = Pick<Drained, "moves" | "blockers" | "caveats">;
+
+/**
+ * A replacement that has to wait gets only the room that the others have left, and that depends on
+ * their order. Such a drain has to succeed in the opposite order, too.
+ * @param start the present state
+ */
+async function drainInBothOrders(
+  rehearsal: Rehearsal,
+  start: Mark,
+  node: string,
+  then: "delete" | "rewind",
+): Promise<Drained> {
+  const drained = await drain(rehearsal, node, then);
+  const { blockers, waited, moves } = drained;
+  if (blockers.length > 0 || waited.length === 0 || moves.length < 2) return drained;
   await rehearsal.rewind(start);
-  return drained;
+  const again = await drain(rehearsal, node, then, "largest");
+  const explained = again.blockers
+    .map((it) => ({ ...it, message: `in some orders of the evictions, ${it.message}` }));
+  return { ...again, blockers: explained };
+}
+
+/** Drains each node while all others stay; leaves the rehearsal as it was. */
+export async function drainAlone(rehearsal: Rehearsal, nodes: readonly string[]) {
+  const verdicts = new Map<string, Verdict>();
+  const start = rehearsal.mark();
+  for (const node of nodes) {
+    const { moves, blockers, caveats } = await drainInBothOrders(rehearsal, start, node, "rewind");
+    verdicts.set(node, { moves, blockers, caveats });
+    await rehearsal.rewind(start);
+  }
+  return verdicts;
+}
+
+/** As `drainAlone`, in a rehearsal of its own. */
+export async function drainEach(fork: Fork, nodes: readonly string[]) {
+  if (nodes.length === 0) return new Map<string, Verdict>();
+  const rehearsal = await Rehearsal.open(fork);
+  return await drainAlone(rehearsal, nodes).finally(() => rehearsal.close());
 }
 
 /**
@@ -30,7 +65,7 @@ export async function drainTogether(
     const [done, failed]: [DrainedNode[], string[]] = [[], []];
     for (const node of order) {
       const before = rehearsal.mark();
-      const drained = await drain(rehearsal, node);
+      const drained = await drainInBothOrders(rehearsal, before, node, "delete");
       if (drained.blockers.length === 0) done.push({ ...drained, node });
       else {
         failed.push(node);

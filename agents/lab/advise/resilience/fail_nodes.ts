@@ -18,6 +18,16 @@ export interface Recovery {
   readonly obstacle: string;
 }
 
+/** By the workload's name. */
+export type Recoveries = ReadonlyMap<string, Recovery>;
+
+/** Nodes that fail together. */
+export interface Failure {
+  readonly nodes: readonly string[];
+  /** The ready pods of the workloads that have no others, by the workload's name. */
+  readonly services: ReadonlyMap<string, readonly KubeObject[]>;
+}
+
 const UNREACHABLE = { key: "node.kubernetes.io/unreachable", effect: "NoExecute" } as const;
 const STEP_MILLIS = 10_000;
 /** For the node controller's grace period, and the backoffs of controllers and the scheduler. */
@@ -27,14 +37,13 @@ const TAINT_MILLIS = 10_000;
 /** A longer toleration counts as one without an end. */
 const LONGEST_TOLERATION_SECONDS = 3_600;
 
-/**
- * @param services their ready pods, by their names
- */
-export async function failNodes(
+/** @param taintMillis time that the node controller needs for each node */
+async function failNodes(
   fork: Fork,
   nodes: ReadonlySet<string>,
-  services: ReadonlyMap<string, readonly KubeObject[]>,
-): Promise<Map<string, Recovery>> {
+  services: Failure["services"],
+  taintMillis = TAINT_MILLIS,
+): Promise<Recoveries> {
   const recoveries = new Map<string, Recovery>();
   const replacements = new Map<string, KubeObject>();
   const failures = new CreationFailures();
@@ -57,7 +66,7 @@ export async function failNodes(
     return stop;
   });
   const tolerated = [...services.values()].flat().map(toleratedSeconds).filter(Number.isFinite);
-  const endMillis = startMillis + REACTION_MILLIS + TAINT_MILLIS * nodes.size +
+  const endMillis = startMillis + REACTION_MILLIS + taintMillis * nodes.size +
     1000 * tolerated.reduce((a, b) => Math.max(a, b), 0);
   while (recoveries.size < services.size && fork.nowMillis < endMillis) {
     await fork.advance(STEP_MILLIS);
@@ -71,18 +80,54 @@ export async function failNodes(
   ]));
 }
 
-/** As `failNodes` for one node; leaves the rehearsal as it was. */
-export async function rehearseFailure(
+/** Each zone fails in a fork that is never set back, as the node controller's rate limit needs. */
+export async function failZones(fork: Fork, zones: readonly Failure[]): Promise<Recoveries[]> {
+  const all: Recoveries[] = [];
+  for (const { nodes, services } of zones) {
+    const failing = fork.from(await fork.image(), "trial");
+    all.push(await failNodes(failing, new Set(nodes), services).finally(() => failing.close()));
+  }
+  return all;
+}
+
+/**
+ * Lets up to `batchSize` nodes fail at the same time. A workload that does not recover might lack
+ * only the room that the others took, so its node fails once more, alone.
+ */
+export async function failEach(
   rehearsal: Rehearsal,
-  name: string,
-  services: ReadonlyMap<string, readonly KubeObject[]>,
-): Promise<Map<string, Recovery>> {
+  failures: readonly Failure[],
+  batchSize: number,
+): Promise<Recoveries[]> {
+  const all: Recoveries[] = [];
+  const count = Math.ceil(failures.length / batchSize);
+  for (let first = 0; first < count; first++) {
+    // Nodes with adjacent names tend to compete for the same room.
+    const batch = [...failures.entries()].filter(([at]) => at % count === first);
+    const together = await rehearseFailures(rehearsal, batch.map(([, it]) => it));
+    for (const [at, failure] of batch) {
+      const own = new Map([...together].filter(([name]) => failure.services.has(name)));
+      const isDoubtful = [...failure.services].some(([name, [pod]]) =>
+        own.get(name)!.seconds === null && own.get(name)!.obstacle !== lastingObstacleOf(pod)
+      );
+      all[at] = isDoubtful && batch.length > 1 ? await rehearseFailures(rehearsal, [failure]) : own;
+    }
+  }
+  return all;
+}
+
+/** Leaves the rehearsal as it was. */
+async function rehearseFailures(rehearsal: Rehearsal, failures: readonly Failure[]) {
   const start = rehearsal.mark();
-  const recoveries = await failNodes(rehearsal.fork, new Set([name]), services);
+  const names = new Set(failures.flatMap(({ nodes }) => nodes));
+  const services = new Map(failures.flatMap(({ services }) => [...services]));
+  const recoveries = await failNodes(rehearsal.fork, names, services, 0);
   await rehearsal.rewind(start);
-  await rehearsal.fork.act(({ components: { nodes } }) => {
-    nodes.release(name);
-    return nodes.adopt(rehearsal.find(rows.nodes, { name })!, false);
+  await rehearsal.fork.act(async ({ components: { nodes } }) => {
+    for (const name of names) {
+      nodes.release(name);
+      await nodes.adopt(rehearsal.find(rows.nodes, { name })!, false);
+    }
   });
   return recoveries;
 }
@@ -105,10 +150,15 @@ function obstacleOf(
     const reason = message ?? filterMessage(findCondition(conditions, "PodScheduled")?.message);
     return `its replacement does not become ready${reason ? `: ${reason}` : ""}`;
   }
+  return lastingObstacleOf(pod) ?? failures.messages.get(serviceOf(pod)) ??
+    "no replacement is created";
+}
+
+/** A reason for a missing replacement that does not depend on other nodes. */
+function lastingObstacleOf(pod: KubeObject): string | undefined {
   const owner = controllerOf(pod);
   if (owner === undefined) return "no controller replaces it";
   if (resourceOfOwner(owner) === undefined) return "a fork does not run its controller";
   if (owner.kind === "StatefulSet") return "its pod is replaced only when the Node is deleted";
-  if (toleratedSeconds(pod) === Infinity) return "it tolerates an unreachable node";
-  return failures.messages.get(serviceOf(pod)) ?? "no replacement is created";
+  return toleratedSeconds(pod) === Infinity ? "it tolerates an unreachable node" : undefined;
 }

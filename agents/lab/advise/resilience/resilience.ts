@@ -12,7 +12,8 @@ import { nameOf, objectsOf, type Origin } from "../../fork/image.ts";
 import type { Report } from "../../fork/reports.ts";
 import { unreadOf, withoutBudgets } from "../caveats.ts";
 import { Rehearsal } from "../drain/rehearsal.ts";
-import { failNodes, type Recovery, rehearseFailure } from "./fail_nodes.ts";
+import { LARGE_NODES, startTask } from "../second_thread.ts";
+import { failEach, type Failure, type Recoveries } from "./fail_nodes.ts";
 import { isServing, serviceOf } from "./serving_pods.ts";
 import { upgradeNodes } from "./upgrade_nodes.ts";
 
@@ -37,6 +38,11 @@ export interface ResilienceAdvice {
 
 type Services = ReadonlyMap<string, readonly KubeObject[]>;
 
+/** `place` is the name of the node or zone. */
+type Exposure = Failure & { readonly place: string };
+
+/** The share of the nodes whose single failures are performed at the same time. */
+const BATCH_SHARE = 0.02;
 const ZONE = "topology.kubernetes.io/zone";
 const KEYS = { node: "kubernetes.io/hostname", zone: ZONE };
 const EVENTS = {
@@ -52,22 +58,22 @@ export async function adviseResilience(fork: Fork): Promise<ResilienceAdvice> {
   const services = Map.groupBy(objectsOf(image, rows.pods).filter(isServing), serviceOf);
   const zones = Map.groupBy(nodes, ({ metadata }) => metadata.labels?.[ZONE] ?? "");
   zones.delete("");
+  const ofNodes = exposedTo(services, Map.groupBy(nodes, nameOf));
+  const ofZones = zones.size > 1 ? exposedTo(services, zones) : [];
+  const isLarge = nodes.length >= LARGE_NODES && ofZones.length > 0;
+  using task = await startTask(fork, { name: "failZones", input: ofZones, isLarge });
   const outages: Outage[] = [];
   const rehearsal = await Rehearsal.open(fork);
   try {
-    for (const [name, exposed] of exposedTo(services, Map.groupBy(nodes, nameOf))) {
-      const recoveries = await rehearseFailure(rehearsal, name, exposed);
-      outages.push(...failureOutages("node", name, exposed, recoveries));
-    }
-    // The rate at which the node controller evicts needs a fork that is never set back.
-    for (const [zone, exposed] of zones.size > 1 ? exposedTo(services, zones) : []) {
-      const failing = fork.from(image);
-      const recoveries = await failNodes(failing, new Set(zones.get(zone)!.map(nameOf)), exposed)
-        .finally(() => failing.close());
-      outages.push(...failureOutages("zone", zone, exposed, recoveries));
-    }
+    const alone = await failEach(rehearsal, ofNodes, Math.ceil(nodes.length * BATCH_SHARE));
     const schedulable = nodes.filter(({ spec }) => !spec?.unschedulable).map(nameOf);
-    outages.push(...await upgradeOutages(rehearsal, schedulable, services));
+    const upgrade = await upgradeOutages(rehearsal, schedulable, services);
+    const zonal = await task.result();
+    outages.push(
+      ...ofNodes.flatMap((it, at) => failureOutages("node", it, alone[at])),
+      ...ofZones.flatMap((it, at) => failureOutages("zone", it, zonal[at])),
+      ...upgrade,
+    );
   } finally {
     await rehearsal.close();
   }
@@ -79,12 +85,12 @@ export async function adviseResilience(fork: Fork): Promise<ResilienceAdvice> {
 
 /**
  * @param domains nodes that fail together, by a name
- * @returns the workloads that have all their ready pods in a domain, by its name
+ * @returns the domains that have all ready pods of a workload
  */
 function exposedTo(
   services: Services,
   domains: ReadonlyMap<string, readonly KubeObject[]>,
-): [string, Services][] {
+): Exposure[] {
   const domainOf = new Map(
     [...domains].flatMap(([name, nodes]) => nodes.map((node) => [nameOf(node), name] as const)),
   );
@@ -93,17 +99,20 @@ function exposedTo(
     return names.size === 1 ? [...names][0] : undefined;
   });
   return [...domains.keys()].filter((it) => exposed.has(it))
-    .map((name) => [name, new Map(exposed.get(name))]);
+    .map((name) => ({
+      place: name,
+      nodes: domains.get(name)!.map(nameOf),
+      services: new Map(exposed.get(name)),
+    }));
 }
 
 function failureOutages(
   event: keyof typeof KEYS,
-  place: string,
-  exposed: Services,
-  recoveries: ReadonlyMap<string, Recovery>,
+  { place, services }: Exposure,
+  recoveries: Recoveries,
 ): Outage[] {
   return [...recoveries].map(([workload, { seconds, obstacle }]) => {
-    const { length } = exposed.get(workload)!;
+    const { length } = services.get(workload)!;
     const all = length === 1 ? "it has one ready pod" : `all ${length} ready pods are there`;
     const cause = [all, obstacle].filter(Boolean).join("; ");
     const fix = `${length === 1 ? "run 2 replicas, and " : ""}spread its pods by ${KEYS[event]}`;

@@ -73,3 +73,14 @@ Deno.test("a workload that fits on no other node is down for the whole upgrade o
     assert.deepEqual([failure.seconds, upgrade.seconds], [null, null]);
     assert.match(upgrade.cause, /waits until the node returns/);
   }));
+
+Deno.test("nodes whose failures are performed together don't take each other's room", () => {
+  const small = Array.from({ length: 57 }, (_, at) => node(`small-${at}`, 1));
+  const singles = [deployment("one", 1, podSpec(3)), deployment("two", 1, podSpec(3))];
+  const large = ["a", "b", "c"].map((name) => node(name, 4));
+  return withFork([...large, ...small, ...singles], async (fork) => {
+    await fork.advance(30_000);
+    const failures = (await adviseResilience(fork)).outages.filter(({ event }) => event === "node");
+    assert.deepEqual(failures.map(({ seconds }) => seconds), [350, 350]);
+  });
+});
