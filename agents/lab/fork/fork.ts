@@ -15,7 +15,7 @@ import { startApiServer, type VirtualApi } from "../cluster/api_server.ts";
 import type { Source } from "../sources/source.ts";
 import type { Components } from "../cluster/components.ts";
 import type { ForkStore, StoredChange } from "../cluster/fork_store.ts";
-import type { Image, Origin } from "./image.ts";
+import type { Image, Origin, Purpose } from "./image.ts";
 
 export const FORK_USER: UserInfo = {
   name: "kubernetes-admin",
@@ -38,12 +38,6 @@ const CONNECTS =
 /** A measurement takes virtual time, and would change the autoscalers' metrics. */
 const METRICS = /^\/apis\/metrics\.k8s\.io\/[^/]+\/./;
 const REVIEWS = /^\/apis\/auth(orization|entication)\.k8s\.io\//;
-
-/**
- * trial: it omits work that changes no placement, and its Events are read only for pods that were
- * not created. rehearsal: a trial whose time is set back.
- */
-export type Purpose = "general" | "trial" | "rehearsal";
 
 export interface ForkParts extends VirtualApi {
   readonly components: Components;

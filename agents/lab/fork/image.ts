@@ -46,6 +46,12 @@ export interface Origin extends CopyFacts {
   readonly omissions: readonly Omission[];
 }
 
+/**
+ * The use of a fork. trial: it omits work that changes no placement, and its Events are
+ * read only for pods that were not created. rehearsal: a trial whose time is set back.
+ */
+export type Purpose = "general" | "trial" | "rehearsal";
+
 const decoder = new TextDecoder();
 
 export function decodeEntry<T extends KubeObject>({ value }: Entry): T {

@@ -15,7 +15,7 @@ import { readRecords, type SeedRecord, writeRecord } from "./records.ts";
 
 /** Each control plane is replaced after this number of clusters, or after an error. */
 const CLUSTERS_PER_PLANE = 150;
-const MOST_FAILURES = 10;
+const MAX_FAILURES = 10;
 
 class Results {
   readonly #directory: string;
@@ -108,7 +108,7 @@ async function main(): Promise<number> {
   if (values.again) await answerAgain(results);
   for (const seed of values.seed) results.set(Number(seed), false);
   const isOver = () => results.unfinished.length === 0 && results.comparisons.length >= count;
-  for (let failures = 0; !isOver() && failures < MOST_FAILURES;) {
+  for (let failures = 0; !isOver() && failures < MAX_FAILURES;) {
     await compareAdvice(results.seeds(count).take(CLUSTERS_PER_PLANE), {
       ...{ parallel: Number(values.parallel), programs: values.programs },
       onResult: (it) => results.set(it.seed, false, [...results.of(it.seed), it]),
