@@ -1,4 +1,5 @@
 /** A live list of one resource with kubectl's columns. Draws only the rows that are visible. */
+import type { RefObject } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { ActionBar, type Chosen } from "./action_bar.tsx";
 import { useKeys, useLiveList, useNow, useShell } from "./context.ts";
@@ -7,13 +8,11 @@ import { formatAge, toneOf, withVisibleMarks } from "./formats.ts";
 import type { AddedColumns, Column, LiveList } from "./live_list.ts";
 import { poolOf, zoneOf } from "./node_groups.ts";
 import { linkTo, type Route } from "./route.ts";
+import { ROW_HEIGHT, windowAt } from "./row_window.ts";
 import { UnknownResource } from "./unknown_resource.tsx";
 import { useMetricsOf, useUsageColumns } from "./usage_columns.tsx";
 import { BY_AGE, BY_NAMESPACE, type Row } from "./rows.ts";
 
-const ROW_HEIGHT = 28;
-/** Rows above and below the visible ones, for scrolling without gaps. */
-const OVERSCAN = 6;
 const [NARROWEST, WIDEST] = [6, 48];
 /** Of namespaces, and of all columns on a phone: the name stays visible. */
 const SHORT = 24;
@@ -203,9 +202,7 @@ interface RowsProps {
 function Rows(props: RowsProps) {
   const { cursor, list, moved, open, order, selected, sortBy, toggle, withNamespace } = props;
   const viewport = useRef<HTMLDivElement>(null);
-  const [top, setTop] = useState(0);
-  // Reading the size of the viewport would force a layout in each frame.
-  const height = globalThis.innerHeight;
+  const { count, first, onScroll, origin } = useWindow(viewport);
   const rows = list.view.shown;
   const columns = useMemo(
     () => columnsOf(list.columns, rows, withNamespace),
@@ -219,8 +216,6 @@ function Rows(props: RowsProps) {
     if (place < box.scrollTop) box.scrollTop = place;
     else if (place > box.scrollTop + room) box.scrollTop = place - room;
   }, [moved]);
-  const first = Math.max(0, Math.floor(top / ROW_HEIGHT) - OVERSCAN);
-  const count = Math.ceil(height / ROW_HEIGHT) + OVERSCAN;
   const nowMillis = useNow();
   return (
     <div
@@ -233,7 +228,7 @@ function Rows(props: RowsProps) {
       ref={viewport}
       style={useMemo(() => widthsOf(columns), [columns])}
       onMouseOver={showWholeText}
-      onScroll={({ currentTarget }) => setTop(currentTarget.scrollTop)}
+      onScroll={onScroll}
     >
       <div class="row head" role="row">
         {columns.map(({ at, isNumber, name }) => (
@@ -248,25 +243,43 @@ function Rows(props: RowsProps) {
         ))}
       </div>
       <div class="space" style={{ height: `${rows.length * ROW_HEIGHT}px` }}>
-        {rows.slice(first, first + count).map((row, index) => (
-          <div
-            // Rows that leave the window give their elements to those that enter it.
-            key={(first + index) % count}
-            id={`row-${row.uid}`}
-            class="row"
-            role="row"
-            aria-rowindex={first + index + 1}
-            aria-selected={selected.has(row.uid)}
-            data-current={first + index === cursor}
-            style={{ top: `${(first + index) * ROW_HEIGHT}px` }}
-            onClick={(event) => event.ctrlKey || event.metaKey ? toggle(row.uid) : open(row)}
-          >
-            <Cells {...{ columns, nowMillis, row }} />
-          </div>
-        ))}
+        <div style={{ translate: `0 ${first * ROW_HEIGHT}px` }}>
+          {rows.slice(first, first + count).map((row, index) => (
+            <div
+              key={first + index - origin}
+              id={`row-${row.uid}`}
+              class="row"
+              role="row"
+              aria-rowindex={first + index + 1}
+              aria-selected={selected.has(row.uid)}
+              data-current={first + index === cursor}
+              onClick={(event) => event.ctrlKey || event.metaKey ? toggle(row.uid) : open(row)}
+            >
+              <Cells {...{ columns, nowMillis, row }} />
+            </div>
+          ))}
+        </div>
       </div>
     </div>
   );
+}
+
+function useWindow(viewport: RefObject<HTMLElement>) {
+  // Reading the size of the viewport would force a layout in each frame.
+  const place = useRef({ top: 0, height: globalThis.innerHeight });
+  const [drawn, setDrawn] = useState(() =>
+    windowAt({ first: 0, count: 0, origin: 0 }, 0, place.current.height)
+  );
+  const update = (change: Partial<typeof place.current>) => {
+    const { height, top } = place.current = { ...place.current, ...change };
+    setDrawn((last) => windowAt(last, top, height));
+  };
+  useEffect(() => {
+    const observer = new ResizeObserver(([box]) => update({ height: box.contentRect.height }));
+    observer.observe(viewport.current!);
+    return () => observer.disconnect();
+  }, []);
+  return { ...drawn, onScroll: () => update({ top: viewport.current!.scrollTop }) };
 }
 
 /** Fixed sizes, so that the browser lays out each row by itself. The last column can grow. */

@@ -195,7 +195,9 @@ export class LiveList {
         const code = error instanceof RequestProblem ? error.code : 0;
         if (code === GONE && this.#source.at !== "") {
           this.view.clear();
-          return this.#report(`The store no longer retains revision ${this.#source.at}.`);
+          const { at, resource } = this.#source;
+          const why = resource.kind === "Secret" ? " The history on disk has no Secrets." : "";
+          return this.#report(`The store no longer retains revision ${at}.${why}`);
         }
         if (isTooNew(error) && this.#source.at !== "") {
           this.view.clear();
@@ -242,36 +244,29 @@ export class LiveList {
   }
 
   async #load(signal: AbortSignal): Promise<void> {
-    let next = "";
-    let version = "";
-    let isFirst = true;
     let isSized = this.#source.isSized === true;
-    do {
-      const limit = isFirst ? FIRST_PAGE : PAGE;
-      const page = isFirst ? exactly(this.#source.at) : { continue: next };
-      const table: Table = await this.#session.json(
-        this.#path({ limit, ...page, includeObject: isSized ? "Object" : "" }),
-        {
-          accept: TABLE,
-          signal,
-        },
-      );
-      if (isFirst) {
-        this.view.clear();
-        this.#use(table.columnDefinitions);
-      }
+    const read = (page: Readonly<Record<string, string | number>>): Promise<Table> =>
+      this.#session.json(this.#path({ ...page, includeObject: isSized ? "Object" : "" }), {
+        accept: TABLE,
+        signal,
+      });
+    let table = await read({ limit: FIRST_PAGE, ...exactly(this.#source.at) });
+    this.view.clear();
+    this.#use(table.columnDefinitions);
+    this.isSized = isSized &&= (table.metadata?.remainingItemCount ?? 0) < MAX_SIZED;
+    this.isGone = this.needsNamespace = false;
+    for (;;) {
+      const token = table.metadata?.continue;
+      // The server encodes the next page while this one is added.
+      const next = token ? read({ limit: PAGE, continue: token }) : null;
       this.view.add((table.rows ?? []).map((row) => this.#rowOf(row)));
-      if (isFirst) isSized &&= (table.metadata?.remainingItemCount ?? 0) < MAX_SIZED;
-      this.isSized = isSized;
-      version = table.metadata?.resourceVersion ?? "";
-      next = table.metadata?.continue ?? "";
-      isFirst = false;
-      this.isComplete = next === "";
-      this.isGone = this.needsNamespace = false;
+      this.isComplete = next === null;
       this.#report(null);
-    } while (next !== "");
+      if (next === null) break;
+      table = await next;
+    }
     // Set last, as an interrupted list has to be read again.
-    this.#version = version;
+    this.#version = table.metadata?.resourceVersion ?? "";
   }
 
   async #watch(signal: AbortSignal): Promise<void> {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { ACTIONS } from "./actions.ts";
-import { listPath, objectPath, PODS } from "./paths.ts";
+import { listPath, objectPath, PODS, withoutIndent } from "./paths.ts";
 import type { Session } from "./session.ts";
 
 const ROLES = { group: "example.com", version: "v2", plural: "roles", isNamespaced: false };
@@ -11,6 +11,14 @@ Deno.test("paths name a collection or an object", () => {
   assert.equal(listPath(PODS), "/api/v1/pods");
   assert.equal(objectPath(PODS, "a", "b.c"), "/api/v1/namespaces/a/pods/b.c");
   assert.equal(objectPath(ROLES, "ignored", "a b?#"), "/apis/example.com/v2/roles/a%20b%3F%23");
+});
+
+Deno.test("requests for objects ask for JSON without indentation; other requests are unchanged", () => {
+  assert.equal(withoutIndent("/api/v1/pods"), "/api/v1/pods?pretty=false");
+  assert.equal(withoutIndent("/apis/a/v1/b?limit=1"), "/apis/a/v1/b?limit=1&pretty=false");
+  for (const path of ["/ui/sign-in", "/api/v1/namespaces/a/services/b:80/proxy/query?q=1"]) {
+    assert.equal(withoutIndent(path), path);
+  }
 });
 
 Deno.test("the path of an object reaches the server with its namespace and name, or is rejected", () => {

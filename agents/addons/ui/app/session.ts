@@ -2,6 +2,7 @@
  * Requests to the API server with the user's credentials: a bearer token, or the browser's client
  * certificate. The token is sent only to that server, and is discarded when the browser closes.
  */
+import { withoutIndent } from "./paths.ts";
 import { yamlMessage } from "./formats.ts";
 
 const TOKEN_KEY = "balsa-token";
@@ -150,7 +151,8 @@ export class Session {
 
   // deno-lint-ignore no-explicit-any
   async json(path: string, options: RequestOptions = {}): Promise<any> {
-    return await (await this.request(path, { accept: "application/json", ...options })).json();
+    const wanted = { accept: "application/json", ...options };
+    return await (await this.request(withoutIndent(path), wanted)).json();
   }
 
   async text(path: string, options: RequestOptions = {}): Promise<string> {

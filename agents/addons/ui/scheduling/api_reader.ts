@@ -3,7 +3,7 @@ import { ApiError } from "../../../api/status.ts";
 import type { KubeList, KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import type { Client } from "../../../client/client.ts";
-import { segment } from "../app/paths.ts";
+import { segment, withoutIndent } from "../app/paths.ts";
 
 export class ApiReader implements Pick<Client, "get" | "list"> {
   readonly #token: string | null;
@@ -39,7 +39,7 @@ export class ApiReader implements Pick<Client, "get" | "list"> {
   async #read<T>(path: string): Promise<T> {
     const headers = new Headers({ accept: "application/json" });
     if (this.#token !== null) headers.set("authorization", `Bearer ${this.#token}`);
-    const response = await fetch(path, { headers, redirect: "error" });
+    const response = await fetch(withoutIndent(path), { headers, redirect: "error" });
     const body = await response.json();
     if (!response.ok) throw new ApiError(body);
     return body;
