@@ -64,6 +64,7 @@ const STORE_FLAGS = {
   "etcd-port": [port, "2379", "TCP port of the etcd v3 API, for clients with a certificate of DATA-DIR/pki/etcd"],
   "quota-backend-bytes": CLUSTER_FLAGS["quota-backend-bytes"],
   "history-retention": CLUSTER_FLAGS["history-retention"],
+  "history-max-bytes": CLUSTER_FLAGS["history-max-bytes"],
 } as const satisfies FlagTable;
 
 /** By their heading in the help text. */

@@ -21,6 +21,8 @@ import { readMemoryLimit } from "../machine/memory_limit.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { planBudgets } from "./capacity/plan_budgets.ts";
 import { quotaShortage } from "./capacity/plan_shortage.ts";
+import { removeHistory } from "./history/files.ts";
+import { withHistory } from "./history/with_history.ts";
 import { COMPACT_AFTER_MILLIS, type Datastore, openRemoteDatastore } from "./remote_datastore.ts";
 import {
   type GroupConfig,
@@ -37,6 +39,8 @@ export type { Datastore };
 const ALARM_POLL_MILLIS = 50;
 /** A member disarms its own alarm within a second; a longer wait is logged at this interval. */
 const ALARM_LOG_MILLIS = 10_000;
+const HISTORY_SECONDS = 24 * 3_600;
+const HISTORY_BYTES = 512 * 1024 * 1024;
 
 export interface DatastoreConfig {
   /** Directory with `store` and `pki/etcd` of the built-in store. */
@@ -53,8 +57,10 @@ export interface DatastoreConfig {
   readonly etcdClientCertAuth: boolean;
   /** Quota of the built-in store; 0 or absent = by the process's memory, negative = none. */
   readonly quotaBackendBytes?: number;
-  /** Seconds for which the built-in store retains revisions; null or absent = five minutes. */
+  /** Seconds for which earlier revisions can be listed; null or absent = a day. */
   readonly historyRetention?: number | null;
+  /** Disk space for those that the store has compacted; null or absent = 512 MiB. */
+  readonly historyMaxBytes?: number | null;
   /** Membership in a store cluster; null = single member. */
   readonly group: GroupConfig | null;
 }
@@ -62,11 +68,12 @@ export interface DatastoreConfig {
 /** Errors: rejects with StartupError. */
 export function openDatastore(config: DatastoreConfig, log: Log): Promise<Datastore> {
   const { datastoreEndpoint: endpoints, datastoreTls: tls, readDatastoreTls: readTls } = config;
-  const { historyRetention = null, quotaBackendBytes } = config;
-  if (endpoints.length > 0 && (quotaBackendBytes || historyRetention !== null)) {
+  const { historyMaxBytes = null, historyRetention = null, quotaBackendBytes } = config;
+  const hasHistoryFlag = historyRetention !== null || historyMaxBytes !== null;
+  if (endpoints.length > 0 && (quotaBackendBytes || hasHistoryFlag)) {
     const [flag, advice] = quotaBackendBytes
       ? ["--quota-backend-bytes", "leave it out, and set the quota of that etcd"]
-      : ["--history-retention", "leave it out"];
+      : [historyRetention === null ? "--history-max-bytes" : "--history-retention", "leave it out"];
     const problem = `${flag} limits the built-in store, which --datastore-endpoint replaces`;
     return Promise.reject(new StartupError(problem, advice));
   }
@@ -75,7 +82,24 @@ export function openDatastore(config: DatastoreConfig, log: Log): Promise<Datast
   }
   return endpoints.length > 0
     ? openRemoteDatastore({ endpoints, tls, readTls }, log)
-    : openOwn(config, log);
+    : openOwn(config, log).then((own) => addHistory(own, config, log));
+}
+
+const retentionMillisOf = ({ historyRetention }: DatastoreConfig) =>
+  Math.round(1000 * (historyRetention ?? HISTORY_SECONDS));
+
+/** The store has the last five minutes in memory; earlier revisions are on disk. */
+async function addHistory(own: Datastore, config: DatastoreConfig, log: Log): Promise<Datastore> {
+  const directory = join(config.dataDir, "history");
+  const retentionMillis = retentionMillisOf(config);
+  const maxBytes = config.historyMaxBytes ?? HISTORY_BYTES;
+  if (retentionMillis <= COMPACT_AFTER_MILLIS || maxBytes === 0) {
+    await removeHistory(directory, { clock: systemClock, log });
+    return own;
+  }
+  const options = { directory, retentionMillis, maxBytes };
+  const store = withHistory(own.store, options, { clock: systemClock, log });
+  return { ...own, store, close: () => store.stop().finally(() => own.close()) };
 }
 
 async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
@@ -89,8 +113,7 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
     maxHistoryBytes: budgets.historyBytes,
     snapshotLogBytes: budgets.logBytes,
     autoCompactionMode: "periodic",
-    autoCompactionRetention: Math.round(1000 * (config.historyRetention ?? 0)) ||
-      COMPACT_AFTER_MILLIS,
+    autoCompactionRetention: Math.min(retentionMillisOf(config), COMPACT_AFTER_MILLIS),
   } as const;
   const ports = { ...denoPorts(), log, socketThreads: readThreadLimits().socketThreads };
   try {

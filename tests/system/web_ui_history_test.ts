@@ -1,12 +1,24 @@
-/** Tests of the web UI on a file of `balsa record`, in Chromium. */
+/** Tests of the web UI on the history on disk and on a file of `balsa record`, in Chromium. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "puppeteer-core";
 import { readEvents } from "../../agents/lab/simulation/recording/format.ts";
 import { click, press, shows, visit, withBrowser } from "./browser.ts";
-import { balsa, HOLLOW, Kubectl, SOURCES, startBalsa, withCluster } from "./cluster.ts";
-import { checkStop, systemTest } from "./tools.ts";
+import {
+  balsa,
+  HOLLOW,
+  Kubectl,
+  makeDataDir,
+  run,
+  SOURCES,
+  startBalsa,
+  startCluster,
+  type TestCluster,
+  withCluster,
+} from "./cluster.ts";
+import { checkStop, requireTool, systemTest } from "./tools.ts";
 import { deploymentOf, linkOf } from "./web_ui_helpers.ts";
+import { freePort } from "../free_port.ts";
 import { untilPasses } from "../until.ts";
 
 const PICKY = JSON.stringify({ spec: { nodeSelector: { disk: "ssd" } } });
@@ -91,4 +103,67 @@ systemTest(
       assert.equal(code, 1);
       assert.match(stderr, /kubeconfig: this is not a recording of balsa record/);
     }),
+);
+
+const PODS = "/api/v1/namespaces/default/pods";
+
+/** @returns the revision at which three pods and a Secret exist, and the token of a list's page */
+async function createAndDelete(kubectl: Kubectl, etcdPort: number) {
+  const read = async (path: string) => JSON.parse(await kubectl.ok(`get --raw ${path}`));
+  await kubectl.ok("apply -f -", deploymentOf("gone", 3));
+  await kubectl.ok("rollout status deployment/gone");
+  await kubectl.ok("create secret generic db --from-literal=password=example-only");
+  const { metadata: { resourceVersion, continue: token } } = await read(`${PODS}?limit=1`);
+  await kubectl.ok("delete secret/db deployment/gone --cascade=foreground");
+  const newest = (await read(PODS)).metadata.resourceVersion;
+  const args = ["--endpoints", `127.0.0.1:${etcdPort}`, "compaction", newest];
+  assert.equal((await run(requireTool("etcdctl-3.5"), args)).code, 0);
+  return { revision: resourceVersion as string, token: token as string };
+}
+
+async function pastIsServed(cluster: TestCluster, revision: string, token: string): Promise<void> {
+  const kubectl = new Kubectl("kubectl-1.36", cluster);
+  const read = async (path: string) => JSON.parse(await kubectl.ok(`get --raw ${path}`));
+  const exactly = `resourceVersion=${revision}&resourceVersionMatch=Exact`;
+  const first = await read(`${PODS}?limit=2&${exactly}`);
+  const second = await read(`${PODS}?limit=2&continue=${first.metadata.continue}`);
+  assert.deepEqual([first.items.length, second.items.length], [2, 1]);
+  await assert.rejects(read(`${PODS}?limit=1&continue=${token}`), /too old/);
+  await assert.rejects(read(`/api/v1/namespaces/default/secrets?${exactly}`), /too old/);
+  const pod = first.items[0].metadata.name;
+  const explain = ["explain", "pod", pod, "--at", revision, "--kubeconfig", cluster.kubeconfig];
+  const explained = await balsa(...explain);
+  assert.match(explained.stdout, /3 of 3 nodes/, explained.stderr);
+  await withBrowser(async (page) => {
+    await page.goto(linkOf(cluster));
+    await shows(page, "Problems");
+    await visit(page, `#/list/pods?namespace=default&at=${revision}`);
+    await shows(page, new RegExp(`${pod}\\s+1/1\\s+Running`));
+    await page.locator("input[name=time]").fill("2020-01-01T00:00");
+    await press(page, "Go to time");
+    await shows(page, "There are no Pods in the namespace default.");
+    await visit(page, `#/list/secrets?at=${revision}`);
+    await shows(page, "The history on disk has no Secrets.");
+  });
+}
+
+systemTest(
+  "by default, History shows deleted pods after a compaction and a restart, but no Secrets",
+  ["chromium", "kubectl-1.36", "etcdctl-3.5"],
+  async () => {
+    const [dataDir, etcdPort] = [await makeDataDir(), freePort()];
+    const flags = [...HOLLOW, "--etcd-port", `${etcdPort}`, "--etcd-client-cert-auth=false"];
+    const options = { dataDir, port: freePort(), flags };
+    let cluster = await startCluster(options);
+    try {
+      const kubectl = new Kubectl("kubectl-1.36", cluster);
+      const { revision, token } = await createAndDelete(kubectl, etcdPort);
+      assert.equal(await cluster.stop(), 0);
+      cluster = await startCluster(options);
+      await pastIsServed(cluster, revision, token);
+    } finally {
+      await cluster.stop();
+      await Deno.remove(dataDir, { recursive: true });
+    }
+  },
 );

@@ -8,12 +8,15 @@ export interface ContinuePoint {
   readonly revision: number;
   /** Key, relative to the resource's prefix, of the first object of the page. */
   readonly start: string;
+  /** True if the list has asked for exactly this revision, which the history on disk then serves. */
+  readonly isExact?: boolean;
 }
 
 const VERSION = "meta.k8s.io/v1";
 
 export function encodeContinue(point: ContinuePoint): string {
-  const json = JSON.stringify({ v: VERSION, rv: point.revision, start: point.start });
+  const { isExact, revision: rv, start } = point;
+  const json = JSON.stringify({ v: VERSION, rv, start, exact: isExact || undefined });
   const bytes = new TextEncoder().encode(json);
   let binary = "";
   for (const byte of bytes) binary += String.fromCharCode(byte);
@@ -22,7 +25,7 @@ export function encodeContinue(point: ContinuePoint): string {
 
 /** @returns the position, or the problem with the token */
 export function decodeContinue(token: string): ContinuePoint | string {
-  let parsed: { v?: unknown; rv?: unknown; start?: unknown };
+  let parsed: { v?: unknown; rv?: unknown; start?: unknown; exact?: unknown };
   try {
     const binary = atob(token.replaceAll("-", "+").replaceAll("_", "/"));
     parsed = JSON.parse(
@@ -31,7 +34,7 @@ export function decodeContinue(token: string): ContinuePoint | string {
   } catch {
     return "continue key is not valid: illegal base64 data or JSON";
   }
-  const { v, rv, start } = parsed ?? {};
+  const { v, rv, start, exact } = parsed ?? {};
   if (v !== VERSION) return `continue key is not valid: server does not recognize this version`;
   if (typeof rv !== "number" || !Number.isSafeInteger(rv) || rv === 0) {
     return "continue key is not valid: incorrect encoded start resourceVersion (version meta.k8s.io/v1)";
@@ -40,5 +43,5 @@ export function decodeContinue(token: string): ContinuePoint | string {
     return "continue key is not valid: encoded start key empty (version meta.k8s.io/v1)";
   }
   if (start.split("/").includes("..")) return `continue key is not valid: ${start}`;
-  return { revision: rv, start };
+  return { revision: rv, start, ...exact === true && { isExact: true } };
 }

@@ -5,7 +5,7 @@
  */
 import type { CallTarget, ListOptions } from "../../api/call.ts";
 import type { FieldError } from "../../api/resource.ts";
-import { badRequest, continueExpired, expired, invalid } from "../../api/status.ts";
+import { badRequest, continueExpired, invalid } from "../../api/status.ts";
 import type { ResourceCache } from "../cache/resource_cache.ts";
 import { StoredObject } from "../cache/stored_object.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
@@ -24,6 +24,7 @@ import type { Dependencies } from "../dependencies.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { storeError } from "../storage/store_errors.ts";
 import { cacheOf, prefixOf } from "../cache/lookup.ts";
+import type { HistoryRequest } from "../storage/history_request.ts";
 import type { VerbResponse } from "../storage/responses.ts";
 import { waitForVersion } from "./get.ts";
 import { malformedVersion } from "./malformed_version.ts";
@@ -71,16 +72,17 @@ export async function listObjects(
   const limit = options.limit && options.limit > 0 ? options.limit : 0;
   if (options.continue) return continueList(deps, { target, selection, limit, options });
   const exact = exactRevision(options, limit);
+  const isExact = options.resourceVersionMatch === "Exact";
   await waitForVersion(deps.watchCache, options.resourceVersion ?? "");
   const cache = cacheOf(deps.watchCache, target.resource);
   if (exact !== null && cache.lastChangeRevision > exact) {
-    return pageAt(deps, { target, selection, limit, revision: exact, from: "", options });
+    return pageAt(deps, { target, selection, limit, revision: exact, from: "", options, isExact });
   }
   const revision = exact ?? deps.watchCache.revision;
   const page = limit === 0 && cache.isLong(selection)
     ? { items: await selectInTurns(cache, selection, new TimeSlice(deps.clock)), nextKey: null }
     : pageFromCache(deps.watchCache, { target, selection, limit, from: "" });
-  return servePage(deps.watchCache, { target, options, revision, selection, page });
+  return servePage(deps.watchCache, { target, options, revision, selection, page, isExact });
 }
 
 /** All selected objects of the current state, selected in time slices. */
@@ -150,14 +152,20 @@ interface ListParts {
   /** 0 = all. */
   readonly limit: number;
   readonly options: ListOptions;
+  /**
+   * True for all pages of a list with `resourceVersionMatch=Exact`. Only these are read from the
+   * history on disk: other lists expire with the store's compaction, as clients expect.
+   */
+  readonly isExact?: boolean;
 }
 
 async function continueList(
   deps: ListDependencies,
-  parts: ListParts,
+  given: ListParts,
 ): Promise<ListResponse> {
-  const point = decodeContinue(parts.options.continue!);
+  const point = decodeContinue(given.options.continue!);
   if (typeof point === "string") throw badRequest(point);
+  const parts = { ...given, isExact: point.isExact };
   const from = prefixOf(parts.target.resource) + point.start;
   if (point.revision < 0) {
     await waitForVersion(deps.watchCache, "");
@@ -211,14 +219,16 @@ async function pageAt(
   };
   let from = parts.from > selection.keyPrefix ? parts.from : selection.keyPrefix;
   for (;;) {
-    const response = await deps.store.range({
+    const request = {
       kind: "range",
       key: encodeKey(from),
       rangeEnd,
       revision,
       limit: limit === 0 ? 1000 : limit + 1,
-    });
-    if (response.kind === "compacted") throw expiredAt(parts);
+    } as const;
+    const withHistory: HistoryRequest = { ...request, withHistory: true };
+    const response = await deps.store.range(parts.isExact ? withHistory : request);
+    if (response.kind === "compacted") throw expiredAt(parts, response.compactRevision);
     if (response.kind === "futureRevision") throw expiredAt(parts);
     if (response.kind !== "range") {
       throw storeError(response, groupResourceOf(target.resource), "list");
@@ -236,12 +246,16 @@ async function pageAt(
   }
 }
 
-function expiredAt(parts: ListParts & { revision: number; from: string }): Error {
+/** @param oldest the first revision at which the list can be read, if it is known */
+function expiredAt(parts: ListParts & { revision: number; from: string }, oldest = 0): Error {
   if (!parts.options.continue) {
-    return expired(
-      "The provided continue parameter is too old to display a consistent list result. " +
-        "You must start a new list without the continue parameter.",
-    );
+    const error = continueExpired();
+    if (parts.isExact && oldest > 0) {
+      error.status.details = {
+        causes: [{ reason: "OldestResourceVersion", message: `${oldest}` }],
+      };
+    }
+    return error;
   }
   const start = parts.from.slice(prefixOf(parts.target.resource).length);
   return continueExpired(encodeContinue({ revision: -1, start }));
@@ -255,6 +269,7 @@ function servePage(
     readonly selection: CountedSelection;
     readonly revision: number;
     readonly page: Page;
+    readonly isExact?: boolean;
   },
 ): ListResponse {
   const { page, revision, target, selection } = parts;
@@ -277,7 +292,7 @@ function servePage(
     isFromStore,
     metadata: {
       resourceVersion,
-      continue: encodeContinue({ revision, start }),
+      continue: encodeContinue({ revision, start, isExact: parts.isExact }),
       ...(isCounted
         ? {
           remainingItemCount: Math.max(

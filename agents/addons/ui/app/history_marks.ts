@@ -1,6 +1,7 @@
 /** The revisions of notable changes, for the slider of History: those of Events. */
 import type { KubeObject } from "../../../api/meta.ts";
 import { filterMessage } from "../../../api/workload_problems.ts";
+import { exactly } from "./live_list.ts";
 import { listPath, PODS } from "./paths.ts";
 import type { Session } from "./session.ts";
 
@@ -43,16 +44,24 @@ export function marksOf(events: readonly Event[], oldest: number, newest: number
     .reverse().slice(0, MAX_MARKS);
 }
 
+interface Wanted {
+  readonly oldest: number;
+  readonly newest: number;
+  /** A revision whose Events are read instead of the current ones; "" = none. */
+  readonly earlier: string;
+}
+
 /** A user who may not list Events gets no marks. */
 export async function readMarks(
   session: Session,
   namespace: string,
-  { newest, oldest }: { readonly oldest: number; readonly newest: number },
+  { earlier, newest, oldest }: Wanted,
 ): Promise<Mark[]> {
   const path = listPath({ ...PODS, plural: "events" }, namespace);
+  const query = { limit: `${MAX_EVENTS}`, ...exactly(earlier) };
   const lists = await Promise.all(
     SELECTORS.map((fieldSelector) =>
-      session.json(`${path}?${new URLSearchParams({ fieldSelector, limit: `${MAX_EVENTS}` })}`)
+      session.json(`${path}?${new URLSearchParams({ fieldSelector, ...query })}`)
         .catch(() => ({ items: [] }))
     ),
   );

@@ -2,19 +2,13 @@
 import { useEffect, useState } from "preact/hooks";
 import { useShell } from "./context.ts";
 import { type Mark, readMarks } from "./history_marks.ts";
-import { describeProblem, exactly } from "./live_list.ts";
+import { isRetained, LEASES, type Range, retained, revisionAt, timeOf } from "./history_range.ts";
+import { describeProblem } from "./live_list.ts";
 import { listPath, PODS } from "./paths.ts";
 import { linkTo, type Route } from "./route.ts";
-import { RequestProblem, type Session } from "./session.ts";
+import type { Session } from "./session.ts";
 
-const LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
-
-interface Range {
-  readonly oldest: number;
-  readonly newest: number;
-  /** The path of the list that shows which revisions are retained; absent for a recording. */
-  readonly probe?: string;
-}
+const RECENT_MILLIS = 30 * 60_000;
 
 export function TimeControl({ route }: { readonly route: Route }) {
   const { announce, at, atMillis, local: { recording }, namespace, session } = useShell();
@@ -65,6 +59,7 @@ export function TimeControl({ route }: { readonly route: Route }) {
         onChange={({ currentTarget }) => go(currentTarget.value)}
       />
       {range?.probe && <Marks {...{ go, range }} />}
+      {range && atMillis !== null && <TimeChoice {...{ go, range }} millis={atMillis} />}
       <output>
         {recording && `${recording.file}, `}revision {at}
         {atMillis !== null && `, ${timeText(atMillis)}`}
@@ -74,15 +69,55 @@ export function TimeControl({ route }: { readonly route: Route }) {
   );
 }
 
+interface ChoiceProps {
+  readonly go: (revision: string) => void;
+  readonly range: Range;
+}
+
+/** Revisions are not evenly spread over a day, so the slider alone does not find a time. */
+function TimeChoice({ go, millis, range }: ChoiceProps & { readonly millis: number }) {
+  const { announce, session } = useShell();
+  const local = new Date(millis - new Date(millis).getTimezoneOffset() * 60_000);
+  const shown = local.toISOString().slice(0, "2026-01-01T00:00".length);
+  const choose = async (form: HTMLFormElement) => {
+    const wanted = Date.parse(String(new FormData(form).get("time")));
+    const revision = await revisionAt(session, range, wanted);
+    if (revision === range.oldest) announce("This is the oldest revision of the history.");
+    go(`${revision}`);
+  };
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        choose(event.currentTarget).catch((error) => announce(describeProblem(error)));
+      }}
+    >
+      <input
+        key={shown}
+        type="datetime-local"
+        name="time"
+        aria-label="Time"
+        required
+        defaultValue={shown}
+      />{" "}
+      <button type="submit">Go to time</button>
+    </form>
+  );
+}
+
 /** The ticks of the slider, and the same changes by name. */
-function Marks({ go, range }: { readonly go: (revision: string) => void; readonly range: Range }) {
-  const { at, namespace, session } = useShell();
+function Marks({ go, range }: ChoiceProps) {
+  const { at, atMillis, namespace, session } = useShell();
+  // Events expire after an hour, but an earlier revision has those of its own last hour.
+  const earlier = atMillis !== null && atMillis < Date.now() - RECENT_MILLIS ? at : "";
   const [marks, setMarks] = useState<readonly Mark[]>([]);
   useEffect(() => {
     let isCurrent = true;
-    void readMarks(session, namespace, range).then((found) => isCurrent && setMarks(found));
+    void readMarks(session, namespace, { ...range, earlier }).then((found) =>
+      isCurrent && setMarks(found)
+    );
     return () => void (isCurrent = false);
-  }, [range, namespace]);
+  }, [range, namespace, earlier]);
   if (marks.length === 0) return null;
   return (
     <>
@@ -103,47 +138,6 @@ function Marks({ go, range }: { readonly go: (revision: string) => void; readonl
       </select>
     </>
   );
-}
-
-/**
- * Finds the oldest revision by bisection, as the API does not name it.
- *
- * @param probes paths of lists; the first that the user may read is used. It has to change often:
- *   a server's cache serves an unchanged resource also at discarded revisions
- */
-async function retained(session: Session, [probe, ...others]: readonly string[]): Promise<Range> {
-  const { metadata } = await session.json(`${probe}?limit=1`)
-    .catch((error) => others.length > 0 ? {} : Promise.reject(error));
-  if (metadata === undefined) return await retained(session, others);
-  const newest = Number(metadata.resourceVersion);
-  let [gone, kept] = [0, newest];
-  while (kept - gone > 1) {
-    const middle = Math.floor((gone + kept) / 2);
-    if (await isRetained(session, probe, middle)) kept = middle;
-    else gone = middle;
-  }
-  return { oldest: kept, newest, probe };
-}
-
-async function isRetained(session: Session, probe: string, revision: number): Promise<boolean> {
-  try {
-    await session.json(
-      `${probe}?${new URLSearchParams({ limit: "1", ...exactly(`${revision}`) })}`,
-    );
-    return true;
-  } catch (error) {
-    if (error instanceof RequestProblem && error.code === 410) return false;
-    throw error;
-  }
-}
-
-/** The leader of the controllers renews its lease every few seconds, so the lease holds the time. */
-async function timeOf(session: Session, at: string): Promise<number | null> {
-  const { items } = await session.json(`${LEASES}?${new URLSearchParams(exactly(at))}`);
-  const times: string[] = items.map((one: { spec?: { renewTime?: string } }) =>
-    one.spec?.renewTime ?? ""
-  );
-  return Date.parse(times.sort().at(-1) ?? "") || null;
 }
 
 /** The time of a revision; null for the present, or if it is not known. */

@@ -1,0 +1,159 @@
+/**
+ * The directory of the history: files with consecutive revisions, within a time and a size. They are
+ * not synced, so that the store's own syncs don't wait for them: after a crash, the store still has
+ * the revisions of the newest files.
+ */
+import { join } from "node:path";
+import type { Clock } from "../../machine/clock.ts";
+import type { Log } from "../../machine/log.ts";
+import { type Changes, decodeFile, type FileName, formatName, parseName } from "./format.ts";
+
+/** A power loss can damage files this much older than the newest; Linux writes within 35 s. */
+const UNSYNCED_MILLIS = 60_000;
+/** A file takes whole blocks of the disk. */
+const BLOCK_BYTES = 4096;
+/** Files that wait in memory for a slow disk. */
+const MAX_UNWRITTEN = 256;
+
+export interface HistoryOptions {
+  readonly directory: string;
+  readonly retentionMillis: number;
+  readonly maxBytes: number;
+}
+
+export interface HistoryDeps {
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+const diskBytes = ({ bytes }: FileName) => Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES;
+
+export class HistoryFiles {
+  readonly #options: HistoryOptions;
+  readonly #deps: HistoryDeps;
+  /** Oldest first. */
+  readonly #files: FileName[] = [];
+  readonly #unwritten = new Map<FileName, Uint8Array>();
+  #bytes = 0;
+  /** Files are written and removed in order. */
+  #work: Promise<void> = Promise.resolve();
+  #isFailing = false;
+
+  constructor(options: HistoryOptions, deps: HistoryDeps) {
+    this.#options = options;
+    this.#deps = deps;
+  }
+
+  get all(): readonly FileName[] {
+    return this.#files;
+  }
+
+  /** Finds the files of a store, and removes those that don't precede its revision. */
+  async load(clusterId: string, revision: number): Promise<void> {
+    const found: FileName[] = [];
+    try {
+      for await (const { name } of Deno.readDir(this.#options.directory)) {
+        const file = parseName(name);
+        if (file !== null) found.push(file);
+      }
+    } catch (error) {
+      if (!(error instanceof Deno.errors.NotFound)) this.#failed(error);
+    }
+    const own = found.filter((file) => file.clusterId === clusterId && file.through <= revision)
+      .sort((a, b) => a.after - b.after);
+    const syncedMillis = (own.at(-1)?.millis ?? 0) - UNSYNCED_MILLIS;
+    for (const file of own) {
+      const isNext = file.after === (this.#files.at(-1)?.through ?? file.after);
+      const isUnsynced = file.millis > syncedMillis;
+      if (isUnsynced && !(isNext && await this.read(file).then(() => true, () => false))) break;
+      if (!isNext) this.#files.length = 0;
+      this.#files.push(file);
+    }
+    const kept = new Set(this.#files);
+    for (const file of found) {
+      if (kept.has(file)) this.#bytes += diskBytes(file);
+      else this.#remove(file);
+    }
+    this.prune();
+  }
+
+  add(file: FileName, bytes: Uint8Array): void {
+    if (this.#unwritten.size >= MAX_UNWRITTEN) this.#failed(new Error("the disk is too slow"));
+    this.#files.push(file);
+    this.#bytes += diskBytes(file);
+    this.#unwritten.set(file, bytes);
+    this.prune();
+    this.#work = this.#work.then(async () => {
+      if (!this.#unwritten.has(file)) return;
+      await Deno.mkdir(this.#options.directory, { recursive: true, mode: 0o700 });
+      await Deno.writeFile(this.#pathOf(file), bytes, { mode: 0o600 });
+      this.#unwritten.delete(file);
+      this.#isFailing = false;
+    }).catch((error) => this.#failed(error));
+  }
+
+  /** Errors: rejects if the file is missing or damaged. */
+  async read(file: FileName): Promise<Changes> {
+    return decodeFile(this.#unwritten.get(file) ?? await Deno.readFile(this.#pathOf(file)));
+  }
+
+  /** Removes a file that can't be read, and the earlier ones, which are useless without it. */
+  discard(file: FileName, error: unknown): void {
+    if (!this.#files.includes(file)) return;
+    this.#deps.log("warn", "discarded the history up to a file that can't be read", {
+      file: this.#pathOf(file),
+      reason: (error as Error).message,
+    });
+    this.#removeWhile(({ through }) => through <= file.through);
+  }
+
+  prune(): void {
+    const { maxBytes, retentionMillis } = this.#options;
+    const oldestMillis = this.#deps.clock.nowMillis() - retentionMillis;
+    this.#removeWhile(({ millis }) => millis < oldestMillis || this.#bytes > maxBytes);
+  }
+
+  clear(): void {
+    this.#removeWhile(() => true);
+  }
+
+  /** Resolves when all files are written or removed. */
+  async settle(): Promise<void> {
+    for (let last; last !== this.#work;) await (last = this.#work);
+  }
+
+  #removeWhile(isOld: (file: FileName) => boolean): void {
+    while (this.#files.length > 0 && isOld(this.#files[0])) {
+      const file = this.#files.shift()!;
+      this.#bytes -= diskBytes(file);
+      this.#unwritten.delete(file);
+      this.#remove(file);
+    }
+  }
+
+  #remove(file: FileName): void {
+    this.#work = this.#work.then(() => Deno.remove(this.#pathOf(file))).catch(() => {});
+  }
+
+  /** On a full disk, the store needs the space more. */
+  #failed(error: unknown): void {
+    this.clear();
+    if (this.#isFailing) return;
+    this.#isFailing = true;
+    this.#deps.log("warn", "discarded the history, because its files can't be written", {
+      directory: this.#options.directory,
+      reason: (error as Error).message,
+    });
+  }
+
+  #pathOf(file: FileName): string {
+    return join(this.#options.directory, formatName(file));
+  }
+}
+
+/** Removes the files that an earlier start with a history has written, and no others. */
+export async function removeHistory(directory: string, deps: HistoryDeps): Promise<void> {
+  const files = new HistoryFiles({ directory, retentionMillis: 0, maxBytes: 0 }, deps);
+  await files.load("", 0);
+  await files.settle();
+}

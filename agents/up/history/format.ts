@@ -1,0 +1,138 @@
+/**
+ * The files of the history. Each has the changes of a range of revisions, with the value that each
+ * change replaced. An earlier state is the store's state with these values put back.
+ *
+ *   name   := cluster ID (hex) - after - through - time (ms) - bytes ".history"
+ *   file   := version u32, CRC-32 of the rest u32, length of the index u32, zstd(index), zstd(values)
+ *   index  := protobuf fields, for each change: key 1, revision 2, kind 3, and for a replaced value
+ *             its mod revision 4 and its length 5
+ *   values := the replaced values, in the order of the index
+ *
+ * Integers are little-endian.
+ */
+import { constants, crc32, zstdCompressSync, zstdDecompressSync } from "node:zlib";
+import { ProtoReader, ProtoWriter } from "../../../store/base/protobuf.ts";
+import type { KeyValue } from "../../../store/mod.ts";
+
+const VERSION = 1;
+const HEADER_BYTES = 12;
+const FASTEST = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+
+/** The state of a key before a change: absent, a value, or a value that is not written to disk. */
+export const BEFORE = { absent: 1, value: 2, omitted: 3 } as const;
+
+export interface Change {
+  readonly key: Uint8Array;
+  readonly revision: number;
+  readonly before: number;
+  /** Of the replaced value, as are its position and length in the values; 0 without one. */
+  readonly modRevision: number;
+  readonly start: number;
+  readonly length: number;
+}
+
+export interface Changes {
+  readonly index: Uint8Array;
+  /** Decompresses them; most reads need only the index of a file. */
+  values(): Uint8Array;
+}
+
+/** A file has the revisions above `after`, up to and including `through`. */
+export interface FileName {
+  readonly clusterId: string;
+  readonly after: number;
+  readonly through: number;
+  readonly millis: number;
+  readonly bytes: number;
+}
+
+export function formatName({ after, bytes, clusterId, millis, through }: FileName): string {
+  return `${[clusterId, after, through, millis, bytes].join("-")}.history`;
+}
+
+/** @returns null for the name of another file */
+export function parseName(name: string): FileName | null {
+  const match = /^([\da-f]+)-(\d{1,16})-(\d{1,16})-(\d{1,16})-(\d{1,16})\.history$/.exec(name);
+  if (match === null) return null;
+  const [after, through, millis, bytes] = match.slice(2).map(Number);
+  const parsed = { clusterId: match[1], after, through, millis, bytes };
+  return formatName(parsed) === name ? parsed : null;
+}
+
+/** Collects the changes of the next file. */
+export class ChangeWriter {
+  readonly #index = new ProtoWriter();
+  readonly #values = new ProtoWriter();
+
+  get bytes(): number {
+    return this.#index.length + this.#values.length;
+  }
+
+  add(key: Uint8Array, revision: number, before: KeyValue | "absent" | "omitted"): void {
+    const index = this.#index;
+    index.bytesField(1, key);
+    index.int64Field(2, revision);
+    if (typeof before !== "string") {
+      index.int64Field(4, before.modRevision);
+      index.int64Field(5, before.value.length);
+      this.#values.raw(before.value);
+    }
+    // It ends the change.
+    index.int64Field(3, typeof before === "string" ? BEFORE[before] : BEFORE.value);
+  }
+
+  /** A copy, which later changes leave as it is. */
+  copy(): Changes {
+    const values = this.#values.finish();
+    return { index: this.#index.finish(), values: () => values };
+  }
+
+  /** @returns the file, and starts the next one */
+  take(): Uint8Array {
+    const [index, values] = [this.#index, this.#values].map((writer) => {
+      const compressed = zstdCompressSync(writer.view(), FASTEST);
+      writer.reset();
+      return compressed;
+    });
+    const file = new Uint8Array(HEADER_BYTES + index.length + values.length);
+    const view = new DataView(file.buffer);
+    file.set(index, HEADER_BYTES);
+    file.set(values, HEADER_BYTES + index.length);
+    view.setUint32(0, VERSION, true);
+    view.setUint32(8, index.length, true);
+    view.setUint32(4, crc32(file.subarray(8)), true);
+    return file;
+  }
+}
+
+/** Errors: throws if the file is damaged, or has a later version. */
+export function decodeFile(file: Uint8Array): Changes {
+  const view = new DataView(file.buffer, file.byteOffset, file.length);
+  if (file.length < HEADER_BYTES) throw new Error("the file is incomplete");
+  const version = view.getUint32(0, true);
+  if (version !== VERSION) throw new Error(`the file has version ${version}, not ${VERSION}`);
+  if (view.getUint32(4, true) !== crc32(file.subarray(8))) throw new Error("the file is damaged");
+  const end = HEADER_BYTES + view.getUint32(8, true);
+  let values: Uint8Array | undefined;
+  return {
+    index: zstdDecompressSync(file.subarray(HEADER_BYTES, end)),
+    values: () => values ??= zstdDecompressSync(file.subarray(end)),
+  };
+}
+
+/** The changes of an index, oldest first. */
+export function* changesOf(index: Uint8Array): Generator<Change> {
+  const reader = new ProtoReader(index);
+  let [key, revision, modRevision, start, length] = [index, 0, 0, 0, 0];
+  while (reader.next()) {
+    if (reader.field === 1) key = reader.bytes();
+    else if (reader.field === 2) revision = reader.int64();
+    else if (reader.field === 4) modRevision = reader.int64();
+    else if (reader.field === 5) length = reader.int64();
+    else {
+      yield { key, revision, before: reader.int64(), modRevision, start, length };
+      start += length;
+      modRevision = length = 0;
+    }
+  }
+}

@@ -1,0 +1,173 @@
+/** Reads a range of keys at a revision that the store has compacted. */
+import type { KeyValue, RangeResponse, Store, StoreFailure } from "../../../store/mod.ts";
+import { decodeKey, encodeKey } from "../../apiserver/registry.ts";
+import { TimeSlice } from "../../apiserver/time_slice.ts";
+import type { Clock } from "../../machine/clock.ts";
+import { BEFORE, type Changes, changesOf } from "./format.ts";
+import { NODE_LEASES, type Recorder } from "./recorder.ts";
+
+/** The time for which the pages of a list share a difference. */
+const CACHE_MILLIS = 30_000;
+/** Of all cached differences, except the newest one. */
+const CACHE_BYTES = 32 * 1024 * 1024;
+/** Memory of an entry, besides its key and value. */
+const ENTRY_BYTES = 200;
+
+export interface PastRange {
+  readonly from: string;
+  readonly end: string;
+  readonly revision: number;
+  readonly limit: number;
+}
+
+type Before = Pick<KeyValue, "value" | "modRevision"> | "absent" | "omitted";
+
+/** The keys of a range that differ between its revision and `through`, a revision of the store. */
+interface Difference extends PastRange {
+  readonly through: number;
+  readonly before: ReadonlyMap<string, Before>;
+  /** The keys that existed, sorted. */
+  readonly keys: readonly string[];
+  readonly bytes: number;
+}
+
+export class PastReader {
+  readonly #store: Store;
+  readonly #recorder: Recorder;
+  readonly #clock: Clock;
+  /** With the function that cancels its expiry; oldest first. */
+  readonly #cached = new Map<Difference, () => void>();
+  /** One read at a time limits memory, and the share of the thread. */
+  #queue: Promise<unknown>;
+
+  constructor(store: Store, recorder: Recorder, clock: Clock) {
+    this.#store = store;
+    this.#recorder = recorder;
+    this.#clock = clock;
+    this.#queue = recorder.started;
+  }
+
+  /** @returns null if the history lacks the revision, or a value of the range */
+  read(range: PastRange): Promise<RangeResponse | StoreFailure | null> {
+    const result = this.#queue.then(() => this.#read(range));
+    this.#queue = result.catch(() => {});
+    return result;
+  }
+
+  async close(): Promise<void> {
+    await this.#queue;
+    for (const difference of this.#cached.keys()) this.#forget(difference);
+  }
+
+  async #read(range: PastRange): Promise<RangeResponse | StoreFailure | null> {
+    const { end, from, revision } = range;
+    if (from < `${NODE_LEASES.slice(0, -1)}0` && end > NODE_LEASES) return null;
+    if (revision < this.#recorder.oldest) return null;
+    const cached = this.#cached.keys()
+      .find((one) => one.revision === revision && one.end === end && one.from <= from);
+    if (cached !== undefined) {
+      const response = await this.#page(cached, range);
+      if (response?.kind !== "compacted") return response;
+      this.#forget(cached);
+    }
+    const difference = await this.#differenceOf(range);
+    if (difference === null) return null;
+    this.#cache(difference);
+    return await this.#page(difference, range);
+  }
+
+  async #differenceOf(range: PastRange): Promise<Difference | null> {
+    const { files } = this.#recorder;
+    const later = files.all.filter(({ through }) => through > range.revision);
+    const { changes, through } = this.#recorder.pending();
+    if (range.revision > through) return null;
+    const before = new Map<string, Before>();
+    const slice = new TimeSlice(this.#clock);
+    let bytes = 0;
+    for (const file of later) {
+      try {
+        bytes += collect(await files.read(file), range, before);
+      } catch (error) {
+        files.discard(file, error);
+        return null;
+      }
+      if (slice.isOver) await slice.next();
+    }
+    bytes += collect(changes, range, before);
+    const keys = [...before.keys()].filter((key) => before.get(key) !== "absent").sort();
+    return { ...range, through, before, keys, bytes };
+  }
+
+  /** Merges the keys that the store has unchanged with those of the difference. */
+  async #page(
+    { before, keys, through }: Difference,
+    { end, from, limit }: PastRange,
+  ): Promise<RangeResponse | StoreFailure | null> {
+    const found = new Map<string, KeyValue>();
+    const slice = new TimeSlice(this.#clock);
+    for (let [next, more] = [from, true]; more && found.size <= limit;) {
+      const request = { key: encodeKey(next), rangeEnd: encodeKey(end), revision: through };
+      const page = await this.#store.range({ kind: "range", ...request, limit: limit + 1_000 });
+      if (page.kind !== "range") return page;
+      for (const kv of page.kvs) {
+        next = decodeKey(kv.key);
+        if (!before.has(next)) found.set(next, kv);
+      }
+      [next, more] = [`${next}\0`, page.more];
+      if (slice.isOver) await slice.next();
+    }
+    const first = keys.findIndex((key) => key >= from);
+    const merged = [...found.keys(), ...first < 0 ? [] : keys.slice(first, first + limit + 1)];
+    const kvs: KeyValue[] = [];
+    for (const key of merged.sort().slice(0, limit)) {
+      const kv = found.get(key) ?? before.get(key)!;
+      if (typeof kv === "string") return null;
+      kvs.push({ key: encodeKey(key), createRevision: 0, version: 0, lease: 0n, ...kv });
+    }
+    const more = merged.length > limit;
+    return { kind: "range", revision: this.#store.revision, kvs, more, count: kvs.length };
+  }
+
+  #cache(difference: Difference): void {
+    let bytes = this.#cached.keys().reduce((sum, one) => sum + one.bytes, 0);
+    for (const oldest of this.#cached.keys()) {
+      if (bytes <= CACHE_BYTES) break;
+      bytes -= oldest.bytes;
+      this.#forget(oldest);
+    }
+    this.#cached.set(difference, this.#clock.after(CACHE_MILLIS, () => this.#forget(difference)));
+  }
+
+  #forget(difference: Difference): void {
+    this.#cached.get(difference)?.();
+    this.#cached.delete(difference);
+  }
+}
+
+/**
+ * The first change of a key after the revision has replaced its state at that revision.
+ * @returns the memory of the added entries
+ */
+function collect(changes: Changes, range: PastRange, into: Map<string, Before>): number {
+  const [from, end] = [encodeKey(range.from), encodeKey(range.end)];
+  let bytes = 0;
+  for (const { before, key, length, modRevision, revision, start } of changesOf(changes.index)) {
+    if (revision <= range.revision || isLess(key, from) || !isLess(key, end)) continue;
+    const name = decodeKey(key);
+    if (into.has(name)) continue;
+    bytes += ENTRY_BYTES + key.length + length;
+    if (before !== BEFORE.value) into.set(name, before === BEFORE.absent ? "absent" : "omitted");
+    else {
+      // A view would retain the values of the whole file.
+      const value = new Uint8Array(changes.values().subarray(start, start + length));
+      into.set(name, { value, modRevision });
+    }
+  }
+  return bytes;
+}
+
+function isLess(a: Uint8Array, b: Uint8Array): boolean {
+  let at = 0;
+  while (at < a.length && a[at] === b[at]) at++;
+  return at < b.length && (at === a.length || a[at] < b[at]);
+}
