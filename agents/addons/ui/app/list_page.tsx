@@ -264,7 +264,7 @@ function Rows(props: RowsProps) {
   );
 }
 
-function useWindow(viewport: RefObject<HTMLElement>) {
+function useWindow(viewport: RefObject<HTMLElement | null>) {
   // Reading the size of the viewport would force a layout in each frame.
   const place = useRef({ top: 0, height: globalThis.innerHeight });
   const [drawn, setDrawn] = useState(() =>
