@@ -5,14 +5,13 @@
 import { findCondition, isConditionTrue } from "./conditions.ts";
 import { type Problem, since, waitingOf } from "./diagnose.ts";
 import type { KubeObject } from "./meta.ts";
+import { closedNodesCause, type NodeTraits } from "./placement.ts";
 
 export interface WorkloadName {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
 }
-
-type Labels = Readonly<Record<string, string>> | undefined;
 
 export interface WorkloadProblem extends Problem {
   readonly workload: WorkloadName;
@@ -34,8 +33,8 @@ export interface WorkloadFacts {
   readonly pods: readonly { readonly pod: KubeObject; readonly count: number }[];
   /** Deployments, StatefulSets, DaemonSets and Jobs, each with its `kind`. */
   readonly workloads: readonly KubeObject[];
-  /** Of all nodes; empty = unknown. */
-  readonly nodeLabels: readonly Labels[];
+  /** All nodes; empty = unknown. */
+  readonly nodes: readonly NodeTraits[];
 }
 
 /** Further causes of one workload are only counted. */
@@ -62,6 +61,8 @@ export function filterMessage(message = ""): string {
   return message.replace(/ (no new claims to deallocate|preemption:).*/s, "");
 }
 
+const SINGULAR: Readonly<Record<string, string>> = { have: "has", are: "is", "don't": "doesn't" };
+
 /** The reasons in the scheduler's message, the most frequent one first. */
 export function shortReasons(message: string): string {
   const text = filterMessage(message).replace(/\.$/, "");
@@ -72,20 +73,25 @@ export function shortReasons(message: string): string {
       .replace(/^(\d+) node\(s\)/, at === 0 ? `$1 of ${total} nodes` : "$1")
       .replace("had untolerated taint(s)", "have an untolerated taint")
       .replace("didn't match Pod's node affinity/selector", "don't match the selector or affinity")
+      .replace("were unschedulable", "are cordoned")
+      .replace(
+        /^(1(?: of \d+ nodes)?) (have|are|don't)/,
+        (_, one, verb) => `${one} ${SINGULAR[verb]}`,
+      )
   ).join(", ");
 }
 
 /** Why a pod has no node; "" if the scheduler has not rejected it. */
-export function pendingCause({ spec, status }: KubeObject, nodeLabels: readonly Labels[]): string {
+export function pendingCause({ spec, status }: KubeObject, nodes: readonly NodeTraits[]): string {
   const scheduled = findCondition(status?.conditions, "PodScheduled");
   if (scheduled?.status !== "False") return "";
-  const missing = scheduled.reason !== "Unschedulable" || nodeLabels.length === 0
-    ? []
-    : Object.entries(spec?.nodeSelector ?? {})
-      .filter(([key, value]) => !nodeLabels.some((labels) => labels?.[key] === value));
+  const reported = shortReasons(scheduled.message ?? scheduled.reason ?? "it is not scheduled");
+  if (scheduled.reason !== "Unschedulable" || nodes.length === 0) return reported;
+  const missing = Object.entries(spec?.nodeSelector ?? {})
+    .filter(([key, value]) => !nodes.some(({ labels }) => labels?.[key] === value));
   return missing.length > 0
     ? `no node has ${missing.map((pair) => pair.join("=")).join(" or ")}`
-    : shortReasons(scheduled.message ?? scheduled.reason ?? "it is not scheduled");
+    : closedNodesCause(spec ?? {}, nodes) || reported;
 }
 
 /** Ready and wanted pods; null for kinds without replicas. */
@@ -142,7 +148,7 @@ interface Found {
   readonly faults: (Fault & { readonly count: number })[];
 }
 
-export function workloadProblems({ nodeLabels, pods, workloads }: WorkloadFacts) {
+export function workloadProblems({ nodes, pods, workloads }: WorkloadFacts) {
   const found = new Map<string, Found>();
   const add = (workload: WorkloadName, fault: Fault, count: number) => {
     const key = formatWorkload(workload);
@@ -156,7 +162,7 @@ export function workloadProblems({ nodeLabels, pods, workloads }: WorkloadFacts)
     for (const fault of faultsOf(object)) add({ kind, name, namespace }, fault, 0);
   }
   for (const { count, pod } of pods) {
-    const fault = faultOfPod(pod, (it) => pendingCause(it, nodeLabels));
+    const fault = faultOfPod(pod, (it) => pendingCause(it, nodes));
     if (fault !== null) add(workloadNameOf(pod.metadata), fault, count);
   }
   return [...found]

@@ -1,7 +1,8 @@
 /** Tests of the problems by workload and cause. */
 import assert from "node:assert/strict";
 import type { KubeObject } from "./meta.ts";
-import { shortReasons, workloadProblems } from "./workload_problems.ts";
+import { traitsOf } from "./placement.ts";
+import { pendingCause, shortReasons, workloadProblems } from "./workload_problems.ts";
 
 const TAIL = " no new claims to deallocate, preemption: 0/200 nodes are available: 200 No victims.";
 const FULL = "0/200 nodes are available: 153 Insufficient memory, 180 Insufficient cpu, " +
@@ -55,7 +56,7 @@ Deno.test("each workload has one problem with its cause and remedies, the worst 
       workload("Job", "retried", 0, { type: "Complete", status: "True" }),
       workload("Job", "train", 0, { type: "Failed", status: "True", reason: "DeadlineExceeded" }),
     ],
-    nodeLabels: [{ disk: "ssd" }, undefined],
+    nodes: [{ name: "a", labels: { disk: "ssd" } }, { name: "b" }],
   });
   assert.deepEqual(problems.map(({ what }) => what), [
     "Deployment shop/search: no pod ready, 1 pod in CrashLoopBackOff",
@@ -73,7 +74,7 @@ Deno.test("each workload has one problem with its cause and remedies, the worst 
 
 Deno.test("a label is not called missing if the nodes are unknown", () => {
   const pods = [{ pod: pod("web", pending, { nodeSelector: { disk: "nvme" } }), count: 4 }];
-  const [{ facts, causes }] = workloadProblems({ pods, workloads: [], nodeLabels: [] });
+  const [{ facts, causes }] = workloadProblems({ pods, workloads: [], nodes: [] });
   assert.deepEqual([facts, causes], [["4 pods pending"], [shortReasons(FULL)]]);
 });
 
@@ -83,7 +84,31 @@ Deno.test("the scheduler's reasons are sorted by their nodes, and other messages
     "180 of 200 nodes have too little free cpu, 153 have too little free memory, " +
       "20 have an untolerated taint",
   );
+  assert.equal(
+    shortReasons("0/3 nodes are available: 1 node(s) were unschedulable, 2 Insufficient cpu."),
+    "2 of 3 nodes have too little free cpu, 1 is cordoned",
+  );
   const claim = 'persistentvolumeclaim "d" not found';
   assert.equal(shortReasons(`0/3 nodes are available: ${claim}.${TAIL}`), claim);
   assert.equal(shortReasons("no nodes available"), "no nodes available");
+});
+
+Deno.test("the cause is that of the nodes that a pod can use, if all of them reject it", () => {
+  const taints = [{ key: "dedicated", value: "ml", effect: "NoSchedule" }];
+  const nodes = [
+    { metadata: { name: "a", labels: { disk: "ssd" } }, spec: { unschedulable: true } },
+    { metadata: { name: "b" } },
+    ...["g", "h"].map((name) => (
+      { metadata: { name }, spec: { taints }, status: { allocatable: { "nvidia.com/gpu": "8" } } }
+    )),
+  ].map(traitsOf);
+  const causeOf = (spec: object) => pendingCause(pod("web", pending, spec), nodes);
+  const containers = [{ resources: { limits: { "nvidia.com/gpu": "1" } } }];
+  assert.equal(causeOf({ nodeSelector: { disk: "ssd" } }), "its only node, a, is cordoned");
+  assert.equal(
+    causeOf({ containers }),
+    "all 2 nodes that it can use have the untolerated taint dedicated=ml",
+  );
+  assert.equal(causeOf({ containers, tolerations: [{ operator: "Exists" }] }), shortReasons(FULL));
+  assert.equal(causeOf({}), shortReasons(FULL));
 });

@@ -48,9 +48,12 @@ async function problemIsNamed(page: Page, { dataDir, kubeconfig }: TestCluster):
 const PAGES: readonly (readonly [hash: string, text: RegExp])[] = [
   ["overview", /disk=nvme[^]*Recent warnings/],
   ["scheduler", /default\/web Deployment\s+2 pods[^]*region-1-a 4\s+hollow\s[^]*hollow-3/],
-  ["list/nodes", /Zone[^]*hollow-2\s[^]*hollow-10\s/],
+  ["list/nodes", /Zone[^]*CPU req\.[^]*hollow-2\s[^]*hollow-10\s/],
   ["list/statefulsets", /There are no StatefulSets\./],
-  ["object/deployments/default/web", /rollout stuck[^]*Ready\s+3 of 4[^]*Images\s+a:1[^]*Events/],
+  [
+    "object/deployments/default/web",
+    /rollout stuck[^]*Ready\s+3 of 4[^]*Images\s+a:1[^]*Its pods\s+5[^]*Events/,
+  ],
   ["object/nodes/-/hollow-1", /Zone\s+region-1-b[^]*Its pods[^]*Requested/],
   ["object/services/default/web", /80\/TCP → 8080[^]*Its pods\s+5/],
   ["object/pods/default/on-hollow-1", /Node\s+hollow-1\s+IP\s+\d/],
@@ -71,6 +74,8 @@ async function pagesAreAccessible(page: Page): Promise<void> {
       await visit(page, `#/${hash}`);
       await shows(page, text);
       if (hash.startsWith("object")) await page.waitForSelector("code-editor >>> .cm-lineNumbers");
+      const isCut = await page.$eval("main", (main) => main.scrollWidth > main.clientWidth);
+      if (isCut) found.push(`${hash} at ${width}: wider than the screen`);
       found.push(...(await violationsOf(page)).map((text) => `${hash} at ${width}: ${text}`));
     }
   }
@@ -146,7 +151,9 @@ async function historyHasMarks(page: Page): Promise<void> {
     .setVisibility(null).map((option) => option.getAttribute("value")!).wait();
   assert.ok(await page.$(`datalist#marks option[value="${revision}"]`));
   await page.select("select[aria-label=Change]", revision);
-  await shows(page, new RegExp(`revision ${revision},[^]*no node has disk=nvme`));
+  const text = await page.$eval(`select option[value="${revision}"]`, (it) => it.textContent);
+  const [time] = /^\S+(\s[AP]M)?/.exec(text)!;
+  await shows(page, new RegExp(`revision ${revision}, ${time}[^]*no node has disk=nvme`));
   assert.deepEqual(await violationsOf(page), []);
   await press(page, "Now");
 }
@@ -166,6 +173,19 @@ async function tolerationIsAdded(page: Page, kubectl: Kubectl): Promise<void> {
   await shows(page, /At the time of its binding[^]*12 of 12 nodes are feasible/);
   await click(page, "a::-p-text(Explain the current state)");
   await shows(page, /In the current state[^]*0 of 12 nodes are feasible/);
+}
+
+/** All nodes are cordoned, and have the taint gpu=true. */
+async function cordonIsNamed(page: Page, kubectl: Kubectl): Promise<void> {
+  const nodeSelector = { "kubernetes.io/hostname": "hollow-2" };
+  const spec = { nodeSelector, tolerations: [{ key: "gpu", operator: "Exists" }] };
+  await kubectl.ok(`run pinned --image=x --overrides=${JSON.stringify({ spec })}`);
+  await visit(page, "#/overview");
+  await shows(page, "its only node, hollow-2, is cordoned");
+  await visit(page, "#/explain/default/pinned");
+  await shows(page, /It would fit on hollow-2, which is cordoned[^]*Rejected nodes 12\s+11 nodes/);
+  await press(page, "Uncordon");
+  await kubectl.until("get pod pinned", (text) => text.includes("Running"));
 }
 
 async function eventsAreNewestFirst(page: Page, kubectl: Kubectl): Promise<void> {
@@ -197,6 +217,7 @@ systemTest(
         await test.step("a rollback", () => rollbackIsShown(page, kubectl));
         await test.step("marks in History", () => historyHasMarks(page));
         await test.step("a toleration, and the binding", () => tolerationIsAdded(page, kubectl));
+        await test.step("a cordon", () => cordonIsNamed(page, kubectl));
         await test.step("events", () => eventsAreNewestFirst(page, kubectl));
       })),
 );

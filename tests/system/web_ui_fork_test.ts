@@ -14,6 +14,11 @@ async function advises(page: Page): Promise<void> {
   await press(page, "Simulate");
   await shows(page, /Nodes of https:[^]*hollow-\d[^]*Not simulated/);
   assert.deepEqual(await violationsOf(page), []);
+  await click(page, "input[name=reserve][value=zone]");
+  const sent = page.waitForResponse((response) => response.url().endsWith("advise/nodes"));
+  await press(page, "Simulate");
+  assert.deepEqual(JSON.parse((await (await sent).request().fetchPostData())!).reserves, ["zone"]);
+  assert.equal((await sent).status(), 200);
   await click(page, "a::-p-text(What will this change do)");
   await page.locator("textarea[required]").fill(deploymentOf("huge", 1, asking(999)));
   await press(page, "Simulate");

@@ -304,7 +304,11 @@ systemTest(
         await press(page, "Drain");
         await click(page, "dialog button.main");
         await shows(page, /still on \S+ default\/web-\S+ The disruption budget all /);
+        await press(page, "Uncordon");
+        await shows(page, `stopped, because ${name} is no longer cordoned`);
         await kubectl.ok("delete pdb all");
+        await press(page, "Drain");
+        await click(page, "dialog button.main");
         await kubectl.until(
           `get pods -A --field-selector spec.nodeName=${name}`,
           (text) => !text.includes("web-"),

@@ -155,7 +155,7 @@ export const RELAXATION_HEADER = ["PLUGIN", "WITHOUT", "NODES IT WOULD OPEN", "A
 export function relaxationRows({ relaxations }: Account): string[][] {
   return relaxations.map(({ plugin, demand, nodes, instead }) => [
     plugin,
-    demand,
+    plugin === "NodeUnschedulable" ? "the cordon of nodes (kubectl uncordon)" : demand,
     `${nodes}`,
     instead,
   ]);

@@ -2,6 +2,7 @@
 import { escapeControls } from "../../../store/base/process_output.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { isReady, isSimulated, nodeProblem, type Problem, stateOf } from "../../api/diagnose.ts";
+import { traitsOf } from "../../api/placement.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";
 import { workloadProblems } from "../../api/workload_problems.ts";
 import { CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
@@ -120,8 +121,8 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
 }
 
 function problemsOfWorkloads({ nodes, pods, workloads = [] }: ClusterFacts): readonly Problem[] {
-  const nodeLabels = nodes.map(({ metadata }) => metadata.labels);
-  return workloadProblems({ pods: pods.map((pod) => ({ pod, count: 1 })), workloads, nodeLabels })
+  const counted = pods.map((pod) => ({ pod, count: 1 }));
+  return workloadProblems({ pods: counted, workloads, nodes: nodes.map(traitsOf) })
     .map(({ advice, sinceMillis, what }) => ({ what, advice, sinceMillis }));
 }
 

@@ -36,6 +36,44 @@ export function AdvisePage({ route }: { readonly route: Route }) {
   );
 }
 
+/** The values of `balsa advise nodes --reserve`. */
+const RESERVES = {
+  autoscalers: "autoscalers at their maxima",
+  rollouts: "rollouts",
+  node: "the loss of a node",
+  zone: "the loss of a zone",
+};
+
+function reserveOf(form: HTMLFormElement) {
+  const fields = new FormData(form);
+  return {
+    reserves: fields.getAll("reserve"),
+    headroomPercent: Number(fields.get("headroom")),
+    keep: String(fields.get("keep")).split(/[\s,]+/).filter(Boolean),
+  };
+}
+
+function Reserve() {
+  return (
+    <fieldset>
+      <legend>Keep room for</legend>
+      {Object.entries(RESERVES).map(([value, text]) => (
+        <label key={value}>
+          <input type="checkbox" name="reserve" value={value} /> {text}
+        </label>
+      ))}
+      <div>
+        <label>
+          Headroom in % <input type="number" name="headroom" min={0} max={99} defaultValue="0" />
+        </label>
+        <label>
+          Nodes to keep <input name="keep" placeholder="NAME or KEY=VALUE" />
+        </label>
+      </div>
+    </fieldset>
+  );
+}
+
 /** The text is a change, or an optional table of prices. */
 function FromText({ isChange }: { readonly isChange: boolean }) {
   const { namespace } = useShell();
@@ -49,9 +87,10 @@ function FromText({ isChange }: { readonly isChange: boolean }) {
           const given = text.trim() === "" ? undefined : text;
           void (isChange
             ? advice.read("advise/apply", { manifests: text, namespace: namespace || undefined })
-            : advice.read("advise/nodes", { prices: given }));
+            : advice.read("advise/nodes", { prices: given, ...reserveOf(event.currentTarget) }));
         }}
       >
+        {!isChange && <Reserve />}
         <label class="field">
           {isChange
             ? "Objects as YAML or JSON. They are applied to a fork, not to the cluster."

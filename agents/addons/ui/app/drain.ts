@@ -47,6 +47,10 @@ export async function drain(
     const left = planDrain({ ...await readPods(session, [node]), budgets: [] })
       .filter(({ isEvicted }) => isEvicted);
     if (left.length === 0) return;
+    const { spec } = await session.json(
+      objectPath({ ...PODS, plural: "nodes", isNamespaced: false }, "", node),
+    );
+    if (!spec?.unschedulable) throw new Error(`stopped, because ${node} is no longer cordoned`);
     const unasked = left.find((pod) => lossIds(pod).some((id) => !accepted.includes(id)));
     if (unasked !== undefined) {
       throw new Error(
@@ -61,7 +65,7 @@ export async function drain(
     const pods = left.length === 1 ? "1 pod is" : `${left.length} pods are`;
     const text = `${pods} still on ${node}. ${namespace}/${name}: ${delays[at] || "terminating"}`;
     if (Date.now() > deadline) throw new Error(text);
-    report(text);
+    report(`${text.replace(/\.?$/, ".")} Uncordon the node to stop.`);
     await new Promise((resolve) => setTimeout(resolve, RETRY_MILLIS));
   }
 }

@@ -1,5 +1,7 @@
 /** The confirmation before a drain: lists the pods, and asks separately for each type of loss. */
 import { useEffect, useRef, useState } from "preact/hooks";
+import type { KubeObject } from "../../../api/meta.ts";
+import { traitsOf } from "../../../api/placement.ts";
 import { useShell } from "./context.ts";
 import { readPods } from "./drain.ts";
 import { describeProblem } from "./live_list.ts";
@@ -23,14 +25,20 @@ interface Preview {
 async function readPreview(session: Session, nodes: readonly string[]): Promise<Preview> {
   let problem: string | null = null;
   try {
-    const [state, { items: budgets }] = await Promise.all([
+    const [state, { items: budgets }, { items }] = await Promise.all([
       readPods(session, nodes),
       session.json("/apis/policy/v1/poddisruptionbudgets").catch((error) => {
         problem = `PodDisruptionBudgets apply, but are not shown: ${describeProblem(error)}`;
         return { items: [] };
       }),
+      session.json("/api/v1/nodes").catch((error) => {
+        problem = `The other nodes are not checked: ${describeProblem(error)}`;
+        return { items: [] };
+      }),
     ]);
-    return { pods: planDrain({ ...state, budgets }), problem };
+    const after = (items as KubeObject[]).map(traitsOf)
+      .map((node) => nodes.includes(node.name) ? { ...node, isCordoned: true } : node);
+    return { pods: planDrain({ ...state, budgets, nodes: after }), problem };
   } catch (error) {
     return { pods: null, problem: describeProblem(error) };
   }
@@ -91,13 +99,20 @@ export function DrainQuestion({ nodes, object, onAnswer, onCancel }: DrainQuesti
 
 function Pods({ object, pods }: { readonly pods: readonly DrainedPod[]; readonly object: string }) {
   const listed = pods.filter(({ losses }, i) => i < MAX_LISTED || losses.length > 0);
-  const classOf = ({ isBlocked, losses }: DrainedPod) =>
-    losses.length > 0 ? "bad" : isBlocked ? "waiting" : undefined;
+  // Reversed, those about the end of the drain come first.
+  const warnings = [...new Set(pods.flatMap(({ warnings }) => warnings))].sort().reverse();
+  const classOf = ({ isBlocked, losses, warnings }: DrainedPod) =>
+    losses.length + warnings.length > 0 ? "bad" : isBlocked ? "waiting" : undefined;
   return (
     <>
       <p>
         Cordon {object}, and evict {podCount(pods.filter(({ isEvicted }) => isEvicted).length)}?
       </p>
+      {warnings.map((text) => (
+        <p key={text} class="problem">
+          <b>{text}</b>
+        </p>
+      ))}
       <div class="pods" role="region" aria-label="Pods" tabIndex={0}>
         <table>
           <tbody>
@@ -111,6 +126,11 @@ function Pods({ object, pods }: { readonly pods: readonly DrainedPod[]; readonly
         </table>
         {listed.length < pods.length && <p>and {pods.length - listed.length} more</p>}
       </div>
+      <small>
+        Free resources, volumes and pod affinity on the other nodes are not checked here:{" "}
+        <code>balsa advise nodes</code>{" "}
+        tries a drain in a fork. Uncordon the node to stop the drain.
+      </small>
     </>
   );
 }

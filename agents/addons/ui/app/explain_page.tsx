@@ -12,6 +12,7 @@ import { actionOf, fixOf } from "./scheduling_fixes.ts";
 
 /** More nodes with the same result teach nothing. */
 const MAX_NODES = 200;
+const MAX_CORDONED = 3;
 
 export function ExplainPage({ route }: { readonly route: Route }) {
   const { at, session } = useShell();
@@ -48,11 +49,31 @@ export function ExplainPage({ route }: { readonly route: Route }) {
       )}
       {found && !found.binding && at === "" && <p>In the current state of the cluster.</p>}
       {found && <ul>{found.sentences.map((text) => <li key={text}>{text}</li>)}</ul>}
+      {found?.pendingOf && <Cordoned nodes={found.nodes.filter((it) => it.isOnlyCordoned)} />}
       {found && found.relaxations.length > 0 && <Relaxations {...found} />}
       {found && <Scores nodes={found.nodes.filter(({ total }) => total !== null)} />}
       {found && <Rejections nodes={found.nodes.filter(({ total }) => total === null)} />}
     </section>
   );
+}
+
+function Cordoned({ nodes }: NodesProps) {
+  const resource = findResource(useShell().resources, "nodes")!;
+  return nodes.slice(0, MAX_CORDONED).map(({ name }) => (
+    <div key={name} class="bar">
+      <p>
+        It would fit on{" "}
+        <a href={linkTo("object", ["nodes", "", name])}>{name}</a>, which is cordoned.
+      </p>
+      <span>
+        <ActionBar
+          resource={resource}
+          rows={[{ name, namespace: "", isPaused: true }]}
+          only="Uncordon"
+        />
+      </span>
+    </div>
+  ));
 }
 
 function Relaxations({ pendingOf, relaxations: rows }: ExplainedPod) {
@@ -89,6 +110,14 @@ function Relaxations({ pendingOf, relaxations: rows }: ExplainedPod) {
 function FixButton({ demand, kind, name, namespace }: WorkloadName & { readonly demand: string }) {
   const resource = findResource(useShell().resources, kind);
   const fix = fixOf(demand, kind);
+  if (fix === null && fixOf(demand, "Deployment") !== null) {
+    const how = kind === "Job" || kind === "Pod" ? "Create it again" : "Edit its template";
+    return (
+      <div>
+        <small>{kind} {name} can't be changed here. {how} with this change.</small>
+      </div>
+    );
+  }
   if (fix === null || resource === undefined) return null;
   const open = () => location.hash = linkTo("object", [idOf(resource), namespace, name]);
   const rows = [{ name, namespace, isPaused: false }];
@@ -140,7 +169,7 @@ function Scores({ nodes }: NodesProps) {
 /** Nodes that are rejected for the same reasons share a row. */
 function Rejections({ nodes }: NodesProps) {
   if (nodes.length === 0) return null;
-  const groups = [...Map.groupBy(nodes, ({ reasons }) => reasons.join("\n"))]
+  const groups = [...Map.groupBy(nodes, ({ causes }) => causes)]
     .sort(([, a], [, b]) => b.length - a.length);
   return (
     <>
@@ -149,17 +178,26 @@ function Rejections({ nodes }: NodesProps) {
       </h2>
       <table>
         <tbody>
-          {groups.slice(0, MAX_NODES).map(([reasons, members]) => (
-            <tr key={reasons}>
+          {groups.slice(0, MAX_NODES).map(([causes, members]) => (
+            <tr key={causes}>
               <td>
                 {members.length === 1 ? members[0].name : (
                   <details>
                     <summary>{members.length} nodes</summary>
-                    {members.slice(0, MAX_NODES).map(({ name }) => name).join(", ")}
+                    {members.slice(0, MAX_NODES).map(({ name, reasons }) => (
+                      <div key={name} title={reasons.join("\n")}>{name}</div>
+                    ))}
                   </details>
                 )}
               </td>
-              <td class="lines">{reasons}</td>
+              <td class="lines">
+                {members[0].reasons.join("\n")}
+                {members.some((it) => `${it.reasons}` !== `${members[0].reasons}`) && (
+                  <div>
+                    <small>The details are those of {members[0].name}.</small>
+                  </div>
+                )}
+              </td>
             </tr>
           ))}
         </tbody>

@@ -8,6 +8,7 @@ import type { Session } from "./session.ts";
 const SELECTORS = [
   "involvedObject.kind=Deployment",
   "involvedObject.kind=StatefulSet",
+  "reason=NodeNotSchedulable",
   "type=Warning",
 ];
 /** Events that are read for each selector. */

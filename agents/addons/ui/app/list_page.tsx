@@ -7,6 +7,7 @@ import { type ApiResource, findResource, idOf, titleOf } from "./discovery.ts";
 import { formatAge, toneOf, withVisibleMarks } from "./formats.ts";
 import type { AddedColumns, Column, LiveList } from "./live_list.ts";
 import { poolOf, zoneOf } from "./node_groups.ts";
+import { useNodeRequests } from "./node_requests.ts";
 import { linkTo, type Route } from "./route.ts";
 import { ROW_HEIGHT, windowAt } from "./row_window.ts";
 import { UnknownResource } from "./unknown_resource.tsx";
@@ -67,6 +68,7 @@ function useListOf(resource: ApiResource, { query: { node = "", selector = "" } 
     ...{ isSized: isNodes || metrics !== undefined, isKept: true },
     derived: isNodes ? NODE_COLUMNS : undefined,
   })!;
+  useNodeRequests(isNodes ? list : null);
   const scope = [node && `on ${node}`, selector && `with ${selector}`].filter(Boolean).join(" ");
   return { list, scope, usageNote: useUsageColumns(list, metrics) };
 }
@@ -308,9 +310,17 @@ interface CellsProps {
 function Cells({ columns, nowMillis, row }: CellsProps) {
   return columns.map((column) => {
     const text = cellText(row, column, nowMillis);
-    const kind = column.isNumber ? "number" : toneOf(column.name, text);
+    const kind = column.isNumber ? "number" : toneOf(column.name, text) || styleOf(column, text);
     return <span key={column.at} role="gridcell" class={kind}>{text}</span>;
   });
+}
+
+/** The name shows that a row opens a page, and too few ready pods are marked. */
+function styleOf({ name }: Column, text: string): string {
+  if (name === "Name") return "name";
+  if (name !== "Ready") return text === "<none>" ? "soft" : "";
+  const [ready, wanted] = text.split("/").map(Number);
+  return ready < wanted ? "waiting" : "";
 }
 
 /** With the columns of `-o wide` for which there is room. */
@@ -319,9 +329,12 @@ function columnsOf(
   rows: readonly Row[],
   withNamespace: boolean,
 ): readonly Shown[] {
+  // For nodes, the load and the place matter more.
+  const hasZone = columns.includes(NODE_COLUMNS.columns[0]);
   const own = columns.map((column, at) => ({
     ...column,
     at: column.name === "Age" ? BY_AGE : at,
+    priority: hasZone && ["Roles", "Version"].includes(column.name) ? 1 : column.priority,
   })).sort((a, b) => Math.sign(a.priority) - Math.sign(b.priority));
   const namespace = withNamespace ? [{ name: "Namespace", priority: 0, at: BY_NAMESPACE }] : [];
   // A phone has room for the name and the state, or for the object and the message of an event.

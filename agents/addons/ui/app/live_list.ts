@@ -3,6 +3,7 @@
  * continues after lost connections and expired versions by itself.
  */
 import type { KubeObject } from "../../../api/meta.ts";
+import { traitsOf } from "../../../api/placement.ts";
 import { workloadNameOf } from "../../../api/workload_problems.ts";
 import { type ApiResource, idOf } from "./discovery.ts";
 import { timeOfAge } from "./formats.ts";
@@ -115,7 +116,7 @@ export class LiveList {
   #own: readonly Column[] = [];
   /** Indexes of the columns with ages. */
   #times: readonly number[] = [];
-  #added: AddedColumns | null = null;
+  readonly #added = new Map<string, AddedColumns>();
   #failures = 0;
 
   constructor(session: Session, source: ListSource) {
@@ -152,19 +153,25 @@ export class LiveList {
     return this.#version;
   }
 
-  /** Replaces the columns after those of the server. */
-  extend(added: AddedColumns | null): void {
-    const isSame = added?.columns === this.#added?.columns;
-    this.#added = added;
-    if (!isSame) this.columns = [...this.#own, ...added?.columns ?? []];
+  /** Replaces one group of columns after those of the server; null removes it. */
+  extend(group: string, added: AddedColumns | null): void {
+    const isSame = added?.columns === this.#added.get(group)?.columns;
+    if (added === null) this.#added.delete(group);
+    else this.#added.set(group, added);
+    if (!isSame) this.#joinColumns();
     this.view.add(Array.from(this.view.all(), (row) => this.#extended(row)));
     this.#changed();
   }
 
+  #joinColumns(): void {
+    this.columns = [...this.#own, ...[...this.#added.values()].flatMap(({ columns }) => columns)];
+  }
+
   #extended(row: Row): Row {
-    if (this.#added === null && row.cells.length === this.#own.length) return row;
+    if (this.#added.size === 0 && row.cells.length === this.#own.length) return row;
     const own = row.cells.slice(0, this.#own.length);
-    return { ...row, cells: [...own, ...this.#added?.cellsOf(row) ?? []] };
+    const added = [...this.#added.values()].flatMap(({ cellsOf }) => cellsOf(row));
+    return { ...row, cells: [...own, ...added] };
   }
 
   stop(): void {
@@ -310,7 +317,7 @@ export class LiveList {
     if (JSON.stringify(columns) === JSON.stringify(this.#own)) return;
     this.#own = columns;
     this.#times = columns.flatMap((column, at) => isTime(column) ? [at] : []);
-    this.columns = [...columns, ...this.#added?.columns ?? []];
+    this.#joinColumns();
   }
 
   #rowOf({ cells, object }: TableRow): Row {
@@ -332,6 +339,9 @@ export class LiveList {
       workload: owner ? `${owner.kind}/${owner.name}` : undefined,
       change: withChanges ? lastChange(metadata.managedFields) : undefined,
     };
+    if (this.#source.resource.kind === "Node" && object.spec !== undefined) {
+      Object.assign(row, { traits: traitsOf(object as KubeObject) });
+    }
     if (derived !== undefined) cells.push(...derived.cellsOf(row));
     return this.#extended(row);
   }

@@ -176,7 +176,9 @@ function Frame({ discoverAgain, forks: first, local, resources, signOut, user }:
   const { namespace = "" } = route.query;
   // A recording has no present.
   const at = route.query.at || String(local.recording?.newest ?? "");
-  const atMillis = useTimeOf(session, at);
+  const renewedMillis = useTimeOf(session, at);
+  // A mark knows its time better than the last renewal of a lease.
+  const atMillis = at !== "" && Number(route.query.time) || renewedMillis;
   // Also a text that is repeated, as while pods can't be evicted, stays visible.
   const announce = (text: string) => setNotice({ text });
   const shell: Shell = useMemo(

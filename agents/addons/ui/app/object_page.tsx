@@ -161,7 +161,7 @@ function Details({ children, object, resource }: PartsProps & { readonly object:
       <Part name="The facts">
         <Facts {...{ id, object }} />
       </Part>
-      {["nodes", "services"].includes(id) && (
+      {(["nodes", "services"].includes(id) || WORKLOAD.test(id)) && (
         <Part name="The pods">
           <OwnPods object={object} />
         </Part>
@@ -171,10 +171,10 @@ function Details({ children, object, resource }: PartsProps & { readonly object:
           <ObjectData object={object} />
         </Part>
       )}
-      <Part name="The usage">{children}</Part>
       <Part name="The conditions">
         <Summary object={object} />
       </Part>
+      <Part name="The usage">{children}</Part>
       <Part name="The owners and dependents">
         <OwnerGraph {...{ object, resource }} />
       </Part>

@@ -54,6 +54,7 @@ export function OverviewPage() {
         </Part>
       </div>
       {(!lost || countOf(check) > 0) && <h2>Problems</h2>}
+      {!lost && !isClear && countOf(check) === 0 && <p role="status">Checking…</p>}
       {isClear && <p class="good">No {hasNodes && "node or "}pod needs attention.</p>}
       <Part name="The problems">
         <Problems check={check} />
@@ -81,7 +82,8 @@ function Counts({ id, list, title }: CountsProps) {
   return (
     <article>
       <h2>
-        <a href={linkTo("list", [id], { at, namespace })}>{title}</a> <b>{list.view.size}</b>
+        <a href={linkTo("list", [id], { at, namespace })}>{title}</a>{" "}
+        <b>{list.view.size}{list.isComplete ? "" : " …"}</b>
       </h2>
       <ul>
         {states.map(([status, rows]) => (

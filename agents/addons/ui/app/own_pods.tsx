@@ -1,4 +1,4 @@
-/** The pods of a node or Service, and the problems of a workload's pods. */
+/** The pods of a node, Service or workload, and the problems of a workload's pods. */
 import type { KubeObject } from "../../../api/meta.ts";
 import { useLiveList, useShell } from "./context.ts";
 import { type ApiResource, findResource } from "./discovery.ts";
@@ -11,7 +11,7 @@ import { sizeOf } from "./usage_cells.ts";
 
 const MAX_PODS = 12;
 
-/** @param object a Node, or a Service */
+/** @param object a Node, a Service, or a workload with a selector */
 export function OwnPods({ object }: { readonly object: KubeObject }) {
   const { at, resources } = useShell();
   const { name = "", namespace = "" } = object.metadata;
@@ -27,7 +27,7 @@ export function OwnPods({ object }: { readonly object: KubeObject }) {
     },
   );
   if (!pods?.isComplete) return null;
-  const [ready, status] = ["Ready", "Status"].map((wanted) =>
+  const [ready, status, place] = ["Ready", "Status", "Node"].map((wanted) =>
     pods.columns.findIndex((it) => it.name === wanted)
   );
   const all = linkTo("list", ["pods"], { at, namespace, node, selector });
@@ -52,6 +52,15 @@ export function OwnPods({ object }: { readonly object: KubeObject }) {
                 </td>
                 <td>{row.cells[ready]}</td>
                 <td class={toneOf("Status", row.cells[status])}>{row.cells[status]}</td>
+                {!node && (
+                  <td>
+                    {row.cells[place] !== "<none>" && (
+                      <a href={linkTo("object", ["nodes", "", `${row.cells[place]}`])}>
+                        {row.cells[place]}
+                      </a>
+                    )}
+                  </td>
+                )}
               </tr>
             ))}
           </tbody>
@@ -74,7 +83,9 @@ export function OwnProblems(
   const pods = useLiveList(podResource, namespace, { labelSelector, withWorkloads: true })!;
   const own = useLiveList(resource, namespace, { fieldSelector: `metadata.name=${name}` })!;
   const isPending = pods.view.shown.some(({ cells }) => cells.includes("Pending"));
-  const nodes = useLiveList(isPending ? findResource(resources, "nodes") : undefined, "");
+  const nodes = useLiveList(isPending ? findResource(resources, "nodes") : undefined, "", {
+    isSized: true,
+  });
   const check = useProblems(
     [{ resource: podResource, list: pods }, { resource, list: own }],
     nodes,

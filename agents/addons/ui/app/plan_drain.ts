@@ -3,9 +3,11 @@
  * Source: kubectl's pkg/drain/filters.go (v1.36), with `--ignore-daemonsets`.
  */
 import type { OwnerReference } from "../../../api/meta.ts";
+import { closedNodesCause, type NodeTraits } from "../../../api/placement.ts";
 import type { Pod } from "../../../api/schema/generated/core_v1.ts";
 import type { PodDisruptionBudget } from "../../../api/schema/generated/policy_v1.ts";
 import { matchesLabelSelector } from "../../../api/selector.ts";
+import { formatWorkload, workloadNameOf } from "../../../api/workload_problems.ts";
 import {
   evaluateEviction,
   isPastBudgets,
@@ -21,6 +23,8 @@ export interface DrainState {
   /** `namespace/name` of the pods' DaemonSets that no longer exist. */
   readonly missingDaemonSets: ReadonlySet<string>;
   readonly budgets: readonly PodDisruptionBudget[];
+  /** All nodes, the drained ones as cordoned; absent = unknown. */
+  readonly nodes?: readonly NodeTraits[];
 }
 
 export interface DrainedPod {
@@ -31,22 +35,34 @@ export interface DrainedPod {
   readonly losses: readonly Loss[];
   /** True if a budget does not allow the eviction, after those of the pods before this one. */
   readonly isBlocked: boolean;
+  /** Lasting consequences, which the pods of one workload or budget share. */
+  readonly warnings: readonly string[];
   /** For the user. */
   readonly effects: readonly string[];
 }
 
 /** @returns the pods with losses first, then the blocked ones, and last those that stay */
-export function planDrain({ budgets, missingDaemonSets, pods }: DrainState): DrainedPod[] {
+export function planDrain(
+  { budgets, missingDaemonSets, nodes = [], pods }: DrainState,
+): DrainedPod[] {
   const left = new Set(budgets);
   const planned = pods.map((pod): DrainedPod => {
     const { name = "", namespace = "", uid = "" } = pod.metadata;
     const { effects, isEvicted, losses } = fateOf(pod, missingDaemonSets);
     const blocks = isEvicted ? spendBudget(pod, left) : [];
     const isBlocked = blocks.length > 0;
-    return { namespace, name, uid, isEvicted, losses, isBlocked, effects: [...effects, ...blocks] };
+    const returns = isEvicted && !losses.includes("pod") && !hasFinished(pod);
+    const cause = returns && pod.spec ? closedNodesCause(pod.spec, nodes) : "";
+    const workload = formatWorkload(workloadNameOf(pod.metadata));
+    const warnings = [
+      ...isBlocked ? lastingBlocks(pod, budgets, cause !== "") : [],
+      ...cause ? [`Evicted pods of ${workload} stay pending: ${cause}.`] : [],
+    ];
+    const all = [...effects, ...cause ? ["No other node takes it."] : [], ...blocks];
+    return { namespace, name, uid, isEvicted, losses, isBlocked, warnings, effects: all };
   });
-  const rankOf = ({ isBlocked, isEvicted, losses }: DrainedPod) =>
-    losses.length > 0 ? 0 : isBlocked ? 1 : isEvicted ? 2 : 3;
+  const rankOf = ({ isBlocked, isEvicted, losses, warnings }: DrainedPod) =>
+    losses.length > 0 ? 0 : isBlocked || warnings.length > 0 ? 1 : isEvicted ? 2 : 3;
   return planned.sort((a, b) => rankOf(a) - rankOf(b));
 }
 
@@ -66,6 +82,30 @@ function controllerOf({ metadata }: Pod): OwnerReference | undefined {
   return metadata.ownerReferences?.find(({ controller }) => controller);
 }
 
+const hasFinished = ({ status }: Pod) => ["Succeeded", "Failed"].includes(status?.phase ?? "");
+
+function budgetsOf(pod: Pod, budgets: Iterable<PodDisruptionBudget>): PodDisruptionBudget[] {
+  return [...budgets].filter(({ metadata, spec }) =>
+    metadata.namespace === pod.metadata.namespace &&
+    matchesLabelSelector(spec?.selector, pod.metadata.labels)
+  );
+}
+
+/**
+ * Why the wait of a blocked pod does not end by itself.
+ * @param isStranded true if replacements of the pod get no node
+ */
+function lastingBlocks(pod: Pod, all: DrainState["budgets"], isStranded: boolean): string[] {
+  const [{ metadata: { name, namespace }, status }, ...others] = budgetsOf(pod, all);
+  const { desiredHealthy = 0, expectedPods = 0 } = status ?? {};
+  const reason = others.length > 0
+    ? "selects pods that have another budget, too"
+    : expectedPods > 0 && desiredHealthy >= expectedPods
+    ? `allows no disruption (it needs ${desiredHealthy} of ${expectedPods} pods)`
+    : isStranded && "waits for replacements that get no node";
+  return reason ? [`The drain will not end: budget ${namespace}/${name} ${reason}.`] : [];
+}
+
 function fateOf(
   pod: Pod,
   missingDaemonSets: ReadonlySet<string>,
@@ -74,7 +114,7 @@ function fateOf(
     { isEvicted, losses: [], effects: [effect] }
   );
   if (MIRROR in (pod.metadata.annotations ?? {})) return harmless(false, "Stays: a static pod.");
-  if (["Succeeded", "Failed"].includes(pod.status?.phase ?? "")) {
+  if (hasFinished(pod)) {
     return harmless(true, "Has finished, and is deleted.");
   }
   const [owner, daemonSet] = [controllerOf(pod), daemonSetOf(pod)];
@@ -100,10 +140,7 @@ function fateOf(
 /** Decrements the pod's budget for its eviction. @returns why it is not allowed now */
 function spendBudget(pod: Pod, budgets: Set<PodDisruptionBudget>): string[] {
   if (isPastBudgets(pod)) return [];
-  const own = [...budgets].filter(({ metadata, spec }) =>
-    metadata.namespace === pod.metadata.namespace &&
-    matchesLabelSelector(spec?.selector, pod.metadata.labels)
-  );
+  const own = budgetsOf(pod, budgets);
   const verdict = evaluateEviction(pod, own, 0);
   if (verdict.kind === "spends") {
     budgets.delete(own[0]);

@@ -55,3 +55,25 @@ Deno.test("drain names the budgets that block an eviction", () => {
   assert.equal(blocked(budgetOf("x", 0)).length, 2);
   assert.match(blocked(budgetOf("x", 2), budgetOf("y", 2))[0], /more than one .* \(x, y\)/);
 });
+
+Deno.test("drain warns if it can't end, and if evicted pods get no other node", () => {
+  const nodes = [{ name: "a", labels: { disk: "ssd" }, isCordoned: true }, { name: "b" }];
+  const warningsOf = (spec: object, desiredHealthy: number) => {
+    const pods = ["a", "b"].map((name) => podOf({ name, ...ownedBy("StatefulSet") }, spec));
+    const budgets = [{
+      metadata: { name: "x", namespace: "n" },
+      spec: { selector: { matchLabels: { app: "web" } } },
+      status: { desiredHealthy, expectedPods: 2, disruptionsAllowed: 2 - desiredHealthy },
+    }] as unknown as PodDisruptionBudget[];
+    const planned = planDrain({ pods, budgets, nodes, missingDaemonSets: new Set() });
+    return [...new Set(planned.flatMap(({ warnings }) => warnings))].sort();
+  };
+  assert.deepEqual(warningsOf({}, 1), []);
+  assert.deepEqual(warningsOf({}, 2), [
+    "The drain will not end: budget n/x allows no disruption (it needs 2 of 2 pods).",
+  ]);
+  assert.deepEqual(warningsOf({ nodeSelector: { disk: "ssd" } }, 1), [
+    "Evicted pods of StatefulSet n/o stay pending: its only node, a, is cordoned.",
+    "The drain will not end: budget n/x waits for replacements that get no node.",
+  ]);
+});

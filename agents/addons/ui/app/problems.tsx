@@ -5,6 +5,7 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { isReady, nodeProblem } from "../../../api/diagnose.ts";
 import type { KubeObject } from "../../../api/meta.ts";
+import type { NodeTraits } from "../../../api/placement.ts";
 import {
   type Remedy,
   type WorkloadName,
@@ -108,10 +109,14 @@ function judge(reads: readonly Read[], labelled: LiveList | null) {
       workloads: found.map(({ object }) => object).filter(({ kind }) =>
         kind !== "Pod" && kind !== "Node"
       ),
-      nodeLabels: isLabelled ? Array.from(labelled.view.all(), ({ labels }) => labels) : [],
+      nodes: isLabelled ? traitsIn(labelled) : [],
     }),
   };
 }
+
+/** Of a list without sizes, only names and labels are known. */
+export const traitsIn = (nodes: LiveList): NodeTraits[] =>
+  Array.from(nodes.view.all(), ({ labels, name, traits }) => traits ?? { name, labels });
 
 export const countOf = ({ nodes, unchecked, workloads }: Check) =>
   nodes.length + workloads.length + unchecked.length;

@@ -2,6 +2,8 @@
  * PURE. The rows of a list: filtered, sorted, and updated one by one. A changed row does not sort
  * the whole list again, so that 100,000 objects stay responsive.
  */
+import type { NodeTraits } from "../../../api/placement.ts";
+
 /** Cores and bytes. */
 export interface Amounts {
   readonly cpu: number;
@@ -29,6 +31,8 @@ export interface Row {
   readonly cells: readonly Cell[];
   /** Requests of a pod, or allocatable resources of a node; only in lists that need them. */
   readonly size?: Amounts;
+  /** Only in lists of nodes with sizes. */
+  readonly traits?: NodeTraits;
   /** True if a pod has a node and has not ended; only in lists with sizes. */
   readonly isOnNode?: boolean;
   /** `Deployment/web`; only in lists that need it. */

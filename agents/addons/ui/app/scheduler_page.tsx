@@ -11,6 +11,7 @@ import { describeProblem, exactly, type LiveList } from "./live_list.ts";
 import { Part } from "./part.tsx";
 import { listPath, PODS } from "./paths.ts";
 import { allows, NODES } from "./permissions.ts";
+import { traitsIn } from "./problems.tsx";
 import { linkTo } from "./route.ts";
 import type { Session } from "./session.ts";
 
@@ -22,7 +23,7 @@ export function SchedulerPage() {
   const hasNodes = allows(useRules(namespace), { verb: "list", resource: NODES });
   const waiting = useLiveList(podResource, namespace, { fieldSelector: "spec.nodeName=" });
   const pods = useLiveList(hasNodes ? podResource : undefined, "");
-  const nodes = useLiveList(hasNodes ? nodeResource : undefined, "");
+  const nodes = useLiveList(hasNodes ? nodeResource : undefined, "", { isSized: true });
   // Changes when a pod gets a node or is deleted, and with the state of nodes.
   const counts = `${pods?.view.size} ${waiting?.view.size}`;
   const isComplete = nodes?.isComplete && pods?.isComplete;
@@ -77,11 +78,11 @@ function Queue({ nodes, total, version }: QueueProps) {
       setProblem(null);
     }, (error) => setProblem(error instanceof TypeError ? null : describeProblem(error)));
   }, [version, at, namespace]);
-  const labels = nodes?.isComplete ? nodes.view.shown.map((row) => row.labels) : [];
+  const traits = nodes?.isComplete ? traitsIn(nodes) : [];
   const all = (queue ?? []).map((pod) => ({
     ...pod.metadata,
     workload: workloadNameOf(pod.metadata),
-    reason: reasonOf(pod, labels),
+    reason: reasonOf(pod, traits),
   }));
   const groups = [...Map.groupBy(all, (it) => `${formatWorkload(it.workload)} ${it.reason}`)]
     .sort(([, a], [, b]) => b.length - a.length);
@@ -119,10 +120,10 @@ function Queue({ nodes, total, version }: QueueProps) {
   );
 }
 
-function reasonOf(pod: KubeObject, nodeLabels: Parameters<typeof pendingCause>[1]): string {
+function reasonOf(pod: KubeObject, nodes: Parameters<typeof pendingCause>[1]): string {
   const gates = (pod.spec.schedulingGates ?? []).map(({ name }: { name: string }) => name);
   if (gates.length > 0) return `waits for its scheduling gates: ${gates.join(", ")}`;
-  return pendingCause(pod, nodeLabels) || `not yet tried by ${pod.spec.schedulerName}`;
+  return pendingCause(pod, nodes) || `not yet tried by ${pod.spec.schedulerName}`;
 }
 
 async function waitingPods(session: Session, namespace: string, at: string): Promise<KubeObject[]> {

@@ -46,6 +46,20 @@ export function containersOf({ kind, spec, status }: KubeObject): ContainerLine[
   });
 }
 
+/** PURE. Such as `ports 80/TCP; requests cpu 1; limits memory 2Gi`. */
+export function detailsOf({ spec }: KubeObject, container: string): string {
+  const { ports = [], resources = {} } = [...spec.initContainers ?? [], ...spec.containers]
+    .find(({ name }) => name === container) ?? {};
+  const amounts = (map: object = {}) => Object.entries(map).map((pair) => pair.join(" "));
+  const parts: Readonly<Record<string, readonly string[]>> = {
+    ports: ports.map((it: Record<string, unknown>) => `${it.containerPort}/${it.protocol}`),
+    requests: amounts(resources.requests),
+    limits: amounts(resources.limits),
+  };
+  return Object.entries(parts).filter(([, all]) => all.length > 0)
+    .map(([name, all]) => `${name} ${all.join(", ")}`).join("; ");
+}
+
 function stateOf({ running, terminated, waiting }: ContainerState = {}): string {
   if (running !== undefined) return "Running";
   if (terminated === undefined) return waiting?.reason ?? "Waiting";
@@ -108,6 +122,7 @@ export function Summary({ object }: { readonly object: KubeObject }) {
                 <td class={toneOf("Status", state)}>{state}</td>
                 <td>{restarts === 0 ? "" : `${restarts} restarts`}</td>
                 <td>{image}</td>
+                <td class="soft">{detailsOf(object, container)}</td>
               </tr>
             ))}
           </tbody>

@@ -17,10 +17,11 @@ export function TimeControl({ route }: { readonly route: Route }) {
   useEffect(() => {
     if (at !== "" && range === null) retained(session, probes).then(setRange, () => {});
   }, [at]);
-  const show = (revision: string) => {
-    const { at: _, ...query } = route.query;
+  const show = (revision: string, millis = 0) => {
+    const { at: _at, time: _time, ...query } = route.query;
+    const place = { at: revision, ...millis ? { time: `${millis}` } : {} };
     location.replace(
-      linkTo(route.page, route.parts, revision === "" ? query : { ...query, at: revision }),
+      linkTo(route.page, route.parts, revision === "" ? query : { ...query, ...place }),
     );
   };
   const open = async () => {
@@ -33,17 +34,17 @@ export function TimeControl({ route }: { readonly route: Route }) {
     }
   };
   /** The store discards revisions while the slider is open. */
-  const move = async (revision: string) => {
+  const move = async (revision: string, millis?: number) => {
     if (!range?.probe || await isRetained(session, range.probe, Number(revision))) {
-      return show(revision);
+      return show(revision, millis);
     }
     const found = await retained(session, probes);
     setRange(found);
     show(String(found.oldest));
     announce(`The store has discarded revision ${revision}; this is the oldest one now.`);
   };
-  const go = (revision: string) =>
-    move(revision).catch((error) => announce(describeProblem(error)));
+  const go = (revision: string, millis?: number) =>
+    move(revision, millis).catch((error) => announce(describeProblem(error)));
   if (at === "") {
     return <button type="button" class="history" onClick={open}>History</button>;
   }
@@ -62,7 +63,8 @@ export function TimeControl({ route }: { readonly route: Route }) {
       {range && atMillis !== null && <TimeChoice {...{ go, range }} millis={atMillis} />}
       <output>
         {recording && `${recording.file}, `}revision {at}
-        {atMillis !== null && `, ${timeText(atMillis)}`}
+        {atMillis !== null &&
+          `, ${recording || route.query.time ? "" : "about "}${timeText(atMillis)}`}
       </output>
       {!recording && <button type="button" onClick={() => show("")}>Now</button>}
     </div>
@@ -70,7 +72,7 @@ export function TimeControl({ route }: { readonly route: Route }) {
 }
 
 interface ChoiceProps {
-  readonly go: (revision: string) => void;
+  readonly go: (revision: string, millis?: number) => void;
   readonly range: Range;
 }
 
@@ -127,7 +129,8 @@ function Marks({ go, range }: ChoiceProps) {
       <select
         aria-label="Change"
         value={marks.some(({ revision }) => `${revision}` === at) ? at : ""}
-        onChange={({ currentTarget }) => go(currentTarget.value)}
+        onChange={({ currentTarget: { value } }) =>
+          go(value, marks.find(({ revision }) => `${revision}` === value)?.atMillis)}
       >
         <option value="" disabled>go to a change</option>
         {marks.map(({ atMillis, revision, text }) => (

@@ -9,7 +9,7 @@ type Quantities = Partial<Readonly<Record<string, string>>>;
 
 interface Container {
   readonly restartPolicy?: string;
-  readonly resources?: { readonly requests?: Quantities };
+  readonly resources?: { readonly requests?: Quantities; readonly limits?: Quantities };
 }
 
 /** The parts of a Pod or Node that limit its usage. */
@@ -49,7 +49,10 @@ export function sizeOf({ spec = {}, status }: Sized): Amounts {
   const { containers = [], initContainers = [], resources } = spec;
   const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === "Always");
   const requests = sum(
-    [...containers, ...sidecars].map((one) => amountsOf(one.resources?.requests)),
+    // In a template, a missing request is not yet set to its limit.
+    [...containers, ...sidecars].map(({ resources }) =>
+      amountsOf({ ...resources?.limits, ...resources?.requests })
+    ),
   );
   const whole = amountsOf(resources?.requests);
   return { ...requests, cpu: whole.cpu || requests.cpu, memory: whole.memory || requests.memory };
@@ -79,6 +82,15 @@ export function usageCells(usage: Amounts | undefined, size: Row["size"]): reado
     return new Amount(usage[name], text + share);
   };
   return [cell("cpu", formatCores(usage.cpu)), cell("memory", formatBytes(usage.memory))];
+}
+
+/** The shares of a node's CPU and memory that its pods request. */
+export function requestCells(pods: readonly Pick<Row, "size">[], size: Row["size"]): Cell[] {
+  const requested = sum(pods.flatMap((pod) => pod.size ?? []));
+  return (["cpu", "memory"] as const).map((name) => {
+    const percent = Math.round(100 * requested[name] / (size?.[name] ?? 0));
+    return Number.isFinite(percent) ? new Amount(percent, `${percent}%`) : null;
+  });
 }
 
 /** `5m`, `1.25`, `32` cores. */

@@ -1,7 +1,7 @@
 /** Tests of the usage columns: amounts, shares of requests, and their order in a list. */
 import assert from "node:assert/strict";
 import { type Row, RowView } from "./rows.ts";
-import { formatBytes, sizeOf, usageCells, usagesOf } from "./usage_cells.ts";
+import { formatBytes, requestCells, sizeOf, usageCells, usagesOf } from "./usage_cells.ts";
 
 const usage = { cpu: "250m", memory: "300Mi" };
 const container = { resources: { requests: { cpu: "500m", memory: "100Mi" } } };
@@ -47,4 +47,12 @@ Deno.test("rows are sorted by usage, and a filter does not search it", () => {
   };
   assert.equal(names(""), "b d a c");
   assert.equal(names("200m"), "");
+});
+
+Deno.test("a template with only limits requests them, and a node's cells sum its pods", () => {
+  const resources = { limits: { cpu: "4", "nvidia.com/gpu": "2" }, requests: { cpu: "1" } };
+  const size = sizeOf({ spec: { containers: [{ resources }] } });
+  assert.deepEqual(size, { cpu: 1, memory: 0, gpu: 2 });
+  const cells = requestCells([{ size }, { size }], { cpu: 8, memory: 1 });
+  assert.deepEqual(cells.map(String), ["25%", "0%"]);
 });

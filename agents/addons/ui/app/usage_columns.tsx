@@ -35,20 +35,23 @@ export function useUsageColumns(
     const run = new AbortController();
     const { signal } = run;
     // Keeps their place until the first response.
-    list!.extend({ columns: USAGE_COLUMNS, cellsOf: () => usageCells(undefined, undefined) });
+    list!.extend("usage", {
+      columns: USAGE_COLUMNS,
+      cellsOf: () => usageCells(undefined, undefined),
+    });
     void whileVisible(signal, async () => {
       try {
         const { items } = await session.json(listPath(metrics!, namespace), { signal });
         const usages = usagesOf(items);
         recordListed(usages);
-        list!.extend({
+        list!.extend("usage", {
           columns: USAGE_COLUMNS,
           cellsOf: ({ name, namespace, size }) =>
             usageCells(usages.get(`${namespace}/${name}`), size),
         });
       } catch {
         // The user may not read metrics, or their server does not respond.
-        if (!signal.aborted) list!.extend(null);
+        if (!signal.aborted) list!.extend("usage", null);
       }
     });
     return () => run.abort();

@@ -24,6 +24,10 @@ export interface ExplainedNode {
   }[];
   /** One sentence per filter that rejected the node. */
   readonly reasons: readonly string[];
+  /** The same without the node's own labels and amounts. */
+  readonly causes: string;
+  /** True if only its cordon rejects the pod. */
+  readonly isOnlyCordoned: boolean;
 }
 
 export interface Comparison {

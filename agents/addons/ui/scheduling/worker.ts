@@ -39,6 +39,8 @@ const THEN =
   "Another node has a higher score in this state. The scheduler also counts pods whose " +
   "bindings are in progress, and can score only a part of a large cluster.";
 
+const CORDON_TAINT = "node.kubernetes.io/unschedulable:NoSchedule";
+
 const HANDLERS: Handlers = {
   async explain(client, { prefersBinding, ...target }) {
     const config = await runningConfig(client);
@@ -124,6 +126,12 @@ function explainedPod(explanation: Explanation, mismatch: string) {
       })),
       reasons: filters.map((filter) => ({ plugin: filter.plugin, text: objectionOf(filter) }))
         .filter(({ text }) => text !== "").map(({ plugin, text }) => `${plugin}: ${text}`),
+      causes: filters.filter(({ reasons }) => reasons.length > 0)
+        .map(({ plugin, reasons }) => `${plugin}: ${reasons.join(", ")}`).join("\n"),
+      isOnlyCordoned: total === null &&
+        filters.every(({ detail, plugin, reasons }) =>
+          reasons.length === 0 || plugin === "NodeUnschedulable" || detail === CORDON_TAINT
+        ),
     })),
   };
 }

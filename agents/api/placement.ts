@@ -1,0 +1,64 @@
+/**
+ * PURE. Finds the reasons for a pod without a node that names, labels, taints and GPUs alone prove.
+ * The scheduler's message only counts nodes, also those that the pod could never use.
+ */
+import { nodeMatcher, tolerates } from "./kinds/pod/node_match.ts";
+import type { KubeObject } from "./meta.ts";
+import type { PodSpec, Taint } from "./types.ts";
+
+export interface NodeTraits {
+  readonly name: string;
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly isCordoned?: boolean;
+  /** Absent = none, or unknown. */
+  readonly taints?: readonly Taint[];
+  /** Absent = unknown. */
+  readonly hasGpu?: boolean;
+}
+
+const CORDON: Taint = { key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" };
+
+const hasGpu = (amounts: Readonly<Record<string, unknown>> = {}) =>
+  Object.entries(amounts).some(([name, amount]) => name.endsWith("/gpu") && `${amount}` !== "0");
+
+export function traitsOf({ metadata, spec, status }: KubeObject): NodeTraits {
+  return {
+    ...{ name: metadata.name ?? "", labels: metadata.labels, taints: spec?.taints },
+    ...{ isCordoned: spec?.unschedulable === true, hasGpu: hasGpu(status?.allocatable) },
+  };
+}
+
+/**
+ * @returns why all nodes that the pod can use reject it, such as `its only node, a, is cordoned`;
+ *   "" if one of them may accept it, or if it can use none
+ */
+export function closedNodesCause(spec: PodSpec, nodes: readonly NodeTraits[]): string {
+  const matches = nodeMatcher(spec);
+  const needsGpu = spec.containers?.some(({ resources }) => hasGpu(resources?.limits));
+  const usable = nodes.filter((node) =>
+    matches({ metadata: node }) && !(needsGpu && node.hasGpu === false)
+  );
+  const obstacles = usable.map(({ isCordoned, taints = [] }) =>
+    [...isCordoned ? [CORDON] : [], ...taints].find((taint) =>
+      taint.effect !== "PreferNoSchedule" && !spec.tolerations?.some((it) => tolerates(it, taint))
+    )
+  );
+  if (usable.length === 0 || obstacles.includes(undefined)) return "";
+  const isOne = usable.length === 1;
+  const states = new Set(
+    obstacles.map((taint) =>
+      taint!.key === CORDON.key
+        ? `${isOne ? "is" : "are"} cordoned`
+        : `${isOne ? "has" : "have"} the untolerated taint ${
+          [taint!.key, taint!.value].filter(Boolean).join("=")
+        }`
+    ),
+  );
+  const which = usable.length === nodes.length ? "" : " that it can use";
+  const subject = isOne
+    ? `its only node, ${usable[0].name},`
+    : `all ${usable.length} nodes${which}`;
+  return states.size > 2
+    ? `${subject} are cordoned or have an untolerated taint`
+    : `${subject} ${[...states].join(" or ")}`;
+}
