@@ -7,7 +7,7 @@
 import type { Page } from "puppeteer-core";
 import { deployments } from "../agents/api/resources.ts";
 import type { KubeObject } from "../agents/api/meta.ts";
-import { file, integer } from "../store/base/flags/flag_types.ts";
+import { choice, file, integer, optional } from "../store/base/flags/flag_types.ts";
 import { freePort } from "../tests/free_port.ts";
 import { shows, visit, withBrowser } from "../tests/system/browser.ts";
 import { clientOf, makeDataDir, startCluster, type TestCluster } from "../tests/system/cluster.ts";
@@ -16,7 +16,14 @@ import { linkOf } from "../tests/system/web_ui_helpers.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { cpuShare, residentBytes } from "./process_usage.ts";
 import { serveHeadlamp } from "./web_ui_headlamp.ts";
-import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+import {
+  type DataItem,
+  printTable,
+  readResult,
+  replaceRows,
+  summarize,
+  writeResult,
+} from "./result.ts";
 import { hollowNodes } from "./hollow_nodes.ts";
 
 const REPLICAS = 10_000;
@@ -224,13 +231,14 @@ if (import.meta.main) {
     "nodes": [integer(1), "5000", "number of hollow nodes"],
     "pods": [integer(2 * REPLICAS), "100000", "number of pods"],
     "headlamp": [file, "", "directory of a built front end of Headlamp, to measure it, too"],
+    "only": [optional(choice(["pods", "idle"])), "", "measure one part, and keep the other rows"],
     "json": jsonFlag("ui"),
   });
   await ensureTools(console.log);
   const items: DataItem[] = [];
   const add: Add = (Name, unit, samples) =>
     void items.push({ data: summarize(samples), unit, labels: { Name } });
-  await onCluster(values.nodes, async (cluster) => {
+  const measurePods = async (cluster: TestCluster) => {
     await createPods(cluster, values.pods);
     await withBrowser(async (page) => {
       const link = linkOf(cluster);
@@ -240,11 +248,14 @@ if (import.meta.main) {
       await measureLoad(page, link.replace(/#.*/, "#/list/pods"), ROWS, add);
     });
     if (values.headlamp !== null) await measureHeadlamp(values.headlamp, cluster, add);
-  });
-  await onCluster(3, (cluster) => measureIdleServer(cluster, add));
+  };
+  if (values.only !== "idle") await onCluster(values.nodes, measurePods);
+  if (values.only !== "pods") await onCluster(3, (cluster) => measureIdleServer(cluster, add));
   printTable([
     ["what", "median", "unit"],
     ...items.map(({ data, labels, unit }) => [labels.Name, data.Perc50.toFixed(1), unit]),
   ]);
-  console.log(`written to ${await writeResult("ui", items, values.json ?? undefined)}`);
+  const isUpdate = values.only !== null && values.json === null;
+  const all = isUpdate ? replaceRows(readResult("ui"), items) : items;
+  console.log(`written to ${await writeResult("ui", all, values.json ?? undefined)}`);
 }

@@ -25,8 +25,8 @@ export interface WorkloadProblem extends Problem {
 }
 
 export type Remedy =
-  | { readonly kind: "explain" | "logs" | "describe"; readonly pod: string }
-  | { readonly kind: "rollBack" | "events" };
+  | { readonly kind: "explain" | "logs" | "describe" | "delete"; readonly pod: string }
+  | { readonly kind: "rollBack" | "events" | "resume" };
 
 export interface WorkloadFacts {
   /** `count`: the number of pods that this one represents. */
@@ -39,6 +39,7 @@ export interface WorkloadFacts {
 
 /** Further causes of one workload are only counted. */
 const MAX_CAUSES = 3;
+const DEFAULT_SCHEDULER = "default-scheduler";
 
 /** The controller of a pod, or the Deployment of its ReplicaSet; the pod itself if it has none. */
 export function workloadNameOf(metadata: KubeObject["metadata"]): WorkloadName {
@@ -81,9 +82,12 @@ export function shortReasons(message: string): string {
   ).join(", ");
 }
 
-/** Why a pod has no node; "" if the scheduler has not rejected it. */
+/** Why a pod has no node; "" if the default scheduler has not rejected it. */
 export function pendingCause({ spec, status }: KubeObject, nodes: readonly NodeTraits[]): string {
   const scheduled = findCondition(status?.conditions, "PodScheduled");
+  const isOfOther = !spec?.nodeName &&
+    (spec?.schedulerName ?? DEFAULT_SCHEDULER) !== DEFAULT_SCHEDULER;
+  if (scheduled === undefined && isOfOther) return `not yet tried by ${spec.schedulerName}`;
   if (scheduled?.status !== "False") return "";
   const reported = shortReasons(scheduled.message ?? scheduled.reason ?? "it is not scheduled");
   if (scheduled.reason !== "Unschedulable" || nodes.length === 0) return reported;
@@ -110,7 +114,7 @@ interface Fault extends Pick<Problem, "sinceMillis"> {
 }
 
 /** The failures that a workload's controller reports. */
-export function faultsOf({ kind, status }: KubeObject): Fault[] {
+export function faultsOf({ kind, metadata, status }: KubeObject): Fault[] {
   const reported = (type: string, state: string, causeOf: "reason" | "message"): Fault[] => {
     if (!isConditionTrue(status?.conditions, type)) return [];
     const found = findCondition(status.conditions, type)!;
@@ -118,10 +122,24 @@ export function faultsOf({ kind, status }: KubeObject): Fault[] {
   };
   if (kind === "Job") return reported("Failed", "failed", "reason");
   const progress = findCondition(status?.conditions, "Progressing");
+  const isFirst = metadata.annotations?.["deployment.kubernetes.io/revision"] === "1";
+  const remedy = { kind: isFirst ? "events" : "rollBack" } as const;
   const stuck: Fault[] = progress?.reason === "ProgressDeadlineExceeded"
-    ? [{ ...since(progress), state: "rollout stuck", cause: "", remedy: { kind: "rollBack" } }]
+    ? [{ ...since(progress), state: "rollout stuck", cause: "", remedy }]
     : [];
   return [...stuck, ...reported("ReplicaFailure", "can't create pods", "message")];
+}
+
+/** A StatefulSet does not replace a pod that is not ready, even after its template is corrected. */
+export function isOutdated({ metadata }: KubeObject, workload: KubeObject | undefined): boolean {
+  if (workload?.kind !== "StatefulSet") return false;
+  const [own, wanted] = [
+    metadata.labels?.["controller-revision-hash"],
+    workload.status?.updateRevision,
+  ];
+  const partition = workload.spec?.updateStrategy?.rollingUpdate?.partition ?? 0;
+  return Boolean(own && wanted) && own !== wanted &&
+    Number(metadata.name?.split("-").at(-1)) >= partition;
 }
 
 function faultOfPod(pod: KubeObject, pending: (pod: KubeObject) => string): Fault | null {
@@ -143,6 +161,12 @@ function faultOfPod(pod: KubeObject, pending: (pod: KubeObject) => string): Faul
   return { state: "failed", cause: status.reason ?? "", remedy: { kind: "describe", pod: name } };
 }
 
+const PAUSED: Fault = {
+  state: "paused",
+  cause: "changes of its template wait until it is resumed",
+  remedy: { kind: "resume" },
+};
+
 interface Found {
   readonly workload: WorkloadName;
   readonly faults: (Fault & { readonly count: number })[];
@@ -163,7 +187,14 @@ export function workloadProblems({ nodes, pods, workloads }: WorkloadFacts) {
   }
   for (const { count, pod } of pods) {
     const fault = faultOfPod(pod, (it) => pendingCause(it, nodes));
-    if (fault !== null) add(workloadNameOf(pod.metadata), fault, count);
+    if (fault === null) continue;
+    const [owner, name] = [workloadNameOf(pod.metadata), pod.metadata.name ?? ""];
+    const cause = `${name} has an outdated template, and is replaced only if it is deleted`;
+    const outdated = { ...fault, cause, remedy: { kind: "delete", pod: name } } as const;
+    add(owner, isOutdated(pod, objects.get(formatWorkload(owner))) ? outdated : fault, count);
+  }
+  for (const [key, { faults }] of found) {
+    if (objects.get(key)?.spec?.paused === true) faults.unshift({ ...PAUSED, count: 0 });
   }
   return [...found]
     // The failed attempts of a Job that has succeeded need no attention.
@@ -213,6 +244,10 @@ function commandOf(remedy: Remedy, { kind, name, namespace }: WorkloadName): str
       return `kubectl logs -n ${namespace} ${remedy.pod} --previous`;
     case "describe":
       return `kubectl describe pod -n ${namespace} ${remedy.pod}`;
+    case "delete":
+      return `kubectl delete pod -n ${namespace} ${remedy.pod}`;
+    case "resume":
+      return `kubectl rollout resume -n ${namespace} ${kind.toLowerCase()}/${name}`;
     case "rollBack":
       return `kubectl rollout undo -n ${namespace} ${kind.toLowerCase()}/${name}`;
     case "events":

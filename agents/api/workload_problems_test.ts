@@ -112,3 +112,33 @@ Deno.test("the cause is that of the nodes that a pod can use, if all of them rej
   assert.equal(causeOf({ containers, tolerations: [{ operator: "Exists" }] }), shortReasons(FULL));
   assert.equal(causeOf({}), shortReasons(FULL));
 });
+
+Deno.test("a first revision that is stuck has no rollback", () => {
+  const stuck = { type: "Progressing", status: "False", reason: "ProgressDeadlineExceeded" };
+  const first = workload("Deployment", "web", 1, stuck);
+  Object.assign(first.metadata, { annotations: { "deployment.kubernetes.io/revision": "1" } });
+  const [{ remedies }] = workloadProblems({ pods: [], workloads: [first], nodes: [] });
+  assert.deepEqual(remedies, [{ kind: "events" }]);
+});
+
+Deno.test("an outdated pod, a paused Deployment and another scheduler are named as causes", () => {
+  const old = pod("pg", pending, { nodeSelector: { disk: "nvme" } }, "StatefulSet");
+  old.metadata.labels = { "controller-revision-hash": "pg-old" };
+  const pods = [old, pod("web", pending), pod("other", {}, { schedulerName: "volcano" })];
+  const problemsAt = (updateRevision: string) =>
+    workloadProblems({
+      pods: pods.map((pod) => ({ pod, count: 1 })),
+      workloads: [
+        { ...workload("StatefulSet", "pg", 1), status: { readyReplicas: 1, updateRevision } },
+        { ...workload("Deployment", "web", 1), spec: { paused: true } },
+      ],
+      nodes: [{ name: "a" }],
+    });
+  const [web, other, pg] = problemsAt("pg-new");
+  assert.match(web.what, /paused, 1 pod pending, changes of its template wait/);
+  assert.match(web.advice, /kubectl rollout resume -n shop deployment\/web$/);
+  assert.deepEqual(other.causes, ["not yet tried by volcano"]);
+  assert.match(pg.what, /pg-1 has an outdated template/);
+  assert.equal(pg.advice, "kubectl delete pod -n shop pg-1");
+  assert.deepEqual(problemsAt("pg-old")[2].causes, ["no node has disk=nvme"]);
+});

@@ -188,6 +188,14 @@ async function cordonIsNamed(page: Page, kubectl: Kubectl): Promise<void> {
   await kubectl.until("get pod pinned", (text) => text.includes("Running"));
 }
 
+async function autoscalerIsNamed(page: Page, kubectl: Kubectl): Promise<void> {
+  await kubectl.ok("autoscale deployment notebook --min 1 --max 8");
+  await visit(page, "#/object/deployments/default/notebook");
+  await press(page, "Scale");
+  await shows(page, "HorizontalPodAutoscaler notebook keeps notebook between 1 and 8 replicas");
+  await press(page, "Cancel");
+}
+
 async function eventsAreNewestFirst(page: Page, kubectl: Kubectl): Promise<void> {
   const lastTimestamp = new Date(Date.now() + 60_000).toISOString().replace(/\.\d+/, "");
   const involvedObject = { kind: "Pod", namespace: "kube-public", name: "newest" };
@@ -218,6 +226,7 @@ systemTest(
         await test.step("marks in History", () => historyHasMarks(page));
         await test.step("a toleration, and the binding", () => tolerationIsAdded(page, kubectl));
         await test.step("a cordon", () => cordonIsNamed(page, kubectl));
+        await test.step("an autoscaler", () => autoscalerIsNamed(page, kubectl));
         await test.step("events", () => eventsAreNewestFirst(page, kubectl));
       })),
 );

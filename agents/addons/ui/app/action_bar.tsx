@@ -1,6 +1,7 @@
 /** Buttons and keys for the actions on the selected objects. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Action, ACTIONS } from "./actions.ts";
+import { AutoscalerNote } from "./autoscaler_note.tsx";
 import { type Shell, useKeys, useShell } from "./context.ts";
 import { type ApiResource, idOf } from "./discovery.ts";
 import { DrainQuestion } from "./drain_question.tsx";
@@ -193,7 +194,7 @@ function Question(props: QuestionProps) {
   return <DrainQuestion {...props} nodes={rows.map(({ name }) => name)} />;
 }
 
-function ShortQuestion({ action, object, onAnswer, onCancel }: QuestionProps) {
+function ShortQuestion({ action, object, onAnswer, onCancel, resource, rows }: QuestionProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [value, setValue] = useState("");
   useEffect(() => dialog.current?.showModal(), []);
@@ -218,6 +219,14 @@ function ShortQuestion({ action, object, onAnswer, onCancel }: QuestionProps) {
               />
             </label>
           )}
+        {action.subresource === "scale" &&
+          rows.slice(0, MAX_NAMED).map((row) => (
+            <AutoscalerNote
+              key={`${row.namespace}/${row.name}`}
+              resource={resource}
+              {...place(row)}
+            />
+          ))}
         <div class="buttons">
           <button type="button" onClick={onCancel}>Cancel</button>
           <button type="submit" class="main">{action.label}</button>

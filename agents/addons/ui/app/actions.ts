@@ -161,3 +161,15 @@ async function patch(
   const path = `${objectPath(resource, namespace, name)}${subresource}?${MANAGER}`;
   await session.request(path, { method: "PATCH", body, contentType: MERGE });
 }
+
+/** For the remedy of a problem, beside which "Delete" would mean the workload. */
+export const DELETE_POD: Action = {
+  ...ACTIONS.find(({ verb }) => verb === "delete")!,
+  label: "Delete pod",
+};
+
+export const RESUME_ROLLOUT: Action = {
+  ...{ label: "Resume", key: "", verb: "patch", applies: () => true },
+  confirm: "Resume {}? Its pods are replaced if its template has changed.",
+  run: (session, target) => patch(session, target, { spec: { paused: null } }),
+};

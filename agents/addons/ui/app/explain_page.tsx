@@ -48,6 +48,11 @@ export function ExplainPage({ route }: { readonly route: Route }) {
         </p>
       )}
       {found && !found.binding && at === "" && <p>In the current state of the cluster.</p>}
+      {found?.staleNote && (
+        <p class="waiting">
+          <b>{found.staleNote}</b>
+        </p>
+      )}
       {found && <ul>{found.sentences.map((text) => <li key={text}>{text}</li>)}</ul>}
       {found?.pendingOf && <Cordoned nodes={found.nodes.filter((it) => it.isOnlyCordoned)} />}
       {found && found.relaxations.length > 0 && <Relaxations {...found} />}
@@ -76,7 +81,7 @@ function Cordoned({ nodes }: NodesProps) {
   ));
 }
 
-function Relaxations({ pendingOf, relaxations: rows }: ExplainedPod) {
+function Relaxations({ pendingOf, relaxations: rows, staleNote }: ExplainedPod) {
   return (
     <>
       <h2>What would make it fit</h2>
@@ -94,7 +99,7 @@ function Relaxations({ pendingOf, relaxations: rows }: ExplainedPod) {
             <tr key={demand}>
               <td>
                 {demand}
-                {pendingOf && <FixButton demand={demand} {...pendingOf} />}
+                {pendingOf && !staleNote && <FixButton demand={demand} {...pendingOf} />}
               </td>
               <td>{nodes}</td>
               <td>{instead}</td>

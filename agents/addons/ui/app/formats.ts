@@ -34,7 +34,8 @@ const GOOD =
   /^(Running|Ready|Active|Bound|Complete(d)?|Available|True|Succeeded|Established|Normal)\b/;
 const BAD =
   /(BackOff|Err|Error|Failed|NotReady|Evicted|OOMKilled|Unknown|Lost|Invalid|Warning|Unschedulable)/;
-const WAITING = /^(Pending|ContainerCreating|Terminating|Init:|PodInitializing)|SchedulingDisabled/;
+const WAITING =
+  /^(Pending|SchedulingGated|ContainerCreating|Terminating|Init:|PodInitializing)|SchedulingDisabled/;
 
 export type Tone = "good" | "bad" | "waiting" | "";
 

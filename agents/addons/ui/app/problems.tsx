@@ -13,6 +13,7 @@ import {
   workloadProblems,
 } from "../../../api/workload_problems.ts";
 import { ActionBar, useRules } from "./action_bar.tsx";
+import { DELETE_POD, RESUME_ROLLOUT } from "./actions.ts";
 import { useNow, usePaced, useShell } from "./context.ts";
 import { type ApiResource, findResource } from "./discovery.ts";
 import { formatAge } from "./formats.ts";
@@ -183,7 +184,17 @@ function RemedyButton(
   if (!("pod" in remedy)) {
     if (remedy.kind === "events") return null;
     const rows = [{ name, namespace, isPaused: false }];
-    return <ActionBar resource={findResource(resources, kind)!} rows={rows} only="Roll back" />;
+    return (
+      <ActionBar
+        resource={findResource(resources, kind)!}
+        rows={rows}
+        only={remedy.kind === "resume" ? RESUME_ROLLOUT : "Roll back"}
+      />
+    );
+  }
+  if (remedy.kind === "delete") {
+    const rows = [{ name: remedy.pod, namespace, isPaused: false }];
+    return <ActionBar resource={findResource(resources, "pods")!} rows={rows} only={DELETE_POD} />;
   }
   if (remedy.kind === "explain" && allows(rules, { verb: "list", resource: NODES })) {
     return link("Explain", linkTo("explain", [namespace, remedy.pod]));

@@ -57,6 +57,9 @@ export function RollBackQuestion({ object, onAnswer, onCancel, target }: RollBac
               </select>
             </label>
             <Changes rows={changedFields(templateOf(current), templateOf(chosen))} />
+            {target.resource.kind === "StatefulSet" && (
+              <p>A pod that is not ready is replaced only after you have deleted it.</p>
+            )}
           </>
         )}
         <div class="buttons">

@@ -48,7 +48,10 @@ function unwell(list: Table): (readonly Row[])[] {
 /** The first pod of each workload, revision and status represents the others. */
 export function suspectsOf(followed: readonly Followed[]): Suspect[] {
   const ownerOf = ({ namespace, workload }: Row) => `${namespace} ${workload}`;
-  const revisionOf = (row: Row) => `${ownerOf(row)} ${row.labels?.["pod-template-hash"]}`;
+  const revisionOf = (row: Row) =>
+    `${ownerOf(row)} ${
+      row.labels?.["pod-template-hash"] ?? row.labels?.["controller-revision-hash"]
+    }`;
   const pods = followed.filter(({ resource }) => resource.kind === "Pod").flatMap((
     { list, resource },
   ) =>

@@ -7,6 +7,8 @@ export interface ExplainedPod {
   readonly binding: string | null;
   /** Null if the pod has a node. */
   readonly pendingOf: WorkloadName | null;
+  /** Why a change of its workload's template does not replace the pod; "" = it does. */
+  readonly staleNote: string;
   /** Requirements that exclude nodes, and how many nodes each of them excludes. */
   readonly relaxations: readonly (readonly string[])[];
   readonly nodes: readonly ExplainedNode[];

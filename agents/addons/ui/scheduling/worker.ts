@@ -3,10 +3,12 @@
  * block the page.
  */
 import { stringify } from "yaml";
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Resource } from "../../../api/resource.ts";
 import { nodeMetrics, nodes, pods } from "../../../api/resources.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import type { Node, Pod } from "../../../api/types.ts";
-import { filterMessage, workloadNameOf } from "../../../api/workload_problems.ts";
+import { filterMessage, isOutdated, workloadNameOf } from "../../../api/workload_problems.ts";
 import { parseSchedulerConfig } from "../../../kube_scheduler/config.ts";
 import { publishedConfiguration } from "../../../kube_scheduler/config/published.ts";
 import { bindingRevision } from "../../../lab/explain/binding_revision.ts";
@@ -62,6 +64,7 @@ const HANDLERS: Handlers = {
       ...explainedPod({ ...found.explanation, policy }, found === earlier ? THEN : NOW),
       binding: found === earlier ? binding : null,
       pendingOf: pod && workloadNameOf(pod.metadata),
+      staleNote: pod ? await staleNoteOf(client, pod) : "",
     };
   },
 
@@ -105,6 +108,19 @@ const HANDLERS: Handlers = {
     return comparisonOf(sides);
   },
 };
+
+async function staleNoteOf(client: ApiReader, pod: KubeObject): Promise<string> {
+  const { kind, ...place } = workloadNameOf(pod.metadata);
+  if (kind !== "StatefulSet" && kind !== "Deployment") return "";
+  const resource = { group: "apps", version: "v1", plural: `${kind.toLowerCase()}s` } as Resource;
+  const workload = await client.get(resource, place).catch(() => undefined);
+  if (workload?.spec.paused) {
+    return `Deployment ${place.name} is paused: changes of its template wait until it is resumed.`;
+  }
+  return isOutdated(pod, workload)
+    ? `The pod has an outdated template of StatefulSet ${place.name}. Delete it to get the current one.`
+    : "";
+}
 
 function configOf(text: string): SchedulerConfig {
   const parsed = parseSchedulerConfig(text.trim() === "" ? undefined : text);
