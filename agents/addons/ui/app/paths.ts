@@ -45,12 +45,3 @@ export function objectPath(resource: Located, namespace: string, name: string): 
   if (resource.isNamespaced && namespace === "") throw new Error(`"${name}" needs a namespace`);
   return `${listPath(resource, namespace)}/${segment(name)}`;
 }
-
-/**
- * API servers indent JSON for a browser, which makes a list 60 % longer and as much slower to
- * encode. The query of a proxied request belongs to its destination, and stays as it is.
- */
-export function withoutIndent(path: string): string {
-  if (!/^\/apis?\//.test(path) || /^[^?]*\/proxy(\/|\?|$)/.test(path)) return path;
-  return `${path}${path.includes("?") ? "&" : "?"}pretty=false`;
-}

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { ACTIONS } from "./actions.ts";
-import { listPath, objectPath, PODS, withoutIndent } from "./paths.ts";
+import { withoutIndent } from "./media_types.ts";
+import { listPath, objectPath, PODS } from "./paths.ts";
 import type { Session } from "./session.ts";
 
 const ROLES = { group: "example.com", version: "v2", plural: "roles", isNamespaced: false };

@@ -2,8 +2,8 @@
  * Requests to the API server with the user's credentials: a bearer token, or the browser's client
  * certificate. The token is sent only to that server, and is discarded when the browser closes.
  */
-import { withoutIndent } from "./paths.ts";
 import { yamlMessage } from "./formats.ts";
+import { withoutIndent } from "./media_types.ts";
 
 const TOKEN_KEY = "balsa-token";
 /** The tokens of sessions, which the server can end; other tokens are not the UI's. */
