@@ -7,7 +7,7 @@ import { PLATFORM } from "../../machine/platform.ts";
 import { run, temporaryDirectory, write } from "../../package/files.ts";
 import { describeRelease } from "../../package/manifest.ts";
 import { readArchives } from "./offer_archives.ts";
-import { hashFile, unpack } from "./prepare_release.ts";
+import { findUnpacked, hashFile, unpack } from "./prepare_release.ts";
 import { type Manifest, parseManifest, storageProblem } from "./release.ts";
 
 const FACTS = { commit: "0123456789", platform: PLATFORM, deno: "2" };
@@ -36,6 +36,19 @@ Deno.test("a machine accepts only the ordered archive, with the files of its man
   ) {
     await assert.rejects(verify(await pack(directory.path, damage)), /differs from its/, damage);
   }
+});
+
+Deno.test("an unpacked release is used only with the archive's manifest and files", async () => {
+  using directory = temporaryDirectory();
+  const [{ path, sha256, unpacked }] = await readArchives([await pack(directory.path)]);
+  const root = join(directory.path, unpacked.names[1]);
+  const manifest = await unpack(path, sha256, root);
+  assert.deepEqual(await findUnpacked(unpacked, directory.path), { root, manifest });
+  write(join(root, "dist/main.js"), "other code");
+  assert.equal(await findUnpacked(unpacked, directory.path), null);
+  Deno.removeSync(join(root, "manifest.json"));
+  write(join(root, "manifest.json"), JSON.stringify(describeRelease(root, FACTS)));
+  assert.equal(await findUnpacked(unpacked, directory.path), null);
 });
 
 Deno.test("the command rejects files that are not the archives of one release", async () => {

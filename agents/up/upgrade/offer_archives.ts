@@ -4,7 +4,7 @@ import { runProgram } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import { hashFile } from "./prepare_release.ts";
-import { MANIFEST, parseManifest, releaseName } from "./release.ts";
+import { MANIFEST, parseManifest, releaseName, type Unpacked, unpackedOf } from "./release.ts";
 
 export interface Archive {
   readonly path: string;
@@ -12,6 +12,7 @@ export interface Archive {
   readonly platform: string;
   readonly sha256: string;
   readonly bytes: number;
+  readonly unpacked: Unpacked;
   /** True if the file `SHA256SUMS` next to it lists it. */
   readonly isListed: boolean;
 }
@@ -50,7 +51,11 @@ async function readArchive(path: string): Promise<Archive> {
       "install it on each machine (agents/docs/upgrades.md)",
     );
   }
-  const facts = { release: releaseName(manifest), platform: manifest.platform };
+  const facts = {
+    release: releaseName(manifest),
+    platform: manifest.platform,
+    unpacked: unpackedOf(manifest),
+  };
   return { path, ...facts, sha256, bytes: found.size, isListed: listed !== undefined };
 }
 

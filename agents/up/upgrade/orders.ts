@@ -6,6 +6,7 @@ import { Buffer } from "node:buffer";
 import { sign, verify, X509Certificate } from "node:crypto";
 import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import type { Role } from "../machine/install.ts";
+import type { Unpacked } from "./release.ts";
 
 /** A server or an agent. One machine can run both. */
 export interface ServiceName {
@@ -18,6 +19,8 @@ export interface Download {
   readonly server: string;
   readonly sha256: string;
   readonly bytes: number;
+  /** Lets a machine use a directory that has the release already. */
+  readonly unpacked?: Unpacked;
 }
 
 export type Action =

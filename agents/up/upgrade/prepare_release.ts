@@ -11,13 +11,14 @@ import { unitPath } from "../machine/install.ts";
 import { connectionOf, type Installed, type LocalService } from "./local_service.ts";
 import type { Download } from "./orders.ts";
 import {
-  directoryName,
   MANIFEST,
   type Manifest,
   parseManifest,
   type Release,
   releaseName,
   storageProblem,
+  type Unpacked,
+  unpackedOf,
 } from "./release.ts";
 
 const RELEASES = "/opt";
@@ -37,12 +38,15 @@ export async function prepareRelease(
   await Deno.mkdir(RELEASES, { recursive: true });
   await Deno.mkdir(stage, { mode: 0o700 });
   try {
+    const found = archive.unpacked && await findUnpacked(archive.unpacked, RELEASES);
     const [file, tree] = [join(stage, "archive"), join(stage, "release")];
-    await download(archive, service, file);
-    const manifest = await unpack(file, archive.sha256, tree);
+    if (!found) await download(archive, service, file);
+    const manifest = found?.manifest ?? await unpack(file, archive.sha256, tree);
     const problem = storageProblem(running.manifest, manifest);
     if (problem !== null) throw new Error(problem);
-    const root = await place(tree, manifest);
+    const root = found?.root ?? await place(tree, manifest);
+    // The unit must not name files that a power failure loses.
+    await mustRun(["sync", "--file-system", root]);
     // The flags of Deno differ between releases, so the new one writes the unit.
     const install = [join(root, "bin/balsa"), "install", service.role, "--root", stage];
     await mustRun(["timeout", `${TIMEOUT_SECONDS}`, ...install]).catch((error) => {
@@ -87,21 +91,30 @@ export async function unpack(file: string, sha256: string, tree: string): Promis
   return manifest;
 }
 
-/** @returns the release's directory, which the user or the other service can have created */
+/** @returns the release's directory, which the machine's other service can have created meanwhile */
 async function place(tree: string, manifest: Manifest): Promise<string> {
-  const usual = join(RELEASES, directoryName(manifest));
-  const other = `${usual}-${releaseName(manifest)}`;
-  // The unit must not name files that a power failure loses.
-  await mustRun(["sync", "--file-system", tree]);
-  for (const root of [usual, other]) {
+  const unpacked = unpackedOf(manifest);
+  for (const name of unpacked.names) {
+    const root = join(RELEASES, name);
     if (!existsSync(root) && await Deno.rename(tree, root).then(() => true, () => false)) {
       return root;
     }
-    const found = parseManifest(await Deno.readTextFile(join(root, MANIFEST)).catch(() => ""));
-    const isSame = JSON.stringify(found) === JSON.stringify(manifest);
-    if (isSame && await findDifference(root, manifest) === null) return root;
+    if (await findUnpacked({ ...unpacked, names: [name] }, RELEASES) !== null) return root;
   }
-  throw new Error(`${other} exists with other files; delete it`);
+  throw new Error(`${join(RELEASES, unpacked.names.at(-1)!)} exists with other files; delete it`);
+}
+
+/** @returns null unless a directory has that manifest, and exactly its files */
+export async function findUnpacked(
+  { digest, names }: Unpacked,
+  parent: string,
+): Promise<Release | null> {
+  for (const root of names.map((name) => join(parent, name))) {
+    const manifest = parseManifest(await Deno.readTextFile(join(root, MANIFEST)).catch(() => ""));
+    if (manifest === null || unpackedOf(manifest).digest !== digest) continue;
+    if (await findDifference(root, manifest) === null) return { root, manifest };
+  }
+  return null;
 }
 
 /** @returns the first path that is changed, missing or not listed; null = none */

@@ -59,6 +59,21 @@ export function releaseName({ commit, files }: Manifest): string {
   return `${commit.slice(0, 8)}.${digest.slice(0, 6)}`;
 }
 
+/** Identifies an unpacked release. */
+export interface Unpacked {
+  /** The names of its directory: the second one is used if another build has the first. */
+  readonly names: readonly string[];
+  /** SHA-256 of the manifest. */
+  readonly digest: string;
+}
+
+/** PURE. */
+export function unpackedOf(manifest: Manifest): Unpacked {
+  const usual = directoryName(manifest);
+  const digest = createHash("sha256").update(JSON.stringify(manifest)).digest("hex");
+  return { names: [usual, `${usual}-${releaseName(manifest)}`], digest };
+}
+
 /** PURE. @returns null unless the text is a manifest whose names are safe in a path */
 export function parseManifest(text: string): Manifest | null {
   try {

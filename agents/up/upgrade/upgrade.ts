@@ -151,8 +151,8 @@ class Upgrade {
     const work = async () => {
       for (let service; (service = queue.shift()) !== undefined;) {
         const { platform } = service.report;
-        const { bytes, sha256 } = archives.find((one) => one.platform === platform)!;
-        const archive = { server: cluster.options.server, sha256, bytes };
+        const { bytes, sha256, unpacked } = archives.find((one) => one.platform === platform)!;
+        const archive = { server: cluster.options.server, sha256, bytes, unpacked };
         await cluster.order(service, { kind: "prepare", archive }, PREPARE_MILLIS)
           .catch((error) => {
             queue.length = 0;

@@ -13,8 +13,10 @@ import { InstalledCluster, NEEDS } from "./installed_cluster.ts";
 
 const SERVERS = ["s1", "s2", "s3"];
 const NODES = ["n1", "n2"];
-const HANGING_AGENT =
-  'if (Deno.args[0] === "agent") for (;;) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);';
+/** One archive is the broken and the working release, which saves five downloads. */
+const HANGING_AGENT = `if (Deno.args[0] === "agent" && Deno.readTextFileSync("/run/hangs") !== "") {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+}`;
 
 /** The guide's commands for one service. */
 function guideSteps(): string {
@@ -64,14 +66,13 @@ systemTest(
       ) => [...cluster.on(name).inside, "sh", "-c", cluster.command(args, name)];
       const built = Archives.build(join(directory, "archives")).then(async (archives) => ({
         own: archives.own,
-        next: await archives.variant("aaaaaaaa", ""),
-        broken: await archives.variant("bbbbbbbb", HANGING_AGENT),
+        next: await archives.variant("aaaaaaaa", HANGING_AGENT),
       }));
       const earlier = (await unpackCommit("2f0afb1a", directory)).command.join(" ");
       for (const name of SERVERS) await cluster.install(name, "server", earlier);
       await Promise.all(NODES.map((name) => cluster.install(name, "agent", earlier)));
       await cluster.startTraffic(NODES.length);
-      const { broken, next, own } = await built;
+      const { next, own } = await built;
       const stopWriter = startWriter(cluster);
       let writes;
       try {
@@ -85,11 +86,12 @@ systemTest(
             await cluster.assertRuns(own.release, "ok");
           }, ["request"]));
         let millis = NaN;
+        await cluster.on("n1").ok("echo yes > /run/hangs");
         await step("a release whose agent hangs is undone on all machines", () =>
           cluster.withoutFailures(async () => {
             const times = new Map<string, number>();
             let unit = Promise.resolve("");
-            const code = await follow(upgrade(broken.path, "s1"), (line) => {
+            const code = await follow(upgrade(next.path, "s1"), (line) => {
               times.set(line, performance.now());
               if (!line.startsWith("node n1: restarting")) {
                 return;
@@ -98,7 +100,7 @@ systemTest(
                 timeout 60 sh -c 'until ls /run/systemd/system/*/*.conf > /dev/null; do sleep 1; done'
                 cat /etc/systemd/system/balsa-agent.service`).catch(String);
             });
-            millis = performance.now() - times.get(`node n1: restarting with ${broken.release}`)!;
+            millis = performance.now() - times.get(`node n1: restarting with ${next.release}`)!;
             assert.equal(code, 1);
             assert.match(
               [...times.keys()].join("\n"),
@@ -108,6 +110,9 @@ systemTest(
             assert.match(await unit, RegExp(`ExecStart=\\S+${own.release.split(".")[0]}`));
             await cluster.assertRuns(own.release, "ok");
           }));
+        for (const name of NODES) {
+          await cluster.on(name).ok(": > /run/hangs");
+        }
         await t.step("that takes less than 60 s", () =>
           assert(millis < 60_000, `${millis} ms`));
         await step(
