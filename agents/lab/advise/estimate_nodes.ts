@@ -143,13 +143,13 @@ export function requestedPercents(
     );
 }
 
-/** Leaves the cluster as it was. */
+/** Places pods in the order of a drain in a fork. Leaves the cluster as it was. */
 function removeInOrder(cluster: NodeTrials, order: readonly Removal[]) {
   const { trials, snapshot: { scheduler: { table } } } = cluster;
   const done: { readonly removal: Removal; readonly trial: Trial; readonly pods: Pod[] }[] = [];
   for (const removal of order) {
     if (table.nodeCount === 1) break;
-    const trial = trials.remove(removal.node);
+    const trial = trials.remove(removal.node, "smallestFirst");
     if (trial.blockers.length > 0) trial.undo();
     else done.push({ removal, trial, pods: [...trials.podsOn(removal.node)] });
   }

@@ -35,6 +35,8 @@ export interface NodesQuestion {
   readonly reserves?: readonly Reserve[];
 }
 
+const OTHER_ORDER = "the pods might fit if their replacements come in a favourable order";
+
 /**
  * Every verdict is the result of a drain in a temporary fork; the estimate only proposes the nodes
  * to remove together.
@@ -63,7 +65,11 @@ export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Pro
     const removals = estimates.map((it): Removal => {
       const verdict = verdicts.get(it.node) ??
         { moves: [], blockers: protections.get(it.node)!, caveats: [] };
-      return { ...it, ...verdict, isRemovable: verdict.blockers.length === 0 };
+      const { blockers, moves } = verdict;
+      const isClose = it.isRemovable && moves.length > 0 && blockers.length > 0 &&
+        blockers.every(({ kind }) => kind === "noNode");
+      const caveats = [...verdict.caveats, ...isClose ? [OTHER_ORDER] : []];
+      return { ...it, moves, blockers, caveats, isRemovable: blockers.length === 0 };
     });
     const steps = await removeTogether(rehearsal, { cluster, estimates, removals }, question);
     const reserves = [...new Set(question.reserves)];

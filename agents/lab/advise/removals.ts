@@ -16,6 +16,14 @@ export interface Trial {
   undo(): void;
 }
 
+/** The requests of a bound pod, in CPUs; 4 GiB of memory or one kind of device count as one. */
+export function sizeOf(table: Scheduler["table"], { metadata }: Pod): number {
+  const placed = table.pod(metadata.uid!);
+  if (placed === undefined) return 0;
+  const { cpuMilli, memoryBytes, scalars } = placed.pod.template.spec.requests;
+  return cpuMilli / 1000 + memoryBytes / 2 ** 32 + scalars.length;
+}
+
 export class Removals {
   readonly #scheduler: Scheduler;
   readonly #templateOf: ClusterSnapshot["replacementOf"];
@@ -41,12 +49,14 @@ export class Removals {
   }
 
   /** Removes a node, and schedules its pods as if it were gone. */
-  remove(name: string): Trial {
+  remove(name: string, order: "byName" | "smallestFirst" = "byName"): Trial {
     const { table } = this.#scheduler;
     const node = table.nodes[table.rowOf(name)]!;
     // The table sets the node's pods aside until the node returns.
     table.removeNode(name);
-    const trial = this.#place(this.podsOn(name).filter((pod) => !isDispensable(pod)));
+    const pods = this.podsOn(name).filter((pod) => !isDispensable(pod));
+    if (order === "smallestFirst") pods.sort((a, b) => sizeOf(table, a) - sizeOf(table, b));
+    const trial = this.#place(pods);
     const undo = () => {
       trial.undo();
       table.setNode(node);

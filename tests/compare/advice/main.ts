@@ -4,7 +4,8 @@
  *     deno run -A tests/compare/advice/main.ts --results DIRECTORY [--count N] [--seed N]...
  *
  * A run continues the results in the directory until there are `--count` scenarios.
- * `--seed` adds a cluster. `--again` first repeats Balsa's answers to the recorded scenarios.
+ * `--seed` adds a cluster. `--again` first repeats Balsa's answers to the recorded scenarios,
+ * with `--kind` only those of fit, apply, node or steps.
  * `--programs DIRECTORY` has other Kubernetes programs; from 1.36 on, the clusters have gangs.
  * The exit code is 1 if a positive answer is false, if more than 2 % of the negative ones are, or if
  * a cluster is unfinished.
@@ -59,12 +60,13 @@ class Results {
 }
 
 /** A recorded result holds for a new answer with the same action; otherwise the seed is repeated. */
-async function answerAgain(results: Results): Promise<void> {
+async function answerAgain(results: Results, kinds: readonly string[]): Promise<void> {
   const pki = await Deno.makeTempDir();
   for (const { seed, isFinished, comparisons } of results.records.values()) {
     const valid: Comparison[] = [];
     for (const it of comparisons) {
-      const answer = await answerOf(it.scenario, pki);
+      const isRepeated = kinds.length === 0 || kinds.includes(it.scenario.question.kind);
+      const answer = isRepeated ? await answerOf(it.scenario, pki) : it.answer;
       if (answer !== null && `${answer.nodes}` === `${it.answer.nodes}`) {
         valid.push({ ...it, answer });
       }
@@ -98,6 +100,7 @@ async function main(): Promise<number> {
       count: { type: "string", default: "100" },
       seed: { type: "string", multiple: true, default: [] },
       again: { type: "boolean", default: false },
+      kind: { type: "string", multiple: true, default: [] },
       parallel: { type: "string", default: "16" },
       programs: { type: "string" },
     },
@@ -105,7 +108,7 @@ async function main(): Promise<number> {
   const directory = values.results ?? await Deno.makeTempDir({ prefix: "balsa-advice-" });
   console.log(`results: ${directory}`);
   const [results, count] = [new Results(directory), Number(values.count)];
-  if (values.again) await answerAgain(results);
+  if (values.again) await answerAgain(results, values.kind);
   for (const seed of values.seed) results.set(Number(seed), false);
   const isOver = () => results.unfinished.length === 0 && results.comparisons.length >= count;
   for (let failures = 0; !isOver() && failures < MAX_FAILURES;) {

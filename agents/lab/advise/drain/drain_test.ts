@@ -321,7 +321,10 @@ async function verdictWith(others: KubeObject[], objects: KubeObject[]): Promise
 
 Deno.test("a node stays if its large pod fits only before its small one", async () => {
   const apps = [deployment("large", 1, podSpec(3)), deployment("small", 1, podSpec(1))];
-  assert.match(await verdictWith([node("b", 3), node("c", 1)], apps), /^noNode: .*cpu/);
+  assert.match(
+    await verdictWith([node("b", 3), node("c", 1)], apps),
+    /^noNode: .*cpu.*favourable order$/,
+  );
   assert.match(await verdictWith([node("b", 3), node("c", 3)], apps), /^to /);
 });
 

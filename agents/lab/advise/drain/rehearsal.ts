@@ -16,6 +16,7 @@ import { BY_NODE } from "../../cluster/simulated_nodes.ts";
 import { findObject } from "../../fork/find_object.ts";
 import { type Fork, FORK_USER, type ForkParts } from "../../fork/fork.ts";
 import { decodeEntry, type Entry, type Image, nameOf, withoutEvents } from "../../fork/image.ts";
+import { sizeOf } from "../removals.ts";
 import { holdHopeless, releaseHopeless } from "./hopeless_pods.ts";
 
 const PODS = storagePrefix(rows.pods);
@@ -67,12 +68,8 @@ export class Rehearsal {
       .sort((a, b) => a.name < b.name ? -1 : 1).map(({ pod }) => pod);
   }
 
-  /** The requests of a bound pod, in CPUs; 4 GiB of memory or one device count as one. */
-  sizeOf({ metadata }: Pod): number {
-    const placed = this.#parts.scheduler.table.pod(metadata.uid!);
-    if (placed === undefined) return 0;
-    const { cpuMilli, memoryBytes, scalars } = placed.pod.template.spec.requests;
-    return cpuMilli / 1000 + memoryBytes / 2 ** 32 + scalars.length;
+  sizeOf(pod: Pod): number {
+    return sizeOf(this.#parts.scheduler.table, pod);
   }
 
   find(resource: Resource, place: { namespace?: string; name?: string }): KubeObject | undefined {

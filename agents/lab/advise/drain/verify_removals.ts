@@ -5,8 +5,8 @@ import { type Mark, Rehearsal } from "./rehearsal.ts";
 
 export type DrainedNode = Drained & { readonly node: string };
 
-/** Up to this number of failed nodes, some get another attempt. */
-const FEW = 4;
+/** Up to this number of drains, some of the failed nodes get another attempt. */
+const FEW = 20;
 
 export type Verdict = Pick<Drained, "moves" | "blockers" | "caveats">;
 
@@ -75,7 +75,7 @@ export async function drainTogether(
     if (failed.length === 0) return done;
     await rehearsal.rewind(start);
     // A node that stays takes pods of others, so some of those that failed can still be removed.
-    const staying = failed.length > FEW ? failed : failed.slice(-Math.ceil(failed.length / 2));
+    const staying = order.length > FEW ? failed : failed.slice(-Math.ceil(failed.length / 2));
     order = order.filter((node) => !staying.includes(node));
   }
 }
