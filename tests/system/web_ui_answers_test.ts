@@ -48,7 +48,7 @@ async function problemIsNamed(page: Page, { dataDir, kubeconfig }: TestCluster):
 const PAGES: readonly (readonly [hash: string, text: RegExp])[] = [
   ["overview", /disk=nvme[^]*Recent warnings/],
   ["scheduler", /default\/web Deployment\s+2 pods[^]*region-1-a 4\s+hollow\s[^]*hollow-3/],
-  ["list/nodes", /Zone[^]*CPU req\.[^]*hollow-2\s[^]*hollow-10\s/],
+  ["list/nodes", /Zone[^]*Taints[^]*CPU req[^]*hollow-2\s[^]*hollow-10\s/],
   ["list/statefulsets", /There are no StatefulSets\./],
   [
     "object/deployments/default/web",

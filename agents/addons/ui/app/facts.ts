@@ -2,7 +2,7 @@
 import { isConditionTrue } from "../../../api/conditions.ts";
 import { isReady, stateOf } from "../../../api/diagnose.ts";
 import type { KubeObject } from "../../../api/meta.ts";
-import { faultsOf, replicasOf } from "../../../api/workload_problems.ts";
+import { faultsOf, replicasOf, workloadNameOf } from "../../../api/workload_problems.ts";
 import { formatAge, type Tone, toneOf } from "./formats.ts";
 import { poolOf, zoneOf } from "./node_groups.ts";
 import { linkTo } from "./route.ts";
@@ -42,6 +42,12 @@ function amountsOf(object: Sized): string {
     .filter(Boolean).join(", ") || "none";
 }
 
+function workloadOf({ metadata }: KubeObject): Value {
+  const { kind, name, namespace } = workloadNameOf(metadata);
+  if (kind === "Pod") return undefined;
+  return { text: `${kind} ${name}`, link: linkTo("object", [kind.toLowerCase(), namespace, name]) };
+}
+
 const replicated: Facts = (object) => {
   const { metadata, spec, status } = object;
   const { ready, wanted } = replicasOf(object)!;
@@ -65,6 +71,7 @@ const replicated: Facts = (object) => {
 const FACTS: Readonly<Record<string, Facts>> = {
   pods: (pod) => ({
     Status: state(stateOf(pod)),
+    Workload: workloadOf(pod),
     Node: named("nodes", "", pod.spec.nodeName),
     IP: each(pod.status?.podIPs, ({ ip }) => ip),
     Requests: amountsOf(pod),

@@ -22,13 +22,20 @@ const [CHARACTER_WIDTH, MENU_WIDTH] = [9, 216];
 /** By the first column, the time, in descending order. */
 const NEWEST_FIRST = "-10";
 
+/** Keys without their prefix; the node's page has the whole taints. */
+const taintsOf = (traits: Row["traits"]) =>
+  (traits?.taints ?? []).map(({ key }) => key.split("/").at(-1)).join(", ");
+
 const NODE_COLUMNS: AddedColumns = {
   columns: [
     { name: "Zone", priority: 0 },
     { name: "Pool", priority: 0 },
+    { name: "Taints", priority: 0 },
     { name: "GPUs", priority: 0, type: "integer" },
   ],
-  cellsOf: ({ labels, size }) => [zoneOf(labels), poolOf(labels), size?.gpu ?? null],
+  cellsOf: (
+    { labels, size, traits },
+  ) => [zoneOf(labels), poolOf(labels), taintsOf(traits), size?.gpu ?? null],
 };
 
 /** The object under the cursor, and its place when the user moved there. */
@@ -310,17 +317,25 @@ interface CellsProps {
 function Cells({ columns, nowMillis, row }: CellsProps) {
   return columns.map((column) => {
     const text = cellText(row, column, nowMillis);
-    const kind = column.isNumber ? "number" : toneOf(column.name, text) || styleOf(column, text);
-    return <span key={column.at} role="gridcell" class={kind}>{text}</span>;
+    const kind = column.isNumber
+      ? "number"
+      : toneOf(column.name, text) || styleOf(column, text, row);
+    const [share] = column.isNumber && /\d+%$/.exec(text) || [];
+    const style = share && { "--share": share };
+    return (
+      <span key={column.at} role="gridcell" class={share ? "number gauge" : kind} style={style}>
+        {text}
+      </span>
+    );
   });
 }
 
 /** The name shows that a row opens a page, and too few ready pods are marked. */
-function styleOf({ name }: Column, text: string): string {
+function styleOf({ name }: Column, text: string, { cells }: Row): string {
   if (name === "Name") return "name";
   if (name !== "Ready") return text === "<none>" ? "soft" : "";
   const [ready, wanted] = text.split("/").map(Number);
-  return ready < wanted ? "waiting" : "";
+  return ready < wanted && !cells.includes("Completed") ? "waiting" : "";
 }
 
 /** With the columns of `-o wide` for which there is room. */
@@ -334,7 +349,7 @@ function columnsOf(
   const own = columns.map((column, at) => ({
     ...column,
     at: column.name === "Age" ? BY_AGE : at,
-    priority: hasZone && ["Roles", "Version"].includes(column.name) ? 1 : column.priority,
+    priority: hasZone && ["Roles", "Age", "Version"].includes(column.name) ? 1 : column.priority,
   })).sort((a, b) => Math.sign(a.priority) - Math.sign(b.priority));
   const namespace = withNamespace ? [{ name: "Namespace", priority: 0, at: BY_NAMESPACE }] : [];
   // A phone has room for the name and the state, or for the object and the message of an event.

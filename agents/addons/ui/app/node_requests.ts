@@ -7,8 +7,8 @@ import { listPath, PODS } from "./paths.ts";
 import { requestCells } from "./usage_cells.ts";
 
 const COLUMNS: readonly Column[] = [
-  { name: "CPU req.", type: "number", priority: 0 },
-  { name: "Mem. req.", type: "number", priority: 0 },
+  { name: "CPU req", type: "number", priority: 0 },
+  { name: "Mem req", type: "number", priority: 0 },
 ];
 
 /** Only for up to `MAX_SIZED` pods, and a user who may list all. @param nodes null = another list */
