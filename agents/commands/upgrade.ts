@@ -33,6 +33,13 @@ export const command = defineCommand({
     // The upgrade continues if the terminal is closed.
     guardConsole();
     Deno.addSignalListener("SIGHUP", () => {});
+    Deno.addSignalListener("SIGINT", () => {
+      console.error(
+        "\nbalsa upgrade: interrupted; a step in progress ends by itself. Repeat the command, or " +
+          "run balsa upgrade --undo",
+      );
+      Deno.exit(1);
+    });
     await runUpgrade(
       { ...flags, dataDir, archives, saveSnapshot: save },
       (line) => console.log(line),

@@ -3,11 +3,19 @@ import { StartupError } from "../machine/startup_error.ts";
 
 /** Of `balsa up`, and of `balsa server`. */
 const USUAL = [".balsa", "/var/lib/balsa"];
+/** Of `balsa agent`. */
+const AGENT = "/var/lib/balsa-agent";
 
 /** Errors: rejects with StartupError if there is none. */
 export async function findDataDirectory(given: string | null): Promise<string> {
   for (const path of given === null ? USUAL : [given]) {
     if (await Deno.stat(path).then(({ isDirectory }) => isDirectory, () => false)) return path;
+  }
+  if (given === null && await Deno.stat(AGENT).then(() => true, () => false)) {
+    throw new StartupError(
+      `this machine is a node, and ${USUAL.join(" and ")} contain no cluster's data`,
+      "run this on a server, or set --data-dir",
+    );
   }
   const places = given ?? USUAL.join(" and ");
   const verb = given === null ? "contain" : "contains";

@@ -11,6 +11,10 @@ export const command = defineCommand({
     const { administer, issueToken } = await import("../../up/server/administration.ts");
     const request = { description, role, ttlSeconds: ttl };
     console.log(await administer(dataDir, (server) => issueToken(server, request)));
+    const { isInstalled } = await import("../../up/machine/install.ts");
+    if (await isInstalled("server", "/")) {
+      console.error("to install services on the new machine, run balsa setup with these flags");
+    }
     return 0;
   },
 });

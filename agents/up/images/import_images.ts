@@ -65,6 +65,8 @@ async function importArchive(
   }
   const names = await readNames(path);
   if (names.length === 0) {
+    const { stderr, success } = await runProgram(["tar", "-tf", path]);
+    if (!success) throw new Error(`it is not a complete tar file: ${stderr.split("\n")[0]}`);
     throw new Error("it has no image with a name: write it with docker save or ctr images export");
   }
   await mustRun(["ctr", "--address", socket, "--namespace", "k8s.io", "images", "import", path]);

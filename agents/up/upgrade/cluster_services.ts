@@ -50,6 +50,10 @@ export class ClusterServices {
 
   /** @param skipped names of nodes. Errors: rejects with StartupError or ApiError. */
   static async connect(dataDir: string, skipped: readonly string[], retryMillis: number) {
+    await Deno.stat(join(dataDir, "kubeconfig")).catch((error) => {
+      if (!(error instanceof Deno.errors.PermissionDenied)) return;
+      throw new StartupError(`this user can't read ${dataDir}`, "run the command with sudo");
+    });
     const options = await readKubeconfig(join(dataDir, "kubeconfig"));
     const [key, chain] = ["ca.key", "ca-chain.crt"].map((name) => join(dataDir, "pki", name));
     if (!existsSync(key)) {
@@ -109,7 +113,11 @@ export class ClusterServices {
           throw fail(`it rejected the order, because ${report.rejection.message}`);
         }
         const millis = outcome === null ? ACCEPT_MILLIS : limitMillis;
-        if (performance.now() - start > millis) throw fail(`no response after ${millis / 1000} s`);
+        if (performance.now() - start < millis) continue;
+        const skip = role === "agent" ? `, or add --skip-nodes ${name}` : "";
+        throw fail(
+          `no response after ${millis / 1000} s; check balsa-${role} on its machine${skip}`,
+        );
       }
     } finally {
       // A service that starts later must not find it.

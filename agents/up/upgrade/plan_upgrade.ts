@@ -119,6 +119,10 @@ export function formatServices(services: readonly Service[]): string {
   });
   const table = [["SERVICE", "RELEASE", "PREVIOUS", "STATE"], ...rows];
   const widths = table[0].map((_, i) => Math.max(...table.map((row) => row[i].length)));
-  return table.map((row) => row.map((cell, i) => cell.padEnd(widths[i])).join("  ").trimEnd())
-    .join("\n");
+  const lines = table.map((row) =>
+    row.map((cell, i) => cell.padEnd(widths[i])).join("  ").trimEnd()
+  );
+  const failures = reporting(services).filter(({ report }) => report.outcome?.phase === "failed")
+    .map((one) => `${titleOf(one)}: its last step failed: ${one.report.outcome!.message}`);
+  return [lines.join("\n"), ...failures].join("\n\n");
 }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import type { Report } from "./orders.ts";
 import {
   clusterProblem,
+  formatServices,
   planConfirmation,
   planUndo,
   planUpgrade,
@@ -42,6 +43,20 @@ Deno.test("an upgrade needs healthy services, their archives, and a confirmed re
   for (const [one, message] of cases) {
     assert.throws(() => planUpgrade([service("s1"), one], "newer", AMD), message);
   }
+});
+
+Deno.test("the table is followed by the reasons of failed steps", () => {
+  const outcome = { challenge: "", phase: "failed", message: "new can't start" } as const;
+  assert.deepEqual(
+    formatServices([service("n1", { outcome }), service("s1", UPGRADED)]).split("\n"),
+    [
+      "SERVICE    RELEASE  PREVIOUS  STATE",
+      "server s1  new      old       not confirmed",
+      "node n1    old      -         ok",
+      "",
+      "node n1: its last step failed: new can't start",
+    ],
+  );
 });
 
 Deno.test("the health check notices an upgraded service that has restarted", () => {

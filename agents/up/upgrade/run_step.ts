@@ -135,5 +135,6 @@ async function lastLines(step: Step): Promise<string> {
   const filter = `_SYSTEMD_UNIT=${unitOf(step)}.service`;
   const log = await runProgram(["journalctl", filter, "--lines=5", "--output=cat", "--quiet"])
     .then(({ stdout }) => stdout.slice(-1_000), () => "");
-  return log === "" ? "" : `. Its log ends with:\n${log}`;
+  const place = `journalctl --unit ${unitOf(step)} on its machine`;
+  return log === "" ? `; see ${place}` : `. Its log (${place}) ends with:\n${log}`;
 }

@@ -82,7 +82,7 @@ class Upgrade {
       print(`${path}: release ${release}, SHA-256 ${sha256} (${check})`);
     }
     const due = planUpgrade(await this.#begin(), release, archives.map((one) => one.platform));
-    if (due.length === 0) return print(`the cluster already runs ${release}`);
+    if (due.length === 0) return print(`the cluster already runs ${release}${this.#exceptions}`);
     await this.#prepare(due, archives).catch((error) => {
       throw new StartupError(messageOf(error), "no service was restarted");
     });
@@ -99,7 +99,7 @@ class Upgrade {
       await this.undo();
       throw new StartupError(`the upgrade to ${release} failed, and was undone`);
     }
-    print(`the cluster runs ${release}`);
+    print(`the cluster runs ${release}${this.#exceptions}`);
     print("next: balsa upgrade --confirm keeps it; until then, balsa upgrade --undo returns");
   }
 
@@ -129,7 +129,13 @@ class Upgrade {
       await this.cluster.order(service, { kind: "confirm" }, this.stepMillis);
     }
     if (due.length === 0) return this.print("there is nothing to confirm");
-    this.print(`confirmed ${due[0].report.release}; the earlier releases in /opt can be deleted`);
+    this.print(`confirmed ${due[0].report.release}${this.#exceptions}`);
+    this.print("on the upgraded machines, the earlier releases in /opt can be deleted");
+  }
+
+  get #exceptions(): string {
+    const names = this.request.skipNodes.join(", ");
+    return names === "" ? "" : `, except ${names}: repeat the upgrade without --skip-nodes`;
   }
 
   /** Takes the lock. @returns the services, after the steps that were running */

@@ -162,7 +162,7 @@ export class InstalledCluster {
 
   /** Compares the reports, the running programs and the units with a release. */
   async assertRuns(release: string, state: string): Promise<void> {
-    const rows = (await this.first.ok(this.command(""))).split("\n").slice(1);
+    const rows = (await this.first.ok(this.command(""))).split("\n\n")[0].split("\n").slice(1);
     for (const [service, running, , found] of rows.map((row) => row.split(/  +/))) {
       assert.deepEqual([service, running, found], [service, release, state]);
       const [kind, name] = service.split(" ");

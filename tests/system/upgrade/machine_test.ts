@@ -60,7 +60,10 @@ systemTest(
       await step("the only server returns from a release that exits", () =>
         cluster.withoutFailures(async () => {
           await machine.ok("echo server > /run/failing");
-          await fails(next.path, /server one: \S+ can't start.*failed, and was undone/s);
+          await fails(
+            next.path,
+            /server one: \S+ can't start.*journalctl --unit balsa-server.*failed, and was undone/s,
+          );
           await cluster.assertRuns(own.release, "ok");
         }));
       await step("an agent that keeps exiting after its step returns by itself", async () => {
@@ -81,6 +84,7 @@ systemTest(
         await machine.ok("echo > /run/failing");
         await machine.ok(cluster.command(next.path));
         await machine.ok(cluster.command("--confirm"));
+        await machine.ok("! systemctl is-active balsa-dns-standby");
         assert.equal(await machine.ok(cluster.command("--undo")), "there is nothing to undo");
         await cluster.assertRuns(next.release, "ok");
       });

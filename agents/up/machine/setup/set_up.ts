@@ -22,7 +22,7 @@ import {
 } from "../../server/joining.ts";
 import { createToken, deleteToken, listTokens } from "../../server/tokens.ts";
 import { readStorePresence } from "../../store_presence.ts";
-import { configPath, install, removeInstalled, type Role } from "../install.ts";
+import { configPath, install, isInstalled, removeInstalled, type Role } from "../install.ts";
 import { linkCommand } from "./command_link.ts";
 import { IMAGES, planRoles, planSettings, STATIC_PODS, tokenPath } from "./plan_setup.ts";
 import { prepareMachine } from "./prepare_machine.ts";
@@ -94,16 +94,19 @@ async function isMember(serverData: string): Promise<boolean> {
 
 async function runService(role: Role, joining: Joining | null, setup: Setup): Promise<void> {
   const { print, readFlags, roles, timeout } = setup;
+  const isRepeated = await isInstalled(role, "/");
   await removeInstalled(role, "/");
   const { configured, dataDir } = (await readFlags())[role];
   const facts = { role, configured, hasLocalServer: roles.includes("server") };
   const settings = planSettings({ ...facts, server: joining?.server ?? null });
-  for (const path of await install(role, "/", settings)) print(`created ${path}`);
+  for (const path of await install(role, "/", settings)) {
+    print(isRepeated ? `wrote ${path} again; it had no changes of yours` : `created ${path}`);
+  }
   for (const directory of role === "agent" ? [STATIC_PODS, IMAGES] : []) {
     await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
   }
   if (joining !== null) await writeSecret(tokenPath(role), joining.token);
-  print(`starting balsa-${role}`);
+  print(`${isRepeated ? "restarting" : "starting"} balsa-${role}`);
   await startService(role, timeout);
   if (joining === null) return;
   // Later starts need no token.

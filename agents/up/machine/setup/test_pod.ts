@@ -7,6 +7,7 @@ import { createHttpsClient } from "../../../client/https.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { readKubeconfig } from "../../component.ts";
+import { IMAGES } from "./plan_setup.ts";
 
 const NAMESPACE = "kube-system";
 const POLL_MILLIS = 1_000;
@@ -51,8 +52,9 @@ export async function runTestPod(test: TestPod, print: (line: string) => void): 
       if (performance.now() < deadline) continue;
       throw new StartupError(
         `no pod has run after ${timeoutSeconds} s: ${reason}`,
-        `kubectl get events -n ${NAMESPACE} has the cause; the container runtime needs the image ` +
-          `${image}, from its registry or from --image-dir. The services keep running`,
+        `the container runtime needs the image ${image}, from its registry or from a .tar file ` +
+          `in ${IMAGES}; journalctl --unit balsa-agent and the Events of ${NAMESPACE} have the ` +
+          "cause. The services keep running",
       );
     }
   } finally {
