@@ -77,7 +77,7 @@ systemTest(
         ...["--image-credential-provider-bin-dir", dataDir],
       ], inside("node"));
       running.push(agent);
-      await agent.shows(/failed to import images.*broken\.tar/);
+      await agent.shows(/failed to import images.*broken\.tar.*not a complete tar file/);
 
       const kubectl = kubectlOn("node", at("server/kubeconfig"));
       for (const [name, image] of Object.entries(IMAGES)) {
