@@ -21,6 +21,7 @@ import {
   round,
   withinHeadroom,
 } from "./estimate_nodes.ts";
+import { idleNeedsOf } from "./idle_needs.ts";
 import { reportNodes } from "./nodes_report.ts";
 import { EXAMPLE_PRICES, hasPrice, HOURS_PER_MONTH, type Prices } from "./prices.ts";
 import { LARGE_NODES, startTask } from "./second_thread.ts";
@@ -62,19 +63,28 @@ export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Pro
   try {
     const start = rehearsal.mark();
     const verdicts = new Map([...await drainAlone(rehearsal, own), ...await task.result()]);
+    const idleNeeds = idleNeedsOf(image, cluster.nodes);
     const removals = estimates.map((it): Removal => {
       const verdict = verdicts.get(it.node) ??
         { moves: [], blockers: protections.get(it.node)!, caveats: [] };
       const { blockers, moves } = verdict;
       const isClose = it.isRemovable && moves.length > 0 && blockers.length > 0 &&
         blockers.every(({ kind }) => kind === "noNode");
-      const caveats = [...verdict.caveats, ...isClose ? [OTHER_ORDER] : []];
+      const caveats = [
+        ...verdict.caveats,
+        ...isClose ? [OTHER_ORDER] : [],
+        ...blockers.length === 0 ? idleNeeds([it.node]) : [],
+      ];
       return { ...it, moves, blockers, caveats, isRemovable: blockers.length === 0 };
     });
     const steps = await removeTogether(rehearsal, { cluster, estimates, removals }, question);
     const reserves = [...new Set(question.reserves)];
     const reduced = await keepReserve(rehearsal, start, { steps, reserves });
-    return adviceOf(fork.origin, cluster, question, { removals, ...reduced, isEstimate: false });
+    const order = reduced.steps.map(({ node }) => node);
+    const noted = reduced.steps
+      .map((it, at) => ({ ...it, caveats: [...it.caveats, ...idleNeeds(order.slice(0, at + 1))] }));
+    const found = { removals, ...reduced, steps: noted, isEstimate: false };
+    return adviceOf(fork.origin, cluster, question, found);
   } finally {
     await rehearsal.close();
   }

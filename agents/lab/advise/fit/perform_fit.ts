@@ -16,7 +16,7 @@ import { decodeEntry, type Image } from "../../fork/image.ts";
 import { resourceOf } from "../../simulation/controllers/timeline.ts";
 import { rollOut } from "../apply.ts";
 import { caveatsOfFailure, newPodCaveats } from "../caveats.ts";
-import { type Fit, obstaclesOf } from "./fit.ts";
+import { type Fit, type Obstacle, obstaclesOf } from "./fit.ts";
 
 /** Time without progress that ends the wait: above the scheduler's longest backoff. */
 const STALL_MILLIS = 12_000;
@@ -63,7 +63,7 @@ export async function performFit(
         : fitOf(workload, parts, scheduler);
       const isComplete = found.placements.length === found.wanted;
       const failure = "message" in result ? result.message : seen.failures.get(result.object);
-      const message = isComplete ? "" : found.message || failure || "its pods were not created";
+      const message = isComplete ? "" : found.message || failure || withoutPods(workload);
       const own = entry === undefined ? [] : caveatsOf(workload);
       if (object.kind === "Pod" && object !== given[at]) {
         own.push("it exists, so this is a second one");
@@ -77,6 +77,12 @@ export async function performFit(
   } finally {
     await fork.close();
   }
+}
+
+function withoutPods({ spec }: KubeObject): string {
+  if (spec?.suspend) return "it is suspended, so it has no pods; repeat with suspend: false";
+  if (spec?.paused) return "it is paused, so it has no new pods; repeat with paused: false";
+  return "its pods were not created";
 }
 
 function isWorkload({ kind = "", apiVersion }: KubeObject): boolean {
@@ -121,12 +127,23 @@ function fitOf(workload: KubeObject, { components, store }: ForkParts, scheduler
   const hasStarted = ({ status }: KubeObject) => ["Running", "Succeeded"].includes(status?.phase);
   const placements: string[] = pods.filter(hasStarted).map(({ spec }) => spec.nodeName);
   const waiting = placements.length < wanted ? pods.find((pod) => !hasStarted(pod)) : undefined;
+  const overhead = Object.entries(waiting?.spec.overhead ?? {}).map((it) => it.join(" "));
+  const withOverhead = ({ nodes, changes }: Obstacle): Obstacle => ({
+    nodes,
+    changes: changes.map((it) =>
+      overhead.length > 0 && / instead of /.test(it)
+        ? `${it}, both including the RuntimeClass's overhead of ${overhead.join(", ")}`
+        : it
+    ),
+  });
   const entry = waiting && scheduler.queue.find(waiting.metadata.uid!)?.entry;
   return {
     wanted,
     placements: placements.slice(0, wanted).sort(),
     message: waiting === undefined ? "" : entry?.gate || reasonOf(waiting, scheduler),
-    obstacles: entry && !entry.gate ? obstaclesOf(scheduler, entry.profile, entry.pod) : [],
+    obstacles: entry && !entry.gate
+      ? obstaclesOf(scheduler, entry.profile, entry.pod).map(withOverhead)
+      : [],
   };
 }
 

@@ -14,6 +14,7 @@ import { unreadOf, withoutBudgets } from "../caveats.ts";
 import { Rehearsal } from "../drain/rehearsal.ts";
 import { LARGE_NODES, startTask } from "../second_thread.ts";
 import { failEach, type Failure, type Recoveries } from "./fail_nodes.ts";
+import { firstFixesOf } from "./fixes.ts";
 import { isServing, serviceOf } from "./serving_pods.ts";
 import { upgradeNodes } from "./upgrade_nodes.ts";
 
@@ -76,6 +77,13 @@ export async function adviseResilience(fork: Fork): Promise<ResilienceAdvice> {
     );
   } finally {
     await rehearsal.close();
+  }
+  const firstFixes = firstFixesOf(image, nodes);
+  for (const [at, { workload, event, fix }] of outages.entries()) {
+    const [pod] = services.get(workload) ?? [];
+    const key = event === "zone" ? KEYS.zone : KEYS.node;
+    const first = pod === undefined ? [] : firstFixes(pod, key, event === "stuckUpgrade");
+    if (first.length > 0) outages[at] = { ...outages[at], fix: `${first.join("; ")}; then ${fix}` };
   }
   const lengthOf = ({ seconds }: Outage) => seconds ?? Number.MAX_SAFE_INTEGER;
   outages.sort((a, b) => lengthOf(b) - lengthOf(a));

@@ -4,6 +4,7 @@ import {
   budget,
   deployment,
   node,
+  objectOf,
   podSpec,
   withFork,
   workload,
@@ -53,7 +54,10 @@ Deno.test("each outage has its duration and its cause, the longest first", () =>
     assert(Math.abs(find("single node").seconds! - 350) <= 10, String(find("single node").seconds));
     assert.match(find("db node").cause, /replaced only when the Node is deleted/);
     assert.match(find("zonal zone").cause, /^all 2 ready pods are there; .*node affinity/);
-    assert.equal(find("zonal zone").fix, `spread its pods by ${ZONE}`);
+    assert.equal(
+      find("zonal zone").fix,
+      `let its node selection allow another ${ZONE}; then spread its pods by ${ZONE}`,
+    );
   }));
 
 Deno.test("the failures of several nodes of one zone take the same time", () => {
@@ -82,5 +86,29 @@ Deno.test("nodes whose failures are performed together don't take each other's r
     await fork.advance(30_000);
     const failures = (await adviseResilience(fork)).outages.filter(({ event }) => event === "node");
     assert.deepEqual(failures.map(({ seconds }) => seconds), [350, 350]);
+  });
+});
+
+Deno.test("a fix begins with the changes without which more replicas don't help", () => {
+  const second = { ...budget("dual", { maxUnavailable: 1 }), metadata: { name: "second" } };
+  const volumes = [{ name: "v", persistentVolumeClaim: { claimName: "data" } }];
+  const disk = { accessModes: ["ReadWriteOncePod"], storageClassName: "" };
+  const size = { storage: "1Gi" };
+  return withFork([
+    ...[node("a", 8), node("b", 8), deployment("pinned", 1, podSpec(1, { nodeName: "a" }))],
+    ...[deployment("dual", 1, podSpec(1)), budget("dual", { maxUnavailable: 1 }), second],
+    objectOf("v1", "PersistentVolume", "pv", {
+      spec: { ...disk, capacity: size, csi: { driver: "d", volumeHandle: "h" } },
+    }),
+    objectOf("v1", "PersistentVolumeClaim", "data", {
+      spec: { ...disk, resources: { requests: size } },
+    }),
+    deployment("stateful", 1, podSpec(1, { volumes })),
+  ], async (fork) => {
+    await fork.advance(30_000);
+    const fixes = (await adviseResilience(fork)).outages.map((it) => `${it.workload}: ${it.fix}`);
+    assert.match(fixes.join("\n"), /pinned: remove nodeName from its template; then run 2/);
+    assert.match(fixes.join("\n"), /dual: keep only one of the budgets dual, second; then/);
+    assert.match(fixes.join("\n"), /stateful: give each replica its own volume/);
   });
 });

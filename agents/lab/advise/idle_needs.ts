@@ -1,0 +1,47 @@
+/** PURE. The volumes and workloads that need certain nodes although no drain moves a pod for them. */
+import { nodeMatcher } from "../../api/kinds/pod/node_match.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import * as rows from "../../api/resources.ts";
+import { type Image, nameOf, objectsOf } from "../fork/image.ts";
+
+interface Need {
+  readonly note: string;
+  /** As that of a pod. */
+  readonly spec: KubeObject["spec"];
+}
+
+/** @returns a function for the notes about the last node of those that are removed */
+export function idleNeedsOf(image: Image, nodes: readonly KubeObject[]) {
+  const volumes: Need[] = objectsOf(image, rows.persistentVolumes)
+    .filter(({ spec }) => spec.claimRef && spec.nodeAffinity?.required).map((it) => ({
+      note: `no node is left for PersistentVolume ${nameOf(it)}; if it is local, its data is lost`,
+      spec: {
+        affinity: {
+          nodeAffinity: {
+            requiredDuringSchedulingIgnoredDuringExecution: it.spec.nodeAffinity.required,
+          },
+        },
+      },
+    }));
+  const workloads: Need[] = [rows.cronJobs, rows.jobs, rows.deployments, rows.statefulSets].flatMap(
+    (row) =>
+      objectsOf(image, row)
+        .filter(({ spec }) => spec.jobTemplate || spec.suspend || spec.replicas === 0)
+        .map((it) => ({
+          note: `no node is left for future pods of ${row.kind} ${nameOf(it)}`,
+          spec: (it.spec.jobTemplate ?? it).spec.template.spec,
+        })),
+  );
+  const needs = [
+    ...Map.groupBy(
+      [...volumes, ...workloads],
+      ({ spec }) => JSON.stringify([spec.nodeSelector, spec.affinity?.nodeAffinity]),
+    ).values(),
+  ].map((same) => ({
+    notes: same.map(({ note }) => note),
+    usable: new Set(nodes.filter(nodeMatcher(same[0].spec)).map(nameOf)),
+  }));
+  return (removed: readonly string[]): string[] =>
+    needs.filter(({ usable }) => usable.has(removed.at(-1)!) && usable.isSubsetOf(new Set(removed)))
+      .flatMap(({ notes }) => notes);
+}

@@ -1,0 +1,42 @@
+/** PURE. The changes that a workload needs before more replicas, spreading or a budget can help it. */
+import { nodeMatcher } from "../../../api/kinds/pod/node_match.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import * as rows from "../../../api/resources.ts";
+import { matchesLabelSelector } from "../../../api/selector.ts";
+import type { Pod } from "../../../api/types.ts";
+import { controllerOf, resourceOfOwner } from "../../fork/copy/copied_objects.ts";
+import { findObject } from "../../fork/find_object.ts";
+import { type Image, objectsOf } from "../../fork/image.ts";
+
+/** @returns a function for the changes, by a pod and the label of the domain that it is to leave */
+export function firstFixesOf(image: Image, nodes: readonly KubeObject[]) {
+  const budgets = objectsOf(image, rows.disruptionBudgets);
+  return (pod: KubeObject, key: string, isDrained: boolean): string[] => {
+    const { namespace, labels } = pod.metadata;
+    const find = (resource: typeof rows.pods | undefined, name?: string) =>
+      resource && findObject(image.entries, resource, { namespace, name });
+    const owner = controllerOf(pod);
+    const template = owner && find(resourceOfOwner(owner), owner.name)?.spec?.template;
+    const domains = new Set(
+      nodes.filter(nodeMatcher((pod as Pod).spec)).map(({ metadata }) => metadata.labels?.[key]),
+    );
+    const exclusive = (pod.spec.volumes ?? [])
+      .flatMap((it: KubeObject) => it.persistentVolumeClaim?.claimName ?? [])
+      .filter((name: string) =>
+        template?.spec?.volumes?.some((it: KubeObject) =>
+          it.persistentVolumeClaim?.claimName === name
+        ) &&
+        !find(rows.persistentVolumeClaims, name)?.spec.accessModes
+          ?.some((mode: string) => mode.endsWith("Many"))
+      );
+    const own = budgets.filter(({ metadata, spec }) =>
+      metadata.namespace === namespace && matchesLabelSelector(spec.selector, labels)
+    ).map(({ metadata }) => metadata.name);
+    return [
+      template?.spec?.nodeName && "remove nodeName from its template",
+      domains.size === 1 && nodes.length > 1 && `let its node selection allow another ${key}`,
+      exclusive.length > 0 && `give each replica its own volume instead of the claim ${exclusive}`,
+      isDrained && own.length > 1 && `keep only one of the budgets ${own.join(", ")}`,
+    ].filter((text) => typeof text === "string" && text !== "");
+  };
+}
