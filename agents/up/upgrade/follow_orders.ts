@@ -30,6 +30,7 @@ import { type Release, releaseName, runningRelease } from "./release.ts";
 
 /** Interval at which the state is read while a step runs. */
 const POLL_MILLIS = 250;
+const MAX_MESSAGE_LENGTH = 1_000;
 const RETRY_MILLIS = 500;
 
 /** @returns stops it. It does nothing unless the service runs from a release archive. */
@@ -154,7 +155,7 @@ class Follower {
       await changeState(service, { ...change, outcome: { challenge, phase: "done" } });
     } catch (error) {
       const advice = error instanceof StartupError && error.advice ? `; ${error.advice}` : "";
-      const message = messageOf(error) + advice;
+      const message = messageOf(error).slice(0, MAX_MESSAGE_LENGTH) + advice;
       await changeState(service, { outcome: { challenge, phase: "failed", message } });
     }
   }

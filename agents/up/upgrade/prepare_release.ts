@@ -22,6 +22,8 @@ import {
 } from "./release.ts";
 
 const RELEASES = "/opt";
+/** The size of an archive and its files, relative to the archive. */
+const SPACE_FACTOR = 4;
 const CHUNK_BYTES = 128 * 1024;
 /** Time limit for one part of the archive, and for the command of the new release. */
 const TIMEOUT_SECONDS = 120;
@@ -54,6 +56,11 @@ export async function prepareRelease(
     });
     const unit = await Deno.readTextFile(join(stage, unitPath(service.role)));
     return { release: releaseName(manifest), root, unit };
+  } catch (error) {
+    // tar prints a line for each file.
+    if (!messageOf(error).includes("No space left on device")) throw error;
+    const mebibytes = Math.ceil(SPACE_FACTOR * archive.bytes / 2 ** 20);
+    throw new Error(`${RELEASES} is full; the release needs about ${mebibytes} MiB there`);
   } finally {
     await clear();
   }
