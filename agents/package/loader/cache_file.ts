@@ -1,8 +1,9 @@
 /**
- * The file with the scripts of one command and their compiled code: the length of a JSON index, the
- * index, and then the text and the code of each script. As with Deno's own cache, a file that can't
- * be read or written only makes a start slower.
+ * The file with the scripts of one command and their compiled code: the CRC-32 of the rest, the length
+ * of a JSON index, the index, and then the text and the code of each script. As with Deno's own cache,
+ * a file that can't be read or written only makes a start slower.
  */
+import { crc32 } from "node:zlib";
 
 export interface CachedScript {
   readonly text: Uint8Array;
@@ -32,25 +33,28 @@ export function cachePathOf(program: string, argument = ""): string | null {
   return directory ? `${directory}/balsa${program}/${command}` : null;
 }
 
-/** @returns an empty cache if the file is missing, incomplete, or of another build */
+/** @returns an empty cache if the file is missing, damaged, or of another build */
 export function readCache(path: string | null, build: string): CodeCache {
   if (path === null) return EMPTY;
   try {
     const bytes = Deno.readFileSync(path);
-    let at = 4;
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    // V8 does not verify the code that it is given.
+    if (view.getUint32(0) !== crc32(bytes.subarray(4))) return EMPTY;
+    let at = 8;
     const take = (length: number) => bytes.subarray(at, at += length);
-    const head = take(new DataView(bytes.buffer, bytes.byteOffset).getUint32(0));
+    const head = take(view.getUint32(4));
     const [writer, isSettled, sizes]: Index = JSON.parse(new TextDecoder().decode(head));
     const scripts = new Map(
       sizes.map(([name, text, code]) => [name, { text: take(text), code: take(code) }]),
     );
-    return writer === build && at === bytes.length ? { isSettled, scripts } : EMPTY;
+    return writer === build ? { isSettled, scripts } : EMPTY;
   } catch {
     return EMPTY;
   }
 }
 
-/** Replaces the file at once, and only after a sync: V8 does not verify the code that it is given. */
+/** Replaces the file at once, because other processes may be reading it. */
 export function writeCache(path: string | null, build: string, cache: CodeCache): void {
   if (path === null) return;
   const draft = `${path}.${crypto.randomUUID()}`;
@@ -61,7 +65,6 @@ export function writeCache(path: string | null, build: string, cache: CodeCache)
       for (const part of encodeCache(build, cache)) {
         for (let at = 0; at < part.length;) at += file.writeSync(part.subarray(at));
       }
-      file.syncDataSync();
       Deno.renameSync(draft, path);
     } catch {
       Deno.removeSync(draft);
@@ -78,7 +81,11 @@ function encodeCache(build: string, { isSettled, scripts }: CodeCache): Uint8Arr
     [...scripts].map(([name, { text, code }]) => [name, text.length, code.length]),
   ];
   const head = new TextEncoder().encode(JSON.stringify(index));
-  const length = new Uint8Array(4);
-  new DataView(length.buffer).setUint32(0, head.length);
-  return [length, head, ...[...scripts.values()].flatMap(({ text, code }) => [text, code])];
+  const contents = [...scripts.values()].flatMap(({ text, code }) => [text, code]);
+  const parts = [bigEndian(head.length), head, ...contents];
+  return [bigEndian(parts.reduce((sum, part) => crc32(part, sum), 0)), ...parts];
+}
+
+function bigEndian(value: number): Uint8Array {
+  return Uint8Array.of(value >>> 24, value >>> 16, value >>> 8, value);
 }

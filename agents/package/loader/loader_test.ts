@@ -66,7 +66,7 @@ Deno.test("each module runs once, and the second start reads only the cache", ()
   assert.equal(Deno.statSync(bundle.cache).ino, ino, "V8 rejected the code");
 });
 
-Deno.test("the cache of another build, or an incomplete one, is replaced", () => {
+Deno.test("the cache of another build, or a damaged one, is replaced", () => {
   using bundle = makeBundle();
   bundle.run();
   write(bundle.at("shared.js"), BUNDLE["shared.js"].replace("= 0", "= 4"));
@@ -77,6 +77,10 @@ Deno.test("the cache of another build, or an incomplete one, is replaced", () =>
     assert.match(bundle.run("2"), /^5 6 7 /);
     assert(Deno.statSync(bundle.cache).size > length);
   }
+  const zeroed = Deno.readFileSync(bundle.cache).fill(0, 300, -10);
+  Deno.writeFileSync(bundle.cache, zeroed);
+  assert.match(bundle.run("2"), /^5 6 7 /);
+  assert.notDeepEqual(Deno.readFileSync(bundle.cache), zeroed);
 });
 
 Deno.test("a command that fails writes no cache, and one that can't write it still runs", () => {
