@@ -96,7 +96,7 @@ systemTest(
         await visit(page, "#/list/pods?namespace=default");
         await shows(page, /web-\w+-\w+\s+1\/1\s+Running/);
         await press(page, "History");
-        await shows(page, /revision \d+, \d+:\d+/);
+        await shows(page, /revision \d+, about \d+:\d+/);
         await page.locator("input[type=range]").fill("1");
         await page.waitForSelector("main ::-p-text(web-)", { hidden: true });
         await press(page, "Now");
