@@ -6,15 +6,18 @@ import { type Image, nameOf, objectsOf } from "../fork/image.ts";
 
 interface Need {
   readonly note: string;
+  /** False for a volume of a zone, which another node can attach later. */
+  readonly isBlocking: boolean;
   /** As that of a pod. */
   readonly spec: KubeObject["spec"];
 }
 
-/** @returns a function for the notes about the last node of those that are removed */
+/** @returns a function for the needs that lose their last node with the last of some removals */
 export function idleNeedsOf(image: Image, nodes: readonly KubeObject[]) {
   const volumes: Need[] = objectsOf(image, rows.persistentVolumes)
     .filter(({ spec }) => spec.claimRef && spec.nodeAffinity?.required).map((it) => ({
-      note: `no node is left for PersistentVolume ${nameOf(it)}; if it is local, its data is lost`,
+      note: `no node is left for the data of PersistentVolume ${nameOf(it)}`,
+      isBlocking: it.spec.local !== undefined || it.spec.hostPath !== undefined,
       spec: {
         affinity: {
           nodeAffinity: {
@@ -29,6 +32,7 @@ export function idleNeedsOf(image: Image, nodes: readonly KubeObject[]) {
         .filter(({ spec }) => spec.jobTemplate || spec.suspend || spec.replicas === 0)
         .map((it) => ({
           note: `no node is left for future pods of ${row.kind} ${nameOf(it)}`,
+          isBlocking: true,
           spec: (it.spec.jobTemplate ?? it).spec.template.spec,
         })),
   );
@@ -38,10 +42,10 @@ export function idleNeedsOf(image: Image, nodes: readonly KubeObject[]) {
       ({ spec }) => JSON.stringify([spec.nodeSelector, spec.affinity?.nodeAffinity]),
     ).values(),
   ].map((same) => ({
-    notes: same.map(({ note }) => note),
+    same,
     usable: new Set(nodes.filter(nodeMatcher(same[0].spec)).map(nameOf)),
   }));
-  return (removed: readonly string[]): string[] =>
+  return (removed: readonly string[]): Need[] =>
     needs.filter(({ usable }) => usable.has(removed.at(-1)!) && usable.isSubsetOf(new Set(removed)))
-      .flatMap(({ notes }) => notes);
+      .flatMap(({ same }) => same);
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { cronJob, node, objectOf, withFork } from "../../../tests/fork_objects.ts";
 import { adviseNodes } from "./nodes.ts";
 
-Deno.test("a node that a local volume or a CronJob needs has a note, also in the steps", () => {
+Deno.test("a node that a local volume or a CronJob needs stays", () => {
   const backup = cronJob("backup", "0 3 * * *");
   backup.spec.jobTemplate.spec.template.spec.nodeSelector = { tape: "yes" };
   const matchExpressions = [{ key: "kubernetes.io/hostname", operator: "In", values: ["b"] }];
@@ -18,8 +18,8 @@ Deno.test("a node that a local volume or a CronJob needs has a note, also in the
     async (fork) => {
       const { removals, steps } = await adviseNodes(fork, { keep: ["c"] });
       const expected = /CronJob default\/backup.*PersistentVolume pv/;
-      assert.match(removals.map(({ caveats }) => caveats).join(), expected);
-      assert.match(steps.map(({ node, notes }) => `${node} ${notes}`).sort().join(), expected);
+      assert.match(JSON.stringify(removals.map(({ blockers }) => blockers)), expected);
+      assert.deepEqual(steps, []);
     },
   );
 });

@@ -70,19 +70,31 @@ export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Pro
       const { blockers, moves } = verdict;
       const isClose = it.isRemovable && moves.length > 0 && blockers.length > 0 &&
         blockers.every(({ kind }) => kind === "noNode");
+      const needs = blockers.length === 0 ? idleNeeds([it.node]) : [];
+      const { kept = [], noted = [] } = Object.groupBy(
+        needs,
+        (need) => need.isBlocking ? "kept" : "noted",
+      );
       const caveats = [
         ...verdict.caveats,
         ...isClose ? [OTHER_ORDER] : [],
-        ...blockers.length === 0 ? idleNeeds([it.node]) : [],
+        ...noted.map(({ note }) => note),
       ];
-      return { ...it, moves, blockers, caveats, isRemovable: blockers.length === 0 };
+      const all = [
+        ...blockers,
+        ...kept.map(({ note }) => ({ kind: "pinned" as const, pod: "", message: note })),
+      ];
+      return { ...it, moves, blockers: all, caveats, isRemovable: all.length === 0 };
     });
     const steps = await removeTogether(rehearsal, { cluster, estimates, removals }, question);
     const reserves = [...new Set(question.reserves)];
     const reduced = await keepReserve(rehearsal, start, { steps, reserves });
     const order = reduced.steps.map(({ node }) => node);
     const noted = reduced.steps
-      .map((it, at) => ({ ...it, caveats: [...it.caveats, ...idleNeeds(order.slice(0, at + 1))] }));
+      .map((it, at) => ({
+        ...it,
+        caveats: [...it.caveats, ...idleNeeds(order.slice(0, at + 1)).map(({ note }) => note)],
+      }));
     const found = { removals, ...reduced, steps: noted, isEstimate: false };
     return adviceOf(fork.origin, cluster, question, found);
   } finally {

@@ -1,6 +1,7 @@
 /** The verdicts of `balsa advise fit`: applies manifests to a temporary fork, and counts the pods. */
 import { findCondition } from "../../../api/conditions.ts";
 import type { KubeObject } from "../../../api/meta.ts";
+import { compareQuantities } from "../../../api/quantity.ts";
 import * as rows from "../../../api/resources.ts";
 import { badRequest } from "../../../api/status.ts";
 import { REVISION_LABEL } from "../../../controller_manager/apps/controller_revisions.ts";
@@ -127,15 +128,9 @@ function fitOf(workload: KubeObject, { components, store }: ForkParts, scheduler
   const hasStarted = ({ status }: KubeObject) => ["Running", "Succeeded"].includes(status?.phase);
   const placements: string[] = pods.filter(hasStarted).map(({ spec }) => spec.nodeName);
   const waiting = placements.length < wanted ? pods.find((pod) => !hasStarted(pod)) : undefined;
-  const overhead = Object.entries(waiting?.spec.overhead ?? {}).map((it) => it.join(" "));
-  const withOverhead = ({ nodes, changes }: Obstacle): Obstacle => ({
-    nodes,
-    changes: changes.map((it) =>
-      overhead.length > 0 && / instead of /.test(it)
-        ? `${it}, both including the RuntimeClass's overhead of ${overhead.join(", ")}`
-        : it
-    ),
-  });
+  const withOverhead = ({ nodes, changes }: Obstacle): Obstacle => (
+    { nodes, changes: changes.map((it) => namingOverhead(it, waiting?.spec.overhead)) }
+  );
   const entry = waiting && scheduler.queue.find(waiting.metadata.uid!)?.entry;
   return {
     wanted,
@@ -145,6 +140,15 @@ function fitOf(workload: KubeObject, { components, store }: ForkParts, scheduler
       ? obstaclesOf(scheduler, entry.profile, entry.pod).map(withOverhead)
       : [],
   };
+}
+
+function namingOverhead(change: string, overhead: Record<string, string> = {}): string {
+  const [, resource, free] = /^request (\S+) (\S+) instead of /.exec(change) ?? [];
+  if (overhead[resource] === undefined) return change;
+  const named = `the RuntimeClass's overhead of ${resource} ${overhead[resource]}`;
+  return compareQuantities(free, overhead[resource]) < 0
+    ? `drop ${named}: only ${free} is free`
+    : `${change}, both including ${named}`;
 }
 
 function wantedOf({ kind, spec, status }: KubeObject): number {
