@@ -2,6 +2,7 @@
 import { nodeMatcher } from "../../api/kinds/pod/node_match.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import * as rows from "../../api/resources.ts";
+import { findObject } from "../fork/find_object.ts";
 import { type Image, nameOf, objectsOf } from "../fork/image.ts";
 
 interface Need {
@@ -14,8 +15,13 @@ interface Need {
 
 /** @returns a function for the needs that lose their last node with the last of some removals */
 export function idleNeedsOf(image: Image, nodes: readonly KubeObject[]) {
+  const isEphemeral = (claim: { namespace?: string; name?: string }) =>
+    findObject(image.entries, rows.persistentVolumeClaims, claim)?.metadata.ownerReferences
+      ?.some(({ kind }) => kind === "Pod");
   const volumes: Need[] = objectsOf(image, rows.persistentVolumes)
-    .filter(({ spec }) => spec.claimRef && spec.nodeAffinity?.required).map((it) => ({
+    .filter(({ spec }) =>
+      spec.claimRef && spec.nodeAffinity?.required && !isEphemeral(spec.claimRef)
+    ).map((it) => ({
       note: `no node is left for the data of PersistentVolume ${nameOf(it)}`,
       isBlocking: it.spec.local !== undefined || it.spec.hostPath !== undefined,
       spec: {
