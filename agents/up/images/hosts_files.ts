@@ -20,15 +20,8 @@ export async function replaceHostsFiles(
   found: FoundRuntime,
   root: string,
 ): Promise<string | null> {
-  const directory = await findDirectory(found);
-  if (directory === null) {
-    if (files.size === 0) return null;
-    throw new StartupError(
-      "the mirrors and TLS settings of --private-registry need containerd with a directory of hosts",
-      `in /etc/containerd/config.toml, set config_path = "${USUAL}" under ` +
-        '[plugins."io.containerd.grpc.v1.cri".registry], and restart containerd',
-    );
-  }
+  const directory = await hostsDirectoryFor(files, found);
+  if (directory === null) return null;
   const mark = `# Written by the node of ${root}, from --private-registry.\n`;
   for (const name of await namesIn(directory)) {
     const path = join(directory, name, FILE);
@@ -51,8 +44,22 @@ export async function replaceHostsFiles(
   return directory;
 }
 
-async function findDirectory({ identity, runtime }: FoundRuntime): Promise<string | null> {
-  if (identity.name !== "containerd") return null;
-  const reported = await runtime.hostsDirectories?.() ?? USUAL;
-  return reported === "" ? null : reported.split(":")[0];
+/**
+ * @returns null if the runtime has none
+ * Errors: rejects with StartupError if it has none, but there are files.
+ */
+export async function hostsDirectoryFor(
+  files: ReadonlyMap<string, string>,
+  { identity, runtime }: FoundRuntime,
+): Promise<string | null> {
+  const reported = identity.name === "containerd"
+    ? await runtime.hostsDirectories?.() ?? USUAL
+    : "";
+  if (reported !== "") return reported.split(":")[0];
+  if (files.size === 0) return null;
+  throw new StartupError(
+    "the mirrors and TLS settings of --private-registry need containerd with a directory of hosts",
+    `in /etc/containerd/config.toml, set config_path = "${USUAL}" under ` +
+      '[plugins."io.containerd.grpc.v1.cri".registry], and restart containerd',
+  );
 }

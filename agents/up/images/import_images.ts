@@ -26,20 +26,16 @@ export async function importImages(
   found: FoundRuntime,
   { log, root }: { readonly log: Log; readonly root: string },
 ): Promise<readonly string[]> {
-  const entries = await Array.fromAsync(Deno.readDir(directory)).catch((error) => {
-    throw new StartupError(`--image-dir ${directory}: ${fileProblem(error)}`);
-  });
-  const files = entries.map(({ name }) => name).filter((name) => !name.startsWith(".")).sort();
+  const files = await filesOf(directory);
   if (files.length > 0 && found.identity.name !== "containerd") {
     throw new StartupError(
       `--image-dir needs containerd, not ${found.identity.name}`,
       `import the files of ${directory} with the runtime's own tools, and remove them`,
     );
   }
-  const before: Readonly<Record<string, Imported | undefined>> = await Deno
-    .readTextFile(join(root, RECORD)).then(JSON.parse).catch(() => ({}));
+  const before = await readRecord(root);
   const now: Record<string, Imported> = {};
-  for (const path of files.map((name) => join(directory, name))) {
+  for (const path of files) {
     try {
       now[path] = await importArchive(path, before[path], found);
     } catch (error) {
@@ -49,6 +45,24 @@ export async function importImages(
   await Deno.mkdir(root, { recursive: true });
   await Deno.writeTextFile(join(root, RECORD), JSON.stringify(now));
   return Object.values(now).flatMap(({ names }) => names);
+}
+
+/** @returns the files of the directory that the node's last start did not import */
+export async function skippedFiles(directory: string, root: string): Promise<readonly string[]> {
+  const imported = await readRecord(root);
+  return (await filesOf(directory)).filter((path) => imported[path] === undefined);
+}
+
+async function filesOf(directory: string): Promise<readonly string[]> {
+  const entries = await Array.fromAsync(Deno.readDir(directory)).catch((error) => {
+    throw new StartupError(`--image-dir ${directory}: ${fileProblem(error)}`);
+  });
+  return entries.filter(({ name }) => !name.startsWith("."))
+    .map(({ name }) => join(directory, name)).sort();
+}
+
+function readRecord(root: string): Promise<Readonly<Record<string, Imported | undefined>>> {
+  return Deno.readTextFile(join(root, RECORD)).then(JSON.parse).catch(() => ({}));
 }
 
 async function importArchive(

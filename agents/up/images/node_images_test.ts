@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { systemClock } from "../../machine/clock.ts";
 import { temporaryDirectory } from "../../package/files.ts";
+import type { FoundRuntime } from "../container_runtime.ts";
 import { openProviders } from "./credential_providers.ts";
+import { importImages, skippedFiles } from "./import_images.ts";
 import { loginsFor, readRegistries } from "./registries.ts";
 
 Deno.test("each login is bound to its host, and unknown settings are rejected", async () => {
@@ -71,4 +73,22 @@ Deno.test("a plugin is called for its images, cached as it requests, and its fai
   assert.match(JSON.stringify(logged), /^(?!.*secret).*not a CredentialProviderResponse/);
   await assert.rejects(open({ tokenAttributes: {} }), /tokenAttributes: .*not supported/);
   await assert.rejects(open({ name: "absent" }), /the program absent is not in/);
+});
+
+Deno.test("files that a start did not import are listed, and those of the record are not", async () => {
+  using directory = temporaryDirectory();
+  const [images, root] = [join(directory.path, "images"), directory.path];
+  await Deno.mkdir(images);
+  const [cut, good, packed] = ["cut.tar", "good.tar", "x.tar.gz"].map((it) => join(images, it));
+  for (const path of [cut, good, packed, join(images, ".hidden")]) {
+    Deno.writeTextFileSync(path, "x");
+  }
+  const stamp = `1/${Deno.statSync(good).mtime!.getTime()}`;
+  const record = JSON.stringify({ [good]: { stamp, names: [] } });
+  await Deno.writeTextFile(join(root, "imported-images.json"), record);
+  await importImages(images, { identity: { name: "containerd" } } as FoundRuntime, {
+    log: () => {},
+    root,
+  });
+  assert.deepEqual(await skippedFiles(images, root), [cut, packed]);
 });

@@ -6,10 +6,14 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ApiError } from "../../../api/status.ts";
 import { writeSecret } from "../../../apiserver/auth/ca.ts";
+import { readKubeconfig } from "../../component.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { connectRuntime, usualSocket } from "../../container_runtime.ts";
-import { USUAL_ROOT } from "../../node_directories.ts";
+import { hostsDirectoryFor } from "../../images/hosts_files.ts";
+import { skippedFiles } from "../../images/import_images.ts";
+import { planHostsFiles, readRegistries } from "../../images/registries.ts";
+import { chooseRoot, USUAL_ROOT } from "../../node_directories.ts";
 import { administer, type Administration } from "../../server/administration.ts";
 import { grantAgents, grantIngress } from "../../server/agent_rights.ts";
 import { readJoinToken } from "../../server/join_group.ts";
@@ -72,7 +76,7 @@ export async function setUp(
     socket: agent.containerRuntimeEndpoint,
     installsPackages: request.installPackages,
   }, print);
-  const image = request.testImage ?? await findSandboxImage(agent.containerRuntimeEndpoint);
+  const sandboxImage = await checkRuntime(agent);
   await linkCommand(print);
   const setup = { ...request, roles, readFlags, print };
   if (hasServer) {
@@ -81,8 +85,9 @@ export async function setUp(
     await runLocalAgent(server.dataDir, setup);
   } else await runService("agent", joining, setup);
   const flags = await readFlags();
-  await checkPods(flags.agent, image, setup);
-  for (const line of nextSteps(flags, hasServer)) print(line);
+  await checkPods(flags.agent, request.testImage ?? sandboxImage, setup);
+  const { server: url } = await readKubeconfig(join(flags.agent.dataDir, "kubeconfig"));
+  for (const line of nextSteps(flags, hasServer ? null : url)) print(line);
 }
 
 /** An interrupted joining does not count. */
@@ -156,6 +161,10 @@ async function retry<T>(
 }
 
 async function checkPods(agent: ServiceFlags["agent"], image: string, setup: Setup): Promise<void> {
+  const root = await chooseRoot(agent.dataDir, agent.rootDir);
+  for (const path of agent.imageDir === null ? [] : await skippedFiles(agent.imageDir, root)) {
+    setup.print(`warning: ${path} is not imported; journalctl --unit balsa-agent has the reason`);
+  }
   setup.print(`running a pod with the image ${image}`);
   await runTestPod({
     kubeconfig: join(agent.dataDir, "kubeconfig"),
@@ -166,10 +175,18 @@ async function checkPods(agent: ServiceFlags["agent"], image: string, setup: Set
   }, setup.print);
 }
 
-/** Every pod needs this image, so the test needs no other. */
-async function findSandboxImage(socket: string | null): Promise<string> {
-  const { runtime } = await connectRuntime(socket ?? await usualSocket(), USUAL_ROOT);
+/**
+ * Rejects registries that the runtime can't use, before a running agent restarts with them.
+ * @returns the sandbox image; every pod needs it, so the test needs no other
+ */
+async function checkRuntime(agent: ServiceFlags["agent"]): Promise<string> {
+  const { containerRuntimeEndpoint: socket, privateRegistry } = agent;
+  const found = await connectRuntime(socket ?? await usualSocket(), USUAL_ROOT);
+  const { runtime } = found;
   try {
+    if (privateRegistry !== null) {
+      await hostsDirectoryFor(planHostsFiles(await readRegistries(privateRegistry)), found);
+    }
     return await runtime.sandboxImage?.() ?? USUAL_SANDBOX_IMAGE;
   } finally {
     runtime.close();
@@ -180,17 +197,18 @@ function nodeNameOf({ nodeName }: ServiceFlags["agent"]): string {
   return nodeName ?? Deno.hostname().toLowerCase();
 }
 
-function nextSteps({ agent, server }: ServiceFlags, hasServer: boolean): readonly string[] {
+/** @param joined the URL of the cluster; null = this machine has a server */
+function nextSteps({ agent, server }: ServiceFlags, joined: string | null): readonly string[] {
   const kubeconfig = server.kubeconfig ?? join(server.dataDir, "kubeconfig");
   return [
     `ready: the node ${nodeNameOf(agent)} has run a pod`,
-    ...hasServer
+    ...joined === null
       ? [
         `  kubectl     export KUBECONFIG=${kubeconfig} (kubectl is a separate program)`,
         `  manifests   files in ${join(server.dataDir, "manifests")} are applied`,
         "  more nodes  balsa token create prints the flags for balsa setup on another machine",
       ]
-      : [],
+      : [`  cluster     ${joined}`],
     `  settings    ${dirname(configPath("agent"))}`,
     "  removal     balsa teardown",
   ];

@@ -11,6 +11,8 @@ import { IMAGES } from "./plan_setup.ts";
 
 const NAMESPACE = "kube-system";
 const POLL_MILLIS = 1_000;
+/** A pod that takes longer probably lacks its image, which its status does not show. */
+const ADVICE_MILLIS = 30_000;
 
 export interface TestPod {
   /** The node's own. */
@@ -37,6 +39,10 @@ export async function runTestPod(test: TestPod, print: (line: string) => void): 
   const client = createHttpsClient({ ...await readKubeconfig(kubeconfig), userAgent: "balsa" });
   const target = { namespace: NAMESPACE, name: `${name}-${nodeName}` };
   const deadline = performance.now() + timeoutSeconds * 1000;
+  const advice = `the container runtime needs the image ${image}, from its registry or from a ` +
+    `.tar file in ${IMAGES}; journalctl --unit balsa-agent and the Events of ${NAMESPACE} have ` +
+    "the cause";
+  let adviceAt = performance.now() + ADVICE_MILLIS;
   try {
     await Deno.writeTextFile(file, JSON.stringify(pod));
     for (let printed = "";; await sleep(systemClock, POLL_MILLIS)) {
@@ -49,13 +55,13 @@ export async function runTestPod(test: TestPod, print: (line: string) => void): 
       });
       if (reason === null) return;
       if (reason !== printed) print(`  ${printed = reason}`);
-      if (performance.now() < deadline) continue;
-      throw new StartupError(
-        `no pod has run after ${timeoutSeconds} s: ${reason}`,
-        `the container runtime needs the image ${image}, from its registry or from a .tar file ` +
-          `in ${IMAGES}; journalctl --unit balsa-agent and the Events of ${NAMESPACE} have the ` +
-          "cause. The services keep running",
-      );
+      if (performance.now() >= deadline) {
+        const problem = `no pod has run after ${timeoutSeconds} s: ${reason}`;
+        throw new StartupError(problem, `${advice}. The services keep running`);
+      }
+      if (performance.now() < adviceAt) continue;
+      adviceAt = Infinity;
+      print(`  still waiting: ${advice}`);
     }
   } finally {
     client.close();
