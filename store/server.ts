@@ -21,9 +21,9 @@ async function start(settings: ServerSettings): Promise<RunningServer> {
   // envtest sets this flag, and pauses for 0.1 s after a refused connection.
   const holds = settings.unsafeNoFsync && others.length === 0 && address?.kind === "http";
   using held = holds ? holdConnections(address.hostname, address.port) : null;
-  await held?.bound;
+  const takeWaiting = await held?.bound ? held?.take : undefined;
   const { startServer } = await import("./start_server.ts");
-  return await startServer(settings, held?.take);
+  return await startServer(settings, takeWaiting);
 }
 
 async function main(args: readonly string[]): Promise<number> {

@@ -50,7 +50,9 @@ for (const threads of [0, 1]) {
 Deno.test("a held connection without TLS is served by the next listener", async () => {
   const port = freePort();
   using held = holdConnections(HOST, port);
-  await held.bound;
+  assert.equal(await held.bound, true);
+  using second = holdConnections(HOST, port);
+  assert.equal(await second.bound, false);
   const socket = connectTcp({ host: HOST, port });
   socket.write(CLIENT_PREFACE);
   await new Promise((resolve) => setTimeout(resolve, 200));

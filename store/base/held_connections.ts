@@ -4,8 +4,8 @@ import { createServer, type Socket } from "node:net";
 const MAX_WAITING = 64;
 
 export interface HeldConnections extends Disposable {
-  /** Resolves when the port is bound, or can't be. */
-  readonly bound: Promise<unknown>;
+  /** Resolves to false if the port can't be bound. */
+  readonly bound: Promise<boolean>;
   /** Frees the port. @returns the connections, paused; the caller then owns them */
   readonly take: () => readonly Socket[];
 }
@@ -18,8 +18,8 @@ export function holdConnections(address: string, port: number): HeldConnections 
     else socket.destroy();
   });
   // The server that takes the port reports problems of the address.
-  const bound = new Promise((resolve) =>
-    server.on("error", resolve).listen(port, address, () => resolve(null))
+  const bound = new Promise<boolean>((resolve) =>
+    server.on("error", () => resolve(false)).listen(port, address, () => resolve(true))
   );
   const take = () => {
     server.close();
