@@ -62,3 +62,8 @@ export function closedNodesCause(spec: PodSpec, nodes: readonly NodeTraits[]): s
     ? `${subject} are cordoned or have an untolerated taint`
     : `${subject} ${[...states].join(" or ")}`;
 }
+
+/** True for the key of a taint that reports a node's state, such as a cordon or a failure. */
+export function isStateTaint(key: string): boolean {
+  return /^node\.(cloudprovider\.)?kubernetes\.io\//.test(key);
+}

@@ -107,7 +107,7 @@ export async function rollOut(
   // Changes that would happen without the manifests are not their result.
   await fork.advance(STEP_MILLIS);
   const before = await fork.image();
-  const seen = new Observations();
+  const seen = new Observations(fork);
   await fork.listen((changes) => changes.forEach((change) => seen.observe(change)));
   const results = new Map<KubeObject, Applied | Finding>();
   const isFirst = ({ kind = "" }: KubeObject) => Number(FIRST.includes(kind));

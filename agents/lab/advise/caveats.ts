@@ -1,11 +1,14 @@
 /** PURE. The assumptions on which one verdict rests, because a fork can't know the facts. */
+import { isConditionTrue } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import * as rows from "../../api/resources.ts";
 import { matchesLabelSelector } from "../../api/selector.ts";
+import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
 import { resourceName } from "../../client/informer_set.ts";
+import { requiredBy } from "../fork/copy/implied_references.ts";
 import { findObject } from "../fork/find_object.ts";
 import { listed } from "../fork/format_report.ts";
-import { type Image, objectsOf, type Origin } from "../fork/image.ts";
+import { decodeEntry, type Image, mentions, objectsOf, type Origin } from "../fork/image.ts";
 import { DECISIVE } from "../fork/omissions.ts";
 
 /** Resources that can prevent a pod's creation or placement. */
@@ -13,6 +16,7 @@ const RESTRICTING = [
   ...[rows.resourceQuotas, rows.limitRanges, rows.namespaces, rows.runtimeClasses],
   ...[rows.persistentVolumeClaims, rows.persistentVolumes, rows.storageClasses, rows.csiNodes],
 ].map(resourceName);
+const REFERRED = [rows.serviceAccounts, rows.configMaps, rows.storageClasses];
 
 /** The resources that can prevent a drain or a replacement, and could not be read. */
 export function unreadOf({ unread }: Origin): string[] {
@@ -27,9 +31,10 @@ export function withoutBudgets({ lacking }: Origin): string[] {
 
 /** @param message the reason why a pod was not created or started */
 export function caveatsOfFailure(message: string | undefined, { lacking }: Origin): string[] {
-  const [, kind, name] = /(serviceaccount|configmap) "(.*)" not found/.exec(message ?? "") ?? [];
-  if (!lacking.has(`${kind}s`)) return [];
-  return [`the ${kind}s of the cluster were not copied, so ${name} might exist there`];
+  const [, kind, name] = /(\w+) "([^"]*)" not found/.exec(message ?? "") ?? [];
+  const resource = REFERRED.find((it) => it.kind.toLowerCase() === kind);
+  if (resource === undefined || !lacking.has(resourceName(resource))) return [];
+  return [`the ${resource.plural} of the cluster were not copied, so ${name} might exist there`];
 }
 
 export function otherScheduler({ spec }: KubeObject, { omissions }: Origin): string[] {
@@ -46,6 +51,7 @@ export function newPodCaveats(origin: Origin, image: Image) {
     .flatMap(({ webhooks = [] }): KubeObject[] => webhooks)
     .filter(({ rules = [] }) => rules.some(matchesNewPods));
   const unread = RESTRICTING.filter((name) => origin.unread.has(name));
+  const unknownSecrets = secretFinder(origin, image);
   return (workload: KubeObject): string[] => {
     const pod = workload.kind === "Pod" ? workload : workload.spec?.template;
     if (pod?.spec?.containers === undefined) return [];
@@ -56,12 +62,32 @@ export function newPodCaveats(origin: Origin, image: Image) {
       matchesLabelSelector(namespaceSelector, namespace?.metadata.labels) &&
       matchesLabelSelector(objectSelector, pod.metadata?.labels)
     ).map(({ name }) => name);
+    const secrets = unknownSecrets(pod, workload.metadata.namespace);
+    const needed = `Secrets are not read, and the pods start only with ${listed(secrets)}`;
     return [
+      ...secrets.length > 0 ? [needed] : [],
       ...called.length > 0 ? [`webhooks can change or reject the pods: ${listed(called)}`] : [],
       ...unread.length > 0 ? [`${listed(unread)} could not be read`] : [],
       ...otherScheduler(pod, origin),
     ];
   };
+}
+
+/** A Secret is known to exist if the fork has it, or if a pod of the original is ready with it. */
+function secretFinder({ image: { entries: original } }: Origin, { entries }: Image) {
+  const namesOf = ({ spec }: KubeObject) => requiredBy(spec, "secret").map(({ name }) => name);
+  const isInUse = (namespace: string, name: string) => {
+    const prefix = storageKey(storagePrefix(rows.pods), namespace, "");
+    return original.entries().some(([key, entry]) => {
+      if (!key.startsWith(prefix) || !mentions(entry, `"${name}"`)) return false;
+      const pod = decodeEntry(entry);
+      return isConditionTrue(pod.status?.conditions, "Ready") && namesOf(pod).includes(name);
+    });
+  };
+  return (pod: KubeObject, namespace = ""): string[] =>
+    [...new Set(namesOf(pod))].filter((name) =>
+      !findObject(entries, rows.secrets, { namespace, name }) && !isInUse(namespace, name)
+    );
 }
 
 function matchesNewPods({ apiGroups = [], operations = [], resources = [] }: KubeObject): boolean {

@@ -8,11 +8,17 @@ import { compareQuantities } from "../../api/quantity.ts";
 import { disruptionBudgets, events, pods, resourceQuotas } from "../../api/resources.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import type { StoredChange } from "../cluster/fork_store.ts";
-import { workloadOf } from "../fork/fork_pods.ts";
-import { decodeEntry, nameOf } from "../fork/image.ts";
+import { decodeEntry, type Image, nameOf } from "../fork/image.ts";
+import { missingStorageOf } from "../fork/pod_starts.ts";
+import { serviceOf } from "./resilience/serving_pods.ts";
 
 const [BUDGETS, QUOTAS, PODS, EVENTS] = [disruptionBudgets, resourceQuotas, pods, events]
   .map(storagePrefix);
+
+/** True for the scheduler's message about a claim without a volume. */
+export function isUnbound(message = ""): boolean {
+  return message.includes("unbound immediate PersistentVolumeClaims");
+}
 
 export class CreationFailures {
   /** Reasons why controllers could not create pods, by `Kind namespace/name`. */
@@ -42,6 +48,11 @@ export class Observations {
   /** Reasons why pods were not created or not started, by the workload's `Kind namespace/name`. */
   readonly failures = this.#creations.messages;
   readonly #fewestHealthy = new Map<string, number>();
+  readonly #fork: Pick<Image, "entries">;
+
+  constructor(fork: Pick<Image, "entries">) {
+    this.#fork = fork;
+  }
 
   observe(change: StoredChange): void {
     const { key, before, after } = change;
@@ -55,13 +66,14 @@ export class Observations {
   }
 
   #pod(pod: KubeObject): void {
-    const { phase, reason, message } = pod.status ?? {};
-    if (reason !== undefined && phase !== "Running") {
-      const [namespace, kind, name] = workloadOf(pod).split("/");
-      const object = kind === undefined ? `Pod ${nameOf(pod)}` : `${kind} ${namespace}/${name}`;
-      this.failures.set(object, `${reason}: ${message}`);
-    }
-    const target = findCondition(pod.status?.conditions, "DisruptionTarget");
+    const { conditions, phase, reason, message } = pod.status ?? {};
+    const failure = reason !== undefined && phase !== "Running"
+      ? `${reason}: ${message}`
+      : isUnbound(findCondition(conditions, "PodScheduled")?.message)
+      ? missingStorageOf(pod, this.#fork.entries)
+      : undefined;
+    if (failure !== undefined) this.failures.set(serviceOf(pod), failure);
+    const target = findCondition(conditions, "DisruptionTarget");
     if (target?.status !== "True") return;
     this.evicted.set(nameOf(pod), `on ${pod.spec.nodeName}: ${target.message ?? target.reason}`);
   }

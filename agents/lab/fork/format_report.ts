@@ -19,9 +19,9 @@ body{font:15px/1.5 system-ui,sans-serif;max-width:75rem;margin:2rem auto;padding
 table{border-collapse:collapse}tr+tr{border-top:1px solid #8884}
 th,td{padding:.25rem 1rem .25rem 0;text-align:left;vertical-align:top}`;
 
-export function listed(names: readonly string[]): string {
-  const more = names.length - MAX_NAMES;
-  return more > 0 ? `${names.slice(0, MAX_NAMES).join(", ")} and ${more} more` : names.join(", ");
+export function listed(names: readonly string[], most = MAX_NAMES): string {
+  const more = names.length - most;
+  return more > 0 ? `${names.slice(0, most).join(", ")} and ${more} more` : names.join(", ");
 }
 
 /** `1 pod`, `2 pods` */

@@ -2,6 +2,7 @@
  * The state of a cluster at one time, as the API server stores it. An image never changes, so forks
  * share it and its entries.
  */
+import { Buffer } from "node:buffer";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { events } from "../../api/resources.ts";
@@ -56,6 +57,11 @@ const decoder = new TextDecoder();
 
 export function decodeEntry<T extends KubeObject>({ value }: Entry): T {
   return parseExactJson(decoder.decode(value));
+}
+
+/** Searches the JSON of an entry, which is much faster than decoding it. */
+export function mentions({ value }: Entry, text: string): boolean {
+  return Buffer.from(value.buffer, value.byteOffset, value.length).includes(text);
 }
 
 /** Decodes the objects of a resource, in the order of their keys. */

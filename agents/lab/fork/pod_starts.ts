@@ -3,7 +3,6 @@
  * its admission of pods that bypass the scheduler, missing ConfigMaps, and volumes that are attached
  * to another node.
  */
-import { Buffer } from "node:buffer";
 import { isConditionTrue } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import * as rows from "../../api/resources.ts";
@@ -15,9 +14,9 @@ import { refusalByRoom } from "../../kubelet/admit_room.ts";
 import type { ForkStore } from "../cluster/fork_store.ts";
 import { BY_NODE, type Obstacle, type PodRules } from "../cluster/simulated_nodes.ts";
 import { controllerOf, isImplied } from "./copy/copied_objects.ts";
-import { requiredConfigMaps } from "./copy/implied_references.ts";
+import { requiredBy } from "./copy/implied_references.ts";
 import { findObject } from "./find_object.ts";
-import { decodeEntry, type Image } from "./image.ts";
+import { decodeEntry, type Image, mentions } from "./image.ts";
 
 const BY_CLAIM = "claim";
 const [CONFIG_MAPS, PODS] = [rows.configMaps, rows.pods].map(storagePrefix);
@@ -50,8 +49,7 @@ export class PodStarts implements PodRules {
   /** A pod that was terminating in the original can need all of its grace period. */
   removalMillis({ metadata }: KubeObject): number {
     const entry = this.#origin.entries.get(storageKey(PODS, metadata.namespace!, metadata.name!));
-    // Searching is much faster than decoding.
-    if (entry === undefined || !Buffer.from(entry.value).includes("deletionTimestamp")) return 0;
+    if (entry === undefined || !mentions(entry, "deletionTimestamp")) return 0;
     const original = decodeEntry(entry).metadata;
     if (original.uid !== metadata.uid || original.deletionTimestamp === undefined) return 0;
     return parseMillis(metadata.deletionTimestamp);
@@ -80,7 +78,7 @@ export class PodStarts implements PodRules {
   }
 
   #missingConfigMap({ metadata: { namespace }, spec }: KubeObject): Obstacle | null {
-    for (const { name, keys, isVolume } of requiredConfigMaps(spec)) {
+    for (const { name, keys, isVolume } of requiredBy(spec, "configMap")) {
       const found = findObject(this.#store.entries, rows.configMaps, { namespace, name });
       const reason = isVolume ? "FailedMount" : "CreateContainerConfigError";
       if (found === undefined) return { reason, message: `configmap "${name}" not found` };
@@ -115,6 +113,23 @@ export class PodStarts implements PodRules {
 
   #isStarted({ metadata, status }: KubeObject): boolean {
     return status?.phase === "Running" || this.#starting.has(metadata.uid!);
+  }
+}
+
+/** Names the StorageClass that a claim of a pod waits for; the scheduler's message does not. */
+export function missingStorageOf(pod: KubeObject, entries: Image["entries"]): string | undefined {
+  const { namespace, name: podName } = pod.metadata;
+  const ephemeral = (pod.spec.volumes ?? []).filter((it: KubeObject) => it.ephemeral)
+    .map((it: KubeObject) => `${podName}-${it.name}`);
+  for (const name of [...claimsOf(pod), ...ephemeral]) {
+    const spec = findObject(entries, rows.persistentVolumeClaims, { namespace, name })?.spec;
+    if (spec === undefined || spec.volumeName) continue;
+    const { storageClassName: wanted } = spec;
+    const head = `no volume matches the claim ${name}`;
+    if (wanted === undefined) return `${head}, and there is no default StorageClass`;
+    if (wanted === "") return `${head}, which has no StorageClass`;
+    if (findObject(entries, rows.storageClasses, { name: wanted })) continue;
+    return `${head}: storageclass "${wanted}" not found`;
   }
 }
 

@@ -1,4 +1,5 @@
 /** Actions that remove a constraint of a pending pod from the pod or from its workload. */
+import { isStateTaint } from "../../../api/placement.ts";
 import type { Action } from "./actions.ts";
 import { MANAGER, objectPath } from "./paths.ts";
 
@@ -20,8 +21,6 @@ const EFFECTS: Readonly<Record<string, string>> = {
   Deployment: " All its pods are replaced.",
   StatefulSet: " All its pods are replaced, after you have deleted the pending one.",
 };
-/** These taints report a node's state, such as a cordon or a failure. */
-const OF_STATE = /^node\.(cloudprovider\.)?kubernetes\.io\//;
 
 /**
  * PURE.
@@ -32,7 +31,7 @@ export function fixOf(demand: string, kind: string): Fix | null {
   if (!Object.hasOwn(EFFECTS, kind)) return null;
   const [, taint, key, value, effect] =
     /^untolerated taint (([^=:\s]+)(?:=([^:\s]+))?:(\w+))$/.exec(demand) ?? [];
-  if (taint !== undefined && !OF_STATE.test(key)) {
+  if (taint !== undefined && !isStateTaint(key)) {
     const added = { key, operator: "Equal", value, effect };
     return {
       label: "Add toleration",

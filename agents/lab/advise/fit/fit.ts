@@ -2,6 +2,7 @@
  * Checks whether pods would fit into a cluster, and if not, finds the smallest change that would
  * let one fit, for each kind of node.
  */
+import { isStateTaint } from "../../../api/placement.ts";
 import {
   account,
   type Change,
@@ -24,7 +25,7 @@ export interface WantedPods {
 /** Equal nodes, with the smallest changes that would make the pod fit. */
 export interface Obstacle {
   readonly nodes: readonly string[];
-  /** Changes to the pod; if none would help, the reasons why the nodes were filtered out. */
+  /** Changes to the pod or node; if none would help, the reasons why the nodes were filtered out. */
   readonly changes: readonly string[];
 }
 
@@ -90,19 +91,18 @@ export function obstaclesOf(scheduler: Scheduler, profile: Profile, pod: PodRow)
   }).sort((a, b) => b.nodes.length - a.nodes.length);
 }
 
-function formatChange({ demand, free }: Change): string {
+function formatChange({ plugin, demand, free }: Change): string {
+  if (plugin === "NodeUnschedulable") return "uncordon the node";
   const [, resource, asked] = /^requests (\S+) (\S+)$/.exec(demand) ?? [];
   if (resource !== undefined) {
     return /^0\D*$/.test(free)
       ? `request no ${resource}: none is free`
       : `request ${resource} ${free} instead of ${asked}`;
   }
-  return demand.startsWith(UNTOLERATED)
-    ? `tolerate ${demand.slice(UNTOLERATED.length)}`
-    : `drop ${demand}`;
+  const [, taint] = /^untolerated taint (.*)$/.exec(demand) ?? [];
+  if (taint === undefined) return `drop ${demand}`;
+  return isStateTaint(taint) ? `resolve the cause of taint ${taint}` : `tolerate taint ${taint}`;
 }
-
-const UNTOLERATED = "untolerated ";
 
 function objectionsOf({ filters }: NodeAccount): string[] {
   return filters.flatMap(({ reasons, detail }) =>

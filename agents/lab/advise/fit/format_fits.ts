@@ -1,5 +1,6 @@
 /** Answers of `balsa advise fit` for the terminal. */
 import { escapeControls } from "../../../machine/log.ts";
+import { listed } from "../../fork/format_report.ts";
 import type { Fit, Obstacle } from "./fit.ts";
 
 /** Maximum number of listed names; the rest are counted. */
@@ -25,14 +26,10 @@ function placesOf(placements: readonly string[]): string {
   const counts = [...Map.groupBy(placements, (name) => name)];
   return listed(
     counts.map(([name, pods]) => pods.length === 1 ? name : `${name} × ${pods.length}`),
+    MAX_NAMES,
   );
 }
 
 function formatObstacle({ nodes, changes }: Obstacle): string {
-  return `  ${listed(nodes)}: ${changes.join("; ")}`;
-}
-
-function listed(names: readonly string[]): string {
-  const more = names.length - MAX_NAMES;
-  return more > 0 ? `${names.slice(0, MAX_NAMES).join(", ")} and ${more} more` : names.join(", ");
+  return `  ${listed(nodes, MAX_NAMES)}: ${changes.join("; ")}`;
 }

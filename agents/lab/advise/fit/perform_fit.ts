@@ -12,11 +12,12 @@ import { controllerOf, TEMPLATED } from "../../fork/copy/copied_objects.ts";
 import { findObject } from "../../fork/find_object.ts";
 import type { Fork, ForkParts } from "../../fork/fork.ts";
 import { workloadOf } from "../../fork/fork_pods.ts";
-import { listed } from "../../fork/format_report.ts";
+import { filterMessage, listed } from "../../fork/format_report.ts";
 import { decodeEntry, type Image } from "../../fork/image.ts";
 import { resourceOf } from "../../simulation/controllers/timeline.ts";
 import { rollOut } from "../apply.ts";
 import { caveatsOfFailure, newPodCaveats } from "../caveats.ts";
+import { isUnbound } from "../observations.ts";
 import { type Fit, type Obstacle, obstaclesOf } from "./fit.ts";
 
 /** Time without progress that ends the wait: above the scheduler's longest backoff. */
@@ -64,7 +65,10 @@ export async function performFit(
         : fitOf(workload, parts, scheduler);
       const isComplete = found.placements.length === found.wanted;
       const failure = "message" in result ? result.message : seen.failures.get(result.object);
-      const message = isComplete ? "" : found.message || failure || withoutPods(workload);
+      const [first, second] = isUnbound(found.message)
+        ? [failure, found.message]
+        : [found.message, failure];
+      const message = isComplete ? "" : first || second || withoutPods(workload);
       const own = entry === undefined ? [] : caveatsOf(workload);
       if (object.kind === "Pod" && object !== given[at]) {
         own.push("it exists, so this is a second one");
@@ -188,7 +192,7 @@ function reasonOf({ spec, status }: KubeObject, { profiles }: Scheduler): string
   if (!profiles.has(spec.schedulerName)) {
     return `there is no scheduler named ${JSON.stringify(spec.schedulerName)}`;
   }
-  return findCondition(status?.conditions, "PodScheduled")?.message ?? "";
+  return filterMessage(findCondition(status?.conditions, "PodScheduled")?.message);
 }
 
 function groupOf({ metadata, spec }: KubeObject): string {

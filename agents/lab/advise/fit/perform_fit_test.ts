@@ -29,6 +29,13 @@ const CLAIM = {
   ...{ storageClassName: "disk", accessModes: ["ReadWriteOnce"] },
   resources: { requests: { storage: "1Gi" } },
 };
+const database = (spec: object) =>
+  workload("StatefulSet", "db", 1, podSpec(1), {
+    volumeClaimTemplates: [{ metadata: { name: "d" }, spec }],
+  });
+const secret = (name: string, optional = false) => (
+  { name, secret: { secretName: name, optional } }
+);
 const DEVICES = "resource.k8s.io/v1";
 const gang = (minCount: number) =>
   objectOf("scheduling.k8s.io/v1beta1", "PodGroup", "g", {
@@ -100,6 +107,21 @@ const CASES: Case[] = [
   ["an overhead that fits nowhere is named",
     [objectOf("node.k8s.io/v1", "RuntimeClass", "kata", { handler: "kata", overhead: { podFixed: { cpu: "6" } } })],
     [deployment("web", 1, podSpec(1, { runtimeClassName: "kata" }))], /drop the RuntimeClass's overhead of cpu 6: only \d is free/],
+  ["a missing ConfigMap is named", [], [web(1, { envFrom: [{ configMapRef: { name: "settings" } }] })],
+    /does not fit\n {2}configmap "settings" not found\n.*not copied, so settings might exist/],
+  ["a missing StorageClass is named", [], [database(CLAIM)],
+    /does not fit\n {2}no volume matches the claim d-db-0: storageclass "disk" not found\n.*not copied, so disk might exist/],
+  ["a missing default StorageClass is named", [disk()], [database({ ...CLAIM, storageClassName: undefined })],
+    /does not fit\n.*d-db-0, and there is no default StorageClass$/],
+  ["Secrets are named unless the file or a ready pod has them",
+    [objectOf("v1", "Pod", "old", { spec: podSpec(1, { nodeName: "a", volumes: [secret("used")] }), status: { phase: "Running", conditions: [{ type: "Ready", status: "True" }] } })],
+    [objectOf("v1", "Secret", "given"),
+      web(1, { env: [{ name: "K", valueFrom: { secretKeyRef: { name: "key", key: "k" } } }] }, { volumes: [secret("used"), secret("given"), secret("spare", true), secret("tls")] })],
+    /fits \(\w\)\n {2}note: Secrets are not read, and the pods start only with tls, key$/],
+  ["neither a cordon nor a node's state is to be tolerated",
+    [{ ...node("c", 8), spec: { unschedulable: true } },
+      { ...node("d", 8), spec: { taints: [{ key: "node.cloudprovider.kubernetes.io/uninitialized", effect: "NoSchedule" }] } }],
+    [deployment("web", 1, podSpec(6))], /d: resolve the cause of taint node.cloudprovider\S+\n {2}c: uncordon the node$/],
   ["an unknown scheduler is named", [], [web(1, {}, { schedulerName: "other" })], /no scheduler named "other"/],
   ["preemption is named", [high, deployment("low", 3, podSpec(2))], [deployment("web", 1, podSpec(2, { priorityClassName: "high" }))],
     /^Deployment web: fits \(\w\)\n {2}note: the pods preempt default\/low-/],

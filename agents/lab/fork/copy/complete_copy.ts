@@ -37,11 +37,12 @@ export function completeCopy(
   const { objects: given, denied = [], isSaved = false } = source;
   const lacksSets = isSaved || denied.includes(rows.replicaSets);
   const owned = withImpliedRevisions(lacksSets ? withImpliedReplicaSets(given) : given);
-  const budgets = isSaved && !given.has(rows.disruptionBudgets) ? [rows.disruptionBudgets] : [];
+  const unsaved = [rows.disruptionBudgets, rows.storageClasses]
+    .filter((it) => isSaved && !given.has(it));
   const facts = {
     admission: inferAdmission(owned),
     missingOwners: isSaved ? missingOwnersOf(owned) : new Set<string>(),
-    lacking: new Set([...lackingResources(given), ...budgets].map(resourceName)),
+    lacking: new Set([...lackingResources(given), ...unsaved].map(resourceName)),
   };
   return { objects: withImpliedReferences(owned), facts, gaps: gapsOf(source, owned, facts) };
 }

@@ -12,26 +12,26 @@ const DEFAULT_ACCOUNT = "default";
 export const ROOT_CA = "kube-root-ca.crt";
 const SYSTEM_NAMESPACES = ["default", "kube-node-lease", "kube-public", "kube-system"];
 
-export interface ConfigMapUse {
+export interface Use {
   readonly name: string;
   readonly keys: readonly string[];
   /** False = a variable. */
   readonly isVolume: boolean;
 }
 
-/** The ConfigMaps without which a pod can't start. */
-export function requiredConfigMaps(spec: KubeObject["spec"]): ConfigMapUse[] {
+/** The ConfigMaps or Secrets without which a pod can't start. */
+export function requiredBy(spec: KubeObject["spec"], type: "configMap" | "secret"): Use[] {
   const containers: KubeObject[] = [...spec.initContainers ?? [], ...spec.containers ?? []];
   const variables = containers.flatMap(({ env = [], envFrom = [] }) => [
-    ...env.map(({ valueFrom }: KubeObject) => valueFrom?.configMapKeyRef),
-    ...envFrom.map(({ configMapRef }: KubeObject) => configMapRef),
+    ...env.map(({ valueFrom }: KubeObject) => valueFrom?.[`${type}KeyRef`]),
+    ...envFrom.map((source: KubeObject) => source[`${type}Ref`]),
   ]);
   const volumes = (spec.volumes ?? [])
     .flatMap((volume: KubeObject) => volume.projected?.sources ?? [volume])
-    .map(({ configMap }: KubeObject) => configMap);
+    .map(({ [type]: it }: KubeObject) => it?.secretName ? { ...it, name: it.secretName } : it);
   return [volumes, variables].flatMap((references) =>
     references.filter((it?: KubeObject) => it?.name && !it.optional && it.name !== ROOT_CA)
-      .map(({ name, key, items = [] }: KubeObject): ConfigMapUse => ({
+      .map(({ name, key, items = [] }: KubeObject): Use => ({
         name,
         keys: key === undefined ? items.map((item: KubeObject) => item.key) : [key],
         isVolume: references === volumes,
@@ -81,7 +81,7 @@ export function withImpliedReferences(objects: CopiedObjects): CopiedObjects {
       imply(rows.runtimeClasses, undefined, runtimeClassName, fields);
     }
     if (!lacking.includes(rows.configMaps)) continue;
-    for (const { name } of requiredConfigMaps(spec)) imply(rows.configMaps, namespace, name);
+    for (const { name } of requiredBy(spec, "configMap")) imply(rows.configMaps, namespace, name);
   }
   for (const [resource, known] of lists) all.set(resource, [...known.values()]);
   return all;
