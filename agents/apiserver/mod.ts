@@ -101,6 +101,8 @@ export interface ApiServerPorts {
   readonly capacity?: Capacity;
   /** Absent = only the calling thread is used. */
   readonly threads?: Omit<ThreadLimits, "syncsInBackground"> & { readonly busy?: Busy };
+  /** Serves the routes of forks and advice to administrators; absent = they are not served. */
+  readonly forks?: Handler;
   /** Wraps the handler of the listener's requests once, e.g. to measure them. */
   readonly intercept?: (handle: Handler) => Handler;
   /** Provides the connections that were accepted on the port during the start. */
@@ -165,7 +167,7 @@ export async function createApiServer(
   const guards = await openGuards(config, deps, records);
   const threads = openThreads(deps, config, ports);
   const steps = createPipeline({
-    ...{ threads, deps, aggregation },
+    ...{ threads, deps, aggregation, forks: ports.forks },
     ...guards,
     pages: { has: isPage, answer: (request) => servePage(request, signIn, issuers) },
     paths: createPaths({

@@ -1,6 +1,7 @@
 /** `balsa ui`: the web UI for any Kubernetes cluster, on this machine. */
 import { file, integer } from "../../store/base/flags/flag_types.ts";
 import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
+import { PIPED_GATEWAY } from "../lab/fork/fork_files.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { defineCommand } from "./command.ts";
 import { keepRunning } from "./keep_running.ts";
@@ -18,6 +19,9 @@ export const command = defineCommand({
     },
   },
   async run({ kubeconfig, context, port, recording }) {
+    if (Deno.env.has(PIPED_GATEWAY)) {
+      return await (await import("../lab/fork/gateway_pipe.ts")).servePipedGateway();
+    }
     const { serveCluster, serveRecording } = await import("./ui_server.ts");
     if (recording !== null) {
       const other = kubeconfig ? "--kubeconfig" : context ? "--context" : null;

@@ -38,6 +38,7 @@ export function serveCluster(
   const subject = ["cluster", cluster.options.server] as const;
   const features = {
     cluster: new URL(cluster.options.server).host,
+    context: cluster.context,
     canForward: true,
     canFork: true,
   };

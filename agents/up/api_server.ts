@@ -66,6 +66,7 @@ export interface ServingDeps {
   readonly kubelets?: ApiServerPorts["kubelets"];
   readonly components?: ApiServerPorts["components"];
   readonly metrics?: ApiServerPorts["metrics"];
+  readonly forks?: ApiServerPorts["forks"];
   readonly log: Log;
 }
 
@@ -184,7 +185,7 @@ function checkConfig(server: ApiServerConfig, log: Log): void {
 async function create(
   config: ApiServerConfig,
   tokenAuthFile: string | null,
-  { datastore, kubelets, components, metrics, log, takeWaiting }:
+  { datastore, kubelets, components, forks, metrics, log, takeWaiting }:
     & ServingDeps
     & Pick<ApiServerPorts, "takeWaiting">,
 ): Promise<ApiServer> {
@@ -211,6 +212,7 @@ async function create(
     ...(kubelets === undefined ? {} : { kubelets }),
     ...(components === undefined ? {} : { components }),
     ...(metrics === undefined ? {} : { metrics }),
+    forks,
     log,
     takeWaiting,
     limits,

@@ -10,6 +10,7 @@ import { countRequests } from "../runtime/serving/client_metrics.ts";
 import { createInProcessClient } from "../client/in_process.ts";
 import type { CloudFlags } from "../flags/cloud_flags.ts";
 import { type Log, stderrLog } from "../machine/log.ts";
+import { ForkProcess } from "./addons/fork_process.ts";
 import { prepareApiServer, type ServingConfig, type StartedServer } from "./api_server.ts";
 import { COMPONENTS, type ControlPlane } from "./components.ts";
 import { connectRuntime } from "./container_runtime.ts";
@@ -258,12 +259,15 @@ async function startControlPlane(
     wanted.flatMap(({ healthName }) => healthName === undefined ? [] : [[healthName, NOT_STARTED]]),
   );
   const serverLog = logs.of("kube-apiserver", log);
+  const forks = new ForkProcess(() => access());
   const server = await progress.step("API server", () =>
     prepared.startServer({
       datastore,
       kubelets,
       components: () => Array.from(health, ([name, problem]) => ({ name, problem })),
       metrics: () => metrics.flatMap((lines) => lines()),
+      // A fork's UI listens on 127.0.0.1, and a server is rarely the browser's machine.
+      forks: config.candidate === null ? (request) => forks.handle(request) : undefined,
       log: serverLog,
     }));
   const { api, onAuthority, url } = server.value;
@@ -271,6 +275,7 @@ async function startControlPlane(
   const proxied = new ComponentMetrics();
   Object.assign(kubelets, { serverLogs: serveLogs(logs, server.value) }, proxied.serve(url));
   parts.push({ name: "API server", stop: () => api.close() });
+  parts.push({ name: "forks", stop: () => forks.stop() });
   const clients = clientsOf(server.value);
   for (const component of wanted) {
     const own = logs.of(component.user, log);
@@ -294,7 +299,11 @@ async function startControlPlane(
     });
   }
   const signInLink = () => `${url}/ui/#code=${api.createSignInCode()}`;
-  const access = () => ({ server: url, ca: api.pki.ca.certificate, client: api.pki.admin });
+  const access = (): KubeconfigOptions => ({
+    server: url,
+    ca: api.pki.ca.certificate,
+    client: api.pki.admin,
+  });
   const { etcdPort } = datastore;
   const addMetrics = (lines: () => readonly string[]) => void metrics.push(lines);
   const clock = systemClock;

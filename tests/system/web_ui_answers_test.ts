@@ -62,7 +62,8 @@ const PAGES: readonly (readonly [hash: string, text: RegExp])[] = [
   ["list/events", /Object\s+Message/],
   ["compare", /Compare/],
   ["create", /Create/],
-  ["forks", /Forks and advice/],
+  ["forks", /Fork the cluster/],
+  ["advise", /Keep room for/],
 ];
 
 async function pagesAreAccessible(page: Page): Promise<void> {

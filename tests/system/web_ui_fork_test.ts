@@ -1,9 +1,20 @@
 /** Tests of forks and advice in the web UI, in Chromium. */
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import type { Page } from "puppeteer-core";
+import { freePort } from "../free_port.ts";
+import { untilPasses } from "../until.ts";
 import { violationsOf } from "./accessibility.ts";
 import { click, press, shows, visit, withBrowser } from "./browser.ts";
-import { HOLLOW, Kubectl, SOURCES, startBalsa, withCluster } from "./cluster.ts";
+import {
+  HOLLOW,
+  Kubectl,
+  makeDataDir,
+  SOURCES,
+  startBalsa,
+  startCluster,
+  withCluster,
+} from "./cluster.ts";
 import { checkStop, systemTest } from "./tools.ts";
 import { deploymentOf, linkOf } from "./web_ui_helpers.ts";
 
@@ -73,9 +84,6 @@ systemTest(
         await kubectl.ok("apply -f -", deploymentOf("web", 2, asking(1)));
         await kubectl.ok('run waiting --image=x --overrides={"spec":{"nodeSelector":{"a":"b"}}}');
         await kubectl.until("get deployment web", (text) => text.includes("2/2"));
-        await page.goto(linkOf(cluster));
-        await click(page, "nav a::-p-text(Forks)");
-        await shows(page, "Open this page with balsa ui");
         const way = { ...SOURCES, env: { XDG_STATE_HOME: cluster.dataDir } };
         const ui = await startBalsa(["ui", "--kubeconfig", cluster.kubeconfig], [], way);
         try {
@@ -88,4 +96,48 @@ systemTest(
         }
         assert.match(await kubectl.ok("get deployments --no-headers"), /^web +2\/2 [^\n]*\n$/);
       })),
+);
+
+async function onlyAdministratorsFork(page: Page, kubectl: Kubectl): Promise<void> {
+  await kubectl.ok("create serviceaccount paths");
+  await kubectl.ok("create clusterrole paths --verb=get,post --non-resource-url=/balsa/*");
+  await kubectl.ok(
+    "create clusterrolebinding paths --clusterrole=paths --serviceaccount=default:paths",
+  );
+  const create = "create --raw /balsa/v1/forks -f - --as system:serviceaccount:default:paths";
+  await untilPasses(() => assert.rejects(kubectl.ok(create, "{}"), /cannot \* resource "\*"/));
+  await press(page, "Sign out");
+  await page.locator("input[type=password]").fill(await kubectl.ok("create token paths"));
+  await press(page, "Sign in");
+  await click(page, "nav a::-p-text(Forks)");
+  await shows(page, "open this page with balsa ui");
+}
+
+systemTest(
+  "balsa up serves forks and advice to administrators, and discards its forks when it stops",
+  ["chromium", "kubectl-1.36"],
+  (test) =>
+    withBrowser(async (page) => {
+      const dataDir = await makeDataDir();
+      const way = { ...SOURCES, env: { XDG_STATE_HOME: dataDir } };
+      const files = () => [...Deno.readDirSync(join(dataDir, "balsa", "forks"))];
+      const cluster = await startCluster({ dataDir, port: freePort(), flags: HOLLOW, way });
+      try {
+        const kubectl = new Kubectl("kubectl-1.36", cluster);
+        await kubectl.ok("apply -f -", deploymentOf("web", 2, asking(1)));
+        await page.goto(linkOf(cluster));
+        await click(page, "nav a::-p-text(Advice)");
+        assert.throws(files, Deno.errors.NotFound);
+        await press(page, "Simulate");
+        await shows(page, /Nodes of https:[^]*hollow-\d/);
+        await test.step("a fork", () => forks(page));
+        await kubectl.ok("create --raw /balsa/v1/forks -f -", '{"name": "left"}');
+        assert(files().some(({ name }) => name === "left.kubeconfig"));
+        await test.step("another user", () => onlyAdministratorsFork(page, kubectl));
+      } finally {
+        await checkStop(cluster);
+      }
+      assert.deepEqual(files(), []);
+      await Deno.remove(dataDir, { recursive: true });
+    }),
 );

@@ -215,6 +215,9 @@ systemTest(
         await visit(page, "#/scheduler?namespace=default");
         await shows(page, "Every pod has a node.");
         assert.equal(await page.$("nav a::-p-text(Nodes), main .problem"), null);
+        const menu = await page.$eval("nav", (nav) => nav.innerText);
+        assert.match(menu, /ConfigMaps/);
+        assert.doesNotMatch(menu, /Namespaces|Advice/);
 
         await visit(page, "#/create");
         const file = join(cluster.dataDir, "windows.yaml");
@@ -331,6 +334,10 @@ systemTest(
         await visit(page, "#/list/configmaps?namespace=default");
         await shows(page, "kube-root-ca.crt");
         const kubectl = new Kubectl("kubectl-1.36", cluster);
+        const context = (await kubectl.ok("config current-context")).trim();
+        const name = `${context} (${new URL(linkIn(cluster.printed())).host})`;
+        assert.equal(await page.$eval(".cluster", (it) => it.textContent), name);
+        assert.equal(await page.title(), `configmaps – ${name} – Balsa`);
         await kubectl.ok("create configmap late");
         await shows(page, "late");
         const status = (headers: Record<string, string>) =>

@@ -33,6 +33,7 @@ import {
   type ResourceDestination,
   seatsOf,
 } from "../http/destination.ts";
+import { FORK_ROUTES, serveForks } from "../http/fork_routes.ts";
 import { decodeCall, decodeTarget } from "../http/formats/decode_call.ts";
 import { readLongYaml } from "../http/formats/yaml_thread.ts";
 import {
@@ -86,6 +87,8 @@ export interface PipelineParts {
   };
   /** Health, discovery and similar paths. */
   readonly paths: (request: ApiRequest) => PathResponse;
+  /** Absent = the routes of forks are not served. */
+  readonly forks?: Handler;
   /** The versions that extension API servers serve. */
   readonly aggregation: Pick<Aggregation, "find" | "proxy">;
   /** Subresources that a kubelet serves: admits the connection and opens it. */
@@ -253,6 +256,9 @@ function answer(
     case "aggregated":
       return parts.aggregation.proxy(destination.service, request);
     case "path": {
+      if (parts.forks !== undefined && request.path.startsWith(FORK_ROUTES)) {
+        return serveForks(parts.forks, parts.deps.authorizer, request);
+      }
       const response = parts.paths(request);
       if (response === null) return notFoundAt(request.path, parts.deps.served.builtIn);
       if (request.method !== "GET" && request.method !== "HEAD") throw methodNotServed();

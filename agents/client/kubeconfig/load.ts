@@ -17,6 +17,8 @@ export type Connection =
     readonly options: HttpsClientOptions;
     /** Namespace of the context. */
     readonly namespace: string;
+    /** Its name; absent for a pod's service account. */
+    readonly context?: string;
   }
   | { readonly kind: "problem"; readonly message: string };
 
@@ -58,6 +60,7 @@ export async function loadKubeconfig(choice: KubeconfigChoice = {}): Promise<Con
       kind: "ok",
       options: await openOptions(selected, proxy),
       namespace: selected.namespace ?? "default",
+      context: choice.context ?? config.currentContext,
     };
   } catch (error) {
     const isKnown = error instanceof KubeconfigError || error instanceof TextFileError;

@@ -250,6 +250,7 @@ Deno.test("kubeconfig: over plain http no credentials are sent", async () => {
   const connection = await loadKubeconfig({ path, environment: nothing });
   assert.deepEqual(connection, {
     kind: "ok",
+    context: "one",
     options: { server: "http://127.0.0.1:1" },
     namespace: "team",
   });

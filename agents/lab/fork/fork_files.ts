@@ -9,6 +9,8 @@ import { StartupError } from "../../machine/startup_error.ts";
 
 /** The path below which a fork serves its own routes. */
 export const ROUTES = "/balsa/v1/";
+/** The variable with which `balsa ui` serves only these routes, to its parent process. */
+export const PIPED_GATEWAY = "BALSA_PIPED_GATEWAY";
 export const TOKEN_PREFIX = "balsa-fork-";
 export const FORK_NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 export const NAME_RULE = "must have 1 to 63 lower-case letters, digits and hyphens";

@@ -131,6 +131,7 @@ export function missingStorageOf(pod: KubeObject, entries: Image["entries"]): st
     if (findObject(entries, rows.storageClasses, { name: wanted })) continue;
     return `${head}: storageclass "${wanted}" not found`;
   }
+  return undefined;
 }
 
 function isPending({ status }: KubeObject): boolean {

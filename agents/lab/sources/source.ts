@@ -16,7 +16,12 @@ export interface LiveCluster {
 export type ClusterSource =
   | { readonly kind: "cluster" } & LiveCluster
   /** A live cluster whose kubeconfig has been read. */
-  | { readonly kind: "connection"; readonly options: TransportOptions; readonly namespace: string }
+  | {
+    readonly kind: "connection";
+    readonly options: TransportOptions;
+    readonly namespace: string;
+    readonly context?: string;
+  }
   | { readonly kind: "snapshot"; readonly file: string }
   | { readonly kind: "manifests"; readonly files: readonly string[] };
 

@@ -162,7 +162,7 @@ function nameOf({ kind, plural }: ApiResource, rows: readonly Chosen[]): string 
   return `${rows.length} ${plural} (${names}${rows.length > MAX_NAMED ? ", …" : ""})`;
 }
 
-/** The user's permissions in a namespace; none until they are known. */
+/** The user's permissions in a namespace, or cluster-wide for ""; none until they are known. */
 export function useRules(namespace: string): readonly ResourceRule[] {
   const { session } = useShell();
   const [rules, setRules] = useState<readonly ResourceRule[]>([]);

@@ -7,6 +7,8 @@ import { segment } from "./paths.ts";
 import { Omissions, ReportView, useReport } from "./report_view.tsx";
 import { linkTo } from "./route.ts";
 
+const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])$/;
+
 export function NoForks() {
   return (
     <section>
@@ -16,8 +18,9 @@ export function NoForks() {
         a change would do, which nodes can be removed, and when a pod will start.
       </p>
       <p>
-        Forks run on your machine, not in the control plane. Open this page with{" "}
-        <code>balsa ui</code>, or open the link that <code>balsa fork</code> prints:
+        This server runs forks only if it is that of{" "}
+        <code>balsa up</code>, and only for administrators. To run them on your machine, open this
+        page with <code>balsa ui</code>, or open the link that <code>balsa fork</code> prints:
       </p>
       <pre class="log">balsa ui --kubeconfig FILE</pre>
     </section>
@@ -69,6 +72,12 @@ export function ForkPage() {
           A fork is a copy with simulated nodes and a clock of its own. Nothing is written to the
           original.
         </p>
+        {!LOOPBACK.test(location.hostname) && (
+          <p>
+            Forks listen on 127.0.0.1 of the server. To open one from another machine, create it
+            with <code>balsa ui</code> there.
+          </p>
+        )}
         <table>
           <tbody>
             {forks.forks.filter((one) => one !== current).map((fork) => (

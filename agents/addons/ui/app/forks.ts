@@ -1,4 +1,4 @@
-/** The routes of forks, which `balsa ui` and each fork serve: the parts that pages use. */
+/** The routes of forks, which `balsa up`, `balsa ui` and each fork serve: the parts that pages use. */
 import type { Session } from "./session.ts";
 
 export const FORKS = "/balsa/v1";

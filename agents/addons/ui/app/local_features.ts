@@ -5,6 +5,8 @@ export const LOCAL = "/ui/local/";
 export interface LocalFeatures {
   /** The host and port of the cluster's API server. */
   readonly cluster?: string;
+  /** The name of the kubeconfig's context. */
+  readonly context?: string;
   /** True = `forwards` opens ports on the user's machine. */
   readonly canForward?: boolean;
   /** True = the routes of forks are served, although no page has requested them yet. */

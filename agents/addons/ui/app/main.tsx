@@ -209,9 +209,12 @@ function Frame({ discoverAgain, forks: first, local, resources, signOut, user }:
 function Layout({ route, signOut }: Pick<FrameProps, "signOut"> & { readonly route: Route }) {
   const { at, forks, local, namespace, user } = useShell();
   const [isMenuOpen, setMenuOpen] = useState(false);
+  const address = local.cluster ?? location.host;
+  // The contexts of EKS are ARNs, which differ only at their end.
+  const named = local.context && `${local.context.replace(/^arn:.*\//, "")} (${address})`;
   const cluster = forks?.current
     ? `fork ${forks.current}`
-    : local.recording?.file ?? local.cluster ?? location.host;
+    : local.recording?.file ?? named ?? address;
   const place = [route.page, ...route.parts].join("/");
   useEffect(() => {
     document.title = `${route.parts.at(-1) || route.page} – ${cluster} – Balsa`;
@@ -230,7 +233,7 @@ function Layout({ route, signOut }: Pick<FrameProps, "signOut"> & { readonly rou
           Menu
         </button>
         <a class="brand" href={linkTo("overview", [], { at, namespace })}>Balsa</a>
-        <b class="cluster">{cluster}</b>
+        <b class="cluster" title={cluster}>{cluster}</b>
         <Part name="The search">
           <Search route={route} />
         </Part>

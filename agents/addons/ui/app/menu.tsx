@@ -16,12 +16,13 @@ const COMMON = {
 export function Menu({ route }: { readonly route: Route }) {
   const { at, discoverAgain, forks, local, namespace, resources } = useShell();
   const [isAllOpen, setAllOpen] = useState(false);
-  const rules = useRules(namespace);
+  const [rules, clusterRules] = [useRules(namespace || "default"), useRules("")];
   const canCreate = rules.some(({ verbs }) => verbs.includes("patch") || verbs.includes("*"));
   // Without a chosen namespace, the permissions for namespaced kinds are unknown.
   const listable = resources.filter((resource) =>
     resource.verbs.includes("list") &&
-    (resource.isNamespaced && namespace === "" || allows(rules, { verb: "list", resource }))
+    (resource.isNamespaced && namespace === "" ||
+      allows(resource.isNamespaced ? rules : clusterRules, { verb: "list", resource }))
   );
   const isOfKind = route.page === "list" || route.page === "object";
   const current = isOfKind ? findResource(resources, route.parts[0] ?? "") : undefined;

@@ -34,6 +34,10 @@ export function allows(
   );
 }
 
+/** No namespace can have this name, so it has only the rules of ClusterRoleBindings. */
+const CLUSTER_WIDE = "cluster.wide";
+
+/** @param namespace "" = the rules for cluster-scoped objects, and for all namespaces */
 export async function rulesIn(session: Session, namespace: string): Promise<ResourceRule[]> {
   const { status } = await session.json(
     "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews",
@@ -42,7 +46,7 @@ export async function rulesIn(session: Session, namespace: string): Promise<Reso
       body: {
         apiVersion: "authorization.k8s.io/v1",
         kind: "SelfSubjectRulesReview",
-        spec: { namespace: namespace || "default" },
+        spec: { namespace: namespace || CLUSTER_WIDE },
       },
     },
   );

@@ -20,7 +20,7 @@ const MAX_WAITING = 500;
 export function SchedulerPage() {
   const { namespace, resources } = useShell();
   const [podResource, nodeResource] = ["pods", "nodes"].map((id) => findResource(resources, id));
-  const hasNodes = allows(useRules(namespace), { verb: "list", resource: NODES });
+  const hasNodes = allows(useRules(""), { verb: "list", resource: NODES });
   const waiting = useLiveList(podResource, namespace, { fieldSelector: "spec.nodeName=" });
   const pods = useLiveList(hasNodes ? podResource : undefined, "");
   const nodes = useLiveList(hasNodes ? nodeResource : undefined, "", { isSized: true });
