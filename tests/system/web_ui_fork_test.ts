@@ -30,6 +30,10 @@ async function advises(page: Page): Promise<void> {
   await press(page, "Simulate");
   assert.deepEqual(JSON.parse((await (await sent).request().fetchPostData())!).reserves, ["zone"]);
   assert.equal((await sent).status(), 200);
+  await click(page, "a::-p-text(What can go down)");
+  await shows(page, "takes down");
+  await press(page, "Simulate");
+  await shows(page, /Resilience of https:[^]*In a rolling upgrade/);
   await click(page, "a::-p-text(What will this change do)");
   await page.locator("textarea[required]").fill(deploymentOf("huge", 1, asking(999)));
   await press(page, "Simulate");

@@ -1,4 +1,7 @@
-/** The questions of `balsa advise`: `advise/nodes`, `advise/start/KIND/NAMESPACE/NAME`, `advise/apply`. */
+/**
+ * The questions of `balsa advise`: `advise/nodes`, `advise/resilience`,
+ * `advise/start/KIND/NAMESPACE/NAME` and `advise/apply`.
+ */
 import { useEffect, useState } from "preact/hooks";
 import { useShell } from "./context.ts";
 import { FileChoice } from "./file_choice.tsx";
@@ -8,6 +11,7 @@ import { linkTo, type Route } from "./route.ts";
 
 const QUESTIONS = new Map([
   ["nodes", "Which nodes can be removed?"],
+  ["resilience", "What can go down?"],
   ["start", "When will it start?"],
   ["apply", "What will this change do?"],
 ]);
@@ -31,6 +35,8 @@ export function AdvisePage({ route }: { readonly route: Route }) {
       </header>
       {question === "start"
         ? <Start key={subject.join("/")} subject={subject} />
+        : question === "resilience"
+        ? <Resilience />
         : <FromText key={question} isChange={question === "apply"} />}
     </section>
   );
@@ -108,6 +114,26 @@ function FromText({ isChange }: { readonly isChange: boolean }) {
           <button type="submit" class="main" disabled={advice.isBusy}>Simulate</button>
         </div>
       </form>
+      <ReportView {...advice} />
+    </>
+  );
+}
+
+function Resilience() {
+  const advice = useReport();
+  return (
+    <>
+      <p>Finds the workloads that a failed node or zone, or an upgrade of all nodes, takes down.</p>
+      <div class="buttons">
+        <button
+          type="button"
+          class="main"
+          disabled={advice.isBusy}
+          onClick={() => advice.read("advise/resilience", {})}
+        >
+          Simulate
+        </button>
+      </div>
       <ReportView {...advice} />
     </>
   );

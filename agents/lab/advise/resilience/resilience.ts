@@ -28,6 +28,7 @@ export interface Outage {
   /** Without the start of containers; null = until the node returns, or an administrator acts. */
   readonly seconds: number | null;
   readonly cause: string;
+  /** Follows from the cause; it is not performed. */
   readonly fix: string;
 }
 
@@ -83,7 +84,8 @@ export async function adviseResilience(fork: Fork): Promise<ResilienceAdvice> {
     const [pod] = services.get(workload) ?? [];
     const key = event === "zone" ? KEYS.zone : KEYS.node;
     const first = pod === undefined ? [] : firstFixes(pod, key, event === "stuckUpgrade");
-    if (first.length > 0) outages[at] = { ...outages[at], fix: `${first.join("; ")}; then ${fix}` };
+    const all = first.length > 0 ? `${first.join("; ")}; then ${fix}` : fix;
+    outages[at] = { ...outages[at], fix: `${all} (not verified)` };
   }
   const lengthOf = ({ seconds }: Outage) => seconds ?? Number.MAX_SAFE_INTEGER;
   outages.sort((a, b) => lengthOf(b) - lengthOf(a));
@@ -179,6 +181,7 @@ function reportOf(
       count("stuckUpgrade")
     } keep a drain ` +
     "from ending.",
+    ...outages.length > 0 ? ["To verify a fix, apply it to a fork, and repeat this there."] : [],
     ...withoutBudgets(origin),
   ];
   const durationOf = ({ seconds, event }: Outage) =>

@@ -56,7 +56,7 @@ Deno.test("each outage has its duration and its cause, the longest first", () =>
     assert.match(find("zonal zone").cause, /^all 2 ready pods are there; .*node affinity/);
     assert.equal(
       find("zonal zone").fix,
-      `let its node selection allow another ${ZONE}; then spread its pods by ${ZONE}`,
+      `let its node selection allow another ${ZONE}; then spread its pods by ${ZONE} (not verified)`,
     );
   }));
 
