@@ -28,21 +28,32 @@ export function traitsOf({ metadata, spec, status }: KubeObject): NodeTraits {
   };
 }
 
+/** The nodes that have the labels, and the GPUs, that a pod needs. */
+export function matchingNodes(spec: PodSpec, nodes: readonly NodeTraits[]): NodeTraits[] {
+  const matches = nodeMatcher(spec);
+  const needsGpu = spec.containers?.some(({ resources }) => hasGpu(resources?.limits));
+  return nodes.filter((node) =>
+    matches({ metadata: node }) && !(needsGpu && node.hasGpu === false)
+  );
+}
+
+/** A cordon counts as a taint. */
+export function untoleratedTaint(
+  { tolerations }: PodSpec,
+  { isCordoned, taints = [] }: NodeTraits,
+): Taint | undefined {
+  return [...isCordoned ? [CORDON] : [], ...taints].find((taint) =>
+    taint.effect !== "PreferNoSchedule" && !tolerations?.some((it) => tolerates(it, taint))
+  );
+}
+
 /**
  * @returns why all nodes that the pod can use reject it, such as `its only node, a, is cordoned`;
  *   "" if one of them may accept it, or if it can use none
  */
 export function closedNodesCause(spec: PodSpec, nodes: readonly NodeTraits[]): string {
-  const matches = nodeMatcher(spec);
-  const needsGpu = spec.containers?.some(({ resources }) => hasGpu(resources?.limits));
-  const usable = nodes.filter((node) =>
-    matches({ metadata: node }) && !(needsGpu && node.hasGpu === false)
-  );
-  const obstacles = usable.map(({ isCordoned, taints = [] }) =>
-    [...isCordoned ? [CORDON] : [], ...taints].find((taint) =>
-      taint.effect !== "PreferNoSchedule" && !spec.tolerations?.some((it) => tolerates(it, taint))
-    )
-  );
+  const usable = matchingNodes(spec, nodes);
+  const obstacles = usable.map((node) => untoleratedTaint(spec, node));
   if (usable.length === 0 || obstacles.includes(undefined)) return "";
   const isOne = usable.length === 1;
   const states = new Set(

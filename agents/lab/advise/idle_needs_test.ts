@@ -1,4 +1,4 @@
-/** Tests of the notes about volumes and workloads without a running pod. */
+/** Tests of the nodes that stay for volumes and workloads without a running pod. */
 import assert from "node:assert/strict";
 import { cronJob, node, objectOf, withFork } from "../../../tests/fork_objects.ts";
 import { adviseNodes } from "./nodes.ts";
@@ -22,4 +22,23 @@ Deno.test("a node that a local volume or a CronJob needs stays", () => {
       assert.deepEqual(steps, []);
     },
   );
+});
+
+Deno.test("the steps leave a CronJob one node with its GPUs, and one without a taint", () => {
+  const limits = { "nvidia.com/gpu": "1" };
+  const taints = [{ key: "nvidia.com/gpu", effect: "NoSchedule" }];
+  const withGpu = (name: string) => {
+    const object = node(name, 4);
+    Object.assign(object.status.allocatable, limits);
+    return { ...object, spec: { taints } };
+  };
+  const train = cronJob("train", "0 3 * * *");
+  train.spec.jobTemplate.spec.template.spec.containers[0].resources.limits = limits;
+  const nodes = [withGpu("gpu-1"), withGpu("gpu-2"), node("cpu-1", 4), node("cpu-2", 4)];
+  const control = { ...node("control", 2), spec: { taints: [{ key: "c", effect: "NoSchedule" }] } };
+  return withFork([...nodes, control, train, cronJob("report", "0 4 * * *")], async (fork) => {
+    const { keep, removals } = await adviseNodes(fork, { keep: ["control"] });
+    assert.equal(removals.filter(({ isRemovable }) => isRemovable).length, 4);
+    assert.deepEqual(keep.map((name) => name.split("-")[0]), ["control", "cpu", "gpu"]);
+  });
 });

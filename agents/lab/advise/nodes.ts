@@ -21,7 +21,7 @@ import {
   round,
   withinHeadroom,
 } from "./estimate_nodes.ts";
-import { idleNeedsOf } from "./idle_needs.ts";
+import { type IdleNeeds, idleNeedsOf, sparingLastNodes } from "./idle_needs.ts";
 import { reportNodes } from "./nodes_report.ts";
 import { EXAMPLE_PRICES, hasPrice, HOURS_PER_MONTH, type Prices } from "./prices.ts";
 import { LARGE_NODES, startTask } from "./second_thread.ts";
@@ -86,7 +86,8 @@ export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Pro
       ];
       return { ...it, moves, blockers: all, caveats, isRemovable: all.length === 0 };
     });
-    const steps = await removeTogether(rehearsal, { cluster, estimates, removals }, question);
+    const known = { cluster, estimates, idleNeeds, removals };
+    const steps = await removeTogether(rehearsal, known, question);
     const reserves = [...new Set(question.reserves)];
     const reduced = await keepReserve(rehearsal, start, { steps, reserves });
     const order = reduced.steps.map(({ node }) => node);
@@ -156,9 +157,12 @@ function checkQuestion(nodes: readonly KubeObject[], prices: Prices, keep: reado
 
 async function removeTogether(
   rehearsal: Rehearsal,
-  { cluster, estimates, removals }: Record<"estimates" | "removals", readonly Removal[]> & {
-    readonly cluster: NodeTrials;
-  },
+  { cluster, estimates, idleNeeds, removals }:
+    & Record<"estimates" | "removals", readonly Removal[]>
+    & {
+      readonly cluster: NodeTrials;
+      readonly idleNeeds: IdleNeeds;
+    },
   { headroomPercent }: NodesQuestion,
 ): Promise<DrainedNode[]> {
   const proposed = new Set(
@@ -168,7 +172,8 @@ async function removeTogether(
     some.toSorted((a, b) => b.pricePerHour - a.pricePerHour).map(({ node }) => node);
   // The estimate can't propose the nodes that it wrongly takes to be needed.
   const disputed = removals.filter((it, at) => it.isRemovable && !estimates[at].isRemovable);
-  const limited = (nodes: Iterable<string>) => withinHeadroom(cluster, [...nodes], headroomPercent);
+  const limited = (nodes: Iterable<string>) =>
+    withinHeadroom(cluster, sparingLastNodes(idleNeeds, nodes), headroomPercent);
   const order = limited(new Set([...proposed, ...dearestFirst(disputed)]));
   const steps = await drainTogether(rehearsal, order.slice(0, removals.length - 1));
   if (steps.length > 0 || removals.length === 1) return steps;
