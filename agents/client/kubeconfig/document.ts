@@ -55,7 +55,8 @@ const user = z.object({
     .transform((value) => value ?? {}),
   username: text,
   password: text,
-  "auth-provider": z.object({ name: text }).nullish(),
+  "auth-provider": z.object({ name: text, config: z.object({ "id-token": text }).nullish() })
+    .nullish(),
   exec: exec.nullish(),
 });
 

@@ -56,7 +56,10 @@ export function selectContext(config: Kubeconfig, name = config.currentContext):
       `the kubeconfig's ${problem.of} "${whose}": ${problem.message}`,
     );
   }
-  return { cluster: cluster as SelectedContext["cluster"], user, namespace: context.namespace };
+  // Only kubectl renews it: the issuer can replace the refresh token, which has to be saved then.
+  const token = user.token ?? user["auth-provider"]?.config?.["id-token"];
+  const { namespace } = context;
+  return { cluster: cluster as SelectedContext["cluster"], user: { ...user, token }, namespace };
 }
 
 const ANONYMOUS: UserEntry = { "as-groups": [], "as-user-extra": {} } as unknown as UserEntry;
@@ -109,7 +112,21 @@ function problemOfMethods(user: UserEntry): string | null {
   }
   const provider = user["auth-provider"];
   if (!provider) return null;
+  if (provider.name === "oidc") {
+    if (expiryMillisOf(provider.config?.["id-token"]) > Date.now()) return null;
+    return 'the id-token of auth-provider "oidc" is missing or has expired; kubectl renews it with any request';
+  }
   return `auth-provider "${provider.name ?? ""}" is not supported; use exec with its plugin`;
+}
+
+/** @returns NaN if it is not a JSON Web Token with an expiry */
+function expiryMillisOf(token = ""): number {
+  try {
+    const claims = Uint8Array.fromBase64(token.split(".")[1], { alphabet: "base64url" });
+    return 1000 * JSON.parse(new TextDecoder().decode(claims)).exp;
+  } catch {
+    return NaN;
+  }
 }
 
 function problemOfCertificate(user: UserEntry): string | null {

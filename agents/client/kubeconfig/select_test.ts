@@ -19,14 +19,14 @@ function problemOf(config: object): string {
   return "";
 }
 
-function problemOfEntries(cluster: object, user: object): string {
-  return problemOf({
-    "current-context": "x",
-    contexts: [{ name: "x", context: { cluster: "c", user: "u" } }],
-    clusters: [{ name: "c", cluster: { server: "https://a", ...cluster } }],
-    users: [{ name: "u", user }],
-  });
-}
+const configOf = (cluster: object, user: object) => ({
+  "current-context": "x",
+  contexts: [{ name: "x", context: { cluster: "c", user: "u" } }],
+  clusters: [{ name: "c", cluster: { server: "https://a", ...cluster } }],
+  users: [{ name: "u", user }],
+});
+
+const problemOfEntries = (cluster: object, user: object) => problemOf(configOf(cluster, user));
 
 const DATA = btoa("x");
 
@@ -68,6 +68,19 @@ Deno.test("kubeconfig: an invalid value is rejected with its name, and errors co
     const message = problemOfEntries(cluster, user);
     assert.match(message, problem);
     assert.doesNotMatch(message, /secret/);
+  }
+});
+
+Deno.test("kubeconfig: the ID token of the auth-provider oidc is used until it expires", () => {
+  const tokenUntil = (exp: number) => `e30.${btoa(JSON.stringify({ exp })).replaceAll("=", "")}.x`;
+  const userWith = (token?: string) => (
+    { "auth-provider": { name: "oidc", config: { "client-id": "a", "id-token": token } } }
+  );
+  const valid = tokenUntil(2 ** 40);
+  const { user } = selectContext(parseDocument(JSON.stringify(configOf({}, userWith(valid)))));
+  assert.equal(user.token, valid);
+  for (const token of [tokenUntil(1), "secret", undefined]) {
+    assert.match(problemOfEntries({}, userWith(token)), /missing or has expired; kubectl renews/);
   }
 });
 
