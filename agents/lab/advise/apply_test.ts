@@ -128,6 +128,20 @@ Deno.test("a rollout whose pods can't be created or started does not succeed", a
   assert.match(caveats.join(), /serviceaccounts of the cluster were not copied.*configmaps of/);
 });
 
+Deno.test("a rollout names the StorageClass that it lacks, and the Secrets that it needs", async () => {
+  const resources = { requests: { storage: "1Gi" } };
+  const spec = { storageClassName: "fast", accessModes: ["ReadWriteOnce"], resources };
+  const volumes = [
+    { name: "d", ephemeral: { volumeClaimTemplate: { spec } } },
+    { name: "p", projected: { sources: [{ secret: { name: "tls" } }] } },
+  ];
+  const { rollouts, caveats } = await adviceFor([], [
+    deployment("web", 1, podSpec(1, { volumes })),
+  ]);
+  assert.match(rollouts[0].detail, /storageclass "fast" not found$/);
+  assert.match(caveats.join(), /start only with tls,the storageclasses .* so fast might exist/);
+});
+
 Deno.test("a rollout succeeds with objects that follow it, and with its own new budget", async () => {
   const volumes = [{ name: "v", configMap: { name: "web", items: [{ key: "k", path: "k" }] } }];
   const { report, budgets } = await adviceFor([], [

@@ -53,6 +53,11 @@ Deno.test("GPUs of device plugins are packed and measured, also on the nodes of 
   }
 });
 
+Deno.test("the limits of a template are the requests of its pods", async () => {
+  const result = await pack(JOB.replace("requests:", "limits:") + nodesWith(8));
+  assert.equal(metricsOf(result).gpu_allocated_percent, 50);
+});
+
 Deno.test("a large number of time slices stays a plain resource", async () => {
   const result = await pack(JOB + nodesWith(1000));
   assert.deepEqual([result.unschedulable, metricsOf(result).gpu_allocated_percent], [0, undefined]);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { node, objectOf, podSpec } from "../../../tests/fork_objects.ts";
+import { node, objectOf, podSpec, workload } from "../../../tests/fork_objects.ts";
 import * as rows from "../../api/resources.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { findExplanation } from "../explain/find_explanation.ts";
@@ -18,6 +18,14 @@ const CLAIM = objectOf("resource.k8s.io/v1beta1", "ResourceClaim", "c", {
   metadata: { namespace: "default", uid: "c" },
   spec: { devices: { requests: [{ name: "r", deviceClassName: "gpu" }] } },
 });
+const GROUP = objectOf("scheduling.k8s.io/v1alpha2", "PodGroup", "g", {
+  metadata: { namespace: "default", uid: "g" },
+  spec: { schedulingPolicy: { gang: { minCount: 2 } } },
+});
+const NEWER_SET = {
+  ...workload("StatefulSet", "db", 0, podSpec(1, { futurePolicy: "Default" })),
+  metadata: { name: "db", namespace: "default", uid: "db" },
+};
 const EXACTLY = [{ name: "r", exactly: { deviceClassName: "gpu" } }];
 
 /** Kubernetes 1.33, which rejects each first request for pods, and sends them only in pages. */
@@ -36,6 +44,8 @@ function oldServer(): (request: Request) => Response {
     };
     if (path === "/api/v1/nodes") return list([node("a", 4)]);
     if (path.endsWith("/v1beta1/resourceclaims")) return list([CLAIM]);
+    if (path.endsWith("/v1alpha2/podgroups")) return list([GROUP]);
+    if (path.endsWith("/statefulsets")) return list([NEWER_SET]);
     if (path.endsWith("/v1alpha3/resourceslices")) return list([{ metadata: { name: "s" } }]);
     if (path.endsWith("/devicetaintrules")) return new Response("denied", { status: 403 });
     if (path !== "/api/v1/pods" || !query.has("limit")) return new Response("", { status: 404 });
@@ -72,7 +82,15 @@ Deno.test("a fork of a busy, older cluster has all pods, and converts or names e
     const { image, unread } = await readOrigin(source);
     assert.equal(objectsOf(image, rows.pods).length, 2);
     assert.deepEqual(objectsOf(image, rows.resourceClaims)[0].spec.devices.requests, EXACTLY);
+    assert.equal(objectsOf(image, rows.podGroups)[0].spec.schedulingPolicy.gang.minCount, 2);
     assert(unread.has("resourceslices.resource.k8s.io"));
+  }));
+
+Deno.test("the unknown fields of a live cluster's templates are removed and named", () =>
+  withOldServer(async (source) => {
+    const { image, omissions } = await readOrigin(source);
+    assert.equal(objectsOf(image, rows.statefulSets)[0].spec.template.spec.futurePolicy, undefined);
+    assert.match(JSON.stringify(omissions), /here: StatefulSet spec.template.spec.futurePolicy/);
   }));
 
 Deno.test("a pod of such a cluster is explained, with the resources that were not read", () =>

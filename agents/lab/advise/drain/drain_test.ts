@@ -220,6 +220,11 @@ Deno.test("the pod of a Job is replaced only if the Job has a retry left", async
   );
   const indexed = { completionMode: "Indexed", completions: 2, backoffLimitPerIndex: 0 };
   assert.match(await verdictOf([train(indexed)]), /^notReplaced: Job train /);
+  const onDisruption = (action: string) => ({
+    podFailurePolicy: { rules: [{ action, onPodConditions: [{ type: "DisruptionTarget" }] }] },
+  });
+  assert.match(await verdictOf([train(onDisruption("FailJob"))]), /fails: PodFailurePolicy/);
+  assert.match(await verdictOf([train({ ...onDisruption("Ignore"), backoffLimit: 0 })]), /^to b;/);
 });
 
 Deno.test("a pod without a known controller is a blocker, unless it is safe to evict", async () => {

@@ -13,6 +13,7 @@ import {
 } from "../../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import * as rows from "../../../api/resources.ts";
+import { adviseNodes } from "../../advise/nodes.ts";
 import { diffImages } from "../diff.ts";
 import { originOf } from "../read_origin.ts";
 
@@ -68,6 +69,12 @@ Deno.test("a missing ReplicaSet is implied, and other missing owners are named",
     assert.deepEqual([after.length, after.includes(first)], [2, false]);
   }));
 
+Deno.test("the pods in a file of only nodes and pods keep their nodes from being removed", async () =>
+  await withFork((await saved()).filter(({ kind }) => /Node|Pod/.test(kind!)), async (fork) => {
+    const { removals, steps } = await adviseNodes(fork);
+    assert.deepEqual([removals.map((it) => it.isRemovable), steps], [[false, false], []]);
+  }));
+
 Deno.test("fields and kinds of a newer release are named, and start no rollout", async () => {
   const text = JSON.stringify(await saved()).replaceAll('"dnsPolicy":', '"future":1,"dnsPolicy":');
   await withFork([...JSON.parse(text), objectOf("v9", "Novelty", "n")], async (fork) => {
@@ -100,15 +107,21 @@ Deno.test("admission plugins are inferred from their effects, and apply to repla
       assert.deepEqual((await podsIn(fork)).map(({ spec }) => spec.nodeName), ["a"]);
     });
   });
-  const annotations = { "scheduler.alpha.kubernetes.io/node-selector": "pool=team" };
-  const pluginsWith = (nodeSelector?: object) =>
+  const annotations = {
+    "scheduler.alpha.kubernetes.io/node-selector": "pool=team",
+    "scheduler.alpha.kubernetes.io/defaultTolerations": '[{"key": "team", "operator": "Exists"}]',
+  };
+  const pluginsWith = (fields = {}) =>
     originOf([
       node("a", 4),
       objectOf("v1", "Namespace", "team", { metadata: { annotations } }),
       objectOf("v1", "Pod", "p", {
         metadata: { namespace: "team" },
-        spec: podSpec(1, { nodeSelector }),
+        spec: podSpec(1, fields),
       }),
     ], "test").admission;
-  assert.deepEqual([pluginsWith({ pool: "team" }), pluginsWith()], [["PodNodeSelector"], []]);
+  assert.deepEqual(pluginsWith(), []);
+  assert.deepEqual(pluginsWith({ nodeSelector: { pool: "team" } }), ["PodNodeSelector"]);
+  const tolerations = [{ key: "team", operator: "Exists" }];
+  assert.deepEqual(pluginsWith({ tolerations }), ["PodTolerationRestriction"]);
 });
