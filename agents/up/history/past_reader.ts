@@ -12,6 +12,8 @@ const CACHE_MILLIS = 30_000;
 const CACHE_BYTES = 32 * 1024 * 1024;
 /** Memory of an entry, besides its key and value. */
 const ENTRY_BYTES = 200;
+/** Errors of a read that are not the file's fault. */
+const SHORTAGES = ["EMFILE", "ENFILE", "ENOMEM"];
 
 export interface PastRange {
   readonly from: string;
@@ -39,6 +41,7 @@ export class PastReader {
   readonly #cached = new Map<Difference, () => void>();
   /** One read at a time limits memory, and the share of the thread. */
   #queue: Promise<unknown>;
+  #isClosed = false;
 
   constructor(store: Store, recorder: Recorder, clock: Clock) {
     this.#store = store;
@@ -47,14 +50,19 @@ export class PastReader {
     this.#queue = recorder.started;
   }
 
-  /** @returns null if the history lacks the revision, or a value of the range */
+  /**
+   * @returns null if the history lacks the revision, or a value of the range
+   * Errors: rejects if the process lacks file descriptors or memory.
+   */
   read(range: PastRange): Promise<RangeResponse | StoreFailure | null> {
     const result = this.#queue.then(() => this.#read(range));
     this.#queue = result.catch(() => {});
     return result;
   }
 
+  /** Abandons the reads that wait, since each can take seconds. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     await this.#queue;
     for (const difference of this.#cached.keys()) this.#forget(difference);
   }
@@ -62,7 +70,7 @@ export class PastReader {
   async #read(range: PastRange): Promise<RangeResponse | StoreFailure | null> {
     const { end, from, revision } = range;
     if (from < `${NODE_LEASES.slice(0, -1)}0` && end > NODE_LEASES) return null;
-    if (revision < this.#recorder.oldest) return null;
+    if (this.#isClosed || revision < this.#recorder.oldest) return null;
     const cached = this.#cached.keys()
       .find((one) => one.revision === revision && one.end === end && one.from <= from);
     if (cached !== undefined) {
@@ -80,14 +88,17 @@ export class PastReader {
     const { files } = this.#recorder;
     const later = files.all.filter(({ through }) => through > range.revision);
     const { changes, through } = this.#recorder.pending();
-    if (range.revision > through) return null;
+    // Files can have expired during the attempt with a cached difference.
+    if (range.revision > through || range.revision < this.#recorder.oldest) return null;
     const before = new Map<string, Before>();
     const slice = new TimeSlice(this.#clock);
     let bytes = 0;
     for (const file of later) {
+      if (this.#isClosed) return null;
       try {
         bytes += collect(await files.read(file), range, before);
       } catch (error) {
+        if (SHORTAGES.includes((error as NodeJS.ErrnoException).code!)) throw error;
         files.discard(file, error);
         return null;
       }
