@@ -121,9 +121,11 @@ export async function rollOut(
 
 /** Like `kubectl apply --server-side --force-conflicts`, or `kubectl create` without a name. */
 async function apply(fork: Fork, given: KubeObject, fallback: string): Promise<Applied | Finding> {
-  const { apiVersion = "", kind, metadata: { name = "", generateName = "" } = {} } = given;
+  const { apiVersion = "", kind, metadata } = given;
+  // Charts render missing values as null or "".
+  const [name, generateName] = [metadata?.name ?? "", metadata?.generateName ?? ""];
   const resource = resourceOf(given) ?? await customResource(fork, given);
-  const namespace = resource?.namespaced ? String(given.metadata?.namespace ?? fallback) : "";
+  const namespace = resource?.namespaced ? String(metadata?.namespace || fallback) : "";
   const object = `${kind} ${nameOf({ metadata: { namespace, name: name || generateName } })}`;
   if (resource === undefined) {
     return { object, message: `the cluster has no kind ${kind} in version "${apiVersion}"` };

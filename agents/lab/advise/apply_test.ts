@@ -109,7 +109,7 @@ Deno.test("fields of a client-side apply are removed if the manifest lacks them"
 Deno.test("a rollout whose pods can't be created or started does not succeed", async () => {
   const container = { name: "c", image: "app:1", envFrom: [{ configMapRef: { name: "none" } }] };
   const bare = (name: string, spec: object) => objectOf("v1", "Pod", name, { spec });
-  const { succeeds, rollouts, caveats } = await adviceFor([], [
+  const { succeeds, rollouts, caveats, pods } = await adviceFor([], [
     deployment("account", 1, podSpec(1, { serviceAccountName: "none" })),
     deployment("full", 2, podSpec(3, { nodeName: "b" })),
     deployment("config", 1, { containers: [container] }),
@@ -125,6 +125,7 @@ Deno.test("a rollout whose pods can't be created or started does not succeed", a
     /OutOf/,
   ];
   details.forEach((pattern, at) => assert.match(rollouts[at].detail, pattern));
+  assert.match(pods.find(({ pod }) => pod.includes("config"))!.detail, /^waits: \w+ConfigError$/);
   assert.match(caveats.join(), /serviceaccounts of the cluster were not copied.*configmaps of/);
 });
 

@@ -14,6 +14,7 @@ import type { Section, StartAdvice } from "../fork/reports.ts";
 import { podsOf } from "../simulation/traces/manifests.ts";
 import { controllerOf } from "../fork/copy/copied_objects.ts";
 import { isActive } from "./blockers.ts";
+import { createdPod } from "./created_pod.ts";
 import { Futures, HORIZON_MILLIS } from "./futures.ts";
 import { boundMillisOf, History, uniform } from "./history.ts";
 
@@ -74,16 +75,11 @@ async function findPods(snapshot: ClusterSnapshot, target: StartTarget, nowMilli
     : own.filter(isActive);
   if (wanted.length > 0) return { kind: "Job", wanted, notes: [] };
   if (isFinishedJob(job)) throw badRequest(`Job ${key} has finished`);
-  const { metadata, spec } = podsOf(job).pod;
-  const classes = await snapshot.read(priorityClasses);
-  const { value: priority } =
-    classes.find((it) =>
-      spec.priorityClassName ? it.metadata.name === spec.priorityClassName : it.globalDefault
-    ) ?? { value: 0 };
+  const { metadata, spec } = createdPod(podsOf(job).pod, await snapshot.read(priorityClasses));
   const ownerReferences = [{ apiVersion: "batch/v1", kind: "Job", name: target.name, uid: key }];
   const imagined = {
     metadata: { ...metadata, uid: key, ownerReferences, creationTimestamp: formatTime(nowMillis) },
-    spec: { ...spec, priority },
+    spec,
   };
   const why = job.spec?.suspend ? "is suspended" : "has no pod (check its events and the quotas)";
   const notes = [`The Job ${why}; this is the result for a pod that is created now.`];

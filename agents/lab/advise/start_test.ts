@@ -58,8 +58,9 @@ Deno.test("a pod starts now if it fits or preempts, and never behind a pod that 
   assert.equal((await adviceFor([waiting, server], "waiting")).seconds.high, 0);
 });
 
-Deno.test("a suspended Job gets the estimate for a pod of its template", async () => {
-  const template = { spec: podSpec(2, { restartPolicy: "Never" }) };
+Deno.test("a suspended Job gets the estimate for a pod of its template, whose limits are requests", async () => {
+  const containers = [{ name: "c", image: "app:1", resources: { limits: { cpu: "2" } } }];
+  const template = { spec: { containers, restartPolicy: "Never" } };
   const metadata = { name: "train", creationTimestamp: ago(0) };
   const job = { apiVersion: "batch/v1", kind: "Job", metadata, spec: { suspend: true, template } };
   const { seconds, report } = await adviceFor([batchPod("running", 4, 50), job], "train");

@@ -131,7 +131,10 @@ function podChange({ before, after }: Pair<Pod>): PodChange[] {
       filterMessage(findCondition(after.status?.conditions, "PodScheduled")?.message),
     );
   }
-  if (before === undefined || from === "") return as("started");
+  if (before === undefined || from === "") {
+    const { phase, reason } = after.status ?? {};
+    return as("started", phase === "Pending" && reason ? `waits: ${reason}` : undefined);
+  }
   if (from !== to) return as("moved");
   if (isReplaced) return as("restarted");
   if (after.metadata.deletionTimestamp && !before.metadata.deletionTimestamp) {

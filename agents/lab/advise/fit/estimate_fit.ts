@@ -1,6 +1,6 @@
 /** `balsa advise fit --estimate`: the scheduler alone places the pod templates of manifests. */
 import type { KubeObject } from "../../../api/meta.ts";
-import { podGroups, pods, priorityClasses, resources } from "../../../api/resources.ts";
+import { podGroups, priorityClasses, resources } from "../../../api/resources.ts";
 import type { Pod, PodGroup } from "../../../api/types.ts";
 import { encodeGroup } from "../../../kube_scheduler/encode.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
@@ -8,6 +8,8 @@ import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import { isController, type ManifestFile, podsOf } from "../../simulation/traces/manifests.ts";
 import { type SourceFlags, sourceOf } from "../../sources/source.ts";
 import { readCluster } from "../../sources/read_cluster.ts";
+import { nameOf } from "../../fork/image.ts";
+import { createdPod } from "../created_pod.ts";
 import { type FitCluster, liveCluster, recordedCluster, savedCluster } from "./clusters.ts";
 import { type Fit, fit, type WantedPods } from "./fit.ts";
 
@@ -18,11 +20,8 @@ export interface FitOptions extends SourceFlags {
 }
 
 /** Errors: rejects with StartupError, TextFileError, ApiError. */
-export function estimateFit(manifests: string, options: FitOptions): Promise<Fit[]> {
-  return fitFiles([{ name: options.files.join(", "), text: manifests }], options);
-}
-
-async function fitFiles(files: readonly ManifestFile[], options: FitOptions): Promise<Fit[]> {
+export async function estimateFit(manifests: string, options: FitOptions): Promise<Fit[]> {
+  const files = [{ name: options.files.join(", "), text: manifests }];
   const { namespace } = options;
   const source = sourceOf(options);
   if (source.kind === "recording") {
@@ -41,7 +40,7 @@ export async function fitManifests(
   namespace: string,
 ): Promise<Fit[]> {
   const { scheduler, read } = cluster.snapshot;
-  const classes = await read<PriorityClass>(priorityClasses);
+  const classes = await read(priorityClasses);
   const wanted: WantedPods[] = [];
   for (const { name: file, text } of files) {
     for (const { object } of objectsIn(file, text)) {
@@ -49,7 +48,7 @@ export async function fitManifests(
       if (!isGroup && object.kind !== "Pod" && !isController(object.kind)) continue;
       const checked = await checkObject(cluster, object, namespace);
       if (!isGroup) wanted.push(wantedOf(cluster, checked, classes));
-      else scheduler.setGroup(keyOf(checked), encodeGroup(checked as PodGroup), 0);
+      else scheduler.setGroup(nameOf(checked), encodeGroup(checked as PodGroup), 0);
     }
   }
   if (wanted.length === 0) {
@@ -59,7 +58,7 @@ export async function fitManifests(
   }
   if (wanted.some(({ pods }) => pods.some(({ group }) => group !== ""))) {
     for (const group of await read<PodGroup>(podGroups)) {
-      scheduler.setGroup(keyOf(group), encodeGroup(group), 0);
+      scheduler.setGroup(nameOf(group), encodeGroup(group), 0);
     }
   }
   return fit(scheduler, joinGroups(wanted));
@@ -77,30 +76,21 @@ function checkObject(
   if (resource === undefined) throw new StartupError(`${kind} of ${apiVersion} is not known`);
   return check(resource, {
     ...object,
-    metadata: { ...metadata, namespace: metadata?.namespace ?? namespace },
+    metadata: { ...metadata, namespace: metadata?.namespace || namespace },
   });
-}
-
-interface PriorityClass extends KubeObject {
-  readonly value?: number;
-  readonly globalDefault?: boolean;
 }
 
 function wantedOf(
   { snapshot }: FitCluster,
   object: KubeObject,
-  classes: readonly PriorityClass[],
+  classes: readonly KubeObject[],
 ): WantedPods {
   const { count, atOnce, pod } = object.kind === "Pod"
-    ? { count: 1, atOnce: 1, pod: structuredClone(object) as Pod }
-    : podsOf(structuredClone(object));
+    ? { count: 1, atOnce: 1, pod: object as Pod }
+    : podsOf(object);
   const name = `${object.kind} ${object.metadata.name}`;
-  pods.rules.setDefaults?.(pod);
-  const priority = pod.spec.priority ?? priorityOf(pod, classes);
-  const row = snapshot.rowOf(
-    { ...pod, spec: { ...pod.spec, priority, nodeName: undefined } },
-    true,
-  );
+  const { spec, ...created } = createdPod(pod, classes);
+  const row = snapshot.rowOf({ ...created, spec: { ...spec, nodeName: undefined } }, true);
   return {
     name,
     schedulerName: pod.spec.schedulerName ?? "default-scheduler",
@@ -111,16 +101,6 @@ function wantedOf(
   };
 }
 
-/** The priority that admission gives the pods of a controller. */
-function priorityOf(
-  { spec: { priorityClassName = "" } }: Pod,
-  classes: readonly PriorityClass[],
-): number {
-  const isMeant = ({ metadata, globalDefault }: PriorityClass) =>
-    priorityClassName === "" ? globalDefault === true : metadata.name === priorityClassName;
-  return classes.find(isMeant)?.value ?? 0;
-}
-
 /** Pods of a group start together, so they are fitted together. */
 function joinGroups(wanted: readonly WantedPods[]): WantedPods[] {
   const byGroup = Map.groupBy(wanted, ({ name, pods }) => pods[0]?.group || name);
@@ -129,8 +109,4 @@ function joinGroups(wanted: readonly WantedPods[]): WantedPods[] {
       ? members[0]
       : { ...members[0], name: `PodGroup ${group}`, pods: members.flatMap(({ pods }) => pods) }
   );
-}
-
-function keyOf({ metadata: { namespace, name } }: KubeObject): string {
-  return `${namespace}/${name}`;
 }

@@ -64,14 +64,12 @@ export function fit(scheduler: Scheduler, wanted: readonly WantedPods[]): Fit[] 
     if (placements.length < pods.length && refused === null) {
       message = scheduler.queue.find(pods[0].uid)?.entry.gate ?? "";
     }
-    for (const pod of pods) if (scheduler.table.pod(pod.uid) === undefined) leave(scheduler, pod);
+    for (const { uid } of pods) {
+      if (scheduler.table.pod(uid) === undefined) scheduler.removePod(uid, 0);
+    }
     const obstacles = refused === null ? [] : obstaclesOf(scheduler, profile, refused);
     return { name, wanted: pods.length, placements, message, obstacles, caveats };
   });
-}
-
-function leave(scheduler: Scheduler, { uid }: PodRow): void {
-  scheduler.removePod(uid, 0);
 }
 
 /** Groups nodes with the same resources and the same reasons. */

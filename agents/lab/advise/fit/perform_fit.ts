@@ -73,9 +73,10 @@ export async function performFit(
       if (object.kind === "Pod" && object !== given[at]) {
         own.push("it exists, so this is a second one");
       }
-      const { metadata: { name, generateName } = {}, kind } = given[at];
+      const { metadata, kind } = given[at];
+      const name = `${kind} ${metadata?.name ?? metadata?.generateName ?? "without a name"}`;
       return [{
-        ...{ name: `${kind} ${name ?? generateName}`, ...found, message, group: groupOf(workload) },
+        ...{ name, ...found, message, group: groupOf(workload) },
         caveats: [...own, ...caveatsOfFailure(message, fork.origin), ...shared],
       }];
     }));
@@ -97,7 +98,8 @@ function isWorkload({ kind = "", apiVersion }: KubeObject): boolean {
 
 /** The spec of a Pod can't be replaced, so one with a name in use gets another name. */
 function asNew(object: KubeObject, { entries }: Fork, fallback: string): KubeObject {
-  const { name, namespace = fallback, labels, annotations } = object.metadata ?? {};
+  const { name, labels, annotations } = object.metadata ?? {};
+  const namespace = object.metadata?.namespace || fallback;
   if (object.kind !== "Pod" || !findObject(entries, rows.pods, { namespace, name })) return object;
   return { ...object, metadata: { generateName: `${name}-`, namespace, labels, annotations } };
 }
@@ -112,7 +114,7 @@ function jobOf({ metadata, spec }: KubeObject): KubeObject {
 /** The namespaces that the objects need, if the copy has only those of its own objects. */
 function assumedNamespaces(fork: Fork, objects: readonly KubeObject[], fallback: string) {
   if (!fork.origin.lacking.has(rows.namespaces.plural)) return [];
-  const names = new Set(objects.filter(isWorkload).map((it) => it.metadata?.namespace ?? fallback));
+  const names = new Set(objects.filter(isWorkload).map((it) => it.metadata?.namespace || fallback));
   for (const { kind, metadata } of objects) if (kind === "Namespace") names.delete(metadata?.name!);
   return [...names].filter((name) => !findObject(fork.entries, rows.namespaces, { name }))
     .map((name): KubeObject => ({ apiVersion: "v1", kind: "Namespace", metadata: { name } }));

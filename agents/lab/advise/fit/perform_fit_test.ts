@@ -97,6 +97,8 @@ const CASES: Case[] = [
   ["a Pod that exists is fitted a second time", [objectOf("v1", "Pod", "p", { spec: podSpec(4) })], [objectOf("v1", "Pod", "p", { spec: podSpec(2) })],
     /^Pod p: fits \(b\)\n {2}note: it exists, so this is a second one$/],
   ["empty fields are absent", [], [web(1, { livenessProbe: null }, { volumes: null, initContainers: null })], /^Deployment web: fits/],
+  ["an empty namespace is the default one", [], [{ ...web(1, {}), metadata: { name: "web", namespace: "" } }], /^Deployment web: fits \(\w\)$/],
+  ["empty metadata is rejected", [], [{ ...web(1, {}), metadata: null! }], /^Deployment without a name: does not fit\n.*name or generateName is required/],
   ["an invalid workload has the server's message", [], [web(-1, {})], /does not fit\n.*spec.replicas: Invalid value/],
   ["a gang fits completely or not at all", [], [gang(4), member("x"), member("y")], /^PodGroup default\/g: 0 of 4 fit/],
   ["a CronJob has the pods of one run", [], [cronJob("nightly", "0 3 * * *")], /^CronJob nightly: fits/],

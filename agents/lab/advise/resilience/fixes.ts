@@ -2,17 +2,18 @@
 import { nodeMatcher } from "../../../api/kinds/pod/node_match.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import * as rows from "../../../api/resources.ts";
-import { matchesLabelSelector } from "../../../api/selector.ts";
-import type { Pod } from "../../../api/types.ts";
+import type { Pod, PodDisruptionBudget } from "../../../api/types.ts";
 import { controllerOf, resourceOfOwner } from "../../fork/copy/copied_objects.ts";
 import { findObject } from "../../fork/find_object.ts";
+import { listed } from "../../fork/format_report.ts";
 import { type Image, objectsOf } from "../../fork/image.ts";
+import { budgetFinder } from "../blockers.ts";
 
 /** @returns a function for the changes, by a pod and the label of the domain that it is to leave */
 export function firstFixesOf(image: Image, nodes: readonly KubeObject[]) {
-  const budgets = objectsOf(image, rows.disruptionBudgets);
+  const budgetsOf = budgetFinder(objectsOf<PodDisruptionBudget>(image, rows.disruptionBudgets));
   return (pod: KubeObject, key: string, isDrained: boolean): string[] => {
-    const { namespace, labels } = pod.metadata;
+    const { namespace } = pod.metadata;
     const find = (resource: typeof rows.pods | undefined, name?: string) =>
       resource && findObject(image.entries, resource, { namespace, name });
     const owner = controllerOf(pod);
@@ -29,14 +30,14 @@ export function firstFixesOf(image: Image, nodes: readonly KubeObject[]) {
         !find(rows.persistentVolumeClaims, name)?.spec.accessModes
           ?.some((mode: string) => mode.endsWith("Many"))
       );
-    const own = budgets.filter(({ metadata, spec }) =>
-      metadata.namespace === namespace && matchesLabelSelector(spec.selector, labels)
-    ).map(({ metadata }) => metadata.name);
+    const own = budgetsOf(pod as Pod).map(({ metadata }) => metadata.name!);
     return [
+      owner === undefined && "let a Deployment run it",
       template?.spec?.nodeName && "remove nodeName from its template",
       domains.size === 1 && nodes.length > 1 && `let its node selection allow another ${key}`,
-      exclusive.length > 0 && `give each replica its own volume instead of the claim ${exclusive}`,
-      isDrained && own.length > 1 && `keep only one of the budgets ${own.join(", ")}`,
+      exclusive.length > 0 &&
+      `give each replica its own volume instead of the claim ${listed(exclusive)}`,
+      isDrained && own.length > 1 && `keep only one of the budgets ${listed(own)}`,
     ].filter((text) => typeof text === "string" && text !== "");
   };
 }

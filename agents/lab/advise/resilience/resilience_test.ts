@@ -104,11 +104,13 @@ Deno.test("a fix begins with the changes without which more replicas don't help"
       spec: { ...disk, resources: { requests: size } },
     }),
     deployment("stateful", 1, podSpec(1, { volumes })),
+    objectOf("v1", "Pod", "bare", { spec: podSpec(1) }),
   ], async (fork) => {
     await fork.advance(30_000);
     const fixes = (await adviseResilience(fork)).outages.map((it) => `${it.workload}: ${it.fix}`);
     assert.match(fixes.join("\n"), /pinned: remove nodeName from its template; then run 2/);
     assert.match(fixes.join("\n"), /dual: keep only one of the budgets dual, second; then/);
     assert.match(fixes.join("\n"), /stateful: give each replica its own volume/);
+    assert.match(fixes.join("\n"), /bare: let a Deployment run it; then run 2/);
   });
 });
