@@ -3,7 +3,21 @@
  * group, however many pods it has.
  */
 
+import type { Plugin } from "../plugins/plugin.ts";
 import type { QueuedPod } from "./queued_pod.ts";
+
+/** Pods with the same hints. */
+export interface Alike {
+  readonly uids: ReadonlySet<string>;
+  readonly first: QueuedPod;
+  /** The plugins that rejected them. */
+  readonly rejectors: readonly Plugin[];
+}
+
+export function alikeOf(first: QueuedPod, uids = new Set([first.pod.uid])): Alike {
+  const rejectors = [...first.rejectedBy].flatMap((name) => first.profile.byName.get(name) ?? []);
+  return { uids, first, rejectors };
+}
 
 export class ParkedPods {
   /** In the order of their coming, which is that of `sinceMs`. */
@@ -12,6 +26,10 @@ export class ParkedPods {
   readonly #gated = new Map<string, QueuedPod>();
   readonly #alike = new Map<string, Set<string>>();
   readonly #kindOf = new Map<string, string>();
+  /** The kinds that have not changed since they were listed. */
+  readonly #described = new Map<string, Alike>();
+  /** Null after a change; most events move no pod. */
+  #listed: readonly Alike[] | null = null;
 
   get waitingCount(): number {
     return this.#waiting.size;
@@ -46,6 +64,7 @@ export class ParkedPods {
     let uids = this.#alike.get(kind);
     if (uids === undefined) this.#alike.set(kind, uids = new Set());
     uids.add(uid);
+    this.#listed = null;
     this.#kindOf.set(uid, kind);
   }
 
@@ -61,15 +80,27 @@ export class ParkedPods {
     return this.#waiting.values().next().value;
   }
 
-  /** @returns uids by kind; entries may be taken out while this is walked. */
-  alike(): Iterable<ReadonlySet<string>> {
-    return [...this.#alike.values()];
+  /** @returns the pods by kind; entries may be taken out while this is walked. */
+  alike(): readonly Alike[] {
+    if (this.#listed !== null) return this.#listed;
+    const listed: Alike[] = [];
+    this.#alike.forEach((uids, kind) => {
+      let alike = this.#described.get(kind);
+      if (alike === undefined) {
+        const [first] = uids;
+        this.#described.set(kind, alike = alikeOf(this.get(first)!, uids));
+      }
+      listed.push(alike);
+    });
+    return this.#listed = listed;
   }
 
   #forgetKind(uid: string): void {
     const kind = this.#kindOf.get(uid);
     if (kind === undefined) return;
     this.#kindOf.delete(uid);
+    this.#described.delete(kind);
+    this.#listed = null;
     const uids = this.#alike.get(kind)!;
     uids.delete(uid);
     if (uids.size === 0) this.#alike.delete(kind);

@@ -15,7 +15,7 @@ import type { Profile } from "../plugins/profile.ts";
 import { countEntities, countRejections, QueueCounts } from "./queue_counts.ts";
 import type { QueuedGroups, RejectionCount } from "./queue_counts.ts";
 import { KeyedHeap } from "../rows/heap.ts";
-import { ParkedPods } from "./parked_pods.ts";
+import { type Alike, alikeOf, ParkedPods } from "./parked_pods.ts";
 import type { QueuedPod } from "./queued_pod.ts";
 import { isIrrelevant } from "./usable_nodes.ts";
 
@@ -178,7 +178,7 @@ export class SchedulingQueue {
     else {
       this.#parked.replace(updated);
       for (const event of podEvents(entry.pod, pod, false)) {
-        if (this.#isWorthRetrying(updated, event)) {
+        if (this.#isWorthRetrying(alikeOf(updated), event)) {
           this.#requeue(updated, nowMs, eventLabel(event));
           break;
         }
@@ -285,11 +285,9 @@ export class SchedulingQueue {
   notify(event: ClusterEvent, nowMs: number): number {
     const label = eventLabel(event);
     let moved = 0;
-    for (const uids of this.#waitingFor(event)) {
-      // Equal pods have the same hints, so one call is enough.
-      const [first] = uids;
-      if (!this.#isWorthRetrying(this.#parked.get(first)!, event)) continue;
-      for (const uid of [...uids]) {
+    for (const alike of this.#waitingFor(event)) {
+      if (!this.#isWorthRetrying(alike, event)) continue;
+      for (const uid of [...alike.uids]) {
         this.#requeue(this.#parked.get(uid)!, nowMs, label);
         moved++;
       }
@@ -298,9 +296,10 @@ export class SchedulingQueue {
   }
 
   /** @returns groups of parked pods with the same hints for the event, only those it concerns */
-  *#waitingFor(event: ClusterEvent): Iterable<Iterable<string>> {
-    if (event.resource !== "persistentVolumeClaim") return yield* this.#parked.alike();
-    for (const uid of event.users) if (this.#parked.get(uid) !== undefined) yield [uid];
+  #waitingFor(event: ClusterEvent): readonly Alike[] {
+    if (event.resource !== "persistentVolumeClaim") return this.#parked.alike();
+    return [...new Set(event.users)].flatMap((uid) => this.#parked.get(uid) ?? [])
+      .map((entry) => alikeOf(entry));
   }
 
   /** Ends backoffs and patience that are over. */
@@ -346,17 +345,19 @@ export class SchedulingQueue {
     return until !== 0 && until >= toWindow(nowMs);
   }
 
-  #isWorthRetrying(entry: QueuedPod, event: ClusterEvent): boolean {
+  #isWorthRetrying({ first: entry, rejectors }: Alike, event: ClusterEvent): boolean {
     const { pod, profile, priority } = entry;
     if (event.resource === "any") return entry.gate === "";
     if (event.resource === "pod" && priority > (event.upToPriority ?? Infinity)) return false;
-    const mayHelp = (name: string) => profile.byName.get(name)?.hint?.(pod, event, this.#table);
+    const table = this.#table;
     // An event that does not open the gate helps no pod behind it.
-    if (entry.gatedBy !== "") return mayHelp(entry.gatedBy) === true;
+    if (entry.gatedBy !== "") {
+      return profile.byName.get(entry.gatedBy)?.hint?.(pod, event, table) === true;
+    }
     if (entry.rejectedBy.size === 0) return true;
-    for (const name of entry.rejectedBy) {
-      if (this.#skipsUnusableNodes && isIrrelevant(name, pod, event, this.#table)) continue;
-      if (mayHelp(name)) return true;
+    for (const plugin of rejectors) {
+      if (!plugin.hint?.(pod, event, table)) continue;
+      if (!this.#skipsUnusableNodes || !isIrrelevant(plugin.name, pod, event, table)) return true;
     }
     return false;
   }
