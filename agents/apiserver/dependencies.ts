@@ -34,6 +34,8 @@ export interface AdmissionManifests {
 export interface Dependencies extends RuleContext, CallDependencies {
   /** Of the kinds that are validated by their specs only. */
   readonly validatedSpecs: ReadonlyMap<Resource, SharedSpecs>;
+  /** True = an eviction sets no DisruptionTarget on a pod that it removes in the same instant. */
+  readonly omitsUnreadMarks?: boolean;
   readonly log: Log;
   /** Receives the limits that the server reaches. */
   readonly limits: Limits;

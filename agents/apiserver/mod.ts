@@ -7,7 +7,13 @@ import type { ThreadLimits } from "../../store/base/threads/cores.ts";
 import type { ApiPort } from "../api/call.ts";
 import { formatHostPort, isUnspecified } from "../api/ip.ts";
 import type { KubeObject, UserInfo } from "../api/meta.ts";
-import { customResourceDefinitions, namespaces, nodes, resources } from "../api/resources.ts";
+import {
+  customResourceDefinitions,
+  disruptionBudgets,
+  namespaces,
+  nodes,
+  resources,
+} from "../api/resources.ts";
 import type { HealthChecks } from "../api/text/health.ts";
 import { Limits } from "../runtime/limits.ts";
 import { admissionChain, type AdmissionSwitches } from "./admission/plugins.ts";
@@ -58,6 +64,7 @@ import { ServerRecords } from "./server_records.ts";
 import type { Clock, ComponentHealth, KubeletPort, Log, Random } from "./interfaces.ts";
 import { UsageCollector } from "./usage/usage_collector.ts";
 import type { AdmissionChain, Dependencies, WriteDependencies } from "./dependencies.ts";
+import { requiredLabel } from "./cache/budget_index.ts";
 import { cachedObject, prefixOf } from "./cache/lookup.ts";
 import type { Capacity } from "./storage/capacity.ts";
 import { WriteMetrics } from "./storage/write_metrics.ts";
@@ -103,6 +110,11 @@ export interface ApiServerPorts {
   readonly threads?: Omit<ThreadLimits, "syncsInBackground"> & { readonly busy?: Busy };
   /** Serves the routes of forks and advice to administrators; absent = they are not served. */
   readonly forks?: Handler;
+  /**
+   * True for a trial of the laboratory: only components of this process watch it, and earlier
+   * values of objects are written to its store again.
+   */
+  readonly isTrial?: boolean;
   /** Wraps the handler of the listener's requests once, e.g. to measure them. */
   readonly intercept?: (handle: Handler) => Handler;
   /** Provides the connections that were accepted on the port during the start. */
@@ -157,7 +169,7 @@ export async function createApiServer(
   const own = { encrypted, issuers, kubelets, serviceAccountKey: pki.serviceAccountKey, signIn };
   const records = await openRecords(config, ports);
   const deps = await openDependencies(config, { ...ports, ...own, manifests, records });
-  const stopBookmarks = clock.every(BOOKMARK_MILLIS, () => sendBookmarks(deps));
+  const stopBookmarks = startBookmarks(deps, ports);
   const { aggregation, stopChecks } = await begin(deps, pki, serviceCidrs);
   const stopReloading = manifests.follow();
   let listener: Listener | null = null;
@@ -384,6 +396,7 @@ async function openDependencies(
     watcherCapacity: config.watchQueue,
     consistentReads: config.consistentReads,
     indexes: indexFunctions(),
+    expectsEarlierValues: ports.isTrial === true,
   });
   await watchCache.start();
   if (config.buildsIndexesAtStart) { for (const cache of watchCache.caches) cache.completeIndex(); }
@@ -418,6 +431,7 @@ async function openDependencies(
     calls: new CallPipeline(ports.records, authorizer, clock),
     tokens,
     authenticator,
+    omitsUnreadMarks: ports.isTrial === true,
     isStale: (key) => encrypted?.isStale(key) ?? false,
     usage: new UsageCollector({ measure: measureOf(ports.kubelets, watchCache), clock }),
     components: () => [...components(), { name: "etcd-0", problem: storeProblem(store) }],
@@ -461,13 +475,18 @@ function openThreads(
 }
 
 function indexFunctions(): Record<string, (object: KubeObject) => string> {
-  const functions: Record<string, (object: KubeObject) => string> = {};
+  const functions = { [prefixOf(disruptionBudgets)]: requiredLabel };
   for (const resource of resources) {
     if (resource.group === "" && INDEXED_FIELDS[resource.plural] === "spec.nodeName") {
       functions[prefixOf(resource)] = (object) => object.spec?.nodeName ?? "";
     }
   }
   return functions;
+}
+
+/** @returns a function that stops them */
+function startBookmarks(deps: Dependencies, { clock, isTrial }: ApiServerPorts): () => void {
+  return isTrial ? () => {} : clock.every(BOOKMARK_MILLIS, () => sendBookmarks(deps));
 }
 
 function sendBookmarks(deps: Pick<Dependencies, "served" | "watchCache">): void {

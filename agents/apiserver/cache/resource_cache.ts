@@ -76,6 +76,7 @@ export class ResourceCache {
   #history = 0;
   /** False while the index lacks loaded objects: they are decoded when it is first read. */
   #isIndexComplete = true;
+  #indexedCount = 0;
 
   constructor(options: ResourceCacheOptions) {
     this.prefix = options.prefix;
@@ -140,7 +141,7 @@ export class ResourceCache {
     for (const reader of this.#readers) reader.keep(previous);
     this.#reindex(previous, null);
     if (previous.isUnreadable) return this.#breakOff(revision);
-    const event = new ObjectEvent("DELETED", previous.deletedAt(revision));
+    const event = new ObjectEvent("DELETED", previous.at(revision));
     this.#publish({ revision, event, previous });
   }
 
@@ -205,6 +206,12 @@ export class ResourceCache {
   /** True if the index can choose the candidates of a selection. */
   isIndexed(selection: Selection): boolean {
     return selection.indexValue !== undefined && this.#options.indexOf !== undefined;
+  }
+
+  /** True if the index has every object; it lacks the unreadable ones. */
+  get isAllIndexed(): boolean {
+    this.completeIndex();
+    return this.#indexedCount === this.#objects.size;
   }
 
   /** True if a selection can take longer than one turn of the event loop. */
@@ -350,6 +357,7 @@ export class ResourceCache {
     if (this.#isIndexComplete) return;
     this.#isIndexComplete = true;
     this.#index.clear();
+    this.#indexedCount = 0;
     for (const stored of this.#objects.values()) this.#reindex(null, stored);
   }
 
@@ -359,6 +367,7 @@ export class ResourceCache {
     const old = before === null || before.isUnreadable ? null : indexOf(before.object);
     const fresh = now === null || now.isUnreadable ? null : indexOf(now.object);
     if (old === fresh) return;
+    this.#indexedCount += Number(old === null) - Number(fresh === null);
     if (old !== null) {
       const keys = this.#index.get(old)!;
       keys.delete(before!.key);

@@ -178,22 +178,23 @@ export class StoredObject implements Replaced {
     return encodeUtf8(JSON.stringify(this.#object));
   }
 
-  /** The same content as a deletion reports it. */
-  deletedAt(revision: number): StoredObject {
-    const gone = new StoredObject(this.key, this.#value, revision);
+  /** The same content at another revision, such as that of its deletion. */
+  at(revision: number): StoredObject {
+    const copy = new StoredObject(this.key, this.#value, revision);
     const { object } = this;
     const resourceVersion = formatResourceVersion(revision);
-    gone.#isFilled = this.#isFilled;
-    if (this.size < LARGE_BYTES) gone.#earlierProtobuf = this.#protobuf ?? this.#earlierProtobuf;
-    gone.#retain(Object.freeze({
-      ...object,
-      // By descriptors: managed fields are not read for it.
-      metadata: Object.freeze(Object.defineProperties({}, {
+    copy.#isFilled = this.#isFilled;
+    copy.#isConverted = this.#isConverted;
+    if (this.size < LARGE_BYTES) copy.#earlierProtobuf = this.#protobuf ?? this.#earlierProtobuf;
+    // By descriptors: managed fields are not read for it.
+    const metadata = "managedFields" in object.metadata
+      ? Object.defineProperties({}, {
         ...Object.getOwnPropertyDescriptors(object.metadata),
         resourceVersion: { value: resourceVersion, enumerable: true },
-      })),
-    }));
-    return gone;
+      })
+      : { ...object.metadata, resourceVersion };
+    copy.#retain(Object.freeze({ ...object, metadata: Object.freeze(metadata) }));
+    return copy;
   }
 }
 

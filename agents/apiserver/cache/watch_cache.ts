@@ -43,6 +43,8 @@ export interface WatchCacheOptions {
    * request a linearizable revision from the store before each consistent read.
    */
   readonly consistentReads: "applied" | "quorum";
+  /** True if other writers put the identical bytes of loaded objects; those are decoded once. */
+  readonly expectsEarlierValues?: boolean;
   /** Index function by key prefix. */
   readonly indexes: Readonly<Record<string, (object: KubeObject) => string>>;
 }
@@ -72,6 +74,8 @@ export class WatchCache {
   /** Writes of this process that the store has not reported yet. */
   readonly writes = new OwnWrites();
   readonly metrics = new CacheMetrics();
+  /** The first version of each key; only with `expectsEarlierValues`. */
+  readonly #loaded = new Map<string, StoredObject>();
   #handle: WatchHandle | null = null;
   #revision = 0;
   /** The caches show a history that the store no longer has. */
@@ -145,7 +149,9 @@ export class WatchCache {
     for (const kv of kvs) {
       const key = decodeKey(kv.key);
       const prefix = prefixOfKey(key);
-      if (prefix !== null) this.cache(prefix).load(key, kv.value, kv.modRevision);
+      if (prefix === null) continue;
+      this.cache(prefix).load(key, kv.value, kv.modRevision);
+      if (this.#options.expectsEarlierValues) this.#loaded.set(key, this.cache(prefix).get(key)!);
     }
     this.#watchFrom(revision + 1);
     while (!await this.waitFor(now)) {
@@ -321,6 +327,8 @@ export class WatchCache {
     if (prefix === null) return;
     const cache = this.cache(prefix);
     if (type !== "put") return cache.delete(key, modRevision);
+    const loaded = this.#loaded.get(key);
+    if (loaded?.value === value && !loaded.isUnreadable) return cache.put(loaded.at(modRevision));
     const retained = cache.pack(hasOwnBuffer(value) ? value : value.slice());
     cache.put(new StoredObject(key, retained, modRevision));
   }

@@ -140,7 +140,7 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
       // The last state that was selected, at the revision that ended it.
       const gone = event.type === "DELETED"
         ? event
-        : new ObjectEvent("DELETED", previous.deletedAt(revision));
+        : new ObjectEvent("DELETED", previous.at(revision));
       this.#add(gone);
     }
   }

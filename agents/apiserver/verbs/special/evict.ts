@@ -9,10 +9,10 @@ import type { Condition, KubeObject } from "../../../api/meta.ts";
 import { disruptionBudgets } from "../../../api/resources.ts";
 import type { Pod } from "../../../api/schema/generated/core_v1.ts";
 import type { PodDisruptionBudget } from "../../../api/schema/generated/policy_v1.ts";
-import { matchesLabelSelector } from "../../../api/selector.ts";
 import { ApiError, badRequest, done, timeout } from "../../../api/status.ts";
 import { admitWhole } from "../../admission/admission.ts";
 import { APISERVER } from "../../auth/authorize.ts";
+import { budgetsSelecting } from "../../cache/budget_index.ts";
 import type { StoredObject } from "../../cache/stored_object.ts";
 import { type CallDependencies, commitStatus } from "../../storage/calls.ts";
 import type { VerbResponse } from "../../storage/responses.ts";
@@ -78,7 +78,7 @@ async function evict(
     // A pending pod can have become ready in the meantime, and then its budget applies.
     const waits = stored.object.status?.phase === "Pending";
     try {
-      return await markAndDelete(deps, target, waits ? pinned(deletion, stored) : deletion);
+      return await markAndDelete(deps, target, stored, waits ? pinned(deletion, stored) : deletion);
     } catch (error) {
       const isRace = error instanceof ApiError && error.reason === "Conflict" && !isPinned;
       if (!isRace || attempt === MAX_ATTEMPTS) throw error;
@@ -98,9 +98,9 @@ async function evictWithBudget(
   { stored, deletion, isDryRun }: Eviction,
 ): Promise<void> {
   const spending = await spendBudget(deps, stored.object as Pod, isDryRun);
-  if (!spending.isPinned) return await markAndDelete(deps, target, deletion);
+  if (!spending.isPinned) return await markAndDelete(deps, target, stored, deletion);
   try {
-    await markAndDelete(deps, target, pinned(deletion, stored));
+    await markAndDelete(deps, target, stored, pinned(deletion, stored));
   } catch (error) {
     const isRace = error instanceof ApiError && error.reason === "Conflict";
     const isOurs = deletion.preconditions?.resourceVersion === undefined;
@@ -122,12 +122,10 @@ async function spendBudget(
 ): Promise<{ readonly isPinned: boolean; readonly budget: string }> {
   const resource = disruptionBudgets;
   const { namespace = "", labels } = pod.metadata;
+  const { keyPrefix } = selectionOf({ resource, namespace }, {});
   let budget = "";
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
-    const found = cacheOf(deps.watchCache, resource).select(
-      selectionOf({ resource, namespace }, {}),
-    )
-      .filter(({ object }) => matchesLabelSelector(object.spec?.selector, labels));
+    const found = budgetsSelecting(cacheOf(deps.watchCache, resource), keyPrefix, labels);
     const budgets = found.map(({ object }) => object as PodDisruptionBudget);
     const verdict = evaluateEviction(pod, budgets, deps.clock.nowMillis());
     budget = budgets[0]?.metadata.name ?? "";
@@ -148,9 +146,11 @@ async function spendBudget(
 async function markAndDelete(
   deps: WriteDependencies,
   target: CallTarget,
+  { object: { metadata } }: StoredObject,
   deletion: DeleteOptions,
 ): Promise<void> {
-  if (deletion.dryRun !== undefined) {
+  const isInstant = deletion.gracePeriodSeconds === 0 && !metadata.finalizers?.length;
+  if (deletion.dryRun !== undefined || (deps.omitsUnreadMarks && isInstant)) {
     return void await deleteObject(deps, target, deletion, { isAdmitted: true });
   }
   const { uid, resourceVersion } = deletion.preconditions ?? {};
