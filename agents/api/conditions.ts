@@ -12,7 +12,12 @@ export function findCondition<T extends AnyCondition>(
   conditions: Conditions<T>,
   type: string | undefined,
 ): T | undefined {
-  return conditions?.find((condition) => condition.type === type);
+  if (!conditions) return undefined;
+  // V8 does not inline `find` for frozen arrays.
+  for (let at = 0; at < conditions.length; at++) {
+    if (conditions[at].type === type) return conditions[at];
+  }
+  return undefined;
 }
 
 /** False if the condition is absent. */

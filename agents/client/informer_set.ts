@@ -30,6 +30,8 @@ const names = new WeakMap<Resource, string>();
 export class InformerSet {
   readonly #options: InformerSetOptions;
   readonly #informers = new Map<string, Informer>();
+  /** Results of `find`, which controllers call for every read. */
+  readonly #found = new Map<Resource, Informer>();
   #started = false;
 
   constructor(options: InformerSetOptions) {
@@ -58,11 +60,16 @@ export class InformerSet {
     const name = resourceName(resource);
     this.#informers.get(name)?.stop();
     this.#informers.delete(name);
+    this.#found.clear();
   }
 
   /** @returns undefined if there is no informer for the resource. */
   find(resource: Resource): Informer | undefined {
-    return this.#informers.get(resourceName(resource));
+    let informer = this.#found.get(resource);
+    if (informer !== undefined) return informer;
+    informer = this.#informers.get(resourceName(resource));
+    if (informer !== undefined) this.#found.set(resource, informer);
+    return informer;
   }
 
   all(): readonly Informer[] {

@@ -42,6 +42,8 @@ interface Kept<T> {
   object: T;
 }
 
+const NONE: readonly never[] = [];
+
 export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T> {
   /** Namespace, "" for cluster-scoped objects, -> name. */
   readonly #namespaces = new Map<string, Map<string, Kept<T>>>();
@@ -113,7 +115,8 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
   }
 
   byIndex(index: string, value: string): readonly T[] {
-    return objectsOf((this.#indexes.get(index) ?? this.#fill(index)).get(value));
+    const kept = (this.#indexes.get(index) ?? this.#fill(index)).get(value);
+    return kept === undefined ? NONE : objectsOf(kept);
   }
 
   #fill(name: string): Map<string, Set<Kept<T>>> {

@@ -123,6 +123,10 @@ export interface ControllerManagerOptions {
   readonly clientOf?: (controller: string) => Client;
   readonly clock: Clock;
   readonly config?: ControllerManagerConfig;
+  /** Informers that other components of the process share; the manager starts and stops them. */
+  readonly informers?: InformerSet;
+  /** False = the queues are not measured. Default true. */
+  readonly hasMetrics?: boolean;
   /** Called with failed actions and failed watches. */
   readonly onFailure?: (where: string, failure: Failure | ApiError) => void;
 }
@@ -223,7 +227,7 @@ function enabled(rows: Controller[], config: ControllerManagerConfig): Controlle
 /** Starts every controller; `stop` waits for the writes under way. */
 export function runControllerManager(options: ControllerManagerOptions): ControllerManager {
   const { client, clientOf = () => client, clock, config = {}, onFailure } = options;
-  const informers = new InformerSet({
+  const informers = options.informers ?? new InformerSet({
     client,
     clock,
     ...(onFailure && {
@@ -234,7 +238,7 @@ export function runControllerManager(options: ControllerManagerOptions): Control
   const queueMetrics = new QueueMetrics(clock);
   const loopOf = (controller: Controller) =>
     new ControlLoop({
-      queueMetrics,
+      ...options.hasMetrics !== false && { queueMetrics },
       client: clientOf(controller.name),
       clock,
       informers,

@@ -206,10 +206,12 @@ export class GarbageCollector {
   }
 
   #dependents(uid: string, view: View): Item[] {
-    return this.resources.flatMap((resource) =>
-      view.byIndex(resource, { index: BY_OWNER, value: uid })
-        .map((object) => ({ resource, object }))
-    );
+    const at = { index: BY_OWNER, value: uid };
+    const items: Item[] = [];
+    for (const resource of this.resources) {
+      for (const object of view.byIndex(resource, at)) items.push({ resource, object });
+    }
+    return items;
   }
 
   #remember(uid: string): void {

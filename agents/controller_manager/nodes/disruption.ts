@@ -37,9 +37,10 @@ export function zoneStateOf(ready: number, lost: number, unhealthyThreshold: num
 
 /** Region and zone of a node, "" without labels for them. */
 export function zoneOf({ metadata: { labels = {} } }: Node): string {
-  const either = (name: string) =>
-    labels[`failure-domain.beta.kubernetes.io/${name}`] ?? labels[`topology.kubernetes.io/${name}`];
-  const [region = "", zone = ""] = [either("region"), either("zone")];
+  const region = labels["failure-domain.beta.kubernetes.io/region"] ??
+    labels["topology.kubernetes.io/region"] ?? "";
+  const zone = labels["failure-domain.beta.kubernetes.io/zone"] ??
+    labels["topology.kubernetes.io/zone"] ?? "";
   return region === "" && zone === "" ? "" : `${region}/${zone}`;
 }
 

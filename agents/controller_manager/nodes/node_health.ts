@@ -24,7 +24,8 @@ export interface HealthConfig {
 
 interface Seen {
   /** Renewal and heartbeat as they were last seen. */
-  readonly signs: string;
+  readonly renewTime: string;
+  readonly heartbeatTime: StatusCondition["lastHeartbeatTime"];
   readonly sinceMillis: number;
   /** The renewal that the API server had since, if the informer was late. */
   readonly renewal?: string;
@@ -57,7 +58,7 @@ export class NodeHealth {
   isRenewed(name: string, renewal: string, nowMillis: number): boolean {
     const seen = this.#seen.get(name);
     if (seen === undefined || renewal === "") return false;
-    if (renewal === seen.renewal || seen.signs.startsWith(`${renewal} `)) return false;
+    if (renewal === seen.renewal || renewal === seen.renewTime) return false;
     this.#seen.set(name, { ...seen, renewal, sinceMillis: nowMillis });
     return true;
   }
@@ -68,25 +69,31 @@ export class NodeHealth {
 
   /** Grace period of a node that has sent heartbeats. */
   graceMillis(name: string, view: View): number {
-    const leaseSeconds = leaseOf(name, view)?.leaseDurationSeconds ?? 0;
-    return Math.max(this.#config.graceMillis, 1000 * leaseSeconds);
+    return this.#graceOf(leaseOf(name, view));
+  }
+
+  #graceOf(lease: LeaseSpec | undefined): number {
+    return Math.max(this.#config.graceMillis, 1000 * (lease?.leaseDurationSeconds ?? 0));
   }
 
   /** @returns milliseconds until its grace ends; negative once it has */
   silentInMillis(node: Node, { nowMillis, view }: PlanInput): number {
     const name = node.metadata.name!;
     const ready = findCondition(node.status?.conditions, "Ready");
-    const renewal = leaseOf(name, view)?.renewTime ?? "";
-    const signs = `${renewal} ${ready?.lastHeartbeatTime}`;
+    const lease = leaseOf(name, view);
+    const [renewTime, heartbeatTime] = [lease?.renewTime ?? "", ready?.lastHeartbeatTime];
     let seen = this.#seen.get(name);
     // A change that was made here (Unknown) carries no new heartbeat. A clock that was set back
     // extends a node's grace period by at most one period.
-    if (seen?.signs !== signs || seen.sinceMillis > nowMillis) {
-      this.#seen.set(name, seen = { signs, sinceMillis: nowMillis });
+    if (
+      seen?.renewTime !== renewTime || seen.heartbeatTime !== heartbeatTime ||
+      seen.sinceMillis > nowMillis
+    ) {
+      this.#seen.set(name, seen = { renewTime, heartbeatTime, sinceMillis: nowMillis });
     }
-    if (ready !== undefined) return seen.sinceMillis + this.graceMillis(name, view) - nowMillis;
+    if (ready !== undefined) return seen.sinceMillis + this.#graceOf(lease) - nowMillis;
     const created = parseMillis(node.metadata.creationTimestamp);
-    const since = (seen.renewal ?? renewal) !== "" || Number.isNaN(created)
+    const since = (seen.renewal ?? renewTime) !== "" || Number.isNaN(created)
       ? seen.sinceMillis
       : created;
     return since + this.#config.startupGraceMillis - nowMillis;

@@ -12,7 +12,8 @@ import type { ControllerRevision, DaemonSet, Node, Pod } from "../../../api/type
 import { objectKey, parseObjectKey } from "../../../client/lister.ts";
 import type { Action, Controller, PlanInput, View, Write } from "../../../runtime/controller.ts";
 import { statusWrite } from "../../../runtime/status_write.ts";
-import { claim, ownedBy, owns } from "../../ownership.ts";
+import { BY_NODE, nodeIndex } from "../../nodes/plan_node_lifecycle.ts";
+import { claim, controllerOf, owns } from "../../ownership.ts";
 import { untilNextAvailable } from "../../pod_state.ts";
 import {
   claimRevisions,
@@ -49,6 +50,7 @@ export function daemonSetController(): Controller {
         ignoreUpdate: isSamePlace,
         settleMillis: SETTLE_MILLIS,
       },
+      { resource: pods, indexes: { [BY_NODE]: nodeIndex } },
       revisionWatch(daemonSets),
     ],
     plan: (key, input) => planDaemonSet(key, input, backoff),
@@ -174,7 +176,8 @@ function setsOfNode(node: KubeObject, view: View): string[] {
   if (view.get(nodes, { name }) === undefined) return sets.map(objectKey);
   return sets.filter(({ metadata, spec, status }) => {
     const { run, stay } = placementOf(spec.template.spec!)(node as Node);
-    const hasPod = ownedBy<Pod>({ metadata }, pods, view).some((pod) => pod.spec.nodeName === name);
+    const hasPod = view.byIndex(pods, { index: BY_NODE, value: name })
+      .some((pod) => controllerOf(pod)?.uid === metadata.uid);
     return hasPod ? !stay || (status?.numberMisscheduled ?? 0) > 0 : run;
   }).map(objectKey);
 }
