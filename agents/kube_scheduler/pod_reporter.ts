@@ -41,21 +41,24 @@ export interface Consequences {
 type StatusChange = ReturnType<typeof planReport>;
 
 const STRATEGIC = "application/strategic-merge-patch+json";
+const NO_RECORDER = { record(): void {} };
 
 export class PodReporter {
   readonly #client: Client;
   readonly #clock: Clock;
+  readonly #isSilent: boolean;
   readonly #pods: Lister<Pod>;
   readonly #groups: Lister<PodGroup>;
   readonly #recorders = new Map<string, EventRecorder>();
 
   /** @param seen the last known versions of pods and groups */
   constructor(
-    options: { readonly client: Client; readonly clock: Clock },
+    options: { readonly client: Client; readonly clock: Clock; readonly isSilent?: boolean },
     seen: { readonly pods: Lister<Pod>; readonly groups: Lister<PodGroup> },
   ) {
     this.#client = options.client;
     this.#clock = options.clock;
+    this.#isSilent = options.isSilent === true;
     this.#pods = seen.pods;
     this.#groups = seen.groups;
   }
@@ -246,7 +249,8 @@ export class PodReporter {
       : planReport(object, wanted, nominatedNode, this.#clock.nowMillis());
   }
 
-  #recorder(component: string): EventRecorder {
+  #recorder(component: string): Pick<EventRecorder, "record"> {
+    if (this.#isSilent) return NO_RECORDER;
     let recorder = this.#recorders.get(component);
     if (recorder === undefined) {
       const [client, clock] = [this.#client, this.#clock];

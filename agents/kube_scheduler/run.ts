@@ -29,7 +29,7 @@ import type { SchedulerDocument } from "./config/effective.ts";
 import { publishConfiguration } from "./config/published.ts";
 import type { Pod, PodGroup } from "../api/types.ts";
 import { podResourceLines } from "./metrics/pod_resources.ts";
-import { SchedulerMetrics } from "./metrics/scheduler_metrics.ts";
+import { SchedulerMetrics, UnusedMetrics } from "./metrics/scheduler_metrics.ts";
 import type { ClusterPolicy } from "./policy/cluster_policy.ts";
 import { startPolicy } from "./policy/follow_policy.ts";
 import { QueueRunner, WITH_EXTENDERS } from "./policy/run_queue.ts";
@@ -72,6 +72,8 @@ export interface KubeSchedulerOptions {
   /** The path of a policy or a built-in name; or a running one, which the scheduler stops. */
   readonly policy?: string | ClusterPolicy | null;
   readonly log?: SchedulerLog;
+  /** True = it records no Events and no metrics. */
+  readonly isSilent?: boolean;
   readonly onAttempt?: AttemptObserver;
 }
 
@@ -105,7 +107,7 @@ class Runner implements RunningKubeScheduler {
   readonly #preparation: Preparation;
   /** Scheduled pods that wait for volumes, and the other pods of their gangs. */
   readonly #waiting: WaitingBatches;
-  readonly #metrics = new SchedulerMetrics();
+  readonly #metrics: SchedulerMetrics;
   readonly #policy: ClusterPolicy | null;
   readonly #queue: QueueRunner | null;
   readonly #extenders: ExtenderCalls | null;
@@ -119,6 +121,7 @@ class Runner implements RunningKubeScheduler {
 
   constructor(options: KubeSchedulerOptions, policy: ClusterPolicy | null) {
     this.#policy = policy;
+    this.#metrics = options.isSilent ? new UnusedMetrics() : new SchedulerMetrics();
     this.#client = options.client;
     this.#clock = options.clock;
     this.#log = options.log ?? (() => {});

@@ -25,13 +25,18 @@ export interface NodeTrials {
 
 const OWNERS = [rows.replicaSets, rows.statefulSets, rows.jobs, rows.replicationControllers];
 
-export async function prepareTrials(origin: Origin, image: Image): Promise<NodeTrials> {
+/** @param pods those of the image, if they are decoded already */
+export async function prepareTrials(
+  origin: Origin,
+  image: Image,
+  pods?: readonly Pod[],
+): Promise<NodeTrials> {
   // A removal must not cost other pods their place. It would also invalidate all shared columns.
   const { profiles = [{}] } = origin.scheduler;
   const plain = profiles.map((it) => ({ ...it, preemption: false, deallocation: false }));
   const config = { ...origin.scheduler, profiles: plain, shareColumns: false };
   const areClaimsUnread = origin.unread.has("persistentvolumeclaims");
-  const snapshot = await readSnapshot(listingOf(image), { config, areClaimsUnread });
+  const snapshot = await readSnapshot(listingOf(image, pods), { config, areClaimsUnread });
   const owners = (await Promise.all(OWNERS.map((it) => snapshot.read(it)))).flat();
   const pinning = owners.filter(({ spec }) => spec?.template?.spec?.nodeName);
   return {

@@ -1,11 +1,13 @@
 /** `balsa advise nodes`: which nodes can be removed, alone and together, and what that saves. */
 import type { KubeObject } from "../../api/meta.ts";
+import * as rows from "../../api/resources.ts";
 import { badRequest } from "../../api/status.ts";
 import { shellWord } from "../../api/text/shell_word.ts";
+import type { Pod } from "../../api/types.ts";
 import { controllerOf } from "../fork/copy/copied_objects.ts";
 import type { Fork } from "../fork/fork.ts";
 import { listed } from "../fork/format_report.ts";
-import { type Image, nameOf, type Origin } from "../fork/image.ts";
+import { type Image, nameOf, objectsOf, type Origin } from "../fork/image.ts";
 import type { NodesAdvice, Removal, RemovalStep, Reserve } from "../fork/reports.ts";
 import { protectionsOf } from "./blockers.ts";
 import { Rehearsal } from "./drain/rehearsal.ts";
@@ -36,6 +38,11 @@ export interface NodesQuestion {
   readonly reserves?: readonly Reserve[];
 }
 
+/**
+ * Of each `ROUND` nodes, the main thread drains the first `OWN_DRAINS`; it also has the estimate.
+ * Nodes with adjacent names tend to have the same workloads, for which the caches are then filled.
+ */
+const [ROUND, OWN_DRAINS] = [100, 48];
 const OTHER_ORDER = "the pods might fit if their replacements come in a favourable order";
 
 /**
@@ -45,22 +52,29 @@ const OTHER_ORDER = "the pods might fit if their replacements come in a favourab
  */
 export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Promise<NodesAdvice> {
   const image = await fork.image();
-  const { cluster, keep } = await prepare(fork.origin, image, question);
-  const podsByNode = Map.groupBy(cluster.snapshot.pods, ({ spec }) => spec.nodeName);
-  const protections = new Map(cluster.nodes.map((it) => [
-    nameOf(it),
-    protectionsOf(it, podsByNode.get(nameOf(it)) ?? [], { nowMillis: image.nowMillis, keep }),
-  ]));
-  const candidates = [...protections].filter(([, it]) => it.length === 0).map(([node]) => node);
-  const isLarge = candidates.length >= LARGE_NODES;
-  const { own = [], other = [] } = Object.groupBy(
-    candidates,
-    (_, at) => isLarge && at % 2 === 1 ? "other" : "own",
-  );
-  using task = await startTask(fork, { name: "drainEach", input: other, isLarge });
-  const estimates = evaluateRemovals(cluster, question.prices ?? EXAMPLE_PRICES, keep);
-  const rehearsal = await Rehearsal.open(fork);
+  const nodes = objectsOf(image, rows.nodes);
+  const keep = nodesToKeep(nodes, question);
+  const others = Promise.withResolvers<string[]>();
+  const isLarge = nodes.length >= LARGE_NODES;
+  using task = await startTask(fork, { name: "drainEach", input: others.promise, isLarge });
+  const trial = await Rehearsal.forkOf(fork);
+  let rehearsal: Rehearsal | undefined;
   try {
+    const pods = await trial.list<Pod>(rows.pods);
+    const podsByNode = Map.groupBy(pods, ({ spec }) => spec.nodeName);
+    const protections = new Map(nodes.map((it) => [
+      nameOf(it),
+      protectionsOf(it, podsByNode.get(nameOf(it)) ?? [], { nowMillis: image.nowMillis, keep }),
+    ]));
+    const candidates = [...protections].filter(([, it]) => it.length === 0).map(([node]) => node);
+    const { own = [], other = [] } = Object.groupBy(
+      candidates,
+      (_, at) => candidates.length >= LARGE_NODES && at % ROUND >= OWN_DRAINS ? "other" : "own",
+    );
+    others.resolve(other);
+    const cluster = await prepareTrials(fork.origin, image, pods);
+    const estimates = evaluateRemovals(cluster, question.prices ?? EXAMPLE_PRICES, keep);
+    rehearsal = await Rehearsal.start(trial);
     const start = rehearsal.mark();
     const verdicts = new Map([...await drainAlone(rehearsal, own), ...await task.result()]);
     const idleNeeds = idleNeedsOf(image, cluster.nodes);
@@ -99,7 +113,7 @@ export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Pro
     const found = { removals, ...reduced, steps: noted, isEstimate: false };
     return adviceOf(fork.origin, cluster, question, found);
   } finally {
-    await rehearsal.close();
+    await (rehearsal ?? trial).close();
   }
 }
 
@@ -110,7 +124,8 @@ export async function estimateNodes(
   question: NodesQuestion = {},
 ): Promise<NodesAdvice> {
   if (question.reserves?.length) throw badRequest("an estimate can't check reserves");
-  const { cluster, keep } = await prepare(origin, image, question);
+  const cluster = await prepareTrials(origin, image);
+  const keep = nodesToKeep(cluster.nodes, question);
   const removals = evaluateRemovals(cluster, question.prices ?? EXAMPLE_PRICES, keep);
   const steps = cheapestSteps(cluster, removals, question.headroomPercent).map((it) => ({
     ...it,
@@ -121,12 +136,11 @@ export async function estimateNodes(
   return adviceOf(origin, cluster, question, { removals, steps, reserve, isEstimate: true });
 }
 
-async function prepare(origin: Origin, image: Image, question: NodesQuestion) {
-  const { prices = EXAMPLE_PRICES } = question;
-  const cluster = await prepareTrials(origin, image);
-  const keep = (question.keep ?? []).flatMap((text) => nodesNamedBy(text, cluster.nodes));
-  checkQuestion(cluster.nodes, prices, keep);
-  return { cluster, keep };
+/** Errors: as `checkQuestion`. */
+function nodesToKeep(nodes: readonly KubeObject[], question: NodesQuestion): string[] {
+  const keep = (question.keep ?? []).flatMap((text) => nodesNamedBy(text, nodes));
+  checkQuestion(nodes, question.prices ?? EXAMPLE_PRICES, keep);
+  return keep;
 }
 
 /** A label that no node has is returned as it is, and then rejected like an unknown name. */

@@ -8,6 +8,7 @@ import { failZones } from "./resilience/fail_nodes.ts";
 export const TASKS = { drainEach, failZones };
 
 type Name = keyof typeof TASKS;
+type Input<N extends Name> = Parameters<typeof TASKS[N]>[1];
 type Result<N extends Name> = Awaited<ReturnType<typeof TASKS[N]>>;
 
 export interface TaskMessage {
@@ -27,19 +28,20 @@ export const LARGE_NODES = 200;
 
 /**
  * Without a thread, the task runs when its result is needed; the result is the same.
+ * The thread starts before its input is known.
  * @param fork stays as it is
  */
 export async function startTask<N extends Name>(
   fork: Fork,
-  { name, input, isLarge }: { name: N; input: Parameters<typeof TASKS[N]>[1]; isLarge: boolean },
+  { name, input, isLarge }: { name: N; input: Input<N> | Promise<Input<N>>; isLarge: boolean },
 ): Promise<StartedTask<Result<N>>> {
   const image = withoutEvents(await fork.image());
   const origin = withoutPlugins(fork.origin);
   // A policy has state and a process of its own.
   const isShared = origin === null || origin.policy !== undefined;
   if (!isLarge || isShared || navigator.hardwareConcurrency < 2) {
-    const result = () => TASKS[name](fork.from(image), input as never) as Promise<Result<N>>;
-    return { result, [Symbol.dispose]() {} };
+    const result = async () => TASKS[name](fork.from(image), await input as never);
+    return { result: result as () => Promise<Result<N>>, [Symbol.dispose]() {} };
   }
   // The first API server creates the keys, which both threads then read.
   const first = fork.from({ ...image, entries: new Map() });
@@ -53,6 +55,7 @@ export async function startTask<N extends Name>(
   };
   promise.catch(() => {}).finally(() => worker.terminate());
   const lean = { ...origin, image: withoutEvents(origin.image) };
-  worker.postMessage({ name, input, origin: lean, image, pkiDirectory: fork.pkiDirectory });
+  const message = { name, origin: lean, image, pkiDirectory: fork.pkiDirectory };
+  Promise.resolve(input).then((input) => worker.postMessage({ ...message, input })).catch(reject);
   return { result: () => promise, [Symbol.dispose]: () => worker.terminate() };
 }

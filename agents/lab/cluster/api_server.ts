@@ -23,6 +23,8 @@ export interface VirtualApiDeps {
   readonly resourceMetrics: (node: string) => string | null | undefined;
   /** Admission plugins in addition to those that run in every virtual cluster. */
   readonly admission?: readonly string[];
+  /** As in the API server's ports. */
+  readonly isTrial?: boolean;
 }
 
 /** Webhooks exist only in the real cluster, and a simulation has no service accounts. */
@@ -30,9 +32,12 @@ const DISABLED_ADMISSION = [
   ...["MutatingAdmissionWebhook", "ValidatingAdmissionWebhook", "ServiceAccount"],
 ];
 
+/** Changes that a trial retains; its watches resume only directly after their lists. */
+const TRIAL_HISTORY = 1024;
+
 export async function startApiServer(
   image: Image,
-  { clock, random, pkiDirectory, resourceMetrics, admission = [] }: VirtualApiDeps,
+  { clock, random, pkiDirectory, resourceMetrics, admission = [], isTrial }: VirtualApiDeps,
 ): Promise<VirtualApi> {
   const store = new ForkStore(image, () => clock.nowMillis());
   const none = () => Promise.reject(new Error("this node has no kubelet"));
@@ -44,9 +49,17 @@ export async function startApiServer(
   const config = {
     ...DEFAULT_CONFIG,
     pkiDirectory,
+    ...isTrial && { watchHistory: TRIAL_HISTORY },
     enabledAdmission: admission,
     disabledAdmission: DISABLED_ADMISSION.filter((name) => !admission.includes(name)),
   };
-  const server = await createApiServer(config, { store, clock, random, kubelets, log: () => {} });
+  const server = await createApiServer(config, {
+    store,
+    clock,
+    random,
+    kubelets,
+    isTrial,
+    log: () => {},
+  });
   return { server, store };
 }

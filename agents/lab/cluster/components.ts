@@ -4,7 +4,8 @@ import { programUser } from "../../api/component_users.ts";
 import { findCondition } from "../../api/conditions.ts";
 import { nodes, pods } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
-import { type Change, Informer, type InformerOptions } from "../../client/informer.ts";
+import type { Change, Informer, InformerOptions } from "../../client/informer.ts";
+import { InformerSet } from "../../client/informer_set.ts";
 import { controllerUser } from "../../controller_manager/controller_users.ts";
 import {
   type ControllerManagerConfig,
@@ -25,11 +26,15 @@ export interface ComponentSettings extends Pick<SimulatedNodesOptions, "view" | 
   /** True = all ready Nodes are simulated; false = those that `nodes.join` adds. */
   readonly adoptsNodes: boolean;
   readonly podIndexes?: InformerOptions["indexes"];
+  /** True = one copy of each resource serves all components, and the scheduler records nothing. */
+  readonly isTrial?: boolean;
 }
 
 export interface Components {
   readonly nodes: SimulatedNodes;
   readonly pods: Informer;
+  /** Those of the simulated nodes; in a trial, those of all components. */
+  readonly informers: InformerSet;
   /** Resolves when all have read the cluster; the clock has to run until then. */
   readonly ready: Promise<Scheduler>;
   stop(): Promise<void>;
@@ -50,16 +55,17 @@ export function startComponents(
   const { scheduler: config, policy, controllers, adoptsNodes, podIndexes, view, usage } = settings;
   const clientOf = (name: string) => createInProcessClient({ port, user: programUser(name) });
   const client = clientOf("kubelet");
-  const podInformer = new Informer({
-    ...{ client, clock, resource: pods },
-    indexes: { [BY_NODE]: (pod) => [pod.spec.nodeName ?? ""], ...podIndexes },
-  });
+  const informers = new InformerSet({ client, clock });
+  if (adoptsNodes) informers.of(nodes).addHandler((changes) => followNodes(simulated, changes));
+  const podInformer = informers.of(pods);
+  podInformer.addIndex(BY_NODE, (pod) => [pod.spec.nodeName ?? ""]);
+  for (const [name, index] of Object.entries(podIndexes ?? {})) podInformer.addIndex(name, index);
   const simulated = new SimulatedNodes({ client, clock, pods: podInformer, view, usage });
-  const nodeInformer = new Informer({ client, clock, resource: nodes });
-  nodeInformer.addHandler((changes) => followNodes(simulated, changes));
-  const informers = adoptsNodes ? [nodeInformer, podInformer] : [podInformer];
-  for (const informer of informers) informer.start();
+  informers.start();
+  const shared = settings.isTrial && { informers };
   const manager = runControllerManager({
+    ...shared,
+    hasMetrics: false,
     client: clientOf("kube-controller-manager"),
     // Admission policies distinguish the controllers, as they do in the cluster.
     clientOf: (controller) => createInProcessClient({ port, user: controllerUser(controller) }),
@@ -71,6 +77,8 @@ export function startComponents(
     },
   });
   const scheduling = runKubeScheduler({
+    ...shared,
+    isSilent: settings.isTrial,
     client: clientOf("kube-scheduler"),
     clock,
     config,
@@ -79,10 +87,11 @@ export function startComponents(
   return {
     nodes: simulated,
     pods: podInformer,
-    ready: Promise.all([scheduling, manager.ready, ...informers.map((it) => it.whenSynced())])
+    informers,
+    ready: Promise.all([scheduling, manager.ready, informers.whenSynced()])
       .then(([{ scheduler }]) => scheduler),
     async stop() {
-      for (const informer of informers) informer.stop();
+      informers.stop();
       simulated.stop();
       await Promise.all([manager.stop(), (await scheduling).stop()]);
     },

@@ -61,6 +61,7 @@ export function continueOrigin(
       ...isTrial && { adapt: quietController },
     },
     adoptsNodes: true,
+    isTrial,
     podIndexes: { [BY_WORKLOAD]: (pod) => [workloadOf(pod)] },
     view: (pod) => simulatedPod(pod, origin),
     usage: constantLoad(origin, (name) => components.pods.lister.byIndex(BY_WORKLOAD, name)),

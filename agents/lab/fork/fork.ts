@@ -4,12 +4,14 @@
  * and everything follows from the image and the changes.
  */
 import { createCipheriv, createHash } from "node:crypto";
-import type { UserInfo } from "../../api/meta.ts";
+import type { KubeObject, UserInfo } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
 import { events } from "../../api/resources.ts";
 import { forbidden, serviceUnavailable } from "../../api/status.ts";
 import { type Random, randomFrom } from "../../apiserver/mod.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.ts";
+import { createInProcessClient } from "../../client/in_process.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { startApiServer, type VirtualApi } from "../cluster/api_server.ts";
 import type { Source } from "../sources/source.ts";
@@ -122,6 +124,12 @@ export class Fork {
   /** Starts the API server. */
   async open(): Promise<void> {
     await this.#running();
+  }
+
+  /** The current objects, which it shares with its components; needs only the API server. */
+  async list<T extends KubeObject>(resource: Resource): Promise<readonly T[]> {
+    const { port } = (await this.#running()).server;
+    return (await createInProcessClient({ port, user: FORK_USER }).list<T>(resource)).items;
   }
 
   /** @returns a function that removes the listener */
@@ -262,6 +270,7 @@ export class Fork {
         suffix: (length) => clock.source.suffix(length),
       },
       pkiDirectory: this.pkiDirectory,
+      isTrial: this.#purpose !== "general",
       admission: ["ServiceAccount", ...this.origin.admission],
       resourceMetrics: (name) => this.#components?.nodes.resourceMetrics(name),
     });

@@ -5,7 +5,7 @@
 import { Buffer } from "node:buffer";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { events } from "../../api/resources.ts";
+import { events, pods } from "../../api/resources.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { parseExactJson } from "../../api/large_integers.ts";
@@ -83,9 +83,12 @@ export function withoutEvents(image: Image): Image {
   return { ...image, entries };
 }
 
-/** Lists like a cluster; each resource is decoded once. */
-export function listingOf(image: Image): ListingClient {
-  const decoded = new Map<Resource, KubeObject[]>();
+/**
+ * Lists like a cluster; each resource is decoded once.
+ * @param knownPods the image's pods, if they are decoded already
+ */
+export function listingOf(image: Image, knownPods?: readonly Pod[]): ListingClient {
+  const decoded = new Map<Resource, readonly KubeObject[]>(knownPods && [[pods, knownPods]]);
   return {
     list: <T extends KubeObject>(resource: Resource) => {
       if (!decoded.has(resource)) decoded.set(resource, objectsOf(image, resource));

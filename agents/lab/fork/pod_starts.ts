@@ -18,7 +18,7 @@ import { requiredBy } from "./copy/implied_references.ts";
 import { findObject } from "./find_object.ts";
 import { decodeEntry, type Image, mentions } from "./image.ts";
 
-const BY_CLAIM = "claim";
+const BY_CLAIM = "usedClaim";
 const [CONFIG_MAPS, PODS] = [rows.configMaps, rows.pods].map(storagePrefix);
 
 export class PodStarts implements PodRules {

@@ -119,6 +119,11 @@ Deno.test("a pending pod takes the room that a preemption leaves during a drain"
   });
 });
 
+Deno.test("a budget counts the replacement of a StatefulSet's pod, which has the same name", async () => {
+  const set = workload("StatefulSet", "db", 3, podSpec(0.5));
+  assert.equal(await verdictOf([set, budget("db", { maxUnavailable: 1 })]), "to b,b,b");
+});
+
 Deno.test("a pod that returns to the cordoned node is a blocker", async () => {
   const agent = deployment("agent", 1, podSpec(1, { tolerations: [{ operator: "Exists" }] }));
   assert.match(await verdictOf([agent]), /^pinned: .*returns to the node/);

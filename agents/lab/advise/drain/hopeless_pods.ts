@@ -22,6 +22,7 @@ const LASTING = new Set([
   "PodTopologySpread",
 ]);
 const HELD = "the drain can't help it";
+const matchers = new WeakMap<Pod["spec"], ReturnType<typeof nodeMatcher>>();
 
 /** Valid while no other pods leave their node, and no other node changes. */
 export function holdHopeless(
@@ -54,7 +55,8 @@ function canHelp({ node, leaving, returns }: NextDrain, { metadata, spec }: Pod)
   const constraints = spec.topologySpreadConstraints ?? [];
   const usesNode = returns || constraints.length > 0 ||
     spec.tolerations?.some((it) => tolerates(it, CORDON));
-  if (usesNode && nodeMatcher(spec)(node)) return true;
+  if (usesNode && !matchers.has(spec)) matchers.set(spec, nodeMatcher(spec));
+  if (usesNode && matchers.get(spec)!(node)) return true;
   return constraints.some(({ nodeAffinityPolicy, labelSelector }) =>
     nodeAffinityPolicy === "Ignore" ||
     leaving.some(({ metadata: { namespace, labels } }) =>

@@ -52,7 +52,15 @@ export class Rehearsal {
 
   /** @param original stays as it is */
   static async open(original: Fork): Promise<Rehearsal> {
-    const fork = original.from(withoutEvents(await original.image()), "rehearsal");
+    return await Rehearsal.start(await Rehearsal.forkOf(original));
+  }
+
+  /** The fork for `start`; until then it can be read. */
+  static async forkOf(original: Fork): Promise<Fork> {
+    return original.from(withoutEvents(await original.image()), "rehearsal");
+  }
+
+  static async start(fork: Fork): Promise<Rehearsal> {
     await fork.advance(START_MILLIS);
     return new Rehearsal(fork, await partsOf(fork));
   }
@@ -73,7 +81,10 @@ export class Rehearsal {
   }
 
   find(resource: Resource, place: { namespace?: string; name?: string }): KubeObject | undefined {
-    return findObject(this.#fork.entries, resource, place);
+    const informer = this.#parts.components.informers.find(resource);
+    if (informer === undefined) return findObject(this.#fork.entries, resource, place);
+    const namespace = resource.namespaced ? place.namespace : "";
+    return informer.lister.get({ namespace, name: place.name ?? "" });
   }
 
   /** @returns a function that removes the handler */
@@ -128,14 +139,12 @@ export class Rehearsal {
       const earlier = new Map([...changed].flatMap(([key, it]) => it ? [[key, it] as const] : []));
       const keys = [...changed.keys()]
         .filter((key) => earlier.get(key)?.value !== store.entries.get(key)?.value);
-      const uidOf = (entries: Image["entries"], key: string) =>
-        entries.has(key) && decodeEntry(entries.get(key)!).metadata.uid;
       clock.jump(mark.nowMillis - clock.nowMillis());
       // No update unbinds a pod or ends its termination, so components don't expect one.
       store.restore(
         earlier,
         keys,
-        (key) => key.startsWith(PODS) || uidOf(store.entries, key) !== uidOf(earlier, key),
+        (key) => key.startsWith(PODS) || !isSameObject(store.entries.get(key), earlier.get(key)),
       );
       this.#marks.length = this.#marks.indexOf(mark) + 1;
       mark.earlier.clear();
@@ -167,6 +176,12 @@ export class Rehearsal {
     const marks = this.#marks.slice(this.#marks.indexOf(mark));
     return new Map(marks.reverse().flatMap(({ earlier }) => [...earlier]));
   }
+}
+
+function isSameObject(a: Entry | undefined, b: Entry | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  return a.createRevision === b.createRevision ||
+    decodeEntry(a).metadata.uid === decodeEntry(b).metadata.uid;
 }
 
 function partsOf(fork: Fork): Promise<Parts> {
