@@ -12,8 +12,10 @@ import { type Changes, decodeFile, type FileName, formatName, parseName } from "
 const UNSYNCED_MILLIS = 60_000;
 /** A file takes whole blocks of the disk. */
 const BLOCK_BYTES = 4096;
-/** Files that wait in memory for a slow disk. */
-const MAX_UNWRITTEN = 256;
+/** Files that wait in memory for the disk; further ones are written with the thread blocked. */
+const MAX_UNWRITTEN = 8;
+const DIRECTORY = { recursive: true, mode: 0o700 } as const;
+const FILE = { mode: 0o600 } as const;
 
 export interface HistoryOptions {
   readonly directory: string;
@@ -78,18 +80,31 @@ export class HistoryFiles {
   }
 
   add(file: FileName, bytes: Uint8Array): void {
-    if (this.#unwritten.size >= MAX_UNWRITTEN) this.#failed(new Error("the disk is too slow"));
     this.#files.push(file);
     this.#bytes += diskBytes(file);
-    this.#unwritten.set(file, bytes);
+    if (this.#unwritten.size < MAX_UNWRITTEN) this.#writeLater(file, bytes);
+    else this.#writeNow(file, bytes);
     this.prune();
+  }
+
+  #writeLater(file: FileName, bytes: Uint8Array): void {
+    this.#unwritten.set(file, bytes);
     this.#work = this.#work.then(async () => {
       if (!this.#unwritten.has(file)) return;
-      await Deno.mkdir(this.#options.directory, { recursive: true, mode: 0o700 });
-      await Deno.writeFile(this.#pathOf(file), bytes, { mode: 0o600 });
+      await Deno.mkdir(this.#options.directory, DIRECTORY);
+      await Deno.writeFile(this.#pathOf(file), bytes, FILE);
       this.#unwritten.delete(file);
       this.#isFailing = false;
     }).catch((error) => this.#failed(error));
+  }
+
+  #writeNow(file: FileName, bytes: Uint8Array): void {
+    try {
+      Deno.mkdirSync(this.#options.directory, DIRECTORY);
+      Deno.writeFileSync(this.#pathOf(file), bytes, FILE);
+    } catch (error) {
+      this.#failed(error);
+    }
   }
 
   /** Errors: rejects if the file is missing or damaged. */

@@ -81,7 +81,15 @@ export class Recorder {
   /** @returns false if changes are missing */
   #take(notice: WatchNotice): boolean {
     if (notice.kind !== "events") return notice.kind !== "compacted";
-    for (const event of notice.events) if (!this.#add(event)) return false;
+    for (const event of notice.events) {
+      // One notice can delete many large objects. A file ends between two revisions.
+      const before = event.kv.modRevision - 1;
+      if (before > this.#through) {
+        this.#through = before;
+        if (this.#writer.bytes >= FILE_BYTES) this.#flush();
+      }
+      if (!this.#add(event)) return false;
+    }
     this.#through = notice.revision;
     if (this.#writer.bytes >= FILE_BYTES) this.#flush();
     return true;

@@ -224,3 +224,21 @@ Deno.test("without a history, its files are removed, and no others", async () =>
   await removeHistory(bed.directory, bed.deps);
   assert.deepEqual(bed.paths, [other]);
 });
+
+Deno.test("many large values that one notice replaces are written as several files", async () => {
+  await using bed = await new Bed().start();
+  await bed.put(`${PODS}a`, "first");
+  await bed.history.stop();
+  const revisions: number[] = [];
+  for (let i = 0; i < 40; i++) revisions.push(await bed.put(`${PODS}a`, `${i}`.padEnd(600_000)));
+  // The watch receives them together.
+  await bed.start();
+  await bed.history.stop();
+  const sizes = bed.paths.map((path) => decodeFile(Deno.readFileSync(path)).values().length);
+  assert.ok(sizes.length > 15 && Math.max(...sizes) < 1_300_000, `${sizes}`);
+  await bed.start();
+  for (const i of [0, 17, 38]) {
+    assert.deepEqual(await bed.at(revisions[i]), [`a=${`${i}`.padEnd(600_000)}@${revisions[i]}`]);
+  }
+  assert.deepEqual(bed.warnings, []);
+});
