@@ -2,9 +2,13 @@
 import { recordFailure } from "./failures.ts";
 import { LOW_PRIORITY, runDeno, type TimedRun } from "./test_run.ts";
 
+const CAUSE = { lines: 16, columns: 240 } as const;
+
 export class Report {
   readonly #started = performance.now();
   readonly #tally = { passed: 0, failed: 0, ignored: 0 };
+  /** The beginning of each failure's errors. */
+  readonly #causes: string[] = [];
 
   get seconds(): number {
     return (performance.now() - this.#started) / 1000;
@@ -41,8 +45,9 @@ export class Report {
     for (const { path } of failed) this.say(`     failed: ${path}`);
   }
 
-  /** Prints the last line. @returns the exit code */
+  /** Repeats the errors, which a long log hides, and prints the last line. @returns the exit code */
   end(): number {
+    for (const cause of this.#causes) console.log(cause);
     const tally = this.#tally;
     if (tally.ignored > 0 && Deno.env.get("BALSA_FORBID_SKIPS") === "1") {
       this.say(`FAIL ${tally.ignored} skipped although skips are forbidden`);
@@ -54,6 +59,9 @@ export class Report {
 
   #fail(name: string, text: string): void {
     this.say(`FAIL ${name}\n${text}`);
+    const lines = text.slice(text.indexOf(" ERRORS ") + 1).split("\n").filter((one) => one.trim());
+    const first = lines.slice(0, CAUSE.lines).map((line) => `  ${line.slice(0, CAUSE.columns)}`);
+    this.#causes.push([`FAIL ${name}`, ...first].join("\n"));
     try {
       this.say(`     saved as ${recordFailure(name, text)}`);
     } catch (error) {
