@@ -185,3 +185,23 @@ Deno.test("watch cache: old versions of a watched object retain only their store
   assert.deepEqual(versions[0].stored.object, versions[0].object);
   watchCache.close();
 });
+
+Deno.test("watch cache: large objects stay decoded only for components that hold them", async () => {
+  const store = new MemoryStore();
+  const watchCache = await startCache(store);
+  const cache = watchCache.cache("/registry/configmaps/");
+  const data = { value: "a".repeat(LARGE_BYTES) };
+  for (let name = 0; name < 10; name++) {
+    const draft = { kind: "ConfigMap", apiVersion: "v1", metadata: { name: `${name}` }, data };
+    const key = encodeKey(`${cache.prefix}default/${name}`);
+    await store.put({ kind: "put", key, value: encodeUtf8(JSON.stringify(draft)) });
+  }
+  assert(await watchCache.waitFresh());
+  const [read, held, ...others] = cache.select({ keyPrefix: cache.prefix });
+  const before = [read.object, held.shared];
+  for (const other of others) assert(!other.isUnreadable);
+  assert.deepEqual([read.object === before[0], held.object === before[1]], [false, true]);
+  assert.deepEqual(read.object, before[0]);
+  assert.equal(others[0].at(99).object.metadata.resourceVersion, "99");
+  watchCache.close();
+});

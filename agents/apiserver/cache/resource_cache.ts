@@ -133,16 +133,20 @@ export class ResourceCache {
     this.#publish({ revision, event, previous });
   }
 
-  delete(key: string, revision: number): void {
+  /** @returns the stored bytes of the object */
+  delete(key: string, revision: number): number {
     const previous = this.#objects.get(key);
-    if (previous === undefined) return;
+    if (previous === undefined) return 0;
     this.#objects.delete(key);
     this.#keys.remove(key);
     for (const reader of this.#readers) reader.keep(previous);
     this.#reindex(previous, null);
-    if (previous.isUnreadable) return this.#breakOff(revision);
-    const event = new ObjectEvent("DELETED", previous.at(revision));
-    this.#publish({ revision, event, previous });
+    if (this.#watchers.size > 0 && previous.isUnreadable) this.#breakOff(revision);
+    else {
+      const event = new ObjectEvent("DELETED", previous.at(revision));
+      this.#publish({ revision, event, previous });
+    }
+    return previous.size;
   }
 
   /** Adds an object of the initial state, without notifying watchers. */
@@ -188,7 +192,7 @@ export class ResourceCache {
    */
   readable({ matches, ...selection }: Selection): KubeObject[] {
     return this.select(selection).flatMap((stored) =>
-      stored.isUnreadable || matches?.(stored.object) === false ? [] : [stored.object]
+      stored.isUnreadable || matches?.(stored.object) === false ? [] : [stored.shared]
     );
   }
 

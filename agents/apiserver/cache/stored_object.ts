@@ -8,6 +8,8 @@ import {
   formatResourceVersion,
   freezeStored,
   isEncrypted,
+  prefixOfKey,
+  rowOfPrefix,
   spliceResourceVersion,
   unreadable,
 } from "../registry.ts";
@@ -21,6 +23,12 @@ export const LARGE_BYTES = 64 * 1024;
 const LARGE_ENCODED_BYTES = 16 * 1024 * 1024;
 /** The large objects that have encodings, oldest first, and the sum of their sizes. */
 const largeEncoded = { objects: new Set<StoredObject>(), bytes: 0 };
+/**
+ * Large objects stay decoded only until this many further bytes are decoded, so that a list leaves
+ * only young garbage. Those that components of this process hold are exempt: see `shared`.
+ */
+const LARGE_DECODED_BYTES = 1024 * 1024;
+const largeDecoded = { objects: new Set<StoredObject>(), bytes: 0 };
 
 export class StoredObject implements Replaced {
   readonly layout: Layout | null;
@@ -89,6 +97,7 @@ export class StoredObject implements Replaced {
     const read = isEncrypted(this.value) ? null : readStored(this.key, this.value, this.revision);
     if (read !== null) {
       this.#retain(read.object);
+      if (this.size >= LARGE_BYTES) this.#countDecoding();
       this.#isFilled = read.isFilled;
       this.#isConverted = read.isConverted;
     }
@@ -102,6 +111,13 @@ export class StoredObject implements Replaced {
   get object(): KubeObject {
     if (this.isUnreadable) throw unreadable(this);
     return this.#object!;
+  }
+
+  /** `object` for a component of this process that holds it; later readers get the same one. */
+  get shared(): KubeObject {
+    const { object } = this;
+    this.#uncountDecoding();
+    return object;
   }
 
   /**
@@ -141,6 +157,7 @@ export class StoredObject implements Replaced {
     if (this.#isDraft) this.protobufBytes = -1;
     this.#isDraft = false;
     this.#object = null;
+    this.#uncountDecoding();
     this.releaseJson();
   }
 
@@ -165,6 +182,24 @@ export class StoredObject implements Replaced {
     largeEncoded.bytes += this.size;
   }
 
+  #countDecoding(): void {
+    // Conversions by webhooks are cached by the decoded custom object.
+    if (rowOfPrefix(prefixOfKey(this.key) ?? "") === undefined) return;
+    for (const oldest of largeDecoded.objects) {
+      if (largeDecoded.bytes + this.size <= LARGE_DECODED_BYTES) break;
+      oldest.#object = null;
+      oldest.#uncountDecoding();
+    }
+    largeDecoded.objects.add(this);
+    largeDecoded.bytes += this.size;
+  }
+
+  #uncountDecoding(): void {
+    if (this.size >= LARGE_BYTES && largeDecoded.objects.delete(this)) {
+      largeDecoded.bytes -= this.size;
+    }
+  }
+
   #retain(object: KubeObject): void {
     this.#object = object;
     if (this.#value instanceof PackedValue) this.#value.packed.releaseLater(this);
@@ -178,10 +213,11 @@ export class StoredObject implements Replaced {
     return encodeUtf8(JSON.stringify(this.#object));
   }
 
-  /** The same content at another revision, such as that of its deletion. */
+  /** The same content at another revision, such as that of its deletion. Decodes nothing. */
   at(revision: number): StoredObject {
     const copy = new StoredObject(this.key, this.#value, revision);
-    const { object } = this;
+    const object = this.#object;
+    if (object === null) return copy;
     const resourceVersion = formatResourceVersion(revision);
     copy.#isFilled = this.#isFilled;
     copy.#isConverted = this.#isConverted;
@@ -215,7 +251,7 @@ export class ObjectEvent implements WatchEvent {
   constructor(readonly type: ChangeType, readonly stored: StoredObject) {}
 
   get object(): KubeObject {
-    return this.stored.object;
+    return this.stored.shared;
   }
 
   /** The line that a watch over HTTP sends. */

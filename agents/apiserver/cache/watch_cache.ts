@@ -21,7 +21,7 @@ import { StoredObject } from "./stored_object.ts";
 export interface CacheCapacity {
   /** Maximum stored bytes of one resource's recent changes, and of one watch's queue. */
   readonly queueBytes: number;
-  /** Called with the stored bytes of new versions of objects. */
+  /** Called with the stored bytes of new versions of objects, and of deleted objects. */
   grow(bytes: number): void;
   /** Registers a function that frees memory when it is short, or nearly used up. */
   onShortage(shed: (isCritical: boolean) => void): void;
@@ -299,10 +299,7 @@ export class WatchCache {
     if (this.#isClosed) return;
     if (notice.kind === "events") {
       let bytes = 0;
-      for (const event of notice.events) {
-        this.#takeEvent(event);
-        bytes += event.kv.value.length;
-      }
+      for (const event of notice.events) bytes += event.kv.value.length + this.#takeEvent(event);
       this.#advance(notice.revision);
       this.#options.capacity?.grow(bytes);
     } else if (notice.kind === "progress") this.#advance(notice.revision);
@@ -318,19 +315,23 @@ export class WatchCache {
     }
   }
 
-  #takeEvent({ type, kv }: StoreEvent): void {
+  /** @returns the stored bytes of a deleted object */
+  #takeEvent({ type, kv }: StoreEvent): number {
     const { key: keyBytes, value, modRevision } = kv;
     const own = this.writes.take(keyBytes, type === "put" ? value : null);
     if (own !== undefined) return takeOwn(own, value, modRevision);
     const key = decodeKey(keyBytes);
     const prefix = prefixOfKey(key);
-    if (prefix === null) return;
+    if (prefix === null) return 0;
     const cache = this.cache(prefix);
     if (type !== "put") return cache.delete(key, modRevision);
     const loaded = this.#loaded.get(key);
-    if (loaded?.value === value && !loaded.isUnreadable) return cache.put(loaded.at(modRevision));
-    const retained = cache.pack(hasOwnBuffer(value) ? value : value.slice());
-    cache.put(new StoredObject(key, retained, modRevision));
+    if (loaded?.value === value && !loaded.isUnreadable) cache.put(loaded.at(modRevision));
+    else {
+      const retained = cache.pack(hasOwnBuffer(value) ? value : value.slice());
+      cache.put(new StoredObject(key, retained, modRevision));
+    }
+    return 0;
   }
 
   #advance(revision: number): void {
@@ -402,11 +403,12 @@ export class WatchCache {
   }
 }
 
-function takeOwn({ key, cache, put }: OwnWrite, value: Uint8Array, revision: number): void {
+function takeOwn({ key, cache, put }: OwnWrite, value: Uint8Array, revision: number): number {
   if (put === null) return cache.delete(key, revision);
   const retained = cache.pack(hasOwnBuffer(value) ? value : put.value);
   put.stored = new StoredObject(key, retained, revision, put);
   cache.put(put.stored);
+  return 0;
 }
 
 /**

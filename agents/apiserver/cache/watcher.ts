@@ -131,7 +131,7 @@ export class Watcher implements WatchStream, AsyncIterator<readonly WatchEvent[]
   }
 
   #translate({ event, previous, revision }: Change, matches: (object: KubeObject) => boolean) {
-    const isIn = event.type !== "DELETED" && matches(event.object);
+    const isIn = event.type !== "DELETED" && matches(event.stored.object);
     const wasIn = previous !== null && matches(previous.object);
     if (isIn) {
       const type = wasIn ? "MODIFIED" : "ADDED";

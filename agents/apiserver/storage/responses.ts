@@ -55,7 +55,9 @@ export function toApiResult(resource: Resource, response: VerbResponse): ApiResu
     case "plainList":
       return { kind: "list", items: response.items, metadata: response.metadata };
     case "list": {
-      const items = response.items.map((stored) => serve(resource, stored));
+      const items = response.items.map(({ shared }) =>
+        resource.storedAs?.fromStored(shared) ?? shared
+      );
       return { kind: "list", items, metadata: response.metadata };
     }
   }

@@ -10,8 +10,8 @@ import { deleteObject } from "./delete.ts";
 import { listObjects } from "./list.ts";
 import { isUnsafe, unsafeRefused } from "./unsafe_delete.ts";
 
-/** Maximum number of concurrent deletions. */
-const PARALLEL = 64;
+/** Maximum number of concurrent deletions, and the stored bytes at which no further one starts. */
+const PARALLEL = { objects: 64, bytes: 2 * 1024 * 1024 } as const;
 
 /** Errors: rejects with the first ApiError that is not "not found". */
 export async function deleteCollection(
@@ -26,12 +26,18 @@ export async function deleteCollection(
     );
   }
   const found = await listObjects(deps, target, list);
-  for (let at = 0; at < found.items.length; at += PARALLEL) {
-    const slice = found.items.slice(at, at + PARALLEL);
-    await Promise.all(slice.map((stored) => {
-      const { namespace = "", name = "" } = stored.object.metadata;
-      return deleteOne(deps, { ...target, namespace, name }, options);
-    }));
+  for (let at = 0; at < found.items.length;) {
+    const running: Promise<void>[] = [];
+    let bytes = 0;
+    do {
+      const { object, size } = found.items[at++];
+      const { namespace = "", name = "" } = object.metadata;
+      running.push(deleteOne(deps, { ...target, namespace, name }, options));
+      bytes += size;
+    } while (
+      at < found.items.length && running.length < PARALLEL.objects && bytes < PARALLEL.bytes
+    );
+    await Promise.all(running);
   }
   return found;
 }
