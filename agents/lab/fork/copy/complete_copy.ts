@@ -61,6 +61,13 @@ function gapsOf(source: CopySource, objects: CopiedObjects, facts: CopyFacts): O
       effect: `the default plugins run with their default settings${inferred}`,
     },
     ...gap(
+      "OpenShift's node selectors of namespaces",
+      objects.get(rows.namespaces)
+        ?.filter(({ metadata }) => metadata.annotations?.["openshift.io/node-selector"])
+        .map(({ metadata }) => metadata.name!),
+      "new pods of these namespaces can be placed on other nodes than in the original",
+    ),
+    ...gap(
       "objects that pods refer to",
       ["serviceaccounts", "configmaps"].filter((name) => lacking.has(name)),
       "those that the copied pods and templates use are assumed to exist, and no others",

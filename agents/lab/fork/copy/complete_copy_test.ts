@@ -125,3 +125,13 @@ Deno.test("admission plugins are inferred from their effects, and apply to repla
   const tolerations = [{ key: "team", operator: "Exists" }];
   assert.deepEqual(pluginsWith({ tolerations }), ["PodTolerationRestriction"]);
 });
+
+Deno.test("a namespace with OpenShift's node selector is named as a gap", () => {
+  const gapsWith = (selector: string) => {
+    const metadata = { annotations: { "openshift.io/node-selector": selector } };
+    return originOf([node("a", 4), objectOf("v1", "Namespace", "team", { metadata })], "test")
+      .omissions.map(({ what }) => what).join("\n");
+  };
+  assert.match(gapsWith("pool=team"), /OpenShift's node selectors of namespaces \(here: team\)/);
+  assert.doesNotMatch(gapsWith(""), /OpenShift/);
+});
