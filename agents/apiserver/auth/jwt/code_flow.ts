@@ -62,7 +62,12 @@ export function scopeParameters(
     .filter((one) => (supported ?? STANDARD_SCOPES).includes(one));
   const scope = [...new Set(["openid", ...given.length > 0 ? given : usual])].join(" ");
   const isGoogle = endpoint.hostname === "accounts.google.com";
-  return isGoogle ? { scope, access_type: "offline", prompt: "consent" } : { scope };
+  if (isGoogle) return { scope, access_type: "offline", prompt: "consent" };
+  // OpenID Connect Core 11 requires the prompt. Entra ID does not, and fails it for users who may
+  // not consent.
+  const isEntra = endpoint.pathname.endsWith("/oauth2/v2.0/authorize");
+  const isOffline = scope.split(" ").includes("offline_access");
+  return isOffline && !isEntra ? { scope, prompt: "consent" } : { scope };
 }
 
 export class CodeFlow {
