@@ -68,8 +68,7 @@ export async function adviseResilience(fork: Fork): Promise<ResilienceAdvice> {
   const rehearsal = await Rehearsal.open(fork);
   try {
     const alone = await failEach(rehearsal, ofNodes, Math.ceil(nodes.length * BATCH_SHARE));
-    const schedulable = nodes.filter(({ spec }) => !spec?.unschedulable).map(nameOf);
-    const upgrade = await upgradeOutages(rehearsal, schedulable, services);
+    const upgrade = await upgradeOutages(rehearsal, nodes, services);
     const zonal = await task.result();
     outages.push(
       ...ofNodes.flatMap((it, at) => failureOutages("node", it, alone[at])),
@@ -132,20 +131,28 @@ function failureOutages(
 
 async function upgradeOutages(
   rehearsal: Rehearsal,
-  nodes: string[],
+  nodes: readonly KubeObject[],
   services: Services,
 ): Promise<Outage[]> {
   const { down, waiting, obstacles } = await upgradeNodes(rehearsal, nodes, services);
   const stuck = Map.groupBy(obstacles.filter(({ isStuck }) => isStuck), (it) => it.workload);
   const isSingle = (workload: string) => services.get(workload)?.length === 1;
   return [
-    ...[...stuck].map(([workload, found]): Outage => ({
-      ...{ workload, event: "stuckUpgrade", seconds: null, cause: found[0].message },
-      places: [...new Set(found.map(({ node }) => node))],
-      fix: isSingle(workload)
+    ...[...stuck].map(([workload, found]): Outage => {
+      const places = [...new Set(found.map(({ node }) => node))];
+      // The budget has allowed an eviction, and waits for the replacement.
+      const lost = obstacles.find((it) =>
+        it.workload === workload && !it.isStuck && places.includes(it.node)
+      );
+      const room = "keep a node on which the replacement can run";
+      const fix = isSingle(workload)
         ? "run 2 replicas, and let its budget allow one eviction"
-        : "let its budget allow one eviction, and keep a node on which the replacement can run",
-    })),
+        : `let its budget allow one eviction, and ${room}`;
+      return {
+        ...{ workload, event: "stuckUpgrade", seconds: null, places, fix: lost ? room : fix },
+        cause: lost ? `an evicted pod is not replaced: ${lost.message}` : found[0].message,
+      };
+    }),
     ...[...down].map(([workload, places]): Outage => {
       const lost = obstacles.find((it) => it.workload === workload && !it.isStuck)?.message ??
         (waiting.has(workload) ? "its replacement waits until the node returns" : undefined);
@@ -172,15 +179,13 @@ function reportOf(
     new Set(outages.filter(({ event }) => event === wanted).map((it) => it.workload)).size;
   const summary = [
     ...unread.length > 0 ? [`Incomplete: ${unread.join(", ")} could not be read.`] : [],
-    `Of ${counted(services, "workload")}, ${count("node")} go down if one of ` +
+    `Of ${counted(services, "workload")}, ${count("node")} would go down if one of ` +
     `${counted(nodes, "node")} fails` +
     (zones > 1
       ? `, and ${count("zone")} if one of ${zones} zones does.`
       : "; there is no second zone."),
-    `In a rolling upgrade, ${count("upgrade")} go down, and ${
-      count("stuckUpgrade")
-    } keep a drain ` +
-    "from ending.",
+    `In a rolling upgrade, ${count("upgrade")} would go down, and ${count("stuckUpgrade")} ` +
+    "would block a drain.",
     ...outages.length > 0 ? ["To verify a fix, apply it to a fork, and repeat this there."] : [],
     ...withoutBudgets(origin),
   ];

@@ -6,6 +6,7 @@ import {
   node,
   objectOf,
   podSpec,
+  send,
   withFork,
   workload,
 } from "../../../../tests/fork_objects.ts";
@@ -114,3 +115,25 @@ Deno.test("a fix begins with the changes without which more replicas don't help"
     assert.match(fixes.join("\n"), /bare: let a Deployment run it; then run 2/);
   });
 });
+
+Deno.test("the upgrade also drains a cordoned node", () =>
+  withFork(
+    [node("a", 8), deployment("web", 1, podSpec(1)), budget("web", { minAvailable: 1 })],
+    async (fork) => {
+      await fork.advance(30_000);
+      await send(fork, "PATCH", "/api/v1/nodes/a", { spec: { unschedulable: true } });
+      const { outages } = await adviseResilience(fork);
+      assert.deepEqual(outages.find(({ event }) => event === "stuckUpgrade")?.places, ["a"]);
+    },
+  ));
+
+Deno.test("a drain that waits for a replacement names the reason, not the budget", () =>
+  withFork([
+    ...[node("a", 2), node("b", 2), deployment("web", 4, podSpec(1))],
+    budget("web", { maxUnavailable: 1 }),
+  ], async (fork) => {
+    await fork.advance(30_000);
+    const { outages: [{ cause, fix }] } = await adviseResilience(fork);
+    assert.match(cause, /^an evicted pod is not replaced: .*Insufficient cpu/);
+    assert.match(fix, /^keep a node/);
+  }));

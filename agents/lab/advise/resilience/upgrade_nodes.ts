@@ -19,10 +19,13 @@ export interface Upgraded {
   }[];
 }
 
-/** @param services their ready pods, by their names */
+/**
+ * @param nodes the cordoned ones are drained first, and stay cordoned
+ * @param services their ready pods, by their names
+ */
 export async function upgradeNodes(
   rehearsal: Rehearsal,
-  nodes: readonly string[],
+  nodes: readonly KubeObject[],
   services: ReadonlyMap<string, readonly KubeObject[]>,
 ): Promise<Upgraded> {
   const uidsOf = (pods: readonly KubeObject[]) => new Set(pods.map((it) => it.metadata.uid));
@@ -41,8 +44,9 @@ export async function upgradeNodes(
       }
     }
   });
-  for (const node of nodes) {
-    current = node;
+  const isCordoned = ({ spec }: KubeObject) => spec?.unschedulable === true;
+  for (const object of nodes.toSorted((a, b) => Number(isCordoned(b)) - Number(isCordoned(a)))) {
+    const node = current = nameOf(object);
     const { pods, blockers, waited } = await drain(rehearsal, node, "uncordon");
     for (const pod of pods) if (waited.includes(nameOf(pod))) waiting.add(serviceOf(pod));
     for (const { kind, pod: name, message } of blockers) {
@@ -51,7 +55,7 @@ export async function upgradeNodes(
       obstacles.push({ workload, node, isStuck: kind === "budget", message });
     }
     // After a drain that does not end, the upgrade is tried with the remaining nodes.
-    await cordon(rehearsal, [node], false);
+    await cordon(rehearsal, [node], isCordoned(object));
   }
   return { down, waiting, obstacles };
 }
