@@ -17,7 +17,7 @@ import { counted, section } from "../fork/format_report.ts";
 import { decodeEntry, nameOf, objectsOf } from "../fork/image.ts";
 import { customResourceOf } from "../fork/import_objects.ts";
 import type { ApplyAdvice, Finding, Omission, Report, Rollout } from "../fork/reports.ts";
-import { caveatsOfFailure, newPodCaveats } from "./caveats.ts";
+import { caveatsOfFailure, newPodCaveats, untriedOf } from "./caveats.ts";
 import { Observations } from "./observations.ts";
 import { progressOf } from "./rollouts.ts";
 
@@ -65,7 +65,9 @@ export async function adviseApply(
       ...new Set([
         ...[...results.values()].flatMap((it) => {
           const entry = "key" in it ? after.entries.get(it.key) : undefined;
-          return entry === undefined ? [] : caveatsOf(decodeEntry(entry));
+          if (entry === undefined) return [];
+          const object = decodeEntry(entry);
+          return [...caveatsOf(object, `the pods of ${it.object}`), ...untriedOf(object, after)];
         }),
         ...[...rejected.map((it) => it.message), ...rollouts.map((it) => it.detail)]
           .flatMap((message) => caveatsOfFailure(message, fork.origin)),

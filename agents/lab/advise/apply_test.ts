@@ -140,7 +140,10 @@ Deno.test("a rollout names the StorageClass that it lacks, and the Secrets that 
     deployment("web", 1, podSpec(1, { volumes })),
   ]);
   assert.match(rollouts[0].detail, /storageclass "fast" not found$/);
-  assert.match(caveats.join(), /start only with tls,the storageclasses .* so fast might exist/);
+  assert.match(
+    caveats.join(),
+    /default\/web start only with tls,the storageclasses .* so fast might exist/,
+  );
 });
 
 Deno.test("a rollout succeeds with objects that follow it, and with its own new budget", async () => {
@@ -185,4 +188,24 @@ Deno.test("for a Job that waits for another one, the report states when the simu
   long.spec.template.metadata = { annotations: { "balsa.dev/duration": "3h" } };
   const { report } = await adviceFor([long], [workload("Job", "next", 1, podSpec(4))]);
   assert.match(report.summary.join("\n"), /stopped after 11m.* balsa advise start finds that time/);
+});
+
+Deno.test("a CronJob and a claim without its class are named as not shown to work", async () => {
+  const resources = { requests: { storage: "1Gi" } };
+  const spec = { storageClassName: "fast", accessModes: ["ReadWriteOnce"], resources };
+  const { caveats } = await adviceFor([], [
+    cronJob("nightly", "0 3 * * *"),
+    objectOf("v1", "PersistentVolumeClaim", "data", { spec }),
+  ]);
+  assert.deepEqual(caveats, [
+    "no Job of CronJob default/nightly was tried; balsa advise fit tries one",
+    "PersistentVolumeClaim default/data is not bound: the copy has no StorageClass fast",
+  ]);
+});
+
+Deno.test("a workload whose pods wait on their nodes has that cause", async () => {
+  const volumes = [{ name: "v", configMap: { name: "absent" } }];
+  const { workloads } = await adviceFor([], [deployment("web", 1, podSpec(1, { volumes }))]);
+  assert.match(workloads[0].cause, /FailedMount/);
+  assert.equal(workloads[0].pods, "1 waiting");
 });

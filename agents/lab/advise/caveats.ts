@@ -8,7 +8,14 @@ import { resourceName } from "../../client/informer_set.ts";
 import { requiredBy } from "../fork/copy/implied_references.ts";
 import { findObject } from "../fork/find_object.ts";
 import { listed } from "../fork/format_report.ts";
-import { decodeEntry, type Image, mentions, objectsOf, type Origin } from "../fork/image.ts";
+import {
+  decodeEntry,
+  type Image,
+  mentions,
+  nameOf,
+  objectsOf,
+  type Origin,
+} from "../fork/image.ts";
 import { DECISIVE } from "../fork/omissions.ts";
 
 /** Resources that can prevent a pod's creation or placement. */
@@ -52,7 +59,7 @@ export function newPodCaveats(origin: Origin, image: Image) {
     .filter(({ rules = [] }) => rules.some(matchesNewPods));
   const unread = RESTRICTING.filter((name) => origin.unread.has(name));
   const unknownSecrets = secretFinder(origin, image);
-  return (workload: KubeObject): string[] => {
+  return (workload: KubeObject, pods: string = "the pods"): string[] => {
     const pod = workload.kind === "Pod" ? workload : workload.spec?.template;
     if (pod?.spec?.containers === undefined) return [];
     const namespace = findObject(image.entries, rows.namespaces, {
@@ -63,7 +70,7 @@ export function newPodCaveats(origin: Origin, image: Image) {
       matchesLabelSelector(objectSelector, pod.metadata?.labels)
     ).map(({ name }) => name);
     const secrets = unknownSecrets(pod, workload.metadata.namespace);
-    const needed = `Secrets are not read, and the pods start only with ${listed(secrets)}`;
+    const needed = `Secrets are not read, and ${pods} start only with ${listed(secrets)}`;
     return [
       ...secrets.length > 0 ? [needed] : [],
       ...called.length > 0 ? [`webhooks can change or reject the pods: ${listed(called)}`] : [],
@@ -71,6 +78,18 @@ export function newPodCaveats(origin: Origin, image: Image) {
       ...otherScheduler(pod, origin),
     ];
   };
+}
+
+/** @returns the reason why a complete rollout does not show that an applied object works */
+export function untriedOf(object: KubeObject, { entries }: Image): string[] {
+  const { kind, spec, status } = object;
+  const name = `${kind} ${nameOf(object)}`;
+  if (kind === "CronJob") return [`no Job of ${name} was tried; balsa advise fit tries one`];
+  if (kind !== "PersistentVolumeClaim" || status?.phase === "Bound") return [];
+  const { storageClassName } = spec;
+  return storageClassName && !findObject(entries, rows.storageClasses, { name: storageClassName })
+    ? [`${name} is not bound: the copy has no StorageClass ${storageClassName}`]
+    : [];
 }
 
 /** A Secret is known to exist if the fork has it, or if a pod of the original is ready with it. */

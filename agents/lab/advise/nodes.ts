@@ -257,7 +257,7 @@ function stepOf(
       ...note("loses the emptyDir data of", scratch),
       ...note("loses the hostPath data of", local),
       ...note("does not replace", bare),
-      ...note("finds no node until its deletion for", waited),
+      ...note("must be deleted before another node takes", waited),
       ...caveats,
     ],
   };

@@ -19,7 +19,7 @@ import { findObject } from "./find_object.ts";
 import { decodeEntry, type Image, mentions } from "./image.ts";
 
 const BY_CLAIM = "usedClaim";
-const [CONFIG_MAPS, PODS] = [rows.configMaps, rows.pods].map(storagePrefix);
+const [CONFIG_MAPS, SECRETS, PODS] = [rows.configMaps, rows.secrets, rows.pods].map(storagePrefix);
 
 export class PodStarts implements PodRules {
   readonly #store: ForkStore;
@@ -41,7 +41,8 @@ export class PodStarts implements PodRules {
   }
 
   obstacleOf(pod: KubeObject): Obstacle | null {
-    const obstacle = this.#refusal(pod) ?? this.#missingConfigMap(pod) ?? this.#multiAttach(pod);
+    const obstacle = this.#refusal(pod) ?? this.#missingData(pod, "configMap") ??
+      this.#missingData(pod, "secret") ?? this.#multiAttach(pod);
     if (obstacle === null) this.#starting.add(pod.metadata.uid!);
     return obstacle;
   }
@@ -57,7 +58,8 @@ export class PodStarts implements PodRules {
 
   onChange(listener: () => void): () => void {
     return this.#store.listen((changes) => {
-      if (changes.some(({ key }) => key.startsWith(CONFIG_MAPS))) queueMicrotask(listener);
+      const isData = (key: string) => key.startsWith(CONFIG_MAPS) || key.startsWith(SECRETS);
+      if (changes.some(({ key }) => isData(key))) queueMicrotask(listener);
     });
   }
 
@@ -77,14 +79,19 @@ export class PodStarts implements PodRules {
     return refusal && { reason: refusal.reason, message: refusal.message, isFinal };
   }
 
-  #missingConfigMap({ metadata: { namespace }, spec }: KubeObject): Obstacle | null {
-    for (const { name, keys, isVolume } of requiredBy(spec, "configMap")) {
-      const found = findObject(this.#store.entries, rows.configMaps, { namespace, name });
+  #missingData({ metadata, spec }: KubeObject, type: "configMap" | "secret"): Obstacle | null {
+    const { namespace } = metadata;
+    const resource = type === "secret" ? rows.secrets : rows.configMaps;
+    for (const { name, keys, isVolume } of requiredBy(spec, type)) {
+      const found = findObject(this.#store.entries, resource, { namespace, name });
       const reason = isVolume ? "FailedMount" : "CreateContainerConfigError";
+      // A fork has only the Secrets that were written to it.
+      if (found === undefined && type === "secret") continue;
       if (found === undefined) return { reason, message: `configmap "${name}" not found` };
       const key = keys.find((it) => (found.data?.[it] ?? found.binaryData?.[it]) === undefined);
       if (key === undefined || isImplied(found)) continue;
-      return { reason, message: `couldn't find key ${key} in ConfigMap ${namespace}/${name}` };
+      const message = `couldn't find key ${key} in ${resource.kind} ${namespace}/${name}`;
+      return { reason, message };
     }
     return null;
   }

@@ -42,6 +42,7 @@ function changeOf(
   const causes = [
     ...pair?.after ? faultsOf(pair.after).map(({ cause }) => cause) : [],
     ...pending.map(({ detail }) => shortReasons(detail)),
+    ...pods.filter(isWaiting).map(({ detail }) => detail),
   ];
   const effect = before === after ? "changed" : effectOf(pair!);
   return {
@@ -52,9 +53,14 @@ function changeOf(
   };
 }
 
+/** True for a pod that has a node, and can't start there. */
+function isWaiting({ change, detail }: PodChange): boolean {
+  return change === "started" && detail !== "";
+}
+
 /** `1 pending, 2 moved` */
 export function countChanges(pods: readonly PodChange[]): string {
-  return [...Map.groupBy(pods, ({ change }) => change)]
+  return [...Map.groupBy(pods, (pod) => isWaiting(pod) ? "waiting" : pod.change)]
     .map(([change, { length }]) => `${length} ${change}`).join(", ");
 }
 
