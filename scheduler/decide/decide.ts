@@ -282,7 +282,7 @@ export function scoreRows(scores: readonly PreparedScore[], scratch: Scratch, ro
   let ranges: RowRange[] | undefined;
   for (const { run, weight } of scores) {
     if (run.uniform !== undefined) continue;
-    if (isArithmetic(run) && feasible.count * SPARSE < rows) {
+    if ((isArithmetic(run) || run.ignoresVerdicts) && feasible.count * SPARSE < rows) {
       for (const range of ranges ??= rangesOf(feasible)) run.score(raw, verdicts, range);
     } else run.score(raw, verdicts, { from: 0, to: rows });
     normaliseScores(run.normalise, raw, feasible);

@@ -129,6 +129,8 @@ export type Normalisation =
 
 /** A score, ready for one pod. */
 export interface ScoreRun {
+  /** True if `score` takes time for rejected rows too, and can be called for the others only. */
+  readonly ignoresVerdicts?: boolean;
   /** True when the raw score of a row depends on nothing but the pod and that row. */
   readonly local: boolean;
   readonly normalise: Normalisation;

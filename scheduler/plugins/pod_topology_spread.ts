@@ -134,6 +134,7 @@ function scoreRun(
   return {
     local: false,
     normalise: (scores, all, count) => normaliseCrowding(scores, all, count, having),
+    ignoresVerdicts: true,
     score: (out, _verdicts, range) => scoreCrowding(wishes, out, range),
     classing: () => scoreClassing(wishes, having),
   };

@@ -12,7 +12,13 @@ import type { NodesAdvice, Removal, RemovalStep, Reserve } from "../fork/reports
 import { protectionsOf } from "./blockers.ts";
 import { Rehearsal } from "./drain/rehearsal.ts";
 import { keepReserve } from "./drain/reserve.ts";
-import { drainAlone, type DrainedNode, drainTogether } from "./drain/verify_removals.ts";
+import { isMisjudged, shareDrains } from "./drain/share_drains.ts";
+import {
+  drainAlone,
+  type DrainedNode,
+  drainTogether,
+  type Verdict,
+} from "./drain/verify_removals.ts";
 import {
   cheapestSteps,
   evaluateRemovals,
@@ -26,7 +32,7 @@ import {
 import { type IdleNeeds, idleNeedsOf, sparingLastNodes } from "./idle_needs.ts";
 import { reportNodes } from "./nodes_report.ts";
 import { EXAMPLE_PRICES, hasPrice, HOURS_PER_MONTH, type Prices } from "./prices.ts";
-import { LARGE_NODES, startTask } from "./second_thread.ts";
+import { LARGE_NODES, openSecondThread } from "./second_thread.ts";
 
 export interface NodesQuestion {
   readonly prices?: Prices;
@@ -38,11 +44,6 @@ export interface NodesQuestion {
   readonly reserves?: readonly Reserve[];
 }
 
-/**
- * Of each `ROUND` nodes, the main thread drains the first `OWN_DRAINS`; it also has the estimate.
- * Nodes with adjacent names tend to have the same workloads, for which the caches are then filled.
- */
-const [ROUND, OWN_DRAINS] = [100, 48];
 const OTHER_ORDER = "the pods might fit if their replacements come in a favourable order";
 
 /**
@@ -54,9 +55,9 @@ export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Pro
   const image = await fork.image();
   const nodes = objectsOf(image, rows.nodes);
   const keep = nodesToKeep(nodes, question);
-  const others = Promise.withResolvers<string[]>();
   const isLarge = nodes.length >= LARGE_NODES;
-  using task = await startTask(fork, { name: "drainEach", input: others.promise, isLarge });
+  await using thread = await openSecondThread(fork, isLarge);
+  if (isLarge) thread.start("drainEach", []);
   const trial = await Rehearsal.forkOf(fork);
   let rehearsal: Rehearsal | undefined;
   try {
@@ -66,42 +67,35 @@ export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Pro
       nameOf(it),
       protectionsOf(it, podsByNode.get(nameOf(it)) ?? [], { nowMillis: image.nowMillis, keep }),
     ]));
-    const candidates = [...protections].filter(([, it]) => it.length === 0).map(([node]) => node);
-    const { own = [], other = [] } = Object.groupBy(
-      candidates,
-      (_, at) => candidates.length >= LARGE_NODES && at % ROUND >= OWN_DRAINS ? "other" : "own",
-    );
-    others.resolve(other);
     const cluster = await prepareTrials(fork.origin, image, pods);
     const estimates = evaluateRemovals(cluster, question.prices ?? EXAMPLE_PRICES, keep);
+    const { own, other, late } = shareDrains(
+      estimates.filter(({ node }) => protections.get(node)!.length === 0),
+    );
+    const [otherVerdicts, lateVerdicts] = [other, late].map((some) =>
+      some.length === 0 ? () => [] : thread.start("drainEach", some)
+    );
     rehearsal = await Rehearsal.start(trial);
     const start = rehearsal.mark();
-    const verdicts = new Map([...await drainAlone(rehearsal, own), ...await task.result()]);
+    const verdicts = new Map([...await drainAlone(rehearsal, own), ...await otherVerdicts()]);
     const idleNeeds = idleNeedsOf(image, cluster.nodes);
-    const removals = estimates.map((it): Removal => {
-      const verdict = verdicts.get(it.node) ??
-        { moves: [], blockers: protections.get(it.node)!, caveats: [] };
-      const { blockers, moves } = verdict;
-      const isClose = it.isRemovable && moves.length > 0 && blockers.length > 0 &&
-        blockers.every(({ kind }) => kind === "noNode");
-      const needs = blockers.length === 0 ? idleNeeds([it.node]) : [];
-      const { kept = [], noted = [] } = Object.groupBy(
-        needs,
-        (need) => need.isBlocking ? "kept" : "noted",
-      );
-      const caveats = [
-        ...verdict.caveats,
-        ...isClose ? [OTHER_ORDER] : [],
-        ...noted.map(({ note }) => note),
-      ];
-      const all = [
-        ...blockers,
-        ...kept.map(({ note }) => ({ kind: "pinned" as const, pod: "", message: note })),
-      ];
-      return { ...it, moves, blockers: all, caveats, isRemovable: all.length === 0 };
-    });
-    const known = { cluster, estimates, idleNeeds, removals };
-    const steps = await removeTogether(rehearsal, known, question);
+    const known = () => {
+      const removals = estimates.map((it) => {
+        const blockers = protections.get(it.node)!;
+        const verdict = blockers.length > 0
+          ? { moves: [], blockers, caveats: [] }
+          : verdicts.get(it.node);
+        return verdict === undefined ? it : removalOf(it, verdict, idleNeeds);
+      });
+      return { cluster, estimates, idleNeeds, removals };
+    };
+    let steps = await removeTogether(rehearsal, known(), question);
+    for (const [node, verdict] of await lateVerdicts()) verdicts.set(node, verdict);
+    const { removals } = known();
+    if (isMisjudged(late, removals)) {
+      await rehearsal.rewind(start);
+      steps = await removeTogether(rehearsal, known(), question);
+    }
     const reserves = [...new Set(question.reserves)];
     const reduced = await keepReserve(rehearsal, start, { steps, reserves });
     const order = reduced.steps.map(({ node }) => node);
@@ -115,6 +109,27 @@ export async function adviseNodes(fork: Fork, question: NodesQuestion = {}): Pro
   } finally {
     await (rehearsal ?? trial).close();
   }
+}
+
+function removalOf(estimate: Removal, verdict: Verdict, idleNeeds: IdleNeeds): Removal {
+  const { blockers, moves } = verdict;
+  const isClose = estimate.isRemovable && moves.length > 0 && blockers.length > 0 &&
+    blockers.every(({ kind }) => kind === "noNode");
+  const needs = blockers.length === 0 ? idleNeeds([estimate.node]) : [];
+  const { kept = [], noted = [] } = Object.groupBy(
+    needs,
+    (need) => need.isBlocking ? "kept" : "noted",
+  );
+  const caveats = [
+    ...verdict.caveats,
+    ...isClose ? [OTHER_ORDER] : [],
+    ...noted.map(({ note }) => note),
+  ];
+  const all = [
+    ...blockers,
+    ...kept.map(({ note }) => ({ kind: "pinned" as const, pod: "", message: note })),
+  ];
+  return { ...estimate, moves, blockers: all, caveats, isRemovable: all.length === 0 };
 }
 
 /** The scheduler alone places copies of the running pods. Errors: as `adviseNodes`. */

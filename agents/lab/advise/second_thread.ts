@@ -2,60 +2,110 @@
 import { withoutPlugins } from "../fork/earlier_balance.ts";
 import type { Fork } from "../fork/fork.ts";
 import { type Image, type Origin, withoutEvents } from "../fork/image.ts";
-import { drainEach } from "./drain/verify_removals.ts";
-import { failZones } from "./resilience/fail_nodes.ts";
+import { Rehearsal } from "./drain/rehearsal.ts";
+import { drainAlone } from "./drain/verify_removals.ts";
+import { type Failure, failZones } from "./resilience/fail_nodes.ts";
 
-export const TASKS = { drainEach, failZones };
+/** The work that a second thread can do, one task at a time. */
+export class Tasks {
+  readonly #fork: Fork;
+  #rehearsal: Rehearsal | undefined;
 
-type Name = keyof typeof TASKS;
-type Input<N extends Name> = Parameters<typeof TASKS[N]>[1];
-type Result<N extends Name> = Awaited<ReturnType<typeof TASKS[N]>>;
+  constructor(fork: Fork) {
+    this.#fork = fork;
+  }
 
-export interface TaskMessage {
-  readonly name: Name;
-  readonly input: never;
+  /** The first call starts the rehearsal, also without nodes. */
+  async drainEach(nodes: readonly string[]) {
+    return await drainAlone(this.#rehearsal ??= await Rehearsal.open(this.#fork), nodes);
+  }
+
+  failZones(zones: readonly Failure[]) {
+    return failZones(this.#fork, zones);
+  }
+
+  async close(): Promise<void> {
+    await this.#rehearsal?.close();
+  }
+}
+
+type Name = "drainEach" | "failZones";
+type Result<N extends Name> = Awaited<ReturnType<Tasks[N]>>;
+
+/** The first message to the thread; each later one is a `TaskMessage`. */
+export interface ForkMessage {
   readonly origin: Origin;
   readonly image: Image;
   readonly pkiDirectory: string;
 }
 
-export interface StartedTask<T> extends Disposable {
-  result(): Promise<T>;
+export interface TaskMessage {
+  readonly name: Name;
+  readonly input: never;
+}
+
+export interface SecondThread extends AsyncDisposable {
+  /**
+   * Tasks run in the order of the calls. Without a thread, they run when a result is needed; the
+   * results are the same.
+   * @returns a function that waits for the result
+   */
+  start<N extends Name>(name: N, input: Parameters<Tasks[N]>[0]): () => Promise<Result<N>>;
 }
 
 /** From this number of nodes on, a second fork and thread save more than their start takes. */
 export const LARGE_NODES = 200;
 
-/**
- * Without a thread, the task runs when its result is needed; the result is the same.
- * The thread starts before its input is known.
- * @param fork stays as it is
- */
-export async function startTask<N extends Name>(
-  fork: Fork,
-  { name, input, isLarge }: { name: N; input: Input<N> | Promise<Input<N>>; isLarge: boolean },
-): Promise<StartedTask<Result<N>>> {
+/** @param fork stays as it is */
+export async function openSecondThread(fork: Fork, isLarge: boolean): Promise<SecondThread> {
   const image = withoutEvents(await fork.image());
   const origin = withoutPlugins(fork.origin);
   // A policy has state and a process of its own.
   const isShared = origin === null || origin.policy !== undefined;
   if (!isLarge || isShared || navigator.hardwareConcurrency < 2) {
-    const result = async () => TASKS[name](fork.from(image), await input as never);
-    return { result: result as () => Promise<Result<N>>, [Symbol.dispose]() {} };
+    return inThisThread(new Tasks(fork.from(image)));
   }
   // The first API server creates the keys, which both threads then read.
   const first = fork.from({ ...image, entries: new Map() });
   await first.open().finally(() => first.close());
+  const lean = { ...origin, image: withoutEvents(origin.image) };
+  return inWorker({ origin: lean, image, pkiDirectory: fork.pkiDirectory });
+}
+
+function inThisThread(tasks: Tasks): SecondThread {
+  let last = (): Promise<unknown> => Promise.resolve();
+  return {
+    start(name, input) {
+      const earlier = last;
+      let result: Promise<unknown> | undefined;
+      last = () => result ??= earlier().then<unknown>(() => tasks[name](input as never));
+      return last as () => Promise<never>;
+    },
+    [Symbol.asyncDispose]: () => tasks.close(),
+  };
+}
+
+function inWorker(fork: ForkMessage): SecondThread {
   const worker = new Worker(new URL("./task_worker.ts", import.meta.url), { type: "module" });
-  const { promise, resolve, reject } = Promise.withResolvers<Result<N>>();
-  worker.onmessage = ({ data }) => "error" in data ? reject(data.error) : resolve(data.result);
+  const waiting: PromiseWithResolvers<never>[] = [];
+  const failed = Promise.withResolvers<never>();
+  failed.promise.catch(() => {});
+  worker.onmessage = ({ data }) => {
+    if ("error" in data) failed.reject(data.error);
+    else waiting.shift()!.resolve(data.result);
+  };
   worker.onerror = (event) => {
     event.preventDefault();
-    reject(new Error(`the second thread of the advice has failed: ${event.message}`));
+    failed.reject(new Error(`the second thread of the advice has failed: ${event.message}`));
   };
-  promise.catch(() => {}).finally(() => worker.terminate());
-  const lean = { ...origin, image: withoutEvents(origin.image) };
-  const message = { name, origin: lean, image, pkiDirectory: fork.pkiDirectory };
-  Promise.resolve(input).then((input) => worker.postMessage({ ...message, input })).catch(reject);
-  return { result: () => promise, [Symbol.dispose]: () => worker.terminate() };
+  worker.postMessage(fork);
+  return {
+    start(name, input) {
+      const done = Promise.withResolvers<never>();
+      waiting.push(done);
+      worker.postMessage({ name, input });
+      return () => Promise.race([done.promise, failed.promise]);
+    },
+    [Symbol.asyncDispose]: () => Promise.resolve(worker.terminate()),
+  };
 }

@@ -1,15 +1,18 @@
-/** The worker thread of `second_thread.ts`: receives one task, and sends its result or its error. */
+/**
+ * The worker thread of `second_thread.ts`: receives a fork and then tasks, and sends their results.
+ * After an error it performs no more tasks.
+ */
 import { withPlugins } from "../fork/earlier_balance.ts";
 import { Fork } from "../fork/fork.ts";
-import { type TaskMessage, TASKS } from "./second_thread.ts";
+import { type ForkMessage, type TaskMessage, Tasks } from "./second_thread.ts";
 
 const scope = self as unknown as Worker;
 
-scope.onmessage = async ({ data }: MessageEvent<TaskMessage>) => {
-  const fork = new Fork(withPlugins(data.origin), data.image, data.pkiDirectory);
-  try {
-    scope.postMessage({ result: await TASKS[data.name](fork, data.input) });
-  } catch (error) {
-    scope.postMessage({ error });
-  }
+scope.onmessage = ({ data: { origin, image, pkiDirectory } }: MessageEvent<ForkMessage>) => {
+  const tasks = new Tasks(new Fork(withPlugins(origin), image, pkiDirectory));
+  let turn = Promise.resolve();
+  scope.onmessage = ({ data: { name, input } }: MessageEvent<TaskMessage>) => {
+    turn = turn.then(async () => scope.postMessage({ result: await tasks[name](input) }));
+    turn.catch((error) => scope.postMessage({ error }));
+  };
 };

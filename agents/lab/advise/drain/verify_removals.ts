@@ -1,7 +1,6 @@
 /** Decides by drains in a fork whether nodes can be removed, alone and together. */
-import type { Fork } from "../../fork/fork.ts";
 import { cordon, drain, type Drained } from "./drain.ts";
-import { type Mark, Rehearsal } from "./rehearsal.ts";
+import type { Mark, Rehearsal } from "./rehearsal.ts";
 
 export type DrainedNode = Drained & { readonly node: string };
 
@@ -41,13 +40,6 @@ export async function drainAlone(rehearsal: Rehearsal, nodes: readonly string[])
     await rehearsal.rewind(start);
   }
   return verdicts;
-}
-
-/** As `drainAlone`, in a rehearsal of its own. */
-export async function drainEach(fork: Fork, nodes: readonly string[]) {
-  if (nodes.length === 0) return new Map<string, Verdict>();
-  const rehearsal = await Rehearsal.open(fork);
-  return await drainAlone(rehearsal, nodes).finally(() => rehearsal.close());
 }
 
 /**

@@ -12,7 +12,7 @@ import { nameOf, objectsOf, type Origin } from "../../fork/image.ts";
 import type { Report } from "../../fork/reports.ts";
 import { unreadOf, withoutBudgets } from "../caveats.ts";
 import { Rehearsal } from "../drain/rehearsal.ts";
-import { LARGE_NODES, startTask } from "../second_thread.ts";
+import { LARGE_NODES, openSecondThread } from "../second_thread.ts";
 import { failEach, type Failure, type Recoveries } from "./fail_nodes.ts";
 import { firstFixesOf } from "./fixes.ts";
 import { isServing, serviceOf } from "./serving_pods.ts";
@@ -63,13 +63,14 @@ export async function adviseResilience(fork: Fork): Promise<ResilienceAdvice> {
   const ofNodes = exposedTo(services, Map.groupBy(nodes, nameOf));
   const ofZones = zones.size > 1 ? exposedTo(services, zones) : [];
   const isLarge = nodes.length >= LARGE_NODES && ofZones.length > 0;
-  using task = await startTask(fork, { name: "failZones", input: ofZones, isLarge });
+  await using thread = await openSecondThread(fork, isLarge);
+  const zonalResult = thread.start("failZones", ofZones);
   const outages: Outage[] = [];
   const rehearsal = await Rehearsal.open(fork);
   try {
     const alone = await failEach(rehearsal, ofNodes, Math.ceil(nodes.length * BATCH_SHARE));
     const upgrade = await upgradeOutages(rehearsal, nodes, services);
-    const zonal = await task.result();
+    const zonal = await zonalResult();
     outages.push(
       ...ofNodes.flatMap((it, at) => failureOutages("node", it, alone[at])),
       ...ofZones.flatMap((it, at) => failureOutages("zone", it, zonal[at])),
