@@ -10,6 +10,7 @@ import { balsaBy, type BalsaProcess, startBalsa, type StartWay } from "./cluster
 import { eventually } from "./eventually.ts";
 import { TEST_IMAGE } from "./runtime/start.ts";
 import { ADDRESS, inside, kubectlOn, type Machines, runOn, upFlags } from "./two_machines.ts";
+import { OFFLINE_DENO } from "./offline_deno.ts";
 
 const GRPC_PORT = 24_680;
 /** Of the pool, on the link between the node and the other machine. */
@@ -215,7 +216,7 @@ async function forgetBalancer(): Promise<void> {
 /** A gRPC server on the node that reports itself as healthy. */
 function serveHealth(): Deno.ChildProcess {
   const file = new URL("grpc_health_program.ts", import.meta.url).pathname;
-  const options = ["run", "-A", "--no-check", file, `${ADDRESS}:${GRPC_PORT}`];
-  const [program, ...args] = [...inside("node"), Deno.execPath(), ...options];
+  const options = [file, `${ADDRESS}:${GRPC_PORT}`];
+  const [program, ...args] = [...inside("node"), ...OFFLINE_DENO, ...options];
   return new Deno.Command(program, { args, cwd: projectRoot() }).spawn();
 }

@@ -9,6 +9,7 @@ import { makeTestImages, type TestImage, writeImages } from "./runtime/image.ts"
 import { RUNTIME_NEEDS } from "./runtime/start.ts";
 import { systemTest } from "./tools.ts";
 import { ADDRESS, inside, kubectlOn, withMachines } from "./two_machines.ts";
+import { OFFLINE_DENO } from "./offline_deno.ts";
 
 const NEEDS = ["root", "kubectl-1.36", "nft", "conntrack", ...RUNTIME_NEEDS] as const;
 const [MIRROR, PRIVATE] = ["127.0.0.1:5000", "127.0.0.1:5001"];
@@ -40,7 +41,7 @@ async function startRegistry(directory: string, image: TestImage) {
   const files = { "ca.crt": ca.certificate, "tls.crt": certificate, "tls.key": key };
   for (const [name, text] of Object.entries(files)) write(join(directory, name), text);
   const [program, ...args] = [
-    ...[...inside("node"), Deno.execPath(), "run", "-A"],
+    ...[...inside("node"), ...OFFLINE_DENO],
     join(import.meta.dirname!, "runtime/registry_program.ts"),
     ...[await writeImages(directory, [image]), directory, "user:word", "5000", "5001"],
   ];

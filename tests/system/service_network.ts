@@ -6,6 +6,7 @@ import { run } from "./cluster.ts";
 import type { AgentRequest, AgentResponse } from "./service_network_agent.ts";
 import { endCommands, NODE_SETTINGS, nodeCommands, type Place } from "./service_places.ts";
 import { requireTool } from "./tools.ts";
+import { OFFLINE_DENO } from "./offline_deno.ts";
 
 export * from "./service_places.ts";
 
@@ -70,7 +71,7 @@ export async function startAgent(
 ): Promise<Agent> {
   const file = new URL("service_network_agent.ts", import.meta.url).pathname;
   const child = new Deno.Command(program, {
-    args: [...args, Deno.execPath(), "run", "-A", "--no-check", file, name],
+    args: [...args, ...OFFLINE_DENO, file, name],
     stdin: "piped",
     stdout: "piped",
     stderr: "inherit",

@@ -9,6 +9,7 @@ import { startContainerd, TEST_IMAGE, type TestContainerd } from "../containerd.
 import { requireTool, systemTest } from "../tools.ts";
 import { Machines, NETWORK } from "./machines.ts";
 import { until } from "../../until.ts";
+import { OFFLINE_DENO } from "../offline_deno.ts";
 
 const SERVERS = ["one", "two", "three"];
 const AGENTS = ["four", "five"];
@@ -113,7 +114,7 @@ class RemoteWriter {
     const [command, ...inside] = machines.inside(name);
     this.#child = new Deno.Command(command, {
       args: [
-        ...[...inside, Deno.execPath(), "run", "-A", "--no-check", program],
+        ...[...inside, ...OFFLINE_DENO, program],
         ...[name, kubeconfig, ...servers],
       ],
       stdout: "piped",

@@ -10,6 +10,7 @@ import type { BalancedWrite } from "../servers/balanced_writer.ts";
 import { systemTest } from "../tools.ts";
 import { Archives } from "./archives.ts";
 import { InstalledCluster, NEEDS } from "./installed_cluster.ts";
+import { OFFLINE_DENO } from "../offline_deno.ts";
 
 const SERVERS = ["s1", "s2", "s3"];
 const NODES = ["n1", "n2"];
@@ -27,7 +28,7 @@ function guideSteps(): string {
 /** @returns stops the writer, and returns its writes */
 function startWriter(cluster: InstalledCluster): () => Promise<readonly BalancedWrite[]> {
   const [program, ...args] = [
-    ...[...cluster.first.inside, Deno.execPath(), "run", "-A", "--no-check"],
+    ...[...cluster.first.inside, ...OFFLINE_DENO],
     new URL("writer_process.ts", import.meta.url).pathname,
     join(cluster.dataDir("s1"), "kubeconfig"),
     ...SERVERS.map((name) => cluster.machines.addressOf(name)),
