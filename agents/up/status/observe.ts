@@ -28,6 +28,8 @@ import { SERVER_SLICES, serverUrls } from "../server/known_servers.ts";
 import type { SnapshotPlace } from "../snapshots/contract.ts";
 import { knownCluster } from "../snapshots/identify_cluster.ts";
 import { ownSnapshots } from "../snapshots/plan_snapshots.ts";
+import { NAMESPACE, reportOf, serverReports } from "../upgrade/mailbox.ts";
+import type { Report } from "../upgrade/orders.ts";
 import { observeLimits } from "./observe_limits.ts";
 import {
   type ClusterStatus,
@@ -76,16 +78,26 @@ export function observeStatus(
         clocksAhead: [],
         urls: [],
       })));
+    const systemLeases = remember(
+      CLOCKS_MILLIS,
+      () =>
+        client.list<KubeObject>(leases, { namespace: NAMESPACE }).then(
+          ({ items }) => items,
+          () => [],
+        ),
+    );
     try {
       await Promise.all(followed.map(({ ready }) => ready));
       let goesOn = true;
       while (goesOn) {
         const servers = await observeServers(dataDir);
         const { urls, ...times } = await clocks();
+        const listed = ownNodes.informer.lister.list();
         goesOn = await show(planStatus({
           dataDir: resolve(dataDir),
           servers,
-          nodes: ownNodes.informer.lister.list(),
+          nodes: listed,
+          releases: releasesOf(servers, await systemLeases(), listed),
           pods: ownPods.informer.lister.list(),
           workloads: workloads.flatMap(({ informer, kind }) =>
             informer.lister.list().map((object) => ({ ...object, kind }))
@@ -102,6 +114,18 @@ export function observeStatus(
       for (const { informer } of followed) informer.stop();
     }
   });
+}
+
+/** PURE. The reports for `balsa upgrade`, without those of removed servers. */
+export function releasesOf(
+  servers: readonly Pick<ObservedServer, "name">[],
+  systemLeases: readonly KubeObject[],
+  listed: readonly KubeObject[],
+): readonly Report[] {
+  const reports = serverReports(systemLeases);
+  const names = servers.length > 0 ? servers.map(({ name }) => name) : [...reports.keys()];
+  return [...names.map((name) => reports.get(name) ?? null), ...listed.map(reportOf)]
+    .filter((report) => report !== null);
 }
 
 function follow(client: Client, resource: Resource) {

@@ -4,7 +4,8 @@ import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { leases } from "../../api/resources.ts";
 import { formatMicroTime } from "../../api/time.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
-import { readNodeLeases } from "./observe.ts";
+import { LEASE_PREFIX, REPORT } from "../upgrade/mailbox.ts";
+import { readNodeLeases, releasesOf } from "./observe.ts";
 
 Deno.test("a lease is used after a renewal that was observed", async () => {
   const clock = new ManualClock();
@@ -33,4 +34,17 @@ Deno.test("a lease is used after a renewal that was observed", async () => {
   }
   await reading;
   assert.deepEqual(names, ["behind", "good"]);
+});
+
+Deno.test("releases are those of the members and of the nodes that report one", () => {
+  const object = (name: string, release: string) => {
+    const report = { release, platform: "linux/amd64", challenge: "", server: "https://a" };
+    return { metadata: { name, annotations: { [REPORT]: JSON.stringify(report) } } };
+  };
+  const held = [object(`${LEASE_PREFIX}a`, "1"), object(`${LEASE_PREFIX}removed`, "2")];
+  const listed = [object("node", "3"), { metadata: { name: "hollow" } }];
+  const releases = (servers: readonly { name: string }[]) =>
+    releasesOf(servers, [...held, object("other", "4")], listed).map(({ release }) => release);
+  assert.deepEqual(releases([{ name: "a" }, { name: "b" }]), ["1", "3"]);
+  assert.deepEqual(releases([]), ["1", "2", "3"], "an external datastore has no members");
 });

@@ -7,6 +7,7 @@ import { formatTime, parseMillis } from "../../api/time.ts";
 import { workloadProblems } from "../../api/workload_problems.ts";
 import { CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
 import type { CheckResult } from "../machine/plan_check.ts";
+import type { Report } from "../upgrade/orders.ts";
 
 export interface ObservedServer {
   readonly name: string;
@@ -43,6 +44,8 @@ export interface ClusterFacts {
   readonly pods: readonly KubeObject[];
   /** Deployments, StatefulSets, DaemonSets and Jobs, each with its `kind`; absent = none. */
   readonly workloads?: readonly KubeObject[];
+  /** Of the servers and agents that run from a release archive; absent = none. */
+  readonly releases?: readonly Pick<Report, "previous" | "release">[];
   /** Results of `balsa check` on this machine. */
   readonly checks: readonly CheckResult[];
   /** Null = no snapshot was found. */
@@ -59,6 +62,8 @@ export interface ClusterStatus {
   readonly certificates: string;
   /** ISO 8601; null = none. */
   readonly lastSnapshot: string | null;
+  /** The release of an upgrade that can still be undone; null = none. */
+  readonly unconfirmedRelease: string | null;
   readonly problems: readonly Problem[];
 }
 
@@ -103,6 +108,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
     pods: counts,
     certificates: checks.find(({ subject }) => subject === "certificates")?.detail ?? "unknown",
     lastSnapshot: lastSnapshotMillis === null ? null : formatTime(lastSnapshotMillis),
+    unconfirmedRelease: facts.releases?.find(({ previous }) => previous !== null)?.release ?? null,
     problems: [
       ...quorum === null
         ? [
@@ -221,6 +227,11 @@ export function formatStatus(status: ClusterStatus): readonly string[] {
     ["snapshot", lastSnapshot === null ? "none" : `last at ${lastSnapshot}`],
     ["directory", dataDir],
   ];
+  // Not a problem: the exit code must allow a script to check the cluster before it confirms.
+  if (status.unconfirmedRelease !== null) {
+    const advice = "balsa upgrade --confirm keeps it, --undo returns";
+    rows.push(["upgrade", `to ${status.unconfirmedRelease} is not confirmed: ${advice}`]);
+  }
   return [
     ...rows.map(([name, text]) => `${name.padEnd(12)}  ${text}`),
     "",

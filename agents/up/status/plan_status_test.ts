@@ -56,6 +56,21 @@ Deno.test("a healthy cluster fits on a screen", () => {
   ]);
 });
 
+Deno.test("an upgrade is named until it is confirmed, and is not a problem", () => {
+  const confirmed = { release: "old", previous: null };
+  const status = planStatus({
+    ...GOOD,
+    releases: [confirmed, { release: "new", previous: "old" }],
+  });
+  assert.equal(status.unconfirmedRelease, "new");
+  assert.deepEqual(formatStatus(status).slice(-3), [
+    "upgrade       to new is not confirmed: balsa upgrade --confirm keeps it, --undo returns",
+    "",
+    "all is well",
+  ]);
+  assert.deepEqual(planStatus({ ...GOOD, releases: [confirmed] }), planStatus(GOOD));
+});
+
 Deno.test("each problem has advice", () => {
   const unscheduled = {
     conditions: [{ type: "PodScheduled", status: "False", message: "0/1 nodes are available" }],

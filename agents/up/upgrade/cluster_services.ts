@@ -14,13 +14,13 @@ import { knownMembers } from "../server/administration.ts";
 import { SERVER_SLICES, serverUrls } from "../server/known_servers.ts";
 import {
   isReady,
-  LEASE_PREFIX,
   mailboxOf,
   NAMESPACE,
   ORDER,
   post,
   readinessProblem,
   reportOf,
+  serverReports,
 } from "./mailbox.ts";
 import { type Action, type Report, type ServiceName, signOrder } from "./orders.ts";
 import { type Service, titleOf } from "./plan_upgrade.ts";
@@ -76,10 +76,7 @@ export class ClusterServices {
     const [held, listed] = await this.#retry(() =>
       Promise.all([this.client.list(leases, { namespace: NAMESPACE }), this.client.list(nodes)])
     );
-    const reports = new Map(
-      held.items.filter(({ metadata }) => metadata.name!.startsWith(LEASE_PREFIX))
-        .map((one) => [one.metadata.name!.slice(LEASE_PREFIX.length), reportOf(one)]),
-    );
+    const reports = serverReports(held.items);
     const names = this.#members.length > 0 ? [...this.#members] : [...reports.keys()];
     while (names.length < this.#urls.length) names.push(`(number ${names.length + 1})`);
     const servers = await Promise.all(names.map(async (name): Promise<Service> => {

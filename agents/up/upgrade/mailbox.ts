@@ -41,6 +41,14 @@ export function reportOf({ metadata }: KubeObject): Report | null {
   }
 }
 
+/** @param held the Leases of `NAMESPACE`. @returns the reports by the name of their server */
+export function serverReports(held: readonly KubeObject[]): ReadonlyMap<string, Report | null> {
+  return new Map(
+    held.filter(({ metadata }) => metadata.name!.startsWith(LEASE_PREFIX))
+      .map((one) => [one.metadata.name!.slice(LEASE_PREFIX.length), reportOf(one)]),
+  );
+}
+
 /** @returns null if exactly this server is ready */
 export async function readinessProblem(options: TransportOptions): Promise<string | null> {
   const transport = openTransport({ ...options, otherServers: undefined });
