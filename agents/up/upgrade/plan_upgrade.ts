@@ -1,4 +1,5 @@
 /** PURE. The services that `balsa upgrade` restarts, in their order, and the reasons not to start. */
+import { formatColumns } from "../../../store/base/columns.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { Report, ServiceName } from "./orders.ts";
 
@@ -31,15 +32,18 @@ export function planUpgrade(
   release: string,
   platforms: readonly string[],
 ): readonly Reporting[] {
-  const due = requireHealthy(services).filter(({ report }) => report.release !== release);
+  const all = requireHealthy(services);
+  const due = all.filter(({ report }) => report.release !== release);
+  const hasNoArchive = ({ report }: Reporting) => !platforms.includes(report.platform);
   reject(
     due.filter(({ report }) => report.previous !== null),
     ({ report }) => `the upgrade to ${report.release} is not confirmed`,
     "run balsa upgrade --confirm or balsa upgrade --undo first",
   );
   reject(
-    due.filter(({ report }) => !platforms.includes(report.platform)),
-    ({ report }) => `no archive is for ${report.platform}`,
+    // A release has the same name on all architectures, so a useless archive can look installed.
+    due.length === 0 && all.every(hasNoArchive) ? all : due.filter(hasNoArchive),
+    ({ report }) => `no archive is for ${report.platform}, only for ${platforms.join(" and ")}`,
     "name one archive for each architecture",
   );
   return due;
@@ -117,11 +121,7 @@ export function formatServices(services: readonly Service[]): string {
       (isWorking ? "a step is running" : report?.previous ? "not confirmed" : "ok");
     return [titleOf(service), report?.release ?? "unknown", report?.previous ?? "-", state];
   });
-  const table = [["SERVICE", "RELEASE", "PREVIOUS", "STATE"], ...rows];
-  const widths = table[0].map((_, i) => Math.max(...table.map((row) => row[i].length)));
-  const lines = table.map((row) =>
-    row.map((cell, i) => cell.padEnd(widths[i])).join("  ").trimEnd()
-  );
+  const lines = formatColumns([["SERVICE", "RELEASE", "PREVIOUS", "STATE"], ...rows]);
   const failures = reporting(services).filter(({ report }) => report.outcome?.phase === "failed")
     .map((one) => `${titleOf(one)}: its last step failed: ${one.report.outcome!.message}`);
   return [lines.join("\n"), ...failures].join("\n\n");

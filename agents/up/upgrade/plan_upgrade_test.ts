@@ -45,6 +45,17 @@ Deno.test("an upgrade needs healthy services, their archives, and a confirmed re
   }
 });
 
+Deno.test("an archive of the running release is rejected if no service has its architecture", () => {
+  const arm = ["linux/arm64"];
+  assert.throws(
+    () => planUpgrade([service("s1")], "old", arm),
+    /server s1: no archive is for linux\/amd64, only for linux\/arm64/,
+  );
+  assert.deepEqual(planUpgrade([service("s1")], "old", AMD), []);
+  const mixed = [service("s1"), service("n1", { platform: arm[0] })];
+  assert.deepEqual(planUpgrade(mixed, "old", arm), []);
+});
+
 Deno.test("the table is followed by the reasons of failed steps", () => {
   const outcome = { challenge: "", phase: "failed", message: "new can't start" } as const;
   assert.deepEqual(
