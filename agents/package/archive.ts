@@ -6,10 +6,10 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { BUNDLE } from "../up/machine/start_command.ts";
-import { directoryName } from "../up/upgrade/release.ts";
+import { directoryName, hashFile } from "../up/upgrade/release.ts";
 import { bundleCommand, LICENCES } from "./bundle_command.ts";
 import { copy, isShippedSource, run, temporaryDirectory, write } from "./files.ts";
-import { describeRelease, sha256Of } from "./manifest.ts";
+import { describeRelease } from "./manifest.ts";
 
 const ROOT = join(import.meta.dirname!, "../..");
 const DENO = "2.9.6";
@@ -57,7 +57,7 @@ export async function buildArchives(
   for (const architecture of architectures) {
     await download(DOWNLOADS[architecture], "deno", join(tree, "libexec/deno"));
     await Deno.chmod(join(tree, "libexec/deno"), 0o755);
-    const manifest = describeRelease(tree, {
+    const manifest = await describeRelease(tree, {
       commit,
       platform: `linux/${architecture}`,
       deno: DENO,
@@ -74,8 +74,8 @@ export async function buildArchives(
     ], stage.path);
     await Deno.remove(join(tree, "manifest.json"));
   }
-  const sums = archives.map((path) => `${sha256Of(path)}  ${basename(path)}\n`);
-  write(join(directory, "SHA256SUMS"), sums.join(""));
+  const sums = archives.map(async (path) => `${await hashFile(path)}  ${basename(path)}\n`);
+  write(join(directory, "SHA256SUMS"), (await Promise.all(sums)).join(""));
   return archives;
 }
 

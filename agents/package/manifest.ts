@@ -1,5 +1,4 @@
 /** `manifest.json` of a release archive: its version, data formats and files. */
-import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { SNAPSHOT_VERSION } from "../../store/disk/snapshot_file.ts";
 import { WAL_VERSION } from "../../store/disk/wal_record.ts";
@@ -8,25 +7,21 @@ import { resources } from "../api/resources.ts";
 import { optionalResources } from "../api/rows/optional.ts";
 import { BALSA_VERSION, KUBERNETES_VERSION } from "../machine/version.ts";
 import { ARCHIVE_VERSION } from "../up/snapshots/archive.ts";
-import type { Manifest, StorageVersions } from "../up/upgrade/release.ts";
+import { hashFile, type Manifest, type StorageVersions } from "../up/upgrade/release.ts";
 import { filesIn } from "./files.ts";
 
 export type { Manifest };
 
-export function sha256Of(path: string): string {
-  return createHash("sha256").update(Deno.readFileSync(path)).digest("hex");
-}
-
 /** @param root contains the release, without a manifest */
-export function describeRelease(
+export async function describeRelease(
   root: string,
   facts: Pick<Manifest, "commit" | "platform" | "deno">,
-): Manifest {
+): Promise<Manifest> {
   const [files, links]: Record<string, string>[] = [{}, {}];
   for (const name of filesIn(root)) {
     const path = join(root, name);
     if (Deno.lstatSync(path).isSymlink) links[name] = Deno.readLinkSync(path);
-    else files[name] = sha256Of(path);
+    else files[name] = await hashFile(path);
   }
   const formats = {
     storeLog: WAL_VERSION,

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { basename, join } from "node:path";
 import { buildArchives } from "../../agents/package/archive.ts";
 import { filesIn } from "../../agents/package/files.ts";
-import { type Manifest, sha256Of } from "../../agents/package/manifest.ts";
+import { hashFile, type Manifest } from "../../agents/up/upgrade/release.ts";
 import { ARCHITECTURE } from "../../agents/machine/platform.ts";
 import { projectRoot } from "../source_tree.ts";
 import { checkRewriting } from "./bundle_checks.ts";
@@ -138,7 +138,7 @@ systemTest(
       const { deno, files, formats, links }: Manifest = JSON.parse(read("manifest.json"));
       const listed = [...Object.keys({ ...files, ...links }), "manifest.json"];
       assert.deepEqual(filesIn(root), listed.sort());
-      for (const path in files) assert.equal(sha256Of(join(root, path)), files[path], path);
+      for (const path in files) assert.equal(await hashFile(join(root, path)), files[path], path);
       assert.equal(formats.storeLog, 1);
       const { optionalDependencies } = JSON.parse(read("package.json"));
       assert.deepEqual(new Set(Object.values(optionalDependencies)), new Set([deno]));

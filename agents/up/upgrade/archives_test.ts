@@ -7,8 +7,8 @@ import { PLATFORM } from "../../machine/platform.ts";
 import { run, temporaryDirectory, write } from "../../package/files.ts";
 import { describeRelease } from "../../package/manifest.ts";
 import { readArchives } from "./offer_archives.ts";
-import { findUnpacked, hashFile, unpack } from "./prepare_release.ts";
-import { type Manifest, parseManifest, storageProblem } from "./release.ts";
+import { findUnpacked, unpack } from "./prepare_release.ts";
+import { hashFile, type Manifest, parseManifest, storageProblem } from "./release.ts";
 
 const FACTS = { commit: "0123456789", platform: PLATFORM, deno: "2" };
 
@@ -18,7 +18,7 @@ async function pack(directory: string, damage = "", facts = FACTS): Promise<stri
   const tree = join(home, "release");
   write(join(tree, "dist/main.js"), "code");
   Deno.symlinkSync("dist/main.js", join(tree, "balsa"));
-  write(join(tree, "manifest.json"), JSON.stringify(describeRelease(tree, facts)));
+  write(join(tree, "manifest.json"), JSON.stringify(await describeRelease(tree, facts)));
   await run(["sh", "-ec", `${damage}\ntar -C .. -czf ../a.tar.gz release`], tree);
   return join(home, "a.tar.gz");
 }
@@ -47,7 +47,7 @@ Deno.test("an unpacked release is used only with the archive's manifest and file
   write(join(root, "dist/main.js"), "other code");
   assert.equal(await findUnpacked(unpacked, directory.path), null);
   Deno.removeSync(join(root, "manifest.json"));
-  write(join(root, "manifest.json"), JSON.stringify(describeRelease(root, FACTS)));
+  write(join(root, "manifest.json"), JSON.stringify(await describeRelease(root, FACTS)));
   assert.equal(await findUnpacked(unpacked, directory.path), null);
 });
 
@@ -71,9 +71,9 @@ Deno.test("the command rejects files that are not the archives of one release", 
   fc.assert(fc.property(fc.oneof(fc.string(), fc.json()), (text) => parseManifest(text) === null));
 });
 
-Deno.test("a storage version is written only after a release that reads it", () => {
+Deno.test("a storage version is written only after a release that reads it", async () => {
   using directory = temporaryDirectory();
-  const own = describeRelease(directory.path, FACTS);
+  const own = await describeRelease(directory.path, FACTS);
   const name = "podgroups.scheduling.k8s.io";
   assert.equal(own.storage[name].writes, "v1alpha2");
   assert.deepEqual(own.storage.storeLog, { writes: "v1", reads: ["v1"] });

@@ -3,8 +3,14 @@ import { basename, dirname, join, resolve } from "node:path";
 import { runProgram } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
-import { hashFile } from "./prepare_release.ts";
-import { MANIFEST, parseManifest, releaseName, type Unpacked, unpackedOf } from "./release.ts";
+import {
+  hashFile,
+  MANIFEST,
+  parseManifest,
+  releaseName,
+  type Unpacked,
+  unpackedOf,
+} from "./release.ts";
 
 export interface Archive {
   readonly path: string;

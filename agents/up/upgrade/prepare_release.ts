@@ -1,5 +1,4 @@
 /** Downloads an archive, verifies it, and unpacks it next to the running release. */
-import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ARCHIVES_PATH } from "../../apiserver/http/release_archives.ts";
@@ -11,6 +10,7 @@ import { unitPath } from "../machine/install.ts";
 import { connectionOf, type Installed, type LocalService } from "./local_service.ts";
 import type { Download } from "./orders.ts";
 import {
+  hashFile,
   MANIFEST,
   type Manifest,
   parseManifest,
@@ -24,7 +24,6 @@ import {
 const RELEASES = "/opt";
 /** The size of an archive and its files, relative to the archive. */
 const SPACE_FACTOR = 4;
-const CHUNK_BYTES = 128 * 1024;
 /** Time limit for one part of the archive, and for the command of the new release. */
 const TIMEOUT_SECONDS = 120;
 
@@ -141,15 +140,4 @@ async function findDifference(root: string, { files, links }: Manifest): Promise
     }
   }
   return [...missing][0] ?? null;
-}
-
-/** SHA-256, hexadecimal. */
-export async function hashFile(path: string): Promise<string> {
-  const hash = createHash("sha256");
-  using file = await Deno.open(path);
-  const buffer = new Uint8Array(CHUNK_BYTES);
-  for (let count; (count = await file.read(buffer)) !== null;) {
-    hash.update(buffer.subarray(0, count));
-  }
-  return hash.digest("hex");
 }

@@ -6,6 +6,7 @@ import { readState } from "../../kubelet/durable_file.ts";
 export const MANIFEST = "manifest.json";
 /** The only file that differs between the architectures of a release. */
 const DENO = "libexec/deno";
+const CHUNK_BYTES = 128 * 1024;
 
 export interface StorageVersions {
   readonly writes: string;
@@ -102,4 +103,15 @@ export function storageProblem(running: Manifest, next: Manifest): string | null
     ? `the archive writes storage versions that the running release can't read (${added})`
     : `the archive can't read storage versions that the running release writes (${dropped})`;
   return `${problem}; first upgrade to a release between the two, and confirm it`;
+}
+
+/** SHA-256, hexadecimal. */
+export async function hashFile(path: string): Promise<string> {
+  const hash = createHash("sha256");
+  using file = await Deno.open(path);
+  const buffer = new Uint8Array(CHUNK_BYTES);
+  for (let count; (count = await file.read(buffer)) !== null;) {
+    hash.update(buffer.subarray(0, count));
+  }
+  return hash.digest("hex");
 }

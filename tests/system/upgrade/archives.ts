@@ -37,7 +37,7 @@ export class Archives {
     await Deno.writeTextFile(join(tree, MAIN), `${prelude}\n${main}`);
     await Deno.remove(join(tree, "manifest.json"));
     const { deno, platform } = own;
-    const manifest = change(describeRelease(tree, { commit, deno, platform }));
+    const manifest = change(await describeRelease(tree, { commit, deno, platform }));
     await Deno.writeTextFile(join(tree, "manifest.json"), JSON.stringify(manifest));
     const path = join(tree, "..", `${directoryName(manifest)}.tar.gz`);
     await run(["tar", "-I", "gzip -1", "-cf", path, basename(tree)], join(tree, ".."));
