@@ -1,4 +1,5 @@
 /** A trace's description for the terminal. */
+import { alignColumns } from "../format_table.ts";
 import type { Spread } from "../statistics.ts";
 import type { TraceDescription } from "./describe.ts";
 
@@ -26,12 +27,7 @@ export function formatDescription(trace: TraceDescription): string {
     row("runs for s", trace.durationSeconds, 1),
     row("s between pods", trace.secondsBetweenPods, 1),
   ].filter(([, mean]) => mean !== "0");
-  const widths = rows[0].map((_, at) => Math.max(...rows.map((cells) => cells[at].length)));
-  const table = rows.map((cells) =>
-    cells.map((cell, at) => at === 0 ? cell.padEnd(widths[at]) : cell.padStart(widths[at]))
-      .join("  ")
-  );
-  return [...lines, ...table].join("\n");
+  return [...lines, alignColumns(rows)].join("\n");
 }
 
 function row(title: string, { mean, p50, p90, p99, most }: Spread, unit: number): string[] {
