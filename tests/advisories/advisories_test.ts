@@ -9,7 +9,7 @@ const WITHOUT_TEST = /^(does not apply|as upstream): \S/;
 /** One test of a cell. Several are separated by `;` or `,`, and can share the file's name. */
 const REFERENCE = /^(?:`([^`]+_test\.ts)`: )?"(.+?)"(?:[;,] (?=[`"])|$)/;
 
-/** The text of a file of the project, or undefined if it does not exist. */
+/** The text of a file, by its path in the project or its name in this directory, or undefined if it does not exist. */
 type ReadFile = (path: string) => string | undefined;
 
 const cellsOf = (line: string): string[] =>
@@ -59,14 +59,12 @@ function problemsOfPage(text: string, read: ReadFile): string[] {
 
 Deno.test("every advisory names a test that exists, or the reason why it has none", () => {
   const read: ReadFile = (path) => {
-    const file = join(projectRoot(), path);
+    const file = join(path.includes("/") ? projectRoot() : import.meta.dirname!, path);
     return existsSync(file) ? Deno.readTextFileSync(file) : undefined;
   };
   const problems = [...Deno.readDirSync(import.meta.dirname!)]
     .filter(({ name }) => name.endsWith(".md") && name !== "README.md")
-    .flatMap(({ name }) =>
-      problemsOfPage(read(`tests/advisories/${name}`)!, read).map((each) => `${name}: ${each}`)
-    );
+    .flatMap(({ name }) => problemsOfPage(read(name)!, read).map((each) => `${name}: ${each}`));
   assert.deepEqual(problems, []);
 });
 
