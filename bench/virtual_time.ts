@@ -95,7 +95,7 @@ const BALANCE_OF_1_34: Plugin = {
 };
 
 /** The default policy of 1.34, which takes a pod's given node if that is one of the best. */
-export function withTieBreaks(nodes: readonly string[]): Policy {
+function withTieBreaks(nodes: readonly string[]): Policy {
   const tieBreak: Plugin = {
     name: "TieBreak",
     prepareScore: ({ pod, table }) => ({

@@ -28,7 +28,7 @@ export interface CacheCapacity {
 }
 
 /** `queueBytes` in a process with much memory. */
-export const MAX_QUEUE_BYTES = 64 * 1024 * 1024;
+const MAX_QUEUE_BYTES = 64 * 1024 * 1024;
 
 export interface WatchCacheOptions {
   readonly store: Store;

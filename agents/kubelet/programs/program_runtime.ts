@@ -34,7 +34,7 @@ interface Run {
   readonly pod: KubeObject;
 }
 
-export const RUNTIME_NAME = "local-programs";
+const RUNTIME_NAME = "local-programs";
 /** Time that a program gets to end for another pod, or with the cluster. */
 const GRACE_MILLIS = 5_000;
 

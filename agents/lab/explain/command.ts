@@ -106,7 +106,7 @@ export async function runExplain(
 }
 
 /** A pod of a workload, preferably one without a node. */
-export async function findPodOf(
+async function findPodOf(
   client: Pick<Client, "list">,
   kind: string,
   { namespace, name, at }: ExplainTarget,
@@ -137,7 +137,7 @@ function configOf(policy: ClusterPolicy, config: SchedulerConfig): SchedulerConf
 const POLICY_DEADLINE_MILLIS = 30_000;
 
 /** Runs the policy as the scheduler does. Its first failure is the result. */
-export async function explainWithPolicy(
+async function explainWithPolicy(
   client: Client,
   target: ExplainTarget,
   format: ExplainFormat,

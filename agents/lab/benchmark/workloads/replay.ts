@@ -57,7 +57,7 @@ export async function replayTrace({ trace, speed }: Replay, deps: ReplayDeps): P
 }
 
 /** @returns creates the pod with an index; the first pod of a gang also creates the gang */
-export function podCreator(
+function podCreator(
   { pods }: Trace,
   speed: number,
   { addressing, writer }: Pick<ReplayDeps, "addressing" | "writer">,
