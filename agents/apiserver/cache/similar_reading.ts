@@ -5,6 +5,7 @@
  */
 import { type Field, mustTypeInfo, type TypeInfo } from "../../api/schema/fields.ts";
 import { checkDecoded } from "../../api/schema/strict.ts";
+import { encodeUtf8 } from "../../api/text/utf8.ts";
 
 // deno-lint-ignore no-explicit-any
 type Json = any;
@@ -13,11 +14,13 @@ type Json = any;
 interface Part {
   /** Name or index in the value around it. */
   readonly name: string | number;
-  /** The text before it: a bracket or comma, and its name. */
-  head: string;
+  /** Bytes before it: a bracket or comma, and its name. */
+  headBytes: number;
+  /** Bytes of its JSON. */
+  bytes: number;
   value: Json;
-  /** JSON of the value; null if it is not known yet. */
-  text: string | null;
+  /** A copy of the value that is not frozen, and therefore much faster to copy. */
+  draft: Json;
   /** The field that it is, or is an item of; absent in a value without a schema. */
   readonly field: Field | undefined;
   readonly owner: TypeInfo;
@@ -26,110 +29,133 @@ interface Part {
   /** True in `metadata.managedFields`, whose text is checked but whose value is not updated. */
   readonly isSkipped: boolean;
   parts: readonly Part[] | null;
-  /** True if it differed the last time; its parts are then compared without trying the whole. */
-  varies: boolean;
 }
 
-/** A JSON string that is not empty, as an empty one can mean an omitted field. */
 // deno-lint-ignore no-control-regex
-const STRING = /"(?!")[^"\\\x00-\x1f]*(?:\\["\\/bfnrt][^"\\\x00-\x1f]*)*"/y;
-const COLON = 0x3a;
+const STRING = /^"[^"\\\x00-\x1f]*(?:\\["\\/bfnrt][^"\\\x00-\x1f]*)*"$/;
+const [QUOTE, COMMA, COLON, BACKSLASH] = [0x22, 0x2c, 0x3a, 0x5c];
+const [OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
 /** Relative difference in length from which two texts are not compared. */
 const LENGTH_TOLERANCE = 1 / 64;
+/** Up to this length, a string is built faster from its characters than by the decoder. */
+const SHORT_BYTES = 128;
+
+const decoder = new TextDecoder();
+const NOTHING: Uint8Array = new Uint8Array(0);
 
 export class SimilarReader {
   readonly #root: Part;
-  #length: number;
-  #text = "";
+  #old = NOTHING;
+  #text = NOTHING;
+  #oldWords = viewOf(NOTHING);
+  #words = this.#oldWords;
+  /** Position in the text. */
   #at = 0;
+  /** The corresponding position in the previous text, less `#at`. */
+  #shift = 0;
+  /** Position of the next difference. */
+  #sameUntil = 0;
 
   /**
    * @param object checked and complete; its parts are shared with the results, and must not change
-   * @param length of its JSON
+   * @param bytes length of its JSON
    */
-  constructor(typeName: string, object: object, length: number) {
+  constructor(typeName: string, object: object, bytes: number) {
     const owner = mustTypeInfo(typeName);
     const field = { kind: "message", ref: typeName } as Field;
-    this.#root = newPart({ name: "", head: "", value: object, field, owner }, false, false);
-    this.#root.varies = true;
-    this.#length = length;
+    const place = { name: "", headBytes: 0, bytes, value: object, field, owner };
+    this.#root = newPart(place, false, false);
   }
 
   /**
-   * @returns a frozen object, with the `metadata.managedFields` of the first one; null if the text
+   * @param text must not change afterwards
+   * @returns an object, with the `metadata.managedFields` of the first one; null if the text
    *   differs in more than strings, and the reader must not be used again
    */
-  read(text: string): Json | null {
-    if (Math.abs(text.length - this.#length) > this.#length * LENGTH_TOLERANCE) return null;
-    this.#length = text.length;
-    this.#text = text;
-    this.#at = 0;
-    return this.#readPart(this.#root) && this.#at === text.length ? this.#root.value : null;
+  read(text: Uint8Array): Json | null {
+    const root = this.#root;
+    if (Math.abs(text.length - root.bytes) > root.bytes * LENGTH_TOLERANCE) return null;
+    // The check may have tidied the first object, so its own text could differ from it.
+    if (this.#text === NOTHING) this.#turnTo(encodeUtf8(JSON.stringify(root.value)));
+    root.bytes = this.#text.length;
+    this.#turnTo(text);
+    this.#resume(0, 0);
+    return this.#readPart(root) && this.#at === text.length ? root.value : null;
   }
 
-  #skip(expected: string): boolean {
-    const end = this.#at + expected.length;
-    if (this.#text.slice(this.#at, end) !== expected) return false;
-    this.#at = end;
+  #turnTo(text: Uint8Array): void {
+    this.#old = this.#text;
+    this.#oldWords = this.#words;
+    this.#text = text;
+    this.#words = viewOf(text);
+  }
+
+  /** Continues at positions of the text and the previous one, and finds the next difference. */
+  #resume(at: number, oldAt: number): void {
+    const shift = this.#shift = oldAt - at;
+    this.#at = at;
+    const words = this.#words, oldWords = this.#oldWords;
+    const end = Math.min(this.#text.length, this.#old.length - shift);
+    while (at + 4 <= end && words.getInt32(at, true) === oldWords.getInt32(at + shift, true)) {
+      at += 4;
+    }
+    while (at < end && words.getUint8(at) === oldWords.getUint8(at + shift)) at++;
+    this.#sameUntil = at;
+  }
+
+  #skipSame(bytes: number): boolean {
+    if (this.#at + bytes > this.#sameUntil) return false;
+    this.#at += bytes;
     return true;
   }
 
   /** Updates a part to the value at the current position. */
   #readPart(part: Part): boolean {
-    const { value } = part;
-    const isNested = typeof value === "object" && value !== null;
-    if (!(isNested && part.varies) && this.#skip(part.text ??= JSON.stringify(value))) return true;
+    if (this.#skipSame(part.bytes)) return true;
     const start = this.#at;
+    const isNested = typeof part.value === "object" && part.value !== null;
     if (!(isNested ? this.#readParts(part) : this.#readString(part))) return false;
-    part.text = this.#text.slice(start, this.#at);
+    part.bytes = this.#at - start;
     return true;
   }
 
   #readParts(whole: Part): boolean {
-    const parts = whole.parts ??= partsOf(whole);
+    const parts = whole.parts ??= partsOf(whole, this.#old, this.#at + this.#shift);
     if (parts.length === 0) return false;
     const isList = Array.isArray(whole.value);
-    let copy: Json = null;
-    whole.varies = whole === this.#root;
+    let isChanged = false;
     for (let at = 0; at < parts.length; at++) {
       const part = parts[at];
-      const { head, value, text } = part;
-      if (!this.#skip(head) && !this.#readName(part)) return false;
+      if (this.#skipSame(part.headBytes + part.bytes)) continue;
+      const { value } = part;
+      if (!this.#skipSame(part.headBytes) && !this.#readName(part)) return false;
       if (!this.#readPart(part)) return false;
-      if (part.value !== value) {
-        (copy ??= isList ? [...whole.value] : { ...whole.value })[part.name] = part.value;
-      }
-      if (copy !== null || part.isSkipped && (part.head !== head || part.text !== text)) {
-        whole.varies = true;
-      }
+      if (part.value === value) continue;
+      (whole.draft ??= isList ? [...whole.value] : { ...whole.value })[part.name] = part.value;
+      isChanged = true;
     }
-    if (copy !== null) whole.value = Object.freeze(copy);
-    return this.#skip(isList ? "]" : "}");
+    if (isChanged) whole.value = Object.freeze(isList ? whole.draft.slice() : { ...whole.draft });
+    return this.#skipSame(1);
   }
 
   /** Names in managed fields contain values, such as the pod's address. */
   #readName(part: Part): boolean {
     const start = this.#at;
     if (!part.isSkipped || part.field !== undefined || typeof part.name !== "string") return false;
-    if (!this.#skip(part.head[0]) || !this.#skipString()) return false;
-    if (this.#text.charCodeAt(this.#at++) !== COLON) return false;
-    part.head = this.#text.slice(start, this.#at);
-    return true;
-  }
-
-  #skipString(): boolean {
-    STRING.lastIndex = this.#at;
-    if (!STRING.test(this.#text)) return false;
-    this.#at = STRING.lastIndex;
+    const end = endOfString(this.#text, start + 1);
+    if (!this.#skipSame(1) || stringAt(this.#text, start + 1, end) === null) return false;
+    if (this.#text[end] !== COLON) return false;
+    this.#resume(end + 1, start + this.#shift + part.headBytes);
+    part.headBytes = end + 1 - start;
     return true;
   }
 
   #readString(part: Part): boolean {
     const { field, owner } = part;
-    const start = this.#at;
-    if (typeof part.value !== "string" || field === undefined || !this.#skipString()) return false;
-    // A slice would retain the whole text.
-    let value: string = JSON.parse(this.#text.slice(start, this.#at));
+    if (typeof part.value !== "string" || field === undefined) return false;
+    const end = endOfString(this.#text, this.#at);
+    let value = stringAt(this.#text, this.#at, end);
+    if (value === null) return false;
     if (field.kind !== "string") {
       if (field.container !== "one") return false;
       const checked = checkDecoded(owner.fullName, { [field.name]: value });
@@ -138,30 +164,73 @@ export class SimilarReader {
       value = checked.value[field.name];
     }
     if (!part.isSkipped) part.value = value;
+    this.#resume(end, this.#at + this.#shift + part.bytes);
     return true;
   }
 }
 
+function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, length);
+}
+
+/** @returns the position after the string whose first quote is at `start` */
+function endOfString(text: Uint8Array, start: number): number {
+  let at = start + 1;
+  while (at < text.length && text[at] !== QUOTE) at += text[at] === BACKSLASH ? 2 : 1;
+  return at + 1;
+}
+
+/** @returns the position after a value in valid JSON without white space */
+function endOfValue(text: Uint8Array, start: number): number {
+  for (let at = start, depth = 0;;) {
+    const byte = text[at];
+    if (byte === OPEN_LIST || byte === OPEN_OBJECT) depth++;
+    else if (byte === CLOSE_LIST || byte === CLOSE_OBJECT) {
+      if (depth-- === 0) return at;
+    } else if (byte === COMMA && depth === 0 || at >= text.length) return at;
+    at = byte === QUOTE ? endOfString(text, at) : at + 1;
+  }
+}
+
+/** @returns null unless it is a JSON string that is not empty, which can mean an omitted field */
+function stringAt(text: Uint8Array, start: number, end: number): string | null {
+  if (text[start] !== QUOTE || end > text.length || end - start === 2) return null;
+  if (end - start <= SHORT_BYTES) {
+    const codes: number[] = new Array(end - start - 2);
+    let count = 0;
+    for (; count < codes.length; count++) {
+      const code = codes[count] = text[start + 1 + count];
+      if (code < 0x20 || code > 0x7f || code === BACKSLASH) break;
+    }
+    if (count === codes.length) return String.fromCharCode.apply(null, codes);
+  }
+  const json = decoder.decode(text.subarray(start, end));
+  return STRING.test(json) ? JSON.parse(json) : null;
+}
+
 function newPart(
-  { name, head, value, field, owner }: Pick<Part, "name" | "head" | "value" | "field" | "owner">,
+  place: Pick<Part, "name" | "headBytes" | "bytes" | "value" | "field" | "owner">,
   isContainer: boolean,
   isSkipped: boolean,
 ): Part {
-  const [text, parts, varies] = [null, null, false];
-  return { name, head, value, text, field, owner, isContainer, isSkipped, parts, varies };
+  const { name, headBytes, bytes, value, field, owner } = place;
+  const draft = null, parts = null;
+  return { name, headBytes, bytes, value, draft, field, owner, isContainer, isSkipped, parts };
 }
 
-function partsOf(whole: Part): Part[] {
+/** @param text contains the JSON of the whole at `start` */
+function partsOf(whole: Part, text: Uint8Array, start: number): Part[] {
   const isList = Array.isArray(whole.value);
   const isMessage = !whole.isContainer && whole.field?.kind === "message" && !isList;
   const owner = isMessage ? mustTypeInfo(whole.field!.ref) : whole.owner;
   const isOwnMetadata = whole.name === "metadata" && whole.owner.isKind;
-  return Object.entries(whole.value).map(([key, value], at) => {
-    const before = at > 0 ? "," : isList ? "[" : "{";
-    const head = isList ? before : `${before}${JSON.stringify(key)}:`;
+  return Object.keys(whole.value).map((key, at) => {
+    const headBytes = isList ? 1 : endOfString(text, start + 1) + 1 - start;
+    const bytes = endOfValue(text, start + headBytes) - start - headBytes;
+    start += headBytes + bytes;
     const field = isMessage ? owner.byName.get(key) : whole.isContainer ? whole.field : undefined;
     return newPart(
-      { name: isList ? at : key, head, value, field, owner },
+      { name: isList ? at : key, headBytes, bytes, value: whole.value[key], field, owner },
       isMessage && field?.container !== "one",
       whole.isSkipped || isOwnMetadata && key === "managedFields",
     );

@@ -35,10 +35,10 @@ let similarPods: SimilarReader | null = null;
 /** @returns null for bytes that are not the JSON of an object of this kind */
 export function readStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
   try {
-    const text = decoder.decode(value);
     const row = rowOfPrefix(prefixOfKey(key) ?? "");
-    const similar = row === pods ? readSimilarPod(text, value, revision) : null;
+    const similar = row === pods ? readSimilarPod(value, revision) : null;
     if (similar !== null) return { object: similar, isFilled: false, isConverted: false };
+    const text = decoder.decode(value);
     const parsed = parseExactJson(text);
     if (!hasMetadata(parsed)) return null;
     // A text in place of a part of a schema would make the definition unreadable.
@@ -60,7 +60,7 @@ export function readStored(key: string, value: Uint8Array, revision: number): Re
       read.metadata = leaveManagedFields(read.metadata, value, revision);
     }
     const object = freezeStored(read, revision);
-    if (model !== null) similarPods = new SimilarReader(pods.typeName, model, text.length);
+    if (model !== null) similarPods = new SimilarReader(pods.typeName, model, value.length);
     const isConverted = row?.writtenVersion === undefined
       ? read !== parsed
       : parsed.apiVersion !== `${row.group}/${row.writtenVersion}`;
@@ -90,10 +90,10 @@ function fold(object: KubeObject): boolean {
   return true;
 }
 
-function readSimilarPod(text: string, value: Uint8Array, revision: number): KubeObject | null {
+function readSimilarPod(value: Uint8Array, revision: number): KubeObject | null {
   const reader = similarPods;
   similarPods = null;
-  const pod: KubeObject | null = reader?.read(text) ?? null;
+  const pod: KubeObject | null = reader?.read(value) ?? null;
   if (pod === null || inStoredVersion(pods, pod) !== pod) return null;
   similarPods = reader;
   return Object.freeze({ ...pod, metadata: leaveManagedFields(pod.metadata, value, revision) });
