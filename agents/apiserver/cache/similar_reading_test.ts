@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
-import { readStored } from "./stored_reading.ts";
+import { readStored, shareReading } from "./stored_reading.ts";
 
 const TIME = "2026-01-01T00:00:00Z";
 const POD = JSON.stringify({
@@ -47,6 +47,16 @@ Deno.test("pods that differ only in strings share their other parts", () => {
   assert.equal(second.status.conditions, first.status.conditions);
   assert.equal(JSON.stringify(second).replace(',"resourceVersion":"7"', ""), text);
   assert.equal(JSON.stringify(first).replace(',"resourceVersion":"7"', ""), POD);
+});
+
+Deno.test("shared bytes are decoded once for each revision", () => {
+  const value = encodeUtf8(POD);
+  const at = (revision: number) =>
+    readStored("/registry/pods/default/web", value, revision)!.object;
+  assert.notEqual(at(7), at(7));
+  shareReading(value);
+  assert.equal(at(7), at(7));
+  assert.equal(at(8).metadata.resourceVersion, "8");
 });
 
 Deno.test("the result for a text does not depend on the pods that were read before", () => {

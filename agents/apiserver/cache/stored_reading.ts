@@ -32,8 +32,24 @@ export interface ReadObject {
 /** Reads pods that resemble the last one: in key order, those of a workload are adjacent. */
 let similarPods: SimilarReader | null = null;
 
+/** The last result for each of the values that several servers of this process read. */
+const sharedReads = new WeakMap<Uint8Array, { revision: number; read: ReadObject | null } | null>();
+
+/** Lets all readers of these bytes share one object, which is retained as long as they are. */
+export function shareReading(value: Uint8Array): void {
+  if (!sharedReads.has(value)) sharedReads.set(value, null);
+}
+
 /** @returns null for bytes that are not the JSON of an object of this kind */
 export function readStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
+  const known = sharedReads.get(value);
+  if (known?.revision === revision) return known.read;
+  const read = decodeStored(key, value, revision);
+  if (known !== undefined) sharedReads.set(value, { revision, read });
+  return read;
+}
+
+function decodeStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
   try {
     const row = rowOfPrefix(prefixOfKey(key) ?? "");
     const similar = row === pods ? readSimilarPod(value, revision) : null;

@@ -22,6 +22,8 @@ import type {
   WatchNotice,
   WatchRequest,
 } from "../../../store/mod.ts";
+import { LARGE_BYTES } from "../../apiserver/cache/stored_object.ts";
+import { shareReading } from "../../apiserver/cache/stored_reading.ts";
 import { decodeKey, encodeKey } from "../../apiserver/registry.ts";
 import type { Entry, Image } from "../fork/image.ts";
 
@@ -231,6 +233,8 @@ export class ForkStore implements Store {
     const [first, end] = boundsOf(request).map((key) => placeOf(keys, key));
     const last = request.countOnly ? first : Math.min(end, first + (request.limit || Infinity));
     const kvs = keys.slice(first, last).map((key) => keyValueOf(key, entries.get(key)!));
+    // The forks of an image have the same values, and decoding is a third of their start.
+    for (const { value } of kvs) if (value.length < LARGE_BYTES) shareReading(value);
     const more = !request.countOnly && last < end;
     return { kind: "range", revision: this.#revision, kvs, more, count: end - first };
   }
