@@ -133,7 +133,8 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
 
   /** Updates the entries of an object in an index. */
   #link(name: string, kept: Kept<T>, before: readonly string[], now: readonly string[]): void {
-    if (before.length === 1 && now.length === 1 && before[0] === now[0]) return;
+    if (before === now || before.length === 1 && now.length === 1 && before[0] === now[0]) return;
+    if (before.length === 0 && now.length === 0) return;
     const index = this.#indexes.get(name)!;
     for (const value of before) {
       const known = now.includes(value) ? undefined : index.get(value);

@@ -38,9 +38,7 @@ function bounded(amount: number): number {
 
 function toAmounts(quantities: Quantities | undefined): Amounts {
   const amounts: Amounts = new Map();
-  for (const [name, quantity] of Object.entries(quantities ?? {})) {
-    amounts.set(name, amountOf(name, quantity));
-  }
+  for (const name in quantities) amounts.set(name, amountOf(name, quantities[name]));
   return amounts;
 }
 
@@ -77,7 +75,11 @@ function effective(
 /** True if the statuses of two pods have the same effect on their requests. */
 export function useTheSame(a: Pod, b: Pod): boolean {
   if (a.status === b.status || !reportsUse(a) && !reportsUse(b)) return true;
-  return equalJson(useOf(a), useOf(b));
+  const first = a.status, second = b.status;
+  return haveSameResources(first, second) &&
+    sameUses(first?.containerStatuses, second?.containerStatuses) &&
+    sameUses(first?.initContainerStatuses, second?.initContainerStatuses) &&
+    isResizeInfeasible(a) === isResizeInfeasible(b);
 }
 
 const hasResources = (status: { readonly resources?: unknown } | undefined) =>
@@ -88,15 +90,20 @@ function reportsUse({ status }: Pod): boolean {
     status?.initContainerStatuses?.some(hasResources) === true;
 }
 
-/** All parts of a status that the requests depend on. */
-function useOf(pod: Pod): unknown[] {
-  const { resources, allocatedResources, containerStatuses, initContainerStatuses } = pod.status ??
-    {};
-  const use: unknown[] = [isResizeInfeasible(pod), resources, allocatedResources];
-  for (const one of [...containerStatuses ?? [], ...initContainerStatuses ?? []]) {
-    use.push(one.name, one.resources, one.allocatedResources);
+type Use = Partial<Record<"resources" | "allocatedResources", unknown>> | undefined;
+
+function haveSameResources(a: Use, b: Use): boolean {
+  return equalJson(a?.resources, b?.resources) &&
+    equalJson(a?.allocatedResources, b?.allocatedResources);
+}
+
+function sameUses(a?: readonly ContainerStatus[], b?: readonly ContainerStatus[]): boolean {
+  const count = a?.length ?? 0;
+  if (count !== (b?.length ?? 0)) return false;
+  for (let at = 0; at < count; at++) {
+    if (a![at].name !== b![at].name || !haveSameResources(a![at], b![at])) return false;
   }
-  return use;
+  return true;
 }
 
 function isSidecar(container: Container): boolean {

@@ -34,7 +34,7 @@ export function patchStatus(
 
 /** Counts as the API server stores them. */
 export function withoutZeros<T extends Record<string, number>>(counts: T): Partial<T> {
-  return Object.fromEntries(
-    Object.entries(counts).filter(([, value]) => value !== 0),
-  ) as Partial<T>;
+  const kept: Partial<T> = {};
+  for (const name in counts) if (counts[name] !== 0) kept[name] = counts[name];
+  return kept;
 }

@@ -150,8 +150,13 @@ export function filterRows(
   range: RowRange,
 ): void {
   const { alive } = table;
-  for (let row = range.from; row < range.to; row++) {
-    verdicts[row] = alive[row] === 0 ? HOLE : FEASIBLE;
+  if (range.to - range.from > LONG_RANGE) {
+    verdicts.fill(FEASIBLE, range.from, range.to);
+    for (const row of table.holes) if (row >= range.from && row < range.to) verdicts[row] = HOLE;
+  } else {
+    for (let row = range.from; row < range.to; row++) {
+      verdicts[row] = alive[row] === 0 ? HOLE : FEASIBLE;
+    }
   }
   if (filtering.onlyNodes !== null) {
     const mark = verdictMark(BY_NAME_ORDINAL) | UNRESOLVABLE;

@@ -116,6 +116,11 @@ export class NodeTable implements LabelColumns {
     return this.alive.length;
   }
 
+  /** The rows below `rows` that have no node. */
+  get holes(): readonly number[] {
+    return this.#freeRows;
+  }
+
   get cpuAllocatable(): Float64Array {
     return this.hot.cpuAllocatable;
   }

@@ -35,8 +35,16 @@ export function budgetsOf(pod: KubeObject, view: View): PodDisruptionBudget[] {
   return found;
 }
 
-function labelsOf({ metadata: { namespace, labels } }: KubeObject): string[] {
-  return valuesOf(namespace, labels);
+/** Each change of a pod needs its values several times, and a new string is slow to look up. */
+let last: Pick<KubeObject["metadata"], "namespace" | "labels"> & { values: readonly string[] } = {
+  values: [],
+};
+
+function labelsOf({ metadata: { namespace, labels } }: KubeObject): readonly string[] {
+  if (labels !== last.labels || namespace !== last.namespace) {
+    last = { namespace, labels, values: valuesOf(namespace, labels) };
+  }
+  return last.values;
 }
 
 function requiredBy({ metadata, spec }: KubeObject): string[] {

@@ -17,6 +17,7 @@ import {
 import type { KubeObject, OwnerReference } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { parseMillis } from "../../api/time.ts";
+import { equalJson } from "../../api/json_values.ts";
 import type { Pod, PodDisruptionBudget } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Controller, PlanInput, View } from "../../runtime/controller.ts";
@@ -158,12 +159,15 @@ type Scale =
 function expectedScale(selected: readonly Pod[], view: View): Scale {
   const byController = new Map<string, number>();
   let unmanaged = false;
+  let last: OwnerReference | undefined;
   for (const pod of selected) {
     const owner = controllerOf(pod);
     if (owner === undefined) {
       unmanaged = true;
       continue;
     }
+    if (equalJson(owner, last)) continue;
+    last = owner;
     const found = scaleOf(owner, pod.metadata.namespace!, view);
     if (typeof found === "string") return { kind: "problem", message: found };
     if (found === undefined) {
