@@ -12,25 +12,24 @@ import {
   type NodeTrials,
   prepareTrials,
 } from "../agents/lab/advise/estimate_nodes.ts";
-import { performFit } from "../agents/lab/advise/fit/perform_fit.ts";
-import { adviseNodes, estimateNodes } from "../agents/lab/advise/nodes.ts";
+import { estimateNodes } from "../agents/lab/advise/nodes.ts";
 import { EXAMPLE_PRICES } from "../agents/lab/advise/prices.ts";
-import { adviseResilience } from "../agents/lab/advise/resilience/resilience.ts";
 import { originOf, readOrigin } from "../agents/lab/fork/read_origin.ts";
 import { Fork } from "../agents/lab/fork/fork.ts";
 import { ForkHost } from "../agents/lab/fork/host.ts";
 import { type Image, type Origin, withoutEvents } from "../agents/lab/fork/image.ts";
 import { SeededRandom } from "../agents/lab/simulation/random.ts";
 import { file, integer } from "../store/base/flags/flag_types.ts";
-import { deployment, node, podSpec, send } from "../tests/fork_objects.ts";
+import { node, send } from "../tests/fork_objects.ts";
 import { type BareKubernetes, startBareKubernetes } from "../tests/system/bare_kubernetes.ts";
 import { balsaBy, run, SOURCES } from "../tests/system/cluster.ts";
 import { requireTool } from "../tests/system/tools.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
+import { adviceTimer, type Timing } from "./fork_advice.ts";
 import { copyTo, largeImage } from "./fork_cluster.ts";
 import { countOtherDecisions, type Placements, realRemovals } from "./fork_removals.ts";
 import { coverageOf, readOpenb, replay } from "./fork_starts.ts";
-import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+import { type BenchResult, type DataItem, printTable, summarize, writeResult } from "./result.ts";
 
 const ROWS = [
   { id: "forks", name: "forks of a fork: time and memory" },
@@ -52,6 +51,7 @@ const LIVE_TIMES = {
   AllPodsTime: "balsa fork, kubectl get nodes, and kubectl get pods",
 };
 const ROUNDS = 5;
+const FIT_PROCESSES = 3;
 /** Of a removal whose verdict differs. */
 const REPETITIONS = 10;
 /** Numbers of nodes with 8 GPUs on which the pods of openb have to queue. */
@@ -65,16 +65,20 @@ function report(Metric: string, Name: string, unit: string, data: Record<string,
 
 /** Reports the median of the rounds, and the CPU time of this process in each. */
 async function measure(metric: string, name: string, rounds: number, work: () => unknown) {
-  const [millis, cpu]: number[][] = [[], []];
+  const timings: Timing[] = [];
   for (let round = 0; round < rounds; round++) {
     const [started, usage] = [performance.now(), cpuUsage()];
     await work();
-    millis.push(performance.now() - started);
     const { user, system } = cpuUsage(usage);
-    cpu.push((user + system) / 1000);
+    timings.push({ millis: performance.now() - started, cpuMillis: (user + system) / 1000 });
   }
-  const { Perc50, Max } = summarize(millis);
-  report(metric, name, "ms", { Average: Perc50, Max, Cpu: summarize(cpu).Perc50 });
+  reportTimes(metric, name, timings);
+}
+
+function reportTimes(metric: string, name: string, timings: readonly Timing[]): void {
+  const { Perc50, Max } = summarize(timings.map(({ millis }) => millis));
+  const Cpu = summarize(timings.map(({ cpuMillis }) => cpuMillis)).Perc50;
+  report(metric, name, "ms", { Average: Perc50, Max, Cpu });
 }
 
 function heldMegabytes(): number {
@@ -157,27 +161,18 @@ async function measureRemovals(origin: Origin): Promise<void> {
   );
 }
 
-async function measureAdvice(origin: Origin, directory: string): Promise<void> {
-  const image = withoutEvents(origin.image);
-  const fork = () => new Fork(origin, image, directory);
-  const app = [deployment("new", 20, podSpec(1))];
-  await measure(
-    "FitTime",
-    "advise fit of 20 pods, in a fork",
-    ROUNDS,
-    () => performFit(fork(), app, "default"),
-  );
-  await measure(
-    "DrainsTime",
-    "advise nodes: all drains and the steps, in a fork",
-    1,
-    () => adviseNodes(fork()),
-  );
-  await measure(
+async function measureAdvice(image: Image, directory: string): Promise<void> {
+  const time = await adviceTimer(withoutEvents(image), directory);
+  const fits: Timing[][] = [];
+  while (fits.length < FIT_PROCESSES) fits.push(await time("fit", 3));
+  const [first, further] = [fits.map(([it]) => it), fits.flatMap((it) => it.slice(1))];
+  reportTimes("FirstFitTime", "advise fit of 20 pods, as the first question to a fork", first);
+  reportTimes("FitTime", "advise fit of 20 pods, as a further question", further);
+  reportTimes("DrainsTime", "advise nodes: all drains and the steps", await time("nodes", 1));
+  reportTimes(
     "ResilienceTime",
-    "advise resilience: failures and the upgrade of all nodes, in a fork",
-    1,
-    () => adviseResilience(fork()),
+    "advise resilience: failures and the upgrade of all nodes",
+    await time("resilience", 1),
   );
 }
 
@@ -248,12 +243,13 @@ async function compareVerdicts(real: BareKubernetes, samples: number): Promise<v
   });
 }
 
-/** Replaces the metrics that were measured, and keeps the others. */
+/** Replaces the metrics that were measured, and keeps the others with their commit and CPU. */
 async function updateResult(file: string): Promise<string> {
-  const earlier: readonly DataItem[] = await Deno.readTextFile(file)
-    .then((text) => JSON.parse(text).dataItems, () => []);
+  const earlier: BenchResult | null = await Deno.readTextFile(file).then(JSON.parse, () => null);
   const measured = new Set(items.map(({ labels }) => labels.Metric));
-  const kept = earlier.filter(({ labels }) => !measured.has(labels.Metric));
+  const Commit = `${earlier?.commit} (${earlier?.machine.cpu})`;
+  const kept = (earlier?.dataItems ?? []).filter(({ labels }) => !measured.has(labels.Metric))
+    .map((item) => ({ ...item, labels: { Commit, ...item.labels } }));
   return await writeResult("fork", [...items, ...kept], file);
 }
 
@@ -294,8 +290,7 @@ if (import.meta.main) {
   const has = (id: string) => options.only.length === 0 || options.only.includes(id);
   const directory = await Deno.makeTempDir();
   if (has("advice")) {
-    const image = await largeImage(options.nodes, options.pods, true);
-    await measureAdvice({ ...originOf([node("any", 1)], "bench"), image }, directory);
+    await measureAdvice(await largeImage(options.nodes, options.pods, true), directory);
   }
   if (["forks", "day", "removals", "live", "verdicts"].some(has)) {
     const image = await largeImage(options.nodes, options.pods);
