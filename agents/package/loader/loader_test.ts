@@ -71,11 +71,12 @@ Deno.test("the cache of another build, or a damaged one, is replaced", () => {
   bundle.run();
   write(bundle.at("shared.js"), BUNDLE["shared.js"].replace("= 0", "= 4"));
   assert.match(bundle.run("2"), /^5 6 7 /);
-  const { size } = Deno.statSync(bundle.cache);
-  for (const length of [size - 1, 2]) {
-    Deno.truncateSync(bundle.cache, length);
+  // The size of compiled code differs between runs.
+  for (const shorten of [(size: number) => size - 1, () => 2]) {
+    const { ino, size } = Deno.statSync(bundle.cache);
+    Deno.truncateSync(bundle.cache, shorten(size));
     assert.match(bundle.run("2"), /^5 6 7 /);
-    assert(Deno.statSync(bundle.cache).size > length);
+    assert.notEqual(Deno.statSync(bundle.cache).ino, ino);
   }
   const zeroed = Deno.readFileSync(bundle.cache).fill(0, 300, -10);
   Deno.writeFileSync(bundle.cache, zeroed);
