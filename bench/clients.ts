@@ -27,7 +27,7 @@ import {
   writeResult,
 } from "./result.ts";
 
-const FULL: ClientScale = {
+export const FULL: ClientScale = {
   warmUp: 1_000,
   requests: 2_000,
   halfLoad: 500,
@@ -120,7 +120,7 @@ export function buildLoad(isQuick: boolean): Promise<string> {
 /** @param ofPeer its results; latencies are then also measured at half of its rates */
 export async function runLoad(
   program: string,
-  { rows, sizes }: Group,
+  { connections = 4, rows, sizes }: Group,
   target: Target,
   ofPeer: readonly Sample[] = [],
 ): Promise<Sample[]> {
@@ -130,7 +130,7 @@ export async function runLoad(
     ...[`-rows=${rows.map(({ id }) => id)}`, `-nodes=${sizes.nodes}`],
     ...[`-warm-up=${sizes.warmUp}`, `-requests=${sizes.requests}`],
     ...[`-half-load=${sizes.halfLoad}`, `-one-client=${sizes.oneClient}`],
-    `-peer-rates=${JSON.stringify(peerRates)}`,
+    ...[`-connections=${connections}`, `-peer-rates=${JSON.stringify(peerRates)}`],
   ]);
   if (code !== 0) throw new Error(`the load failed: ${stderr}`);
   return stdout.trim().split("\n").map((line) => JSON.parse(line));

@@ -50,9 +50,14 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     name: "the API server with equal tiny JSON objects: creates, gets, lists, watches, leases",
   },
   {
+    id: "cores",
+    file: "cores.ts",
+    name: "creates per second by cores beside kube-apiserver; CPU time and memory of workers",
+  },
+  {
     id: "threads",
     file: "threads.ts",
-    name: "CPU time per request of the busiest thread, with and without threads",
+    name: "CPU time per request of the busiest thread, with and without socket threads",
   },
   {
     id: "kubelet",

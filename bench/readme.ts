@@ -3,6 +3,7 @@
  * has them all: the text between `<!-- bench:NAME -->` markers, from results/NAME.json.
  */
 import { join } from "node:path";
+import { coreTables } from "./cores_tables.ts";
 import { formatNumber } from "./format_number.ts";
 import { type BenchResult, type DataItem, readResult } from "./result.ts";
 import { formatSchedulers } from "./schedulers_table.ts";
@@ -91,6 +92,7 @@ function formatTable(result: BenchResult): string {
     "OneClientPerc50" in data || "RequestedPercent" in data;
   if (dataItems.some(isOfClients)) return formatClients(result);
   if (dataItems.some(({ labels }) => "Grows" in labels)) return formatScaling(result);
+  if (dataItems.some(({ labels }) => "Part" in labels)) return formatCores(result);
   if (dataItems.some(({ labels }) => "Cores" in labels)) return formatThreads(result);
   const peerName = dataItems.find((item) => item.labels.Peer !== undefined)?.labels.Peer;
   const head = peerName === undefined
@@ -198,11 +200,20 @@ export function clientTables(items: readonly DataItem[]): string[][][] {
 }
 
 function formatClients(result: BenchResult): string {
-  const line = (cells: readonly string[]) => `| ${cells.join(" | ")} |\n`;
-  const texts = clientTables(result.dataItems)
-    .map(([head, ...rows]) => [head, head.map(() => "---"), ...rows].map(line).join(""));
   const { Peer } = result.dataItems[0].labels;
-  return `${texts.join("\n")}\n${placeOf(result)}${Peer === undefined ? "" : ` Peer: ${Peer}.`}\n`;
+  return `${formatTables(clientTables(result.dataItems))}\n${placeOf(result)}` +
+    `${Peer === undefined ? "" : ` Peer: ${Peer}.`}\n`;
+}
+
+function formatCores(result: BenchResult): string {
+  return `${formatTables(coreTables(result.dataItems))}\n${placeOf(result)} Medians.\n`;
+}
+
+/** @param tables each has its head as the first row */
+function formatTables(tables: readonly (readonly (readonly string[])[])[]): string {
+  const line = (cells: readonly string[]) => `| ${cells.join(" | ")} |\n`;
+  return tables.map(([head, ...rows]) => [head, head.map(() => "---"), ...rows].map(line).join(""))
+    .join("\n");
 }
 
 function clientOf({ Client, ClientThread }: DataItem["labels"]): string {

@@ -32,7 +32,6 @@ function apiRow(id: string): Row {
     id,
     name: API_ROWS.find((row) => row.id === id)!.name,
     async measure() {
-      // Longer than usual, because write threads start only under load.
       const scale = { ...API_SCALE, seconds: id.startsWith("get") ? 3 : 8, skipsLatency: true };
       const [{ data }] = await benchApiserver({ ...ONCE, scale, only: [id], peerKubeconfig: null });
       return { perSecond: data.Perc50, threadMicros: data.ThreadMicros, cpuMicros: data.CpuMicros };

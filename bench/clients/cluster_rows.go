@@ -59,6 +59,7 @@ func (p pods) memory(bool) result {
 	}
 	return result{
 		"KbPerPod":   float64(after-before) / 1e3 / float64(*requests),
+		"EmptyMb":    float64(before) / 1e6,
 		"ResidentMb": float64(after) / 1e6,
 		"JsonKb":     float64(size) / 1e3 / float64(sampled),
 	}

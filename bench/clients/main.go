@@ -17,15 +17,16 @@ import (
 )
 
 var (
-	kubeconfig = flag.String("kubeconfig", "", "kubeconfig with a client certificate")
-	pidList    = flag.String("pids", "", "processes that are measured")
-	rowList    = flag.String("rows", "", "rows to measure")
-	warmUp     = flag.Int("warm-up", 0, "requests of each row before the measurement")
-	requests   = flag.Int("requests", 0, "requests of each row at the maximum load")
-	halfLoad   = flag.Int("half-load", 0, "requests of each row at half of that rate")
-	oneClient  = flag.Int("one-client", 0, "requests of each row that are sent one at a time")
-	peerRates  = flag.String("peer-rates", "{}", "the peer's maximum rate by row, as JSON")
-	nodes      = flag.Int("nodes", 0, "number of Nodes")
+	kubeconfig  = flag.String("kubeconfig", "", "kubeconfig with a client certificate")
+	pidList     = flag.String("pids", "", "processes that are measured")
+	rowList     = flag.String("rows", "", "rows to measure")
+	warmUp      = flag.Int("warm-up", 0, "requests of each row before the measurement")
+	requests    = flag.Int("requests", 0, "requests of each row at the maximum load")
+	halfLoad    = flag.Int("half-load", 0, "requests of each row at half of that rate")
+	oneClient   = flag.Int("one-client", 0, "requests of each row that are sent one at a time")
+	peerRates   = flag.String("peer-rates", "{}", "the peer's maximum rate by row, as JSON")
+	connections = flag.Int("connections", 4, "HTTP/2 connections for the requests")
+	nodes       = flag.Int("nodes", 0, "number of Nodes")
 )
 
 // The results of a row, by the names that they have in bench/results.

@@ -4,6 +4,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"slices"
@@ -62,11 +63,20 @@ func (s *server) run(l load, isMeasured bool) result {
 
 // cost measures some work. Its CPU time includes what the server does after the last response.
 func (s *server) cost(count int, work func()) result {
-	before, started := s.cpuTimeWhenIdle(), time.Now()
+	before := s.cpuTimeWhenIdle()
+	mainBefore, workersBefore := threadTimes(s.pids[0])
+	started := time.Now()
 	work()
 	seconds := time.Since(started).Seconds()
-	micros := (s.cpuTimeWhenIdle() - before).Seconds() * 1e6
-	return result{"Rate": float64(count) / seconds, "CpuMicros": micros / float64(count)}
+	all := s.cpuTimeWhenIdle()
+	main, workers := threadTimes(s.pids[0])
+	micros := func(spent time.Duration) float64 { return spent.Seconds() * 1e6 / float64(count) }
+	return result{
+		"Rate":         float64(count) / seconds,
+		"CpuMicros":    micros(all - before),
+		"MainMicros":   micros(main - mainBefore),
+		"WorkerMicros": micros(workers - workersBefore),
+	}
 }
 
 // atRate does not wait for responses before it sends, so a stall delays every request during it.
@@ -118,18 +128,42 @@ func (s *server) cpuTimeWhenIdle() time.Duration {
 	}
 }
 
-// cpuTime reads the processes' CPU clocks, which count nanoseconds and include ended threads.
 func (s *server) cpuTime() (sum time.Duration) {
 	for _, pid := range s.pids {
-		var now syscall.Timespec
-		clock := uintptr(^pid<<3 | 2)
-		_, _, errno := syscall.Syscall(syscall.SYS_CLOCK_GETTIME, clock, uintptr(unsafe.Pointer(&now)), 0)
-		if errno != 0 {
-			check(fmt.Errorf("CPU time of process %d: %w", pid, errno))
-		}
-		sum += time.Duration(now.Nano())
+		sum += processTime(pid)
 	}
 	return sum
+}
+
+// processTime reads a process's CPU clock, which counts nanoseconds and includes ended threads.
+func processTime(pid int) time.Duration {
+	var now syscall.Timespec
+	clock := uintptr(^pid<<3 | 2)
+	_, _, errno := syscall.Syscall(syscall.SYS_CLOCK_GETTIME, clock, uintptr(unsafe.Pointer(&now)), 0)
+	if errno != 0 {
+		check(fmt.Errorf("CPU time of process %d: %w", pid, errno))
+	}
+	return time.Duration(now.Nano())
+}
+
+// threadTimes reads the CPU time of a process's first thread, and of Deno's workers in it.
+func threadTimes(pid int) (main, workers time.Duration) {
+	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
+	check(err)
+	for _, thread := range threads {
+		// The files of a thread that has ended meanwhile count as empty.
+		directory := fmt.Sprintf("/proc/%d/task/%s/", pid, thread.Name())
+		name, _ := os.ReadFile(directory + "comm")
+		text, _ := os.ReadFile(directory + "schedstat")
+		var spent time.Duration
+		fmt.Sscan(string(text), &spent)
+		if thread.Name() == fmt.Sprint(pid) {
+			main = spent
+		} else if bytes.HasPrefix(name, []byte("worker")) {
+			workers += spent
+		}
+	}
+	return main, workers
 }
 
 func (s *server) residentBytes() (sum int) {

@@ -19,7 +19,6 @@ import (
 )
 
 const (
-	connections = 4
 	concurrency = 32
 	timeout     = 2 * time.Minute
 
@@ -52,7 +51,7 @@ func connect(config *rest.Config) *server {
 	config.AcceptContentTypes = protobufType + "," + jsonType
 	config.NegotiatedSerializer = serializer.NewCodecFactory(runtime.NewScheme()).WithoutConversion()
 	s := &server{config: config}
-	for i := 0; i < connections; i++ {
+	for i := 0; i < *connections; i++ {
 		s.clients = append(s.clients, s.dial())
 		s.send(i, get("/version"))
 	}
@@ -72,7 +71,7 @@ func (s *server) dial() *rest.RESTClient {
 func (s *server) try(number int, r request) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	call := s.clients[number%connections].Verb(r.method).RequestURI(r.uri).MaxRetries(0)
+	call := s.clients[number%len(s.clients)].Verb(r.method).RequestURI(r.uri).MaxRetries(0)
 	if r.body != nil {
 		call.SetHeader("Content-Type", r.contentType).Body(r.body)
 	}

@@ -41,12 +41,16 @@ export async function withServer<T>(
   await using stack = new AsyncDisposableStack();
   const dataDir = stack.adopt(await makeDataDir(), (dir) => Deno.remove(dir, { recursive: true }));
   const flags = group.isAudited ? writeAuditPolicy(dataDir) : [];
-  if (peer !== undefined && !group.isOfScheduler) return await withKubernetes(peer, use, flags);
+  const { inside } = group;
+  if (peer !== undefined && !group.isOfScheduler) {
+    return await withKubernetes(peer, use, flags, inside);
+  }
   const stop = async (running: { stop(): Promise<unknown> }) => void await running.stop();
   if (!group.isOfScheduler) {
     if (group.without !== undefined) flags.push(`--controllers=*,-${group.without}`);
     flags.push(...HOLLOW, "--hollow-nodes", "0", "--cluster-cidr", CLUSTER_CIDR);
-    const cluster = stack.adopt(await startCluster({ dataDir, port: freePort(), flags }), stop);
+    const options = { dataDir, port: freePort(), flags, inside };
+    const cluster = stack.adopt(await startCluster(options), stop);
     return await use({ kubeconfig: cluster.kubeconfig, pids: [cluster.pid] });
   }
   const store = stack.adopt(await Servers.start(balsaSide()), stop);

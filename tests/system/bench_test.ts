@@ -9,6 +9,8 @@ import {
   QUICK as QUICK_CLIENTS,
   runLoad,
 } from "../../bench/clients.ts";
+import { benchCores } from "../../bench/cores.ts";
+import { coreTables } from "../../bench/cores_tables.ts";
 import { benchDns } from "../../bench/dns.ts";
 import { benchKubelet } from "../../bench/kubelet.ts";
 import { benchIngress } from "../../bench/ingress.ts";
@@ -246,4 +248,17 @@ systemTest("bench --list shows every benchmark with a result, and help its flags
       `bench ${name}: unknown flag --nonsense (--help lists every flag)\n`,
     ]);
   }
+});
+
+systemTest("bench cores", ["go-client", "kube-apiserver", "etcd-3.5"], async () => {
+  const options = { scale: QUICK_CLIENTS, samples: 1, peer: testKubernetes(), say: () => {} };
+  const items = await benchCores({ ...options, only: ["curve", "workers"] });
+  const creates = items.filter(({ labels }) => labels.Name === "create a pod");
+  for (const { data, labels } of creates.filter(({ labels }) => labels.Part === "workers")) {
+    assert.equal(data.WorkerMicros > 0, labels.Workers !== "0", JSON.stringify(labels));
+  }
+  const [curve, workers] = coreTables(items);
+  assert.deepEqual(curve[1].slice(0, 2), ["Balsa", "1"]);
+  assert.equal(workers.length, 12);
+  assert.doesNotMatch([curve, workers].join(), /NaN|undefined|Infinity/);
 });
