@@ -3,10 +3,17 @@
  * BALSA_FORBID_SKIPS=1 turns a skip into a failure. Prints each step with its time, each failure
  * when it occurs, and a last line `N passed, M failed`; the exit code is 1 on any failure.
  */
+import { WORKERS_VARIABLE } from "../store/base/threads/cores.ts";
 import { formatFailures } from "./runner/failures.ts";
 import { sanitizerFlags } from "./runner/leaks.ts";
 import { Report } from "./runner/report.ts";
-import { EMULATED, formatDurations, isSystemTest, runSystemTests } from "./runner/system_tests.ts";
+import {
+  EMULATED,
+  formatDurations,
+  isSystemTest,
+  runSystemTests,
+  WITH_WORKERS,
+} from "./runner/system_tests.ts";
 import { LOCKED, LOW_PRIORITY, runTests, showTests, type TimedRun } from "./runner/test_run.ts";
 import { isSimulation, runSimulations, runUnitTests } from "./runner/unit_tests.ts";
 import { readSourceTree } from "./source_tree.ts";
@@ -89,6 +96,7 @@ async function main(): Promise<number> {
     const isUnit = !readSourceTree().some((file) =>
       named.includes(file.path) && isSystemTest(file)
     );
+    if (named.every((path) => WITH_WORKERS.includes(path))) Deno.env.set(WORKERS_VARIABLE, "2");
     return await showTests([...isUnit ? sanitizerFlags(named) : [], ...named]);
   }
   await runAll(sources);

@@ -1,6 +1,6 @@
 /** The configuration of an API server, its defaults, and the check of it. */
 import { parseBlock } from "../api/ip.ts";
-import { ADMISSION_NAMES, REMOVED_ADMISSION } from "./admission/plugins.ts";
+import { ADMISSION_NAMES, type AdmissionSwitches, REMOVED_ADMISSION } from "./admission/plugins.ts";
 import {
   DEFAULT_POD_SECURITY,
   type PodSecurityConfig,
@@ -178,6 +178,11 @@ export const DEFAULT_CONFIG: Omit<ApiServerConfig, "pkiDirectory"> = {
   tokenWebhook: null,
   webhookCredentials: () => ({}),
 };
+
+export function switchesOf(config: ApiServerConfig): AdmissionSwitches {
+  const { enabledAdmission: enabled, disabledAdmission: disabled, podSecurity } = config;
+  return { enabled, disabled, podSecurity, settings: config.admission };
+}
 
 /** @returns one line per problem, with the name of the field */
 export function validateConfig(config: ApiServerConfig): string[] {

@@ -16,16 +16,12 @@ import {
 } from "../api/resources.ts";
 import type { HealthChecks } from "../api/text/health.ts";
 import { Limits } from "../runtime/limits.ts";
-import { admissionChain, type AdmissionSwitches } from "./admission/plugins.ts";
-import { podCertificateSigning } from "./admission/certificates/pod_certificate_signing.ts";
-import { reservedNames } from "./admission/manifests/reserved_names.ts";
+import { openAdmission } from "./admission/open_admission.ts";
 import { StaticManifests } from "./admission/manifests/static_manifests.ts";
 import { followPolicies } from "./admission/policies/type_check.ts";
-import { roleEscalation } from "./admission/role_escalation.ts";
-import { ServiceAddresses } from "./admission/service_addresses.ts";
 import { WebhookCaller } from "./outgoing/webhook_caller.ts";
 import { followClusterRoles } from "./bootstrap/aggregate.ts";
-import { createPolicyAuthorizer, type PolicyAuthorizer } from "./auth/rbac/policy_authorizer.ts";
+import { createPolicyAuthorizer } from "./auth/rbac/policy_authorizer.ts";
 import { chainAuthorizers } from "./auth/webhooks/authorizer_chain.ts";
 import { openPki, type Pki } from "./auth/ca.ts";
 import type { TokenSource } from "./auth/authenticate.ts";
@@ -43,7 +39,7 @@ import { createOwn } from "./verbs/own_writes.ts";
 import { applyDefinitions, followDefinitions } from "./bootstrap/definitions.ts";
 import { ServedResources } from "./custom/served_resources.ts";
 import { WebhookConversion } from "./custom/webhook.ts";
-import { type ApiServerConfig, validateConfig } from "./config.ts";
+import { type ApiServerConfig, switchesOf, validateConfig } from "./config.ts";
 import { bootstrapFlow } from "./bootstrap/flow.ts";
 import { openGuards } from "./guards.ts";
 import { createConnect } from "./http/connect/connect.ts";
@@ -63,7 +59,7 @@ import { followPki, type PkiFollower } from "./renewal.ts";
 import { ServerRecords } from "./server_records.ts";
 import type { Clock, ComponentHealth, KubeletPort, Log, Random } from "./interfaces.ts";
 import { UsageCollector } from "./usage/usage_collector.ts";
-import type { AdmissionChain, Dependencies, WriteDependencies } from "./dependencies.ts";
+import type { Dependencies, WriteDependencies } from "./dependencies.ts";
 import { requiredLabel } from "./cache/budget_index.ts";
 import { cachedObject, prefixOf } from "./cache/lookup.ts";
 import type { Capacity } from "./storage/capacity.ts";
@@ -71,9 +67,8 @@ import { WriteMetrics } from "./storage/write_metrics.ts";
 import { LeasePool } from "./storage/lease_pool.ts";
 import { INDEXED_FIELDS } from "./verbs/selection.ts";
 import { bookmarkOf } from "./verbs/watch.ts";
-import type { Busy } from "./write_threads/thread_pool.ts";
-import type { WriteThreads } from "./write_threads/write_threads.ts";
-import defer * as writeThreads from "./write_threads/write_threads.ts";
+import type { Workers } from "./workers/workers.ts";
+import defer * as apiWorkers from "./workers/workers.ts";
 
 export { type ApiServerConfig, DEFAULT_CONFIG, validateConfig } from "./config.ts";
 export type { KubeletClientConfig } from "./kubelets/remote_kubelets.ts";
@@ -107,7 +102,7 @@ export interface ApiServerPorts {
   /** Limits writes and caches by the memory of the process; absent = only the store limits them. */
   readonly capacity?: Capacity;
   /** Absent = only the calling thread is used. */
-  readonly threads?: Omit<ThreadLimits, "syncsInBackground"> & { readonly busy?: Busy };
+  readonly threads?: Omit<ThreadLimits, "syncsInBackground"> & { readonly busyShare?: number };
   /** Serves the routes of forks and advice to administrators; absent = they are not served. */
   readonly forks?: Handler;
   /**
@@ -177,16 +172,16 @@ export async function createApiServer(
   let retire = () => Promise.resolve();
   let isClosing = false;
   const guards = await openGuards(config, deps, records);
-  const threads = openThreads(deps, config, ports);
+  const workers = await openWorkers(deps, config, ports);
   const steps = createPipeline({
-    ...{ threads, deps, aggregation, forks: ports.forks },
+    ...{ workers, deps, aggregation, forks: ports.forks },
     ...guards,
     pages: { has: isPage, answer: (request) => servePage(request, signIn, issuers) },
     paths: createPaths({
       ...{ deps, aggregation, archivesDirectory: config.archivesDirectory },
       debugged: config.profiling ? guards.flow : undefined,
       serverAddress: () => formatHostPort(config.advertiseAddress, listener?.port ?? config.port),
-      metrics: createMetrics(deps, [guards, aggregation, manifests, threads ?? {}, ports]),
+      metrics: createMetrics(deps, [guards, aggregation, manifests, workers ?? {}, ports]),
       checks: healthChecks(ports.store, encrypted, () => isClosing),
     }),
     connect: createConnect(deps, kubelets),
@@ -216,7 +211,7 @@ export async function createApiServer(
       await retire();
       deps.watchCache.close();
       await listener?.close();
-      threads?.close();
+      workers?.close();
       await guards.close();
       closeOutgoing(deps);
       encrypted?.stop();
@@ -405,12 +400,6 @@ async function openDependencies(
   const { issuers, serviceAccountKey: signingKey, signIn } = ports;
   const outside = { watchCache, clock, issuers, log, signIn, signingKey };
   const { tokens, authenticator } = await openAuthentication(config, outside);
-  const addresses = new ServiceAddresses({
-    cidrs: config.serviceCidr.split(","),
-    nodePorts: config.nodePorts,
-    clock,
-    random,
-  });
   const own = createPolicyAuthorizer(watchCache);
   const authorizer = chainAuthorizers(config.authorizers, own, { clock, log });
   const definitions = watchCache.cache(prefixOf(customResourceDefinitions));
@@ -423,7 +412,13 @@ async function openDependencies(
     random,
     log,
     ...{ capacity, limits, writeMetrics: new WriteMetrics() },
-    admission: openAdmission(config, addresses, authorizer),
+    admission: openAdmission({ ...config, admission: switchesOf(config) }, {
+      authorizer,
+      clock,
+      log,
+      random,
+      watchCache,
+    }),
     manifests: ports.manifests,
     webhooks: new WebhookCaller(config.webhookCredentials, "localPrograms" in config.admission),
     eventLeases: new LeasePool({ store, clock, ttlSeconds: config.eventTtlSeconds }),
@@ -444,34 +439,18 @@ async function openDependencies(
       await createOwn(deps, { ...target, user: APISERVER }, { metadata: { name } });
     },
   };
-  addresses.follow(deps);
   signIn.share(storedSignOuts(deps));
   return deps;
 }
 
-function openAdmission(
-  config: ApiServerConfig,
-  addresses: ServiceAddresses,
-  authorizer: PolicyAuthorizer,
-): AdmissionChain {
-  const last = [addresses, roleEscalation(authorizer), reservedNames, podCertificateSigning];
-  return admissionChain(switchesOf(config), last);
-}
-
-function switchesOf(config: ApiServerConfig): AdmissionSwitches {
-  const { enabledAdmission: enabled, disabledAdmission: disabled, podSecurity } = config;
-  return { enabled, disabled, podSecurity, settings: config.admission };
-}
-
-function openThreads(
+async function openWorkers(
   deps: Dependencies,
   config: ApiServerConfig,
   { threads }: ApiServerPorts,
-): WriteThreads | null {
+): Promise<Workers | null> {
   if (threads === undefined || threads.writeThreads === 0) return null;
-  const settings = { admission: switchesOf(config), runtimeConfig: config.runtimeConfig };
-  const limits = { threads: threads.writeThreads, ...threads.busy };
-  return writeThreads.openWriteThreads(deps, settings, limits);
+  const { busyShare, isFixed = false, writeThreads: workers } = threads;
+  return await apiWorkers.openWorkers(deps, config, { busyShare, isFixed, workers });
 }
 
 function indexFunctions(): Record<string, (object: KubeObject) => string> {

@@ -3,7 +3,7 @@
  * overrides the files of FILE.d, and those override FILE.
  * Source: k3s's config.yaml and config.yaml.d.
  */
-import { CORES_VARIABLE } from "../../store/base/threads/cores.ts";
+import { CORES_VARIABLE, WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
 import {
   closest,
   type Flag,
@@ -19,7 +19,12 @@ export const CONFIG_FLAGS = {
 } as const;
 
 /** Variables with the prefix BALSA_ that are not flags. */
-const OTHER_VARIABLES = ["BALSA_CONFIG", "BALSA_SNAPSHOT_PASSPHRASE", CORES_VARIABLE];
+const OTHER_VARIABLES = [
+  "BALSA_CONFIG",
+  "BALSA_SNAPSHOT_PASSPHRASE",
+  CORES_VARIABLE,
+  WORKERS_VARIABLE,
+];
 
 /** Aliases of flags that also have a variable. */
 const ALIASES = ["address", "bind", "container-runtime-endpoint", "kubeconfig"];

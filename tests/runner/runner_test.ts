@@ -14,6 +14,7 @@ import {
   LONGEST,
   orderFiles,
   runSystemTests,
+  WITH_WORKERS,
 } from "./system_tests.ts";
 import { countTests, inLanes, runDeno, splitTimes } from "./test_run.ts";
 import { runGroup } from "./unit_tests.ts";
@@ -26,9 +27,11 @@ Deno.test("the longest files are first, and no file is left out", () => {
 
 Deno.test("the lists of the runner name existing tests", () => {
   const files = new Map(readSourceTree().map((file) => [file.path, file]));
-  const paths = [EMULATED, ...LONGEST];
-  assert.deepEqual(paths.filter((path) => !files.has(path) || !isSystemTest(files.get(path)!)), []);
-  assert.equal(new Set(paths).size, paths.length);
+  for (const paths of [[EMULATED, ...LONGEST], WITH_WORKERS]) {
+    const isUnknown = (path: string) => !files.has(path) || !isSystemTest(files.get(path)!);
+    assert.deepEqual(paths.filter(isUnknown), []);
+    assert.equal(new Set(paths).size, paths.length);
+  }
   assert.deepEqual(
     UNCHECKED.filter((prefix) => !files.keys().some((path) => path.startsWith(prefix))),
     [],

@@ -3,6 +3,7 @@
  * first, so that none is left over at the end.
  */
 import { join } from "node:path";
+import { WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
 import { projectRoot, type SourceFile } from "../source_tree.ts";
 import { FILTERS, hasPart, type Part } from "./alone.ts";
 import { ownDirectories } from "./own_directories.ts";
@@ -30,6 +31,19 @@ export const LONGEST: readonly string[] = [
   "store/kill_test.ts",
   "web_ui_test.ts",
 ].map((path) => `tests/system/${path}`);
+
+/**
+ * Their API servers run with workers, as busy ones do on four or more cores. The other files cover
+ * writes on the main thread.
+ */
+export const WITH_WORKERS: readonly string[] = [
+  ...["admission", "api_operations", "apply", "audit", "bad_input", "batch", "clients/clients"],
+  ...["convergence", "crashes", "custom", "earlier_objects", "fairness", "helm_chart", "identity"],
+  ...["kubectl/commands", "kubectl_walk", "kubernetes_comparison", "large_integers", "manifests"],
+  ...["protobuf/protobuf", "rbac", "scheduling/device_access", "secrets_encryption", "security"],
+  ...["servers/components", "servers/foreign_etcd", "servers/servers", "servers/shared_changes"],
+  ...["snapshot", "volumes", "workloads"],
+].map((name) => `tests/system/${name}_test.ts`);
 
 /** Between that of the emulated machine and that of unit tests. */
 const NORMAL_PRIORITY = ["nice", "-n", "4"];
@@ -67,6 +81,7 @@ export async function runSystemTests(
   return await inLanes(chosen, lanes, ({ path, text }) => {
     const priority = path === EMULATED || part === "alone" ? [] : NORMAL_PRIORITY;
     const inside = [...priority, ...usesBrowser(text) ? network : [], ...directories];
+    if (WITH_WORKERS.includes(path)) inside.push("env", `${WORKERS_VARIABLE}=2`);
     const isMixed = hasPart({ text }, "alone") && hasPart({ text }, "shared");
     const filter = part !== undefined && isMixed ? ["--filter", FILTERS[part]] : [];
     return runTests(path, [...filter, path], inside);

@@ -51,7 +51,7 @@ systemTest(
       }));
       const completed = /^balsa_apiserver_thread_writes_total\{result="completed"\} \d{4}/m;
       await until(async () => completed.test(await kubectl.ok("get --raw /metrics")), 500);
-      assert(workerCount(pid) >= 3, "two socket threads, and a write thread");
+      assert(workerCount(pid) >= 3, "two socket threads, and a worker");
       assert.match(await kubectl.ok("auth whoami"), /kubernetes-admin/);
       Deno.kill(pid, "SIGKILL");
       isOver = true;

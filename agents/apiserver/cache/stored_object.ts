@@ -30,6 +30,12 @@ const largeEncoded = { objects: new Set<StoredObject>(), bytes: 0 };
 const LARGE_DECODED_BYTES = 1024 * 1024;
 const largeDecoded = { objects: new Set<StoredObject>(), bytes: 0 };
 
+/** Stored bytes that are compressed, or on another thread. */
+export interface IndirectValue {
+  readonly length: number;
+  readonly bytes: Uint8Array;
+}
+
 export class StoredObject implements Replaced {
   readonly layout: Layout | null;
   /** The length of its protobuf message, once it is known; otherwise -1. */
@@ -37,7 +43,7 @@ export class StoredObject implements Replaced {
   #protobuf: unknown = null;
   /** The protobuf of an earlier version, until this version has its own. */
   #earlierProtobuf: unknown = undefined;
-  readonly #value: Uint8Array | PackedValue;
+  readonly #value: Uint8Array | IndirectValue;
   #object: KubeObject | null = null;
   #json: Uint8Array | null = null;
   #isDraft = false;
@@ -54,7 +60,7 @@ export class StoredObject implements Replaced {
    */
   constructor(
     readonly key: string,
-    value: Uint8Array | PackedValue,
+    value: Uint8Array | IndirectValue,
     readonly revision: number,
     made?: { readonly draft: KubeObject; readonly layout: Layout | null },
   ) {
@@ -67,7 +73,7 @@ export class StoredObject implements Replaced {
   }
 
   get value(): Uint8Array {
-    return this.#value instanceof PackedValue ? this.#value.bytes : this.#value;
+    return this.#value instanceof Uint8Array ? this.#value : this.#value.bytes;
   }
 
   /** True if an earlier release has stored it in another version, or without new defaults. */

@@ -7,15 +7,14 @@
  * A step returns a `Promise` only if it has to wait. Every failure becomes a Status.
  * Source of the order: DefaultBuildHandlerChain of apiserver's server/config.go (v1.36).
  */
-import type { ApiCall } from "../../api/call.ts";
 import type { KubeObject, UserInfo } from "../../api/meta.ts";
-import type { Resource } from "../../api/resource.ts";
-import { ApiError, internalError, methodNotServed } from "../../api/status.ts";
+import { methodNotServed } from "../../api/status.ts";
 import { readMemoryLimit } from "../../machine/memory_limit.ts";
 import type { Aggregation } from "../aggregation/services.ts";
 import type { Audit, RequestHead } from "../audit/audit.ts";
-import { answeredObject, followResponse, recordRequest } from "./audit_response.ts";
-import { holdResponse, holdVerbResponse } from "./hold_response.ts";
+import { followResponse } from "./audit_response.ts";
+import { failed, handleCall, withDeprecation } from "./handle_call.ts";
+import { holdResponse } from "./hold_response.ts";
 import type { Authentication } from "../auth/authenticate.ts";
 import { ANONYMOUS } from "../auth/authorize.ts";
 import { authorize } from "../auth/authorize_request.ts";
@@ -34,39 +33,22 @@ import {
   seatsOf,
 } from "../http/destination.ts";
 import { FORK_ROUTES, serveForks } from "../http/fork_routes.ts";
-import { decodeCall, decodeTarget } from "../http/formats/decode_call.ts";
-import { readLongYaml } from "../http/formats/yaml_thread.ts";
-import {
-  encodeResponse,
-  encodeValue,
-  includeOf,
-  warningHeaders,
-  withWarnings,
-} from "../http/formats/encode.ts";
-import {
-  negotiate,
-  negotiateStatus,
-  OFFERS,
-  STREAM_TYPES,
-  wantsPretty,
-} from "../http/formats/negotiate.ts";
+import { decodeTarget } from "../http/formats/decode_call.ts";
+import { includeOf, warningHeaders } from "../http/formats/encode.ts";
+import { negotiate, OFFERS, STREAM_TYPES } from "../http/formats/negotiate.ts";
 import { acceptsGzip, gzipStream } from "../http/formats/gzip_stream.ts";
 import { hasProtobuf } from "../http/formats/protobuf.ts";
 import { failedWatch, watchStream } from "../http/formats/watch_stream.ts";
 import { Budget, budgetBytesOf } from "../requests/budget.ts";
-import { type ApiRequest, type ApiResponse, errorResponse } from "../requests/message.ts";
+import type { ApiRequest, ApiResponse } from "../requests/message.ts";
 import type { PageRequest } from "../http/pages.ts";
 import type { PathResponse } from "../http/paths.ts";
 import { watchOptions } from "../requests/query.ts";
 import type { RequestMetrics } from "../http/request_metrics.ts";
 import type { ResourceRoute } from "../http/route.ts";
 import { notFoundAt } from "../http/unserved.ts";
-import type { Log } from "../interfaces.ts";
-import { perform } from "../verbs/call.ts";
-import type { VerbResponse } from "../storage/responses.ts";
 import type { Dependencies } from "../dependencies.ts";
 import { watchObjects } from "../verbs/watch.ts";
-import type { WriteThreads } from "../write_threads/write_threads.ts";
 
 /** An authenticated request to its response, without a socket. */
 export type Handler = (request: ApiRequest) => Promise<ApiResponse>;
@@ -79,7 +61,9 @@ export interface PipelineParts {
   readonly flow: FlowControl | null;
   readonly requests: RequestMetrics;
   /** Null or absent if the main thread performs all writes. */
-  readonly threads?: WriteThreads | null;
+  readonly workers?: {
+    handleCall(request: ApiRequest, destination: ResourceDestination): Promise<ApiResponse>;
+  } | null;
   /** The web UI, which is served without authentication. */
   readonly pages: {
     readonly has: (head: PageRequest) => boolean;
@@ -270,79 +254,17 @@ function answer(
 }
 
 function handleResource(
-  { deps, threads }: PipelineParts,
+  { deps, workers }: PipelineParts,
   request: ApiRequest,
   destination: ResourceDestination,
 ): Promise<ApiResponse> {
   if (destination.verb === "watch") return handleWatch(deps, request, destination);
-  if (!threads?.accepts(request, destination)) return handleCall(deps, request, destination);
-  const encode = encoderOf(deps, request, destination);
-  return threads.perform(request, destination, (written) => {
-    if (written === null) return handleCall(deps, request, destination);
-    return encode(written.answer, withDeprecation(destination, written.warnings));
-  });
-}
-
-/**
- * Called before the verb, so that a request that accepts no response is not stored.
- * Errors: throws ApiError 406.
- */
-function encoderOf(
-  { clock }: Pick<Dependencies, "clock">,
-  request: ApiRequest,
-  { route: { resource }, query }: ResourceDestination,
-): (answered: VerbResponse, warnings: readonly string[]) => ApiResponse | Promise<ApiResponse> {
-  const representation = negotiate(request.header("accept"), offerOf(resource));
-  return (answered, warnings) =>
-    encodeResponse(answered, {
-      resource,
-      representation,
-      query,
-      isPretty: wantsPretty(request),
-      nowMillis: clock.nowMillis(),
-      clock,
-      warnings,
-    });
-}
-
-/**
- * Admission is part of each verb that writes, because it validates the object that will be stored.
- */
-async function handleCall(
-  deps: Dependencies,
-  request: ApiRequest,
-  destination: ResourceDestination,
-): Promise<ApiResponse> {
-  const encode = encoderOf(deps, request, destination);
-  const yaml = readLongYaml(request);
-  let call: ApiCall;
-  try {
-    call = decodeCall(request, destination, yaml === null ? undefined : await yaml);
-  } catch (error) {
-    return withWarnings(failed(deps.log, request, error), withDeprecation(destination));
-  }
-  if (request.trail !== undefined) recordRequest(request.trail, call);
-  // Verbs add theirs while they run.
-  const warnings = () => withDeprecation(destination, call.warnings);
-  let answered: VerbResponse;
-  try {
-    answered = await perform(deps, call);
-    holdVerbResponse(request, answered);
-  } catch (error) {
-    return withWarnings(failed(deps.log, request, error), warnings());
-  }
-  request.trail?.responded(() => answeredObject(destination.route.resource, answered));
-  return encode(answered, warnings());
+  return workers?.handleCall(request, destination) ?? handleCall(deps, request, destination);
 }
 
 /** Timeout of a watch that sets none: upstream's minRequestTimeout, up to twice as long. */
 const WATCH_SECONDS = 1800;
 const GZIP_HEADERS = ["content-encoding", "gzip", "vary", "Accept-Encoding"];
-
-function offerOf(resource: Resource) {
-  if (!resource.verbs.includes("list")) return OFFERS.unlisted;
-  return hasProtobuf(resource) ? OFFERS.typed : OFFERS.untyped;
-}
 
 async function handleWatch(
   deps: ConversionDependencies,
@@ -379,37 +301,4 @@ async function handleWatch(
     headers: isGzip ? [...headers, ...GZIP_HEADERS] : headers,
     body: { kind: "stream", stream: isGzip ? gzipStream(stream) : stream },
   };
-}
-
-const NO_WARNINGS: readonly string[] = [];
-
-function withDeprecation(
-  { route }: ResourceDestination,
-  warnings: readonly string[] = NO_WARNINGS,
-): readonly string[] {
-  const { resource: { deprecation, subresources }, subresource } = route;
-  if (deprecation === undefined) return warnings;
-  const isServed = subresource === "" || subresources.some(({ name }) => name === subresource);
-  return isServed ? [deprecation, ...warnings] : warnings;
-}
-
-/** The response to an error of a step; one that is not an ApiError is a bug in this server. */
-function failed(log: Log, request: ApiRequest, error: unknown): ApiResponse {
-  const encode = (code: number, status: unknown) =>
-    encodeValue(code, status, {
-      format: negotiateStatus(request.header("accept")),
-      isPretty: wantsPretty(request),
-    });
-  if (error instanceof ApiError) {
-    request.trail?.failed(error.status);
-    return errorResponse(error, encode);
-  }
-  log("error", "request failed", {
-    method: request.method,
-    path: request.path,
-    error: error instanceof Error ? error.stack ?? error.message : String(error),
-  });
-  const answered = internalError("the server met an unexpected condition");
-  request.trail?.panicked(answered.status);
-  return errorResponse(answered, encode);
 }

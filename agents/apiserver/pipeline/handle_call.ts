@@ -1,0 +1,109 @@
+/** The last steps of a request for objects, on any thread: decode, perform the verb, encode. */
+import type { ApiCall } from "../../api/call.ts";
+import type { Resource } from "../../api/resource.ts";
+import { ApiError, internalError } from "../../api/status.ts";
+import type { Dependencies } from "../dependencies.ts";
+import type { ResourceDestination } from "../http/destination.ts";
+import { decodeCall } from "../http/formats/decode_call.ts";
+import { encodeResponse, encodeValue, withWarnings } from "../http/formats/encode.ts";
+import { negotiate, negotiateStatus, OFFERS, wantsPretty } from "../http/formats/negotiate.ts";
+import { hasProtobuf } from "../http/formats/protobuf.ts";
+import { readLongYaml } from "../http/formats/yaml_thread.ts";
+import type { Log } from "../interfaces.ts";
+import { type ApiRequest, type ApiResponse, errorResponse } from "../requests/message.ts";
+import type { VerbResponse } from "../storage/responses.ts";
+import { perform } from "../verbs/call.ts";
+import { answeredObject, recordRequest } from "./audit_response.ts";
+import { holdVerbResponse } from "./hold_response.ts";
+
+type Target = Pick<ResourceDestination, "query" | "route" | "verb">;
+
+/**
+ * Called before the verb, so that a request that accepts no response is not stored.
+ * Errors: throws ApiError 406.
+ */
+function encoderOf(
+  { clock }: Pick<Dependencies, "clock">,
+  request: ApiRequest,
+  { route: { resource }, query }: Target,
+): (answered: VerbResponse, warnings: readonly string[]) => ApiResponse | Promise<ApiResponse> {
+  const representation = negotiate(request.header("accept"), offerOf(resource));
+  return (answered, warnings) =>
+    encodeResponse(answered, {
+      resource,
+      representation,
+      query,
+      isPretty: wantsPretty(request),
+      nowMillis: clock.nowMillis(),
+      clock,
+      warnings,
+    });
+}
+
+/**
+ * Admission is part of each verb that writes, because it validates the object that will be stored.
+ */
+export async function handleCall(
+  deps: Dependencies,
+  request: ApiRequest,
+  destination: Target,
+): Promise<ApiResponse> {
+  const encode = encoderOf(deps, request, destination);
+  const yaml = readLongYaml(request);
+  let call: ApiCall;
+  try {
+    call = decodeCall(request, destination, yaml === null ? undefined : await yaml);
+  } catch (error) {
+    return withWarnings(failed(deps.log, request, error), withDeprecation(destination));
+  }
+  if (request.trail !== undefined) recordRequest(request.trail, call);
+  // Verbs add theirs while they run.
+  const warnings = () => withDeprecation(destination, call.warnings);
+  let answered: VerbResponse;
+  try {
+    answered = await perform(deps, call);
+    holdVerbResponse(request, answered);
+  } catch (error) {
+    return withWarnings(failed(deps.log, request, error), warnings());
+  }
+  request.trail?.responded(() => answeredObject(destination.route.resource, answered));
+  return encode(answered, warnings());
+}
+
+function offerOf(resource: Resource) {
+  if (!resource.verbs.includes("list")) return OFFERS.unlisted;
+  return hasProtobuf(resource) ? OFFERS.typed : OFFERS.untyped;
+}
+
+const NO_WARNINGS: readonly string[] = [];
+
+export function withDeprecation(
+  { route }: Target,
+  warnings: readonly string[] = NO_WARNINGS,
+): readonly string[] {
+  const { resource: { deprecation, subresources }, subresource } = route;
+  if (deprecation === undefined) return warnings;
+  const isServed = subresource === "" || subresources.some(({ name }) => name === subresource);
+  return isServed ? [deprecation, ...warnings] : warnings;
+}
+
+/** The response to an error of a step; one that is not an ApiError is a bug in this server. */
+export function failed(log: Log, request: ApiRequest, error: unknown): ApiResponse {
+  const encode = (code: number, status: unknown) =>
+    encodeValue(code, status, {
+      format: negotiateStatus(request.header("accept")),
+      isPretty: wantsPretty(request),
+    });
+  if (error instanceof ApiError) {
+    request.trail?.failed(error.status);
+    return errorResponse(error, encode);
+  }
+  log("error", "request failed", {
+    method: request.method,
+    path: request.path,
+    error: error instanceof Error ? error.stack ?? error.message : String(error),
+  });
+  const answered = internalError("the server met an unexpected condition");
+  request.trail?.panicked(answered.status);
+  return errorResponse(answered, encode);
+}
