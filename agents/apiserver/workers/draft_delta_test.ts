@@ -45,7 +45,7 @@ Deno.test("a draft is rebuilt from its differences to any base", () => {
     assert(!Object.isFrozen(rebuilt) && !Object.isFrozen(rebuilt.metadata));
   };
   const bases = fc.option(objects, { nil: undefined });
-  fc.assert(fc.property(objects, bases, check), { seed: 1, numRuns: 2000 });
+  fc.assert(fc.property(objects, bases, check), { numRuns: 2000 });
 });
 
 Deno.test("a rebuilt draft shares its unchanged parts with the base", () => {
@@ -62,5 +62,5 @@ Deno.test("bytes of this process are read as JSON.parse reads them", () => {
     const { value, layout } = encodeStored(draft);
     assert.equal(JSON.stringify(readOwn(value, layout!)), new TextDecoder().decode(value));
   };
-  fc.assert(fc.property(objects, check), { seed: 1, numRuns: 2000 });
+  fc.assert(fc.property(objects, check), { numRuns: 2000 });
 });
