@@ -46,7 +46,7 @@ export type ResponseObject =
     readonly items: readonly KubeObject[];
   };
 
-/** What a verb adds to the trail of its request. */
+/** The fields that a verb adds to the trail of its request. */
 export interface CallRecord {
   readonly annotations: readonly (readonly [string, string])[];
   readonly objectMeta: Record<string, string>;

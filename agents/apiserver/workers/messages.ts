@@ -1,4 +1,4 @@
-/** What the main thread and a worker send to each other. */
+/** Messages between the main thread and a worker. */
 import type { KubeObject, UserInfo } from "../../api/meta.ts";
 import type { Resource, Verb } from "../../api/resource.ts";
 import type { AdmissionSwitches } from "../admission/plugins.ts";

@@ -61,7 +61,7 @@ export class WorkerCache extends WatchCache {
     return this.#revision;
   }
 
-  /** The main thread sends a job only when its own caches are fresh, if it can tell. */
+  /** The main thread sends a job only when its own caches are fresh, if it knows that. */
   override get isFresh(): boolean {
     return this.#isApplied;
   }

@@ -40,7 +40,7 @@ import { WorkerCommits } from "./worker_commits.ts";
 
 const NO_OBJECTS: readonly KubeObject[] = [];
 
-/** Stands for a dependency of other verbs than a worker's. */
+/** Replaces a dependency of other verbs than a worker's. */
 const UNUSED = new Proxy(() => {}, { get: unused, apply: unused }) as never;
 
 function unused(): never {
