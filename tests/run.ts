@@ -12,6 +12,7 @@ import {
   formatDurations,
   isSystemTest,
   runSystemTests,
+  TEST_WORKERS,
   WITH_WORKERS,
 } from "./runner/system_tests.ts";
 import { LOCKED, LOW_PRIORITY, runTests, showTests, type TimedRun } from "./runner/test_run.ts";
@@ -96,7 +97,9 @@ async function main(): Promise<number> {
     const isUnit = !readSourceTree().some((file) =>
       named.includes(file.path) && isSystemTest(file)
     );
-    if (named.every((path) => WITH_WORKERS.includes(path))) Deno.env.set(WORKERS_VARIABLE, "2");
+    if (named.every((path) => WITH_WORKERS.includes(path))) {
+      Deno.env.set(WORKERS_VARIABLE, `${TEST_WORKERS}`);
+    }
     return await showTests([...isUnit ? sanitizerFlags(named) : [], ...named]);
   }
   await runAll(sources);

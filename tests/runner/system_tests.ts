@@ -45,6 +45,8 @@ export const WITH_WORKERS: readonly string[] = [
   ...["snapshot", "volumes", "workloads"],
 ].map((name) => `tests/system/${name}_test.ts`);
 
+export const TEST_WORKERS = 2;
+
 /** Between that of the emulated machine and that of unit tests. */
 const NORMAL_PRIORITY = ["nice", "-n", "4"];
 
@@ -81,7 +83,7 @@ export async function runSystemTests(
   return await inLanes(chosen, lanes, ({ path, text }) => {
     const priority = path === EMULATED || part === "alone" ? [] : NORMAL_PRIORITY;
     const inside = [...priority, ...usesBrowser(text) ? network : [], ...directories];
-    if (WITH_WORKERS.includes(path)) inside.push("env", `${WORKERS_VARIABLE}=2`);
+    if (WITH_WORKERS.includes(path)) inside.push("env", `${WORKERS_VARIABLE}=${TEST_WORKERS}`);
     const isMixed = hasPart({ text }, "alone") && hasPart({ text }, "shared");
     const filter = part !== undefined && isMixed ? ["--filter", FILTERS[part]] : [];
     return runTests(path, [...filter, path], inside);
