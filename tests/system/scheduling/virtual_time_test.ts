@@ -25,7 +25,7 @@ async function replay(trace: readonly Pod[]) {
   );
   assert.equal(code, 0, stderr);
   const lines = (await Deno.readTextFile(join(directory, "tables/pods.csv"))).trim().split(/\r?\n/);
-  const daysOf = (micros: string) => Math.floor(Number(micros) / 1e6) / DAY;
+  const daysOf = (micros: string) => Number(micros) / 1e6 / DAY;
   const expected = trace.flatMap(([, arrival, , start], at) =>
     start === null ? [] : [[arrival, start, `pod-${at}`, "a"]]
   );

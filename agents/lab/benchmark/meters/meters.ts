@@ -52,9 +52,14 @@ export class Meters {
     const endUsage = this.#usage.start(driven.pids());
     const startMillis = performance.now();
     if (requests !== null) requests.isRunning = true;
-    const fromMicros = pace.nowMicros();
+    let fromMicros = 0;
+    const begin = () => {
+      // Not earlier: `drive` moves a virtual clock to the next whole second.
+      fromMicros = pace.nowMicros();
+      return perform();
+    };
     try {
-      await pace.drive(perform, driven, (note) => this.#notes.push(note));
+      await pace.drive(begin, driven, (note) => this.#notes.push(note));
     } catch (error) {
       if (!(error instanceof Stalled)) throw error;
       const isVirtual = this.#deps.plan.time === "virtual";
