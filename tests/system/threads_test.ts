@@ -28,8 +28,9 @@ function workerCount(pid: number): number {
   return readThreadFiles(pid, "comm").filter((name) => name.startsWith("worker")).length;
 }
 
+// A worker starts only if the main thread gets half of a core.
 systemTest(
-  "`up` uses threads under load, and loses no write to kill -9",
+  "[alone] `up` uses threads under load, and loses no write to kill -9",
   ["kubectl-1.36"],
   async () => {
     const dataDir = await makeDataDir();
