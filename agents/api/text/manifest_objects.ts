@@ -1,6 +1,6 @@
 /** Kubernetes objects as users keep them in files: documents one after another, and lists. */
 import type { KubeObject } from "../meta.ts";
-import { parseYaml } from "./yaml.ts";
+import { parseLargeDocument } from "./large_documents.ts";
 
 /**
  * The objects of a file, including the items of lists, and the line where their document begins.
@@ -33,7 +33,7 @@ function* documentsIn(file: string, text: string): Iterable<{ value: unknown; li
   for (const part of parts) {
     const source = part.replace(/^---/, "   ");
     try {
-      yield { value: parseYaml(source).value, line };
+      yield { value: parseLargeDocument(source), line };
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
       // Lines count from the beginning of the file, whichever document they are in.

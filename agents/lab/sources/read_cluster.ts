@@ -62,7 +62,7 @@ export async function readCluster<T>(
 /** Errors: throws StartupError if the objects of a saved cluster have no Node. */
 export function requireNodes(name: string, objects: readonly KubeObject[]): void {
   if (objects.some(({ kind }) => kind === "Node")) return;
-  const hint = "save a cluster with kubectl get nodes,all,pdb,pvc,pv,storageclasses -A -o yaml";
+  const hint = "save a cluster with kubectl get nodes,all,pdb,pvc,pv,storageclasses -A -o json";
   throw new StartupError(`${name}: there is no Node`, hint);
 }
 
