@@ -50,6 +50,13 @@ const LIVE_TIMES = {
   FirstAnswerTime: "balsa fork, and kubectl get nodes",
   AllPodsTime: "balsa fork, kubectl get nodes, and kubectl get pods",
 };
+const FIT_TIMES = [
+  ["IdleFitTime", "advise fit of 20 pods, 5 s after the fork was created"],
+  ["FirstFitTime", "advise fit of 20 pods, directly after the fork was created"],
+  ["FitTime", "advise fit of 20 pods, directly after another question"],
+];
+/** Time in which a user enters the next command. */
+const TYPING_MILLIS = 5_000;
 const ROUNDS = 5;
 const FIT_PROCESSES = 3;
 /** Of a removal whose verdict differs. */
@@ -164,15 +171,15 @@ async function measureRemovals(origin: Origin): Promise<void> {
 async function measureAdvice(image: Image, directory: string): Promise<void> {
   const time = await adviceTimer(withoutEvents(image), directory);
   const fits: Timing[][] = [];
-  while (fits.length < FIT_PROCESSES) fits.push(await time("fit", 3));
-  const [first, further] = [fits.map(([it]) => it), fits.flatMap((it) => it.slice(1))];
-  reportTimes("FirstFitTime", "advise fit of 20 pods, as the first question to a fork", first);
-  reportTimes("FitTime", "advise fit of 20 pods, as a further question", further);
-  reportTimes("DrainsTime", "advise nodes: all drains and the steps", await time("nodes", 1));
+  while (fits.length < FIT_PROCESSES) {
+    fits.push([...await time("fit", [TYPING_MILLIS]), ...await time("fit", [0, 0])]);
+  }
+  FIT_TIMES.forEach(([metric, name], at) => reportTimes(metric, name, fits.map((it) => it[at])));
+  reportTimes("DrainsTime", "advise nodes: all drains and the steps", await time("nodes", [0]));
   reportTimes(
     "ResilienceTime",
     "advise resilience: failures and the upgrade of all nodes",
-    await time("resilience", 1),
+    await time("resilience", [0]),
   );
 }
 

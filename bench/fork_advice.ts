@@ -8,6 +8,8 @@ import { Fork } from "../agents/lab/fork/fork.ts";
 import type { Image } from "../agents/lab/fork/image.ts";
 import { originOf } from "../agents/lab/fork/read_origin.ts";
 import { advise, type Topic } from "../agents/lab/fork/routes.ts";
+import { SpareTrial } from "../agents/lab/fork/spare_trial.ts";
+import { sleep, systemClock } from "../agents/machine/clock.ts";
 import { startCommand } from "../agents/up/machine/start_command.ts";
 import { deployment, node, podSpec } from "../tests/fork_objects.ts";
 
@@ -17,12 +19,12 @@ export interface Timing {
   readonly cpuMillis: number;
 }
 
-/** @returns a function that asks one process a number of times */
+/** @returns a function that asks one process once after each of the pauses, in milliseconds */
 export async function adviceTimer(image: Image, directory: string) {
   await Deno.writeFile(`${directory}/image`, serialize(image));
   const flags = startCommand([]).command.filter((word) => word.startsWith("--v8-flags="));
-  return async (topic: Topic, rounds: number): Promise<Timing[]> => {
-    const args = ["run", "-A", ...flags, import.meta.filename!, directory, topic, `${rounds}`];
+  return async (topic: Topic, pauses: readonly number[]): Promise<Timing[]> => {
+    const args = ["run", "-A", ...flags, import.meta.filename!, directory, topic, `${pauses}`];
     const child = new Deno.Command(Deno.execPath(), { args, stderr: "inherit" });
     const { success, stdout } = await child.output();
     if (!success) throw new Error(`advise ${topic} has failed`);
@@ -31,19 +33,23 @@ export async function adviceTimer(image: Image, directory: string) {
 }
 
 if (import.meta.main) {
-  const [directory, topic, rounds] = Deno.args;
+  const [directory, topic, pauses] = Deno.args;
   const image: Image = deserialize(await Deno.readFile(`${directory}/image`));
   const fork = new Fork({ ...originOf([node("any", 1)], "bench"), image }, image, directory);
   await fork.open();
   const manifests = JSON.stringify(deployment("new", 20, podSpec(1)));
   const question = topic === "fit" ? { manifests, namespace: "default" } : {};
   const timings: Timing[] = [];
-  while (timings.length < Number(rounds)) {
+  const spare = new SpareTrial(systemClock);
+  spare.plan(fork);
+  for (const pause of pauses.split(",")) {
+    await sleep(systemClock, Number(pause));
     const [started, usage] = [performance.now(), cpuUsage()];
-    await advise(fork, topic as Topic, question);
+    await spare.during(() => advise(fork, topic as Topic, question, spare));
     const { user, system } = cpuUsage(usage);
     timings.push({ millis: performance.now() - started, cpuMillis: (user + system) / 1000 });
   }
+  await spare.discard(fork);
   await fork.close();
   console.log(JSON.stringify(timings));
 }

@@ -20,10 +20,12 @@ import type { Fork } from "./fork.ts";
 import { ROUTES } from "./fork_files.ts";
 import { type Image, withoutEvents } from "./image.ts";
 import { type ForkInfo, RESERVES } from "./reports.ts";
+import type { SpareTrial } from "./spare_trial.ts";
 
 /** The forks of a process. Errors: all throw or reject with ApiError. */
 export interface Forks {
   readonly names: readonly string[];
+  readonly spare: SpareTrial;
   /** @param name null = any free one */
   add(fork: Fork, name: string | null, parent: string | null): Promise<ForkInfo>;
   info(name: string): ForkInfo;
@@ -80,9 +82,12 @@ const route = routerOf<Call, unknown>({
   "POST /forks/:name/link": ({ forks }, { name }) => ({ url: forks.link(name) }),
   "DELETE /forks/:name": ({ forks }, { name }) => forks.discard(name),
   "POST /advise/:topic{nodes|start|apply|fit|resilience}": async (
-    { subject: it, body },
+    { forks: { spare }, subject, body },
     { topic },
-  ) => await advise(it.name === null ? await it.read() : it.fork, topic as Topic, jsonOf(body)),
+  ) =>
+    subject.name === null
+      ? await advise(await subject.read(), topic as Topic, jsonOf(body))
+      : await advise(subject.fork, topic as Topic, jsonOf(body), spare),
   "GET /diff": ({ forks, subject, query }) =>
     diff(forks, forkOf(subject), new URLSearchParams(query).get("against")),
   "DELETE /advance": ({ subject }) => forkOf(subject).fork.interrupt(),
@@ -131,7 +136,12 @@ async function diff(
  * Answers a question about the current state of a fork, which stays as it is.
  * Errors: rejects with ApiError.
  */
-export async function advise(fork: Fork, topic: Topic, body: unknown): Promise<object> {
+export async function advise(
+  fork: Fork,
+  topic: Topic,
+  body: unknown,
+  spare?: SpareTrial,
+): Promise<object> {
   const image = await fork.image();
   switch (topic) {
     case "nodes": {
@@ -150,10 +160,12 @@ export async function advise(fork: Fork, topic: Topic, body: unknown): Promise<o
       const { manifests, namespace } = checked(QUESTIONS[topic], body);
       const found = syntaxChecked("", () => [...objectsIn("manifests", manifests)]);
       const objects = found.map(({ object }) => object);
-      if (topic === "apply") return await adviseApply(fork.from(image), objects, namespace);
       // It needs the components, which a new fork loads with its first change.
       const { performFit } = await import("../advise/fit/perform_fit.ts");
-      return { fits: await performFit(fork.from(withoutEvents(image)), objects, namespace) };
+      spare?.plan(fork);
+      const trial = await spare?.take(fork, image) ?? fork.from(withoutEvents(image));
+      if (topic === "apply") return await adviseApply(trial, objects, namespace);
+      return { fits: await performFit(trial, objects, namespace) };
     }
   }
 }

@@ -30,6 +30,7 @@ export async function serveFork(
     const fork = await firstFork(source, origin, host.pkiDirectory);
     await fork.open();
     const info = await host.add(fork, name, null);
+    host.spare.plan(fork);
     const emptied = new Promise<void>((resolve) => host.onEmpty = resolve);
     return { ...describeFork(info, host.link(info.name)), emptied, close: () => host.close() };
   } catch (error) {
