@@ -5,7 +5,8 @@ import { fileProblem, readTextFile } from "../../machine/text_file.ts";
 import { type ReadEvents, readEvents } from "../simulation/recording/format.ts";
 import type { ManifestFile } from "../simulation/traces/manifests.ts";
 
-const MAX_MANIFEST_BYTES = 1024 * 2 ** 20;
+/** The longest string of V8 has 512 MiB. */
+const MAX_MANIFEST_BYTES = 500 * 2 ** 20;
 const RECORDING_START_BYTES = 100;
 
 /**

@@ -134,3 +134,10 @@ Deno.test("a dump is read from its directory, with its typed lists and repeated 
     await Deno.remove(directory, { recursive: true });
   }
 });
+
+Deno.test("a dump that no string can hold is rejected for its size", async () => {
+  const file = await Deno.makeTempFile();
+  await Deno.truncate(file, 512 * 2 ** 20);
+  await assert.rejects(readOrigin({ kind: "manifests", files: [file] }), /larger than 500 MiB/);
+  await Deno.remove(file);
+});
