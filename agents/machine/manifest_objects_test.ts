@@ -36,3 +36,9 @@ Deno.test("an error has its line number in the whole file", () => {
   assert.throws(() => found('{"a":1}\n{"b":[}\n'), /^SyntaxError: f: yaml: line 2: /);
   assert.throws(() => found("a: 1\n---\nb: [\n"), /^SyntaxError: f: yaml: line [34]: /);
 });
+
+Deno.test("a list that kubectl has not printed to its end is rejected", () => {
+  const text = "apiVersion: v1\nitems:\n- apiVersion: v1\n  kind: Pod\n";
+  assert.throws(() => [...objectsIn("cut.yaml", text)], /cut.yaml: line 1: the list has no kind/);
+  assert.equal([...objectsIn("whole.yaml", `${text}kind: List\n`)].length, 1);
+});

@@ -59,3 +59,16 @@ Deno.test("dumps of 2 MB are read within a heap of 64 MB", async () => {
     assert.equal(new TextDecoder().decode((await child.output()).stdout), "1500\n");
   }
 });
+
+Deno.test("an error in a very large text is reported without parsing it as a whole", () => {
+  const long = "x".repeat(17 * 2 ** 20);
+  // Both errors would be different for the whole: the first text is YAML, the second has two.
+  assert.throws(
+    () => parseLargeDocument(`{"a": "${long}",\n"b": 1,\n}`),
+    /^SyntaxError: line 3: invalid or truncated JSON/,
+  );
+  assert.throws(
+    () => parseLargeDocument(`apiVersion: v1\nitems:\n- a: 1\n- b: 1\n  c: .inf\n- [${long}`),
+    /^SyntaxError: yaml: line 5: JSON has no infinite numbers$/,
+  );
+});

@@ -18,6 +18,12 @@ export function* objectsIn(
       yield { object, line };
       continue;
     }
+    if (apiVersion !== undefined && object.kind === undefined) {
+      throw new SyntaxError(
+        `${file}: line ${line}: the list has no kind; kubectl prints it after the items, so the ` +
+          "file might be truncated",
+      );
+    }
     for (const item of items ?? []) {
       if (item === null || typeof item !== "object") continue;
       // The API server omits the type of the items in a list of one kind.
