@@ -45,7 +45,7 @@ if (import.meta.main) {
   for (const pause of pauses.split(",")) {
     await sleep(systemClock, Number(pause));
     const [started, usage] = [performance.now(), cpuUsage()];
-    await spare.during(() => advise(fork, topic as Topic, question, spare));
+    await spare.during(() => advise(fork, topic as Topic, question, { spare }));
     const { user, system } = cpuUsage(usage);
     timings.push({ millis: performance.now() - started, cpuMillis: (user + system) / 1000 });
   }

@@ -126,7 +126,7 @@ async function send<T>(
 ): Promise<T> {
   const { source, namespace } = await findSource(flags);
   const question = questionOf(flags.namespace ?? namespace);
-  if (source.kind === "fork") return await source.call<T>("POST", `advise/${topic}`, question);
+  if (source.kind === "fork") return await source.ask<T>(topic, question);
   const { adviseOnce } = await import("./advise_once.ts");
   return await adviseOnce(source, topic, question) as T;
 }

@@ -69,7 +69,7 @@ export async function openSecondThread(fork: Fork, isLarge: boolean): Promise<Se
   const first = fork.from({ ...image, entries: new Map() });
   await first.open().finally(() => first.close());
   const lean = { ...origin, image: withoutEvents(origin.image) };
-  return inWorker({ origin: lean, image, pkiDirectory: fork.pkiDirectory });
+  return inWorker({ origin: lean, image, pkiDirectory: fork.pkiDirectory }, fork.signal);
 }
 
 function inThisThread(tasks: Tasks): SecondThread {
@@ -85,11 +85,12 @@ function inThisThread(tasks: Tasks): SecondThread {
   };
 }
 
-function inWorker(fork: ForkMessage): SecondThread {
+function inWorker(fork: ForkMessage, signal?: AbortSignal): SecondThread {
   const worker = new Worker(new URL("./task_worker.ts", import.meta.url), { type: "module" });
   const waiting: PromiseWithResolvers<never>[] = [];
   const failed = Promise.withResolvers<never>();
   failed.promise.catch(() => {});
+  signal?.addEventListener("abort", () => failed.reject(signal.reason));
   worker.onmessage = ({ data }) => {
     if ("error" in data) failed.reject(data.error);
     else waiting.shift()!.resolve(data.result);

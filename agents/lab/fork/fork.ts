@@ -65,6 +65,8 @@ export class Fork {
   readonly origin: Origin;
   /** The first error of the scheduler's policy; "" = none. */
   policyProblem = "";
+  /** Once it is aborted, changes of this fork and of those made `from` it reject with its reason. */
+  signal: AbortSignal | undefined;
   readonly pkiDirectory: string;
   readonly #purpose: Purpose;
   readonly #clock: ForkClock;
@@ -118,7 +120,8 @@ export class Fork {
 
   /** Another fork of the same origin. */
   from(image: Image, purpose?: Purpose): Fork {
-    return new Fork(this.origin, image, this.pkiDirectory, purpose);
+    const fork = new Fork(this.origin, image, this.pkiDirectory, purpose);
+    return Object.assign(fork, { signal: this.signal });
   }
 
   /** Starts the API server. */
@@ -202,6 +205,7 @@ export class Fork {
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#turn.then(() => {
       if (this.#isClosed) throw serviceUnavailable("the fork was discarded");
+      this.signal?.throwIfAborted();
       return work();
     });
     this.#turn = result.catch(() => {});

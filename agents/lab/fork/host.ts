@@ -21,6 +21,7 @@ import { StartupError } from "../../machine/startup_error.ts";
 import { type Fork, FORK_USER } from "./fork.ts";
 import * as files from "./fork_files.ts";
 import { type Image, keysOf } from "./image.ts";
+import { OpenQuestions } from "./open_questions.ts";
 import type { ForkInfo } from "./reports.ts";
 import type { Forks } from "./routes.ts";
 import { SpareTrial } from "./spare_trial.ts";
@@ -40,6 +41,7 @@ export class ForkHost implements Forks {
   readonly pkiDirectory: string;
   /** Called when the last fork was discarded. */
   onEmpty: () => void = () => {};
+  readonly questions = new OpenQuestions();
   readonly spare = new SpareTrial(systemClock);
   readonly #directory: string;
   readonly #tls: { readonly ca: string; readonly server: PemPair };
@@ -125,6 +127,7 @@ export class ForkHost implements Forks {
   async discard(name: string): Promise<void> {
     const { fork, listener } = this.#find(name);
     this.#hosted.delete(name);
+    this.questions.cancelAllOf(fork);
     await Deno.remove(files.kubeconfigPath(this.#directory, name)).catch(() => {});
     // Not awaited: the listener waits for the response to this request.
     const forks = Promise.all([fork.close(), this.spare.discard(fork)]);

@@ -18,6 +18,10 @@ import { connectionOf, type Source, type SourceFlags, sourceOf } from "../source
 
 /** A month of a large cluster takes long; the limit of timers. */
 const TIMEOUT_MILLIS = 2 ** 31 - 1;
+/** With the exit codes that shells give them. A listener for SIGHUP would defeat `nohup`. */
+const STOP_SIGNALS = [["SIGINT", 130], ["SIGTERM", 143]] as const;
+/** Time for a fork to confirm that a question is cancelled. */
+const CANCEL_MILLIS = 2_000;
 
 export class RemoteFork {
   readonly kind = "fork";
@@ -43,6 +47,26 @@ export class RemoteFork {
     } finally {
       transport.close();
     }
+  }
+
+  /** Asks for advice. A signal cancels the question, and ends this process. Errors: as `call`. */
+  async ask<T>(topic: string, question: unknown): Promise<T> {
+    const id = crypto.randomUUID();
+    using listeners = new DisposableStack();
+    const answer = Promise.withResolvers<T>();
+    let isStopping = false;
+    for (const [signal, code] of STOP_SIGNALS) {
+      const stop = () => {
+        isStopping = true;
+        setTimeout(() => Deno.exit(code), CANCEL_MILLIS);
+        this.call("DELETE", `questions/${id}`).catch(() => {}).then(() => Deno.exit(code));
+      };
+      Deno.addSignalListener(signal, stop);
+      listeners.defer(() => Deno.removeSignalListener(signal, stop));
+    }
+    this.call<T>("POST", `advise/${topic}?id=${id}`, question)
+      .then(answer.resolve, (error) => isStopping || answer.reject(error));
+    return await answer.promise;
   }
 
   async info(): Promise<ForkInfo> {

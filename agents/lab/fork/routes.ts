@@ -19,12 +19,14 @@ import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
 import type { Fork } from "./fork.ts";
 import { ROUTES } from "./fork_files.ts";
 import { type Image, withoutEvents } from "./image.ts";
+import type { OpenQuestions } from "./open_questions.ts";
 import { type ForkInfo, RESERVES } from "./reports.ts";
 import type { SpareTrial } from "./spare_trial.ts";
 
 /** The forks of a process. Errors: all throw or reject with ApiError. */
 export interface Forks {
   readonly names: readonly string[];
+  readonly questions: OpenQuestions;
   readonly spare: SpareTrial;
   /** @param name null = any free one */
   add(fork: Fork, name: string | null, parent: string | null): Promise<ForkInfo>;
@@ -82,12 +84,18 @@ const route = routerOf<Call, unknown>({
   "POST /forks/:name/link": ({ forks }, { name }) => ({ url: forks.link(name) }),
   "DELETE /forks/:name": ({ forks }, { name }) => forks.discard(name),
   "POST /advise/:topic{nodes|start|apply|fit|resilience}": async (
-    { forks: { spare }, subject, body },
+    { forks: { questions, spare }, subject, query, body },
     { topic },
-  ) =>
-    subject.name === null
-      ? await advise(await subject.read(), topic as Topic, jsonOf(body))
-      : await advise(subject.fork, topic as Topic, jsonOf(body), spare),
+  ) => {
+    const fork = subject.name === null ? await subject.read() : subject.fork;
+    const id = new URLSearchParams(query).get("id");
+    const kept = subject.name !== null && { spare };
+    return await questions.ask(
+      { fork, id },
+      (signal) => advise(fork, topic as Topic, jsonOf(body), { ...kept, signal }),
+    );
+  },
+  "DELETE /questions/:id": ({ forks }, { id }) => forks.questions.cancel(id),
   "GET /diff": ({ forks, subject, query }) =>
     diff(forks, forkOf(subject), new URLSearchParams(query).get("against")),
   "DELETE /advance": ({ subject }) => forkOf(subject).fork.interrupt(),
@@ -140,19 +148,20 @@ export async function advise(
   fork: Fork,
   topic: Topic,
   body: unknown,
-  spare?: SpareTrial,
+  { spare, signal }: { readonly spare?: SpareTrial; readonly signal?: AbortSignal } = {},
 ): Promise<object> {
   const image = await fork.image();
+  const cancellable = (trial: Fork) => Object.assign(trial, { signal });
   switch (topic) {
     case "nodes": {
       const { prices: text, estimate, ...reserve } = checked(QUESTIONS.nodes, body);
       const prices = text ? syntaxChecked("the price table", () => parsePrices(text)) : undefined;
       if (estimate) return await estimateNodes(fork.origin, image, { prices, ...reserve });
-      return await adviseNodes(fork.from(image), { prices, ...reserve });
+      return await adviseNodes(cancellable(fork.from(image)), { prices, ...reserve });
     }
     case "resilience":
       checked(QUESTIONS.resilience, body);
-      return await adviseResilience(fork.from(image));
+      return await adviseResilience(cancellable(fork.from(image)));
     case "start":
       return await adviseStart(fork.origin, image, checked(QUESTIONS.start, body));
     case "apply":
@@ -163,7 +172,7 @@ export async function advise(
       // It needs the components, which a new fork loads with its first change.
       const { performFit } = await import("../advise/fit/perform_fit.ts");
       spare?.plan(fork);
-      const trial = await spare?.take(fork, image) ?? fork.from(withoutEvents(image));
+      const trial = cancellable(await spare?.take(fork, image) ?? fork.from(withoutEvents(image)));
       if (topic === "apply") return await adviseApply(trial, objects, namespace);
       return { fits: await performFit(trial, objects, namespace) };
     }

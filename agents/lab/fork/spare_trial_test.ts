@@ -36,7 +36,7 @@ Deno.test("answers with a spare trial equal those without one", () =>
       const count = trials.length;
       await clock.advance(IDLE_MILLIS);
       assert.equal(trials.length, count + 1);
-      assert.deepEqual(await advise(parent, topic, question(replicas), spare), expected);
+      assert.deepEqual(await advise(parent, topic, question(replicas), { spare }), expected);
       assert.equal(trials.length, count + 1, "the question has used the spare");
     }
     await clock.advance(IDLE_MILLIS);
@@ -46,7 +46,7 @@ Deno.test("a spare trial is not used after its parent has changed", () =>
   withSpare(async (parent, spare, clock) => {
     await clock.advance(IDLE_MILLIS);
     await send(parent, "PATCH", "/api/v1/nodes/a", { spec: { unschedulable: true } });
-    const answer = await advise(parent, "fit", question(5), spare);
+    const answer = await advise(parent, "fit", question(5), { spare });
     assert.deepEqual(answer, await advise(parent, "fit", question(5)));
     assert.match(JSON.stringify(answer), /unschedulable/);
 

@@ -1,0 +1,45 @@
+/** Tests that a cancelled question stops its trials, and gives no partial answer. */
+import assert from "node:assert/strict";
+import { deployment, node, podSpec, withFork } from "../../../tests/fork_objects.ts";
+import { Fork } from "./fork.ts";
+import { OpenQuestions } from "./open_questions.ts";
+import { advise } from "./routes.ts";
+
+const CLUSTER = [..."abcd"].map((name) => node(name, 4)).concat(deployment("old", 6, podSpec(1)));
+const manifests = JSON.stringify(deployment("new", 3, podSpec(1)));
+const BODIES = [["nodes", {}], ["resilience", {}], ["fit", { manifests }]] as const;
+
+for (const [topic, body] of BODIES) {
+  Deno.test(`a cancelled advise ${topic} stops at its next step`, () =>
+    withFork(CLUSTER, async (fork) => {
+      await fork.advance(10_000);
+      const questions = new OpenQuestions();
+      const ask = (id: string) =>
+        questions.ask({ fork, id }, (signal) => advise(fork, topic, body, { signal }));
+      const expected = await ask("first");
+      const { advance } = Fork.prototype;
+      let steps = 0;
+      Fork.prototype.advance = function (millis) {
+        if (++steps === 2) questions.cancel("second");
+        return advance.call(this, millis);
+      };
+      try {
+        await assert.rejects(ask("second"), /the question was cancelled/);
+        assert.equal(steps, 2);
+        steps = 0;
+        assert.deepEqual(await ask("third"), expected);
+      } finally {
+        Fork.prototype.advance = advance;
+      }
+    }));
+}
+
+Deno.test("the end of a fork cancels only its own questions", () =>
+  withFork(CLUSTER, async (fork) => {
+    const questions = new OpenQuestions();
+    const [own, other] = [fork, fork.from(fork.start)]
+      .map((it) => questions.ask({ fork: it, id: null }, () => Promise.resolve("answer")));
+    questions.cancelAllOf(fork);
+    await assert.rejects(own, /the fork was discarded/);
+    assert.equal(await other, "answer");
+  }));
