@@ -10,26 +10,34 @@ const manifests = JSON.stringify(deployment("new", 3, podSpec(1)));
 const BODIES = [["nodes", {}], ["resilience", {}], ["fit", { manifests }]] as const;
 
 for (const [topic, body] of BODIES) {
-  Deno.test(`a cancelled advise ${topic} stops at its next step`, () =>
+  Deno.test(`a cancelled advise ${topic} closes its forks at its next step`, () =>
     withFork(CLUSTER, async (fork) => {
       await fork.advance(10_000);
       const questions = new OpenQuestions();
       const ask = (id: string) =>
         questions.ask({ fork, id }, (signal) => advise(fork, topic, body, { signal }));
       const expected = await ask("first");
-      const { advance } = Fork.prototype;
-      let steps = 0;
+      const { advance, close } = Fork.prototype;
+      const running = new Set<Fork>();
+      let stepsLeft = 0;
       Fork.prototype.advance = function (millis) {
-        if (++steps === 2) questions.cancel("second");
+        running.add(this);
+        if (--stepsLeft === 0) questions.cancel("second");
         return advance.call(this, millis);
       };
+      Fork.prototype.close = function () {
+        running.delete(this);
+        return close.call(this);
+      };
       try {
-        await assert.rejects(ask("second"), /the question was cancelled/);
-        assert.equal(steps, 2);
-        steps = 0;
+        for (stepsLeft of [1, 2]) {
+          await assert.rejects(ask("second"), /the question was cancelled/);
+          assert.deepEqual([stepsLeft, running.size], [0, 0]);
+        }
+        stepsLeft = 1;
         assert.deepEqual(await ask("third"), expected);
       } finally {
-        Fork.prototype.advance = advance;
+        Object.assign(Fork.prototype, { advance, close });
       }
     }));
 }

@@ -52,7 +52,13 @@ export class Rehearsal {
 
   /** @param original stays as it is */
   static async open(original: Fork): Promise<Rehearsal> {
-    return await Rehearsal.start(await Rehearsal.forkOf(original));
+    const fork = await Rehearsal.forkOf(original);
+    try {
+      return await Rehearsal.start(fork);
+    } catch (error) {
+      await fork.close();
+      throw error;
+    }
   }
 
   /** The fork for `start`; until then it can be read. */
