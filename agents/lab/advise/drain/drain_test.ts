@@ -170,6 +170,15 @@ Deno.test("a replacement passes the admission of today", async () => {
   );
 });
 
+Deno.test("a verdict names the ReplicaSets that wait for the same quota", async () => {
+  const quota = objectOf("v1", "ResourceQuota", "q", { spec: { hard: { pods: "1" } } });
+  const text = await verdictOf([deployment("web", 1, podSpec(1)), quota], async (fork) => {
+    const rival = deployment("rival", 1, podSpec(1));
+    await send(fork, "POST", "/apis/apps/v1/namespaces/default/deployments", rival);
+  });
+  assert.match(text, /^to b; ReplicaSet default\/rival-\w+ waits for quota, and can take that of /);
+});
+
 Deno.test("a replacement gets new ephemeral volumes and devices", async () => {
   const spec = {
     ...{ storageClassName: "disk", accessModes: ["ReadWriteOnce"] },
