@@ -178,9 +178,21 @@ class Members {
     const { type, rollingUpdate } = set.spec.updateStrategy ?? {};
     if (type === "OnDelete") return 0;
     const open = places.slice(rollingUpdate?.partition ?? 0).reverse();
-    const victims = this.#outdatedWithin(rollingUpdate?.maxUnavailable ?? 1, places, open);
+    const victims = rollingUpdate === undefined
+      ? this.#highestOutdated(open)
+      : this.#outdatedWithin(rollingUpdate.maxUnavailable ?? 1, places, open);
     for (const pod of victims) this.#delete(pod);
     return victims.filter((pod) => revisionOf(pod) === current.metadata.name).length;
+  }
+
+  /**
+   * Without a partition, `#revisionFor` gives the latest revision only to the highest ordinals. Any
+   * other outdated pod would come back outdated, and be deleted again without end.
+   */
+  #highestOutdated(open: readonly Place[]): Pod[] {
+    const isDone = ({ pod }: Place) => pod && !this.#isOutdated(pod) && !this.#isUnavailable(pod);
+    const pod = open.find((place) => !isDone(place))?.pod;
+    return pod && !this.#touched.has(pod) && this.#isOutdated(pod) ? [pod] : [];
   }
 
   /** Outdated pods, as many as may be missing; those that are down already cost nothing. */

@@ -434,6 +434,18 @@ Deno.test("stateful set: without maxUnavailable, Parallel waits while any update
   assert.equal(stage.ready(0).plan().plan().plan().pods, "web-0:2 web-1:1 web-2:2");
 });
 
+Deno.test("stateful set: without a rollingUpdate block, Parallel updates from the highest ordinal", () => {
+  const updateStrategy = { type: "RollingUpdate" };
+  const stage = new Stage({ podManagementPolicy: "Parallel", updateStrategy }).settle();
+  stage.world.change(pods, stage.pod(0), { status: { phase: "Pending" } });
+  const { uid } = stage.pod(0).metadata;
+  stage.edit({ template: template("web:2") });
+  assert.equal(stage.plan().plan().plan().pods, "web-0:1 web-1:1 web-2:2");
+  assert.equal(stage.pod(0).metadata.uid, uid, "it would come back with the old template");
+  assert.equal(stage.ready(2).plan().plan().plan().pods, "web-0:1 web-1:2 web-2:2");
+  assert.equal(stage.ready(1).plan().plan().plan().pods, "web-0:2 web-1:2 web-2:2");
+});
+
 Deno.test("stateful set: with OnDelete the revision is current once all pods have it", () => {
   const stage = new Stage({ replicas: 2, updateStrategy: { type: "OnDelete" } }).settle();
   stage.edit({ template: template("web:2") });
