@@ -133,7 +133,9 @@ export class ControlLoop {
     let last: string | undefined;
     const queue = (object: KubeObject) => {
       for (const key of keysOf(object, this.#view)) {
-        if (key !== last) this.#queue.addAfter(last = key, settleMillis);
+        if (key === last) continue;
+        const delayMillis = typeof settleMillis === "number" ? settleMillis : settleMillis(key);
+        this.#queue.addAfter(last = key, delayMillis);
       }
     };
     for (const change of changes) {

@@ -159,8 +159,8 @@ export interface Watch {
    * of its objects. `keysOf` is then not called at the start, or while there is no such object.
    */
   readonly keysIn?: Resource;
-  /** Delay in milliseconds that combines many changes into one plan. Default 0. */
-  readonly settleMillis?: number;
+  /** Delay in milliseconds that combines many changes into one plan, also by key. Default 0. */
+  readonly settleMillis?: number | ((key: string) => number);
   /** True if new objects queue no keys. Default: false. */
   readonly ignoresNew?: boolean;
   /** Whether to ignore an update. Default: never. */

@@ -111,6 +111,7 @@ export async function rollOut(
   const before = await fork.image();
   const seen = new Observations(fork);
   await fork.listen((changes) => changes.forEach((change) => seen.observe(change)));
+  fork.followRejections(seen.observeRejection);
   const results = new Map<KubeObject, Applied | Finding>();
   const isFirst = ({ kind = "" }: KubeObject) => Number(FIRST.includes(kind));
   for (const object of objects.toSorted((a, b) => isFirst(b) - isFirst(a))) {

@@ -5,14 +5,15 @@
 import { findCondition } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { compareQuantities } from "../../api/quantity.ts";
-import { disruptionBudgets, events, pods, resourceQuotas } from "../../api/resources.ts";
+import { disruptionBudgets, pods, resourceQuotas } from "../../api/resources.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import type { StoredChange } from "../cluster/fork_store.ts";
 import { decodeEntry, type Image, nameOf } from "../fork/image.ts";
 import { missingStorageOf } from "../fork/pod_starts.ts";
+import type { RejectionListener } from "../fork/rejected_pods.ts";
 import { serviceOf } from "./resilience/serving_pods.ts";
 
-const [BUDGETS, QUOTAS, PODS, EVENTS] = [disruptionBudgets, resourceQuotas, pods, events]
+const [BUDGETS, QUOTAS, PODS] = [disruptionBudgets, resourceQuotas, pods]
   .map(storagePrefix);
 
 /** True for the scheduler's message about a claim without a volume. */
@@ -24,17 +25,11 @@ export class CreationFailures {
   /** Reasons why controllers could not create pods, by `Kind namespace/name`. */
   readonly messages = new Map<string, string>();
 
-  observe({ key, after }: StoredChange): void {
-    if (after === undefined || !key.startsWith(EVENTS)) return;
-    const { reason, message = "", involvedObject: { kind, namespace, name } = {} } = decodeEntry(
-      after,
-    );
-    if (reason !== "FailedCreate") return;
-    this.messages.set(`${kind} ${namespace}/${name}`, message);
+  readonly observe: RejectionListener = (workload, reason) => {
+    this.messages.set(workload, reason);
     // The ReplicaSets of a Deployment have its name and a hash.
-    if (kind !== "ReplicaSet") return;
-    this.messages.set(`Deployment ${namespace}/${name.replace(/-\w+$/, "")}`, message);
-  }
+    this.messages.set(workload.replace(/^ReplicaSet (.*)-\w+$/, "Deployment $1"), reason);
+  };
 }
 
 /** Each map has messages by the object's name. */
@@ -56,14 +51,19 @@ export class Observations {
 
   observe(change: StoredChange): void {
     const { key, before, after } = change;
-    this.#creations.observe(change);
     if (after === undefined) return;
     const old = () => before && decodeEntry(before);
     if (key.startsWith(PODS)) this.#pod(decodeEntry(after));
-    else if (key.startsWith(EVENTS)) this.#event(decodeEntry(after));
     else if (key.startsWith(BUDGETS)) this.#budget(decodeEntry(after), old());
     else if (key.startsWith(QUOTAS)) this.#quota(decodeEntry(after), old());
   }
+
+  readonly observeRejection: RejectionListener = (workload, reason) => {
+    this.#creations.observe(workload, reason);
+    const [, namespace] = workload.split(/[ /]/);
+    const [, quota, detail] = /(?:exceeded|failed) quota: ([^,:]+)[,:] (.*)/.exec(reason) ?? [];
+    if (quota !== undefined) this.quotas.set(`${namespace}/${quota}`, `rejects pods: ${detail}`);
+  };
 
   #pod(pod: KubeObject): void {
     const { conditions, phase, reason, message } = pod.status ?? {};
@@ -76,12 +76,6 @@ export class Observations {
     const target = findCondition(conditions, "DisruptionTarget");
     if (target?.status !== "True") return;
     this.evicted.set(nameOf(pod), `on ${pod.spec.nodeName}: ${target.message ?? target.reason}`);
-  }
-
-  #event({ reason, message = "", involvedObject: { namespace } = {} }: KubeObject) {
-    if (reason !== "FailedCreate") return;
-    const [, quota, detail] = /(?:exceeded|failed) quota: ([^,:]+)[,:] (.*)/.exec(message) ?? [];
-    if (quota !== undefined) this.quotas.set(`${namespace}/${quota}`, `rejects pods: ${detail}`);
   }
 
   #budget(budget: KubeObject, old: KubeObject | undefined): void {

@@ -18,6 +18,7 @@ import { simulatedProvisioner } from "./plan_volumes.ts";
 import { PodStarts } from "./pod_starts.ts";
 import { quietController } from "./quiet_controllers.ts";
 import { quietPort } from "./quiet_port.ts";
+import { RejectedPods, type RejectionListener } from "./rejected_pods.ts";
 
 /** Controllers for networks, credentials and drivers, which a fork lacks. */
 const WITHOUT = [
@@ -33,18 +34,25 @@ export const BY_WORKLOAD = "workload";
 /** Other virtual clusters disable it by its usual name. */
 const defaultAccounts = { ...serviceAccountController, name: "default-accounts" };
 
-/** @param onProblem called with each error of the scheduler's policy */
+interface Options {
+  readonly purpose: Purpose;
+  /** Called with each error of the scheduler's policy. */
+  readonly onProblem: (problem: string) => void;
+  readonly onRejection: RejectionListener;
+}
+
 export function continueOrigin(
   { server, store }: VirtualApi,
   clock: ManualClock,
   origin: Origin,
-  { onProblem, purpose }: { onProblem: (problem: string) => void; purpose: Purpose },
+  { purpose, onProblem, onRejection }: Options,
 ): Components {
   const isTrial = purpose !== "general";
   // Without the volumes, the binder would mark all claims as lost.
   const binder = origin.unread.has("persistentvolumes") ? ["persistentvolume-controller"] : [];
   const quiet = () => quietPort(server.port, store.image(), (it) => components.pods.lister.get(it));
   const port = forComponents(isTrial ? quiet() : server.port, origin);
+  const rejected = new RejectedPods(onRejection);
   const components: Components = startComponents(port, clock, {
     scheduler: isTrial ? trialScheduler(origin.scheduler) : origin.scheduler,
     policy: startPolicyOf(origin, onProblem),
@@ -58,7 +66,7 @@ export function continueOrigin(
         // In a rehearsal each failure stands for itself; the rate limit would count the others.
         ...purpose === "rehearsal" && { nodeEvictionRate: Infinity },
       },
-      ...isTrial && { adapt: quietController },
+      adapt: (it) => rejected.adapt(isTrial ? quietController(it) : it),
     },
     adoptsNodes: true,
     isTrial,

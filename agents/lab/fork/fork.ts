@@ -18,6 +18,7 @@ import type { Source } from "../sources/source.ts";
 import type { Components } from "../cluster/components.ts";
 import type { ForkStore, StoredChange } from "../cluster/fork_store.ts";
 import type { Image, Origin, Purpose } from "./image.ts";
+import type { RejectionListener } from "./rejected_pods.ts";
 
 export const FORK_USER: UserInfo = {
   name: "kubernetes-admin",
@@ -70,6 +71,7 @@ export class Fork {
   readonly pkiDirectory: string;
   readonly #purpose: Purpose;
   readonly #clock: ForkClock;
+  readonly #onRejection = new Set<RejectionListener>();
   #start: Image;
   #starting: Promise<VirtualApi> | null = null;
   #store: ForkStore | null = null;
@@ -138,6 +140,12 @@ export class Fork {
   /** @returns a function that removes the listener */
   async listen(listener: (changes: readonly StoredChange[]) => void): Promise<() => void> {
     return (await this.#running()).store.listen(listener);
+  }
+
+  /** Reports why controllers can't create pods. @returns a function that removes the listener */
+  followRejections(listener: RejectionListener): () => void {
+    this.#onRejection.add(listener);
+    return () => void this.#onRejection.delete(listener);
   }
 
   /** Serves a request; the response to a write follows the cluster's immediate reactions. */
@@ -229,6 +237,7 @@ export class Fork {
     const onProblem = (problem: string) => void (this.policyProblem ||= problem);
     this.#components = continueOrigin({ server, store }, this.#clock, this.origin, {
       onProblem,
+      onRejection: (workload, reason) => this.#onRejection.forEach((it) => it(workload, reason)),
       purpose: this.#purpose,
     });
     await this.#drive(this.#components.ready);

@@ -26,7 +26,7 @@ export function quietController(controller: Controller): Controller {
     : isNeeded;
   const quiet = <T extends Action>(actions: readonly T[]): T[] =>
     actions.filter(isKept).map((it) =>
-      it.kind === "batch" ? { ...it, writes: quiet(it.writes) } : withoutSuccessEvent(it)
+      it.kind === "batch" ? { ...it, writes: quiet(it.writes) } : withoutEvents(it)
     );
   return {
     ...controller,
@@ -84,7 +84,7 @@ function withoutHealthyZones(watch: Watch): Watch {
 }
 
 function isNeeded(action: Action): boolean {
-  return action.kind !== "event" || action.reason === "FailedCreate";
+  return action.kind !== "event";
 }
 
 function isUnreadStatus(action: Action): boolean {
@@ -92,7 +92,6 @@ function isUnreadStatus(action: Action): boolean {
     !action.object.metadata.finalizers?.length;
 }
 
-function withoutSuccessEvent<T extends Action>(action: T): T {
-  if (!("announce" in action) || action.announce?.success === undefined) return action;
-  return { ...action, announce: { ...action.announce, success: undefined } };
+function withoutEvents<T extends Action>(action: T): T {
+  return "announce" in action ? { ...action, announce: undefined } : action;
 }

@@ -25,11 +25,9 @@ export function quietPort(
       .map(([{ metadata }]) => [metadata.uid, metadata.generation]),
   );
   const isUnread = ({ resource, subresource, object }: CallTarget & { object: KubeObject }) =>
-    resource.kind === "Event"
-      ? object.reason !== "FailedCreate"
-      : subresource === "status" && resource.kind === replicaSets.kind &&
-        steady.get(object.metadata.uid) === object.metadata.generation &&
-        (object.status.conditions ?? []).length === 0;
+    resource.kind === "Event" || (subresource === "status" && resource.kind === replicaSets.kind &&
+      steady.get(object.metadata.uid) === object.metadata.generation &&
+      (object.status.conditions ?? []).length === 0);
   const isNeeded = (report: PodReport) => {
     const { condition, nominatedNodeName, evicts } = report;
     if (evicts || nominatedNodeName !== undefined || condition?.type !== "PodScheduled") {

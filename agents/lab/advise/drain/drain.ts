@@ -67,7 +67,7 @@ export async function drain(
       if (changes.some((it) => freesOtherNode(it, node))) rehearsal.releasePods();
     }),
     rehearsal.followPods((changes) => displaced.observe(changes)),
-    await rehearsal.fork.listen((changes) => changes.forEach((it) => failures.observe(it))),
+    rehearsal.fork.followRejections(failures.observe),
   ];
   // The cordon alone can let a pending pod start, which then makes up for an evicted one.
   await cordon(rehearsal, [node]);

@@ -170,13 +170,45 @@ Deno.test("a replacement passes the admission of today", async () => {
   );
 });
 
-Deno.test("a verdict names the ReplicaSets that wait for the same quota", async () => {
-  const quota = objectOf("v1", "ResourceQuota", "q", { spec: { hard: { pods: "1" } } });
-  const text = await verdictOf([deployment("web", 1, podSpec(1)), quota], async (fork) => {
-    const rival = deployment("rival", 1, podSpec(1));
-    await send(fork, "POST", "/apis/apps/v1/namespaces/default/deployments", rival);
+const quotaOf = (hard: Record<string, string>) =>
+  objectOf("v1", "ResourceQuota", "q", { spec: { hard } });
+const creating = (object: KubeObject, waitMillis: number) => async (fork: Fork) => {
+  const plural = `${object.kind!.toLowerCase()}s`;
+  await send(fork, "POST", `/apis/${object.apiVersion}/namespaces/default/${plural}`, object);
+  await fork.advance(waitMillis);
+};
+
+for (const kind of ["Deployment", "StatefulSet", "Job"]) {
+  Deno.test(`a ${kind} that waits for quota takes that of an evicted pod`, async () => {
+    const objects = [deployment("web", 1, podSpec(1)), quotaOf({ pods: "1" })];
+    assert.match(
+      await verdictOf(objects, creating(workload(kind, "rival", 1, podSpec(1)), 600_000)),
+      /^notReplaced: ReplicaSet web-.*exceeded quota.*; \w+ rival\S* competes for the quota/,
+    );
   });
-  assert.match(text, /^to b; ReplicaSet default\/rival-\w+ waits for quota, and can take that of /);
+}
+
+Deno.test("a workload that already waits for quota comes last after it has lost a pod", async () => {
+  const objects = [deployment("a-web", 2, podSpec(1)), quotaOf({ pods: "1" })];
+  assert.match(
+    await verdictOf(objects, creating(deployment("rival", 1, podSpec(1)), 0)),
+    /^notReplaced: ReplicaSet a-web-.*; ReplicaSet rival-\w+ competes for the quota/,
+  );
+});
+
+Deno.test("a waiting workload that needs more than the freed quota blocks no drain", async () => {
+  const objects = [deployment("web", 1, podSpec(1)), quotaOf({ "requests.cpu": "1" })];
+  assert.equal(await verdictOf(objects, creating(deployment("rival", 1, podSpec(2)), 0)), "to b");
+});
+
+Deno.test("the verdicts about a contested quota don't depend on earlier drains", async () => {
+  const names = ["a", "b", "c"];
+  const web = deployment("web", 3, podSpec(1, spreadOver("kubernetes.io/hostname", "web")));
+  await withFork([...names.map((it) => node(it, 4)), web, quotaOf({ pods: "3" })], async (fork) => {
+    await creating(deployment("rival", 1, podSpec(1)), 0)(fork);
+    const { removals } = await adviseNodes(fork, {});
+    assert.deepEqual(removals.map((it) => /competes/.test(textOf(it))), [true, true, true]);
+  });
 });
 
 Deno.test("a replacement gets new ephemeral volumes and devices", async () => {

@@ -2,7 +2,6 @@
 import { findCondition, isConditionTrue } from "../../../api/conditions.ts";
 import { tolerates } from "../../../api/kinds/pod/node_match.ts";
 import type { KubeObject } from "../../../api/meta.ts";
-import { replicaSets, resourceQuotas } from "../../../api/resources.ts";
 import type { Toleration } from "../../../api/types.ts";
 import { controllerOf, isImplied, resourceOfOwner } from "../../fork/copy/copied_objects.ts";
 import { filterMessage, listed } from "../../fork/format_report.ts";
@@ -101,27 +100,12 @@ export function caveatsOfDrain(
       pod.status?.phase === "Running" && findCondition(pod.status.conditions, "Ready")?.status ===
         "False" &&
       `${name} is not ready, but its replacement is taken to be`,
-      ...quotaRivalsOf(pod, context.rehearsal),
       ...otherScheduler(replacement, origin),
       ...caveatsOfFailure(replacement.status?.message, origin),
     ].filter((text) => typeof text === "string");
   });
   const estimated = `${listed(ended.map(nameOf))} ended in the meantime, at an estimated time`;
   return [...new Set(all), ...ended.length > 0 ? [estimated] : []];
-}
-
-/** Controllers retry rejected pods after a backoff, so any of them can be first to use freed quota. */
-function quotaRivalsOf(pod: KubeObject, rehearsal: Rehearsal): string[] {
-  const namespace = pod.metadata.namespace!;
-  if (rehearsal.list(resourceQuotas, namespace).length === 0) return [];
-  const rivals = rehearsal.list(replicaSets, namespace).filter(({ metadata, status }) =>
-    metadata.uid !== controllerOf(pod)?.uid &&
-    findCondition(status?.conditions, "ReplicaFailure")?.message?.includes("exceeded quota")
-  ).map(nameOf).sort();
-  return rivals.length === 0 ? [] : [
-    `ReplicaSet ${listed(rivals)} waits for quota, and can take that of ${nameOf(pod)} before ` +
-    "its replacement does",
-  ];
 }
 
 /** The parts of a pod that affect its scheduling and that its replacement does not have. */

@@ -93,11 +93,6 @@ export class Rehearsal {
     return informer.lister.get({ namespace, name: place.name ?? "" });
   }
 
-  /** The objects of a namespace; none if no component reads the resource. */
-  list(resource: Resource, namespace: string): readonly KubeObject[] {
-    return this.#parts.components.informers.find(resource)?.lister.list(namespace) ?? [];
-  }
-
   /** @returns a function that removes the handler */
   followPods(handler: ChangeHandler): () => void {
     return this.#parts.components.pods.addHandler(handler, "skip");

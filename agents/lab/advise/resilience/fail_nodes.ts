@@ -47,9 +47,7 @@ async function failNodes(
   const recoveries = new Map<string, Recovery>();
   const replacements = new Map<string, KubeObject>();
   const failures = new CreationFailures();
-  const stopListening = await fork.listen((changes) =>
-    changes.forEach((change) => failures.observe(change))
-  );
+  const stopListening = fork.followRejections(failures.observe);
   const startMillis = fork.nowMillis;
   const stopFollowing = await fork.act(async ({ components }) => {
     const stop = components.pods.addHandler((changes) => {

@@ -1,0 +1,128 @@
+/**
+ * Follows the workloads whose pods are rejected, and determines which of them gets freed quota. Real
+ * controllers retry after a backoff, so any of them can be first. A fork takes the worst case for
+ * the workload that has freed the quota: those that have waited longer retry first.
+ */
+import type { KubeObject } from "../../api/meta.ts";
+import { compareQuantities } from "../../api/quantity.ts";
+import { pods, resourceQuotas } from "../../api/resources.ts";
+import type { Action, Controller, PlanInput, Watch } from "../../runtime/controller.ts";
+import { controllerOf } from "./copy/copied_objects.ts";
+
+/** The kinds of the keys of the controllers that create pods. */
+const KINDS: Readonly<Record<string, string>> = {
+  "daemonset-controller": "DaemonSet",
+  "job-controller": "Job",
+  "replicaset-controller": "ReplicaSet",
+  "replication-controller": "ReplicationController",
+  "statefulset-controller": "StatefulSet",
+};
+
+interface Waiter {
+  readonly kind: string;
+  /** `namespace/name` */
+  readonly key: string;
+  /** Number of pods that it tries to create. */
+  missing: number;
+  /** Names the workload that has created a pod ahead of it; "" = none has. */
+  note: string;
+}
+
+/** @param workload such as `ReplicaSet shop/web-5d4f` */
+export type RejectionListener = (workload: string, reason: string) => void;
+
+export class RejectedPods {
+  /** The workloads that wait for quota, by namespace, longest wait first. */
+  readonly #waiters = new Map<string, Waiter[]>();
+  readonly #onRejection: RejectionListener;
+
+  /** @param onRejection called before each retry; Events would be dropped after 25 of them */
+  constructor(onRejection: RejectionListener) {
+    this.#onRejection = onRejection;
+  }
+
+  /** Makes a controller that creates pods take its turn; returns others as they are. */
+  adapt(controller: Controller): Controller {
+    const kind = KINDS[controller.name];
+    if (kind === undefined) return controller;
+    const freed: Watch = {
+      resource: resourceQuotas,
+      ignoresNew: true,
+      ignoreUpdate: (quota, old) => !isFreed(quota, old),
+      keysOf: ({ metadata }) =>
+        this.#in(metadata.namespace!).filter((it) => it.kind === kind).map(({ key }) => key),
+      // One millisecond for each workload that is ahead.
+      settleMillis: (key) => this.#rankOf(kind, key),
+    };
+    return {
+      ...controller,
+      watches: [...controller.watches, freed],
+      plan: (key, input) => {
+        const actions = controller.plan(key, input);
+        if (input.failure || this.#waiters.size > 0) this.#observe(kind, key, input, actions);
+        return actions;
+      },
+      onCreate: (object, hasSucceeded) => {
+        controller.onCreate?.(object, hasSucceeded);
+        if (hasSucceeded && object.kind === pods.kind) this.#served(object);
+      },
+    };
+  }
+
+  #observe(kind: string, key: string, { failure }: PlanInput, actions: readonly Action[]): void {
+    const retried = failure ? actions.flatMap(writesOf).filter(isPodCreation).length : 0;
+    this.#update(kind, key, failure?.message.includes("exceeded quota") ? retried : 0);
+    if (retried === 0) return;
+    const note = this.#in(namespaceOf(key))[this.#rankOf(kind, key)]?.note ?? "";
+    this.#onRejection(`${kind} ${key}`, failure!.message + note);
+  }
+
+  /** A workload that has lost another pod goes to the end of the queue. */
+  #update(kind: string, key: string, missing: number): void {
+    const namespace = namespaceOf(key);
+    const known: Waiter | undefined = this.#in(namespace)[this.#rankOf(kind, key)];
+    if (missing > 0 && missing <= (known?.missing ?? 0)) return void (known.missing = missing);
+    const waiters = this.#in(namespace).filter((it) => it !== known);
+    if (missing > 0) waiters.push({ kind, key, missing, note: "" });
+    if (waiters.length > 0) this.#waiters.set(namespace, waiters);
+    else this.#waiters.delete(namespace);
+  }
+
+  #served(pod: KubeObject): void {
+    const { namespace = "" } = pod.metadata;
+    const { kind = "", name } = controllerOf(pod) ?? {};
+    const rank = this.#rankOf(kind, `${namespace}/${name}`);
+    if (rank < 0) return;
+    for (const waiter of this.#in(namespace).slice(rank + 1)) {
+      waiter.note = `; ${kind} ${name} competes for the quota, and can be first`;
+    }
+  }
+
+  #in(namespace: string): Waiter[] {
+    return this.#waiters.get(namespace) ?? [];
+  }
+
+  /** -1 = it does not wait. */
+  #rankOf(kind: string, key: string): number {
+    return this.#in(namespaceOf(key)).findIndex((it) => it.kind === kind && it.key === key);
+  }
+}
+
+function namespaceOf(key: string): string {
+  return key.slice(0, key.indexOf("/"));
+}
+
+function isFreed(quota: KubeObject, old: KubeObject): boolean {
+  const [used, before] = [quota.status?.used ?? {}, old.status?.used ?? {}];
+  return Object.keys(used).some((it) =>
+    it in before && compareQuantities(used[it], before[it]) < 0
+  );
+}
+
+function writesOf(action: Action): readonly Action[] {
+  return action.kind === "batch" ? action.writes : [action];
+}
+
+function isPodCreation(action: Action): boolean {
+  return action.kind === "create" && action.resource === pods;
+}
