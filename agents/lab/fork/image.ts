@@ -48,8 +48,8 @@ export interface Origin extends CopyFacts {
 }
 
 /**
- * The use of a fork. trial: it omits work that changes no placement, and its Events are
- * read only for pods that were not created. rehearsal: a trial whose time is set back.
+ * The use of a fork. trial: it omits Events, and other work that changes no placement.
+ * rehearsal: a trial whose time is set back.
  */
 export type Purpose = "general" | "trial" | "rehearsal";
 

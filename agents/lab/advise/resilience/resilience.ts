@@ -80,10 +80,12 @@ export async function adviseResilience(fork: Fork): Promise<ResilienceAdvice> {
     await rehearsal.close();
   }
   const firstFixes = firstFixesOf(image, nodes);
-  for (const [at, { workload, event, fix }] of outages.entries()) {
+  for (const [at, { workload, event, cause, fix }] of outages.entries()) {
     const [pod] = services.get(workload) ?? [];
     const key = event === "zone" ? KEYS.zone : KEYS.node;
     const first = pod === undefined ? [] : firstFixes(pod, key, event === "stuckUpgrade");
+    const [, quota] = /exceeded quota: ([^,]+)/.exec(cause) ?? [];
+    if (quota !== undefined) first.push(`raise the quota ${quota}`);
     const all = first.length > 0 ? `${first.join("; ")}; then ${fix}` : fix;
     outages[at] = { ...outages[at], fix: `${all} (not verified)` };
   }

@@ -61,6 +61,18 @@ Deno.test("each outage has its duration and its cause, the longest first", () =>
     );
   }));
 
+Deno.test("the fix of an outage names the quota that rejects the replacement", () => {
+  const quota = objectOf("v1", "ResourceQuota", "team", { spec: { hard: { pods: "1" } } });
+  const rivals = ["web", "z"].map((name) => deployment(name, 1, podSpec(1)));
+  return withFork([...NODES, quota, ...rivals], async (fork) => {
+    await fork.advance(30_000);
+    const { outages } = await adviseResilience(fork);
+    const { cause, fix } = outages.find(({ event }) => event === "upgrade")!;
+    assert.match(cause, /exceeded quota: team.*competes for the quota/);
+    assert.match(fix, /^raise the quota team; then run 2 replicas/);
+  });
+});
+
 Deno.test("the failures of several nodes of one zone take the same time", () => {
   const nodes = ["a", "b", "c", "d"].map((name) => node(name, 8));
   const singles = nodes.map((_, at) => deployment(`single-${at}`, 1, podSpec(3)));
