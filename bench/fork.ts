@@ -20,7 +20,7 @@ import { ForkHost } from "../agents/lab/fork/host.ts";
 import { type Image, type Origin, withoutEvents } from "../agents/lab/fork/image.ts";
 import { SeededRandom } from "../agents/lab/simulation/random.ts";
 import { file, integer } from "../store/base/flags/flag_types.ts";
-import { node, send } from "../tests/fork_objects.ts";
+import { deployment, node, podSpec, send } from "../tests/fork_objects.ts";
 import { type BareKubernetes, startBareKubernetes } from "../tests/system/bare_kubernetes.ts";
 import { balsaBy, run, SOURCES } from "../tests/system/cluster.ts";
 import { requireTool } from "../tests/system/tools.ts";
@@ -40,6 +40,7 @@ const ROWS = [
     id: "live",
     name: "balsa fork of a real kube-apiserver, until kubectl has nodes, and all pods",
   },
+  { id: "fit", name: "the command advise fit, directly after balsa fork of a real kube-apiserver" },
   { id: "verdicts", name: "removals compared with a real kube-scheduler" },
   { id: "starts", name: "ranges of start times on the openb trace; needs --data" },
 ];
@@ -54,6 +55,10 @@ const FIT_TIMES = [
   ["IdleFitTime", "advise fit of 20 pods, 5 s after the fork was created"],
   ["FirstFitTime", "advise fit of 20 pods, directly after the fork was created"],
   ["FitTime", "advise fit of 20 pods, directly after another question"],
+];
+const FIT_COMMAND_TIMES = [
+  ["FirstFitCommandTime", "the command advise fit, directly after balsa fork of a live cluster"],
+  ["FitCommandTime", "the command advise fit, directly after that one"],
 ];
 /** Time in which a user enters the next command. */
 const TYPING_MILLIS = 5_000;
@@ -221,6 +226,33 @@ async function measureLive({ kubeconfigs }: BareKubernetes, directory: string): 
   }
 }
 
+/** As a script does: each command starts when the one before it has ended. */
+async function measureFitCommand({ kubeconfigs }: BareKubernetes, directory: string) {
+  const balsa = (...args: string[]) =>
+    balsaBy({ ...SOURCES, env: { XDG_STATE_HOME: directory } }, [], args);
+  const file = `${directory}/manifest.json`;
+  const times: number[][] = FIT_COMMAND_TIMES.map(() => []);
+  for (let round = 0; round < ROUNDS; round++) {
+    try {
+      await balsa("fork", "--kubeconfig", kubeconfigs.admin, "--name", "bench");
+      for (const [at, millis] of times.entries()) {
+        const manifest = deployment("new", 20 + round, podSpec(0.5 + at));
+        await Deno.writeTextFile(file, JSON.stringify(manifest));
+        const started = performance.now();
+        const { stdout, stderr } = await balsa("advise", "fit", "--from", "bench", "-f", file);
+        millis.push(performance.now() - started);
+        if (!stdout.startsWith("Deployment new: ")) throw new Error(stderr);
+      }
+    } finally {
+      await balsa("fork", "discard", "--all");
+    }
+  }
+  FIT_COMMAND_TIMES.forEach(([metric, name], at) => {
+    const { Perc50, Max } = summarize(times[at]);
+    report(metric, name, "ms", { Average: Perc50, Max });
+  });
+}
+
 async function compareVerdicts(real: BareKubernetes, samples: number): Promise<void> {
   const origin = await readOrigin({ kind: "cluster", kubeconfig: real.kubeconfigs.admin });
   const cluster = await prepareTrials(origin, origin.image);
@@ -299,17 +331,18 @@ if (import.meta.main) {
   if (has("advice")) {
     await measureAdvice(await largeImage(options.nodes, options.pods, true), directory);
   }
-  if (["forks", "day", "removals", "live", "verdicts"].some(has)) {
+  if (["forks", "day", "removals", "live", "fit", "verdicts"].some(has)) {
     const image = await largeImage(options.nodes, options.pods);
     const origin = { ...originOf([node("any", 1)], "bench"), image };
     if (has("forks")) await measureForks(origin, directory);
     if (has("day")) await compareDays(origin, directory);
     if (has("removals")) await measureRemovals(origin);
-    if (has("live") || has("verdicts")) {
+    if (["live", "fit", "verdicts"].some(has)) {
       const real = await startBareKubernetes({ "kube-scheduler": [] });
       try {
         await copyTo(real.client, image);
         if (has("live")) await measureLive(real, directory);
+        if (has("fit")) await measureFitCommand(real, directory);
         if (has("verdicts")) await compareVerdicts(real, options.samples);
       } finally {
         await real.stop();
