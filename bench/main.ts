@@ -188,7 +188,7 @@ async function runBench(
   flags: readonly string[],
 ): Promise<number> {
   const { code } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "-A", `${import.meta.dirname}/${file}`, ...flags],
+    args: ["run", "-A", "--quiet", `${import.meta.dirname}/${file}`, ...flags],
     stdin: "null",
   }).spawn().status;
   return code;

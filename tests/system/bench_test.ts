@@ -222,7 +222,7 @@ systemTest("bench store_kubernetes", ["etcd-3.5"], async () => {
 
 systemTest("bench --list shows every benchmark with a result, and help its flags", [], async () => {
   const main = new URL("../../bench/main.ts", import.meta.url).pathname;
-  const bench = (...args: string[]) => run(Deno.execPath(), ["run", "-A", main, ...args]);
+  const bench = (...args: string[]) => run(Deno.execPath(), ["run", "-A", "-q", main, ...args]);
   const { code, stdout } = await bench("--list");
   assert.equal(code, 0);
   const names = Array.from(stdout.matchAll(/^ {2}(\w+) {2,}\S/gm), ([, name]) => name);

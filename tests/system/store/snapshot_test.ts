@@ -147,7 +147,7 @@ function restoreOurs(
   flags: readonly string[] = [],
 ): Promise<CommandResult> {
   return run(Deno.execPath(), [
-    ...["run", "-A", "--no-check", join(projectRoot(), "store/server.ts")],
+    ...["run", "-A", "--quiet", "--no-check", join(projectRoot(), "store/server.ts")],
     ...["restore", file, "--data-dir", dataDir, ...flags],
   ]);
 }
