@@ -8,6 +8,7 @@ import { type CopiedObjects, isImplied } from "./copied_objects.ts";
 import { missingOwnersOf, withImpliedReplicaSets, withImpliedRevisions } from "./implied_owners.ts";
 import { lackingResources, withImpliedReferences } from "./implied_references.ts";
 import { inferAdmission } from "./infer_admission.ts";
+import { withTerminatingCounts } from "./terminating_counts.ts";
 
 export interface CopySource {
   readonly objects: CopiedObjects;
@@ -44,7 +45,8 @@ export function completeCopy(
     missingOwners: isSaved ? missingOwnersOf(owned) : new Set<string>(),
     lacking: new Set([...lackingResources(given), ...unsaved].map(resourceName)),
   };
-  return { objects: withImpliedReferences(owned), facts, gaps: gapsOf(source, owned, facts) };
+  const objects = withTerminatingCounts(withImpliedReferences(owned));
+  return { objects, facts, gaps: gapsOf(source, owned, facts) };
 }
 
 function gapsOf(source: CopySource, objects: CopiedObjects, facts: CopyFacts): Omission[] {

@@ -15,6 +15,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import * as rows from "../../../api/resources.ts";
 import { adviseNodes } from "../../advise/nodes.ts";
 import { diffImages } from "../diff.ts";
+import { objectsOf } from "../image.ts";
 import { originOf } from "../read_origin.ts";
 
 const WORKLOADS = [rows.deployments, rows.statefulSets, rows.daemonSets, rows.jobs];
@@ -134,4 +135,23 @@ Deno.test("a namespace with OpenShift's node selector is named as a gap", () => 
   };
   assert.match(gapsWith("pool=team"), /OpenShift's node selectors of namespaces \(here: team\)/);
   assert.doesNotMatch(gapsWith(""), /OpenShift/);
+});
+
+Deno.test("a fork of Kubernetes 1.34 writes the status only of workloads with terminating pods", async () => {
+  const all = await saved();
+  for (const { status } of all) delete status?.terminatingReplicas;
+  const workloads = /^\/registry\/(deployments|replicasets)\//;
+  await withFork(all, async (fork) => {
+    const written: string[] = [];
+    await fork.listen((changes) => written.push(...changes.map(({ key }) => key)));
+    await fork.advance(5_000);
+    assert.deepEqual(written.filter((key) => workloads.test(key)), []);
+  });
+
+  const pod = all.find(({ metadata }) => metadata.ownerReferences?.[0].kind === "ReplicaSet")!;
+  pod.metadata.deletionTimestamp = "2026-01-05T00:10:00Z";
+  const { image } = originOf(all, "dump");
+  for (const resource of [rows.deployments, rows.replicaSets]) {
+    assert.equal(objectsOf(image, resource)[0].status.terminatingReplicas, undefined);
+  }
 });
