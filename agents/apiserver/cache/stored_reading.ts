@@ -40,6 +40,11 @@ export function shareReading(value: Uint8Array): void {
   if (!sharedReads.has(value)) sharedReads.set(value, null);
 }
 
+/** Decodes bytes in advance, if their readers share the result. */
+export function decodeShared(key: string, value: Uint8Array, revision: number): void {
+  if (sharedReads.has(value)) readStored(key, value, revision);
+}
+
 /** @returns null for bytes that are not the JSON of an object of this kind */
 export function readStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
   const known = sharedReads.get(value);

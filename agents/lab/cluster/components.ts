@@ -26,14 +26,16 @@ export interface ComponentSettings extends Pick<SimulatedNodesOptions, "view" | 
   /** True = all ready Nodes are simulated; false = those that `nodes.join` adds. */
   readonly adoptsNodes: boolean;
   readonly podIndexes?: InformerOptions["indexes"];
-  /** True = one copy of each resource serves all components, and the scheduler records nothing. */
-  readonly isTrial?: boolean;
+  /** True = one copy of each resource serves all components. */
+  readonly sharesInformers?: boolean;
+  /** True = the scheduler records nothing. */
+  readonly isSilent?: boolean;
 }
 
 export interface Components {
   readonly nodes: SimulatedNodes;
   readonly pods: Informer;
-  /** Those of the simulated nodes; in a trial, those of all components. */
+  /** Those of the simulated nodes, or the shared ones. */
   readonly informers: InformerSet;
   /** Resolves when all have read the cluster; the clock has to run until then. */
   readonly ready: Promise<Scheduler>;
@@ -62,7 +64,7 @@ export function startComponents(
   for (const [name, index] of Object.entries(podIndexes ?? {})) podInformer.addIndex(name, index);
   const simulated = new SimulatedNodes({ client, clock, pods: podInformer, view, usage });
   informers.start();
-  const shared = settings.isTrial && { informers };
+  const shared = settings.sharesInformers && { informers };
   const manager = runControllerManager({
     ...shared,
     hasMetrics: false,
@@ -78,7 +80,7 @@ export function startComponents(
   });
   const scheduling = runKubeScheduler({
     ...shared,
-    isSilent: settings.isTrial,
+    isSilent: settings.isSilent,
     client: clientOf("kube-scheduler"),
     clock,
     config,

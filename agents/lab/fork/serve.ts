@@ -24,13 +24,20 @@ export async function serveFork(
 ): Promise<ServedForks | null> {
   const { source } = await findSource(flags);
   if (source.kind === "fork") return null;
-  const origin = await withGivenPolicy(await readOrigin(source), flags.policy ?? null);
+  const [read] = await Promise.all([
+    readOrigin(source),
+    // The process waits for the pages of a live cluster anyway.
+    ...source.kind === "connection"
+      ? [import("./routes.ts"), import("../advise/fit/perform_fit.ts")]
+      : [],
+  ]);
+  const origin = await withGivenPolicy(read, flags.policy ?? null);
   const host = await ForkHost.open(forksDirectory());
   try {
     const fork = await firstFork(source, origin, host.pkiDirectory);
     await fork.open();
     const info = await host.add(fork, name, null);
-    host.spare.plan(fork);
+    host.spare.prepare(fork);
     const emptied = new Promise<void>((resolve) => host.onEmpty = resolve);
     return { ...describeFork(info, host.link(info.name)), emptied, close: () => host.close() };
   } catch (error) {

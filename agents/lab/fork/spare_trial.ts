@@ -3,12 +3,15 @@
  * is most of the time of an answer. A process has at most one, because it takes as much memory as a
  * running fork.
  */
+import { decodeShared } from "../../apiserver/cache/stored_reading.ts";
 import type { Cancel, Clock } from "../../machine/clock.ts";
 import type { Fork } from "./fork.ts";
-import { type Image, withoutEvents } from "./image.ts";
+import { type Entry, type Image, withoutEvents } from "./image.ts";
 
 /** The commands of a script follow each other sooner, and are not delayed. */
 export const IDLE_MILLIS = 500;
+/** Number of objects that are decoded at a time; a request waits for them for a few milliseconds. */
+const SLICE = 200;
 
 interface Spare {
   readonly parent: Fork;
@@ -20,6 +23,7 @@ export class SpareTrial {
   readonly #clock: Clock;
   #wanted: Fork | null = null;
   #spare: Spare | null = null;
+  #undecoded: Iterator<[string, Entry]> | null = null;
   #requests = 0;
   #cancel: Cancel = () => {};
 
@@ -32,6 +36,12 @@ export class SpareTrial {
     // The program of a policy starts only on request.
     this.#wanted = typeof parent.origin.policy === "object" ? null : parent;
     this.#wait();
+  }
+
+  /** As `plan`, for a new fork: until then, decodes its objects whenever no request is running. */
+  prepare(parent: Fork): void {
+    this.#undecoded = parent.start.entries.entries();
+    this.plan(parent);
   }
 
   /** Starts none until the request has ended. */
@@ -62,7 +72,7 @@ export class SpareTrial {
   /** Closes the one of this fork, and starts no other. */
   async discard(parent: Fork): Promise<void> {
     if (this.#wanted === parent) {
-      this.#wanted = null;
+      this.#wanted = this.#undecoded = null;
       this.#cancel();
     }
     await (await this.#remove(parent))?.fork.close();
@@ -79,11 +89,27 @@ export class SpareTrial {
     this.#cancel();
     const parent = this.#wanted;
     if (parent === null || this.#requests > 0) return;
-    this.#cancel = this.#clock.after(IDLE_MILLIS, () => {
-      this.#wanted = null;
+    let cancelSlice: Cancel = () => {};
+    const decodeLater = () => {
+      cancelSlice = this.#clock.after(0, () => this.#decodeSlice() && decodeLater());
+    };
+    if (this.#undecoded !== null) decodeLater();
+    const cancelStart = this.#clock.after(IDLE_MILLIS, () => {
+      this.#wanted = this.#undecoded = null;
       // After a failure the question starts another fork, and reports the error.
       this.#spare = { parent, trial: start(parent, this.#spare).catch(() => null) };
     });
+    this.#cancel = () => [cancelSlice, cancelStart].forEach((cancel) => cancel());
+  }
+
+  /** @returns true if there can be more objects */
+  #decodeSlice(): boolean {
+    for (let count = 0; count < SLICE && this.#undecoded !== null; count++) {
+      const { done, value } = this.#undecoded.next();
+      if (done) this.#undecoded = null;
+      else decodeShared(value[0], value[1].value, value[1].modRevision);
+    }
+    return this.#undecoded !== null;
   }
 }
 

@@ -1,8 +1,12 @@
 /** Tests that a spare trial starts only in a pause, and changes no answer. */
 import assert from "node:assert/strict";
-import { deployment, node, podSpec, send, withFork } from "../../../tests/fork_objects.ts";
+import { deployment, dumpOf, node, podSpec, send, withFork } from "../../../tests/fork_objects.ts";
+import { nodes, pods } from "../../api/resources.ts";
+import { readStored } from "../../apiserver/cache/stored_reading.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { Fork } from "./fork.ts";
+import { keysOf } from "./image.ts";
+import { originOf } from "./read_origin.ts";
 import { advise } from "./routes.ts";
 import { IDLE_MILLIS, SpareTrial } from "./spare_trial.ts";
 
@@ -40,6 +44,29 @@ Deno.test("answers with a spare trial equal those without one", () =>
       assert.equal(trials.length, count + 1, "the question has used the spare");
     }
     await clock.advance(IDLE_MILLIS);
+  }));
+
+Deno.test("a new fork decodes its objects in advance, but not during a request", () =>
+  withFork(CLUSTER, async (first) => {
+    await first.advance(10_000);
+    const origin = originOf(await dumpOf(first, nodes, pods), "dump");
+    const parent = new Fork(origin, origin.image, first.pkiDirectory);
+    await parent.open();
+    const clock = new ManualClock();
+    const spare = new SpareTrial(clock);
+    // Only a pod that is decoded already can be read after its bytes were erased.
+    const [before, after] = keysOf(parent.entries, pods).map((key) => {
+      const { value, modRevision } = parent.entries.get(key)!;
+      return () => readStored(key, value.fill(0), modRevision) !== null;
+    });
+    spare.prepare(parent);
+    await spare.during(() => clock.advance(1));
+    assert.equal(before(), false);
+    await clock.advance(1);
+    assert.equal(after(), true);
+    await spare.discard(parent);
+    assert.equal(clock.pending, 0);
+    await parent.close();
   }));
 
 Deno.test("a spare trial is not used after its parent has changed", () =>
