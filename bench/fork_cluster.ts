@@ -107,7 +107,7 @@ export async function largeImage(
   return image!;
 }
 
-/** Copies nodes, workloads and running pods to a cluster without controllers. */
+/** Copies nodes, workloads and running pods, with their status, to a cluster without controllers. */
 export async function copyTo(client: Client, image: Image): Promise<void> {
   const uids = new Map<string, string>();
   for (const resource of [nodes, deployments, replicaSets, pods]) {
@@ -124,8 +124,9 @@ export async function copyTo(client: Client, image: Image): Promise<void> {
         const metadata = { name, namespace, labels, annotations, ownerReferences };
         const created = await client.create<KubeObject>(resource, { ...object, metadata });
         uids.set(uid!, created.metadata.uid!);
-        if (resource !== pods) continue;
-        await client.update(pods, { ...created, status: object.status }, { subresource: "status" });
+        if (resource === nodes) continue;
+        const withStatus = { ...created, status: object.status };
+        await client.update(resource, withStatus, { subresource: "status" });
       }
     };
     await Promise.all(Array.from({ length: 16 }, work));
