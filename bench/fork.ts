@@ -337,12 +337,20 @@ if (import.meta.main) {
     if (has("forks")) await measureForks(origin, directory);
     if (has("day")) await compareDays(origin, directory);
     if (has("removals")) await measureRemovals(origin);
-    if (["live", "fit", "verdicts"].some(has)) {
+    if (has("fit")) {
+      const real = await startBareKubernetes({});
+      try {
+        await copyTo(real.client, image, true);
+        await measureFitCommand(real, directory);
+      } finally {
+        await real.stop();
+      }
+    }
+    if (has("live") || has("verdicts")) {
       const real = await startBareKubernetes({ "kube-scheduler": [] });
       try {
         await copyTo(real.client, image);
         if (has("live")) await measureLive(real, directory);
-        if (has("fit")) await measureFitCommand(real, directory);
         if (has("verdicts")) await compareVerdicts(real, options.samples);
       } finally {
         await real.stop();

@@ -41,7 +41,7 @@ if (import.meta.main) {
   const question = topic === "fit" ? { manifests, namespace: "default" } : {};
   const timings: Timing[] = [];
   const spare = new SpareTrial(systemClock);
-  spare.plan(fork);
+  spare.prepare(fork);
   for (const pause of pauses.split(",")) {
     await sleep(systemClock, Number(pause));
     const [started, usage] = [performance.now(), cpuUsage()];

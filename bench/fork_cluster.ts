@@ -107,12 +107,12 @@ export async function largeImage(
   return image!;
 }
 
-/** Copies nodes, workloads and running pods, with their status, to a cluster without controllers. */
-export async function copyTo(client: Client, image: Image): Promise<void> {
+/** Copies nodes, workloads and pods, with their status, to a cluster without controllers. */
+export async function copyTo(client: Client, image: Image, hasPending = false): Promise<void> {
   const uids = new Map<string, string>();
   for (const resource of [nodes, deployments, replicaSets, pods]) {
     const waiting = objectsOf(image, resource).filter((it) =>
-      resource !== pods || it.spec.nodeName
+      resource !== pods || hasPending || it.spec.nodeName
     );
     const work = async () => {
       for (let object = waiting.pop(); object !== undefined; object = waiting.pop()) {
