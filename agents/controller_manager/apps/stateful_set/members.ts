@@ -20,6 +20,8 @@ export interface MembersInput {
   readonly latest: ControllerRevision;
   readonly view: View;
   readonly nowMillis: number;
+  /** True = as without the feature gate MaxUnavailableStatefulSet. */
+  readonly ignoresMaxUnavailable?: boolean;
 }
 
 export interface MembersWork {
@@ -174,11 +176,11 @@ class Members {
   }
 
   #update(places: readonly Place[]): number {
-    const { set, current } = this.#input;
+    const { set, current, ignoresMaxUnavailable } = this.#input;
     const { type, rollingUpdate } = set.spec.updateStrategy ?? {};
     if (type === "OnDelete") return 0;
     const open = places.slice(rollingUpdate?.partition ?? 0).reverse();
-    const victims = rollingUpdate === undefined
+    const victims = rollingUpdate === undefined || ignoresMaxUnavailable
       ? this.#highestOutdated(open)
       : this.#outdatedWithin(rollingUpdate.maxUnavailable ?? 1, places, open);
     for (const pod of victims) this.#delete(pod);
@@ -195,7 +197,7 @@ class Members {
     return pod && !this.#touched.has(pod) && this.#isOutdated(pod) ? [pod] : [];
   }
 
-  /** Outdated pods, as many as may be missing; those that are down already cost nothing. */
+  /** Outdated pods, as many as may be missing; those that are not ready cost nothing. */
   #outdatedWithin(
     share: number | string,
     places: readonly Place[],
@@ -205,10 +207,9 @@ class Members {
     const allowed = Math.max(1, resolveShare(share, { total, round: "down" }) ?? 1);
     const isDown = ({ pod }: Place) => pod === undefined || this.#isUnavailable(pod);
     let left = allowed - places.filter(isDown).length;
-    return open.flatMap((place) => {
-      const { pod } = place;
+    return open.flatMap(({ pod }) => {
       if (pod === undefined || this.#touched.has(pod) || !this.#isOutdated(pod)) return [];
-      return isDown(place) || left-- > 0 ? [pod] : [];
+      return !isRunningAndReady(pod) || left-- > 0 ? [pod] : [];
     });
   }
 

@@ -53,8 +53,18 @@ export const statefulSetController: Controller = {
   plan: planStatefulSet,
 };
 
+/** As in Kubernetes up to 1.36, whose default is to update one pod at a time. */
+export const sequentialStatefulSetController: Controller = {
+  ...statefulSetController,
+  plan: (key, input) => planStatefulSet(key, input, true),
+};
+
 /** Plans one StatefulSet. @param key `namespace/name`. */
-export function planStatefulSet(key: string, input: PlanInput): Action[] {
+export function planStatefulSet(
+  key: string,
+  input: PlanInput,
+  ignoresMaxUnavailable: boolean = false,
+): Action[] {
   const { view, nowMillis } = input;
   const set = view.get<StatefulSet>(statefulSets, parseObjectKey(key));
   if (set === undefined) return [];
@@ -90,6 +100,7 @@ export function planStatefulSet(key: string, input: PlanInput): Action[] {
     latest: history.latest,
     view,
     nowMillis,
+    ignoresMaxUnavailable,
   });
   const status = statusOf({ set, members: members.owned, current, history, work, nowMillis });
   const actions: Action[] = isLeaving ? [] : [...history.writes];

@@ -434,6 +434,12 @@ Deno.test("stateful set: without maxUnavailable, Parallel waits while any update
   assert.equal(stage.ready(0).plan().plan().plan().pods, "web-0:2 web-1:1 web-2:2");
 });
 
+Deno.test("stateful set: Parallel keeps ready pods that wait for minReadySeconds", () => {
+  const stage = new Stage({ podManagementPolicy: "Parallel" }).settle();
+  stage.edit({ template: template("web:2"), minReadySeconds: 600 });
+  assert.equal(stage.plan().plan().plan().pods, "web-0:1 web-1:1 web-2:1");
+});
+
 Deno.test("stateful set: without a rollingUpdate block, Parallel updates from the highest ordinal", () => {
   const updateStrategy = { type: "RollingUpdate" };
   const stage = new Stage({ podManagementPolicy: "Parallel", updateStrategy }).settle();
