@@ -3,6 +3,7 @@ import type { ApiPort } from "../../api/call.ts";
 import { ApiError, forbidden } from "../../api/status.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { resourceName } from "../../client/informer_set.ts";
+import { sequentialStatefulSetController as sequential } from "../../controller_manager/apps/stateful_set/plan_stateful_set.ts";
 import { serviceAccountController } from "../../controller_manager/core/plan_service_account.ts";
 import { planPodGc, podGarbageCollector } from "../../controller_manager/nodes/plan_pod_gc.ts";
 import { startPolicyBlocking } from "../../kube_scheduler/policy/follow_policy.ts";
@@ -66,7 +67,10 @@ export function continueOrigin(
         // In a rehearsal each failure stands for itself; the rate limit would count the others.
         ...purpose === "rehearsal" && { nodeEvictionRate: Infinity },
       },
-      adapt: (it) => rejected.adapt(isTrial ? quietController(it) : it),
+      adapt(given) {
+        const it = origin.isSequential && given.name === sequential.name ? sequential : given;
+        return rejected.adapt(isTrial ? quietController(it) : it);
+      },
     },
     adoptsNodes: true,
     sharesInformers: true,

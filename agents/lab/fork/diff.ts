@@ -7,6 +7,7 @@ import type { Pod } from "../../api/types.ts";
 import { formatWorkload, workloadNameOf } from "../../api/workload_problems.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import { isFinished } from "../../kube_scheduler/encode.ts";
+import { resourceOf } from "../simulation/controllers/timeline.ts";
 import { workloadOf } from "./fork_pods.ts";
 import { counted, filterMessage, listed, section } from "./format_report.ts";
 import { decodeEntry, type Image, nameOf } from "./image.ts";
@@ -155,7 +156,11 @@ function objectChange({ before, after }: Pair<KubeObject>): ObjectChange[] {
   const name = nameOf((after ?? before)!);
   if (before === undefined) return [{ change: "added", kind, name, detail: "" }];
   if (after === undefined) return [{ change: "removed", kind, name, detail: "" }];
-  const [old, next] = [before, after].map(({ status: _status, metadata, ...rest }) => {
+  const resource = resourceOf(after);
+  const [old, next] = [before, after].map((stored) => {
+    // Any write adds the defaults that the original's release does not have.
+    const { status: _status, metadata, ...rest } = resource?.rules.withNewDefaults?.(stored) ??
+      stored;
     const { labels, annotations, deletionTimestamp } = metadata;
     return { ...rest, metadata: { labels, annotations, deletionTimestamp } };
   });

@@ -112,10 +112,12 @@ function namespaceOf(key: string): string {
   return key.slice(0, key.indexOf("/"));
 }
 
-function isFreed(quota: KubeObject, old: KubeObject): boolean {
-  const [used, before] = [quota.status?.used ?? {}, old.status?.used ?? {}];
-  return Object.keys(used).some((it) =>
-    it in before && compareQuantities(used[it], before[it]) < 0
+/** True if less is used, or a limit was raised or removed. */
+function isFreed({ status: { used = {}, hard = {} } = {} }: KubeObject, old: KubeObject): boolean {
+  const { used: usedBefore = {}, hard: hardBefore = {} } = old.status ?? {};
+  return Object.keys(hardBefore).some((it) =>
+    !(it in hard) || compareQuantities(hard[it], hardBefore[it]) > 0 ||
+    compareQuantities(used[it] ?? 0, usedBefore[it] ?? 0) < 0
   );
 }
 

@@ -1,4 +1,5 @@
 /** PURE. Completes the objects of a source so that a fork continues them, and names the gaps. */
+import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import * as rows from "../../../api/resources.ts";
 import { resourceName } from "../../../client/informer_set.ts";
@@ -30,6 +31,8 @@ export interface CopyFacts {
   readonly missingOwners: ReadonlySet<string>;
   /** Resources of which the copy has only the objects that others refer to, such as `configmaps`. */
   readonly lacking: ReadonlySet<string>;
+  /** True if the original's StatefulSets show that it has no `maxUnavailable` for them. */
+  readonly isSequential: boolean;
 }
 
 export function completeCopy(
@@ -44,9 +47,16 @@ export function completeCopy(
     admission: inferAdmission(owned),
     missingOwners: isSaved ? missingOwnersOf(owned) : new Set<string>(),
     lacking: new Set([...lackingResources(given), ...unsaved].map(resourceName)),
+    isSequential: given.get(rows.statefulSets)?.some(lacksMaxUnavailable) ?? false,
   };
   const objects = withTerminatingCounts(withImpliedReferences(owned));
   return { objects, facts, gaps: gapsOf(source, owned, facts) };
+}
+
+/** A server that supports the field sets it together with the partition. */
+function lacksMaxUnavailable({ metadata, spec }: KubeObject): boolean {
+  const { partition, maxUnavailable } = spec?.updateStrategy?.rollingUpdate ?? {};
+  return !!metadata.uid && partition !== undefined && maxUnavailable === undefined;
 }
 
 function gapsOf(source: CopySource, objects: CopiedObjects, facts: CopyFacts): Omission[] {

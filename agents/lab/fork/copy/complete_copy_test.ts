@@ -155,3 +155,25 @@ Deno.test("a fork of Kubernetes 1.34 writes the status only of workloads with te
     assert.equal(objectsOf(image, resource)[0].status.terminatingReplicas, undefined);
   }
 });
+
+Deno.test("a fork of a cluster without maxUnavailable updates one pod of a StatefulSet at a time", async () => {
+  const all = await saved();
+  const { spec } = all.find(({ kind }) => kind === "StatefulSet")!;
+  spec.podManagementPolicy = "Parallel";
+  const readyAfterUpdate = async () => {
+    let ready: number | undefined;
+    await withFork(all, async (fork) => {
+      const path = "/apis/apps/v1/namespaces/default/statefulsets/statefulset";
+      await send(fork, "PATCH", path, { metadata: {}, status: {} });
+      assert.deepEqual(diffImages(fork.start, await fork.image()).objects, []);
+      const updateStrategy = { rollingUpdate: { maxUnavailable: 2 } };
+      await send(fork, "PATCH", path, { spec: { updateStrategy, template: { spec: podSpec(9) } } });
+      await fork.advance(60_000);
+      ready = objectsOf(await fork.image(), rows.statefulSets)[0].status.readyReplicas ?? 0;
+    });
+    return ready;
+  };
+  assert.equal(await readyAfterUpdate(), 0);
+  delete spec.updateStrategy.rollingUpdate.maxUnavailable;
+  assert.equal(await readyAfterUpdate(), 1);
+});
