@@ -1,31 +1,25 @@
 /** `balsa advise apply`: applies manifests to a temporary fork, and follows the rollouts. */
-import { Buffer } from "node:buffer";
-import type { KubeObject, ManagedFieldsEntry } from "../../api/meta.ts";
-import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
-import { EMPTY_SET, formatFields, parseFields, union } from "../../api/patch/apply/field_set.ts";
-import type { Resource } from "../../api/resource.ts";
+import type { KubeObject } from "../../api/meta.ts";
 import { customResourceDefinitions, namespaces } from "../../api/resources.ts";
 import { badRequest } from "../../api/status.ts";
-import { encodeUtf8 } from "../../api/text/utf8.ts";
-import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
-import { resourceOf } from "../simulation/controllers/timeline.ts";
 import { formatRoughly } from "../fork/duration.ts";
 import { diffImages, podSection } from "../fork/diff.ts";
 import { workloadSection } from "../fork/workload_changes.ts";
-import { type Fork, FORK_USER } from "../fork/fork.ts";
-import { counted, section } from "../fork/format_report.ts";
-import { decodeEntry, nameOf, objectsOf } from "../fork/image.ts";
-import { customResourceOf } from "../fork/import_objects.ts";
-import type { ApplyAdvice, Finding, Omission, Report, Rollout } from "../fork/reports.ts";
+import type { Fork } from "../fork/fork.ts";
+import { counted, listed, section } from "../fork/format_report.ts";
+import { decodeEntry } from "../fork/image.ts";
+import type {
+  ApplyAdvice,
+  Finding,
+  Omission,
+  PodChange,
+  Report,
+  Rollout,
+} from "../fork/reports.ts";
+import { type Applied, applyObject } from "./apply_object.ts";
 import { caveatsOfFailure, newPodCaveats, untriedOf } from "./caveats.ts";
 import { Observations } from "./observations.ts";
 import { progressOf } from "./rollouts.ts";
-
-interface Applied {
-  /** Such as `Deployment shop/web`. */
-  readonly object: string;
-  readonly key: string;
-}
 
 const STEP_MILLIS = 5_000;
 /** A rollout without progress for this long has stalled: a minute above the deadline. */
@@ -33,16 +27,6 @@ const STALL_MILLIS = 11 * 60_000;
 const LIMIT_MILLIS = 2 * 3_600_000;
 /** Kinds that other objects need. */
 const FIRST = [namespaces.kind, customResourceDefinitions.kind, "PriorityClass"];
-
-const QUERY = "fieldManager=kubectl&fieldValidation=Strict";
-const CREATE = { method: "POST", type: "application/json", query: QUERY };
-const APPLY = {
-  method: "PATCH",
-  type: "application/apply-patch+yaml",
-  query: `${QUERY}&force=true`,
-};
-const TRY_APPLY = { ...APPLY, query: "fieldManager=kubectl&force=true&dryRun=All" };
-const MERGE = { method: "PATCH", type: "application/merge-patch+json", query: QUERY };
 
 /**
  * @param fork is closed afterwards
@@ -61,6 +45,7 @@ export async function adviseApply(
     const rejected = [...results.values()].filter((it) => "message" in it);
     const after = await fork.image();
     const caveatsOf = newPodCaveats(fork.origin, after);
+    const diff = diffImages(before, after);
     const caveats = [
       ...new Set([
         ...[...results.values()].flatMap((it) => {
@@ -71,10 +56,10 @@ export async function adviseApply(
         }),
         ...[...rejected.map((it) => it.message), ...rollouts.map((it) => it.detail)]
           .flatMap((message) => caveatsOfFailure(message, fork.origin)),
+        ...caveatsOfWaiting(rollouts, seen, diff.pods),
       ]),
     ];
     // Jobs end in any case.
-    const diff = diffImages(before, after);
     const pods = diff.pods.filter(({ change, detail }) =>
       change !== "finished" && detail !== "Succeeded"
     );
@@ -85,6 +70,10 @@ export async function adviseApply(
     const affected = new Set(pods.map(({ workload }) => workload));
     const workloads = diff.workloads.filter(({ effect, workload }) =>
       effect !== "changed" || affected.has(workload)
+    ).map((it) =>
+      it.cause || it.effect === "changed"
+        ? it
+        : { ...it, cause: seen.failures.get(it.workload) ?? "" }
     );
     const findings = { rejected, rollouts, budgets, quotas, evicted, workloads, pods };
     const advice = { succeeds, caveats, ...findings };
@@ -94,6 +83,25 @@ export async function adviseApply(
   } finally {
     await fork.close();
   }
+}
+
+/** A rollout that had to wait can depend on the end of a Job, whose time a fork only estimates. */
+function caveatsOfWaiting(
+  rollouts: readonly Rollout[],
+  { failures, unscheduled }: Observations,
+  pods: readonly PodChange[],
+): string[] {
+  const ended = pods.filter(({ change, detail }) => change === "finished" || detail === "Succeeded")
+    .map(({ workload, pod }) => workload || pod);
+  if (ended.length === 0) return [];
+  return rollouts
+    .filter(({ state, object }) =>
+      state === "complete" && (failures.has(object) || unscheduled.has(object))
+    )
+    .map(({ object }) =>
+      `${object} has to wait for room or quota, and can depend on the estimated end of ` +
+      listed([...new Set(ended)])
+    );
 }
 
 /**
@@ -107,98 +115,24 @@ export async function rollOut(
   { namespace, stallMillis }: { readonly namespace: string; readonly stallMillis: number },
 ) {
   // Changes that would happen without the manifests are not their result.
+  const waiting = new Set<string>();
+  const unfollow = fork.followRejections((workload, reason) => {
+    if (reason.includes("exceeded quota")) waiting.add(workload);
+  });
   await fork.advance(STEP_MILLIS);
+  unfollow();
   const before = await fork.image();
-  const seen = new Observations(fork);
+  const seen = new Observations(fork, [...waiting].sort());
   await fork.listen((changes) => changes.forEach((change) => seen.observe(change)));
   fork.followRejections(seen.observeRejection);
   const results = new Map<KubeObject, Applied | Finding>();
   const isFirst = ({ kind = "" }: KubeObject) => Number(FIRST.includes(kind));
   for (const object of objects.toSorted((a, b) => isFirst(b) - isFirst(a))) {
-    results.set(object, await apply(fork, object, namespace));
+    results.set(object, await applyObject(fork, object, namespace));
   }
   const applied = [...results.values()].filter((it) => "key" in it);
   const times = { startMillis: before.nowMillis, stallMillis };
   return { before, results, seen, rollouts: await follow(fork, applied, seen, times) };
-}
-
-/** Like `kubectl apply --server-side --force-conflicts`, or `kubectl create` without a name. */
-async function apply(fork: Fork, given: KubeObject, fallback: string): Promise<Applied | Finding> {
-  const { apiVersion = "", kind, metadata } = given;
-  // Charts render missing values as null or "".
-  const [name, generateName] = [metadata?.name ?? "", metadata?.generateName ?? ""];
-  const resource = resourceOf(given) ?? await customResource(fork, given);
-  const namespace = resource?.namespaced ? String(metadata?.namespace || fallback) : "";
-  const object = `${kind} ${nameOf({ metadata: { namespace, name: name || generateName } })}`;
-  if (resource === undefined) {
-    return { object, message: `the cluster has no kind ${kind} in version "${apiVersion}"` };
-  }
-  const parts = [
-    ...[resource.group === "" ? "api" : "apis", ...apiVersion.split("/")],
-    ...namespace === "" ? [] : ["namespaces", namespace],
-    ...name === "" ? [resource.plural] : [resource.plural, name],
-  ];
-  const path = `/${parts.map(encodeURIComponent).join("/")}`;
-  const live = fork.entries.get(storageKey(storagePrefix(resource), namespace, name));
-  if (live !== undefined) await adoptClientSideFields(fork, path, decodeEntry(live));
-  const { status, answer } = await write(fork, name === "" ? CREATE : APPLY, path, given);
-  if (status >= 300) return { object, message: answer.message };
-  const key = storageKey(storagePrefix(resource), namespace, answer.metadata.name);
-  return { object: `${kind} ${nameOf(answer)}`, key };
-}
-
-/**
- * Transfers the fields of a client-side `kubectl apply` to the server-side manager, as kubectl
- * does. Otherwise fields that the manifest no longer has would stay.
- */
-async function adoptClientSideFields(fork: Fork, path: string, live: KubeObject): Promise<void> {
-  const { annotations, managedFields: entries = [] } = live.metadata;
-  const isOwn = (it: ManagedFieldsEntry) => it.manager === "kubectl" && it.operation === "Apply";
-  const isClientSide = (it: ManagedFieldsEntry) =>
-    it.operation === "Update" && !it.subresource &&
-    JSON.stringify(it.fieldsV1 ?? {}).includes(`"f:${LAST_APPLIED}"`);
-  const last = annotations?.[LAST_APPLIED];
-  let earlier = entries.find(isClientSide);
-  if (earlier === undefined && last !== undefined && !entries.some(isOwn)) {
-    // `kubectl get -o yaml` omits the managers; the annotation has the same fields.
-    const { answer } = await write(fork, TRY_APPLY, path, last);
-    earlier = answer.metadata?.managedFields?.find(isOwn);
-  }
-  if (earlier === undefined) return;
-  const own = [earlier, ...entries.filter(isOwn)].map((it) =>
-    parseFields(it.fieldsV1) ?? EMPTY_SET
-  );
-  const managedFields = [
-    ...entries.filter((it) => it !== earlier && !isOwn(it)),
-    {
-      ...earlier,
-      manager: "kubectl",
-      operation: "Apply",
-      fieldsV1: formatFields(own.reduce(union)),
-    },
-  ];
-  await write(fork, MERGE, path, { metadata: { managedFields } });
-}
-
-/** @param content an object, or its JSON */
-async function write(
-  fork: Fork,
-  { method, type, query }: typeof CREATE,
-  path: string,
-  content: unknown,
-) {
-  const { status, body } = await fork.handle({
-    ...{ method, path, query, user: FORK_USER },
-    header: (header) => header === "content-type" ? type : undefined,
-    body: encodeUtf8(typeof content === "string" ? content : JSON.stringify(content)),
-  });
-  if (body.kind !== "bytes") throw new Error(`unexpected response to the write of ${path}`);
-  return { status, answer: JSON.parse(Buffer.from(body.bytes).toString()) };
-}
-
-async function customResource(fork: Fork, object: KubeObject): Promise<Resource | undefined> {
-  return objectsOf(await fork.image(), customResourceDefinitions).map(customResourceOf)
-    .find((it) => it?.kind === object.kind && object.apiVersion?.startsWith(`${it?.group}/`));
 }
 
 async function follow(

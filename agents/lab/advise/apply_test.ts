@@ -209,3 +209,80 @@ Deno.test("a workload whose pods wait on their nodes has that cause", async () =
   assert.match(workloads[0].cause, /FailedMount/);
   assert.equal(workloads[0].pods, "1 waiting");
 });
+
+/** Creates objects as a client-side `kubectl apply` does, and gets the advice about a change. */
+async function afterClientSide(old: KubeObject, change: KubeObject): Promise<ApplyAdvice> {
+  let advice: ApplyAdvice | undefined;
+  await withFork(NODES, async (fork) => {
+    const metadata = { ...old.metadata, annotations: { [LAST_APPLIED]: JSON.stringify(old) } };
+    const path = `/apis/apps/v1/namespaces/default/${old.kind!.toLowerCase()}s`;
+    await send(fork, "POST", `${path}?fieldManager=kubectl-client-side-apply`, {
+      ...old,
+      metadata,
+    });
+    advice = await adviseApply(await fork.fork(), [change], "default");
+  });
+  return advice!;
+}
+
+Deno.test("defaults stay as with a client-side apply, except those of a Deployment's strategy", async () => {
+  const set = (more = {}) => workload("StatefulSet", "db", 1, podSpec(1), more);
+  const { rejected } = await afterClientSide(set(), set({ updateStrategy: { type: "OnDelete" } }));
+  assert.match(rejected[0].message, /only allowed for updateStrategy 'RollingUpdate'/);
+  const web = (more = {}) => deployment("web", 1, podSpec(1), more);
+  assert((await afterClientSide(web(), web({ strategy: { type: "Recreate" } }))).succeeds);
+});
+
+Deno.test("pods that an update strategy holds back don't count as updated", async () => {
+  for (
+    const [kind, updateStrategy, detail] of [
+      ["StatefulSet", { type: "OnDelete" }, "0 of 2 pods updated, 2 available, 2 held back"],
+      ["DaemonSet", { type: "OnDelete" }, "0 of 2 pods updated, 2 available, 2 held back"],
+      [
+        "StatefulSet",
+        { rollingUpdate: { partition: 1 } },
+        "1 of 2 pods updated, 2 available, 1 held back",
+      ],
+    ] as const
+  ) {
+    const [old, next] = [1, 2].map((cpu) =>
+      workload(kind, "db", 2, podSpec(cpu), { updateStrategy })
+    );
+    const { rollouts, caveats } = await adviceFor([old], [next]);
+    assert.deepEqual([rollouts[0].state, rollouts[0].detail], ["complete", detail]);
+    assert.match(caveats[0], /update strategy of \w+ default\/db leaves \d pods? with an earlier/);
+    assert.deepEqual((await adviceFor([old], [old])).caveats, []);
+  }
+});
+
+const quotaOf = (hard: object) => objectOf("v1", "ResourceQuota", "team", { spec: { hard } });
+
+Deno.test("a raised quota goes to the workloads that wait for it", async () => {
+  const [api, waiting, added] = ["api", "wait", "new"].map((it) => deployment(it, 1, podSpec(1)));
+  const cluster = [quotaOf({ pods: "1" }), api, waiting];
+  const raised = await adviceFor(cluster, [quotaOf({ pods: "2" })]);
+  assert.deepEqual(raised.pods.map((it) => it.change), ["started"]);
+  assert(!JSON.stringify(raised.quotas).includes("rejects"));
+
+  const { succeeds, rollouts } = await adviceFor(cluster, [quotaOf({ pods: "2" }), added]);
+  assert(!succeeds);
+  assert.match(rollouts[0].detail, /exceeded quota.*ReplicaSet default\/\S+ has waited for quota/);
+  assert((await adviceFor(cluster, [quotaOf({ pods: "3" }), added])).succeeds);
+});
+
+Deno.test("a rollout that waits for the end of a Job has a note", async () => {
+  const job = workload("Job", "batch", 2, podSpec(3));
+  const { succeeds, caveats } = await adviceFor([job], [deployment("web", 1, podSpec(2))]);
+  assert(succeeds);
+  assert.deepEqual(caveats, [
+    "Deployment default/web has to wait for room or quota, and can depend on the estimated end " +
+    "of Job default/batch",
+  ]);
+  assert.deepEqual((await adviceFor([job], [deployment("web", 1, podSpec(1))])).caveats, []);
+});
+
+Deno.test("a StatefulSet that a quota blocks has that cause", async () => {
+  const [old, next] = [1, 2].map((replicas) => workload("StatefulSet", "db", replicas, podSpec(1)));
+  const { workloads } = await adviceFor([quotaOf({ pods: "1" }), old], [next]);
+  assert.match(workloads[0].cause, /exceeded quota: team/);
+});

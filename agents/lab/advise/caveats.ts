@@ -7,7 +7,7 @@ import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
 import { resourceName } from "../../client/informer_set.ts";
 import { requiredBy } from "../fork/copy/implied_references.ts";
 import { findObject } from "../fork/find_object.ts";
-import { listed } from "../fork/format_report.ts";
+import { counted, listed } from "../fork/format_report.ts";
 import {
   decodeEntry,
   type Image,
@@ -17,6 +17,7 @@ import {
   type Origin,
 } from "../fork/image.ts";
 import { DECISIVE } from "../fork/omissions.ts";
+import { heldPodsOf } from "./rollouts.ts";
 
 /** Resources that can prevent a pod's creation or placement. */
 const RESTRICTING = [
@@ -85,6 +86,12 @@ export function untriedOf(object: KubeObject, { entries }: Image): string[] {
   const { kind, spec, status } = object;
   const name = `${kind} ${nameOf(object)}`;
   if (kind === "CronJob") return [`no Job of ${name} was tried; balsa advise fit tries one`];
+  if (["StatefulSet", "DaemonSet"].includes(kind!) && heldPodsOf(object) > 0) {
+    return [
+      `the update strategy of ${name} leaves ${counted(heldPodsOf(object), "pod")} with an ` +
+      "earlier template; balsa advise fit tries the new one for all",
+    ];
+  }
   if (kind !== "PersistentVolumeClaim" || status?.phase === "Bound") return [];
   const { storageClassName } = spec;
   return storageClassName && !findObject(entries, rows.storageClasses, { name: storageClassName })

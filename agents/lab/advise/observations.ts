@@ -39,14 +39,19 @@ export class Observations {
   readonly violated = new Set<string>();
   readonly quotas = new Map<string, string>();
   readonly evicted = new Map<string, string>();
+  /** The workloads with a pod that has waited for a node, as in `failures`. */
+  readonly unscheduled = new Set<string>();
   readonly #creations = new CreationFailures();
   /** Reasons why pods were not created or not started, by the workload's `Kind namespace/name`. */
   readonly failures = this.#creations.messages;
   readonly #fewestHealthy = new Map<string, number>();
   readonly #fork: Pick<Image, "entries">;
+  readonly #waiting: readonly string[];
 
-  constructor(fork: Pick<Image, "entries">) {
+  /** @param waiting the workloads whose pods a quota has rejected before the rollout */
+  constructor(fork: Pick<Image, "entries">, waiting: readonly string[]) {
     this.#fork = fork;
+    this.#waiting = waiting;
   }
 
   observe(change: StoredChange): void {
@@ -59,10 +64,16 @@ export class Observations {
   }
 
   readonly observeRejection: RejectionListener = (workload, reason) => {
-    this.#creations.observe(workload, reason);
     const [, namespace] = workload.split(/[ /]/);
     const [, quota, detail] = /(?:exceeded|failed) quota: ([^,:]+)[,:] (.*)/.exec(reason) ?? [];
-    if (quota !== undefined) this.quotas.set(`${namespace}/${quota}`, `rejects pods: ${detail}`);
+    const isNew = quota !== undefined && !this.#waiting.includes(workload);
+    if (isNew) this.quotas.set(`${namespace}/${quota}`, `rejects pods: ${detail}`);
+    const rival = isNew && !reason.includes("competes") &&
+      this.#waiting.find((it) => it.includes(` ${namespace}/`));
+    this.#creations.observe(
+      workload,
+      rival ? `${reason}; ${rival} has waited for quota before` : reason,
+    );
   };
 
   #pod(pod: KubeObject): void {
@@ -73,6 +84,9 @@ export class Observations {
       ? missingStorageOf(pod, this.#fork.entries)
       : undefined;
     if (failure !== undefined) this.failures.set(serviceOf(pod), failure);
+    if (findCondition(conditions, "PodScheduled")?.status === "False") {
+      this.unscheduled.add(serviceOf(pod));
+    }
     const target = findCondition(conditions, "DisruptionTarget");
     if (target?.status !== "True") return;
     this.evicted.set(nameOf(pod), `on ${pod.spec.nodeName}: ${target.message ?? target.reason}`);

@@ -8,18 +8,34 @@ import type { Rollout } from "../fork/reports.ts";
 
 export type Progress = Pick<Rollout, "state" | "detail">;
 
+/** Number of pods that the update strategy does not replace; Infinity = all. */
+export function heldLimitOf({ spec }: KubeObject): number {
+  const { type, rollingUpdate } = spec?.updateStrategy ?? {};
+  return type === "OnDelete" ? Infinity : rollingUpdate?.partition ?? 0;
+}
+
+/** Number of pods that keep an earlier template because of the update strategy. */
+export function heldPodsOf(object: KubeObject): number {
+  const { status = {} } = object;
+  const existing = status.currentNumberScheduled ?? status.replicas ?? 0;
+  const updated = status.updatedNumberScheduled ?? status.updatedReplicas ?? 0;
+  return Math.max(0, Math.min(existing - updated, heldLimitOf(object)));
+}
+
 /** @returns null for kinds without a rollout */
 export function progressOf(object: KubeObject): Progress | null {
   const { kind, metadata, spec = {}, status = {} } = object;
   const isCurrent = (status.observedGeneration ?? 0) >= (metadata.generation ?? 0);
-  const replicated = (wanted: number, updated = 0, available = 0, total = 0): Progress => ({
-    state: isCurrent && updated >= wanted && available >= wanted && total <= wanted
-      ? "complete"
-      : "running",
-    detail: `${updated} of ${wanted} pods updated, ${available} available`,
-  });
+  const replicated = (wanted: number, updated = 0, available = 0, total = 0): Progress => {
+    const held = heldPodsOf(object);
+    const isDone = updated + held >= wanted && available >= wanted && total <= wanted;
+    return {
+      state: isCurrent && isDone ? "complete" : "running",
+      detail: `${updated} of ${wanted} pods updated, ${available} available` +
+        (held > 0 ? `, ${held} held back` : ""),
+    };
+  };
   const { replicas, updatedReplicas, availableReplicas } = status;
-  const isManual = spec.updateStrategy?.type === "OnDelete";
   switch (kind) {
     case "Deployment": {
       const progress = replicated(spec.replicas, updatedReplicas, availableReplicas, replicas);
@@ -28,18 +44,15 @@ export function progressOf(object: KubeObject): Progress | null {
       if (spec.paused) return { state: "stalled", detail: `${progress.detail}; it is paused` };
       return reason === "ProgressDeadlineExceeded" ? { ...progress, state: "stalled" } : progress;
     }
-    case "StatefulSet": {
-      const held = isManual ? spec.replicas : spec.updateStrategy?.rollingUpdate?.partition ?? 0;
-      const updated = Math.min(spec.replicas, (updatedReplicas ?? 0) + held);
-      return replicated(spec.replicas, updated, availableReplicas, replicas);
-    }
+    case "StatefulSet":
+      return replicated(spec.replicas, updatedReplicas, availableReplicas, replicas);
     case "ReplicaSet":
     case "ReplicationController":
       return replicated(spec.replicas, replicas, availableReplicas, replicas);
     case "DaemonSet": {
       const { desiredNumberScheduled: wanted = 0, updatedNumberScheduled, numberAvailable } =
         status;
-      return replicated(wanted, isManual ? wanted : updatedNumberScheduled, numberAvailable);
+      return replicated(wanted, updatedNumberScheduled, numberAvailable);
     }
     case "Job": {
       const { ready = 0, succeeded = 0 } = status;

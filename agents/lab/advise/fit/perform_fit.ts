@@ -18,11 +18,17 @@ import { resourceOf } from "../../simulation/controllers/timeline.ts";
 import { rollOut } from "../apply.ts";
 import { caveatsOfFailure, newPodCaveats } from "../caveats.ts";
 import { isUnbound } from "../observations.ts";
+import { heldLimitOf } from "../rollouts.ts";
 import { type Fit, type Obstacle, obstaclesOf } from "./fit.ts";
 
 /** Time without progress that ends the wait: above the scheduler's longest backoff. */
 const STALL_MILLIS = 12_000;
 const WORKLOADS = [rows.pods, ...TEMPLATED].map(({ kind }) => kind);
+const REPLACED = "its update strategy holds pods back; this is the result after all are replaced";
+/** Notes for the objects that were not applied as they are, by kind. */
+const ADAPTED: Readonly<Record<string, string>> = {
+  ...{ Pod: "it exists, so this is a second one", StatefulSet: REPLACED, DaemonSet: REPLACED },
+};
 
 type GroupedFit = Fit & { readonly group: string };
 
@@ -38,7 +44,9 @@ export async function performFit(
 ): Promise<Fit[]> {
   try {
     const objects = given.map((it) =>
-      it.kind === rows.cronJobs.kind ? jobOf(it) : asNew(it, fork, namespace)
+      it.kind === rows.cronJobs.kind
+        ? jobOf(it)
+        : replacingAll(asNew(it, fork, namespace), fork, namespace)
     );
     if (!objects.some(isWorkload)) throw badRequest("no Pod, and no controller that creates pods");
     const assumed = assumedNamespaces(fork, objects, namespace);
@@ -70,9 +78,7 @@ export async function performFit(
         : [found.message, failure];
       const message = isComplete ? "" : first || second || withoutPods(workload);
       const own = entry === undefined ? [] : caveatsOf(workload);
-      if (object.kind === "Pod" && object !== given[at]) {
-        own.push("it exists, so this is a second one");
-      }
+      if (object !== given[at] && given[at].kind! in ADAPTED) own.push(ADAPTED[given[at].kind!]);
       const { metadata, kind } = given[at];
       const name = `${kind} ${metadata?.name ?? metadata?.generateName ?? "without a name"}`;
       return [{
@@ -102,6 +108,18 @@ function asNew(object: KubeObject, { entries }: Fork, fallback: string): KubeObj
   const namespace = object.metadata?.namespace || fallback;
   if (object.kind !== "Pod" || !findObject(entries, rows.pods, { namespace, name })) return object;
   return { ...object, metadata: { generateName: `${name}-`, namespace, labels, annotations } };
+}
+
+/** With OnDelete or a partition, the running pods would show nothing about the new template. */
+function replacingAll(object: KubeObject, { entries }: Fork, fallback: string): KubeObject {
+  const resource = [rows.statefulSets, rows.daemonSets].find((it) => it === resourceOf(object));
+  const { name, namespace } = object.metadata ?? {};
+  const live = resource &&
+    findObject(entries, resource, { namespace: namespace || fallback, name });
+  if (!live || heldLimitOf(object.spec?.updateStrategy ? object : live) === 0) return object;
+  const rollingUpdate = resource === rows.statefulSets ? { partition: 0 } : {};
+  const updateStrategy = { type: "RollingUpdate", rollingUpdate };
+  return { ...object, spec: { ...object.spec, updateStrategy } };
 }
 
 /** As `kubectl create job --from`. */
@@ -166,11 +184,9 @@ function wantedOf({ kind, spec, status }: KubeObject): number {
 /** @returns a function that is true for the pods that a rollout does not replace */
 function currentPodsOf(workload: KubeObject, entries: Image["entries"]) {
   const { kind, metadata: { namespace, generation }, spec, status } = workload;
-  const { type, rollingUpdate } = spec.updateStrategy ?? {};
   const sets = new Map<string, boolean>();
   return (pod: KubeObject): boolean => {
     const { labels = {} } = pod.metadata;
-    if (type === "OnDelete" || rollingUpdate?.partition > 0) return true;
     if (kind === "StatefulSet") return labels[REVISION_LABEL] === status?.updateRevision;
     if (kind === "DaemonSet") {
       const name = `${workload.metadata.name}-${labels[REVISION_LABEL]}`;

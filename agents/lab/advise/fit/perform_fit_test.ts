@@ -147,3 +147,23 @@ for (const [name, cluster, manifests, expected] of CASES) {
       assert.match(formatFits(await performFit(fork, manifests, "default")), expected);
     }));
 }
+
+Deno.test("a template is tried even if the update strategy holds all pods back", async () => {
+  for (
+    const [kind, updateStrategy] of [
+      ["StatefulSet", { type: "OnDelete" }],
+      ["StatefulSet", { rollingUpdate: { partition: 2 } }],
+      ["DaemonSet", { type: "OnDelete" }],
+    ] as const
+  ) {
+    const withCpu = (cpu: number) => workload(kind, "db", 2, podSpec(cpu), { updateStrategy });
+    await withFork([...NODES, withCpu(1)], async (fork) => {
+      await fork.advance(30_000);
+      for (const [cpu, placed] of [[9, 0], [2, 2]]) {
+        const [fit] = await performFit(await fork.fork(), [withCpu(cpu)], "default");
+        assert.deepEqual([fit.wanted, fit.placements.length], [2, placed], `${kind} ${cpu}`);
+        assert.match(fit.caveats[0], /^its update strategy holds pods back/);
+      }
+    });
+  }
+});
