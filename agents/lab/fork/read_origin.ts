@@ -59,7 +59,7 @@ async function liveOrigin(
     publishedPolicy(client),
     versionOf(options),
   ]);
-  const read = { ...listed, unknownFields: pruneWorkloads(listed.objects) };
+  const read = { ...listed, version, unknownFields: pruneWorkloads(listed.objects) };
   const scheduler = { ...config, profiles: config.profiles ?? [defaultProfileOf(version)] };
   return await withRunningPolicy(toOrigin({ source, nowMillis, scheduler, ...read }), policy);
 }

@@ -1,5 +1,4 @@
 /** PURE. Completes the objects of a source so that a fork continues them, and names the gaps. */
-import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import * as rows from "../../../api/resources.ts";
 import { resourceName } from "../../../client/informer_set.ts";
@@ -11,7 +10,12 @@ import { lackingResources, withImpliedReferences } from "./implied_references.ts
 import { inferAdmission } from "./infer_admission.ts";
 import { withTerminatingCounts } from "./terminating_counts.ts";
 
+/** The last Kubernetes in which the feature gate MaxUnavailableStatefulSet is off by default. */
+const LAST_SEQUENTIAL_MINOR = 36;
+
 export interface CopySource {
+  /** Of a live API server, such as v1.34.3. */
+  readonly version?: string;
   readonly objects: CopiedObjects;
   /** Resources that could not be read. */
   readonly denied?: readonly Resource[];
@@ -31,7 +35,7 @@ export interface CopyFacts {
   readonly missingOwners: ReadonlySet<string>;
   /** Resources of which the copy has only the objects that others refer to, such as `configmaps`. */
   readonly lacking: ReadonlySet<string>;
-  /** True if the original's StatefulSets show that it has no `maxUnavailable` for them. */
+  /** True if the original has no `maxUnavailable` for StatefulSets. */
   readonly isSequential: boolean;
 }
 
@@ -47,16 +51,20 @@ export function completeCopy(
     admission: inferAdmission(owned),
     missingOwners: isSaved ? missingOwnersOf(owned) : new Set<string>(),
     lacking: new Set([...lackingResources(given), ...unsaved].map(resourceName)),
-    isSequential: given.get(rows.statefulSets)?.some(lacksMaxUnavailable) ?? false,
+    isSequential: isSequential(source),
   };
   const objects = withTerminatingCounts(withImpliedReferences(owned));
   return { objects, facts, gaps: gapsOf(source, owned, facts) };
 }
 
 /** A server that supports the field sets it together with the partition. */
-function lacksMaxUnavailable({ metadata, spec }: KubeObject): boolean {
-  const { partition, maxUnavailable } = spec?.updateStrategy?.rollingUpdate ?? {};
-  return !!metadata.uid && partition !== undefined && maxUnavailable === undefined;
+function isSequential({ objects, version = "" }: CopySource): boolean {
+  const strategies = (objects.get(rows.statefulSets) ?? []).filter(({ metadata }) => metadata.uid)
+    .map(({ spec }) => spec?.updateStrategy?.rollingUpdate)
+    .filter((it) => it?.partition !== undefined);
+  return strategies.length > 0
+    ? strategies.some((it) => it.maxUnavailable === undefined)
+    : Number(/^v1\.(\d+)\./.exec(version)?.[1]) <= LAST_SEQUENTIAL_MINOR;
 }
 
 function gapsOf(source: CopySource, objects: CopiedObjects, facts: CopyFacts): Omission[] {

@@ -17,6 +17,7 @@ import { adviseNodes } from "../../advise/nodes.ts";
 import { diffImages } from "../diff.ts";
 import { objectsOf } from "../image.ts";
 import { originOf } from "../read_origin.ts";
+import { completeCopy } from "./complete_copy.ts";
 
 const WORKLOADS = [rows.deployments, rows.statefulSets, rows.daemonSets, rows.jobs];
 
@@ -176,4 +177,10 @@ Deno.test("a fork of a cluster without maxUnavailable updates one pod of a State
   assert.equal(await readyAfterUpdate(), 0);
   delete spec.updateStrategy.rollingUpdate.maxUnavailable;
   assert.equal(await readyAfterUpdate(), 1);
+});
+
+Deno.test("without StatefulSets, the server's version decides about maxUnavailable", () => {
+  const found = ["v1.34.3-eks-1", "v1.36.0", "v1.37.0", ""]
+    .map((version) => completeCopy({ objects: new Map(), version }).facts.isSequential);
+  assert.deepEqual(found, [true, true, false, false]);
 });
