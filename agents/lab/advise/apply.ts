@@ -15,6 +15,7 @@ import type {
   PodChange,
   Report,
   Rollout,
+  WorkloadChange,
 } from "../fork/reports.ts";
 import { type Applied, applyObject } from "./apply_object.ts";
 import { caveatsOfFailure, newPodCaveats, untriedOf } from "./caveats.ts";
@@ -68,8 +69,12 @@ export async function adviseApply(
     const succeeds = rejected.length === 0 && pods.every(({ change }) => change !== "pending") &&
       rollouts.every(({ state }) => state === "complete");
     const affected = new Set(pods.map(({ workload }) => workload));
-    const workloads = diff.workloads.filter(({ effect, workload }) =>
-      effect !== "changed" || affected.has(workload)
+    const named = new Set([...results.values()].map(({ object }) => object));
+    // A rollout that was stuck before reaches its deadline in any case.
+    const isAsBefore = ({ workload, before, after }: WorkloadChange) =>
+      !named.has(workload) && after.startsWith(`${before},`);
+    const workloads = diff.workloads.filter((it) =>
+      (it.effect !== "changed" && !isAsBefore(it)) || affected.has(it.workload)
     ).map((it) =>
       it.cause || it.effect === "changed"
         ? it
@@ -135,7 +140,8 @@ export async function rollOut(
   return { before, results, seen, rollouts: await follow(fork, applied, seen, times) };
 }
 
-async function follow(
+/** Lets time pass until the rollouts are complete or have stalled. */
+export async function follow(
   fork: Fork,
   applied: readonly Applied[],
   seen: Observations,

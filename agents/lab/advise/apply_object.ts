@@ -2,16 +2,17 @@
 import { Buffer } from "node:buffer";
 import type { KubeObject, ManagedFieldsEntry } from "../../api/meta.ts";
 import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
-import { EMPTY_SET, formatFields, parseFields, union } from "../../api/patch/apply/field_set.ts";
 import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions } from "../../api/resources.ts";
+import { mustTypeInfo } from "../../api/schema/fields.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
 import { type Fork, FORK_USER } from "../fork/fork.ts";
-import { decodeEntry, nameOf, objectsOf } from "../fork/image.ts";
+import { nameOf, objectsOf } from "../fork/image.ts";
 import { customResourceOf } from "../fork/import_objects.ts";
 import type { Finding } from "../fork/reports.ts";
 import { resourceOf } from "../simulation/controllers/timeline.ts";
+import { mergeThreeWay } from "./three_way_merge.ts";
 
 export interface Applied {
   /** Such as `Deployment shop/web`. */
@@ -26,10 +27,13 @@ const APPLY = {
   type: "application/apply-patch+yaml",
   query: `${QUERY}&force=true`,
 };
-const TRY_APPLY = { ...APPLY, query: "fieldManager=kubectl&force=true&dryRun=All" };
-const MERGE = { method: "PATCH", type: "application/merge-patch+json", query: QUERY };
+const UPDATE = { ...CREATE, method: "PUT" };
+const READ = { ...CREATE, method: "GET", query: "" };
 
-/** Like `kubectl apply --server-side --force-conflicts`, or `kubectl create` without a name. */
+/**
+ * Like `kubectl apply`, with `--server-side --force-conflicts` for an object that was last applied
+ * that way. Like `kubectl create` without a name.
+ */
 export async function applyObject(
   fork: Fork,
   given: KubeObject,
@@ -47,65 +51,55 @@ export async function applyObject(
   const parts = [
     ...[resource.group === "" ? "api" : "apis", ...apiVersion.split("/")],
     ...namespace === "" ? [] : ["namespaces", namespace],
-    ...name === "" ? [resource.plural] : [resource.plural, name],
+    resource.plural,
   ];
   const path = `/${parts.map(encodeURIComponent).join("/")}`;
-  const live = fork.entries.get(storageKey(storagePrefix(resource), namespace, name));
-  if (live !== undefined) {
-    await adoptClientSideFields(fork, path, decodeEntry(live));
-    await switchToRecreate(fork, path, decodeEntry(live), given);
-  }
-  const { status, answer } = await write(fork, name === "" ? CREATE : APPLY, path, given);
+  const { status, answer } = fork.entries.has(storageKey(storagePrefix(resource), namespace, name))
+    ? await change(fork, resource, `${path}/${encodeURIComponent(name)}`, given)
+    : await send(fork, CREATE, path, given);
   if (status >= 300) return { object, message: answer.message };
   const key = storageKey(storagePrefix(resource), namespace, answer.metadata.name);
   return { object: `${kind} ${nameOf(answer)}`, key };
 }
 
-/**
- * Transfers the fields of a client-side `kubectl apply` to the server-side manager, as kubectl
- * does. Otherwise fields that the manifest no longer has would stay. Defaults stay, as with kubectl.
- */
-async function adoptClientSideFields(fork: Fork, path: string, live: KubeObject): Promise<void> {
-  const { annotations, managedFields: entries = [] } = live.metadata;
-  const isClientSide = (it: ManagedFieldsEntry) =>
-    it.operation === "Update" && !it.subresource &&
-    JSON.stringify(it.fieldsV1 ?? {}).includes(`"f:${LAST_APPLIED}"`);
-  const last = annotations?.[LAST_APPLIED];
-  const clientSide = entries.find(isClientSide);
-  // `kubectl get -o yaml` omits the managers, and the client-side one also has the defaults.
-  const tried = last !== undefined && !entries.some(isOwn)
-    ? (await write(fork, TRY_APPLY, path, last)).answer
-    : undefined;
-  const earlier = tried?.metadata?.managedFields?.find(isOwn) ?? clientSide;
-  if (earlier === undefined) return;
-  const own = [earlier, ...entries.filter(isOwn)].map((it) =>
-    parseFields(it.fieldsV1) ?? EMPTY_SET
-  );
-  const managedFields = [
-    ...entries.filter((it) => it !== clientSide && !isOwn(it)),
-    {
-      ...earlier,
-      manager: "kubectl",
-      operation: "Apply",
-      fieldsV1: formatFields(own.reduce(union)),
-    },
-  ];
-  await write(fork, MERGE, path, { metadata: { managedFields } });
+async function change(fork: Fork, resource: Resource, path: string, given: KubeObject) {
+  const read = await send(fork, READ, path, undefined);
+  if (read.status >= 300) return read;
+  const live: KubeObject = read.answer;
+  const { managedFields = [], annotations, resourceVersion } = live.metadata;
+  if (managedFields.some(isServerSide) && !managedFields.some(isClientSide)) {
+    return await send(fork, APPLY, path, given);
+  }
+  const last = parsed(annotations?.[LAST_APPLIED] || "{}");
+  if (last === null) {
+    return { status: 400, answer: { message: `its annotation ${LAST_APPLIED} is not JSON` } };
+  }
+  const type = resource.isPlaceholder ? undefined : mustTypeInfo(resource.typeName);
+  const merged = mergeThreeWay({ last, given, live }, type);
+  return await send(fork, UPDATE, path, {
+    ...merged,
+    metadata: { ...merged.metadata, resourceVersion },
+  });
 }
 
-/** A client-side apply removes the defaults of a Deployment's earlier strategy. */
-async function switchToRecreate(fork: Fork, path: string, live: KubeObject, given: KubeObject) {
-  if (live.kind !== "Deployment" || live.metadata.managedFields?.some(isOwn)) return;
-  if (given.spec?.strategy?.type !== "Recreate" || !live.spec.strategy?.rollingUpdate) return;
-  await write(fork, MERGE, path, { spec: { strategy: { type: "Recreate", rollingUpdate: null } } });
-}
-
-function isOwn({ manager, operation }: ManagedFieldsEntry): boolean {
+function isServerSide({ manager, operation }: ManagedFieldsEntry): boolean {
   return manager === "kubectl" && operation === "Apply";
 }
 
-/** @param content an object, or its JSON */
-async function write(
+function isClientSide({ operation, fieldsV1 = {} }: ManagedFieldsEntry): boolean {
+  return operation === "Update" && JSON.stringify(fieldsV1).includes(`"f:${LAST_APPLIED}"`);
+}
+
+/** @returns null if it is not JSON */
+function parsed(annotation: string): unknown {
+  try {
+    return JSON.parse(annotation);
+  } catch {
+    return null;
+  }
+}
+
+async function send(
   fork: Fork,
   { method, type, query }: typeof CREATE,
   path: string,
@@ -114,9 +108,9 @@ async function write(
   const { status, body } = await fork.handle({
     ...{ method, path, query, user: FORK_USER },
     header: (header) => header === "content-type" ? type : undefined,
-    body: encodeUtf8(typeof content === "string" ? content : JSON.stringify(content)),
+    body: encodeUtf8(JSON.stringify(content) ?? ""),
   });
-  if (body.kind !== "bytes") throw new Error(`unexpected response to the write of ${path}`);
+  if (body.kind !== "bytes") throw new Error(`unexpected response for ${path}`);
   return { status, answer: JSON.parse(Buffer.from(body.bytes).toString()) };
 }
 

@@ -286,3 +286,25 @@ Deno.test("a StatefulSet that a quota blocks has that cause", async () => {
   const { workloads } = await adviceFor([quotaOf({ pods: "1" }), old], [next]);
   assert.match(workloads[0].cause, /exceeded quota: team/);
 });
+
+Deno.test("a field of the last manifest is removed although kubectl scale has changed it", async () => {
+  const old = deployment("web", 1, podSpec(1));
+  const metadata = { name: "web", annotations: { [LAST_APPLIED]: JSON.stringify(old) } };
+  await withFork(NODES, async (fork) => {
+    const path = "/apis/apps/v1/namespaces/default/deployments";
+    await send(fork, "POST", `${path}?fieldManager=kubectl-client-side-apply`, {
+      ...old,
+      metadata,
+    });
+    await send(fork, "PATCH", `${path}/web/scale?fieldManager=kubectl`, { spec: { replicas: 3 } });
+    const { replicas: _, ...spec } = old.spec;
+    const { rollouts } = await adviseApply(await fork.fork(), [{ ...old, spec }], "default");
+    assert.equal(rollouts[0].detail, "1 of 1 pods updated, 1 available");
+  });
+});
+
+Deno.test("a workload that was stuck before is not a result of the change", async () => {
+  const slow = deployment("slow", 1, podSpec(1), { minReadySeconds: 590 });
+  const { workloads } = await adviceFor([deployment("stuck", 1, podSpec(9))], [slow]);
+  assert.deepEqual(workloads.map((it) => it.workload), ["Deployment default/slow"]);
+});

@@ -68,7 +68,7 @@ export class Observations {
     const [, quota, detail] = /(?:exceeded|failed) quota: ([^,:]+)[,:] (.*)/.exec(reason) ?? [];
     const isNew = quota !== undefined && !this.#waiting.includes(workload);
     if (isNew) this.quotas.set(`${namespace}/${quota}`, `rejects pods: ${detail}`);
-    const rival = isNew && !reason.includes("competes") &&
+    const rival = isNew && reason.includes("exceeded quota") && !reason.includes("competes") &&
       this.#waiting.find((it) => it.includes(` ${namespace}/`));
     this.#creations.observe(
       workload,

@@ -9,7 +9,7 @@ import type { Rollout } from "../fork/reports.ts";
 export type Progress = Pick<Rollout, "state" | "detail">;
 
 /** Number of pods that the update strategy does not replace; Infinity = all. */
-export function heldLimitOf({ spec }: KubeObject): number {
+function heldLimitOf({ spec }: KubeObject): number {
   const { type, rollingUpdate } = spec?.updateStrategy ?? {};
   return type === "OnDelete" ? Infinity : rollingUpdate?.partition ?? 0;
 }

@@ -3,32 +3,30 @@ import { findCondition } from "../../../api/conditions.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { compareQuantities } from "../../../api/quantity.ts";
 import * as rows from "../../../api/resources.ts";
-import { badRequest } from "../../../api/status.ts";
+import { ApiError, badRequest } from "../../../api/status.ts";
+import { createInProcessClient } from "../../../client/in_process.ts";
 import { REVISION_LABEL } from "../../../controller_manager/apps/controller_revisions.ts";
 import { equalTemplates } from "../../../controller_manager/apps/template_hash.ts";
 import type { Scheduler } from "../../../../scheduler/mod.ts";
 import { BY_WORKLOAD } from "../../fork/components.ts";
 import { controllerOf, TEMPLATED } from "../../fork/copy/copied_objects.ts";
 import { findObject } from "../../fork/find_object.ts";
-import type { Fork, ForkParts } from "../../fork/fork.ts";
+import { type Fork, FORK_USER, type ForkParts } from "../../fork/fork.ts";
 import { workloadOf } from "../../fork/fork_pods.ts";
 import { filterMessage, listed } from "../../fork/format_report.ts";
 import { decodeEntry, type Image } from "../../fork/image.ts";
 import { resourceOf } from "../../simulation/controllers/timeline.ts";
-import { rollOut } from "../apply.ts";
+import { follow, rollOut } from "../apply.ts";
+import type { Applied } from "../apply_object.ts";
 import { caveatsOfFailure, newPodCaveats } from "../caveats.ts";
 import { isUnbound } from "../observations.ts";
-import { heldLimitOf } from "../rollouts.ts";
+import { heldPodsOf } from "../rollouts.ts";
 import { type Fit, type Obstacle, obstaclesOf } from "./fit.ts";
 
 /** Time without progress that ends the wait: above the scheduler's longest backoff. */
 const STALL_MILLIS = 12_000;
 const WORKLOADS = [rows.pods, ...TEMPLATED].map(({ kind }) => kind);
 const REPLACED = "its update strategy holds pods back; this is the result after all are replaced";
-/** Notes for the objects that were not applied as they are, by kind. */
-const ADAPTED: Readonly<Record<string, string>> = {
-  ...{ Pod: "it exists, so this is a second one", StatefulSet: REPLACED, DaemonSet: REPLACED },
-};
 
 type GroupedFit = Fit & { readonly group: string };
 
@@ -44,9 +42,7 @@ export async function performFit(
 ): Promise<Fit[]> {
   try {
     const objects = given.map((it) =>
-      it.kind === rows.cronJobs.kind
-        ? jobOf(it)
-        : replacingAll(asNew(it, fork, namespace), fork, namespace)
+      it.kind === rows.cronJobs.kind ? jobOf(it) : asNew(it, fork, namespace)
     );
     if (!objects.some(isWorkload)) throw badRequest("no Pod, and no controller that creates pods");
     const assumed = assumedNamespaces(fork, objects, namespace);
@@ -63,12 +59,16 @@ export async function performFit(
       ...assumed.map(({ metadata }) => `the namespace ${metadata.name} is taken to exist`),
       ...seen.evicted.size > 0 ? [`the pods preempt ${listed([...seen.evicted.keys()])}`] : [],
     ];
-    return joinGroups(objects.flatMap((object, at): GroupedFit[] => {
-      if (!isWorkload(object)) return [];
+    const liveOf = (object: KubeObject) => {
       const result = results.get(object)!;
       const entry = "key" in result ? fork.entries.get(result.key) : undefined;
-      const workload = entry === undefined ? object : decodeEntry(entry);
-      const found = entry === undefined
+      return entry && decodeEntry(entry);
+    };
+    const verdictOf = (at: number, own: string[] = []): GroupedFit => {
+      const object = objects[at];
+      const [result, live] = [results.get(object)!, liveOf(object)];
+      const workload = live ?? object;
+      const found = live === undefined
         ? { wanted: 1, placements: [], message: "", obstacles: [] }
         : fitOf(workload, parts, scheduler);
       const isComplete = found.placements.length === found.wanted;
@@ -77,15 +77,30 @@ export async function performFit(
         ? [failure, found.message]
         : [found.message, failure];
       const message = isComplete ? "" : first || second || withoutPods(workload);
-      const own = entry === undefined ? [] : caveatsOf(workload);
-      if (object !== given[at] && given[at].kind! in ADAPTED) own.push(ADAPTED[given[at].kind!]);
+      if (live !== undefined) own.push(...caveatsOf(live));
+      if (object.kind === "Pod" && object !== given[at]) {
+        own.push("it exists, so this is a second one");
+      }
       const { metadata, kind } = given[at];
       const name = `${kind} ${metadata?.name ?? metadata?.generateName ?? "without a name"}`;
-      return [{
+      return {
         ...{ name, ...found, message, group: groupOf(workload) },
         caveats: [...own, ...caveatsOfFailure(message, fork.origin), ...shared],
-      }];
-    }));
+      };
+    };
+    const places = [...objects.keys()].filter((at) => isWorkload(objects[at]));
+    const fits = new Map(places.map((at) => [at, verdictOf(at)]));
+    // After the other verdicts, which must not count on the room of the pods that stay.
+    for (const at of places) {
+      const live = liveOf(objects[at]);
+      if (live === undefined || heldPodsOf(live) === 0) continue;
+      await replaceHeldPods(fork, live);
+      const times = { startMillis: fork.nowMillis, stallMillis: STALL_MILLIS };
+      await fork.advance(STALL_MILLIS);
+      await follow(fork, [results.get(objects[at]) as Applied], seen, times);
+      fits.set(at, verdictOf(at, [REPLACED]));
+    }
+    return joinGroups([...fits.values()]);
   } finally {
     await fork.close();
   }
@@ -110,16 +125,25 @@ function asNew(object: KubeObject, { entries }: Fork, fallback: string): KubeObj
   return { ...object, metadata: { generateName: `${name}-`, namespace, labels, annotations } };
 }
 
-/** With OnDelete or a partition, the running pods would show nothing about the new template. */
-function replacingAll(object: KubeObject, { entries }: Fork, fallback: string): KubeObject {
-  const resource = [rows.statefulSets, rows.daemonSets].find((it) => it === resourceOf(object));
-  const { name, namespace } = object.metadata ?? {};
-  const live = resource &&
-    findObject(entries, resource, { namespace: namespace || fallback, name });
-  if (!live || heldLimitOf(object.spec?.updateStrategy ? object : live) === 0) return object;
-  const rollingUpdate = resource === rows.statefulSets ? { partition: 0 } : {};
-  const updateStrategy = { type: "RollingUpdate", rollingUpdate };
-  return { ...object, spec: { ...object.spec, updateStrategy } };
+/** Removes a partition, and deletes the pods with an earlier template. */
+function replaceHeldPods(fork: Fork, workload: KubeObject): Promise<void> {
+  const { kind, metadata: { namespace, name }, spec } = workload;
+  return fork.act(async ({ server: { port }, components, store }) => {
+    const client = createInProcessClient({ port, user: FORK_USER });
+    if (spec.updateStrategy.rollingUpdate?.partition > 0) {
+      const body = { spec: { updateStrategy: { rollingUpdate: { partition: 0 } } } };
+      const patch = { type: "application/merge-patch+json", body } as const;
+      await client.patch(rows.statefulSets, { namespace, name: name! }, patch);
+    }
+    const isCurrent = currentPodsOf(workload, store.entries);
+    const pods = components.pods.lister.byIndex(BY_WORKLOAD, `${namespace}/${kind}/${name}`);
+    for (const { metadata } of pods.filter((pod) => !isCurrent(pod))) {
+      await client.delete(rows.pods, { namespace, name: metadata.name! }).catch((error) => {
+        // Without the partition, the controller can be first.
+        if (!(error instanceof ApiError) || error.code !== 404) throw error;
+      });
+    }
+  });
 }
 
 /** As `kubectl create job --from`. */
@@ -162,6 +186,8 @@ function fitOf(workload: KubeObject, { components, store }: ForkParts, scheduler
     message: waiting === undefined ? "" : entry?.gate || reasonOf(waiting, scheduler),
     obstacles: entry && !entry.gate
       ? obstaclesOf(scheduler, entry.profile, entry.pod).map(withOverhead)
+        // The controller of a DaemonSet binds each pod to its node; a manifest can't change that.
+        .filter(({ changes }) => kind !== "DaemonSet" || !`${changes}`.includes("metadata.name"))
       : [],
   };
 }

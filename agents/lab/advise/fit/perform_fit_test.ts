@@ -167,3 +167,16 @@ Deno.test("a template is tried even if the update strategy holds all pods back",
     });
   }
 });
+
+Deno.test("pods that are held back keep their room in the verdicts of other workloads", async () => {
+  const big = (replicas: number, cpu: number) =>
+    workload("StatefulSet", "big", replicas, podSpec(cpu), {
+      updateStrategy: { type: "OnDelete" },
+    });
+  await withFork([NODES[0], big(1, 3.5)], async (fork) => {
+    await fork.advance(30_000);
+    const objects = [big(2, 1), deployment("new", 1, podSpec(2))];
+    const fits = await performFit(await fork.fork(), objects, "default");
+    assert.deepEqual(fits.map(({ placements }) => placements.length), [2, 0]);
+  });
+});
