@@ -144,7 +144,15 @@ export class InstalledCluster {
 
   /** Runs a function, during which all requests of the pods, and by default their lookups, succeed. */
   async withoutFailures(work: () => Promise<void>, kinds = ["request", "lookup"]): Promise<void> {
-    const before = await this.traffic();
+    // A lookup that was refused earlier is reported only after its repetition.
+    const earlier = await this.traffic();
+    const before = await untilPasses(async () => {
+      const logs = await this.traffic();
+      for (const [i, all] of logs.entries()) {
+        assert(all.slice(earlier[i].length).some((line) => line.startsWith("lookup")));
+      }
+      return logs;
+    });
     await work();
     for (const [i, all] of (await this.traffic()).entries()) {
       for (const kind of kinds) {
