@@ -1,6 +1,6 @@
 /** Writes one object of a manifest to a fork, as kubectl does. */
 import { Buffer } from "node:buffer";
-import type { KubeObject, ManagedFieldsEntry } from "../../api/meta.ts";
+import type { KubeObject, ManagedFieldsEntry, ObjectMeta } from "../../api/meta.ts";
 import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
 import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions } from "../../api/resources.ts";
@@ -56,7 +56,7 @@ export async function applyObject(
   const path = `/${parts.map(encodeURIComponent).join("/")}`;
   const { status, answer } = fork.entries.has(storageKey(storagePrefix(resource), namespace, name))
     ? await change(fork, resource, `${path}/${encodeURIComponent(name)}`, given)
-    : await send(fork, CREATE, path, given);
+    : await send(fork, CREATE, path, withMetadata(given, { resourceVersion: undefined }));
   if (status >= 300) return { object, message: answer.message };
   const key = storageKey(storagePrefix(resource), namespace, answer.metadata.name);
   return { object: `${kind} ${nameOf(answer)}`, key };
@@ -75,11 +75,14 @@ async function change(fork: Fork, resource: Resource, path: string, given: KubeO
     return { status: 400, answer: { message: `its annotation ${LAST_APPLIED} is not JSON` } };
   }
   const type = resource.isPlaceholder ? undefined : mustTypeInfo(resource.typeName);
-  const merged = mergeThreeWay({ last, given, live }, type);
-  return await send(fork, UPDATE, path, {
-    ...merged,
-    metadata: { ...merged.metadata, resourceVersion },
-  });
+  // kubectl adds its own annotation, so it never removes all of them.
+  const annotated = withMetadata(given, { annotations: given.metadata.annotations ?? {} });
+  const merged = mergeThreeWay({ last, given: annotated, live }, type);
+  return await send(fork, UPDATE, path, withMetadata(merged, { resourceVersion }));
+}
+
+function withMetadata(object: KubeObject, changes: ObjectMeta): KubeObject {
+  return { ...object, metadata: { ...object.metadata, ...changes } };
 }
 
 function isServerSide({ manager, operation }: ManagedFieldsEntry): boolean {

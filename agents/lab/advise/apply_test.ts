@@ -13,8 +13,10 @@ import {
 } from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
+import { decodeEntry } from "../fork/image.ts";
 import type { ApplyAdvice } from "../fork/reports.ts";
 import { adviseApply } from "./apply.ts";
+import { applyObject } from "./apply_object.ts";
 
 const NODES = [node("a", 4), node("b", 4)];
 
@@ -308,3 +310,17 @@ Deno.test("a workload that was stuck before is not a result of the change", asyn
   const { workloads } = await adviceFor([deployment("stuck", 1, podSpec(9))], [slow]);
   assert.deepEqual(workloads.map((it) => it.workload), ["Deployment default/slow"]);
 });
+
+Deno.test("annotations of other clients stay, and an exported object can be created", () =>
+  withFork(NODES, async (fork) => {
+    const map = (name: string, metadata = {}) => objectOf("v1", "ConfigMap", name, { metadata });
+    const annotations = {
+      team: "a",
+      [LAST_APPLIED]: JSON.stringify(map("old", { annotations: {} })),
+    };
+    await send(fork, "POST", "/api/v1/namespaces/default/configmaps", map("old", { annotations }));
+    const kept = await applyObject(fork, map("old"), "default");
+    assert("key" in kept);
+    assert.equal(decodeEntry(fork.entries.get(kept.key)!).metadata.annotations?.team, "a");
+    assert("key" in await applyObject(fork, map("new", { resourceVersion: "123" }), "default"));
+  }));
