@@ -5,6 +5,7 @@
  */
 import { DEFAULT_PLUGINS, type Plugin, type ProfileConfig } from "../../../scheduler/mod.ts";
 import type { Origin } from "./image.ts";
+import { isAtMost } from "./server_version.ts";
 
 const REPLACED = "NodeResourcesBalancedAllocation";
 const LAST_MINOR = 34;
@@ -32,7 +33,7 @@ const earlierBalance: Plugin = {
 
 /** @param gitVersion of the API server, such as v1.34.3-eks-1; "" = unknown */
 export function defaultProfileOf(gitVersion: string): ProfileConfig {
-  if (!(Number(/^v1\.(\d+)\./.exec(gitVersion)?.[1]) <= LAST_MINOR)) return {};
+  if (!isAtMost(gitVersion, LAST_MINOR)) return {};
   const scores = DEFAULT_PLUGINS.filter(({ weight }) => weight > 0)
     .map(({ name, weight }) => ({ name: name === REPLACED ? earlierBalance.name : name, weight }));
   return { scores, plugins: [earlierBalance] };

@@ -4,6 +4,7 @@ import * as rows from "../../../api/resources.ts";
 import { resourceName } from "../../../client/informer_set.ts";
 import { listed } from "../format_report.ts";
 import type { Omission } from "../reports.ts";
+import { isAtMost } from "../server_version.ts";
 import { type CopiedObjects, isImplied } from "./copied_objects.ts";
 import { missingOwnersOf, withImpliedReplicaSets, withImpliedRevisions } from "./implied_owners.ts";
 import { lackingResources, withImpliedReferences } from "./implied_references.ts";
@@ -64,7 +65,7 @@ function isSequential({ objects, version = "" }: CopySource): boolean {
     .filter((it) => it?.partition !== undefined);
   return strategies.length > 0
     ? strategies.some((it) => it.maxUnavailable === undefined)
-    : Number(/^v1\.(\d+)\./.exec(version)?.[1]) <= LAST_SEQUENTIAL_MINOR;
+    : isAtMost(version, LAST_SEQUENTIAL_MINOR);
 }
 
 function gapsOf(source: CopySource, objects: CopiedObjects, facts: CopyFacts): Omission[] {
