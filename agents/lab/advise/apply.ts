@@ -61,9 +61,7 @@ export async function adviseApply(
       ]),
     ];
     // Jobs end in any case.
-    const pods = diff.pods.filter(({ change, detail }) =>
-      change !== "finished" && detail !== "Succeeded"
-    );
+    const pods = diff.pods.filter((it) => !hasEnded(it));
     const [budgets, quotas, evicted] = [seen.budgets, seen.quotas, seen.evicted]
       .map((found) => [...found].map(([object, message]) => ({ object, message })));
     const succeeds = rejected.length === 0 && pods.every(({ change }) => change !== "pending") &&
@@ -90,14 +88,17 @@ export async function adviseApply(
   }
 }
 
+function hasEnded({ change, detail }: PodChange): boolean {
+  return change === "finished" || detail === "Succeeded";
+}
+
 /** A rollout that had to wait can depend on the end of a Job, whose time a fork only estimates. */
 function caveatsOfWaiting(
   rollouts: readonly Rollout[],
   { failures, unscheduled }: Observations,
   pods: readonly PodChange[],
 ): string[] {
-  const ended = pods.filter(({ change, detail }) => change === "finished" || detail === "Succeeded")
-    .map(({ workload, pod }) => workload || pod);
+  const ended = pods.filter(hasEnded).map(({ workload, pod }) => workload || pod);
   if (ended.length === 0) return [];
   return rollouts
     .filter(({ state, object }) =>
