@@ -14,9 +14,11 @@ import {
   name,
   optional,
   port,
+  single,
 } from "../../store/base/flags/flag_types.ts";
 import type { LocalProgram } from "../api/kinds/pod/local_programs.ts";
 import type { ApiServerConfig } from "../apiserver/config.ts";
+import { type ApiSwitch, switchProblem } from "../apiserver/runtime_config.ts";
 import {
   AUDIT_FLAGS,
   type AuditFlags,
@@ -41,7 +43,16 @@ import {
   authorizationOf,
   authorizationProblems,
 } from "./authorization_flags.ts";
-import { address, apiSwitch, portRange, seconds, serverNames, serviceRange } from "./types.ts";
+import { address, portRange, seconds, serverNames, serviceRange } from "./types.ts";
+
+/** `GROUP/VERSION=true`. Not in types.ts: it loads all kinds, which would delay other commands. */
+const apiSwitch = single<ApiSwitch>("API=true|false", (given) => {
+  const [name, value = ""] = given.split("=", 2);
+  const isOn = boolean.parse([value === "" ? "true" : value]);
+  if ("problem" in isOn) return { problem: `${isOn.problem} after the equals sign` };
+  const problem = switchProblem([name, isOn.value]);
+  return problem === null ? { value: [name, isOn.value] } : { problem };
+});
 
 // deno-fmt-ignore
 export const LISTENING_FLAGS = {

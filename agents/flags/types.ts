@@ -1,6 +1,6 @@
 /** Flag types for addresses, names and durations. */
 import type { FlagTable, FlagType } from "../../store/base/flags/flag_table.ts";
-import { boolean, choice, integer, list, path, single } from "../../store/base/flags/flag_types.ts";
+import { choice, integer, list, path, single } from "../../store/base/flags/flag_types.ts";
 import { parseAddress, parseBlock } from "../api/ip.ts";
 import {
   checkDns1123Subdomain,
@@ -8,7 +8,6 @@ import {
   checkQualifiedName,
   checkWildcardSubdomain,
 } from "../api/names.ts";
-import { type ApiSwitch, switchProblem } from "../apiserver/runtime_config.ts";
 import { canonicalQuantity, nanosOf } from "../api/quantity.ts";
 import { parseDuration } from "../api/time.ts";
 import type { Taint } from "../kubelet/hollow/plan_hollow.ts";
@@ -150,15 +149,6 @@ export const socket: FlagType<string> = single<string>("unix:///PATH", (value) =
   if (match !== null) return { value: match[1] };
   return { problem: "must be unix:///PATH, such as unix:///run/containerd/containerd.sock" };
 }, { completion: "files" });
-
-/** `GROUP/VERSION=true`, the format of --runtime-config. */
-export const apiSwitch: FlagType<ApiSwitch> = single<ApiSwitch>("API=true|false", (given) => {
-  const [name, value = ""] = given.split("=", 2);
-  const isOn = boolean.parse([value === "" ? "true" : value]);
-  if ("problem" in isOn) return { problem: `${isOn.problem} after the equals sign` };
-  const problem = switchProblem([name, isOn.value]);
-  return problem === null ? { value: [name, isOn.value] } : { problem };
-});
 
 /** `NAME=VALUE`. */
 export const pair: FlagType<readonly [name: string, value: string]> = single<
