@@ -49,14 +49,17 @@ Deno.test("pods that differ only in strings share their other parts", () => {
   assert.equal(JSON.stringify(first).replace(',"resourceVersion":"7"', ""), POD);
 });
 
-Deno.test("shared bytes are decoded once for each revision", () => {
+Deno.test("shared bytes are decoded once, also for other revisions", () => {
   const value = encodeUtf8(POD);
   const at = (revision: number) =>
     readStored("/registry/pods/default/web", value, revision)!.object;
   assert.notEqual(at(7), at(7));
   shareReading(value);
   assert.equal(at(7), at(7));
-  assert.equal(at(8).metadata.resourceVersion, "8");
+  assert.equal(at(7).spec, at(8).spec);
+  assert.equal(JSON.stringify(at(9)).replace(',"resourceVersion":"9"', ""), POD);
+  assert.notEqual(at(9).metadata.resourceVersion, at(10).metadata.resourceVersion);
+  assert(Object.isFrozen(at(10)) && Object.isFrozen(at(10).metadata));
 });
 
 Deno.test("the result for a text does not depend on the pods that were read before", () => {

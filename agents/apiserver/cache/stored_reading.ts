@@ -49,9 +49,20 @@ export function decodeShared(key: string, value: Uint8Array, revision: number): 
 export function readStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
   const known = sharedReads.get(value);
   if (known?.revision === revision) return known.read;
-  const read = decodeStored(key, value, revision);
+  const read = known?.read
+    ? atRevision(known.read, value, revision)
+    : decodeStored(key, value, revision);
   if (known !== undefined) sharedReads.set(value, { revision, read });
   return read;
+}
+
+/** The result for the same bytes at another revision. */
+function atRevision(read: ReadObject, value: Uint8Array, revision: number): ReadObject {
+  const { metadata: given } = read.object;
+  const metadata = STORED in given
+    ? leaveManagedFields(given, value, revision)
+    : Object.freeze({ ...given, resourceVersion: formatResourceVersion(revision) });
+  return { ...read, object: Object.freeze({ ...read.object, metadata }) };
 }
 
 function decodeStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
@@ -173,7 +184,7 @@ function leaveManagedFields(
   }
   lean.resourceVersion = formatResourceVersion(revision);
   // Not enumerable: copies have the managed fields themselves.
-  if (metadata.managedFields !== undefined) {
+  if (STORED in metadata || metadata.managedFields !== undefined) {
     Object.defineProperty(lean, STORED, { value: { value, managedFields: undefined } });
   }
   return Object.freeze(lean) as ObjectMeta;

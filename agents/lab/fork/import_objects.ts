@@ -40,6 +40,8 @@ export interface ReadCluster extends CopySource {
   readonly nowMillis: number;
   readonly scheduler?: SchedulerConfig;
   readonly pastPods?: readonly Pod[];
+  /** Results of `encodeCopied` that exist already. */
+  readonly encoded?: ReadonlyMap<KubeObject, Uint8Array>;
 }
 
 /** The resource of a CustomResourceDefinition, in its storage version if that is served. */
@@ -64,7 +66,7 @@ export function toOrigin(read: ReadCluster): Origin {
       const { namespace = "default", name = "", uid } = item.metadata;
       const key = storageKey(prefix, resource.namespaced ? namespace : "", name);
       const object = uid ? item : asCreated(resource, item, { key, nowMillis, classes });
-      values.set(key, encode(resource, object));
+      values.set(key, read.encoded?.get(object) ?? encodeCopied(resource, object));
     }
   }
   // Revisions start again: those of some providers exceed 53 bits.
@@ -148,7 +150,8 @@ function asCreated(
   return object.status ? { ...draft, status: { ...draft.status, ...object.status } } : draft;
 }
 
-function encode(resource: Resource, object: KubeObject): Uint8Array {
+/** The value of a copied object in the store. */
+export function encodeCopied(resource: Resource, object: KubeObject): Uint8Array {
   const { kind: _kind, apiVersion: _apiVersion, metadata: given, ...rest } = object;
   const metadata = { ...given, resourceVersion: undefined };
   if (UNMANAGED.includes(resource)) metadata.managedFields = undefined;

@@ -7,6 +7,7 @@ import { parseMillis } from "../../api/time.ts";
 import { openTransport } from "../../client/transport/https.ts";
 import type { TransportOptions } from "../../client/transport/transport.ts";
 import { publishedPolicy } from "../../kube_scheduler/config/published.ts";
+import { systemClock } from "../../machine/clock.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { runningConfig } from "../explain/find_explanation.ts";
 import { resourceOf } from "../simulation/controllers/timeline.ts";
@@ -16,6 +17,7 @@ import { type OpenCluster, readCluster, requireNodes } from "../sources/read_clu
 import type { Source } from "../sources/source.ts";
 import { prune, pruneWorkloads } from "./copy/unknown_fields.ts";
 import { defaultProfileOf } from "./earlier_balance.ts";
+import { EarlyPods } from "./early_pods.ts";
 import { withRunningPolicy } from "./fork_policy.ts";
 import { nameOf, type Origin } from "./image.ts";
 import { COPIED, customResourceOf, toOrigin } from "./import_objects.ts";
@@ -42,7 +44,9 @@ async function liveOrigin(
 ): Promise<Origin> {
   const nowMillis = Date.now();
   const needed: readonly Resource[] = [rows.pods, rows.nodes];
+  using early = new EarlyPods(systemClock);
   const listing = listAll(client, [...needed, rows.customResourceDefinitions, ...COPIED], {
+    onPage: (resource, items) => resource === rows.pods && early.add(items),
     // A custom resource also fails if its conversion webhook does.
     isOptional: (it, { code }) => !needed.includes(it) && (code === 403 || !!it.isPlaceholder),
     definedBy: (resource, items) =>
@@ -59,7 +63,8 @@ async function liveOrigin(
     publishedPolicy(client),
     versionOf(options),
   ]);
-  const read = { ...listed, version, unknownFields: pruneWorkloads(listed.objects) };
+  const unknownFields = pruneWorkloads(listed.objects);
+  const read = { ...listed, version, unknownFields, encoded: early.values };
   const scheduler = { ...config, profiles: config.profiles ?? [defaultProfileOf(version)] };
   return await withRunningPolicy(toOrigin({ source, nowMillis, scheduler, ...read }), policy);
 }

@@ -8,12 +8,15 @@ import type { Client } from "../../client/client.ts";
 import { converted, earlierVersionsOf } from "./earlier_versions.ts";
 
 type Lister = Pick<Client, "list">;
+type ListOptions = Parameters<Lister["list"]>[1];
 
 export interface ListRules {
   /** True if the failure of a list is acceptable; the resource is then `denied`. */
   readonly isOptional?: (resource: Resource, error: ApiError) => boolean;
   /** Further resources to list, such as those of CustomResourceDefinitions. */
   readonly definedBy?: (resource: Resource, items: readonly KubeObject[]) => readonly Resource[];
+  /** Called with each page as it arrives. */
+  readonly onPage?: (resource: Resource, items: readonly KubeObject[]) => void;
 }
 
 export const PAGE_SIZE = 1_000;
@@ -28,16 +31,23 @@ const CONCURRENCY = 8;
 export async function listAll(
   client: Lister,
   resources: readonly Resource[],
-  { isOptional, definedBy }: ListRules = {},
+  { isOptional, definedBy, onPage }: ListRules = {},
 ): Promise<{ objects: Map<Resource, readonly KubeObject[]>; denied: Resource[] }> {
   const revision = (await client.list(nodes, { limit: 1 })).metadata.resourceVersion ?? "";
   const lists = new Map<Resource, readonly KubeObject[]>(resources.map((it) => [it, []]));
   const denied = new Set<Resource>();
   const waiting = [...lists.keys()];
+  const pages: Lister = {
+    async list<T extends KubeObject>(resource: Resource, options?: ListOptions) {
+      const page = await client.list<T>(resource, options);
+      onPage?.(resource, page.items ?? []);
+      return page;
+    },
+  };
   const work = async () => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       const resource = next;
-      const items = await listAtOrAfter(client, resource, revision).catch((error) => {
+      const items = await listAtOrAfter(pages, resource, revision).catch((error) => {
         if (!(error instanceof ApiError) || !isOptional?.(resource, error)) throw error;
         denied.add(resource);
         return [];
@@ -88,8 +98,7 @@ async function listServed(client: Lister, resource: Resource, first: FirstPage):
 }
 
 async function listPages(client: Lister, resource: Resource, first: FirstPage): Promise<KubeList> {
-  const page = (options: Parameters<Lister["list"]>[1]) =>
-    client.list(resource, { limit: PAGE_SIZE, ...options });
+  const page = (options: ListOptions) => client.list(resource, { limit: PAGE_SIZE, ...options });
   const pages = [
     await first((resourceVersion) =>
       page(resourceVersion === "" ? {} : { resourceVersion, resourceVersionMatch: "Exact" })

@@ -9,7 +9,7 @@ import { checkAs } from "../../../api/schema/strict.ts";
 import { type CopiedObjects, TEMPLATED } from "./copied_objects.ts";
 
 /** Decoding all pods of a large cluster would delay its fork; they have their templates' fields. */
-const POD_SAMPLE = 100;
+export const POD_SAMPLE = 100;
 
 /**
  * Decodes an object in place.
