@@ -16,6 +16,8 @@ export interface SignInPages {
   claims: Record<string, unknown>;
   /** Response of the sign-in page instead of a code. */
   refusal: Record<string, string> | null;
+  /** Response of the token endpoint instead of tokens. */
+  tokenError: Record<string, string> | null;
   /** Null = none is issued; each is accepted once. */
   refreshToken: string | null;
   /** Parameters of all token requests. */
@@ -28,6 +30,7 @@ const CLIENT_ID = "balsa";
 export function serveSignIn(provider: OidcProvider, redirectUrl: string): SignInPages {
   const pages: SignInPages = {
     ...{ redirectUrl, secret: null, claims: {}, refusal: null, refreshToken: null },
+    tokenError: null,
     exchanges: [],
   };
   const codes = new Map<string, URLSearchParams>();
@@ -80,6 +83,7 @@ async function exchange(
   for await (const bytes of request) text += String(bytes);
   const given = new URLSearchParams(text);
   pages.exchanges.push(given);
+  if (pages.tokenError !== null) return pages.tokenError;
   const proof = request.headers.authorization;
   const isClient = pages.secret === null
     ? proof === undefined && given.get("client_id") === CLIENT_ID

@@ -138,6 +138,21 @@ providerTest(
   },
 );
 
+providerTest("Entra ID's error for a single-page application has a remedy", async (provider) => {
+  const pages = serveSignIn(provider, REDIRECT_URL);
+  await withServer(provider, { secret: null, scopes: [] }, async (api) => {
+    const messageFor = async (error_description: string) => {
+      pages.tokenError = { error: "invalid_request", error_description };
+      return (await redeem(api, provider)).json.message;
+    };
+    assert.match(
+      await messageFor("AADSTS9002327: needs a browser"),
+      /AADSTS9002327: .*"single-page application"; .* platform "Web", .*--oidc-client-secret-file$/,
+    );
+    assert.match(await messageFor("AADSTS900144: no code"), /invalid_request: \w+: no code$/);
+  });
+});
+
 providerTest(
   "issuers without a sign-in page are not offered, others with their problem",
   async (provider) => {

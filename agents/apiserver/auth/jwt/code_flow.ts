@@ -45,6 +45,10 @@ export interface IssuedTokens {
 const USUAL_SCOPES = ["openid", "profile", "email", "groups", "offline_access"];
 /** For issuers that don't list theirs. */
 const STANDARD_SCOPES = ["openid", "profile", "email"];
+/** Entra ID's error if a server redeems a code that only a browser may redeem. */
+const SINGLE_PAGE_ERROR = "AADSTS9002327";
+const SINGLE_PAGE_HINT = 'the redirect URL is registered for a "single-page application"; ' +
+  'register it for the platform "Web", and set the server\'s --oidc-client-secret-file';
 
 /**
  * PURE. The scopes of a sign-in, and the parameters with which the issuer grants a refresh token.
@@ -150,7 +154,10 @@ async function tokensOf(result: Promise<OAuth.TokenEndpointResponse>): Promise<I
     (failure) => {
       const { error, error_description: description, message, cause } = failure;
       const other = cause instanceof Response ? `HTTP ${cause.status}` : message;
-      throw new Error([error ?? other, description].filter(Boolean).join(": "));
+      const reason = [error ?? other, description].filter(Boolean).join(": ");
+      throw new Error(
+        reason.includes(SINGLE_PAGE_ERROR) ? `${reason}; ${SINGLE_PAGE_HINT}` : reason,
+      );
     },
   );
   if (idToken === undefined) throw new Error("the issuer returned no ID token");
