@@ -10,6 +10,7 @@ import { deploymentOf, linkOf } from "./web_ui_helpers.ts";
 
 const FLAGS = [...HOLLOW, "--hollow-nodes", "12"];
 const STUCK = "rollout stuck, 2 pods pending";
+const [PHONE, DESKTOP] = [{ width: 390, height: 800 }, { width: 1280, height: 800 }];
 
 async function populate(kubectl: Kubectl): Promise<void> {
   await kubectl.ok(
@@ -25,6 +26,8 @@ async function populate(kubectl: Kubectl): Promise<void> {
   for (const node of ["hollow-1", "hollow-10"]) {
     await kubectl.ok(`run on-${node} --image=x --overrides={"spec":{"nodeName":"${node}"}}`);
   }
+  const status = { capacity: { "nvidia.com/gpu": "8" } };
+  await kubectl.ok(`patch node hollow-1 --subresource=status -p ${JSON.stringify({ status })}`);
   await kubectl.ok("create secret generic db --from-literal=password=example-only");
   await kubectl.ok("create service clusterip web --tcp=80:8080");
   await kubectl.ok("create cronjob report --image=x --schedule=@yearly");
@@ -32,7 +35,7 @@ async function populate(kubectl: Kubectl): Promise<void> {
 
 async function problemIsNamed(page: Page, { dataDir, kubeconfig }: TestCluster): Promise<void> {
   await shows(page, new RegExp(`Deployment default/web: ${STUCK} \\S+\\s+no node has disk=nvme`));
-  await shows(page, /Requested\s+CPU\s+\d+ % \d+ of \d+/);
+  await shows(page, /Requested\s+CPU\s+\d+ % \d+ of \d+\s+Memory\s[^]*GPUs\s+0 % 0 of 8/);
   assert.equal((await page.$$(".problems > li")).length, 1);
   assert.equal(await page.title(), `overview – ${new URL(page.url()).host} – Balsa`);
   const { stdout } = await balsa("status", "--data-dir", dataDir);
@@ -41,6 +44,12 @@ async function problemIsNamed(page: Page, { dataDir, kubeconfig }: TestCluster):
   assert.match(explained.stdout, /^Pod default\/web-[^]*0 of 12 nodes/, explained.stderr);
   await click(page, ".problems a::-p-text(Explain)");
   await shows(page, /0 of 12 nodes are feasible[^]*nodeSelector disk=nvme\s+Remove selector/);
+  const lines = await page.$eval("th::-p-text(Nodes it would open)", (cell) => {
+    const range = new Range();
+    range.selectNodeContents(cell);
+    return range.getClientRects().length;
+  });
+  assert.equal(lines, 1, "a header does not wrap");
   assert.deepEqual(await violationsOf(page), []);
 }
 
@@ -48,15 +57,18 @@ async function problemIsNamed(page: Page, { dataDir, kubeconfig }: TestCluster):
 const PAGES: readonly (readonly [hash: string, text: RegExp])[] = [
   ["overview", /disk=nvme[^]*Recent warnings/],
   ["scheduler", /default\/web Deployment\s+2 pods[^]*region-1-a 4\s+hollow\s[^]*hollow-3/],
-  ["list/nodes", /Zone[^]*Taints[^]*CPU req[^]*hollow-2\s[^]*hollow-10\s/],
+  ["list/nodes", /Zone[^]*Taints\s+GPUs[^]*CPU req[^]*hollow-2\s[^]*hollow-10\s/],
   ["list/statefulsets", /There are no StatefulSets\./],
   [
     "object/deployments/default/web",
-    /rollout stuck[^]*Ready\s+3 of 4[^]*Images\s+a:1[^]*Its pods\s+5[^]*Events/,
+    /rollout stuck[^]*Ready\s+3 of 4[^]*Images\s+a:1[^]*Its pods\s+5[^]*Events[^]*YAML/,
   ],
-  ["object/nodes/-/hollow-1", /Zone\s+region-1-b[^]*Its pods[^]*Requested/],
+  [
+    "object/nodes/-/hollow-1",
+    /Zone\s+region-1-b[^]*Allocatable\s+\d+ CPU, \S+, 8 GPU[^]*Its pods[^]*Requested/,
+  ],
   ["object/services/default/web", /80\/TCP → 8080[^]*Its pods\s+5/],
-  ["object/pods/default/on-hollow-1", /Node\s+hollow-1\s+IP\s+\d/],
+  ["object/pods/default/on-hollow-1", /Node\s+hollow-1\s+IP\s+\d\S+\s+Requests\s+none/],
   ["object/cronjobs/default/report", /Schedule\s+@yearly/],
   ["explain/default/on-hollow-1", /In the current state[^]*Scores/],
   ["list/events", /Object\s+Message/],
@@ -68,8 +80,8 @@ const PAGES: readonly (readonly [hash: string, text: RegExp])[] = [
 
 async function pagesAreAccessible(page: Page): Promise<void> {
   const found: string[] = [];
-  for (const [width, value] of [[390, "dark"], [1280, "light"]] as const) {
-    await page.setViewport({ width, height: 800 });
+  for (const [{ width, height }, value] of [[PHONE, "dark"], [DESKTOP, "light"]] as const) {
+    await page.setViewport({ width, height });
     await page.emulateMediaFeatures([{ name: "prefers-color-scheme", value }]);
     for (const [hash, text] of PAGES) {
       await visit(page, `#/${hash}`);
@@ -81,6 +93,33 @@ async function pagesAreAccessible(page: Page): Promise<void> {
     }
   }
   assert.deepEqual(found, []);
+}
+
+/** The texts of the matching elements that are not completely within the screen's width. */
+const cutOff = (page: Page, selector: string) =>
+  page.$$eval(selector, (all) =>
+    all.filter((it) => {
+      const { left, right } = it.getBoundingClientRect();
+      return left < 0 || right > innerWidth;
+    }).map((it) => it.textContent));
+
+async function phoneShowsEverything(page: Page): Promise<void> {
+  await page.setViewport(PHONE);
+  await visit(page, "#/list/events");
+  await page.waitForSelector("[aria-rowindex='1']");
+  const header = await page.$eval(".top", (it) => it.getBoundingClientRect().height);
+  assert.ok(header < PHONE.height / 12, `the header has ${header} pixels`);
+  const columns = await page.$$eval(
+    "[role=columnheader]",
+    (all) =>
+      all.filter((it) => it.getBoundingClientRect().left < innerWidth - 100)
+        .map((it) => it.textContent),
+  );
+  assert.deepEqual(columns, ["Object", "Message"]);
+  await visit(page, "#/object/deployments/default/web");
+  await shows(page, /ProgressDeadlineExceeded[^]*Owners and dependents[^]*Pod web-[^]*ScalingRep/);
+  assert.deepEqual(await cutOff(page, ".vertex, section > table td"), []);
+  await page.setViewport(DESKTOP);
 }
 
 async function nodeHasOnlyItsPods(page: Page): Promise<void> {
@@ -174,6 +213,7 @@ async function tolerationIsAdded(page: Page, kubectl: Kubectl): Promise<void> {
   await shows(page, /At the time of its binding[^]*12 of 12 nodes are feasible/);
   await click(page, "a::-p-text(Explain the current state)");
   await shows(page, /In the current state[^]*0 of 12 nodes are feasible/);
+  assert.doesNotMatch(await page.evaluate(() => document.body.innerText), /--at/);
 }
 
 /** All nodes are cordoned, and have the taint gpu=true. */
@@ -183,6 +223,8 @@ async function cordonIsNamed(page: Page, kubectl: Kubectl): Promise<void> {
   await kubectl.ok(`run pinned --image=x --overrides=${JSON.stringify({ spec })}`);
   await visit(page, "#/overview");
   await shows(page, "its only node, hollow-2, is cordoned");
+  await visit(page, "#/object/nodes/-/hollow-2");
+  await shows(page, /Cordoned: takes no new pods\n[^]*Taints\s[^]*gpu=true:NoSchedule/);
   await visit(page, "#/explain/default/pinned");
   await shows(page, /It would fit on hollow-2, which is cordoned[^]*Rejected nodes 12\s+11 nodes/);
   await press(page, "Uncordon");
@@ -218,6 +260,7 @@ systemTest(
         await page.goto(linkOf(cluster));
         await test.step("one problem, with its cause", () => problemIsNamed(page, cluster));
         await test.step("facts, and no violation in axe-core", () => pagesAreAccessible(page));
+        await test.step("a phone", () => phoneShowsEverything(page));
         await test.step("the pods of a node", () => nodeHasOnlyItsPods(page));
         await test.step("a Secret", () => secretIsMasked(page));
         await test.step("a CronJob", () => cronJobRuns(page, kubectl));
