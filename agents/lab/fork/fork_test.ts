@@ -285,13 +285,15 @@ Deno.test("a diff begins with the failed and degraded workloads, and shortens th
     assert.match(text, /2 active → failed .* BackoffLimitExceeded/);
     assert.match(text, /1\/1 ready → 0\/1 ready +1 pending +2 of 2 nodes don't match the selector/);
     assert.match(text, /… and \d+ more; --output html or json shows all/);
+    assert.match(text, /^ {2}- in every fork: containers; .*data in volumes/m);
+    assert.equal(text.match(/data in volumes/g)!.length, 1);
     assert.ok(text.split("\n").length < 40, text);
     assert.ok(diff.pods.every(({ pod }) => formatResult(diff, "html").includes(pod)));
   });
 });
 
 Deno.test("the work of an idle hour does not grow with the number of pods", async () => {
-  const ticks: number[] = [];
+  const [ticks, writes]: number[][] = [[], []];
   for (const replicas of [1, 100]) {
     const cluster = [node("a", 64), deployment("web", replicas, podSpec(0.1))];
     await withFork([...cluster, cronJob("often", "*/2 * * * *")], async (fork) => {
@@ -299,8 +301,12 @@ Deno.test("the work of an idle hour does not grow with the number of pods", asyn
       const clock = await fork.act((parts) => Promise.resolve(parts.clock));
       const [tick, at] = [clock.tick.bind(clock), ticks.push(0) - 1];
       clock.tick = () => (ticks[at]++, tick());
+      const { revision } = await fork.image();
       await fork.advance(HOUR_MILLIS);
+      writes.push((await fork.image()).revision - revision);
     });
   }
+  // The CronJob runs 30 times, with about 20 writes of Jobs, pods and Events each.
+  assert(writes[0] > 300 && writes[0] < 900 && writes[1] < 1.1 * writes[0], `${writes} writes`);
   assert(ticks[0] < 1_500 && ticks[1] < 1.1 * ticks[0], `${ticks} timers`);
 });

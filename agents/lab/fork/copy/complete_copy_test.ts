@@ -13,6 +13,7 @@ import {
 } from "../../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import * as rows from "../../../api/resources.ts";
+import { adviseApply } from "../../advise/apply.ts";
 import { adviseNodes } from "../../advise/nodes.ts";
 import { diffImages } from "../diff.ts";
 import { objectsOf } from "../image.ts";
@@ -75,6 +76,8 @@ Deno.test("the pods in a file of only nodes and pods keep their nodes from being
   await withFork((await saved()).filter(({ kind }) => /Node|Pod/.test(kind!)), async (fork) => {
     const { removals, steps } = await adviseNodes(fork);
     assert.deepEqual([removals.map((it) => it.isRemovable), steps], [[false, false], []]);
+    const large = deployment("large", 1, podSpec(3.5));
+    assert(!(await adviseApply(fork, [large], "default")).succeeds);
   }));
 
 Deno.test("fields and kinds of a newer release are named, and start no rollout", async () => {
@@ -107,6 +110,10 @@ Deno.test("admission plugins are inferred from their effects, and apply to repla
     await withFork(objects, async (fork) => {
       await send(fork, "DELETE", `/api/v1/namespaces/default/pods/${objects[0].metadata.name}`);
       assert.deepEqual((await podsIn(fork)).map(({ spec }) => spec.nodeName), ["a"]);
+      assert.match(
+        JSON.stringify(fork.origin.omissions),
+        /ExtendedResourceToleration, as inferred/,
+      );
     });
   });
   const annotations = {
