@@ -13,6 +13,7 @@ import {
 } from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
+import { formatResult } from "../fork/format_report.ts";
 import { decodeEntry } from "../fork/image.ts";
 import type { ApplyAdvice } from "../fork/reports.ts";
 import { adviseApply } from "./apply.ts";
@@ -43,6 +44,13 @@ Deno.test("a rollout that fits completes, and reaches a budget that it ignores",
   );
   assert.match(budgets[0].message, /^violated: 0 pods healthy, 3 needed/);
   assert.equal(pods.filter(({ replaces }) => replaces !== "").length, 4);
+});
+
+Deno.test("the text of a large rollout has one row for the workload, and few for its pods", async () => {
+  const [old, next] = ["app:1", "app:2"].map((it) => deployment("web", 60, podSpec(0.1, {}, it)));
+  const text = formatResult(await adviceFor([old], [next]), "text");
+  assert.match(text, /Deployment default\/web +complete/);
+  assert(text.split("\n").filter((line) => line.includes("default/web-")).length < 20, text);
 });
 
 Deno.test("a rollout stalls without room, or at a quota", async () => {

@@ -91,8 +91,13 @@ Deno.test("the estimate applies the defaults of pods, and takes empty fields to 
     resources: { limits: { cpu: "3" } },
     livenessProbe: null,
   }];
-  const [head] = await ask(job("web", 2, { containers: limited, volumes: null }));
-  assert.equal(head, "Job web: 1 of 2 fit");
+  const web = job("web", 2, { containers: limited, volumes: null, initContainers: null });
+  Object.assign(web.spec.template, { metadata: { annotations: null } });
+  assert.equal((await ask(web))[0], "Job web: 1 of 2 fit");
+  await assert.rejects(
+    ask(job("web", 1, { containers: limited, volumes: 1 })),
+    /Job web: .*volumes/,
+  );
 });
 
 Deno.test("for a Job, its parallel pods have to fit", async () => {
