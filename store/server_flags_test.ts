@@ -124,10 +124,13 @@ Deno.test("flags that etcd 3.7 removed are rejected; --snapshot-count stays", ()
 });
 
 Deno.test("a flag of etcd that the store lacks is rejected with its alternative", () => {
-  const parsed = parseServerFlags(["--force-new-cluster", "--config-file=etcd.yaml"], {});
+  const flags = ["force-new-cluster", "config-file=etcd.yaml", "max-txn-ops=9", "auth-token=jwt"];
+  const parsed = parseServerFlags(flags.map((flag) => `--${flag}`), {});
   ok(parsed.kind === "problems");
   ok(/^--force-new-cluster of etcd is not supported: .* restore$/.test(parsed.problems[0]));
   ok(/^--config-file of etcd is not supported: .* as a flag/.test(parsed.problems[1]));
+  ok(/^--max-txn-ops of etcd is not supported: .* at most 128/.test(parsed.problems[2]));
+  ok(/^--auth-token of etcd is not supported: leave it out/.test(parsed.problems[3]));
 });
 
 Deno.test("help names every flag", () => {
