@@ -14,6 +14,7 @@ import {
   text,
 } from "../../store/base/flags/flag_types.ts";
 import { positive } from "../flags/experiment_flags.ts";
+import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
 import { millis, pair } from "../flags/types.ts";
 import type { WorkloadSource } from "../lab/simulation/load_workload.ts";
 import { startCommand } from "../up/machine/start_command.ts";
@@ -58,6 +59,7 @@ const sections = {
     "repeat": [integer(1, 1000), "3", "runs of each scheduler on each workload, in alternation"],
     "timeout": [millis, "30s", "end a run if no pod is bound for this long; a scheduler has at least 60s for its start and first pod", "timeoutMillis"],
     "kubeconfig": [file, "", "run once on this API server, which must have no nodes, controllers or scheduler; the objects stay there (default: a new cluster for each run)"],
+    "context": KUBECONFIG_FLAG.context,
     "cluster-pids": [list(integer(1)), "", "processes of that API server and its store, to measure their CPU time"],
   },
   "Results": {
@@ -92,6 +94,7 @@ function check(flags: Flags): string[] {
     "--time virtual needs a trace, and excludes --workload, --config, --speed and --kubeconfig",
     flags.schedulers.length === 0 && "--scheduler names no profile",
     flags.timeoutMillis < 1000 && "--timeout must be at least 1s",
+    kubeconfig === null && flags.context !== null && "--context needs --kubeconfig",
     kubeconfig === null && flags.clusterPids.length > 0 && "--cluster-pids needs --kubeconfig",
     kubeconfig !== null && (flags.schedulers.length > 1 || flags.repeat > 1) &&
     "--kubeconfig allows one run, because its objects stay: name one scheduler, and --repeat 1",

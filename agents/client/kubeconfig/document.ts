@@ -162,6 +162,19 @@ function placed(directory: string | null, path: string | undefined): string | un
   return join(directory, path);
 }
 
+/** The text of a kubeconfig with only one context, which has to exist. */
+export function formatContext({ clusters, users, contexts }: Kubeconfig, name: string): string {
+  const chosen = contexts.get(name)!;
+  const only = (field: string, entries: ReadonlyMap<string, unknown>, name = "") =>
+    entries.has(name) ? [{ name, [field]: entries.get(name) }] : [];
+  return JSON.stringify({
+    ...{ apiVersion: "v1", kind: "Config", "current-context": name },
+    clusters: only("cluster", clusters, chosen.cluster),
+    users: only("user", users, chosen.user),
+    contexts: only("context", contexts, name),
+  });
+}
+
 /** If two entries have the same name, the earlier file's entry is used completely. */
 export function mergeDocuments(documents: readonly Kubeconfig[]): Kubeconfig {
   const merge = <T>(mapOf: (one: Kubeconfig) => ReadonlyMap<string, T>) =>

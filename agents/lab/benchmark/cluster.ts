@@ -20,11 +20,14 @@ import type { Client } from "../../client/client.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { loadKubeconfig } from "../../client/kubeconfig.ts";
+import { formatContext, parseDocument } from "../../client/kubeconfig/document.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { readTextFile } from "../../machine/text_file.ts";
 import { openStore, type Store } from "../../../store/mod.ts";
 import { limitWrites } from "./limit_writes.ts";
+import type { GivenCluster } from "./run_plan.ts";
 
 export interface Cluster extends AsyncDisposable {
   /** An administrator's client for a component of the run, such as `kubelet`. */
@@ -108,11 +111,20 @@ export async function startCluster(directory: string, options: ServerOptions): P
 /**
  * Connects to a cluster without nodes: in any other, the scheduler could move real pods to the
  * workload's nodes, and the workload's pods to real nodes.
+ * @param directory private; receives a kubeconfig for programs that can't choose a context
  * Errors: rejects with StartupError.
  */
-export async function joinCluster(path: string): Promise<Cluster> {
-  const connection = await loadKubeconfig({ path });
+export async function joinCluster(
+  { kubeconfig: path, context }: GivenCluster,
+  directory: string,
+): Promise<Cluster> {
+  const connection = await loadKubeconfig({ path, context: context ?? undefined });
   if (connection.kind !== "ok") throw new StartupError(`--kubeconfig: ${connection.message}`);
+  const forPrograms = context === null ? resolve(path) : join(directory, "given.kubeconfig");
+  if (context !== null) {
+    const text = formatContext(parseDocument(await readTextFile(path), path), context);
+    await Deno.writeTextFile(forPrograms, text, { mode: 0o600 });
+  }
   const { server } = connection.options;
   using stack = new DisposableStack();
   const client = createHttpsClient({ ...connection.options, userAgent: "balsa-benchmark" });
@@ -131,7 +143,7 @@ export async function joinCluster(path: string): Promise<Cluster> {
   return {
     own: null,
     clientOf: () => limitWrites(client, WRITES_PER_CORE * navigator.hardwareConcurrency),
-    kubeconfigOf: () => Promise.resolve(resolve(path)),
+    kubeconfigOf: () => Promise.resolve(forPrograms),
     [Symbol.asyncDispose]: () => Promise.resolve(parts.dispose()),
   };
 }

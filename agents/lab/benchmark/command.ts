@@ -24,6 +24,7 @@ export interface BenchmarkOptions extends SchedulerFlags, WorkloadFlags {
   readonly timeoutMillis: number;
   /** null = a new cluster for each run. */
   readonly kubeconfig: string | null;
+  readonly context?: string | null;
   readonly clusterPids: readonly number[];
   readonly out: string;
   readonly pack: boolean;
@@ -36,7 +37,7 @@ export interface BenchmarkOptions extends SchedulerFlags, WorkloadFlags {
  * Errors: rejects with StartupError, TextFileError.
  */
 export async function benchmark(options: BenchmarkOptions): Promise<0 | 1> {
-  const { kubeconfig, clusterPids: pids, out, time, timeoutMillis } = options;
+  const { kubeconfig, context = null, clusterPids: pids, out, time, timeoutMillis } = options;
   const schedulers = await chooseSchedulers(options);
   const workloads = await chooseWorkloads(options);
   if (kubeconfig !== null && workloads.length > 1) {
@@ -51,7 +52,7 @@ export async function benchmark(options: BenchmarkOptions): Promise<0 | 1> {
   }
   const cluster: ClusterChoice = kubeconfig === null
     ? { kind: "own" }
-    : { kind: "given", kubeconfig, pids };
+    : { kind: "given", kubeconfig, context, pids };
   const shared = { cluster, time, timeoutMillis };
   const plans = workloads.flatMap(({ selected: workload }) =>
     schedulers.map((scheduler) => ({ ...shared, workload, scheduler }))

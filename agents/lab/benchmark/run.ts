@@ -33,7 +33,7 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
   const requests = new RequestMeter();
   const cluster = stack.use(
     plan.cluster.kind === "given"
-      ? await joinCluster(plan.cluster.kubeconfig)
+      ? await joinCluster(plan.cluster, directory)
       : await startCluster(directory, {
         ...pace.store ? { store: pace.store } : { threads: readThreadLimits() },
         intercept: (handle) => requests.intercept(pace.intercept(handle)),

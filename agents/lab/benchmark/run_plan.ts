@@ -16,10 +16,16 @@ export interface SchedulerSetup {
   readonly qps: number;
 }
 
-export type ClusterChoice =
-  | { readonly kind: "own" }
-  /** @param pids of its control plane, if that runs on this machine */
-  | { readonly kind: "given"; readonly kubeconfig: string; readonly pids: readonly number[] };
+export interface GivenCluster {
+  readonly kind: "given";
+  readonly kubeconfig: string;
+  /** null = the current one. */
+  readonly context: string | null;
+  /** Of its control plane, if that runs on this machine. */
+  readonly pids: readonly number[];
+}
+
+export type ClusterChoice = { readonly kind: "own" } | GivenCluster;
 
 export interface RunPlan {
   readonly scheduler: SchedulerSetup;

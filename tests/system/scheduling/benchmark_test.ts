@@ -5,11 +5,13 @@ import { join } from "node:path";
 import { nodes as nodeResource } from "../../../agents/api/resources.ts";
 import { createHttpsClient } from "../../../agents/client/https.ts";
 import { shellWord } from "../../../agents/api/text/shell_word.ts";
+import { parseYaml } from "../../../agents/api/text/yaml.ts";
 import { testKubernetes, withKubernetes } from "../../../bench/apiserver/kubernetes.ts";
 import { benchSchedulers } from "../../../bench/schedulers.ts";
 import { formatSchedulers } from "../../../bench/schedulers_table.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { until } from "../../until.ts";
+import { startBareKubernetes } from "../bare_kubernetes.ts";
 import { balsa, run, SOURCES } from "../cluster.ts";
 import { withDirectory } from "../store/member_process.ts";
 import { requireTool, systemTest } from "../tools.ts";
@@ -207,6 +209,7 @@ systemTest("benchmark: a mistake is reported before anything starts", [], async 
     ["--set nodes=5", /--set nodes: the parameters are initNodes, initPods, measurePods/],
     ["--set initPods=0,measurePods=0", /workload .* initPods=0 measurePods=0: it measures no pods/],
     ["--kubeconfig any", /--kubeconfig allows one run/],
+    ["--context any", /--context needs --kubeconfig/],
   ];
   for (const [flags, message] of mistakes) {
     const { code, stderr } = await balsa("benchmark", ...flags.split(" "));
@@ -238,6 +241,30 @@ systemTest(
           );
         }),
     ),
+);
+
+systemTest(
+  "benchmark: kube-scheduler uses the chosen context of a kubeconfig",
+  ["kube-apiserver", "kube-scheduler", "etcd-3.5"],
+  () =>
+    withDirectory(async (directory) => {
+      const real = await startBareKubernetes({
+        "kube-apiserver": ["--disable-admission-plugins=Priority"],
+      });
+      try {
+        const config = parseYaml(Deno.readTextFileSync(real.kubeconfigs.admin)).value;
+        const text = JSON.stringify({ ...config, "current-context": "missing" });
+        const { code, runs, stderr } = await benchmark(
+          directory,
+          ...[...TINY, "--scheduler", "kube-scheduler", ...kubeScheduler()],
+          ...["--kubeconfig", write(directory, "config", text), "--context", "real"],
+        );
+        assert.equal(code, 0, stderr);
+        assert.equal(runs[0].metrics.unbound_pods, 0);
+      } finally {
+        await real.stop();
+      }
+    }),
 );
 
 systemTest(
