@@ -10,7 +10,7 @@ import { isFinished } from "../../kube_scheduler/encode.ts";
 import { resourceOf } from "../simulation/controllers/timeline.ts";
 import { workloadOf } from "./fork_pods.ts";
 import { counted, filterMessage, listed, section } from "./format_report.ts";
-import { decodeEntry, type Image, nameOf } from "./image.ts";
+import { decodeEntry, type Entry, type Image, mentions, nameOf } from "./image.ts";
 import type { ForkDiff, ObjectChange, Omission, PodChange, Section } from "./reports.ts";
 import {
   countChanges,
@@ -21,6 +21,8 @@ import {
 } from "./workload_changes.ts";
 
 const POD_PREFIX = storagePrefix(pods);
+const EVENT_PREFIX = storagePrefix(events);
+const FAILED_CREATE = "FailedCreate";
 /** Records of the server and of components. */
 const IGNORED = [
   ...[events, leases].map(storagePrefix),
@@ -33,6 +35,8 @@ export function diffImages(before: Image, after: Image): Omit<ForkDiff, "report"
   const others: Pair<KubeObject>[] = [];
   const keys = new Set([...before.entries.keys(), ...after.entries.keys()]);
   const differing = [...keys].filter((key) => before.entries.get(key) !== after.entries.get(key));
+  const eventKeys = differing.filter((key) => key.startsWith(EVENT_PREFIX));
+  const rejections = rejectionsIn(eventKeys.flatMap((key) => after.entries.get(key) ?? []));
   for (const key of differing.sort()) {
     if (IGNORED.some((prefix) => key.startsWith(prefix))) continue;
     const [old, next] = [before, after].map(({ entries }) => entries.get(key))
@@ -43,7 +47,18 @@ export function diffImages(before: Image, after: Image): Omit<ForkDiff, "report"
   }
   const changes = withReplacements(podPairs).flatMap(podChange);
   const pods = ORDER.flatMap((kind) => changes.filter((it) => it.change === kind));
-  return { workloads: workloadChanges(others, pods), pods, objects: others.flatMap(objectChange) };
+  const workloads = workloadChanges(others, pods).map((it) =>
+    it.cause || it.effect === "changed" ? it : { ...it, cause: rejections.get(it.workload) ?? "" }
+  );
+  return { workloads, pods, objects: others.flatMap(objectChange) };
+}
+
+/** The last reason for which each workload could not create a pod; most kinds only have an Event. */
+function rejectionsIn(entries: readonly Entry[]): Map<string, string> {
+  const found = entries.filter((it) => mentions(it, FAILED_CREATE))
+    .sort((a, b) => a.modRevision - b.modRevision).map((it) => decodeEntry(it))
+    .filter(({ reason }) => reason === FAILED_CREATE);
+  return new Map(found.map((it) => [formatWorkload(it.involvedObject), it.message]));
 }
 
 export function reportDiff(

@@ -6,6 +6,7 @@ import {
   deployment,
   HOUR_MILLIS,
   node,
+  objectOf,
   podsIn,
   podSpec,
   send,
@@ -289,6 +290,17 @@ Deno.test("a diff begins with the failed and degraded workloads, and shortens th
     assert.equal(text.match(/data in volumes/g)!.length, 1);
     assert.ok(text.split("\n").length < 40, text);
     assert.ok(diff.pods.every(({ pod }) => formatResult(diff, "html").includes(pod)));
+  });
+});
+
+Deno.test("a diff names the quota that blocks a StatefulSet", () => {
+  const quota = objectOf("v1", "ResourceQuota", "team", { spec: { hard: { pods: "1" } } });
+  return withFork([...NODES, quota, workload("StatefulSet", "db", 1, podSpec(1))], async (fork) => {
+    await fork.advance(60_000);
+    const before = await fork.image();
+    await send(fork, "PATCH", `${APPS}/statefulsets/db`, { spec: { replicas: 2 } });
+    await fork.advance(3 * HOUR_MILLIS);
+    assert.match(diffImages(before, await fork.image()).workloads[0].cause, /exceeded quota: team/);
   });
 });
 
