@@ -55,6 +55,7 @@ export async function adviseApply(
           const object = decodeEntry(entry);
           return [...caveatsOf(object, `the pods of ${it.object}`), ...untriedOf(object, after)];
         }),
+        ...[...results.values()].flatMap((it) => "notes" in it ? it.notes : []),
         ...[...rejected.map((it) => it.message), ...rollouts.map((it) => it.detail)]
           .flatMap((message) => caveatsOfFailure(message, fork.origin)),
         ...caveatsOfWaiting(rollouts, seen, diff.pods),

@@ -1,7 +1,9 @@
 /** Writes one object of a manifest to a fork, as kubectl does. */
 import { Buffer } from "node:buffer";
 import type { KubeObject, ManagedFieldsEntry, ObjectMeta } from "../../api/meta.ts";
+import { MAX_ANNOTATION_BYTES } from "../../api/object_meta.ts";
 import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
+import { isObject } from "../../api/patch/merge_patch.ts";
 import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions } from "../../api/resources.ts";
 import { mustTypeInfo } from "../../api/schema/fields.ts";
@@ -18,6 +20,8 @@ export interface Applied {
   /** Such as `Deployment shop/web`. */
   readonly object: string;
   readonly key: string;
+  /** Reasons for which `kubectl apply` can reject it in the original. */
+  readonly notes: readonly string[];
 }
 
 const QUERY = "fieldManager=kubectl&fieldValidation=Strict";
@@ -54,15 +58,44 @@ export async function applyObject(
     resource.plural,
   ];
   const path = `/${parts.map(encodeURIComponent).join("/")}`;
-  const { status, answer } = fork.entries.has(storageKey(storagePrefix(resource), namespace, name))
-    ? await change(fork, resource, `${path}/${encodeURIComponent(name)}`, given)
-    : await send(fork, CREATE, path, withMetadata(given, { resourceVersion: undefined }));
+  const exists = fork.entries.has(storageKey(storagePrefix(resource), namespace, name));
+  const plain = withMetadata(given, { resourceVersion: undefined });
+  // The server rejects annotations that are no map.
+  const recorded = name !== "" && isObject(metadata.annotations ?? {})
+    ? withLastApplied(plain)
+    : plain;
+  const sent = recorded ?? withMetadata(plain, { annotations: metadata.annotations ?? {} });
+  const { status, answer } = exists
+    ? await change(fork, resource, `${path}/${encodeURIComponent(name)}`, plain, sent)
+    : await send(fork, CREATE, path, sent);
   if (status >= 300) return { object, message: answer.message };
   const key = storageKey(storagePrefix(resource), namespace, answer.metadata.name);
-  return { object: `${kind} ${nameOf(answer)}`, key };
+  const notes = [
+    recorded === null && `${object} is too large for kubectl apply without --server-side`,
+    // A fork has other revisions than its original.
+    exists && Boolean(metadata.resourceVersion) &&
+    `${object} has a resourceVersion; kubectl apply rejects it if the object has changed since`,
+  ].filter((note) => note !== false);
+  return { object: `${kind} ${nameOf(answer)}`, key, notes };
 }
 
-async function change(fork: Fork, resource: Resource, path: string, given: KubeObject) {
+/** @returns null if the annotations would exceed their limit */
+function withLastApplied(object: KubeObject): KubeObject | null {
+  const { [LAST_APPLIED]: _, ...own } = object.metadata.annotations ?? {};
+  const text = `${JSON.stringify(withMetadata(object, { annotations: own }))}\n`;
+  const annotations = { ...own, [LAST_APPLIED]: text };
+  const bytes = Buffer.byteLength(Object.entries(annotations).flat().join(""));
+  return bytes > MAX_ANNOTATION_BYTES ? null : withMetadata(object, { annotations });
+}
+
+/** @param annotated the manifest as a client-side apply sends it */
+async function change(
+  fork: Fork,
+  resource: Resource,
+  path: string,
+  given: KubeObject,
+  annotated: KubeObject,
+) {
   const read = await send(fork, READ, path, undefined);
   if (read.status >= 300) return read;
   const live: KubeObject = read.answer;
@@ -75,8 +108,6 @@ async function change(fork: Fork, resource: Resource, path: string, given: KubeO
     return { status: 400, answer: { message: `its annotation ${LAST_APPLIED} is not JSON` } };
   }
   const type = resource.isPlaceholder ? undefined : mustTypeInfo(resource.typeName);
-  // kubectl adds its own annotation, so it never removes all of them.
-  const annotated = withMetadata(given, { annotations: given.metadata.annotations ?? {} });
   const merged = mergeThreeWay({ last, given: annotated, live }, type);
   return await send(fork, UPDATE, path, withMetadata(merged, { resourceVersion }));
 }

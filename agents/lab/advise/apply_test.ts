@@ -332,3 +332,25 @@ Deno.test("annotations of other clients stay, and an exported object can be crea
     assert.equal(decodeEntry(fork.entries.get(kept.key)!).metadata.annotations?.team, "a");
     assert("key" in await applyObject(fork, map("new", { resourceVersion: "123" }), "default"));
   }));
+
+Deno.test("an object that is twice in a file loses the fields that only its first version has", async () => {
+  const versions = [{ nodeSelector: { disk: "nvme" } }, {}]
+    .map((fields) => deployment("web", 1, podSpec(1, fields)));
+  const { rollouts } = await adviceFor([], versions);
+  assert.equal(rollouts[0].state, "complete");
+});
+
+Deno.test("notes name the objects that kubectl apply can reject for their size or version", async () => {
+  const map = (name: string, more: object) => objectOf("v1", "ConfigMap", name, more);
+  const exported = { metadata: { resourceVersion: "123" } };
+  const large = map("large", { data: { a: "é".repeat(140_000) } });
+  const change = [large, map("old", exported), map("new", exported)];
+  const { succeeds, caveats } = await adviceFor([map("old", {})], change);
+  assert(succeeds);
+  assert.deepEqual(caveats.map((it) => /^ConfigMap default\/(\w+) /.exec(it)![1]), [
+    "large",
+    "old",
+  ]);
+  const mistyped = await adviceFor([], [map("a", { metadata: { annotations: "text" } })]);
+  assert.match(mistyped.rejected[0].message, /annotations/);
+});
