@@ -26,9 +26,21 @@ const NEWER_SET = {
   ...workload("StatefulSet", "db", 0, podSpec(1, { futurePolicy: "Default" })),
   metadata: { name: "db", namespace: "default", uid: "db" },
 };
+const DEFINITION = objectOf(
+  "apiextensions.k8s.io/v1",
+  "CustomResourceDefinition",
+  "caches.a.test",
+  {
+    metadata: { uid: "caches" },
+    spec: {
+      ...{ group: "a.test", scope: "Cluster", names: { kind: "Cache", plural: "caches" } },
+      versions: [{ name: "v1", served: true, storage: true }],
+    },
+  },
+);
 const EXACTLY = [{ name: "r", exactly: { deviceClassName: "gpu" } }];
 
-/** Kubernetes 1.33, which rejects each first request for pods, and sends them only in pages. */
+/** Kubernetes 1.33, which rejects each first request for pods and caches, and has pods in pages. */
 function oldServer(): (request: Request) => Response {
   const rejected = new Set<string>();
   return ({ url, headers }) => {
@@ -48,10 +60,13 @@ function oldServer(): (request: Request) => Response {
     if (path.endsWith("/statefulsets")) return list([NEWER_SET]);
     if (path.endsWith("/v1alpha3/resourceslices")) return list([{ metadata: { name: "s" } }]);
     if (path.endsWith("/devicetaintrules")) return new Response("denied", { status: 403 });
-    if (path !== "/api/v1/pods" || !query.has("limit")) return new Response("", { status: 404 });
+    if (path.endsWith("/customresourcedefinitions")) return list([DEFINITION]);
+    const isBusy = ["/api/v1/pods", "/apis/a.test/v1/caches"].includes(path);
+    if (!isBusy || !query.has("limit")) return new Response("", { status: 404 });
     if (!rejected.delete(url) && rejected.add(url)) {
       return new Response("Too many requests", { status: 429, headers: { "retry-after": "0" } });
     }
+    if (path.endsWith("/caches")) return list([{ metadata: { name: "c", uid: "cache" } }]);
     return query.has("continue") ? list([pod("second")]) : list([pod("first")], { continue: "x" });
   };
 }
@@ -84,6 +99,7 @@ Deno.test("a fork of a busy, older cluster has all pods, and converts or names e
     assert.deepEqual(objectsOf(image, rows.resourceClaims)[0].spec.devices.requests, EXACTLY);
     assert.equal(objectsOf(image, rows.podGroups)[0].spec.schedulingPolicy.gang.minCount, 2);
     assert(unread.has("resourceslices.resource.k8s.io"));
+    assert(image.entries.has("/registry/a.test/caches/c"));
   }));
 
 Deno.test("the unknown fields of a live cluster's templates are removed and named", () =>

@@ -8,7 +8,7 @@ import { isAtMost } from "../server_version.ts";
 import { type CopiedObjects, isImplied } from "./copied_objects.ts";
 import { missingOwnersOf, withImpliedReplicaSets, withImpliedRevisions } from "./implied_owners.ts";
 import { lackingResources, withImpliedReferences } from "./implied_references.ts";
-import { inferAdmission } from "./infer_admission.ts";
+import { inferAdmission, PROJECT_SELECTOR, withProjectSelectors } from "./infer_admission.ts";
 import { withTerminatingCounts } from "./terminating_counts.ts";
 
 /** The last Kubernetes in which the feature gate MaxUnavailableStatefulSet is off by default. */
@@ -45,7 +45,8 @@ export function completeCopy(
 ): { readonly objects: CopiedObjects; readonly facts: CopyFacts; readonly gaps: Omission[] } {
   const { objects: given, denied = [], isSaved = false } = source;
   const lacksSets = isSaved || denied.includes(rows.replicaSets);
-  const owned = withImpliedRevisions(lacksSets ? withImpliedReplicaSets(given) : given);
+  const selected = withProjectSelectors(given);
+  const owned = withImpliedRevisions(lacksSets ? withImpliedReplicaSets(selected) : selected);
   const unsaved = [rows.disruptionBudgets, rows.storageClasses]
     .filter((it) => isSaved && !given.has(it));
   const facts = {
@@ -84,9 +85,9 @@ function gapsOf(source: CopySource, objects: CopiedObjects, facts: CopyFacts): O
     ...gap(
       "OpenShift's node selectors of namespaces",
       objects.get(rows.namespaces)
-        ?.filter(({ metadata }) => metadata.annotations?.["openshift.io/node-selector"])
+        ?.filter(({ metadata }) => metadata.annotations?.[PROJECT_SELECTOR])
         .map(({ metadata }) => metadata.name!),
-      "new pods of these namespaces can be placed on other nodes than in the original",
+      "they are copied to the annotation of PodNodeSelector; the cluster's default one is unknown",
     ),
     ...gap(
       "objects that pods refer to",

@@ -135,14 +135,29 @@ Deno.test("admission plugins are inferred from their effects, and apply to repla
   assert.deepEqual(pluginsWith({ tolerations }), ["PodTolerationRestriction"]);
 });
 
-Deno.test("a namespace with OpenShift's node selector is named as a gap", () => {
-  const gapsWith = (selector: string) => {
-    const metadata = { annotations: { "openshift.io/node-selector": selector } };
-    return originOf([node("a", 4), objectOf("v1", "Namespace", "team", { metadata })], "test")
-      .omissions.map(({ what }) => what).join("\n");
+Deno.test("new pods get the node selector and tolerations of their namespace, also OpenShift's", async () => {
+  const prefix = "scheduler.alpha.kubernetes.io";
+  const own = node("own", 2, { labels: { pool: "team" } });
+  const tainted = { ...node("tainted", 8), spec: { taints: [{ key: "t", effect: "NoSchedule" }] } };
+  const placementsWith = async (annotations: object) => {
+    const namespace = objectOf("v1", "Namespace", "default", { metadata: { annotations } });
+    let placed: string[] = [];
+    await withFork([own, node("other", 2), tainted, namespace], async (fork) => {
+      const path = "/apis/apps/v1/namespaces/default/deployments";
+      await send(fork, "POST", path, deployment("web", 3, podSpec(2)));
+      placed = (await podsIn(fork)).flatMap(({ spec }) => spec.nodeName ?? []).sort();
+      const isNamed = /OpenShift's [^"]*here: default/.test(JSON.stringify(fork.origin.omissions));
+      assert.equal(isNamed, JSON.stringify(annotations).includes('openshift.io/node-selector":"p'));
+    });
+    return `${placed}`;
   };
-  assert.match(gapsWith("pool=team"), /OpenShift's node selectors of namespaces \(here: team\)/);
-  assert.doesNotMatch(gapsWith(""), /OpenShift/);
+  assert.equal(await placementsWith({ "openshift.io/node-selector": "" }), "other,own");
+  assert.equal(await placementsWith({ "openshift.io/node-selector": "pool=team" }), "own");
+  assert.equal(await placementsWith({ [`${prefix}/node-selector`]: "pool=team" }), "own");
+  const both = { "openshift.io/node-selector": "pool=team", [`${prefix}/node-selector`]: "" };
+  assert.equal(await placementsWith(both), "other,own");
+  const tolerations = { [`${prefix}/defaultTolerations`]: '[{"key": "t", "operator": "Exists"}]' };
+  assert.match(await placementsWith(tolerations), /tainted/);
 });
 
 Deno.test("a fork of Kubernetes 1.34 writes the status only of workloads with terminating pods", async () => {

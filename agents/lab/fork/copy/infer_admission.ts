@@ -11,6 +11,23 @@ const MEMORY_PRESSURE = "node.kubernetes.io/memory-pressure";
 /** GKE taints its GPU nodes, and relies on ExtendedResourceToleration. */
 const GKE_POOL = "cloud.google.com/gke-nodepool";
 
+export const PROJECT_SELECTOR = "openshift.io/node-selector";
+
+/**
+ * OpenShift applies a namespace's selector as PodNodeSelector does, unless the namespace has the
+ * annotation of that plugin.
+ * Source: openshift-kube-apiserver/admission/scheduler/nodeenv of OpenShift's Kubernetes (v1.36).
+ */
+export function withProjectSelectors(objects: CopiedObjects): CopiedObjects {
+  const namespaces = objects.get(rows.namespaces)?.map((it) => {
+    const selector = it.metadata.annotations?.[PROJECT_SELECTOR];
+    if (!selector) return it;
+    const annotations = { [`${PREFIX}/node-selector`]: selector, ...it.metadata.annotations };
+    return { ...it, metadata: { ...it.metadata, annotations } };
+  });
+  return namespaces === undefined ? objects : new Map(objects).set(rows.namespaces, namespaces);
+}
+
 export function inferAdmission(objects: CopiedObjects): string[] {
   const pods = objects.get(rows.pods) ?? [];
   const owners = TEMPLATED.filter((it) => it !== rows.daemonSets)
