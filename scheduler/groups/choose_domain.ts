@@ -1,6 +1,6 @@
 /**
- * Places a group where its topology allows: on any nodes, or within one domain. A pod is bound to a
- * domain by an additional node affinity; its own spec stays as it is.
+ * Places a group where its topology allows: on any nodes, or within one domain. A pod is tried in a
+ * domain as a copy with `groupDomain`; its own spec stays as it is.
  * Source: schedule_one_podgroup.go (placement algorithm), the plugins TopologyPlacementGenerator
  * and PodGroupPodsCount of Kubernetes v1.36.
  */
@@ -8,7 +8,7 @@
 import type { Placer } from "../placer.ts";
 import type { QueuedPod } from "../queue/queued_pod.ts";
 import type { NodeTable } from "../rows/node_table.ts";
-import type { NodeTerm, PodTemplate } from "../rows/pod_row.ts";
+import type { PodTemplate } from "../rows/pod_row.ts";
 import { labelOf } from "../rows/selector.ts";
 import { GROUP_UNSCHEDULABLE, hold, placeGroup, release } from "./place_group.ts";
 import { type GroupPlacement, type TriedPod, WAITS_FOR_PREEMPTION } from "./place_group.ts";
@@ -163,32 +163,20 @@ function worthOf({ tried, result }: GroupPlacement): number {
   return 2 * placed + (result === "starts" ? 1 : 0);
 }
 
-/** @returns a function that adds a required node affinity for a domain to a pod */
+/** @returns a function that limits a pod to a domain */
 function bindTo(
   key: string,
   domain: string,
   { templates }: Placer,
 ): (entry: QueuedPod) => QueuedPod {
   const bound = new Map<PodTemplate, PodTemplate>();
-  const requirement = { key, operator: "In", values: [domain] } as const;
   return (entry) => {
     const { template } = entry.pod;
     let narrowed = bound.get(template);
     if (narrowed === undefined) {
-      const requiredNodeTerms = withRequirement(template.spec.requiredNodeTerms, requirement);
-      narrowed = templates.intern({ ...template.spec, requiredNodeTerms });
+      narrowed = templates.intern({ ...template.spec, groupDomain: { [key]: domain } });
       bound.set(template, narrowed);
     }
     return { ...entry, pod: { ...entry.pod, template: narrowed } };
   };
-}
-
-function withRequirement(
-  terms: readonly NodeTerm[] | null,
-  requirement: NodeTerm["expressions"][number],
-): NodeTerm[] {
-  if (terms === null) return [{ expressions: [requirement], fields: [] }];
-  // An empty term matches no node, and must not start to match some.
-  return terms.filter(({ expressions, fields }) => expressions.length + fields.length > 0)
-    .map((term) => ({ ...term, expressions: [...term.expressions, requirement] }));
 }

@@ -63,7 +63,7 @@ export function release(placer: Placer, { pod }: QueuedPod): void {
  * pod of the group is in the table.
  *
  * @param missing pods that must fit for the group to start
- * @param narrow the pod as it is decided for, such as with a further node affinity
+ * @param narrow the pod as it is decided for, such as within one domain
  */
 export function* placeGroup(
   entries: readonly QueuedPod[],

@@ -89,7 +89,7 @@ export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
   const addedPreferred = meaningful(args.addedPreferred ?? []);
 
   function hasSay(spec: PodSpecRow): boolean {
-    return added !== null || demandsNode(spec);
+    return added !== null || demandsNode(spec) || spec.groupDomain !== undefined;
   }
 
   return {
@@ -101,6 +101,8 @@ export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
       if (onlyNodes?.size === 0) return { reject: "pod affinity terms conflict" };
       const all = { from: 0, to: table.rows };
       const matches = demandedRows(table, spec);
+      const inDomain = spec.groupDomain &&
+        demandedRows(table, { nodeSelector: spec.groupDomain, requiredNodeTerms: null });
       let enforced: Uint8Array | null = null;
       if (added !== null) {
         enforced = new Uint8Array(table.rows).fill(1);
@@ -114,6 +116,9 @@ export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
             rejectOthers(enforced, verdicts, range, mark | UNRESOLVABLE | ENFORCED_DETAIL);
           }
           rejectOthers(matches, verdicts, range, mark | UNRESOLVABLE | POD_DETAIL);
+          if (inDomain !== undefined) {
+            rejectOthers(inDomain, verdicts, range, mark | UNRESOLVABLE | POD_DETAIL);
+          }
         },
         reasons: (detail) => detail === ENFORCED_DETAIL ? ENFORCED_REASONS : POD_REASONS,
         explain: (row) => missedLabels(spec, table.nodes[row]?.labels ?? {}),

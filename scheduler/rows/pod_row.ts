@@ -186,6 +186,8 @@ export interface PodSpecRow {
   readonly requiredNode: string;
   readonly nodeSelector: Labels | null;
   readonly requiredNodeTerms: readonly NodeTerm[] | null;
+  /** Label of the nodes on which its group is being tried. The other nodes count in its spreading. */
+  readonly groupDomain?: Labels;
   readonly preferredNodeTerms: readonly WeightedNodeTerm[];
   readonly tolerations: readonly Toleration[];
   readonly hostPorts: readonly HostPort[];
