@@ -14,6 +14,7 @@ import type { Blocker, Move } from "../../fork/reports.ts";
 import { isDispensable, isEvictedByDrain } from "../blockers.ts";
 import { CreationFailures } from "../observations.ts";
 import { type Displacement, Displacements, isReplaced, isUnschedulable } from "./displacements.ts";
+import { blockersOfRollouts, podsBehindNode } from "./held_rollouts.ts";
 import { blockerOf, canTakeLong, caveatsOfDrain } from "./outcomes.ts";
 import type { Rehearsal } from "./rehearsal.ts";
 
@@ -50,15 +51,15 @@ export function cordon(
 
 /**
  * @param node is cordoned first, and stays so if its drain does not end
- * @param then the action on the empty node; "rewind" deletes it only if pods are still waiting
- * @param first kubectl evicts all pods at once, so their replacements can come in any order. The
- * smallest first leave the least room for the large ones.
+ * @param then the action on the empty node; "rewind" deletes it only if that can move pods
+ * @param first kubectl evicts all pods at once, so their replacements can come in any order. Those
+ * that are easiest to place can take the only room of the others.
  */
 export async function drain(
   rehearsal: Rehearsal,
   node: string,
   then: "delete" | "uncordon" | "rewind" = "delete",
-  first: "smallest" | "largest" = "smallest",
+  first: "easiest" | "hardest" = "easiest",
 ): Promise<Drained> {
   const [displaced, failures] = [new Displacements(), new CreationFailures()];
   rehearsal.holdPods(node, then === "uncordon");
@@ -74,8 +75,8 @@ export async function drain(
   // Controllers finish the work that a rewind has queued; it would determine their order.
   await rehearsal.fork.advance(FIRST_STEP_MILLIS);
   const evicted = rehearsal.podsOn(node).filter(isEvictedByDrain);
-  const sign = first === "smallest" ? 1 : -1;
-  const ordered = evicted.toSorted((a, b) => sign * (rehearsal.sizeOf(a) - rehearsal.sizeOf(b)));
+  const ordered = rehearsal.easiestFirst(evicted);
+  if (first === "hardest") ordered.reverse();
   const context = { rehearsal, node, failures };
   const open = () => displaced.list().filter((it) => !isReplaced(it) && !isDispensable(it.pod));
   const isSlow = () => open().some((it) => canTakeLong(it, context));
@@ -86,14 +87,17 @@ export async function drain(
     return rejected.size;
   });
   let waited: string[] = [];
+  let daemons: Pod[] = [];
   if (rejected.size === 0) {
     // The pods terminate while their replacements are scheduled.
     await rehearsal.fork.advance(FIRST_STEP_MILLIS);
     waited = open().filter(isUnschedulable).map(({ pod }) => nameOf(pod));
+    if (then !== "uncordon") daemons = podsBehindNode(rehearsal, node);
     if (then === "uncordon") await cordon(rehearsal, [node], false);
-    else if (then === "delete" || open().length > 0) {
+    else if (then === "delete" || open().length > 0 || daemons.length > 0) {
       await rehearsal.request((client) => client.delete(nodes, { name: node }));
     }
+    if (daemons.length > 0) await rehearsal.fork.advance(LONG_STALL_MILLIS);
     await whileProgressing(rehearsal, isSlow, () => Promise.resolve(open().length));
   }
   for (const stop of stops) stop();
@@ -113,6 +117,7 @@ export async function drain(
         { kind: "budget", pod: nameOf(pod), message }
       ))),
       ...byPod(lost.map((it) => blockerOf(it, context))),
+      ...byPod(blockersOfRollouts(rehearsal, daemons)),
     ],
     caveats: caveatsOfDrain(all, displaced.ended, context),
   };

@@ -394,3 +394,50 @@ Deno.test("a node stays if a pod that waits for its deletion can lose its room",
     /^noNode: in some orders of the evictions, /,
   );
 });
+
+Deno.test("a node stays if its large pod can take the only room of its small one", async () => {
+  const spread = deployment("spread", 1, podSpec(0.1, spreadOver(ZONE, "spread")));
+  const resident = {
+    ...{ apiVersion: "v1", kind: "Pod", spec: podSpec(1, { nodeName: "c" }) },
+    metadata: { name: "p", labels: { app: "spread" }, ownerReferences: [OPERATOR] },
+  };
+  const nodeAffinity = {
+    preferredDuringSchedulingIgnoredDuringExecution: [
+      {
+        weight: 100,
+        preference: { matchExpressions: [{ key: ZONE, operator: "In", values: ["z1"] }] },
+      },
+    ],
+  };
+  const apps = [
+    spread,
+    deployment("large", 1, podSpec(2, { affinity: { nodeAffinity } })),
+    resident,
+  ];
+  const verdictFor = (cpu: number) =>
+    verdictWith([inZone("b", cpu, "z1"), inZone("c", 4, "z2")], apps);
+  assert.match(await verdictFor(2), /^noNode: .*Insufficient cpu.*topology spread/);
+  assert.equal(await verdictFor(3), "to b,b");
+});
+
+Deno.test("a node stays if a DaemonSet's rollout that it holds would stop a pod elsewhere", async () => {
+  const verdictFor = async (cpu: number) => {
+    let text = "";
+    const nodes = [node("a", 1), node("b", cpu), node("c", 4)];
+    await withFork([...nodes, workload("DaemonSet", "agent", 0, podSpec(0.5))], async (fork) => {
+      await fork.advance(10_000);
+      const path = "/apis/apps/v1/namespaces/default/daemonsets/agent";
+      await send(fork, "PATCH", path, { spec: { template: { spec: podSpec(2) } } });
+      await fork.advance(10_000);
+      const running = (await podsIn(fork)).flatMap(({ spec }) => spec.nodeName ?? []);
+      assert.deepEqual(running.sort(), ["b", "c"]);
+      text = textOf((await adviseNodes(fork, { keep: ["b", "c"] })).removals[0]);
+    });
+    return text;
+  };
+  assert.match(
+    await verdictFor(1),
+    /^noStart: the stuck rollout of DaemonSet agent .*: 0\/2 .* cpu/,
+  );
+  assert.equal(await verdictFor(4), "to ");
+});

@@ -10,9 +10,10 @@ import { storagePrefix } from "../../../apiserver/registry.ts";
 import type { Client } from "../../../client/client.ts";
 import { createInProcessClient } from "../../../client/in_process.ts";
 import type { ChangeHandler } from "../../../client/informer.ts";
-import type { Scheduler } from "../../../../scheduler/mod.ts";
+import { countOtherNodes, type Scheduler } from "../../../../scheduler/mod.ts";
 import type { StoredChange } from "../../cluster/fork_store.ts";
 import { BY_NODE } from "../../cluster/simulated_nodes.ts";
+import { BY_WORKLOAD } from "../../fork/components.ts";
 import { findObject } from "../../fork/find_object.ts";
 import { type Fork, FORK_USER, type ForkParts } from "../../fork/fork.ts";
 import { decodeEntry, type Entry, type Image, nameOf, withoutEvents } from "../../fork/image.ts";
@@ -82,8 +83,20 @@ export class Rehearsal {
       .sort((a, b) => a.name < b.name ? -1 : 1).map(({ pod }) => pod);
   }
 
-  sizeOf(pod: Pod): number {
-    return sizeOf(this.#parts.scheduler.table, pod);
+  /** @param workload as `workloadOf` names it */
+  podsOf(workload: string): readonly Pod[] {
+    return this.#parts.components.pods.lister.byIndex(BY_WORKLOAD, workload) as readonly Pod[];
+  }
+
+  /** Sorts the pods that most other nodes can take first, and of those the smallest. */
+  easiestFirst(pods: readonly Pod[]): Pod[] {
+    if (pods.length < 2) return [...pods];
+    const { table, profiles } = this.#parts.scheduler;
+    return pods.map((pod) => {
+      const profile = profiles.get(pod.spec.schedulerName!);
+      const choices = profile ? countOtherNodes(table, profile, pod.metadata.uid!) : 0;
+      return { pod, choices, size: sizeOf(table, pod) };
+    }).sort((a, b) => b.choices - a.choices || a.size - b.size).map(({ pod }) => pod);
   }
 
   find(resource: Resource, place: { namespace?: string; name?: string }): KubeObject | undefined {

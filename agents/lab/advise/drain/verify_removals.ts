@@ -24,7 +24,7 @@ async function drainInBothOrders(
   const { blockers, waited, moves } = drained;
   if (blockers.length > 0 || waited.length === 0 || moves.length < 2) return drained;
   await rehearsal.rewind(start);
-  const again = await drain(rehearsal, node, then, "largest");
+  const again = await drain(rehearsal, node, then, "hardest");
   const explained = again.blockers
     .map((it) => ({ ...it, message: `in some orders of the evictions, ${it.message}` }));
   return { ...again, blockers: explained };
