@@ -86,7 +86,7 @@ export async function compareAdvice(
       const answer = await (answering = answering.then(() => answerOf(scenario, pki)));
       if (answer === null) continue;
       const problems = "objects" in question
-        ? await real.apply(question.objects, question.kind === "apply")
+        ? await real.apply(question.objects, question.kind)
         : await real.removeNodes(answer.nodes!);
       onResult({ seed, scenario, answer, problems });
     }
@@ -111,7 +111,7 @@ export async function answerOf(scenario: Scenario, pki: string): Promise<Answer 
   const names = objects.get(nodes)!.map(nameOf).sort();
   if (names.length === 0) return null;
   const origin = toOrigin({
-    ...{ source: namespace, nowMillis, objects, unknownFields: pruneWorkloads(objects) },
+    ...{ source: namespace, version, nowMillis, objects, unknownFields: pruneWorkloads(objects) },
     scheduler: { profiles: [defaultProfileOf(version)] },
   });
   const fork = new Fork(origin, origin.image, pki);

@@ -3,8 +3,9 @@ import { isConditionTrue } from "../../../agents/api/conditions.ts";
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import * as rows from "../../../agents/api/resources.ts";
 import { ApiError } from "../../../agents/api/status.ts";
+import { REVISION_LABEL } from "../../../agents/controller_manager/apps/controller_revisions.ts";
 import { resourceOf } from "../../../agents/lab/simulation/controllers/timeline.ts";
-import type { RealPlane } from "./real_plane.ts";
+import { POD_GROUPS, type RealPlane } from "./real_plane.ts";
 
 /** Times without a change, after which a cluster has settled; volumes are checked each second. */
 const SUCCESS_MILLIS = 2_000;
@@ -34,8 +35,11 @@ export class RealCluster {
     return found;
   }
 
-  /** @param isAlone true = no other pod may be left without a node */
-  async apply(objects: readonly KubeObject[], isAlone: boolean): Promise<string[]> {
+  /**
+   * For "apply", no other pod may be left without a node. For "fit", the pods that the strategy
+   * OnDelete holds back are deleted afterwards.
+   */
+  async apply(objects: readonly KubeObject[], kind: "apply" | "fit"): Promise<string[]> {
     const waited = new Set(this.#pending().map(({ metadata }) => metadata.uid));
     const rejected: string[] = [];
     const applied: KubeObject[] = [];
@@ -45,11 +49,12 @@ export class RealCluster {
         rejected.push(error.message);
       });
     }
+    if (kind === "fit") await this.#replaceHeldPods(applied);
     return await this.settle(() => [
       ...rejected,
       ...applied.filter((it) => !this.#isRolledOut(it))
         .map(({ kind, metadata }) => `${kind} ${metadata.name} is incomplete`),
-      ...this.#pending().filter(({ metadata }) => isAlone && !waited.has(metadata.uid))
+      ...this.#pending().filter(({ metadata }) => kind === "apply" && !waited.has(metadata.uid))
         .map(({ metadata, status }) => `${metadata.name}: ${status.conditions?.[0].message}`),
     ]);
   }
@@ -74,12 +79,27 @@ export class RealCluster {
       await client.deleteCollection(rows.pods, options);
     }
     return await this.settle(() => {
-      const now = Map.groupBy(this.#readyPods(), appOf);
-      return [...Map.groupBy(before, appOf)]
+      const now = Map.groupBy(this.#readyPods(), roleOf);
+      return [...Map.groupBy(before, roleOf)]
         .map(([app, { length }]) => ({ app, length, left: now.get(app)?.length ?? 0 }))
         .filter(({ length, left }) => left < length)
         .map(({ app, length, left }) => `${app} has ${left} ready pods instead of ${length}`);
     });
+  }
+
+  async #replaceHeldPods(applied: readonly KubeObject[]): Promise<void> {
+    for (const set of applied.filter(({ spec }) => spec.updateStrategy?.type === "OnDelete")) {
+      await this.settle();
+      const { updateRevision } = this.#current(set)!.status;
+      const labelSelector = `app=${set.metadata.name},${REVISION_LABEL}!=${updateRevision}`;
+      const options = { namespace: this.#name, list: { labelSelector } };
+      await this.#plane.client.deleteCollection(rows.pods, options);
+    }
+  }
+
+  #current(object: KubeObject): KubeObject | undefined {
+    return this.#plane.list(this.#name, resourceOf(object)!)
+      .find(({ metadata }) => metadata.uid === object.metadata.uid);
   }
 
   async #cordon(names: readonly string[], unschedulable: boolean): Promise<void> {
@@ -111,7 +131,11 @@ export class RealCluster {
       await Promise.all(podsOn().filter((it) => !it.metadata.deletionTimestamp).map(evict));
       return isLast;
     });
-    return podsOn().map(({ metadata }) => `${metadata.name} is not evicted`);
+    return podsOn().map(({ metadata: { name, deletionTimestamp, finalizers = [] }, status }) =>
+      deletionTimestamp === undefined
+        ? `${name} is not evicted`
+        : `${name} is still terminating: ${[status.phase, ...finalizers].join(", ")}`
+    );
   }
 
   /** The longest delay until a pod is first tried by the scheduler, released or replaced. */
@@ -119,17 +143,25 @@ export class RealCluster {
     const delays = this.#plane.list(this.#name, rows.jobs).filter(({ spec, status }) =>
       (status.active ?? 0) < spec.parallelism && !isConditionTrue(status.conditions, "Failed")
     ).map(({ status }) => JOB_MILLIS * 2 ** Math.max(1, (status.failed ?? 0) - 1));
-    const isBusy = this.#pods().some(({ metadata, status }) =>
-      metadata.deletionTimestamp || status.conditions === undefined
+    const isBusy = this.#pods().some((pod) =>
+      pod.metadata.deletionTimestamp || (pod.status.conditions === undefined && this.#isQueued(pod))
     );
     return Math.max(isBusy ? SYNC_MILLIS : 0, ...delays);
   }
 
+  /** The scheduler does not try the pods of a gang while there are too few of them. */
+  #isQueued(pod: KubeObject): boolean {
+    const name = pod.spec.schedulingGroup?.podGroupName;
+    if (name === undefined) return true;
+    const group = this.#plane.list(this.#name, POD_GROUPS).find((it) => it.metadata.name === name);
+    const { length } = this.#pods().filter((it) => appOf(it) === appOf(pod));
+    return length >= group?.spec.schedulingPolicy.gang.minCount;
+  }
+
   #isRolledOut(applied: KubeObject): boolean {
-    const { kind, metadata: { uid, name, generation } } = applied;
+    const { kind, metadata: { name, generation } } = applied;
     if (kind === "PodDisruptionBudget" || kind === "PodGroup") return true;
-    const now = this.#plane.list(this.#name, resourceOf(applied)!)
-      .find(({ metadata }) => metadata.uid === uid);
+    const now = this.#current(applied);
     if (now === undefined) return false;
     const { spec, status } = now;
     const ready = this.#readyPods().filter((pod) => appOf(pod) === name).length;
@@ -159,6 +191,11 @@ export class RealCluster {
 
 function appOf({ metadata }: KubeObject): string {
   return metadata.labels!.app;
+}
+
+/** Pods with the same role can replace each other. */
+function roleOf(pod: KubeObject): string {
+  return pod.metadata.ownerReferences?.[0].kind === "StatefulSet" ? pod.metadata.name! : appOf(pod);
 }
 
 function isDaemon({ metadata }: KubeObject): boolean {

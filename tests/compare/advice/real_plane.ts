@@ -35,7 +35,7 @@ const WATCHED = [
   ...[rows.deviceClasses, rows.resourceClaims, rows.resourceClaimTemplates],
 ];
 
-const POD_GROUPS = rows.findResource("scheduling.k8s.io", "v1alpha2", "podgroups")!;
+export const POD_GROUPS = rows.findResource("scheduling.k8s.io", "v1alpha2", "podgroups")!;
 const GANG_GATES = ["GenericWorkload", "GangScheduling", "TopologyAwareWorkloadScheduling"];
 
 export interface PlaneOptions {
