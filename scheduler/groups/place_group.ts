@@ -135,9 +135,10 @@ function* findVictims(
       const { entry } = draft;
       if (draft.isPlaced || !entry.profile.groupPreemption || left === 0) continue;
       if (draft.outcome.decision.kind !== "unschedulable") continue;
+      const narrowed = narrow(entry);
+      if (narrowed !== entry && entry.profile.domainPreemption === false) continue;
       yield;
       // Pods that were placed since may have changed the verdicts of the draft's outcome.
-      const narrowed = narrow(entry);
       while (placer.needsCall(narrowed, true)) yield;
       const outcome = placer.decide(narrowed);
       const { decision } = outcome;

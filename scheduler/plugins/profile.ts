@@ -171,6 +171,8 @@ export interface ProfileConfig {
   readonly preemption?: boolean;
   /** True if a pod group that does not fit may evict other pods. Default: as `preemption`. */
   readonly groupPreemption?: boolean;
+  /** False if that excludes groups with a topology, as in Kubernetes 1.36. Default true. */
+  readonly domainPreemption?: boolean;
   /** True if an unused claim that blocks a pod is deallocated. Default true. */
   readonly deallocation?: boolean;
   readonly args?: PluginArgs;
@@ -194,6 +196,7 @@ export interface Profile {
   readonly scores: readonly WeightedPlugin[];
   readonly preemption: boolean;
   readonly groupPreemption: boolean;
+  readonly domainPreemption?: boolean;
   readonly deallocation: boolean;
   /** How long a placed pod waits for its volumes, milliseconds. */
   readonly bindTimeoutMs: number;
@@ -244,6 +247,7 @@ export function buildProfile(
     scores,
     preemption: config.preemption ?? true,
     groupPreemption: config.groupPreemption ?? config.preemption ?? true,
+    domainPreemption: config.domainPreemption ?? true,
     deallocation: config.deallocation ?? true,
     bindTimeoutMs: args.VolumeBinding?.bindTimeoutMs ?? BIND_TIMEOUT_MS,
     deviceTimeoutMs: deviceTimeoutOf(args),

@@ -1,7 +1,7 @@
 /**
- * PURE. NodeResourcesBalancedAllocation of Kubernetes 1.34 and earlier, which scores the balance
- * of a node with the pod; later releases score the improvement. In nearly full clusters that
- * decides whether the last pod fits.
+ * PURE. The default profile of earlier releases. NodeResourcesBalancedAllocation of Kubernetes 1.34
+ * scores the balance of a node with the pod; later releases score the improvement. In nearly full
+ * clusters that decides whether the last pod fits.
  */
 import { DEFAULT_PLUGINS, type Plugin, type ProfileConfig } from "../../../scheduler/mod.ts";
 import type { Origin } from "./image.ts";
@@ -9,6 +9,7 @@ import { isAtMost } from "./server_version.ts";
 
 const REPLACED = "NodeResourcesBalancedAllocation";
 const LAST_MINOR = 34;
+const LAST_WITHOUT_DOMAIN_PREEMPTION = 36;
 
 const earlierBalance: Plugin = {
   name: "EarlierBalancedAllocation",
@@ -33,7 +34,8 @@ const earlierBalance: Plugin = {
 
 /** @param gitVersion of the API server, such as v1.34.3-eks-1; "" = unknown */
 export function defaultProfileOf(gitVersion: string): ProfileConfig {
-  if (!isAtMost(gitVersion, LAST_MINOR)) return {};
+  if (!isAtMost(gitVersion, LAST_WITHOUT_DOMAIN_PREEMPTION)) return {};
+  if (!isAtMost(gitVersion, LAST_MINOR)) return { domainPreemption: false };
   const scores = DEFAULT_PLUGINS.filter(({ weight }) => weight > 0)
     .map(({ name, weight }) => ({ name: name === REPLACED ? earlierBalance.name : name, weight }));
   return { scores, plugins: [earlierBalance] };

@@ -33,3 +33,20 @@ Deno.test("1.34 prefers the balanced node, later releases the node that the pod 
   };
   assert.deepEqual(["v1.34.3-eks-1", "v1.36.0", ""].map(nodeFor), ["even", "uneven", "uneven"]);
 });
+
+Deno.test("in 1.36 a group preempts pods only if it has no topology", () => {
+  const victimsFor = (version: string, topologyKey: string) => {
+    const scheduler = new Scheduler({ profiles: [defaultProfileOf(version)] });
+    const pod = (uid: string, priority: number, group: string) => {
+      const template = scheduler.templates.intern({ ...EMPTY_SPEC, priority });
+      return { ...EMPTY_POD, uid, name: uid, template, group };
+    };
+    scheduler.setNode({ ...EMPTY_NODE, name: "a", labels: { rack: "r" }, allowedPods: 1 }, 0);
+    scheduler.setAssigned(pod("low", 0, ""), "a", 0);
+    scheduler.setGroup("default/team", { minCount: 1, topologyKey }, 0);
+    scheduler.setPending(pod("high", 9, "default/team"), "default-scheduler", 0);
+    return scheduler.plan(0, 9).flatMap((it) => it.kind === "reject" ? it.victims : []).length;
+  };
+  assert.deepEqual(["rack", ""].map((key) => victimsFor("v1.36.2", key)), [0, 1]);
+  assert.equal(victimsFor("v1.37.0", "rack"), 1);
+});
