@@ -354,3 +354,17 @@ Deno.test("notes name the objects that kubectl apply can reject for their size o
   const mistyped = await adviceFor([], [map("a", { metadata: { annotations: "text" } })]);
   assert.match(mistyped.rejected[0].message, /annotations/);
 });
+
+Deno.test("a pending pod takes the room that a DaemonSet's rollout frees for a moment", async () => {
+  const agent = (image: string) => workload("DaemonSet", "agent", 0, podSpec(0.5, {}, image));
+  await withFork([...NODES, agent("app:1")], async (fork) => {
+    await fork.advance(10_000);
+    const path = "/apis/apps/v1/namespaces/default/deployments";
+    // It can only use the second node of the rollout, and is in its backoff by then.
+    const nodeSelector = { "kubernetes.io/hostname": "b" };
+    await send(fork, "POST", path, deployment("large", 1, podSpec(4, { nodeSelector })));
+    const { succeeds, pods } = await adviseApply(await fork.fork(), [agent("app:2")], "default");
+    assert(!succeeds);
+    assert.equal(pods.find(({ pod }) => pod.includes("large"))?.to, "b");
+  });
+});

@@ -31,6 +31,11 @@ const WITHOUT = [
 const POLL_MILLIS = 10 * 60_000;
 /** Time after which a trial tries a pod again although no event can have helped it. */
 const PATIENCE_MILLIS = 3_600_000;
+/**
+ * Time that a deleted pod takes to stop. As in a real cluster, pending pods then get its room before
+ * a DaemonSet or StatefulSet has created its replacement.
+ */
+const STOP_MILLIS = 1;
 export const BY_WORKLOAD = "workload";
 /** Other virtual clusters disable it by its usual name. */
 const defaultAccounts = { ...serviceAccountController, name: "default-accounts" };
@@ -79,7 +84,8 @@ export function continueOrigin(
     view: (pod) => simulatedPod(pod, origin),
     usage: constantLoad(origin, (name) => components.pods.lister.byIndex(BY_WORKLOAD, name)),
   });
-  components.nodes.follow(new PodStarts(store, origin.image, components.pods));
+  const removalOfNew = () => isTrial ? 0 : clock.nowMillis() + STOP_MILLIS;
+  components.nodes.follow(new PodStarts(store, origin.image, components.pods, removalOfNew));
   return components;
 }
 

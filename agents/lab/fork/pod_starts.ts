@@ -27,8 +27,13 @@ export class PodStarts implements PodRules {
   readonly #pods: Informer;
   /** Pods that were started, and whose status might not report it yet. */
   readonly #starting = new Set<string>();
+  /** Times at which terminating pods are removed, by uid. */
+  readonly #removals = new Map<string, number>();
+  readonly #removalOfNew: () => number;
 
-  constructor(store: ForkStore, origin: Image, pods: Informer) {
+  /** @param removalOfNew the time at which a pod is removed that is deleted now */
+  constructor(store: ForkStore, origin: Image, pods: Informer, removalOfNew: () => number) {
+    this.#removalOfNew = removalOfNew;
     this.#store = store;
     this.#origin = origin;
     this.#pods = pods;
@@ -36,6 +41,7 @@ export class PodStarts implements PodRules {
     pods.addHandler((changes) => {
       for (const { type, object } of changes) {
         if (type === "delete" || !isPending(object)) this.#starting.delete(object.metadata.uid!);
+        if (type === "delete") this.#removals.delete(object.metadata.uid!);
       }
     }, "skip");
   }
@@ -49,11 +55,14 @@ export class PodStarts implements PodRules {
 
   /** A pod that was terminating in the original can need all of its grace period. */
   removalMillis({ metadata }: KubeObject): number {
-    const entry = this.#origin.entries.get(storageKey(PODS, metadata.namespace!, metadata.name!));
-    if (entry === undefined || !mentions(entry, "deletionTimestamp")) return 0;
-    const original = decodeEntry(entry).metadata;
-    if (original.uid !== metadata.uid || original.deletionTimestamp === undefined) return 0;
-    return parseMillis(metadata.deletionTimestamp);
+    const { uid = "", namespace = "", name = "", deletionTimestamp } = metadata;
+    const entry = this.#origin.entries.get(storageKey(PODS, namespace, name));
+    const original = entry && mentions(entry, "deletionTimestamp") && decodeEntry(entry).metadata;
+    if (original && original.uid === uid && original.deletionTimestamp !== undefined) {
+      return parseMillis(deletionTimestamp);
+    }
+    if (!this.#removals.has(uid)) this.#removals.set(uid, this.#removalOfNew());
+    return this.#removals.get(uid)!;
   }
 
   onChange(listener: () => void): () => void {
