@@ -143,6 +143,15 @@ export class RealCluster {
     const delays = this.#plane.list(this.#name, rows.jobs).filter(({ spec, status }) =>
       (status.active ?? 0) < spec.parallelism && !isConditionTrue(status.conditions, "Failed")
     ).map(({ status }) => JOB_MILLIS * 2 ** Math.max(1, (status.failed ?? 0) - 1));
+    // During its backoff a Job can fail to write its status, and only that releases its failed pods.
+    const unreleased =
+      this.#pods().filter(({ metadata, status }) =>
+        status.phase === "Failed" && metadata.finalizers?.length
+      ).length;
+    if (unreleased > 0) {
+      const counts = this.#plane.list(this.#name, rows.jobs).map((it) => it.status.failed ?? 0);
+      delays.push(JOB_MILLIS * 2 ** (Math.max(0, ...counts) + unreleased - 1) + SYNC_MILLIS);
+    }
     const isBusy = this.#pods().some((pod) =>
       pod.metadata.deletionTimestamp || (pod.status.conditions === undefined && this.#isQueued(pod))
     );
