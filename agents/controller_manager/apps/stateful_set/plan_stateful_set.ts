@@ -47,7 +47,7 @@ export const statefulSetController: Controller = {
       settleMillis: SETTLE_MILLIS,
       indexes: { [BY_CONTROLLER]: controllerIndex },
     },
-    { resource: persistentVolumeClaims, keysOf: setsOfClaim },
+    { resource: persistentVolumeClaims, keysOf: setsOfClaim, settleMillis: SETTLE_MILLIS },
     revisionWatch(statefulSets),
   ],
   plan: planStatefulSet,
