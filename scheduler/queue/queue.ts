@@ -41,6 +41,11 @@ export interface QueueConfig {
   readonly patienceMs?: number;
   /** True = events of nodes that a pod can't use don't retry it. Default false, as upstream. */
   readonly skipsUnusableNodes?: boolean;
+  /**
+   * True = pods of one priority are tried in the order of their arrival, and back off only after
+   * errors, so that no later pod gets freed room first. Default false, as upstream.
+   */
+  readonly isByArrival?: boolean;
 }
 
 const NOTHING: ReadonlySet<string> = new Set();
@@ -60,9 +65,10 @@ export class SchedulingQueue {
   readonly #longestBackoffMs: number;
   readonly #patienceMs: number;
   readonly #skipsUnusableNodes: boolean;
+  readonly #isByArrival: boolean;
   readonly #table: NodeTable;
   #sequence = 0;
-  readonly #active = new KeyedHeap<QueuedPod>(uidOf, goesFirst);
+  readonly #active: KeyedHeap<QueuedPod>;
   readonly #backoff: KeyedHeap<QueuedPod>;
   /** After errors; not popped before their time. */
   readonly #errorBackoff: KeyedHeap<QueuedPod>;
@@ -84,6 +90,8 @@ export class SchedulingQueue {
     this.#longestBackoffMs = config.longestBackoffMs ?? 10_000;
     this.#patienceMs = config.patienceMs ?? 5 * 60_000;
     this.#skipsUnusableNodes = config.skipsUnusableNodes ?? false;
+    this.#isByArrival = config.isByArrival ?? false;
+    this.#active = new KeyedHeap<QueuedPod>(uidOf, this.#isByArrival ? arrivedFirst : goesFirst);
     const earlier = (a: QueuedPod, b: QueuedPod) => {
       const untilA = this.backoffUntilMs(a);
       const untilB = this.backoffUntilMs(b);
@@ -336,6 +344,7 @@ export class SchedulingQueue {
   backoffUntilMs({ errorCount, unschedulableCount, sinceMs }: QueuedPod): number {
     const count = errorCount > 0 ? errorCount : unschedulableCount;
     if (count === 0 || this.#longestBackoffMs === 0) return 0;
+    if (this.#isByArrival && errorCount === 0) return 0;
     const doubled = this.#firstBackoffMs * 2 ** (count - 1);
     return toWindow(sinceMs + Math.min(doubled, this.#longestBackoffMs));
   }
@@ -408,6 +417,10 @@ export class SchedulingQueue {
     const gate = this.#groups.gate(pod);
     return gate === "" ? null : { gate, by: GANG_SCHEDULING };
   }
+}
+
+function arrivedFirst(a: QueuedPod, b: QueuedPod): boolean {
+  return a.priority === b.priority ? a.sequence < b.sequence : a.priority > b.priority;
 }
 
 function uidOf(entry: QueuedPod): string {

@@ -59,6 +59,7 @@ export async function adviseApply(
         ...[...rejected.map((it) => it.message), ...rollouts.map((it) => it.detail)]
           .flatMap((message) => caveatsOfFailure(message, fork.origin)),
         ...caveatsOfWaiting(rollouts, seen, diff.pods),
+        ...diff.pods.some(({ change }) => change === "pending") ? seen.earlierPods : [],
       ]),
     ];
     // Jobs end in any case.

@@ -363,8 +363,8 @@ Deno.test("a pending pod takes the room that a DaemonSet's rollout frees for a m
     // It can only use the second node of the rollout, and is in its backoff by then.
     const nodeSelector = { "kubernetes.io/hostname": "b" };
     await send(fork, "POST", path, deployment("large", 1, podSpec(4, { nodeSelector })));
-    const { succeeds, pods } = await adviseApply(await fork.fork(), [agent("app:2")], "default");
+    const { succeeds, caveats } = await adviseApply(await fork.fork(), [agent("app:2")], "default");
     assert(!succeeds);
-    assert.equal(pods.find(({ pod }) => pod.includes("large"))?.to, "b");
+    assert.match(caveats.join(), /pending before have taken room first: default\/large-[\w-]+$/);
   });
 });

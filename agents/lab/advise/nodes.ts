@@ -213,7 +213,7 @@ async function removeTogether(
   return await drainTogether(rehearsal, single);
 }
 
-type Step = Omit<DrainedNode, "blockers">;
+type Step = Omit<DrainedNode, "blockers" | "hasRace">;
 
 function adviceOf(
   origin: Origin,

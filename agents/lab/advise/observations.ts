@@ -8,9 +8,10 @@ import { compareQuantities } from "../../api/quantity.ts";
 import { disruptionBudgets, pods, resourceQuotas } from "../../api/resources.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import type { StoredChange } from "../cluster/fork_store.ts";
-import { decodeEntry, type Image, nameOf } from "../fork/image.ts";
+import { listed } from "../fork/format_report.ts";
+import { decodeEntry, type Image, mentions, nameOf } from "../fork/image.ts";
 import { missingStorageOf } from "../fork/pod_starts.ts";
-import type { RejectionListener } from "../fork/rejected_pods.ts";
+import { namesRival, type RejectionListener } from "../fork/rejected_pods.ts";
 import { serviceOf } from "./resilience/serving_pods.ts";
 
 const [BUDGETS, QUOTAS, PODS] = [disruptionBudgets, resourceQuotas, pods]
@@ -41,6 +42,10 @@ export class Observations {
   readonly evicted = new Map<string, string>();
   /** The workloads with a pod that has waited for a node, as in `failures`. */
   readonly unscheduled = new Set<string>();
+  /** Pods that were pending before, and have got a node. */
+  readonly #earlier = new Set<string>();
+  /** Keys of the pods that were created since the start. */
+  readonly #created = new Set<string>();
   readonly #creations = new CreationFailures();
   /** Reasons why pods were not created or not started, by the workload's `Kind namespace/name`. */
   readonly failures = this.#creations.messages;
@@ -58,7 +63,7 @@ export class Observations {
     const { key, before, after } = change;
     if (after === undefined) return;
     const old = () => before && decodeEntry(before);
-    if (key.startsWith(PODS)) this.#pod(decodeEntry(after));
+    if (key.startsWith(PODS)) this.#pod(decodeEntry(after), change);
     else if (key.startsWith(BUDGETS)) this.#budget(decodeEntry(after), old());
     else if (key.startsWith(QUOTAS)) this.#quota(decodeEntry(after), old());
   }
@@ -68,7 +73,7 @@ export class Observations {
     const [, quota, detail] = /(?:exceeded|failed) quota: ([^,:]+)[,:] (.*)/.exec(reason) ?? [];
     const isNew = quota !== undefined && !this.#waiting.includes(workload);
     if (isNew) this.quotas.set(`${namespace}/${quota}`, `rejects pods: ${detail}`);
-    const rival = isNew && reason.includes("exceeded quota") && !reason.includes("competes") &&
+    const rival = isNew && reason.includes("exceeded quota") && !namesRival(reason) &&
       this.#waiting.find((it) => it.includes(` ${namespace}/`));
     this.#creations.observe(
       workload,
@@ -76,7 +81,17 @@ export class Observations {
     );
   };
 
-  #pod(pod: KubeObject): void {
+  /** A note for a pod that has found no node. */
+  get earlierPods(): string[] {
+    const names = listed([...this.#earlier]);
+    return names === "" ? [] : [`pods that were pending before have taken room first: ${names}`];
+  }
+
+  #pod(pod: KubeObject, { key, before }: StoredChange): void {
+    if (before === undefined) this.#created.add(key);
+    else if (pod.spec.nodeName && !this.#created.has(key) && !mentions(before, '"nodeName"')) {
+      this.#earlier.add(nameOf(pod));
+    }
     const { conditions, phase, reason, message } = pod.status ?? {};
     const failure = reason !== undefined && phase !== "Running"
       ? `${reason}: ${message}`

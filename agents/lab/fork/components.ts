@@ -45,22 +45,24 @@ interface Options {
   /** Called with each error of the scheduler's policy. */
   readonly onProblem: (problem: string) => void;
   readonly onRejection: RejectionListener;
+  /** As for `RejectedPods`. */
+  readonly isLatestFirst: () => boolean;
 }
 
 export function continueOrigin(
   { server, store }: VirtualApi,
   clock: ManualClock,
   origin: Origin,
-  { purpose, onProblem, onRejection }: Options,
+  { purpose, onProblem, onRejection, isLatestFirst }: Options,
 ): Components {
   const isTrial = purpose !== "general";
   // Without the volumes, the binder would mark all claims as lost.
   const binder = origin.unread.has("persistentvolumes") ? ["persistentvolume-controller"] : [];
   const quiet = () => quietPort(server.port, store.image(), (it) => components.pods.lister.get(it));
   const port = forComponents(isTrial ? quiet() : server.port, origin);
-  const rejected = new RejectedPods(onRejection);
+  const rejected = new RejectedPods(onRejection, isLatestFirst);
   const components: Components = startComponents(port, clock, {
-    scheduler: isTrial ? trialScheduler(origin.scheduler) : origin.scheduler,
+    scheduler: schedulerOf(origin.scheduler, isTrial),
     policy: startPolicyOf(origin, onProblem),
     controllers: {
       disabled: [...WITHOUT, ...binder],
@@ -89,10 +91,13 @@ export function continueOrigin(
   return components;
 }
 
-function trialScheduler(config: SchedulerConfig): SchedulerConfig {
-  const queue = { ...config.queue, skipsUnusableNodes: true, patienceMs: PATIENCE_MILLIS };
+function schedulerOf(config: SchedulerConfig, isTrial: boolean): SchedulerConfig {
+  // In a real cluster the backoffs decide which pod gets freed room; a change must not rely on them.
+  const queue = { ...config.queue, isByArrival: true };
+  if (!isTrial) return { ...config, queue };
+  const patient = { ...queue, skipsUnusableNodes: true, patienceMs: PATIENCE_MILLIS };
   // Each cordon would invalidate the shared columns.
-  return { ...config, queue, shareColumns: false };
+  return { ...config, queue: patient, shareColumns: false };
 }
 
 function startPolicyOf({ policy }: Origin, onProblem: (problem: string) => void) {

@@ -68,6 +68,8 @@ export class Fork {
   policyProblem = "";
   /** Once it is aborted, changes of this fork and of those made `from` it reject with its reason. */
   signal: AbortSignal | undefined;
+  /** True = freed quota goes to the workload that has waited for the shortest time. */
+  isLatestFirst = false;
   readonly pkiDirectory: string;
   readonly #purpose: Purpose;
   readonly #clock: ForkClock;
@@ -238,6 +240,7 @@ export class Fork {
     this.#components = continueOrigin({ server, store }, this.#clock, this.origin, {
       onProblem,
       onRejection: (workload, reason) => this.#onRejection.forEach((it) => it(workload, reason)),
+      isLatestFirst: () => this.isLatestFirst,
       purpose: this.#purpose,
     });
     await this.#drive(this.#components.ready);

@@ -31,13 +31,25 @@ interface Waiter {
 /** @param workload such as `ReplicaSet shop/web-5d4f` */
 export type RejectionListener = (workload: string, reason: string) => void;
 
+const COMPETES = "competes for the quota, and can be first";
+
+/** True for the reason of a rejection after another workload has taken the quota. */
+export function namesRival(reason: string): boolean {
+  return reason.endsWith(COMPETES);
+}
+
 export class RejectedPods {
   /** The workloads that wait for quota, by namespace, longest wait first. */
   readonly #waiters = new Map<string, Waiter[]>();
   readonly #onRejection: RejectionListener;
+  readonly #isLatestFirst: () => boolean;
 
-  /** @param onRejection called before each retry; Events would be dropped after 25 of them */
-  constructor(onRejection: RejectionListener) {
+  /**
+   * @param onRejection called before each retry; Events would be dropped after 25 of them
+   * @param isLatestFirst while it is true, the workloads retry in the opposite order
+   */
+  constructor(onRejection: RejectionListener, isLatestFirst: () => boolean) {
+    this.#isLatestFirst = isLatestFirst;
     this.#onRejection = onRejection;
   }
 
@@ -52,7 +64,10 @@ export class RejectedPods {
       keysOf: ({ metadata }) =>
         this.#in(metadata.namespace!).filter((it) => it.kind === kind).map(({ key }) => key),
       // One millisecond for each workload that is ahead.
-      settleMillis: (key) => this.#rankOf(kind, key),
+      settleMillis: (key) => {
+        const rank = this.#rankOf(kind, key);
+        return this.#isLatestFirst() ? this.#in(namespaceOf(key)).length - 1 - rank : rank;
+      },
     };
     return {
       ...controller,
@@ -94,7 +109,7 @@ export class RejectedPods {
     const rank = this.#rankOf(kind, `${namespace}/${name}`);
     if (rank < 0) return;
     for (const waiter of this.#in(namespace).slice(rank + 1)) {
-      waiter.note = `; ${kind} ${name} competes for the quota, and can be first`;
+      waiter.note = `; ${kind} ${name} ${COMPETES}`;
     }
   }
 

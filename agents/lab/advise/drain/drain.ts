@@ -10,6 +10,7 @@ import type { Client } from "../../../client/client.ts";
 import type { Change } from "../../../client/informer.ts";
 import { isFinished } from "../../../kube_scheduler/encode.ts";
 import { nameOf } from "../../fork/image.ts";
+import { namesRival } from "../../fork/rejected_pods.ts";
 import type { Blocker, Move } from "../../fork/reports.ts";
 import { isDispensable, isEvictedByDrain } from "../blockers.ts";
 import { CreationFailures } from "../observations.ts";
@@ -26,6 +27,8 @@ export interface Drained {
   readonly caveats: readonly string[];
   /** The pods whose replacements found no node until the drain was over. */
   readonly waited: readonly string[];
+  /** True if one workload has taken quota for which another one waited. */
+  readonly hasRace: boolean;
 }
 
 const FIRST_STEP_MILLIS = 100;
@@ -53,7 +56,8 @@ export function cordon(
  * @param node is cordoned first, and stays so if its drain does not end
  * @param then the action on the empty node; "rewind" deletes it only if that can move pods
  * @param first kubectl evicts all pods at once, so their replacements can come in any order. Those
- * that are easiest to place can take the only room of the others.
+ * that are easiest to place can take the only room of the others. "hardest" also reverses the order
+ * in which workloads get freed quota.
  */
 export async function drain(
   rehearsal: Rehearsal,
@@ -62,6 +66,7 @@ export async function drain(
   first: "easiest" | "hardest" = "easiest",
 ): Promise<Drained> {
   const [displaced, failures] = [new Displacements(), new CreationFailures()];
+  rehearsal.fork.isLatestFirst = first === "hardest";
   rehearsal.holdPods(node, then === "uncordon");
   const stops = [
     rehearsal.followPods((changes) => {
@@ -101,6 +106,7 @@ export async function drain(
     await whileProgressing(rehearsal, isSlow, () => Promise.resolve(open().length));
   }
   for (const stop of stops) stop();
+  rehearsal.fork.isLatestFirst = false;
   const all = displaced.list();
   const isMoved = (it: Displacement) =>
     isReplaced(it) && (then === "uncordon" || it.replacement!.spec.nodeName !== node);
@@ -108,6 +114,7 @@ export async function drain(
   return {
     pods: evicted,
     waited,
+    hasRace: [...failures.messages.values()].some(namesRival),
     moves: byPod(
       all.filter(isMoved)
         .map(({ pod, replacement }) => ({ pod: nameOf(pod), to: replacement!.spec.nodeName })),

@@ -441,3 +441,33 @@ Deno.test("a node stays if a DaemonSet's rollout that it holds would stop a pod 
   );
   assert.equal(await verdictFor(4), "to ");
 });
+
+Deno.test("a node stays if its drain ends only when a waiting rollout gets the freed quota", async () => {
+  const quota = objectOf("v1", "ResourceQuota", "team", { spec: { hard: { pods: "2" } } });
+  const apps = ["kept", "other"].map((name) => deployment(name, 1, podSpec(0.5)));
+  const verdict = await verdictOf(
+    [...apps, quota, budget("kept", { minAvailable: 1 })],
+    async (fork) => {
+      const template = { spec: podSpec(0.5, {}, "app:2") };
+      await send(fork, "PATCH", "/apis/apps/v1/namespaces/default/deployments/kept", {
+        spec: { template },
+      });
+    },
+  );
+  assert.match(verdict, /^budget: if another workload gets freed quota: /);
+});
+
+Deno.test("the replacements of different controllers come in the order of the evictions", async () => {
+  const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+  const volumeClaimTemplates = [{
+    metadata: { name: "data" },
+    spec: { ...spec, storageClassName: "any" },
+  }];
+  const storage = objectOf("storage.k8s.io/v1", "StorageClass", "any", {
+    ...{ provisioner: "disk.example.com", volumeBindingMode: "WaitForFirstConsumer" },
+  });
+  const database = workload("StatefulSet", "db", 1, podSpec(3), { volumeClaimTemplates });
+  const apps = [storage, database, deployment("small", 1, podSpec(1))];
+  const others = [inZone("b", 3, "z1"), inZone("c", 1, "z1")];
+  assert.match(await verdictWith(others, apps), /^noNode: .*cpu/);
+});

@@ -11,7 +11,7 @@ export type Verdict = Pick<Drained, "moves" | "blockers" | "caveats">;
 
 /**
  * A replacement that has to wait gets only the room that the others have left, and that depends on
- * their order. Such a drain has to succeed in the opposite order, too.
+ * their order. So does the winner of a race for quota. Such a drain has to succeed in the opposite order, too.
  * @param start the present state
  */
 async function drainInBothOrders(
@@ -21,12 +21,14 @@ async function drainInBothOrders(
   then: "delete" | "rewind",
 ): Promise<Drained> {
   const drained = await drain(rehearsal, node, then);
-  const { blockers, waited, moves } = drained;
-  if (blockers.length > 0 || waited.length === 0 || moves.length < 2) return drained;
+  const { blockers, waited, moves, hasRace } = drained;
+  if (blockers.length > 0 || !(hasRace || (waited.length > 0 && moves.length > 1))) return drained;
   await rehearsal.rewind(start);
   const again = await drain(rehearsal, node, then, "hardest");
-  const explained = again.blockers
-    .map((it) => ({ ...it, message: `in some orders of the evictions, ${it.message}` }));
+  const order = hasRace
+    ? "if another workload gets freed quota:"
+    : "in some orders of the evictions,";
+  const explained = again.blockers.map((it) => ({ ...it, message: `${order} ${it.message}` }));
   return { ...again, blockers: explained };
 }
 

@@ -78,6 +78,7 @@ export async function performFit(
         : [found.message, failure];
       const message = isComplete ? "" : first || second || withoutPods(workload);
       if (live !== undefined) own.push(...caveatsOf(live));
+      if (found.message !== "") own.push(...seen.earlierPods);
       if (object.kind === "Pod" && object !== given[at]) {
         own.push("it exists, so this is a second one");
       }
