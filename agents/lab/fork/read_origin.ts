@@ -15,9 +15,9 @@ import { readRecording } from "../sources/files.ts";
 import { listAll } from "../sources/list_all.ts";
 import { type OpenCluster, readCluster, requireNodes } from "../sources/read_cluster.ts";
 import type { Source } from "../sources/source.ts";
-import { prune, pruneWorkloads } from "./copy/unknown_fields.ts";
+import { prune } from "./copy/unknown_fields.ts";
 import { defaultProfileOf } from "./earlier_balance.ts";
-import { EarlyPods } from "./early_pods.ts";
+import { EarlyValues } from "./early_values.ts";
 import { withRunningPolicy } from "./fork_policy.ts";
 import { nameOf, type Origin } from "./image.ts";
 import { COPIED, customResourceOf, toOrigin } from "./import_objects.ts";
@@ -44,9 +44,9 @@ async function liveOrigin(
 ): Promise<Origin> {
   const nowMillis = Date.now();
   const needed: readonly Resource[] = [rows.pods, rows.nodes];
-  using early = new EarlyPods(systemClock);
+  using early = new EarlyValues(systemClock);
   const listing = listAll(client, [...needed, rows.customResourceDefinitions, ...COPIED], {
-    onPage: (resource, items) => resource === rows.pods && early.add(items),
+    onPage: (resource, items) => early.add(resource, items),
     // A custom resource also fails if its conversion webhook does.
     isOptional: (it, { code }) => !needed.includes(it) && (code === 403 || !!it.isPlaceholder),
     definedBy: (resource, items) =>
@@ -63,7 +63,7 @@ async function liveOrigin(
     publishedPolicy(client),
     versionOf(options),
   ]);
-  const unknownFields = pruneWorkloads(listed.objects);
+  const unknownFields = new Set([...early.unknownFields].sort());
   const read = { ...listed, version, unknownFields, encoded: early.values };
   const scheduler = { ...config, profiles: config.profiles ?? [defaultProfileOf(version)] };
   return await withRunningPolicy(toOrigin({ source, nowMillis, scheduler, ...read }), policy);

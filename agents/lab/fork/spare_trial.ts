@@ -10,13 +10,21 @@ import { type Entry, type Image, withoutEvents } from "./image.ts";
 
 /** The commands of a script follow each other sooner, and are not delayed. */
 export const IDLE_MILLIS = 500;
-/** Number of objects that are decoded at a time; a request waits for them for a few milliseconds. */
-const SLICE = 200;
+/** kubectl sends its requests sooner. Starting only an API server delays a request little. */
+export const OPEN_MILLIS = 50;
+/** Time for which objects are decoded at once; a request waits for its end. */
+const SLICE_MILLIS = 15;
+
+interface Trial {
+  /** Of the parent. */
+  readonly revision: number;
+  readonly fork: Fork;
+}
 
 interface Spare {
   readonly parent: Fork;
-  /** `revision` is that of the parent; null = it did not start. */
-  readonly trial: Promise<{ readonly revision: number; readonly fork: Fork } | null>;
+  /** null = it did not start. */
+  readonly trial: Promise<Trial | null>;
 }
 
 export class SpareTrial {
@@ -24,6 +32,8 @@ export class SpareTrial {
   #wanted: Fork | null = null;
   #spare: Spare | null = null;
   #undecoded: Iterator<[string, Entry]> | null = null;
+  /** True until the API server of the wanted one was started in advance, which happens once. */
+  #isUnopened = false;
   #requests = 0;
   #cancel: Cancel = () => {};
 
@@ -31,10 +41,11 @@ export class SpareTrial {
     this.#clock = clock;
   }
 
-  /** Starts one for this fork in the next pause between requests. */
+  /** Starts one for this fork in the next pause between requests; a short one starts its server. */
   plan(parent: Fork): void {
     // The program of a policy starts only on request.
     this.#wanted = typeof parent.origin.policy === "object" ? null : parent;
+    this.#isUnopened = true;
     this.#wait();
   }
 
@@ -61,12 +72,7 @@ export class SpareTrial {
    * @returns a fork of that state, which the caller closes
    */
   async take(parent: Fork, image: Image): Promise<Fork> {
-    const trial = await this.#remove(parent);
-    const isCurrent = trial?.revision === image.revision &&
-      trial.fork.nowMillis === image.nowMillis;
-    if (isCurrent) return trial.fork;
-    await trial?.fork.close();
-    return parent.from(withoutEvents(image));
+    return await forkOf(parent, image, await this.#remove(parent));
   }
 
   /** Closes the one of this fork, and starts no other. */
@@ -89,22 +95,31 @@ export class SpareTrial {
     this.#cancel();
     const parent = this.#wanted;
     if (parent === null || this.#requests > 0) return;
-    let cancelSlice: Cancel = () => {};
-    const decodeLater = () => {
-      cancelSlice = this.#clock.after(0, () => this.#decodeSlice() && decodeLater());
+    let cancelStep: Cancel = () => {};
+    const stepAfter = (millis: number) => {
+      cancelStep = this.#clock.after(millis, () => {
+        if (this.#decodeSlice()) stepAfter(0);
+        else if (this.#isUnopened) this.#start(parent, (fork) => fork.open());
+      });
     };
-    if (this.#undecoded !== null) decodeLater();
+    stepAfter(OPEN_MILLIS);
     const cancelStart = this.#clock.after(IDLE_MILLIS, () => {
       this.#wanted = this.#undecoded = null;
-      // After a failure the question starts another fork, and reports the error.
-      this.#spare = { parent, trial: start(parent, this.#spare).catch(() => null) };
+      this.#start(parent, (fork) => fork.advance(0));
     });
-    this.#cancel = () => [cancelSlice, cancelStart].forEach((cancel) => cancel());
+    this.#cancel = () => [cancelStep, cancelStart].forEach((cancel) => cancel());
+  }
+
+  #start(parent: Fork, step: (fork: Fork) => Promise<void>): void {
+    this.#isUnopened = false;
+    // After a failure the question starts another fork, and reports the error.
+    this.#spare = { parent, trial: start(parent, this.#spare, step).catch(() => null) };
   }
 
   /** @returns true if there can be more objects */
   #decodeSlice(): boolean {
-    for (let count = 0; count < SLICE && this.#undecoded !== null; count++) {
+    const endMillis = this.#clock.nowMillis() + SLICE_MILLIS;
+    while (this.#undecoded !== null && this.#clock.nowMillis() < endMillis) {
       const { done, value } = this.#undecoded.next();
       if (done) this.#undecoded = null;
       else decodeShared(value[0], value[1].value, value[1].modRevision);
@@ -113,15 +128,30 @@ export class SpareTrial {
   }
 }
 
-async function start(parent: Fork, replaced: Spare | null): Spare["trial"] {
-  await (await replaced?.trial)?.fork.close();
-  const image = await parent.image();
-  const fork = parent.from(withoutEvents(image));
+/** @param known one of this parent; it is returned if it has the image's state, otherwise closed */
+async function forkOf(parent: Fork, image: Image, known: Trial | null): Promise<Fork> {
+  const isCurrent = known?.revision === image.revision && known.fork.nowMillis === image.nowMillis;
+  if (isCurrent) return known.fork;
+  await known?.fork.close();
+  return parent.from(withoutEvents(image));
+}
+
+async function start(
+  parent: Fork,
+  earlier: Spare | null,
+  step: (fork: Fork) => Promise<void>,
+): Spare["trial"] {
+  const known = await earlier?.trial ?? null;
+  const isOwn = earlier?.parent === parent;
+  if (!isOwn) await known?.fork.close();
+  let fork = known?.fork;
   try {
-    await fork.advance(0);
+    const image = await parent.image();
+    fork = await forkOf(parent, image, isOwn ? known : null);
+    await step(fork);
     return { revision: image.revision, fork };
   } catch (error) {
-    await fork.close();
+    await fork?.close();
     throw error;
   }
 }

@@ -1,6 +1,7 @@
 /** Tests that a spare trial starts only in a pause, and changes no answer. */
 import assert from "node:assert/strict";
 import { deployment, dumpOf, node, podSpec, send, withFork } from "../../../tests/fork_objects.ts";
+import { until } from "../../../tests/until.ts";
 import { nodes, pods } from "../../api/resources.ts";
 import { readStored } from "../../apiserver/cache/stored_reading.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
@@ -8,7 +9,7 @@ import { Fork } from "./fork.ts";
 import { keysOf } from "./image.ts";
 import { originOf } from "./read_origin.ts";
 import { advise } from "./routes.ts";
-import { IDLE_MILLIS, SpareTrial } from "./spare_trial.ts";
+import { IDLE_MILLIS, OPEN_MILLIS, SpareTrial } from "./spare_trial.ts";
 
 const CLUSTER = [node("a", 4), node("b", 4), deployment("old", 3, podSpec(1))];
 const question = (replicas: number) => (
@@ -38,7 +39,7 @@ Deno.test("answers with a spare trial equal those without one", () =>
     for (const [topic, replicas] of [["fit", 5], ["fit", 6], ["apply", 5], ["apply", 6]] as const) {
       const expected = await advise(parent, topic, question(replicas));
       const count = trials.length;
-      await clock.advance(IDLE_MILLIS);
+      await clock.advance(replicas === 5 ? OPEN_MILLIS : IDLE_MILLIS);
       assert.equal(trials.length, count + 1);
       assert.deepEqual(await advise(parent, topic, question(replicas), { spare }), expected);
       assert.equal(trials.length, count + 1, "the question has used the spare");
@@ -54,15 +55,17 @@ Deno.test("a new fork decodes its objects in advance, but not during a request",
     await parent.open();
     const clock = new ManualClock();
     const spare = new SpareTrial(clock);
+    // The start of its API server would decode the pods, too.
+    parent.from = () => assert.fail("no spare in this test");
     // Only a pod that is decoded already can be read after its bytes were erased.
     const [before, after] = keysOf(parent.entries, pods).map((key) => {
       const { value, modRevision } = parent.entries.get(key)!;
       return () => readStored(key, value.fill(0), modRevision) !== null;
     });
     spare.prepare(parent);
-    await spare.during(() => clock.advance(1));
+    await spare.during(() => clock.advance(OPEN_MILLIS));
     assert.equal(before(), false);
-    await clock.advance(1);
+    await clock.advance(OPEN_MILLIS);
     assert.equal(after(), true);
     await spare.discard(parent);
     assert.equal(clock.pending, 0);
@@ -95,10 +98,16 @@ Deno.test("a spare trial is not used for another fork", () =>
 Deno.test("no spare trial starts during a request, or shortly after it", () =>
   withSpare(async (_parent, spare, clock, trials) => {
     await spare.during(() => clock.advance(10 * IDLE_MILLIS));
-    await clock.advance(IDLE_MILLIS - 1);
+    await clock.advance(OPEN_MILLIS - 1);
     assert.equal(trials.length, 0);
     await clock.advance(1);
     assert.equal(trials.length, 1);
+    let starts = 0;
+    trials[0].advance = () => Promise.resolve(void starts++);
+    await clock.advance(IDLE_MILLIS - OPEN_MILLIS - 1);
+    assert.equal(starts, 0, "the components wait for a longer pause");
+    await clock.advance(1);
+    await until(() => starts === 1);
     await spare.during(() => Promise.resolve());
     await clock.advance(IDLE_MILLIS);
     assert.equal(trials.length, 1, "only a question asks for the next one");

@@ -5,7 +5,7 @@ import { nodes } from "../../../agents/api/resources.ts";
 import { adviseApply } from "../../../agents/lab/advise/apply.ts";
 import { performFit } from "../../../agents/lab/advise/fit/perform_fit.ts";
 import { adviseNodes } from "../../../agents/lab/advise/nodes.ts";
-import { pruneWorkloads } from "../../../agents/lab/fork/copy/unknown_fields.ts";
+import { pruneListed } from "../../../agents/lab/fork/copy/unknown_fields.ts";
 import { defaultProfileOf } from "../../../agents/lab/fork/earlier_balance.ts";
 import { Fork } from "../../../agents/lab/fork/fork.ts";
 import { nameOf } from "../../../agents/lab/fork/image.ts";
@@ -110,8 +110,10 @@ export async function answerOf(scenario: Scenario, pki: string): Promise<Answer 
   const objects = new Map([...scenario.objects].map(([key, it]) => [key, structuredClone(it)]));
   const names = objects.get(nodes)!.map(nameOf).sort();
   if (names.length === 0) return null;
+  const unknownFields = new Set<string>();
+  for (const [resource, items] of objects) pruneListed(resource, items, unknownFields);
   const origin = toOrigin({
-    ...{ source: namespace, version, nowMillis, objects, unknownFields: pruneWorkloads(objects) },
+    ...{ source: namespace, version, nowMillis, objects, unknownFields },
     scheduler: { profiles: [defaultProfileOf(version)] },
   });
   const fork = new Fork(origin, origin.image, pki);

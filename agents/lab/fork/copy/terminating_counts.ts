@@ -6,6 +6,8 @@ import type { KubeObject } from "../../../api/meta.ts";
 import { deployments, pods, replicaSets } from "../../../api/resources.ts";
 import { controllerOf, type CopiedObjects } from "./copied_objects.ts";
 
+const counted = new WeakMap<KubeObject, KubeObject>();
+
 /** Workloads with pods that are being deleted are left to the controllers. */
 export function withTerminatingCounts(objects: CopiedObjects): CopiedObjects {
   const all = new Map(objects);
@@ -17,7 +19,7 @@ export function withTerminatingCounts(objects: CopiedObjects): CopiedObjects {
     if (given !== undefined) {
       all.set(
         resource,
-        given.map((it) => isDeleting(it) ? it : counted(it)),
+        given.map((it) => isDeleting(it) ? it : withTerminatingCount(it)),
       );
     }
     deleting = given?.filter(isDeleting) ?? [];
@@ -25,8 +27,12 @@ export function withTerminatingCounts(objects: CopiedObjects): CopiedObjects {
   return all;
 }
 
-function counted(workload: KubeObject): KubeObject {
+/** The same object for each call with one workload. */
+export function withTerminatingCount(workload: KubeObject): KubeObject {
   const { status } = workload;
   if (!status?.observedGeneration || status.terminatingReplicas !== undefined) return workload;
-  return { ...workload, status: { ...status, terminatingReplicas: 0 } };
+  if (!counted.has(workload)) {
+    counted.set(workload, { ...workload, status: { ...status, terminatingReplicas: 0 } });
+  }
+  return counted.get(workload)!;
 }
