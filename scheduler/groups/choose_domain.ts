@@ -1,8 +1,8 @@
 /**
  * Places a group where its topology allows: on any nodes, or within one domain. A pod is tried in a
  * domain as a copy with `groupDomain`; its own spec stays as it is.
- * Source: schedule_one_podgroup.go (placement algorithm), the plugins TopologyPlacementGenerator
- * and PodGroupPodsCount of Kubernetes v1.36.
+ * Source: schedule_one_podgroup.go (placement algorithm) and the plugin TopologyPlacementGenerator
+ * of Kubernetes v1.36.
  */
 
 import type { Placer } from "../placer.ts";
@@ -13,6 +13,7 @@ import { labelOf } from "../rows/selector.ts";
 import { GROUP_UNSCHEDULABLE, hold, placeGroup, release } from "./place_group.ts";
 import { type GroupPlacement, type TriedPod, WAITS_FOR_PREEMPTION } from "./place_group.ts";
 import type { PodGroups } from "./pod_groups.ts";
+import { bestPlacements } from "./score_domains.ts";
 
 export interface GroupAttempt {
   /** As of `placeGroup`; "error" = the group can't be tried as it is. */
@@ -117,17 +118,14 @@ function domainOfPlaced(
   return { domain };
 }
 
-/**
- * Tries each domain on its own, and chooses the one that takes most pods; among equals one that
- * needs no eviction, where upstream chooses at random.
- */
+/** Tries each domain on its own, and chooses one of the best. */
 function* tryDomains(
   entries: readonly QueuedPod[],
   missing: number,
   { key, domains }: { readonly key: string; readonly domains: readonly string[] },
   placer: Placer,
 ): Generator<void, GroupAttempt> {
-  let best: GroupPlacement[] = [];
+  const found = new Map<string, GroupPlacement>();
   let first: GroupPlacement | null = null;
   for (const domain of domains) {
     if (first !== null) yield;
@@ -140,10 +138,9 @@ function* tryDomains(
         if (nodeName !== "") release(placer, entry);
       }
     }
-    const difference = best.length === 0 ? 1 : worthOf(placement) - worthOf(best[0]);
-    if (difference > 0) best = [placement];
-    else if (difference === 0) best.push(placement);
+    found.set(domain, placement);
   }
+  const best = bestPlacements(placer.table, key, found);
   if (best.length === 0) {
     const message =
       `0/${domains.length} placements are available, first placement status: ${GROUP_UNSCHEDULABLE}`;
@@ -156,11 +153,6 @@ function* tryDomains(
     }
   }
   return withMessage(chosen);
-}
-
-function worthOf({ tried, result }: GroupPlacement): number {
-  const placed = tried.filter(({ nodeName }) => nodeName !== "").length;
-  return 2 * placed + (result === "starts" ? 1 : 0);
 }
 
 /** @returns a function that limits a pod to a domain */

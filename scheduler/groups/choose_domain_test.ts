@@ -222,3 +222,13 @@ Deno.test("the nodes of other domains count in the spreading of a group's pods",
   };
   assert.deepEqual([2, 3].map(racksWith), ["", "bbb"]);
 });
+
+Deno.test("of the domains that take the whole group, the fullest one is chosen", () => {
+  for (const [seed, fuller] of [..."abababab"].entries()) {
+    const scheduler = machine({ a: 3, b: 3 }, seed);
+    scheduler.setAssigned(pod(scheduler, "other", { nonzeroCpuMilli: 800 }, ""), `${fuller}0`, 0);
+    ask(scheduler, 2);
+    wait(scheduler, "xy");
+    assert.equal(racksOf(scheduler.plan(0, 100)), fuller + fuller);
+  }
+});
