@@ -208,6 +208,8 @@ Deno.test("secret: merges stringData into data, requires the keys of its type, e
   const secret = prepared(rows.secrets, { stringData: { a: "é" }, type: "kubernetes.io/tls" });
   assert.deepEqual(secret.data, { a: "w6k=" });
   assert.equal(secret.stringData, undefined);
+  const large = prepared(rows.secrets, { stringData: { a: "x".repeat(900_000) } });
+  assert.equal(large.data.a.length, 1_200_000);
   const problems = problemsOf(rows.secrets, secret);
   assert.deepEqual(problems, ["data[tls.crt]: Required value", "data[tls.key]: Required value"]);
 });

@@ -134,7 +134,7 @@ function encodeStringData(secret: Secret): void {
   if (secret.stringData === undefined) return;
   const data: Record<string, string> = { ...secret.data };
   for (const [key, value] of Object.entries(secret.stringData)) {
-    data[key] = btoa(String.fromCharCode(...new TextEncoder().encode(value)));
+    data[key] = new TextEncoder().encode(value).toBase64();
   }
   secret.data = data;
   delete secret.stringData;
