@@ -17,6 +17,7 @@ import { constantLoad, simulatedPod, workloadOf } from "./fork_pods.ts";
 import type { Origin, Purpose } from "./image.ts";
 import { simulatedProvisioner } from "./plan_volumes.ts";
 import { PodStarts } from "./pod_starts.ts";
+import { withinProjects } from "./project_daemons.ts";
 import { quietController } from "./quiet_controllers.ts";
 import { quietPort } from "./quiet_port.ts";
 import { RejectedPods, type RejectionListener } from "./rejected_pods.ts";
@@ -76,7 +77,8 @@ export function continueOrigin(
       },
       adapt(given) {
         const it = origin.isSequential && given.name === sequential.name ? sequential : given;
-        return rejected.adapt(isTrial ? quietController(it) : it);
+        const own = origin.admission.includes("PodNodeSelector") ? withinProjects(it) : it;
+        return rejected.adapt(isTrial ? quietController(own) : own);
       },
     },
     adoptsNodes: true,

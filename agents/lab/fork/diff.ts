@@ -171,11 +171,12 @@ function objectChange({ before, after }: Pair<KubeObject>): ObjectChange[] {
   const name = nameOf((after ?? before)!);
   if (before === undefined) return [{ change: "added", kind, name, detail: "" }];
   if (after === undefined) return [{ change: "removed", kind, name, detail: "" }];
-  const resource = resourceOf(after);
   const [old, next] = [before, after].map((stored) => {
-    // Any write adds the defaults that the original's release does not have.
-    const { status: _status, metadata, ...rest } = resource?.rules.withNewDefaults?.(stored) ??
-      stored;
+    // Any write adds the defaults that the original's release does not have, and can convert it.
+    const resource = resourceOf(stored);
+    const current = resource?.storedAs?.toStored(stored) ??
+      resource?.rules.withNewDefaults?.(stored) ?? stored;
+    const { status: _status, metadata, ...rest } = current;
     const { labels, annotations, deletionTimestamp } = metadata;
     return { ...rest, metadata: { labels, annotations, deletionTimestamp } };
   });

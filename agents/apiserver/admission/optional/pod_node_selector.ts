@@ -10,7 +10,7 @@ import { cachedObject } from "../../cache/lookup.ts";
 import type { AdmissionPlugin } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
-const ANNOTATION = "scheduler.alpha.kubernetes.io/node-selector";
+export const ANNOTATION = "scheduler.alpha.kubernetes.io/node-selector";
 
 const CLUSTER_DEFAULT = "clusterDefaultNodeSelector";
 
@@ -67,7 +67,7 @@ function wantedIn(watchCache: WatchCache, name: string, selectors: Pairs): Pairs
 }
 
 /** `a=b,c=d` */
-function parsePairs(text: string): Record<string, string> {
+export function parsePairs(text: string): Record<string, string> {
   return Object.fromEntries(
     text.split(",").map((pair) => pair.split("=", 2).map((part) => part.trim()))
       .filter(([key]) => key !== "").map(([key, value = ""]) => [key, value]),

@@ -206,3 +206,28 @@ Deno.test("without StatefulSets, the server's version decides about maxUnavailab
     .map((version) => completeCopy({ objects: new Map(), version }).facts.isSequential);
   assert.deepEqual(found, [true, true, false, false]);
 });
+
+Deno.test("a DaemonSet has pods only for the nodes that OpenShift's selector allows", () => {
+  const annotations = { "openshift.io/node-selector": "pool=team" };
+  const cluster = [
+    ...[node("own", 2, { labels: { pool: "team" } }), node("other", 2)],
+    objectOf("v1", "Namespace", "default", { metadata: { annotations } }),
+    workload("DaemonSet", "agent", 0, podSpec(1)),
+  ];
+  return withFork(cluster, async (fork) => {
+    await fork.advance(5_000);
+    assert.deepEqual((await podsIn(fork)).map(({ spec }) => spec.nodeName), ["own"]);
+  });
+});
+
+Deno.test("a write of a copied PodGroup's status is no difference", () => {
+  const spec = { schedulingPolicy: { gang: { minCount: 2 } }, disruptionMode: "Pod" };
+  const group = objectOf("scheduling.k8s.io/v1alpha2", "PodGroup", "team", { spec });
+  return withFork([node("a", 2), group], async (fork) => {
+    const path = "/apis/scheduling.k8s.io/v1beta1/namespaces/default/podgroups/team/status";
+    const condition = { type: "Seen", status: "True", reason: "Test", message: "" };
+    const conditions = [{ ...condition, lastTransitionTime: "2026-01-05T00:00:00Z" }];
+    await send(fork, "PATCH", path, { status: { conditions } });
+    assert.deepEqual(diffImages(fork.start, await fork.image()).objects, []);
+  });
+});
