@@ -43,7 +43,9 @@ export async function adviseApply(
     if (objects.length === 0) throw badRequest("the manifests contain no objects");
     const settings = { namespace, stallMillis: STALL_MILLIS };
     const { before, results, rollouts, seen } = await rollOut(fork, objects, settings);
-    const rejected = [...results.values()].filter((it) => "message" in it);
+    const rejected = [...results.values()].flatMap((it): Finding[] =>
+      "message" in it ? [it] : it.refusal ? [{ object: it.object, message: it.refusal }] : []
+    );
     const after = await fork.image();
     const caveatsOf = newPodCaveats(fork.origin, after);
     const diff = diffImages(before, after);

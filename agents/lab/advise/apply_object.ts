@@ -5,7 +5,7 @@ import { MAX_ANNOTATION_BYTES } from "../../api/object_meta.ts";
 import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
 import { isObject } from "../../api/patch/merge_patch.ts";
 import type { Resource } from "../../api/resource.ts";
-import { customResourceDefinitions } from "../../api/resources.ts";
+import { customResourceDefinitions, secrets } from "../../api/resources.ts";
 import { mustTypeInfo } from "../../api/schema/fields.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
@@ -20,8 +20,10 @@ export interface Applied {
   /** Such as `Deployment shop/web`. */
   readonly object: string;
   readonly key: string;
-  /** Reasons for which `kubectl apply` can reject it in the original. */
+  /** Reasons for which `kubectl apply` can have another result in the original. */
   readonly notes: readonly string[];
+  /** Why only `kubectl apply --server-side` accepts it; "" = any does. */
+  readonly refusal: string;
 }
 
 const QUERY = "fieldManager=kubectl&fieldValidation=Strict";
@@ -33,6 +35,9 @@ const APPLY = {
 };
 const UPDATE = { ...CREATE, method: "PUT" };
 const READ = { ...CREATE, method: "GET", query: "" };
+const TOO_LARGE = "it is too large for kubectl apply without --server-side";
+const UNREAD_SECRETS = "Secrets are taken to be new; an existing one rejects a change of its " +
+  "type, and of its data if it is immutable";
 
 /**
  * Like `kubectl apply`, with `--server-side --force-conflicts` for an object that was last applied
@@ -65,24 +70,28 @@ export async function applyObject(
     ? withLastApplied(plain)
     : plain;
   const sent = recorded ?? withMetadata(plain, { annotations: metadata.annotations ?? {} });
-  const { status, answer } = exists
+  const { status, answer, isOnServer } = exists
     ? await change(fork, resource, `${path}/${encodeURIComponent(name)}`, plain, sent)
     : await send(fork, CREATE, path, sent);
   if (status >= 300) return { object, message: answer.message };
   const key = storageKey(storagePrefix(resource), namespace, answer.metadata.name);
   const notes = [
-    recorded === null && `${object} is too large for kubectl apply without --server-side`,
+    isOnServer && `${object} was last applied with --server-side, which is assumed again`,
     // A fork has other revisions than its original.
     exists && Boolean(metadata.resourceVersion) &&
     `${object} has a resourceVersion; kubectl apply rejects it if the object has changed since`,
+    resource === secrets && !exists && UNREAD_SECRETS,
   ].filter((note) => note !== false);
-  return { object: `${kind} ${nameOf(answer)}`, key, notes };
+  const refusal = recorded === null && !isOnServer ? TOO_LARGE : "";
+  return { object: `${kind} ${nameOf(answer)}`, key, notes, refusal };
 }
 
 /** @returns null if the annotations would exceed their limit */
 function withLastApplied(object: KubeObject): KubeObject | null {
   const { [LAST_APPLIED]: _, ...own } = object.metadata.annotations ?? {};
-  const text = `${JSON.stringify(withMetadata(object, { annotations: own }))}\n`;
+  // Go's JSON has these escapes, which count in the size.
+  const text = `${JSON.stringify(withMetadata(object, { annotations: own }))}\n`
+    .replace(/[<>&\u2028\u2029]/g, (it) => `\\u${it.charCodeAt(0).toString(16).padStart(4, "0")}`);
   const annotations = { ...own, [LAST_APPLIED]: text };
   const bytes = Buffer.byteLength(Object.entries(annotations).flat().join(""));
   return bytes > MAX_ANNOTATION_BYTES ? null : withMetadata(object, { annotations });
@@ -105,7 +114,8 @@ async function change(
   }
   const last = parsed(annotations?.[LAST_APPLIED] || "{}");
   if (last === null) {
-    return { status: 400, answer: { message: `its annotation ${LAST_APPLIED} is not JSON` } };
+    const message = `its annotation ${LAST_APPLIED} is not JSON`;
+    return { status: 400, answer: { message }, isOnServer: false };
   }
   const type = resource.isPlaceholder ? undefined : mustTypeInfo(resource.typeName);
   const merged = mergeThreeWay({ last, given: annotated, live }, type);
@@ -145,7 +155,8 @@ async function send(
     body: encodeUtf8(JSON.stringify(content) ?? ""),
   });
   if (body.kind !== "bytes") throw new Error(`unexpected response for ${path}`);
-  return { status, answer: JSON.parse(Buffer.from(body.bytes).toString()) };
+  const answer = JSON.parse(Buffer.from(body.bytes).toString());
+  return { status, answer, isOnServer: type === APPLY.type };
 }
 
 async function customResource(fork: Fork, object: KubeObject): Promise<Resource | undefined> {

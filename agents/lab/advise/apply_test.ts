@@ -13,6 +13,9 @@ import {
 } from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
+import { configMaps } from "../../api/resources.ts";
+import { createInProcessClient } from "../../client/in_process.ts";
+import { FORK_USER } from "../fork/fork.ts";
 import { formatResult } from "../fork/format_report.ts";
 import { decodeEntry } from "../fork/image.ts";
 import type { ApplyAdvice } from "../fork/reports.ts";
@@ -340,19 +343,49 @@ Deno.test("an object that is twice in a file loses the fields that only its firs
   assert.equal(rollouts[0].state, "complete");
 });
 
-Deno.test("notes name the objects that kubectl apply can reject for their size or version", async () => {
+Deno.test("objects that kubectl apply rejects for their size, or can reject, are named", async () => {
   const map = (name: string, more: object) => objectOf("v1", "ConfigMap", name, more);
   const exported = { metadata: { resourceVersion: "123" } };
-  const large = map("large", { data: { a: "é".repeat(140_000) } });
-  const change = [large, map("old", exported), map("new", exported)];
+  const secret = objectOf("v1", "Secret", "s", { stringData: { a: "x".repeat(200_000) } });
+  const change = [map("old", exported), map("new", exported), secret];
   const { succeeds, caveats } = await adviceFor([map("old", {})], change);
   assert(succeeds);
-  assert.deepEqual(caveats.map((it) => /^ConfigMap default\/(\w+) /.exec(it)![1]), [
-    "large",
-    "old",
+  assert.match(
+    caveats.join("\n"),
+    /^ConfigMap default\/old has a resourceV.*\nSecrets are [^\n]*$/,
+  );
+  const { rejected } = await adviceFor([], [
+    map("html", { data: { a: "<p>".repeat(25_000) } }),
+    map("mistyped", { metadata: { annotations: "text" } }),
   ]);
-  const mistyped = await adviceFor([], [map("a", { metadata: { annotations: "text" } })]);
-  assert.match(mistyped.rejected[0].message, /annotations/);
+  assert.match(rejected.map((it) => it.message).join("\n"), /without --server-side\n.*annotations/);
+});
+
+Deno.test("a note names an object that is applied on the server side again", () =>
+  withFork(NODES, async (fork) => {
+    const map = objectOf("v1", "ConfigMap", "a", { data: { a: "x".repeat(300_000) } });
+    await fork.act(({ server: { port } }) =>
+      createInProcessClient({ port, user: FORK_USER }).patch(
+        configMaps,
+        { namespace: "default", name: "a" },
+        { type: "application/apply-patch+yaml", body: map },
+        { fieldManager: "kubectl" },
+      )
+    );
+    const { succeeds, caveats } = await adviseApply(await fork.fork(), [map], "default");
+    assert(succeeds);
+    assert.match(caveats.join(), /^ConfigMap default\/a was last applied with --server-side/);
+  }));
+
+Deno.test("the minCount of a PodGroup can't be changed in the version of Kubernetes 1.36", async () => {
+  const [old, next] = [2, 3].map((minCount) =>
+    objectOf("scheduling.k8s.io/v1alpha2", "PodGroup", "team", {
+      spec: { schedulingPolicy: { gang: { minCount } } },
+    })
+  );
+  assert((await adviceFor([old], [old])).succeeds);
+  const { rejected } = await adviceFor([old], [next]);
+  assert.match(rejected[0].message, /spec.schedulingPolicy: .*field is immutable/);
 });
 
 Deno.test("a pending pod takes the room that a DaemonSet's rollout frees for a moment", async () => {

@@ -39,7 +39,10 @@ export class Removals {
     for (const pod of pods) {
       if (pod.spec.nodeName && isEvictedByDrain(pod)) this.podsOn(pod.spec.nodeName).push(pod);
     }
-    const pending = pods.filter((pod) => !pod.spec.nodeName && isEvictedByDrain(pod));
+    // The pods of a group can't start one by one.
+    const pending = pods.filter((pod) =>
+      !pod.spec.nodeName && isEvictedByDrain(pod) && !pod.spec.schedulingGroup
+    );
     this.#place(pending);
   }
 

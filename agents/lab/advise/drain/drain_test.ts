@@ -16,6 +16,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import * as rows from "../../../api/resources.ts";
 import type { Fork } from "../../fork/fork.ts";
 import type { Removal } from "../../fork/reports.ts";
+import { performFit } from "../fit/perform_fit.ts";
 import { adviseNodes } from "../nodes.ts";
 import { drain } from "./drain.ts";
 import { Rehearsal } from "./rehearsal.ts";
@@ -470,4 +471,19 @@ Deno.test("the replacements of different controllers come in the order of the ev
   const apps = [storage, database, deployment("small", 1, podSpec(1))];
   const others = [inZone("b", 3, "z1"), inZone("c", 1, "z1")];
   assert.match(await verdictWith(others, apps), /^noNode: .*cpu/);
+});
+
+Deno.test("a gang that can't start takes no room in the steps, and fit names its cause", () => {
+  const spec = { schedulingPolicy: { gang: { minCount: 3 } } };
+  const gang = [
+    objectOf("scheduling.k8s.io/v1beta1", "PodGroup", "team", { spec }),
+    deployment("team", 3, podSpec(3, { schedulingGroup: { podGroupName: "team" } })),
+  ];
+  return withFork([node("a", 4), node("b", 4), ...gang], async (fork) => {
+    await fork.advance(10_000);
+    const { report } = await adviseNodes(fork);
+    assert.match(report.summary.join(), /Afterwards, 0 % of the CPU/);
+    const [{ message }] = await performFit(await fork.fork(), gang, "default");
+    assert.match(message, /Insufficient cpu/);
+  });
 });

@@ -176,7 +176,11 @@ function fitOf(workload: KubeObject, { components, store }: ForkParts, scheduler
   const wanted = wantedOf(workload);
   const hasStarted = ({ status }: KubeObject) => ["Running", "Succeeded"].includes(status?.phase);
   const placements: string[] = pods.filter(hasStarted).map(({ spec }) => spec.nodeName);
-  const waiting = placements.length < wanted ? pods.find((pod) => !hasStarted(pod)) : undefined;
+  const unstarted = placements.length < wanted ? pods.filter((pod) => !hasStarted(pod)) : [];
+  // The pods of a gang that fit only report that they wait for the others.
+  const waiting: KubeObject | undefined =
+    unstarted.find((pod) => !reasonOf(pod, scheduler).includes("waiting for minCount")) ??
+      unstarted[0];
   const withOverhead = ({ nodes, changes }: Obstacle): Obstacle => (
     { nodes, changes: changes.map((it) => namingOverhead(it, waiting?.spec.overhead)) }
   );
