@@ -211,11 +211,11 @@ Deno.test("a sliced or aborted attempt reserves nothing in the domains that it l
 Deno.test("the nodes of other domains count in the spreading of a group's pods", () => {
   const racksWith = (maxSkew: number) => {
     const scheduler = machine({ a: 1, b: 3 });
-    const constraint = {
+    const constraint: PodSpecRow["spread"][number] = {
       ...{ maxSkew, topologyKey: "rack", whenUnsatisfiable: "DoNotSchedule", minDomains: 1 },
       selector: [{ key: "app", operator: "In", values: ["team"] }],
       ...{ nodeAffinityPolicy: "Honor", nodeTaintsPolicy: "Ignore" },
-    } as const;
+    };
     ask(scheduler, 3);
     wait(scheduler, "xyz", { labels: { app: "team" }, spread: [constraint] });
     return racksOf(scheduler.plan(0, 100));

@@ -344,7 +344,8 @@ Deno.test("an object that is twice in a file loses the fields that only its firs
 });
 
 Deno.test("objects that kubectl apply rejects for their size, or can reject, are named", async () => {
-  const map = (name: string, more: object) => objectOf("v1", "ConfigMap", name, more);
+  const map = (name: string, more: Record<string, unknown>) =>
+    objectOf("v1", "ConfigMap", name, more);
   const exported = { metadata: { resourceVersion: "123" } };
   const secret = objectOf("v1", "Secret", "s", { stringData: { a: "x".repeat(200_000) } });
   const change = [map("old", exported), map("new", exported), secret];

@@ -1,6 +1,8 @@
 /** Tests that objects which are converted in advance give the same copy. */
 import assert from "node:assert/strict";
 import { deployment, node, objectOf, podSpec } from "../../../tests/fork_objects.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
 import { deployments, nodes, pods } from "../../api/resources.ts";
 import { readStored } from "../../apiserver/cache/stored_reading.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
@@ -18,7 +20,7 @@ const page = (from: number) =>
 Deno.test("objects that were converted between pages give the same copy, and are decoded", async () => {
   const clock = new ManualClock();
   const pages = [page(0), page(150)];
-  const web = {
+  const web: KubeObject = {
     ...deployment("web", 1, newer()),
     metadata: { name: "web", namespace: "default", uid: "web" },
     status: { observedGeneration: 1 },
@@ -35,7 +37,10 @@ Deno.test("objects that were converted between pages give the same copy, and are
     ["Pod spec.futurePolicy", "Deployment spec.template.spec.futurePolicy"],
   );
 
-  const objects = new Map([[nodes, [node("a", 4)]], [pods, pages.flat()], [deployments, [web]]]);
+  const objects = new Map<Resource, KubeObject[]>([[nodes, [node("a", 4)]], [pods, pages.flat()], [
+    deployments,
+    [web],
+  ]]);
   const read = { source: "test", nowMillis: 0, objects };
   const [{ image }, expected] = [toOrigin({ ...read, encoded: early.values }), toOrigin(read)];
   assert.deepEqual(image, expected.image);

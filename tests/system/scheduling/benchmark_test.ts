@@ -252,7 +252,7 @@ systemTest(
         "kube-apiserver": ["--disable-admission-plugins=Priority"],
       });
       try {
-        const config = parseYaml(Deno.readTextFileSync(real.kubeconfigs.admin)).value;
+        const config = parseYaml(Deno.readTextFileSync(real.kubeconfigs.admin)).value as object;
         const text = JSON.stringify({ ...config, "current-context": "missing" });
         const { code, runs, stderr } = await benchmark(
           directory,
