@@ -5,7 +5,7 @@ import { MAX_ANNOTATION_BYTES } from "../../api/object_meta.ts";
 import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
 import { isObject } from "../../api/patch/merge_patch.ts";
 import type { Resource } from "../../api/resource.ts";
-import { customResourceDefinitions, secrets } from "../../api/resources.ts";
+import { customResourceDefinitions, podGroups, secrets } from "../../api/resources.ts";
 import { mustTypeInfo } from "../../api/schema/fields.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
@@ -13,6 +13,7 @@ import { type Fork, FORK_USER } from "../fork/fork.ts";
 import { nameOf, objectsOf } from "../fork/image.ts";
 import { customResourceOf } from "../fork/import_objects.ts";
 import type { Finding } from "../fork/reports.ts";
+import { isAtMost } from "../fork/server_version.ts";
 import { resourceOf } from "../simulation/controllers/timeline.ts";
 import { mergeThreeWay } from "./three_way_merge.ts";
 
@@ -35,6 +36,7 @@ const APPLY = {
 };
 const UPDATE = { ...CREATE, method: "PUT" };
 const READ = { ...CREATE, method: "GET", query: "" };
+const LAST_MINOR_WITH_FIXED_GANGS = 36;
 const TOO_LARGE = "it is too large for kubectl apply without --server-side";
 const UNREAD_SECRETS = "Secrets are taken to be new; an existing one rejects a change of its " +
   "type, and of its data if it is immutable";
@@ -109,6 +111,10 @@ async function change(
   if (read.status >= 300) return read;
   const live: KubeObject = read.answer;
   const { managedFields = [], annotations, resourceVersion } = live.metadata;
+  if (resource.kind === podGroups.kind && isFixedPolicyChanged(fork.origin.version, given, live)) {
+    const message = "spec.schedulingPolicy: field is immutable before Kubernetes 1.37";
+    return { status: 422, answer: { message }, isOnServer: false };
+  }
   if (managedFields.some(isServerSide) && !managedFields.some(isClientSide)) {
     return await send(fork, APPLY, path, given);
   }
@@ -120,6 +126,12 @@ async function change(
   const type = resource.isPlaceholder ? undefined : mustTypeInfo(resource.typeName);
   const merged = mergeThreeWay({ last, given: annotated, live }, type);
   return await send(fork, UPDATE, path, withMetadata(merged, { resourceVersion }));
+}
+
+/** A fork's own API server accepts another `minCount`. */
+function isFixedPolicyChanged(version: string, given: KubeObject, live: KubeObject): boolean {
+  const [next, old] = [given, live].map(({ spec }) => spec?.schedulingPolicy?.gang?.minCount);
+  return next !== undefined && next !== old && isAtMost(version, LAST_MINOR_WITH_FIXED_GANGS);
 }
 
 function withMetadata(object: KubeObject, changes: ObjectMeta): KubeObject {

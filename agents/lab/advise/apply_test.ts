@@ -15,7 +15,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
 import { configMaps } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
-import { FORK_USER } from "../fork/fork.ts";
+import { Fork, FORK_USER } from "../fork/fork.ts";
 import { formatResult } from "../fork/format_report.ts";
 import { decodeEntry } from "../fork/image.ts";
 import type { ApplyAdvice } from "../fork/reports.ts";
@@ -378,15 +378,21 @@ Deno.test("a note names an object that is applied on the server side again", () 
     assert.match(caveats.join(), /^ConfigMap default\/a was last applied with --server-side/);
   }));
 
-Deno.test("the minCount of a PodGroup can't be changed in the version of Kubernetes 1.36", async () => {
+Deno.test("the minCount of a PodGroup can't be changed in a fork of Kubernetes 1.36", async () => {
   const [old, next] = [2, 3].map((minCount) =>
     objectOf("scheduling.k8s.io/v1alpha2", "PodGroup", "team", {
       spec: { schedulingPolicy: { gang: { minCount } } },
     })
   );
-  assert((await adviceFor([old], [old])).succeeds);
-  const { rejected } = await adviceFor([old], [next]);
-  assert.match(rejected[0].message, /spec.schedulingPolicy: .*field is immutable/);
+  await withFork([...NODES, old], async ({ origin, start, pkiDirectory }) => {
+    const rejections = async (version: string, change: KubeObject) => {
+      const fork = new Fork({ ...origin, version }, start, pkiDirectory);
+      return (await adviseApply(fork, [change], "default")).rejected.map((it) => it.message).join();
+    };
+    assert.match(await rejections("v1.36.2", next), /spec.schedulingPolicy: field is immutable/);
+    assert.equal(await rejections("v1.36.2", old), "");
+    assert.equal(await rejections("v1.37.0", next), "");
+  });
 });
 
 Deno.test("a pending pod takes the room that a DaemonSet's rollout frees for a moment", async () => {

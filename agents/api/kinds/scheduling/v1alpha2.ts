@@ -142,15 +142,6 @@ export const podGroupV1alpha2Rules: Rules = {
     }
     return [...problems.errors, ...groupRules.validate?.(draft) ?? []];
   },
-  // Only later versions can change `minCount`.
-  validateUpdate: (draft, old) => {
-    const errors = groupRules.validateUpdate?.(draft, old) ?? [];
-    if (errors.length > 0) return errors;
-    const problems = new Problems();
-    const [policy, before] = [draft, old].map(({ spec }) => spec?.schedulingPolicy);
-    problems.immutable("spec.schedulingPolicy", policy, before);
-    return problems.errors;
-  },
 };
 
 export const workloadV1alpha2Rules: Rules = converting(workloadRules, workloadStoredAs);

@@ -38,6 +38,8 @@ export interface CopyFacts {
   readonly lacking: ReadonlySet<string>;
   /** True if the original has no `maxUnavailable` for StatefulSets. */
   readonly isSequential: boolean;
+  /** Of a live API server; "" = unknown. */
+  readonly version: string;
 }
 
 export function completeCopy(
@@ -54,6 +56,7 @@ export function completeCopy(
     missingOwners: isSaved ? missingOwnersOf(owned) : new Set<string>(),
     lacking: new Set([...lackingResources(given), ...unsaved].map(resourceName)),
     isSequential: isSequential(source),
+    version: source.version ?? "",
   };
   const objects = withTerminatingCounts(withImpliedReferences(owned));
   return { objects, facts, gaps: gapsOf(source, owned, facts) };
