@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer";
 import type { KubeObject, ManagedFieldsEntry, ObjectMeta } from "../../api/meta.ts";
 import { MAX_ANNOTATION_BYTES } from "../../api/object_meta.ts";
 import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
+import { withGoEscapes } from "../../api/patch/apply/element_text.ts";
 import { isObject } from "../../api/patch/merge_patch.ts";
 import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions, podGroups, secrets } from "../../api/resources.ts";
@@ -91,9 +92,7 @@ export async function applyObject(
 /** @returns null if the annotations would exceed their limit */
 function withLastApplied(object: KubeObject): KubeObject | null {
   const { [LAST_APPLIED]: _, ...own } = object.metadata.annotations ?? {};
-  // Go's JSON has these escapes, which count in the size.
-  const text = `${JSON.stringify(withMetadata(object, { annotations: own }))}\n`
-    .replace(/[<>&\u2028\u2029]/g, (it) => `\\u${it.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  const text = `${withGoEscapes(JSON.stringify(withMetadata(object, { annotations: own })))}\n`;
   const annotations = { ...own, [LAST_APPLIED]: text };
   const bytes = Buffer.byteLength(Object.entries(annotations).flat().join(""));
   return bytes > MAX_ANNOTATION_BYTES ? null : withMetadata(object, { annotations });
