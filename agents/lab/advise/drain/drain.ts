@@ -97,12 +97,14 @@ export async function drain(
     // The pods terminate while their replacements are scheduled.
     await rehearsal.fork.advance(FIRST_STEP_MILLIS);
     waited = open().filter(isUnschedulable).map(({ pod }) => nameOf(pod));
-    if (then !== "uncordon") daemons = podsBehindNode(rehearsal, node);
     if (then === "uncordon") await cordon(rehearsal, [node], false);
-    else if (then === "delete" || open().length > 0 || daemons.length > 0) {
-      await rehearsal.request((client) => client.delete(nodes, { name: node }));
+    else {
+      daemons = podsBehindNode(rehearsal, node);
+      if (then === "delete" || open().length > 0 || daemons.length > 0) {
+        await rehearsal.request((client) => client.delete(nodes, { name: node }));
+      }
+      if (daemons.length > 0) await rehearsal.fork.advance(LONG_STALL_MILLIS);
     }
-    if (daemons.length > 0) await rehearsal.fork.advance(LONG_STALL_MILLIS);
     await whileProgressing(rehearsal, isSlow, () => Promise.resolve(open().length));
   }
   for (const stop of stops) stop();

@@ -11,7 +11,8 @@ export type Verdict = Pick<Drained, "moves" | "blockers" | "caveats">;
 
 /**
  * A replacement that has to wait gets only the room that the others have left, and that depends on
- * their order. So does the winner of a race for quota. Such a drain has to succeed in the opposite order, too.
+ * their order. So does the winner of a race for quota. Such a drain has to succeed in the opposite
+ * order, too.
  * @param start the present state
  */
 async function drainInBothOrders(
