@@ -123,7 +123,7 @@ export function containerConfig(
   const mappings = security.ids === null ? null : mappingsOf(security.ids);
   return {
     metadata: { name: spec.name, attempt },
-    image: { image: spec.image },
+    image: { image: spec.image, userSpecifiedImage: spec.image },
     command,
     args,
     workingDir: spec.workingDir ?? "",

@@ -23,9 +23,15 @@ export interface SandboxConfig {
   readonly linux: Record<string, unknown>;
 }
 
+export interface ImageSpec {
+  readonly image: string;
+  /** As in the pod's spec. CRI-O needs it to verify the image's signature. */
+  readonly userSpecifiedImage: string;
+}
+
 export interface ContainerConfig {
   readonly metadata: { name: string; attempt: number };
-  readonly image: { image: string };
+  readonly image: ImageSpec;
   readonly command: readonly string[];
   readonly args: readonly string[];
   readonly workingDir: string;
@@ -43,7 +49,7 @@ export interface ContainerConfig {
     uidMappings?: readonly IdMapping[];
     gidMappings?: readonly IdMapping[];
     /** Mounted instead of `hostPath`. */
-    image?: { image: string };
+    image?: ImageSpec;
     /** Of the image; empty = all of it. */
     imageSubPath?: string;
   }[];
@@ -243,14 +249,19 @@ export interface ContainerRuntime {
   /** Reopens the container's log at its path. */
   reopenLog(id: string): Promise<void>;
   /** null = this machine doesn't have it. */
-  findImage(image: string): Promise<ImageFacts | null>;
+  findImage(image: ImageSpec): Promise<ImageFacts | null>;
   listImages(): Promise<readonly RuntimeImage[]>;
   /** IDs and names of the images of all containers, also of other programs, and of sandboxes. */
   imagesInUse(): Promise<ReadonlySet<string>>;
   removeImage(id: string): Promise<void>;
   /** The directory of images; null if the runtime does not report it. */
   imageDirectory(): Promise<string | null>;
-  pullImage(image: string, credentials?: ImageCredentials): Promise<void>;
+  /** @param sandbox CRI-O selects the signature policy and credentials of its namespace */
+  pullImage(
+    image: ImageSpec,
+    sandbox: SandboxConfig,
+    credentials?: ImageCredentials,
+  ): Promise<void>;
   /** @param timeoutSeconds 0 = as long as it takes */
   execSync(
     containerId: string,

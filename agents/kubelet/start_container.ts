@@ -25,7 +25,12 @@ import {
   containerLogPath,
   podLogDirectory,
 } from "./runtime_config.ts";
-import { type ContainerConfig, type ImageFacts, offers } from "./runtime_port.ts";
+import {
+  type ContainerConfig,
+  type ImageFacts,
+  offers,
+  type SandboxConfig,
+} from "./runtime_port.ts";
 import { sandboxConfigOf } from "./sandbox_config.ts";
 import { StartError } from "./start_error.ts";
 import { stopContainer } from "./stop_container.ts";
@@ -51,9 +56,15 @@ export async function startContainer(
   const key = backOffKey(action.container);
   let wanted = spec;
   try {
-    const image = await ensureImage(pod, spec, context);
-    for (wanted of mountedImages(pod, spec)) await ensureImage(pod, wanted, context);
-    const id = await create(action, image, work, context);
+    const sandbox = work.observed.sandboxes.find(({ id }) => id === action.sandboxId);
+    const sandboxConfig = await sandboxConfigOf(pod, sandbox?.attempt ?? 0, context).catch(
+      (error) => {
+        throw new StartError("CreateContainerConfigError", error);
+      },
+    );
+    const image = await ensureImage(pod, spec, sandboxConfig, context);
+    for (wanted of mountedImages(pod, spec)) await ensureImage(pod, wanted, sandboxConfig, context);
+    const id = await create(action, { image, sandboxConfig }, work, context);
     memory.actual.set(id, spec.resources ?? {});
     if (action.isRestart) noteRestart(memory, action.container, context.nowMillis());
     const start = () => context.runtime.startContainer(id);
@@ -132,12 +143,11 @@ function targetOf(spec: KubeObject["spec"], observed: Observed): string | undefi
 
 async function create(
   { attempt, container, sandboxId }: StartAction,
-  image: ImageFacts,
+  { image, sandboxConfig }: { readonly image: ImageFacts; readonly sandboxConfig: SandboxConfig },
   { observed, pod }: PodWork,
   context: PerformContext,
 ): Promise<string> {
   const { spec } = container;
-  const sandbox = observed.sandboxes.find((one) => one.id === sandboxId);
   const inner = { ...context, podIPs: podIPsOf(pod, observed, context) };
   const targetId = targetOf(spec, observed);
   const seccompRoot = join(context.root, "seccomp");
@@ -150,7 +160,6 @@ async function create(
     throw new StartError("CreateContainerConfigError", error);
   });
   try {
-    const sandboxConfig = await sandboxConfigOf(pod, sandbox?.attempt ?? 0, context);
     const request = { sandboxId, config, sandboxConfig };
     const id = await context.slots.use(
       "begun",

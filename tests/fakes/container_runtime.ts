@@ -125,7 +125,7 @@ function healthyRuntime(onCall: (call: string) => void): FakeRuntime {
         handlers: [],
       }),
     cgroupDriver: () => Promise.resolve(null),
-    findImage: (image) => Promise.resolve({ id: `sha256:${image}`, uid: 0, username: "" }),
+    findImage: ({ image }) => Promise.resolve({ id: `sha256:${image}`, uid: 0, username: "" }),
     listImages: () => Promise.resolve([]),
     imagesInUse: () => Promise.resolve(new Set()),
     removeImage: () => Promise.resolve(onCall("removeImage")),

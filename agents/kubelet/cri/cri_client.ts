@@ -14,6 +14,7 @@ import {
   type EndEvents,
   type ImageCredentials,
   type ImageFacts,
+  type ImageSpec,
   OWNER_LABEL,
   POD_UID_LABEL,
   type RuntimeFeatures,
@@ -422,12 +423,12 @@ class CriClient implements ContainerRuntime {
     await this.#call("ReopenContainerLog", ["ContainerIdMessage", "Empty"], { containerId: id });
   }
 
-  async findImage(image: string): Promise<ImageFacts | null> {
+  async findImage(image: ImageSpec): Promise<ImageFacts | null> {
     type Facts = { id: string; uid: { value: number } | null; username: string };
     const response = await this.#call<{ image: Facts | null }>(
       "ImageStatus",
       ["ImageStatusRequest", "ImageStatusResponse"],
-      { image: { image } },
+      { image },
       { service: "ImageService" },
     );
     if (response.image === null || response.image.id === "") return null;
@@ -493,11 +494,15 @@ class CriClient implements ContainerRuntime {
     return imageFilesystems[0]?.fsId?.mountpoint || null;
   }
 
-  async pullImage(image: string, auth?: ImageCredentials): Promise<void> {
+  async pullImage(
+    image: ImageSpec,
+    sandboxConfig: SandboxConfig,
+    auth?: ImageCredentials,
+  ): Promise<void> {
     await this.#call(
       "PullImage",
       ["PullImageRequest", "PullImageResponse"],
-      { image: { image }, auth },
+      { image, auth, sandboxConfig },
       { service: "ImageService", timeoutMillis: PULL_TIMEOUT_MILLIS },
     );
   }

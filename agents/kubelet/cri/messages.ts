@@ -102,7 +102,7 @@ export const MESSAGES: MessageTable = {
     "labels 5 map",
   ],
   ListPodSandboxResponse: ["items 1 *PodSandbox"],
-  ImageSpec: ["image 1 string", "annotations 2 map"],
+  ImageSpec: ["image 1 string", "annotations 2 map", "userSpecifiedImage 18 string"],
   KeyValue: ["key 1 string", "value 2 bytes"],
   LinuxContainerResources: [
     "cpuPeriod 1 int64",

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import type { KubeObject } from "../../api/meta.ts";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
 import { PodMachine } from "../../../tests/fakes/pod_machine.ts";
-import type { ImageFacts } from "../runtime_port.ts";
+import type { ImageFacts, SandboxConfig } from "../runtime_port.ts";
 import { credentialsFor } from "./credentials.ts";
 import { ensureImage } from "./pull.ts";
 import { PullRecords } from "./pull_records.ts";
@@ -46,6 +46,8 @@ for (const [image, expected] of CASES) {
     assert.ok(found.every(({ password }) => password === "p:w"));
   });
 }
+
+const SANDBOX = {} as SandboxConfig;
 
 Deno.test("the fields of a Docker configuration are read in any case", () => {
   const config = { Auths: { "registry.example": { Username: "a", PASSWORD: "b" } } };
@@ -88,7 +90,7 @@ Deno.test("an image that was pulled with credentials is available only to pods w
   machine.runtime.findImage = () => Promise.resolve(facts);
   machine.runtime.listImages = () =>
     Promise.resolve([{ id: "i1", names: [], sizeBytes: 1, isPinned: false }]);
-  machine.runtime.pullImage = (_, as) => {
+  machine.runtime.pullImage = (_image, _sandbox, as) => {
     pulls.push(as?.username ?? "anybody");
     if (as?.username !== "right") return Promise.reject(new Error("denied"));
     facts = { id: "i1", uid: 0, username: "" };
@@ -97,7 +99,7 @@ Deno.test("an image that was pulled with credentials is available only to pods w
   const start = (name: string | null, policy = "IfNotPresent") => {
     const imagePullSecrets = name === null ? [] : [{ name }];
     const spec = { name: "c", image: "registry.example/app:1", imagePullPolicy: policy };
-    return ensureImage(pod({ imagePullSecrets }), spec, {
+    return ensureImage(pod({ imagePullSecrets }), spec, SANDBOX, {
       ...machine.context,
       pullRecords: new PullRecords(`${machine.context.root}/records`),
       lookup: (_, wanted) => Promise.resolve(secrets[wanted] ?? null),
@@ -131,7 +133,10 @@ Deno.test("a private image stays private if the runtime fails right after its pu
   const lookup = () => Promise.resolve(secret({ "registry.example": login("right") }));
   machine.faults.listImages = "restarting";
   const owner = pod({ imagePullSecrets: [{ name: "s" }] });
-  await assert.rejects(ensureImage(owner, spec, { ...machine.context, lookup }), /restarting/);
-  const other = ensureImage(pod(), { ...spec, imagePullPolicy: "Never" }, machine.context);
+  await assert.rejects(
+    ensureImage(owner, spec, SANDBOX, { ...machine.context, lookup }),
+    /restarting/,
+  );
+  const other = ensureImage(pod(), { ...spec, imagePullPolicy: "Never" }, SANDBOX, machine.context);
   await assert.rejects(other, { reason: "ErrImageNeverPull" });
 });

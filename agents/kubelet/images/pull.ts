@@ -3,7 +3,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { orAborted } from "../hooks.ts";
 import { type PerformContext, recordContainer } from "../perform_context.ts";
 import { DEFAULT_ID } from "../programs/plan_sandbox.ts";
-import type { ImageFacts } from "../runtime_port.ts";
+import type { ImageCredentials, ImageFacts, ImageSpec, SandboxConfig } from "../runtime_port.ts";
 import { StartError } from "../start_error.ts";
 import { credentialsFor, type Login } from "./credentials.ts";
 
@@ -13,14 +13,16 @@ type Spec = KubeObject["spec"];
 export async function ensureImage(
   pod: KubeObject,
   spec: Spec,
+  sandbox: SandboxConfig,
   context: PerformContext,
 ): Promise<ImageFacts> {
   const { events, nowMillis, pullRecords, runtime, signal } = context;
   const { image, name } = spec;
   if (context.runsPrograms) return { id: image, uid: DEFAULT_ID, username: "" };
   const policy = spec.imagePullPolicy ?? "IfNotPresent";
+  const wanted = { image, userSpecifiedImage: image };
   const logins = async () => credentialsFor(image, await pullSecrets(pod, context));
-  const present = policy === "Always" ? null : await runtime.findImage(image);
+  const present = policy === "Always" ? null : await runtime.findImage(wanted);
   const isAllowed = present !== null &&
     await pullRecords.allows(present.id, image, logins).catch((error) => {
       throw new StartError("ImageInspectError", error);
@@ -39,7 +41,7 @@ export async function ensureImage(
   }
   recordContainer(events, pod, name, { reason: "Pulling", message: `Pulling image "${image}"` });
   const started = nowMillis();
-  const pulled = await orAborted(pull(image, logins, context), signal).catch((error) => {
+  const pulled = await orAborted(pull(wanted, sandbox, logins, context), signal).catch((error) => {
     throw new StartError("ErrImagePull", error);
   });
   const seconds = ((nowMillis() - started) / 1000).toFixed(3);
@@ -49,13 +51,18 @@ export async function ensureImage(
 }
 
 async function pull(
-  image: string,
+  wanted: ImageSpec,
+  sandbox: SandboxConfig,
   logins: () => Promise<readonly Login[]>,
   { nodeLogins, pullRecords, runtime }: PerformContext,
 ): Promise<ImageFacts> {
+  const image = wanted.userSpecifiedImage;
   await pullRecords.begin(image);
   const login = await logins().then(async (own) => {
-    const accepted = await pullAs(image, [...own, ...await nodeLogins?.(image) ?? []], runtime);
+    const accepted = await pullAs(
+      [...own, ...await nodeLogins?.(image) ?? []],
+      (credentials) => runtime.pullImage(wanted, sandbox, credentials),
+    );
     // An image that the node's login has pulled is available to all pods.
     return own.find((one) => one === accepted) ?? null;
   }).catch(async (error) => {
@@ -63,7 +70,7 @@ async function pull(
     throw error;
   });
   // After a failure from here on the pull stays begun: an image without a record is open to all pods.
-  const facts = await runtime.findImage(image);
+  const facts = await runtime.findImage(wanted);
   if (facts === null) throw new Error(`image "${image}" is gone after its pull`);
   const imageIds = (await runtime.listImages()).map(({ id }) => id);
   await pullRecords.end(image, { imageId: facts.id, login, imageIds });
@@ -75,19 +82,18 @@ async function pull(
  * @returns the one that the registry accepted
  */
 async function pullAs(
-  image: string,
   logins: readonly Login[],
-  runtime: PerformContext["runtime"],
+  pullWith: (credentials?: ImageCredentials) => Promise<void>,
 ): Promise<Login | null> {
   if (logins.length === 0) {
-    await runtime.pullImage(image);
+    await pullWith();
     return null;
   }
   const errors: unknown[] = [];
   for (const login of logins) {
     try {
       const { secret: _, ...credentials } = login;
-      await runtime.pullImage(image, credentials);
+      await pullWith(credentials);
       return login;
     } catch (error) {
       errors.push(error);

@@ -74,7 +74,7 @@ function imageMount(
     hostPath: "",
     readonly: true,
     propagation: 0,
-    image: { image },
+    image: { image, userSpecifiedImage: image },
     imageSubPath,
   };
 }

@@ -534,7 +534,7 @@ Deno.test("an image volume is mounted read-only by the runtime, and pulled accor
     hostPath: "",
     readonly: true,
     propagation: 0,
-    image: { image: image.reference },
+    image: { image: image.reference, userSpecifiedImage: image.reference },
     imageSubPath: "html",
   }]);
   assert.deepEqual(mountedImages(pod, container), [

@@ -1,0 +1,59 @@
+/** Tests of the kubelet's CRI calls, by the bytes on the socket. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { serveBytes, textsAt } from "../../../tests/fakes/cri_socket.ts";
+import { pod, sandbox } from "../../../tests/fakes/pod_fixtures.ts";
+import { PodMachine } from "../../../tests/fakes/pod_machine.ts";
+import { MessageCodec } from "../../runtime/grpc/codec.ts";
+import { perform } from "../perform.ts";
+import { planPod } from "../plan_pod.ts";
+import { connectCri } from "./cri_client.ts";
+import { MESSAGES } from "./messages.ts";
+
+const codec = new MessageCodec(MESSAGES);
+
+/** @param responses by method; other methods return an empty message */
+async function connect(responses: Readonly<Record<string, object>>) {
+  const directory = await Deno.makeTempDir({ prefix: "balsa-cri-" });
+  const socket = join(directory, "cri.sock");
+  const requests: { readonly method: string; readonly bytes: Uint8Array }[] = [];
+  const stop = serveBytes(socket, (path, bytes) => {
+    const method = path.split("/")[2];
+    requests.push({ method, bytes });
+    const name = method in responses ? `${method}Response` : "Empty";
+    return Promise.resolve(codec.encode(name, responses[method] ?? {}));
+  });
+  const runtime = connectCri(socket, "owner");
+  return {
+    runtime,
+    sent: (method: string, ...path: readonly number[]) =>
+      requests.flatMap((one) => one.method === method ? textsAt(one.bytes, ...path) : []),
+    async [Symbol.asyncDispose]() {
+      runtime.close();
+      await stop();
+      await Deno.remove(directory, { recursive: true });
+    },
+  };
+}
+
+Deno.test("requests have the user's name of each image and the pod's namespace, for CRI-O's signature policy", async () => {
+  await using machine = await PodMachine.start();
+  await using cri = await connect({ ImageStatus: { image: { id: "sha256:1" } } });
+  const volumeMounts = [{ name: "data", mountPath: "/data" }];
+  const subject = pod({
+    containers: [{ name: "c", image: "app:1", imagePullPolicy: "Always", volumeMounts }],
+    volumes: [{ name: "data", image: { reference: "data:2", pullPolicy: "Always" } }],
+  });
+  const { memory } = machine;
+  const observed = { sandboxes: [sandbox()], containers: [] };
+  const { actions } = planPod(subject, observed, memory, machine.nowMillis);
+  const context = { ...machine.context, runtime: cri.runtime };
+  await perform(actions, { pod: subject, observed, memory }, context);
+  const USER_SPECIFIED_IMAGE = 18;
+  assert.deepEqual(cri.sent("PullImage", 1, USER_SPECIFIED_IMAGE), ["app:1", "data:2"]);
+  assert.deepEqual(cri.sent("ImageStatus", 1, USER_SPECIFIED_IMAGE), ["app:1", "data:2"]);
+  assert.deepEqual(cri.sent("CreateContainer", 2, 2, USER_SPECIFIED_IMAGE), ["app:1"]);
+  assert.deepEqual(cri.sent("CreateContainer", 2, 7, 9, USER_SPECIFIED_IMAGE), ["data:2"]);
+  // sandbox_config.metadata.namespace
+  assert.deepEqual(cri.sent("PullImage", 3, 1, 3), ["default", "default"]);
+});
