@@ -21,7 +21,7 @@ import { extendedAllocatable, extendedCapacity } from "./extended_resources.ts";
 import { isSubset } from "./is_subset.ts";
 import { allocatableBytes, type PressureCondition } from "./pressure/plan_pressure.ts";
 import { NOTHING_RESERVED, type Reserved } from "./reserved.ts";
-import type { ContainerRuntime, RuntimeFeatures } from "./runtime_port.ts";
+import type { ContainerRuntime, RuntimeCondition, RuntimeFeatures } from "./runtime_port.ts";
 import { readSmallFile } from "./small_file.ts";
 
 const LEASE_NAMESPACE = "kube-node-lease";
@@ -281,6 +281,8 @@ export interface ReportContext {
   readonly runtime: ContainerRuntime;
   /** Longest time without a status update, milliseconds. Default 0: every update is sent. */
   readonly quietMillis?: number;
+  /** Receives unmet conditions of the runtime that do not affect the node's readiness. */
+  readonly onRuntimeWarning?: (condition: RuntimeCondition) => void;
   /** Conditions that hold. */
   readonly pressure?: readonly PressureCondition[];
   readonly isShuttingDown?: boolean;
@@ -302,7 +304,7 @@ export async function reportNode(
 ): Promise<KubeObject> {
   const { nowMillis, pressure = [], isShuttingDown = false } = context;
   const node = await client.get<KubeObject>(nodes, { name: identity.name });
-  const problems = await runtime.problems().catch((error: Error) => [
+  const problems = await runtime.problems(context.onRuntimeWarning).catch((error: Error) => [
     { type: "RuntimeReady", message: error.message },
   ]);
   const images = (await runtime.listImages().catch(() => []))

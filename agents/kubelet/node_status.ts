@@ -2,6 +2,7 @@
 import type { KubeObject } from "../api/meta.ts";
 import type { CompleteConfig } from "./config.ts";
 import { newNode, registerNode, renewLease, type ReportContext, reportNode } from "./node.ts";
+import type { RuntimeCondition } from "./runtime_port.ts";
 
 /** Longest interval between status updates of an unchanged node. */
 const QUIET_MILLIS = 300_000;
@@ -10,6 +11,8 @@ export class NodeStatus {
   readonly #config: CompleteConfig;
   readonly #observe: () => Omit<ReportContext, "nowMillis" | "quietMillis" | "runtime">;
   #object: KubeObject = { metadata: {} };
+  /** The logged message of each condition of the runtime, by type. */
+  readonly #logged = new Map<string, string>();
 
   /** @param observe returns the state of the machine for the status */
   constructor(
@@ -35,9 +38,21 @@ export class NodeStatus {
   async report(quietMillis = QUIET_MILLIS): Promise<void> {
     const { client, clock, facts, identity, runtime } = this.#config;
     const nowMillis = clock.nowMillis();
-    const context = { ...this.#observe(), nowMillis, quietMillis, runtime };
+    const context = {
+      ...this.#observe(),
+      nowMillis,
+      quietMillis,
+      runtime,
+      onRuntimeWarning: this.#logOnce,
+    };
     this.#object = await reportNode(client, identity, facts, context);
   }
+
+  readonly #logOnce = ({ message, type }: RuntimeCondition): void => {
+    if (this.#logged.get(type) === message) return;
+    this.#logged.set(type, message);
+    this.#config.log("warn", `the container runtime reports ${type}=false: ${message}`);
+  };
 
   renewLease(): Promise<void> {
     const { client, clock } = this.#config;

@@ -124,6 +124,20 @@ Deno.test("a pod whose status can't be written is not started a second time", as
   assert.deepEqual(machine.calls, ["runSandbox", "createContainer", "startContainer"]);
 });
 
+Deno.test("a warning of the runtime is logged once", async () => {
+  await using machine = await Machine.start();
+  let calls = 0;
+  machine.runtime.problems = (onOther) => {
+    calls++;
+    onOther?.({ type: "HasNoWarnings", message: "bin_dir is deprecated" });
+    return Promise.resolve([]);
+  };
+  await machine.passUntil(() => calls > 1);
+  assert.deepEqual(machine.logged.filter((line) => line.includes("HasNoWarnings")), [
+    "the container runtime reports HasNoWarnings=false: bin_dir is deprecated",
+  ]);
+});
+
 Deno.test("a kubelet exports metrics of its work with upstream's names", async () => {
   await using machine = await Machine.start();
   await machine.create({ volumes: [{ name: "scratch", emptyDir: {} }] });

@@ -190,6 +190,11 @@ export function isContainerdBefore(
   return name === "containerd" && !isReached;
 }
 
+export interface RuntimeCondition {
+  readonly type: string;
+  readonly message: string;
+}
+
 export interface EndEvents {
   /** A container or a sandbox has ended, or soon will have. */
   readonly onEnded: () => void;
@@ -200,8 +205,11 @@ export interface EndEvents {
 /** Errors: every method rejects with an Error whose message is the runtime's own. */
 export interface ContainerRuntime {
   version(): Promise<RuntimeVersion>;
-  /** Conditions that are not met, such as a network that is not ready; empty when all is well. */
-  problems(): Promise<readonly { type: string; message: string }[]>;
+  /**
+   * Those of `RuntimeReady` and `NetworkReady` that are not met; empty if it can run pods.
+   * @param onOther receives each other condition that is not met, such as a deprecation warning
+   */
+  problems(onOther?: (condition: RuntimeCondition) => void): Promise<readonly RuntimeCondition[]>;
   features(): Promise<RuntimeFeatures>;
   /** Its cgroup driver; null if it does not report one. */
   cgroupDriver(): Promise<CgroupDriver | null>;

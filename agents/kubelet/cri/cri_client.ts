@@ -17,6 +17,7 @@ import {
   type ImageSpec,
   OWNER_LABEL,
   POD_UID_LABEL,
+  type RuntimeCondition,
   type RuntimeFeatures,
   type RuntimeHandler,
   type RuntimeImage,
@@ -35,6 +36,7 @@ const SLOW_TIMEOUT_MILLIS = 240_000;
 const TIMEOUT_MILLIS = 30_000;
 const PULL_TIMEOUT_MILLIS = 1_800_000;
 const CONTAINER_STATES = ["created", "running", "exited", "unknown"] as const;
+const REQUIRED_CONDITIONS = ["RuntimeReady", "NetworkReady"];
 const NANOS_PER_MILLI = 1e6;
 /** Types of events: this one and, behind it, that a container was deleted. */
 const STOPPED = 2;
@@ -144,14 +146,21 @@ class CriClient implements ContainerRuntime {
     return { name: response.runtimeName, version: response.runtimeVersion };
   }
 
-  async problems() {
+  async problems(onOther?: (condition: RuntimeCondition) => void) {
     type Conditions = { type: string; status: boolean; message: string }[];
     const response = await this.#call<{ status: { conditions: Conditions } | null }>(
       "Status",
       ["StatusRequest", "StatusResponse"],
       {},
     );
-    return (response.status?.conditions ?? []).filter((condition) => !condition.status);
+    const conditions = response.status?.conditions ?? [];
+    for (const one of conditions) {
+      if (!one.status && !REQUIRED_CONDITIONS.includes(one.type)) onOther?.(one);
+    }
+    const missing = { status: false, message: "the runtime does not report this condition" };
+    return REQUIRED_CONDITIONS
+      .map((type) => conditions.find((one) => one.type === type) ?? { type, ...missing })
+      .filter(({ status }) => !status);
   }
 
   async features(): Promise<RuntimeFeatures> {

@@ -57,3 +57,18 @@ Deno.test("requests have the user's name of each image and the pod's namespace, 
   // sandbox_config.metadata.namespace
   assert.deepEqual(cri.sent("PullImage", 3, 1, 3), ["default", "default"]);
 });
+
+Deno.test("only RuntimeReady and NetworkReady decide whether the runtime can run pods", async () => {
+  const read = async (statuses: Readonly<Record<string, boolean>>) => {
+    const conditions = Object.entries(statuses).map(([type, status]) => ({ type, status }));
+    await using cri = await connect({ Status: { status: { conditions } } });
+    const others: string[] = [];
+    const problems = await cri.runtime.problems(({ type }) => void others.push(type));
+    return [problems.map(({ type }) => type), others];
+  };
+  const ready = { RuntimeReady: true, NetworkReady: true, Other: true };
+  const warning = "ContainerdHasNoDeprecationWarnings";
+  assert.deepEqual(await read({ ...ready, [warning]: false }), [[], [warning]]);
+  assert.deepEqual(await read({ ...ready, NetworkReady: false }), [["NetworkReady"], []]);
+  assert.deepEqual(await read({ NetworkReady: true }), [["RuntimeReady"], []]);
+});
