@@ -213,7 +213,8 @@ function waysTo(node: Node, interfaces: readonly Interface[], outer: Family): Wa
 function formatCniConfig(ranges: readonly string[], mtu: number): string {
   const families = new Set(ranges.map((range) => parseBlock(range)!.family));
   const config = {
-    cniVersion: "0.4.0",
+    // From 0.4.0, CRI-O runs CHECK, which fails if udev has changed the MAC address of a veth.
+    cniVersion: "0.3.1",
     name: "balsa",
     plugins: [
       {

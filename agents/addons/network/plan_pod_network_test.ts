@@ -59,6 +59,11 @@ Deno.test("the CNI configuration contains the node's ranges, one per IP family",
   assert.deepEqual(portmap, { type: "portmap", capabilities: { portMappings: true } });
 });
 
+Deno.test("the CNI configuration has a version without CHECK, which udev would make fail", () => {
+  const { cniConfig } = planPodNetwork([N1], "n1", INTERFACES);
+  assert.equal(JSON.parse(cniConfig!).cniVersion, "0.3.1");
+});
+
 Deno.test("packets to other pods are not masqueraded", () => {
   const { rules } = planPodNetwork([N1, N2], "n1", INTERFACES);
   const rule = "ip saddr { 10.42.0.0/24 } " +
