@@ -54,6 +54,31 @@ export function follow(
   void run();
 }
 
+/**
+ * Runs one round at a time; requests during a round start one more.
+ * @param failure the log message for a round that throws
+ */
+export function rounds(
+  deps: Pick<Dependencies, "log" | "watchCache">,
+  failure: string,
+  round: () => Promise<void>,
+): () => void {
+  let isRunning = false;
+  let isDue = false;
+  const run = async () => {
+    isRunning = true;
+    while (isDue && !deps.watchCache.isClosed) {
+      isDue = false;
+      await round().catch((error) => deps.log("error", failure, { error: `${error}` }));
+    }
+    isRunning = false;
+  };
+  return () => {
+    isDue = true;
+    if (!isRunning) void run();
+  };
+}
+
 /** Errors: throws the ApiError with which a watch ends. */
 function refuseFailure(batch: readonly WatchEvent[]): void {
   for (const { type, object } of batch) {

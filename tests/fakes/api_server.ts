@@ -42,6 +42,11 @@ export class HandClock {
     return this.#add({ at: this.#now + intervalMillis, every: intervalMillis, callback });
   }
 
+  /** Number of pending timers. */
+  get pending(): number {
+    return this.#timers.size;
+  }
+
   /** Advances time and runs the due timers, in order. */
   advance(millis: number): void {
     const end = this.#now + millis;

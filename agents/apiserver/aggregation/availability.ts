@@ -11,10 +11,10 @@ import {
   endpointSlices,
   services,
 } from "../../api/resources.ts";
-import { follow } from "../follow.ts";
+import { follow, rounds } from "../follow.ts";
 import type { Clock } from "../interfaces.ts";
 import { copyJson, equalJson } from "../../api/json_values.ts";
-import type { Dependencies, WriteDependencies } from "../dependencies.ts";
+import type { WriteDependencies } from "../dependencies.ts";
 import { updateOwn } from "../verbs/own_writes.ts";
 import type { FetchDocument } from "./documents.ts";
 import { failedCheck, PASSED, planAvailable, type Verdict } from "./plan_available.ts";
@@ -29,6 +29,7 @@ const TIMEOUT_MILLIS = 5_000;
 /** One endpoint that responds is sufficient, and each attempt can reach another one. */
 const ATTEMPTS = 5;
 const RESPONSE_LIMIT_BYTES = 4 * 1024 * 1024;
+const FAILURE = "failed to check the availability of APIServices";
 const NO_RESPONSE = "FailedDiscoveryCheck";
 const CHECKER = { name: "system:kube-aggregator", groups: ["system:masters"] };
 
@@ -43,14 +44,14 @@ export function followApiServices(
 ): () => void {
   let retryMillis = FIRST_RETRY_MILLIS;
   let cancelRetry = () => {};
-  const check = rounds(deps, async () => {
+  const check = rounds(deps, FAILURE, async () => {
     const isComplete = await checkAll(deps, aggregation);
     cancelRetry();
     retryMillis = isComplete ? FIRST_RETRY_MILLIS : Math.min(2 * retryMillis, CHECK_MILLIS);
     if (isComplete || deps.watchCache.isClosed) return;
     cancelRetry = deps.clock.after(retryMillis, check);
   });
-  const register = rounds(deps, () => registration.sync());
+  const register = rounds(deps, FAILURE, () => registration.sync());
   const both = () => {
     register();
     check();
@@ -64,29 +65,6 @@ export function followApiServices(
   return () => {
     cancelChecks();
     cancelRetry();
-  };
-}
-
-/** Runs one round at a time; requests during a round start one more. */
-function rounds(
-  deps: Pick<Dependencies, "log" | "watchCache">,
-  round: () => Promise<void>,
-): () => void {
-  let isRunning = false;
-  let isDue = false;
-  const run = async () => {
-    isRunning = true;
-    while (isDue && !deps.watchCache.isClosed) {
-      isDue = false;
-      await round().catch((error) =>
-        deps.log("error", "failed to check the availability of APIServices", { error: `${error}` })
-      );
-    }
-    isRunning = false;
-  };
-  return () => {
-    isDue = true;
-    if (!isRunning) void run();
   };
 }
 

@@ -13,7 +13,7 @@ import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import { APISERVER } from "../auth/authorize.ts";
-import { follow } from "../follow.ts";
+import { follow, rounds } from "../follow.ts";
 import { copyJson, equalJson } from "../../api/json_values.ts";
 import { storagePrefix } from "../registry.ts";
 import type { WriteDependencies } from "../dependencies.ts";
@@ -22,45 +22,77 @@ import { cacheOf, prefixOf } from "../cache/lookup.ts";
 import { deleteOwn, updateOwn } from "../verbs/own_writes.ts";
 import { planStatus } from "../custom/plan_definition.ts";
 
-/** Interval of checks for objects that wait for finalizers. */
+/** Interval of checks for objects that wait for finalizers, and of retries. */
 const CHECK_MILLIS = 1_000;
 
 type Definition = CustomResourceDefinition;
 
 /** Reconciles all CustomResourceDefinitions until the caches close. */
 export function followDefinitions(deps: WriteDependencies): void {
-  follow(deps, { resource: customResourceDefinitions }, () => applyDefinitions(deps));
+  let isChanged = false;
+  let unfinished: readonly string[] = [];
+  let cancelCheck = () => {};
+  const round = rounds(deps, "failed to reconcile CustomResourceDefinitions", async () => {
+    cancelCheck();
+    const names = isChanged ? undefined : unfinished;
+    isChanged = false;
+    unfinished = await applyDefinitions(deps, names);
+    if (unfinished.length === 0 || deps.watchCache.isClosed) return;
+    // One timer for all definitions.
+    cancelCheck = deps.clock.after(CHECK_MILLIS, round);
+  });
+  follow(deps, { resource: customResourceDefinitions }, () => {
+    isChanged = true;
+    round();
+  });
 }
 
-/** Reconciles all definitions once. */
-export async function applyDefinitions(deps: WriteDependencies): Promise<void> {
-  const cache = cacheOf(deps.watchCache, customResourceDefinitions);
-  const names = cache.readable({ keyPrefix: prefixOf(customResourceDefinitions) })
-    .map(({ metadata }) => metadata.name!);
+/**
+ * Reconciles definitions once.
+ * @param names absent = all
+ * @returns the names of those that have to be checked again
+ */
+export async function applyDefinitions(
+  deps: WriteDependencies,
+  names: readonly string[] = allDefinitions(deps).map(({ metadata }) => metadata.name!),
+): Promise<string[]> {
+  const unfinished: string[] = [];
   for (const name of names) {
     try {
-      await settle(deps, name);
+      if (!await settle(deps, name)) unfinished.push(name);
     } catch (error) {
-      // Another writer was faster, or the store is away; the next round is due with its event.
-      const level = error instanceof ApiError ? "debug" : "error";
-      deps.log(level, "failed to update the status of a CustomResourceDefinition; trying again", {
-        name,
-        error: String(error),
-      });
+      // Another writer was faster, or the store is unavailable.
+      const isTransient = error instanceof ApiError;
+      if (isTransient) unfinished.push(name);
+      const message = "failed to update the status of a CustomResourceDefinition; trying again";
+      deps.log(isTransient ? "debug" : "error", message, { name, error: String(error) });
     }
   }
+  return unfinished;
 }
 
-async function settle(deps: WriteDependencies, name: string): Promise<void> {
-  const cache = cacheOf(deps.watchCache, customResourceDefinitions);
-  const all = cache.readable({ keyPrefix: prefixOf(customResourceDefinitions) }) as Definition[];
-  const definition = all.find(({ metadata }) => metadata.name === name);
-  if (definition === undefined) return;
+function allDefinitions(deps: WriteDependencies): Definition[] {
+  return cacheOf(deps.watchCache, customResourceDefinitions)
+    .readable({ keyPrefix: prefixOf(customResourceDefinitions) }) as Definition[];
+}
+
+function currentDefinition(deps: WriteDependencies, name: string): Definition | undefined {
+  const stored = cacheOf(deps.watchCache, customResourceDefinitions)
+    .get(prefixOf(customResourceDefinitions) + name);
+  return stored === undefined || stored.isUnreadable ? undefined : stored.shared as Definition;
+}
+
+/** @returns false if the definition waits for its objects */
+async function settle(deps: WriteDependencies, name: string): Promise<boolean> {
+  const definition = currentDefinition(deps, name);
+  if (definition === undefined) return true;
   if (definition.metadata.deletionTimestamp !== undefined) return await empty(deps, definition);
   const { group } = definition.spec!;
-  const others = all.filter((other) => other !== definition && other.spec?.group === group);
+  const others = allDefinitions(deps)
+    .filter(({ metadata, spec }) => metadata.name !== name && spec?.group === group);
   const status = planStatus(definition, others, deps.nowMillis);
   if (status !== null) await writeStatus(deps, definition, status);
+  return true;
 }
 
 async function writeStatus(
@@ -89,10 +121,13 @@ async function reportTerminating(
   await writeStatus(deps, definition, { ...definition.status!, conditions });
 }
 
-/** Deletes the custom resources of a definition, then removes its finalizer. */
-async function empty(deps: WriteDependencies, definition: Definition): Promise<void> {
+/**
+ * Deletes the custom resources of a definition, then removes its finalizer.
+ * @returns false if objects remain
+ */
+async function empty(deps: WriteDependencies, definition: Definition): Promise<boolean> {
   const { finalizers = [] } = definition.metadata;
-  if (!finalizers.includes(CLEANUP_FINALIZER)) return;
+  if (!finalizers.includes(CLEANUP_FINALIZER)) return true;
   await reportTerminating(deps, definition, {
     status: "True",
     reason: "InstanceDeletionInProgress",
@@ -103,19 +138,19 @@ async function empty(deps: WriteDependencies, definition: Definition): Promise<v
   const cache = deps.watchCache.cache(prefix);
   const row = deps.served.custom.find((one) => one.group === group && one.plural === names.plural);
   if (row !== undefined) await deleteAll(deps, row, prefix);
+  // Waiting for finalizers needs no request to the store.
+  if (row !== undefined && cache.size > 0) return false;
   await waitFresh(deps.watchCache);
-  if (row !== undefined && cache.size > 0) {
-    deps.clock.after(CHECK_MILLIS, () => void applyDefinitions(deps));
-    return;
-  }
+  if (row !== undefined && cache.size > 0) return false;
   const current = cacheOf(deps.watchCache, customResourceDefinitions)
     .get(prefixOf(customResourceDefinitions) + definition.metadata.name!)?.object;
-  if (current === undefined) return;
+  if (current === undefined) return true;
   const draft = copyJson(current);
   draft.metadata.finalizers = finalizers.filter((one) => one !== CLEANUP_FINALIZER);
   await updateOwn(deps, targetOf(definition, ""), draft);
   // These watchers receive no further events.
   cache.closeWatchers();
+  return true;
 }
 
 async function deleteAll(
