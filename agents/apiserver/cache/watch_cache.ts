@@ -97,7 +97,7 @@ export class WatchCache {
   #watchTurn = 0;
   #stopProgressRequests: (() => void) | null = null;
   #isMarking = false;
-  /** The last revision for which progress was requested. */
+  /** The last revision for which the current watch received a progress request. */
   #requestedRevision = 0;
   readonly #revisionNow = new Joined(() => this.#storeRevision());
   #isClosed = false;
@@ -205,7 +205,9 @@ export class WatchCache {
       const stopTimer = this.#options.clock.after(WAIT_MILLIS, () => {
         this.#waiters = this.#waiters.filter((waiter) => waiter.resolve !== resolve);
         resolve(false);
-        if (this.#revision === before) this.#restartWatch();
+        // A client's revision can be one that the store never had.
+        const isBehind = before < this.#options.store.revision;
+        if (isBehind && this.#revision === before) this.#restartWatch();
       });
       this.#waiters.push({ revision, resolve, stopTimer });
     });
@@ -220,10 +222,13 @@ export class WatchCache {
    * reports its progress.
    */
   #requestProgress(revision: number): void {
-    if (revision <= this.#requestedRevision) return;
-    this.#requestedRevision = revision;
-    if (this.#handle?.reportsProgress === false) this.#markLater();
-    else this.#handle?.requestProgress();
+    // A request covers only the revisions that the store has now.
+    const covered = Math.min(revision, this.#options.store.revision);
+    if (covered > this.#requestedRevision) {
+      this.#requestedRevision = covered;
+      if (this.#handle?.reportsProgress === false) this.#markLater();
+      else this.#handle?.requestProgress();
+    }
     if (this.#options.consistentReads === "applied" || this.#stopProgressRequests !== null) return;
     this.#stopProgressRequests = this.#options.clock.after(PROGRESS_MILLIS, () => {
       this.#stopProgressRequests = null;
@@ -305,6 +310,7 @@ export class WatchCache {
 
   #watchFrom(startRevision: number): void {
     const turn = ++this.#watchTurn;
+    this.#requestedRevision = 0;
     this.#handle = this.#options.store.watch({
       key: encodeKey(REGISTRY_ROOT),
       rangeEnd: encodePrefixEnd(REGISTRY_ROOT),
@@ -398,7 +404,6 @@ export class WatchCache {
     this.#replaceState(state);
     for (const cache of this.#caches.values()) cache.beginHistory(state.revision);
     this.#revision = state.revision;
-    this.#requestedRevision = 0;
     this.#isOutdated = false;
   }
 
