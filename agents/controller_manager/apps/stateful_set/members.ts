@@ -30,11 +30,8 @@ export interface MembersWork {
   readonly outdated: number;
 }
 
-/** One ordinal that the set should have, and its pod. */
-interface Place {
-  readonly ordinal: number;
-  readonly pod: Pod | undefined;
-}
+/** A plan adds no further pod after this many creates of pods and claims. */
+const BURST = 500;
 
 export function planMembers(input: MembersInput): MembersWork {
   return new Members(input).plan();
@@ -52,6 +49,7 @@ class Members {
   readonly #afterClaims: Write[] = [];
   /** Pods with a write in this plan; a second one has to wait for the next. */
   readonly #touched = new Set<Pod>();
+  #creates = 0;
 
   constructor(input: MembersInput) {
     this.#input = input;
@@ -81,17 +79,11 @@ class Members {
    */
   #decide(): number {
     const { set, members } = this.#input;
-    const byOrdinal = new Map(members.map((pod) => [ordinalOf(pod), pod]));
-    const places: Place[] = Array.from({ length: replicasOf(set) }, (_, index) => {
-      const ordinal = startOrdinal(set) + index;
-      return { ordinal, pod: byOrdinal.get(ordinal) };
-    });
-    for (const place of places) {
-      if (!this.#keep(place) && this.#isOrdered) return 0;
-    }
-    const surplus = members
-      .filter((pod) => !isInRange(set, ordinalOf(pod)))
-      .sort((left, right) => ordinalOf(right) - ordinalOf(left));
+    const sorted = members.map((pod) => ({ pod, ordinal: ordinalOf(pod) }))
+      .sort((left, right) => left.ordinal - right.ordinal).map(({ pod }) => pod);
+    const wanted = sorted.filter((pod) => isInRange(set, ordinalOf(pod)));
+    if (!this.#keepAll(wanted)) return 0;
+    const surplus = sorted.filter((pod) => !isInRange(set, ordinalOf(pod))).reverse();
     for (const pod of surplus) {
       this.#claimUpdates.push(...this.#writes.ownClaims(ordinalOf(pod), pod));
     }
@@ -99,15 +91,37 @@ class Members {
       this.#shrink(surplus);
       if (this.#isOrdered) return 0;
     }
-    return this.#update(places);
+    return this.#update(wanted);
+  }
+
+  /**
+   * Visits the existing pods and a limited number of missing ones, however large `replicas` is.
+   * @param wanted the pods in the set's range, lowest ordinal first
+   * @returns false if OrderedReady has to wait for a pod
+   */
+  #keepAll(wanted: readonly Pod[]): boolean {
+    const { set } = this.#input;
+    let next = startOrdinal(set);
+    for (const pod of wanted) {
+      const ordinal = ordinalOf(pod);
+      if (!this.#fill(next, ordinal)) return false;
+      if (!this.#keep(ordinal, pod) && this.#isOrdered) return false;
+      next = ordinal + 1;
+    }
+    return this.#fill(next, startOrdinal(set) + replicasOf(set));
+  }
+
+  /** Creates the pods from `from` to below `to`. @returns false if OrderedReady has to wait */
+  #fill(from: number, to: number): boolean {
+    for (let ordinal = from; ordinal < to && this.#creates < BURST; ordinal++) {
+      this.#create(ordinal);
+      if (this.#isOrdered) return false;
+    }
+    return true;
   }
 
   /** Sees to one ordinal. @returns whether it has an available pod as it should be */
-  #keep({ ordinal, pod }: Place): boolean {
-    if (pod === undefined) {
-      this.#create(ordinal);
-      return false;
-    }
+  #keep(ordinal: number, pod: Pod): boolean {
     const isLeaving = pod.metadata.deletionTimestamp !== undefined;
     if (isTerminal(pod)) {
       if (!isLeaving) this.#delete(pod);
@@ -128,6 +142,7 @@ class Members {
     if (obstacle === null) return;
     const claims = this.#writes.createClaims(ordinal, true);
     this.#newClaims.push(...claims);
+    this.#creates += claims.length;
     if (obstacle !== undefined) {
       this.#events.push(obstacle);
       return;
@@ -138,6 +153,7 @@ class Members {
       revision: revision.metadata.name!,
     });
     (claims.length === 0 ? this.#ready : this.#afterClaims).push(create);
+    this.#creates++;
   }
 
   /** Below the partition, pods stay with the current revision, also when they are made again. */
@@ -175,14 +191,15 @@ class Members {
     if (!this.#isUnavailable(highest) || lowestInTrouble === highest) this.#delete(highest);
   }
 
-  #update(places: readonly Place[]): number {
+  #update(wanted: readonly Pod[]): number {
     const { set, current, ignoresMaxUnavailable } = this.#input;
     const { type, rollingUpdate } = set.spec.updateStrategy ?? {};
     if (type === "OnDelete") return 0;
-    const open = places.slice(rollingUpdate?.partition ?? 0).reverse();
+    const lowest = startOrdinal(set) + (rollingUpdate?.partition ?? 0);
+    const open = wanted.filter((pod) => ordinalOf(pod) >= lowest).reverse();
     const victims = rollingUpdate === undefined || ignoresMaxUnavailable
       ? this.#highestOutdated(open)
-      : this.#outdatedWithin(rollingUpdate.maxUnavailable ?? 1, places, open);
+      : this.#outdatedWithin(rollingUpdate.maxUnavailable ?? 1, wanted, open);
     for (const pod of victims) this.#delete(pod);
     return victims.filter((pod) => revisionOf(pod) === current.metadata.name).length;
   }
@@ -191,26 +208,24 @@ class Members {
    * Without a partition, `#revisionFor` gives the latest revision only to the highest ordinals. Any
    * other outdated pod would come back outdated, and be deleted again without end.
    */
-  #highestOutdated(open: readonly Place[]): Pod[] {
-    const isDone = ({ pod }: Place) => pod && !this.#isOutdated(pod) && !this.#isUnavailable(pod);
-    const pod = open.find((place) => !isDone(place))?.pod;
-    return pod && !this.#touched.has(pod) && this.#isOutdated(pod) ? [pod] : [];
+  #highestOutdated(open: readonly Pod[]): Pod[] {
+    const { set } = this.#input;
+    const at = open.findIndex((pod) => this.#isOutdated(pod) || this.#isUnavailable(pod));
+    if (at < 0) return [];
+    const pod = open[at];
+    const hasAllHigher = ordinalOf(pod) + at + 1 === startOrdinal(set) + replicasOf(set);
+    return hasAllHigher && !this.#touched.has(pod) && this.#isOutdated(pod) ? [pod] : [];
   }
 
   /** Outdated pods, as many as may be missing; those that are not ready cost nothing. */
-  #outdatedWithin(
-    share: number | string,
-    places: readonly Place[],
-    open: readonly Place[],
-  ): Pod[] {
-    const total = places.length;
+  #outdatedWithin(share: number | string, wanted: readonly Pod[], open: readonly Pod[]): Pod[] {
+    const total = replicasOf(this.#input.set);
     const allowed = Math.max(1, resolveShare(share, { total, round: "down" }) ?? 1);
-    const isDown = ({ pod }: Place) => pod === undefined || this.#isUnavailable(pod);
-    let left = allowed - places.filter(isDown).length;
-    return open.flatMap(({ pod }) => {
-      if (pod === undefined || this.#touched.has(pod) || !this.#isOutdated(pod)) return [];
-      return !isRunningAndReady(pod) || left-- > 0 ? [pod] : [];
-    });
+    const available = wanted.filter((pod) => !this.#isUnavailable(pod)).length;
+    let left = allowed - (total - available);
+    return open.filter((pod) =>
+      !this.#touched.has(pod) && this.#isOutdated(pod) && (!isRunningAndReady(pod) || left-- > 0)
+    );
   }
 
   #isOutdated(pod: Pod): boolean {

@@ -484,3 +484,46 @@ Deno.test("stateful set: a revision or template can't move pods and claims to an
   const created = [pods, persistentVolumeClaims].flatMap((one) => stage.world.view.list(one));
   assert.deepEqual(created.map(({ metadata }) => metadata.namespace), Array(4).fill("default"));
 });
+
+const MOST_REPLICAS = 2 ** 31 - 1;
+
+Deno.test("stateful set: the largest number of replicas costs one pod per plan with OrderedReady", () => {
+  const stage = new Stage({ replicas: MOST_REPLICAS, ordinals: { start: MOST_REPLICAS } }).plan();
+  assert.equal(stage.pods, "web-2147483647:1");
+  assert.equal(stage.ready(MOST_REPLICAS).plan().pods, "web-2147483647:1 web-2147483648:1");
+});
+
+Deno.test("stateful set: with Parallel, a plan creates a limited batch, and the next continues", () => {
+  const count = (stage: Stage) =>
+    [pods, persistentVolumeClaims].map((resource) => stage.world.view.list(resource).length);
+  const spec = { replicas: MOST_REPLICAS, podManagementPolicy: "Parallel" };
+  const stage = new Stage(spec).plan();
+  assert.deepEqual(count(stage), [500, 0]);
+  assert.deepEqual(count(stage.plan()), [1000, 0]);
+  assert.deepEqual(count(stage.edit({ replicas: 1001 }).plan()), [1001, 0]);
+  const volumeClaimTemplates = ["a", "b", "c", "d"].map((name) => ({
+    ...DATA,
+    metadata: { name },
+  }));
+  assert.deepEqual(count(new Stage({ ...spec, volumeClaimTemplates }).plan()), [100, 400]);
+});
+
+Deno.test("stateful set: pods beyond the batch are still updated, within the partition", () => {
+  for (const [maxUnavailable, left] of [["100%", [9000]], [1, [9000, 9001]]] as const) {
+    const stage = new Stage({
+      replicas: 2,
+      ordinals: { start: 9000 },
+      podManagementPolicy: "Parallel",
+    }).settle();
+    const rollingUpdate = { partition: 9001, maxUnavailable };
+    stage.edit({
+      replicas: MOST_REPLICAS,
+      ordinals: { start: 0 },
+      template: template("web:2"),
+      updateStrategy: { type: "RollingUpdate", rollingUpdate },
+    }).plan();
+    const isLeft = (ordinal: number) =>
+      stage.pod(ordinal) !== undefined && !stage.pod(ordinal).metadata.deletionTimestamp;
+    assert.deepEqual([9000, 9001].filter(isLeft), left);
+  }
+});
