@@ -5,7 +5,7 @@
  */
 import { join } from "node:path";
 import { boolean, file, integer } from "../store/base/flags/flag_types.ts";
-import { buildGo } from "../tests/system/clients/go_build.ts";
+import { buildGo } from "../tests/system/go_build.ts";
 import { run } from "../tests/system/cluster.ts";
 import { ensureTools } from "../tests/system/tools.ts";
 import {

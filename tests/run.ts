@@ -6,6 +6,8 @@
 import { WORKERS_VARIABLE } from "../store/base/threads/cores.ts";
 import { formatFailures } from "./runner/failures.ts";
 import { sanitizerFlags } from "./runner/leaks.ts";
+import { ownDirectories } from "./runner/own_directories.ts";
+import { ownNetwork } from "./runner/own_network.ts";
 import { Report } from "./runner/report.ts";
 import {
   EMULATED,
@@ -100,7 +102,9 @@ async function main(): Promise<number> {
     if (named.every((path) => WITH_WORKERS.includes(path))) {
       Deno.env.set(WORKERS_VARIABLE, `${TEST_WORKERS}`);
     }
-    return await showTests([...isUnit ? sanitizerFlags(named) : [], ...named]);
+    const isMachine = named.some((path) => path.startsWith("tests/machine/"));
+    const inside = isUnit || isMachine ? [] : [...await ownNetwork(), ...await ownDirectories()];
+    return await showTests([...isUnit ? sanitizerFlags(named) : [], ...named], inside);
   }
   await runAll(sources);
   return report.end();

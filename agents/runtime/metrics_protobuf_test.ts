@@ -1,6 +1,6 @@
 /**
  * Tests of the choice of the metrics format and of native buckets. A real Prometheus reads the
- * protobuf format in `tests/system/native_histograms_test.ts`.
+ * protobuf format in `tests/clients/native_histograms_test.ts`.
  */
 import assert from "node:assert/strict";
 import { MessageCodec } from "./grpc/codec.ts";

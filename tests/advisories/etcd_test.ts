@@ -7,7 +7,7 @@ import { denoDeps, openServedStore, type Store, type WatchNotice } from "../../s
 import { parseServerFlags } from "../../store/server_flags.ts";
 import { decodeToken } from "../../store/wire/etcd/decode.ts";
 import { GrpcChannel } from "../../store/base/grpc/client.ts";
-import { encodeFields, type Field } from "../conformance/store/refusals.ts";
+import { encodeFields, type Field } from "../clients/etcd_api/refusals.ts";
 import { FakeDisk } from "../fakes/disk.ts";
 import { until } from "../until.ts";
 

@@ -20,8 +20,8 @@ import { countTests, inLanes, runDeno, splitTimes } from "./test_run.ts";
 import { runGroup } from "./unit_tests.ts";
 
 Deno.test("the longest files are first, and no file is left out", () => {
-  const files = ["tests/system/admission_test.ts", ...LONGEST.toReversed()];
-  assert.deepEqual(orderFiles(files), [...LONGEST, "tests/system/admission_test.ts"]);
+  const files = ["tests/clients/admission_test.ts", ...LONGEST.toReversed()];
+  assert.deepEqual(orderFiles(files), [...LONGEST, "tests/clients/admission_test.ts"]);
   assert.deepEqual(orderFiles(files.slice(0, 2)), [LONGEST.at(-1), files[0]]);
 });
 
@@ -122,9 +122,9 @@ Deno.test("a change affects the tests that import, start or read its files", () 
   assert.equal(distanceOf(slices, own), 1);
   assert.equal(distanceOf(slices, "tests/architecture_test.ts"), 0);
   assert.equal(distanceOf(slices, "scheduler/model_test.ts"), undefined);
-  assert(distanceOf(slices, "tests/system/rbac_test.ts")! > 2);
-  assert.equal(distanceOf("agents/addons/dns/resolver.ts", "tests/system/dns_test.ts"), 2);
-  const goldens = "tests/system/kubectl/goldens_test.ts";
+  assert(distanceOf(slices, "tests/clients/rbac_test.ts")! > 2);
+  assert.equal(distanceOf("agents/addons/dns/resolver.ts", "tests/clients/dns_test.ts"), 2);
+  const goldens = "tests/clients/kubectl/goldens_test.ts";
   assert.equal(distanceOf("tests/golden/kubectl/get.txt", goldens), 1);
   assert.notEqual(distanceOf("deno.lock", own), undefined);
 });

@@ -7,11 +7,11 @@ import { WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
 import { projectRoot, type SourceFile } from "../source_tree.ts";
 import { FILTERS, hasPart, type Part } from "./alone.ts";
 import { ownDirectories } from "./own_directories.ts";
-import { ownNetwork, usesBrowser } from "./own_network.ts";
+import { ownNetwork } from "./own_network.ts";
 import { inLanes, type OnRun, runTests, type TimedRun } from "./test_run.ts";
 
 /** Its emulated machine keeps a processor busy for ten minutes, so it starts before all others. */
-export const EMULATED = "tests/system/debian_machine_test.ts";
+export const EMULATED = "tests/machine/debian_machine_test.ts";
 
 /** Other files that take longest, in this order; the table after the tests has the durations. */
 export const LONGEST: readonly string[] = [
@@ -53,7 +53,7 @@ const NORMAL_PRIORITY = ["nice", "-n", "4"];
 /** PURE. True for a test file that starts real programs or has time limits. */
 export function isSystemTest(file: Pick<SourceFile, "path" | "code" | "text">): boolean {
   const { path, code } = file;
-  return path.startsWith("tests/system/") || hasPart(file, "alone") ||
+  return /^tests\/(clients|node|machine|soak)\//.test(path) || hasPart(file, "alone") ||
     path.startsWith("tests/") && /\bsystemTest\(/.test(code);
 }
 
@@ -82,7 +82,7 @@ export async function runSystemTests(
     .filter((file) => part === undefined || hasPart(file, part));
   return await inLanes(chosen, lanes, ({ path, text }) => {
     const priority = path === EMULATED || part === "alone" ? [] : NORMAL_PRIORITY;
-    const inside = [...priority, ...usesBrowser(text) ? network : [], ...directories];
+    const inside = [...priority, ...network, ...directories];
     if (WITH_WORKERS.includes(path)) inside.push("env", `${WORKERS_VARIABLE}=${TEST_WORKERS}`);
     const isMixed = hasPart({ text }, "alone") && hasPart({ text }, "shared");
     const filter = part !== undefined && isMixed ? ["--filter", FILTERS[part]] : [];

@@ -117,10 +117,21 @@ export async function runTests(
  * Runs `deno test` with its output on the terminal.
  * @returns its exit code
  */
-export async function showTests(options: readonly string[]): Promise<number> {
-  const args = ["test", "-A", ...LOCKED, "--no-check", ...options];
+export async function showTests(
+  options: readonly string[],
+  inside: readonly string[] = [],
+): Promise<number> {
+  const [program, ...args] = [
+    ...inside,
+    Deno.execPath(),
+    "test",
+    "-A",
+    ...LOCKED,
+    "--no-check",
+    ...options,
+  ];
   const command = { args, cwd: projectRoot(), env: goldenObjects() };
-  return (await new Deno.Command(Deno.execPath(), command).spawn().status).code;
+  return (await new Deno.Command(program, command).spawn().status).code;
 }
 
 /** PURE. A run without a closing line counts as a failure. */

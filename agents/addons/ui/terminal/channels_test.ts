@@ -1,4 +1,4 @@
-/** Tests of the terminal's messages, which the API server's own code reads in `tests/system/`. */
+/** Tests of the terminal's messages, which the API server's own code reads in `tests/node/`. */
 import assert from "node:assert/strict";
 import { inputMessage, protocolsOf, readMessage, sizeMessage } from "./channels.ts";
 

@@ -1,0 +1,78 @@
+/**
+ * Tests the release archive on Debian 13 in QEMU: with systemd, version 2 of control groups,
+ * Debian's containerd and a registry. `deno task test` with this file's path runs it alone.
+ */
+import assert from "node:assert/strict";
+import * as checks from "./guest/checks.ts";
+import { provideImages } from "./guest/images.ts";
+import { API_PORT, checkServices, type GuestCluster, installCluster } from "./guest/install.ts";
+import { Guest } from "./guest/machine.ts";
+import { checkTeardown, readState } from "./guest/removal.ts";
+import { NODE_PORT } from "./guest/workload.ts";
+import { systemTest } from "../system/tools.ts";
+
+const NEEDS = [
+  ...["root", "qemu", "qemu-img", "mmdebstrap", "mke2fs", "ssh", "ssh-keygen"],
+  ...["npm", "busybox", "curl", "kubectl-1.36"],
+] as const;
+
+/** In this order, on one machine. */
+const STEPS: Readonly<Record<string, (cluster: GuestCluster) => Promise<void>>> = {
+  "a Deployment with a pulled image, a Secret, a claim, a Service and an Ingress serves": async (
+    cluster,
+  ) => {
+    await checks.fillClaim(cluster);
+    await checks.checkServes(cluster);
+  },
+  "the services report that they are ready, and no token is left": checkServices,
+  "Secrets and service account tokens are not on the node's disk": checks.checkSecretsInMemory,
+  "Secret, ConfigMap, downward API and projected volumes are read-only":
+    checks.checkReadOnlyVolumes,
+  "an OOM kill ends the whole container, and containers get no swap": checks.checkOomKill,
+  "the kernel would kill a Guaranteed pod before the server and the agent": checks.checkOomOrder,
+  "the Deployment serves again after a reboot": async (cluster) => {
+    await cluster.guest.reboot();
+    await checks.checkServes(cluster);
+  },
+  "a power cut under writes loses no acknowledged write": checks.checkPowerCut,
+  "the Deployment serves again after the power cut, with its Secrets in memory": async (
+    cluster,
+  ) => {
+    await checks.checkServes(cluster);
+    await checks.checkSecretsInMemory(cluster);
+  },
+};
+
+async function runSteps(t: Deno.TestContext, guest: Guest): Promise<void> {
+  // A step needs the state that the earlier ones leave.
+  const step = async (name: string, run: () => Promise<void>) =>
+    assert(await t.step(name, run), `failed: ${name}`);
+  let before: readonly string[];
+  await step("the machine boots with version 2 of control groups", async () => {
+    await guest.powerOn();
+    assert.equal(await guest.shell("stat --file-system --format %T /sys/fs/cgroup"), "cgroup2fs\n");
+    await provideImages(guest);
+    before = await readState(guest);
+  });
+  let cluster: GuestCluster;
+  await step("the guide's three commands install a cluster from the archive", async () => {
+    cluster = await installCluster(guest);
+  });
+  for (const [name, check] of Object.entries(STEPS)) await step(name, () => check(cluster));
+  await step("balsa teardown leaves the machine as it was", () => checkTeardown(cluster, before));
+}
+
+systemTest("the release archive runs a web application on Debian 13", NEEDS, async (t) => {
+  const directory = await Deno.makeTempDir({ prefix: "balsa-guest-" });
+  try {
+    await using guest = await Guest.create(directory, [API_PORT, checks.INGRESS_PORT, NODE_PORT]);
+    try {
+      await runSteps(t, guest);
+    } catch (error) {
+      console.log(await guest.describe());
+      throw error;
+    }
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
+});

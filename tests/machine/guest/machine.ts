@@ -1,0 +1,156 @@
+/**
+ * A Debian machine in QEMU, with a power switch and a root shell. The processor is emulated, because
+ * not every machine supports virtualisation. The guest can't open connections to the outside.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { freePort } from "../../free_port.ts";
+import { type CommandResult, run } from "../../system/cluster.ts";
+import { endProcess, run as must } from "../../system/runtime/directory.ts";
+import { requireTool } from "../../system/tools.ts";
+import { type BaseImage, ensureBaseImage, NODE_ADDRESS } from "./base_image.ts";
+import { makePayload } from "./payload.ts";
+
+/** Only a failing test waits this long. */
+const LONGEST_SECONDS = 1800;
+
+const KERNEL_ARGUMENTS = [
+  "root=/dev/vda ro console=ttyS0 quiet panic=-1",
+  // Slow to emulate. With random addresses, QEMU translates a program again for each process.
+  "mitigations=off cryptomgr.notests init_on_alloc=0 audit=0 norandmaps",
+  // The guest has only virtio disks.
+  "modprobe.blacklist=ata_piix,ata_generic",
+  // A busy host stalls the guest.
+  "no_timer_check nowatchdog tsc=reliable systemd.service_watchdogs=0",
+].join(" ");
+
+export class Guest implements AsyncDisposable {
+  readonly directory: string;
+  readonly #base: BaseImage;
+  /** Ports of this machine's loopback address, by the guest's port. */
+  readonly #ports: ReadonlyMap<number, number>;
+  #qemu: Deno.ChildProcess | null = null;
+  #hasExited = true;
+
+  private constructor(directory: string, base: BaseImage, ports: readonly number[]) {
+    this.directory = directory;
+    this.#base = base;
+    this.#ports = new Map([22, ...ports].map((port) => [port, freePort()]));
+  }
+
+  /**
+   * Creates the disks of a machine that is switched off.
+   * @param ports TCP ports of the guest that this machine can reach
+   */
+  static async create(directory: string, ports: readonly number[]): Promise<Guest> {
+    const key = join(directory, "key");
+    await must(requireTool("ssh-keygen"), ["-q", "-t", "ed25519", "-N", "", "-f", key]);
+    const base = await ensureBaseImage();
+    await makePayload(join(directory, "payload"), `${key}.pub`);
+    const overlay = ["create", "-f", "qcow2", "-F", "raw", "-b", base.disk];
+    await must(requireTool("qemu-img"), [...overlay, join(directory, "disk")]);
+    return new Guest(directory, base, ports);
+  }
+
+  /** @returns the port of 127.0.0.1 that is forwarded to this port of the guest */
+  port(inGuest: number): number {
+    return this.#ports.get(inGuest)!;
+  }
+
+  /** Resolves when root can log in. */
+  async powerOn(): Promise<void> {
+    const forwards = [...this.#ports].map(([inGuest, here]) =>
+      `hostfwd=tcp:127.0.0.1:${here}-${NODE_ADDRESS}:${inGuest}`
+    );
+    // `unsafe` spares this machine the flushes. The guest still has to write its results.
+    const drive = (name: string, format: string) =>
+      `file=${join(this.directory, name)},format=${format},if=virtio,cache=unsafe`;
+    this.#qemu = new Deno.Command("setpriv", {
+      args: [
+        ...["--pdeathsig", "KILL", requireTool("qemu")],
+        // One processor: the other tests need the rest.
+        ..."-accel tcg,tb-size=1024 -cpu Nehalem -m 3G -nodefaults -display none".split(" "),
+        ...["-no-reboot", "-device", "virtio-rng-pci"],
+        ...["-serial", `file:${join(this.directory, "console")}`],
+        ...["-drive", drive("disk", "qcow2"), "-drive", drive("payload", "raw")],
+        ...["-nic", ["user,model=virtio-net-pci,restrict=on,ipv6=off", ...forwards].join(",")],
+        ...["-kernel", this.#base.kernel, "-initrd", this.#base.initrd],
+        ...["-append", KERNEL_ARGUMENTS],
+      ],
+      stdin: "null",
+    }).spawn();
+    this.#hasExited = false;
+    this.#qemu.status.then(() => this.#hasExited = true);
+    await this.eventually(() => this.shell("true"));
+  }
+
+  /** Ends QEMU at once: the guest's memory is lost, with all that it has not written to its disks. */
+  async cutPower(): Promise<void> {
+    if (this.#qemu !== null) await endProcess(this.#qemu, "SIGKILL");
+  }
+
+  /** Resolves when root can log in again. */
+  async reboot(): Promise<void> {
+    // The connection may end before the command does.
+    await this.#ssh("systemctl reboot");
+    await retry(() => assert(this.#hasExited, "the guest has not shut down"), () => false);
+    assert.match(await this.#console(), /reboot: Restarting system/);
+    await this.powerOn();
+  }
+
+  /** Runs a script as root. Errors: rejects with its output if one of its commands fails. */
+  async shell(script: string, stdin?: string): Promise<string> {
+    const { code, stdout, stderr } = await this.#ssh(`set -e\n${script}`, stdin);
+    assert.equal(code, 0, `in the guest: ${script}\n${stdout}${stderr}`);
+    return stdout;
+  }
+
+  /** Repeats a check until it passes. Errors: rejects with its last error, also if QEMU exits. */
+  eventually<T>(check: () => T | Promise<T>): Promise<T> {
+    return retry(check, () => this.#hasExited);
+  }
+
+  /** @returns the console of this boot and the journal of all boots, to explain a failure */
+  async describe(): Promise<string> {
+    const { stdout, stderr } = await this.#ssh(
+      "journalctl --no-pager --no-hostname --merge _TRANSPORT=kernel PRIORITY=3 + " +
+        "_PID=1 PRIORITY=4 + _SYSTEMD_UNIT=balsa-server.service + _SYSTEMD_UNIT=balsa-agent.service" +
+        "; journalctl --no-pager --no-hostname --lines 150",
+    );
+    return `The guest's console:\n${await this.#console()}\nIts journal:\n${stdout}${stderr}`;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.cutPower();
+  }
+
+  #console(): Promise<string> {
+    return Deno.readTextFile(join(this.directory, "console")).catch(() => "");
+  }
+
+  #ssh(command: string, stdin?: string): Promise<CommandResult> {
+    const options = [
+      ...["BatchMode=yes", "IdentitiesOnly=yes", "LogLevel=ERROR", "ConnectTimeout=120"],
+      ...["StrictHostKeyChecking=no", "UserKnownHostsFile=/dev/null"],
+      "KexAlgorithms=curve25519-sha256",
+    ].flatMap((option) => ["-o", option]);
+    return run("timeout", [
+      ...[String(LONGEST_SECONDS), requireTool("ssh"), "-F", "none", ...options],
+      ...["-i", join(this.directory, "key"), "-p", String(this.port(22)), "root@127.0.0.1"],
+      command,
+    ], { stdin });
+  }
+}
+
+async function retry<T>(check: () => T | Promise<T>, isHopeless: () => boolean): Promise<T> {
+  const deadline = performance.now() + LONGEST_SECONDS * 1000;
+  for (;;) {
+    try {
+      return await check();
+    } catch (error) {
+      if (isHopeless() || performance.now() > deadline) throw error;
+      // Each check takes processor time from the guest.
+      await new Promise((resolve) => setTimeout(resolve, 3000));
+    }
+  }
+}

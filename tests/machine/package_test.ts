@@ -1,0 +1,167 @@
+/**
+ * Tests of the npm package and the release archive: packed, installed outside a checkout, and used as
+ * a command and as a library.
+ */
+import assert from "node:assert/strict";
+import { basename, join } from "node:path";
+import { buildArchives } from "../../agents/package/archive.ts";
+import { filesIn } from "../../agents/package/files.ts";
+import { hashFile, type Manifest } from "../../agents/up/upgrade/release.ts";
+import { ARCHITECTURE } from "../../agents/machine/platform.ts";
+import { projectRoot } from "../source_tree.ts";
+import { checkRewriting } from "./bundle_checks.ts";
+import { checkUp } from "./node_checks.ts";
+import { checkCluster, checkPacked, isolated } from "./packed_checks.ts";
+import { RUNTIME_NEEDS } from "../system/runtime/start.ts";
+import { requireTool, systemTest } from "../system/tools.ts";
+import { withMachines } from "../system/two_machines.ts";
+
+interface Ended {
+  readonly success: boolean;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+async function attempt(words: readonly string[], cwd: string): Promise<Ended> {
+  const [program, ...args] = words;
+  const { success, stdout, stderr } = await new Deno.Command(program, { args, cwd }).output();
+  const [text, complaint] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
+  return { success, stdout: text, stderr: complaint };
+}
+
+async function run(words: readonly string[], cwd: string): Promise<string> {
+  const { success, stdout, stderr } = await attempt(words, cwd);
+  assert(success, `${words.join(" ")}: ${stdout}${stderr}`);
+  return stdout;
+}
+
+async function withDirectory(work: (directory: string) => Promise<void>): Promise<void> {
+  const directory = await Deno.makeTempDir();
+  try {
+    await work(directory);
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
+}
+
+const NEEDS = [
+  "npm",
+  "root",
+  "curl",
+  "kubectl-1.36",
+  "nft",
+  "conntrack",
+  ...RUNTIME_NEEDS,
+] as const;
+
+systemTest(
+  "the npm package contains the balsa command and its libraries",
+  NEEDS,
+  (t) =>
+    withDirectory(async (directory) => {
+      const npm = requireTool("npm");
+      const pack = [npm, "pack", "--silent", "--pack-destination", directory];
+      const tarball = join(directory, (await run(pack, projectRoot())).trim());
+      const prefix = join(directory, "installed");
+      await run([npm, "install", "--global", "--prefix", prefix, tarball], directory);
+      const version = await run([join(prefix, "bin/balsa"), "version"], directory);
+      assert.match(version, /^balsa \d+\.\d+\.\d+ \(Kubernetes v1\.37/);
+
+      const library = join(prefix, "lib/node_modules/@balsa/balsa/dist");
+      const program = join(directory, "program.js");
+      await Deno.writeTextFile(
+        program,
+        `import { Scheduler } from ${JSON.stringify(join(library, "scheduler.js"))};
+       import { openStore } from ${JSON.stringify(join(library, "store.js"))};
+       import { resources } from ${JSON.stringify(join(library, "client.js"))};
+       console.log(new Scheduler().plan(0, 1).length, typeof openStore, resources.length > 50);`,
+      );
+      assert.equal(
+        await run([Deno.execPath(), "run", "-A", program], directory),
+        "0 function true\n",
+      );
+      await Deno.stat(join(library, "types/scheduler/mod.d.ts"));
+
+      await checkPacked(t, isolated(join(prefix, "bin/balsa"), directory), directory);
+
+      const way = { command: [join(prefix, "bin/balsa")] };
+      const up = { command: [...way.command, "up"] };
+      await withMachines((machines) => checkUp(t, machines, { up, way }));
+    }),
+);
+
+systemTest(
+  "the package from a git URL runs a cluster, and an installation that would link the clone is rejected",
+  ["npm", "curl", "kubectl-1.36"],
+  () =>
+    withDirectory(async (directory) => {
+      const npm = requireTool("npm");
+      const url = `git+file://${projectRoot()}`;
+      const tarball = (await run([npm, "pack", "--silent", url], directory)).trim();
+      const files = (await run(["tar", "-tf", tarball], directory)).split("\n");
+      for (
+        const name of [
+          "agents/package/balsa",
+          "dist/command/agents.main.js",
+          "dist/store.js",
+          "dist/types/store/mod.d.ts",
+        ]
+      ) {
+        assert(files.includes(`package/${name}`), `${tarball} lacks ${name}`);
+      }
+      const prefix = join(directory, "packed");
+      await run(
+        [npm, "install", "--global", "--prefix", prefix, join(directory, tarball)],
+        directory,
+      );
+      await checkCluster(isolated(join(prefix, "bin/balsa"), directory), directory);
+      const install = [npm, "install", "--global", "--prefix", join(directory, "installed"), url];
+      const { stderr, success } = await attempt(install, directory);
+      assert.equal(success, false);
+      assert.match(stderr, /npm install --global "\$\(npm pack --silent URL\)"/);
+    }),
+);
+
+systemTest(
+  "the release archive matches its manifest, and runs without a registry or a home directory",
+  ["npm", "curl", "kubectl-1.36"],
+  (t) =>
+    withDirectory(async (directory) => {
+      const [archive] = await buildArchives(join(directory, "built"), [ARCHITECTURE]);
+      await run(["sha256sum", "--check", "SHA256SUMS"], join(directory, "built"));
+      const releases = join(directory, "with space %20");
+      await Deno.mkdir(releases);
+      await run(["tar", "-xf", archive], releases);
+      const root = join(releases, basename(archive, ".tar.gz"));
+      const read = (path: string) => Deno.readTextFileSync(join(root, path));
+
+      const { deno, files, formats, links }: Manifest = JSON.parse(read("manifest.json"));
+      const listed = [...Object.keys({ ...files, ...links }), "manifest.json"];
+      assert.deepEqual(filesIn(root), listed.sort());
+      for (const path in files) assert.equal(await hashFile(join(root, path)), files[path], path);
+      assert.equal(formats.storeLog, 1);
+      const { optionalDependencies } = JSON.parse(read("package.json"));
+      assert.deepEqual(new Set(Object.values(optionalDependencies)), new Set([deno]));
+      assert.match(read("licences/deno.txt"), /the Deno authors/);
+      for (const name of ["zod", "yaml", "ws", "@peculiar/x509", "tslib"]) {
+        assert(read("licences/packages.txt").includes(`=== ${name} `), name);
+      }
+
+      // Each of these would make two builds differ.
+      const lines = (await run(["tar", "--full-time", "-tvf", archive], directory)).trim();
+      const stamps = lines.split("\n").map((line) => line.split(/ +/))
+        .map(([, owner, , day, time]) => `${owner} ${day} ${time}`);
+      assert.equal(new Set(stamps).size, 1);
+      const bundle = filesIn(root, "dist");
+      assert.deepEqual(bundle.filter((path) => /balsa-build-|\/deno\/npm\//.test(read(path))), []);
+      checkRewriting(join(root, "dist/command"));
+
+      await checkPacked(t, isolated(join(root, "bin/balsa"), directory), directory);
+    }),
+);
+
+systemTest("the README's first command works without a network", ["root", "npm"], async () => {
+  // `deno task test` was started by it, so that npm's cache has it.
+  const words = ["timeout", "40", "unshare", "--net", "npx", "-y", "deno@2.9.6", "--version"];
+  assert.match(await run(words, projectRoot()), /^deno 2\.9\.6 /);
+});

@@ -1,0 +1,96 @@
+/** Tests of `balsa upgrade`, and of DNS without the agent, on a machine that is the whole cluster. */
+import assert from "node:assert/strict";
+import { basename, join } from "node:path";
+import { until, untilPasses } from "../../until.ts";
+import { systemTest } from "../../system/tools.ts";
+import { Archives } from "./archives.ts";
+import { InstalledCluster, NEEDS } from "./installed_cluster.ts";
+
+systemTest(
+  "[alone] one machine is upgraded, and keeps its DNS without the agent",
+  NEEDS,
+  (t) =>
+    InstalledCluster.with(["one"], async (cluster) => {
+      const machine = cluster.first;
+      const step = async (name: string, work: () => Promise<void>) =>
+        assert(await t.step(name, work));
+      const fails = async (args: string, pattern: RegExp) => {
+        const { code, stderr, stdout } = await machine.try(cluster.command(args));
+        assert.match(stdout + stderr, pattern);
+        assert.equal(code, 1);
+      };
+      const archives = await Archives.build(join(cluster.machines.directory, "archives"));
+      const { own } = archives;
+      // The file selects the command that fails.
+      const faulty =
+        "if (Deno.readTextFileSync('/run/failing').trim() === Deno.args[0]) Deno.exit(3);";
+      const next = await archives.variant("aaaaaaaa", faulty);
+      await machine.ok(`tar -C /opt -xf ${own.path}
+        ln -sf /opt/${basename(own.path, ".tar.gz")}/bin/balsa /usr/local/bin/balsa`);
+      for (const role of ["server", "agent"] as const) await cluster.install("one", role, "balsa");
+      await cluster.startTraffic(1);
+
+      await step("pods resolve names while the agent is stopped, and while it can't start", () =>
+        cluster.withoutFailures(async () => {
+          await machine.ok(`systemctl stop balsa-agent
+            cp /etc/balsa/agent.yaml /run/agent.yaml
+            echo 'unknown-flag: 1' > /etc/balsa/agent.yaml
+            if systemctl start balsa-agent; then exit 1; fi
+            sleep 3
+            cp /run/agent.yaml /etc/balsa/agent.yaml
+            systemctl restart balsa-agent`);
+        }));
+      await step("an order without the CA's signature is rejected", async () => {
+        await cluster.kubectl("annotate node one balsa.dev/upgrade-order={}");
+        await until(() =>
+          /rejected an order of balsa upgrade: it is not signed/.test(machine.log()), 100);
+      });
+      await step(
+        "a release that can't run, or writes a new storage version, restarts nothing",
+        async () => {
+          await machine.ok("echo install > /run/failing");
+          await fails(next.path, /can't run on this machine.*no service was restarted/s);
+          const newer = await archives.variant("cccccccc", "", (manifest) => ({
+            ...manifest,
+            storage: { ...manifest.storage, pods: { writes: "v2", reads: ["v1", "v2"] } },
+          }));
+          await fails(newer.path, /can't read \(pods v2\).*no service was restarted/s);
+        },
+      );
+      await step("the only server returns from a release that exits", () =>
+        cluster.withoutFailures(async () => {
+          await machine.ok("echo server > /run/failing");
+          await fails(
+            next.path,
+            /server one: \S+ can't start.*journalctl --unit balsa-server.*failed, and was undone/s,
+          );
+          await cluster.assertRuns(own.release, "ok");
+        }));
+      await step("an agent that keeps exiting after its step returns by itself", async () => {
+        await machine.ok("echo > /run/failing");
+        await cluster.withoutFailures(async () =>
+          void await machine.ok(cluster.command(next.path))
+        );
+        await fails(own.path, /is not confirmed/);
+        await machine.ok(
+          "echo agent > /run/failing; systemctl kill --signal=KILL --kill-who=main balsa-agent",
+        );
+        await untilPasses(async () => {
+          assert.match(await machine.ok(cluster.command("")), RegExp(`node one +${own.release}`));
+        }, 1_000);
+        await fails("--confirm", /node one: it runs /);
+      });
+      await step("--confirm ends --undo", async () => {
+        await machine.ok("echo > /run/failing");
+        await machine.ok(cluster.command(next.path));
+        await machine.ok(cluster.command("--confirm"));
+        await machine.ok("! systemctl is-active balsa-dns-standby");
+        assert.equal(await machine.ok(cluster.command("--undo")), "there is nothing to undo");
+        await cluster.assertRuns(next.release, "ok");
+      });
+      await step("the units can still be uninstalled", async () => {
+        const removed = await machine.ok("systemctl disable balsa-server; balsa uninstall server");
+        assert.match(removed, /removed .*balsa-server.service/);
+      });
+    }),
+);

@@ -1,0 +1,181 @@
+/**
+ * Tests of NetworkPolicies with real packets between pods, in namespaces without a default route.
+ */
+import assert from "node:assert/strict";
+import type { KubeObject } from "../../agents/api/meta.ts";
+import { namespaces, pods } from "../../agents/api/resources.ts";
+import { networkPolicies } from "../../agents/api/rows/networking.ts";
+import type { NetworkPolicySpec } from "../../agents/api/types.ts";
+import { systemClock } from "../../agents/machine/clock.ts";
+import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
+import { nftRunner } from "../../agents/machine/nft.ts";
+import { MemoryApi } from "../fakes/memory_api.ts";
+import { type Place, PODS, withServiceNetwork } from "../system/service_network.ts";
+import { TCP_PORT, UDP_PORT } from "../system/service_network_agent.ts";
+import { systemTest } from "../system/tools.ts";
+import { until } from "../until.ts";
+
+const namespace = "shop";
+const NODE_NAME = "node-1";
+const both = ["Ingress", "Egress"] as const;
+
+/** Reachability: TCP, TCP over IPv6 and UDP from `b` to `a`, and TCP from the node. */
+interface Case {
+  readonly name: string;
+  /** Of pod `a`, unless it selects otherwise; null = no policy. */
+  readonly spec: Partial<NetworkPolicySpec> | null;
+  readonly passes: readonly ("tcp" | "tcp6" | "udp")[];
+}
+
+const CASES: readonly Case[] = [
+  { name: "no policy", spec: null, passes: ["tcp", "tcp6", "udp"] },
+  { name: "default deny", spec: { policyTypes: ["Ingress"] }, passes: [] },
+  {
+    name: "by the pod's labels and the port's name",
+    spec: {
+      ingress: [{
+        from: [{ podSelector: { matchLabels: { app: "b" } } }],
+        ports: [{ protocol: "TCP", port: "http" }],
+      }],
+    },
+    passes: ["tcp", "tcp6"],
+  },
+  {
+    name: "pods of other namespaces",
+    spec: { ingress: [{ from: [{ namespaceSelector: { matchLabels: { team: "x" } } }] }] },
+    passes: [],
+  },
+  {
+    name: "a block, but for an address of it",
+    spec: {
+      ingress: [{
+        from: [{ ipBlock: { cidr: "10.244.0.0/16", except: [`${PODS.b.address}/32`] } }],
+      }],
+    },
+    passes: [],
+  },
+  {
+    name: "a block and a range of ports",
+    spec: {
+      ingress: [{
+        from: [{ ipBlock: { cidr: "10.244.0.0/16" } }],
+        ports: [{ protocol: "UDP", port: UDP_PORT - 5, endPort: UDP_PORT + 5 }],
+      }],
+    },
+    passes: ["udp"],
+  },
+  {
+    name: "what the source may ask for",
+    spec: {
+      podSelector: { matchLabels: { app: "b" } },
+      policyTypes: [...both],
+      egress: [{
+        to: [{ podSelector: { matchLabels: { app: "a" } } }],
+        ports: [{ port: TCP_PORT }],
+      }],
+    },
+    passes: ["tcp", "tcp6"],
+  },
+];
+
+function podOf(name: "a" | "b"): KubeObject {
+  const { address, address6 } = PODS[name];
+  const ports = [{ name: "http", containerPort: TCP_PORT, protocol: "TCP" }];
+  return {
+    metadata: { name, namespace, uid: name, labels: { app: name } },
+    spec: { nodeName: NODE_NAME, containers: [{ name: "c", ports }] },
+    status: { phase: "Running", podIPs: [{ ip: address }, { ip: address6 }] },
+  } as KubeObject;
+}
+
+systemTest(
+  "[alone] packets are accepted according to NetworkPolicies, and always from the node",
+  ["root", "ip", "nft"],
+  (t) =>
+    withServiceNetwork(async ({ ask, onNode }) => {
+      const api = new MemoryApi(systemClock).client();
+      await api.create(namespaces, { metadata: { name: namespace } });
+      for (const name of ["a", "b"] as const) await api.create(pods, podOf(name));
+      const enforcer = await runNetworkPolicy({
+        client: api,
+        clock: systemClock,
+        nodeName: NODE_NAME,
+        nft: nftRunner(onNode),
+        log: (level, message, fields) =>
+          assert.fail(`${level} ${message} ${JSON.stringify(fields)}`),
+      });
+      const tcp = async (place: Place, host: string) =>
+        (await ask(place, { kind: "tcp", host, port: TCP_PORT }))[0];
+      try {
+        for (const { name, passes, spec } of CASES) {
+          await t.step(name, async () => {
+            const policy = {
+              metadata: { name: "p", namespace },
+              spec: { podSelector: { matchLabels: { app: "a" } }, ...spec },
+            } as KubeObject;
+            if (spec !== null) await api.create(networkPolicies, policy);
+            // Watches of an API in memory have sent all events before the next turn of the event
+            // loop.
+            await new Promise((resolve) => setTimeout(resolve, 0));
+            await enforcer.whenSynced();
+            const udp = (await ask("b", { kind: "udp", host: PODS.a.address, port: UDP_PORT }))[0];
+            const responses = {
+              tcp: await tcp("b", PODS.a.address),
+              tcp6: await tcp("b", PODS.a.address6),
+              udp,
+            };
+            assert.deepEqual(responses, {
+              tcp: passes.includes("tcp") ? `a ${PODS.b.address}` : "refused",
+              tcp6: passes.includes("tcp6") ? `a ${PODS.b.address6}` : "refused",
+              udp: passes.includes("udp") ? `a ${PODS.b.address}` : "silent",
+            });
+            assert.equal(await tcp("node", PODS.a.address), "a 10.244.1.1", "a probe");
+            if (spec !== null) await api.delete(networkPolicies, { namespace, name: "p" });
+          });
+        }
+      } finally {
+        await enforcer.stop();
+      }
+    }),
+);
+
+systemTest(
+  "[alone] isolated pods of one node can use IPv6 neighbour discovery",
+  ["root", "ip", "nft"],
+  () =>
+    withServiceNetwork(async ({ ask, onNode }) => {
+      const client = new MemoryApi(systemClock).client();
+      await client.create(namespaces, { metadata: { name: namespace } });
+      for (const name of ["a", "b"] as const) await client.create(pods, podOf(name));
+      const ports = [{ protocol: "TCP", port: TCP_PORT }];
+      const toA = [{ podSelector: { matchLabels: { app: "a" } } }];
+      const fromB = [{ podSelector: { matchLabels: { app: "b" } } }];
+      await client.create(networkPolicies, {
+        metadata: { name: "ingress", namespace },
+        spec: { podSelector: toA[0].podSelector, ingress: [{ from: fromB, ports }] },
+      });
+      await client.create(networkPolicies, {
+        metadata: { name: "egress", namespace },
+        spec: {
+          podSelector: fromB[0].podSelector,
+          policyTypes: ["Egress"],
+          egress: [{ to: toA, ports }],
+        },
+      });
+      const enforcer = await runNetworkPolicy({
+        client,
+        clock: systemClock,
+        nodeName: NODE_NAME,
+        nft: nftRunner(onNode),
+        log: (_, message) => assert.fail(message),
+      });
+      try {
+        const connect = () => ask("b", { kind: "tcp", host: PODS.a.address6, port: TCP_PORT });
+        // A new link takes packets of IPv6 after a moment.
+        await until(async () => (await connect())[0] !== "silent");
+        assert.deepEqual(await connect(), [`a ${PODS.b.address6}`]);
+      } finally {
+        await enforcer.stop();
+      }
+    }),
+);

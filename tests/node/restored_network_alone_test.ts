@@ -1,0 +1,171 @@
+/**
+ * Tests of rules, routes and kernel settings, which are restored after another program removed
+ * them, as `systemctl restart nftables`, `systemctl restart systemd-networkd` and `sysctl --system`
+ * do.
+ */
+import assert from "node:assert/strict";
+import type { KubeObject } from "../../agents/api/meta.ts";
+import { endpointSlices, namespaces, nodes, pods, services } from "../../agents/api/resources.ts";
+import { networkPolicies, serviceCidrs } from "../../agents/api/rows/networking.ts";
+import { systemClock } from "../../agents/machine/clock.ts";
+import { conntrackTable } from "../../agents/kube_proxy/conntrack.ts";
+import { openNftables } from "../../agents/kube_proxy/nftables/nft.ts";
+import { runKubeProxy } from "../../agents/kube_proxy/run.ts";
+import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
+import { mustRun } from "../../agents/machine/program.ts";
+import { namespaceFile } from "../../agents/machine/netlink/namespace.ts";
+import { readTables } from "../../agents/machine/netlink/nftables.ts";
+import { nftRunner } from "../../agents/machine/nft.ts";
+import { MemoryApi } from "../fakes/memory_api.ts";
+import { run } from "../system/cluster.ts";
+import { eventually } from "../system/eventually.ts";
+import { connect, inside, nameOf, startNodes, type TestNode } from "./pod_network.ts";
+import { NODE_FOR_PODS, NODE_NAME, serviceOf, sliceOf } from "../system/service_cases.ts";
+import {
+  type Agent,
+  NODE,
+  PODS,
+  SERVICES,
+  startAgent,
+  withServiceNetwork,
+} from "../system/service_network.ts";
+import { TCP_PORT } from "../system/service_network_agent.ts";
+import { requireTool, systemTest } from "../system/tools.ts";
+
+const namespace = "shop";
+
+function podOf(name: "a" | "b"): KubeObject {
+  return {
+    metadata: { name, namespace, uid: name, labels: { app: name } },
+    spec: { nodeName: NODE_NAME, containers: [{ name: "c" }] },
+    status: { phase: "Running", podIPs: [{ ip: PODS[name].address }] },
+  } as KubeObject;
+}
+
+async function newWorld() {
+  const api = new MemoryApi(systemClock).client();
+  await api.create(nodes, {
+    metadata: { name: NODE_NAME },
+    spec: { podCIDR: NODE.pods, podCIDRs: [NODE.pods] },
+    status: { addresses: [{ type: "InternalIP", address: NODE.address }] },
+  });
+  await api.create(serviceCidrs, { metadata: { name: "all" }, spec: { cidrs: SERVICES } });
+  await api.create(namespaces, { metadata: { name: namespace } });
+  for (const name of ["a", "b"] as const) await api.create(pods, podOf(name));
+  await api.create(networkPolicies, {
+    metadata: { name: "deny", namespace },
+    spec: { podSelector: { matchLabels: { app: "b" } }, policyTypes: ["Ingress"] },
+  });
+  await api.create(services, serviceOf("web", { clusterIP: "10.96.0.1" }));
+  await api.create(endpointSlices, sliceOf("web", { a: "ready" }));
+  return api;
+}
+
+systemTest(
+  "[alone] Services and NetworkPolicies are in force again after `nft flush ruleset`",
+  ["root", "ip", "nft", "conntrack"],
+  () =>
+    withServiceNetwork(async ({ ask, onNode }) => {
+      const client = await newWorld();
+      const logged: string[] = [];
+      const options = {
+        client,
+        clock: systemClock,
+        nodeName: NODE_NAME,
+        log: (_: string, message: string) => void logged.push(message),
+      };
+      const proxy = await runKubeProxy({
+        ...options,
+        dataPlane: openNftables(onNode.at(-1)),
+        flows: conntrackTable(onNode),
+        nodePortAddresses: [],
+        clusterCidr: [],
+      });
+      const policies = await runNetworkPolicy({ ...options, nft: nftRunner(onNode) });
+      const toService = () => ask("client", { kind: "tcp", host: "10.96.0.1", port: 80 });
+      const toDenied = () => ask("a", { kind: "tcp", host: PODS.b.address, port: TCP_PORT });
+      try {
+        // Users' nodes read the tables without `nft`.
+        const tables = await readTables(namespaceFile(onNode.at(-1)!));
+        assert.deepEqual([...tables.keys()].sort(), [
+          "inet balsa-policy",
+          "ip balsa-proxy",
+          "ip6 balsa-proxy",
+        ]);
+        assert.deepEqual(tables, await nftRunner(onNode).tables!());
+        for (const round of [1, 2]) {
+          await eventually(toService, [`a ${NODE_FOR_PODS}`]);
+          await eventually(toDenied, ["refused"]);
+          // Also if the old tables are loaded from a file, with outdated rules.
+          const saved = await mustRun([...onNode, "nft", "list", "ruleset"]);
+          const rules = round === 1 ? "" : saved.replaceAll(PODS.a.address, "10.244.1.99");
+          await mustRun([...onNode, "nft", "-f", "-"], `flush ruleset\n${rules}`);
+          assert.notDeepEqual(await toService(), [`a ${NODE_FOR_PODS}`]);
+        }
+        await eventually(toService, [`a ${NODE_FOR_PODS}`]);
+        await eventually(toDenied, ["refused"]);
+      } finally {
+        await policies.stop();
+        await proxy.stop();
+      }
+      for (const part of ["services may have been", "network policies may not have been"]) {
+        const { length } = logged.filter((message) => message.startsWith(part));
+        assert(length === 1 || length === 2, logged.join("\n"));
+      }
+    }),
+);
+
+const OUTSIDE = "192.0.2.9";
+const [ONE, TWO]: readonly TestNode[] = [
+  { name: "n1", address: "192.0.2.1", range: "10.42.1.0/24", pod: "10.42.1.2" },
+  { name: "n2", address: "192.0.2.2", range: "10.42.2.0/24", pod: "10.42.2.2" },
+];
+
+systemTest(
+  "[alone] pods reach others again after routes, masquerading and forwarding were reset",
+  ["root", "ip", "nft", "cni-plugins"],
+  async (t) => {
+    const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });
+    const client = new MemoryApi(systemClock).client();
+    const stops: (() => Promise<void>)[] = [];
+    const agents: Agent[] = [];
+    const logged: string[] = [];
+    try {
+      await connect([["n1", ONE.address], ["n2", TWO.address], ["outside", OUTSIDE]]);
+      const log = (_: string, message: string) => void logged.push(message);
+      await startNodes([ONE, TWO], { directory, client, stops, configure: () => ({ log }) });
+      for (const place of ["n1pod", "n2pod", "outside"]) {
+        agents.push(await startAgent(inside(place), place));
+      }
+      const ask = (host: string) => () => agents[0].ask({ kind: "tcp", host, port: TCP_PORT });
+      for (
+        const [name, words] of [
+          ["nft flush ruleset", "nft flush ruleset"],
+          ["ip route flush", "ip route flush proto 98"],
+          ["ip_forward=0", "sysctl -qw net.ipv4.ip_forward=0"],
+        ]
+      ) {
+        await t.step(name, async () => {
+          await eventually(ask(TWO.pod), [`n2pod ${ONE.pod}`]);
+          await eventually(ask(OUTSIDE), [`outside ${ONE.address}`]);
+          logged.length = 0;
+          await mustRun([...inside("n1"), ...words.split(" ")]);
+          const broken = await Promise.all([await ask(TWO.pod)(), await ask(OUTSIDE)()]);
+          assert.notDeepEqual(broken, [[`n2pod ${ONE.pod}`], [`outside ${ONE.address}`]]);
+          await eventually(ask(TWO.pod), [`n2pod ${ONE.pod}`]);
+          await eventually(ask(OUTSIDE), [`outside ${ONE.address}`]);
+          // The agent logs the repair after its last program has ended; pods may connect before that.
+          await eventually(() => Promise.resolve(logged.length), 1);
+          assert.match(logged[0], /^pod network: another program (removed|changed) .*restored it$/);
+        });
+      }
+    } finally {
+      for (const stop of stops) await stop();
+      for (const agent of agents) await agent.stop();
+      for (const place of ["n1", "n1pod", "n2", "n2pod", "outside", "switch"]) {
+        await run(requireTool("ip"), ["netns", "del", nameOf(place)]);
+      }
+      await Deno.remove(directory, { recursive: true });
+    }
+  },
+);

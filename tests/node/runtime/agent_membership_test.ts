@@ -1,0 +1,89 @@
+/**
+ * Tests of an agent that stays in its cluster when the CA changes, and joins again when its flags
+ * do.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { balsaInside, startBalsa } from "../../system/cluster.ts";
+import { RUNTIME_NEEDS } from "../../system/runtime/start.ts";
+import { systemTest } from "../../system/tools.ts";
+import { inside, kubectlOn, withMachines } from "../../system/two_machines.ts";
+import { until } from "../../until.ts";
+
+const NEEDS = [...["root", "kubectl-1.36"] as const, ...RUNTIME_NEEDS];
+
+systemTest("an agent applies a new CA and a new token", NEEDS, async (t) => {
+  await withMachines(async ({ dataDir, runtime, running }) => {
+    const serverData = join(dataDir, "server");
+    const server = await startBalsa(["server", "--data-dir", serverData], inside("client"));
+    running.push(server);
+    const command = (...args: string[]) =>
+      balsaInside(inside("client"), ...args, "--data-dir", serverData);
+    const kubectl = kubectlOn("client", join(serverData, "kubeconfig"));
+    const token = async () =>
+      (await command("token", "create")).stdout.trim().split(/\s+/).slice(2);
+    const agentData = join(dataDir, "agent");
+    const parts = ["service-proxy", "pod-network", "network-policy", "cluster-dns"];
+    const start = async (name: string, joining: readonly string[]) => {
+      const args = [
+        ...["agent", "--data-dir", agentData, "--node-name", name, ...joining],
+        ...[
+          "--root-dir",
+          join(agentData, "kubelet"),
+          ...parts.flatMap((flag) => [`--${flag}`, "none"]),
+        ],
+        ...["--container-runtime-endpoint", runtime.socket],
+      ];
+      const agent = await startBalsa(args, inside("node"));
+      running.push(agent);
+      return async () => {
+        running.pop();
+        await agent.stop();
+      };
+    };
+    const drop = () => command("certificate", "rotate-ca", "--drop-old");
+    const first = await token();
+    let stop = await start("one", first);
+    const annotation = "{.metadata.annotations.balsa/certificate-authority}";
+    await until(async () => await kubectl(`get node one -o jsonpath=${annotation}`) !== "", 200);
+    await stop();
+
+    await t.step("the old CA can't be dropped while a stopped node needs it", async () => {
+      assert.equal((await command("certificate", "rotate-ca")).code, 0);
+      const { code, stderr } = await drop();
+      assert.equal(code, 1);
+      assert.match(stderr, /still from the old CA: one;.*start stopped agents/);
+    });
+    await t.step(
+      "the started node renews its certificate, and restarts after the old CA is dropped",
+      async () => {
+        stop = await start("one", first);
+        await until(async () => (await drop()).code === 0, 200);
+        // The kubelet trusts only the new CA now, also for the API server's client certificate.
+        const pods = () => kubectl("get --raw /api/v1/nodes/one/proxy/pods");
+        assert.match(await pods(), /PodList/);
+        await stop();
+        stop = await start("one", first);
+        assert.match(await pods(), /PodList/);
+        await stop();
+      },
+    );
+    await t.step(
+      "a copied data directory needs a token to join with another node name",
+      async () => {
+        await assert.rejects(start("two", []), /that of node one, not of two/);
+        stop = await start("two", await token());
+        assert.match(await kubectl("get nodes"), /^two /m);
+        await stop();
+      },
+    );
+    await t.step("an agent with a rejected or missing token is still a member", async () => {
+      const [flag, url, tokenFlag, text] = await token();
+      const unknown = text.replace(/\.\w+$/, `.${"0".repeat(16)}`);
+      stop = await start("two", [flag, url, tokenFlag, unknown]);
+      await stop();
+      stop = await start("two", [flag, url, "--token-file", join(dataDir, "deleted")]);
+      await stop();
+    });
+  });
+});

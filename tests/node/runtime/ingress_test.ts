@@ -1,0 +1,104 @@
+/**
+ * Tests of an Ingress from kubectl to the response of a pod: ports 80 and 443 of `balsa up`, and a
+ * separate `balsa ingress`, with containerd in a network namespace without a default route.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { makeDataDir, run, startBalsa, startCluster } from "../../system/cluster.ts";
+import { startContainerd, TEST_IMAGE } from "../../system/containerd.ts";
+import { must } from "../../system/service_network.ts";
+import { checkStop, requireTool, systemTest } from "../../system/tools.ts";
+
+const ADDRESS = "192.0.2.1";
+
+const OBJECTS = `apiVersion: v1
+kind: Service
+metadata: {name: web}
+spec: {selector: {app: web}, ports: [{port: 80, targetPort: http}]}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: {name: web, annotations: {nginx.ingress.kubernetes.io/ssl-redirect: "false"}}
+spec:
+  tls: [{hosts: [shop.example], secretName: none}]
+  rules:
+  - host: shop.example
+    http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: web, labels: {app: web}}
+spec:
+  terminationGracePeriodSeconds: 1
+  containers:
+  - name: c
+    image: "${TEST_IMAGE}"
+    command: [sh, -c, "echo hello > /tmp/index.html; exec httpd -f -p 8080 -h /tmp"]
+    ports: [{name: http, containerPort: 8080}]
+    readinessProbe: {tcpSocket: {port: http}, periodSeconds: 1}
+`;
+
+systemTest(
+  "requests for an Ingress reach a pod",
+  [
+    "root",
+    "ip",
+    "nft",
+    "curl",
+    "kubectl-1.36",
+    "containerd",
+    "ctr",
+    "runc",
+    "cni-plugins",
+    "busybox",
+  ],
+  async () => {
+    const ip = requireTool("ip");
+    const name = `balsa${Deno.pid}ingress`;
+    const inside = ["nsenter", `--net=/var/run/netns/${name}`];
+    await must([ip, "netns", "add", name]);
+    await must([ip, "-n", name, "-batch", "-"], [
+      "link set lo up",
+      "link add eth0 type bridge",
+      `addr add ${ADDRESS}/24 dev eth0`,
+      "link set eth0 up",
+    ]);
+    const dataDir = await makeDataDir();
+    const containerd = await startContainerd(inside);
+    const flags = ["--cri", `unix://${containerd.socketPath}`, "--ingress", "on"];
+    const cluster = await startCluster({ dataDir, port: 6443, flags, inside });
+    const at = async (command: readonly string[], stdin = "") => {
+      const [program, ...rest] = [...inside, ...command];
+      return await run(program, rest, { stdin, env: { HOME: join(dataDir, "home") } });
+    };
+    const kubectl = [requireTool("kubectl-1.36"), "--kubeconfig", cluster.kubeconfig];
+    const ask = async (scheme: string, port: number) => {
+      const resolve = ["--resolve", `shop.example:${port}:${ADDRESS}`];
+      const timeouts = ["--retry", "20", "--retry-delay", "1", "--retry-all-errors", "--fail"];
+      const options = ["-sk", "--max-time", "60", ...timeouts, ...resolve];
+      const url = `${scheme}://shop.example:${port}/`;
+      return (await at([requireTool("curl"), ...options, url])).stdout;
+    };
+    try {
+      await cluster.shows(/ingresses are served on ports 80 and 443/);
+      const applied = await at([...kubectl, "apply", "-f", "-"], OBJECTS);
+      assert.equal(applied.code, 0, applied.stderr);
+      assert.equal(await ask("http", 80), "hello\n");
+      assert.equal(await ask("https", 443), "hello\n");
+      const shown = await at([...kubectl, "get", "ingress", "web"]);
+      assert.match(shown.stdout, /web +balsa +shop.example +192.0.2.1 +80, 443/);
+      const events = await at([...kubectl, "events", "--for", "ingress/web"]);
+      assert.match(events.stdout, /NoCertificate .*Secret none does not exist/);
+      const ports = ["--http-port", "8080", "--https-port", "8443"];
+      const own = ["ingress", "--kubeconfig", cluster.kubeconfig, ...ports];
+      const ingress = await startBalsa(own, inside);
+      assert.equal(await ask("https", 8443), "hello\n");
+      assert.equal(await ingress.stop(), 0);
+    } finally {
+      await checkStop(cluster);
+      await containerd.stop();
+      await must([ip, "netns", "delete", name]);
+      await Deno.remove(dataDir, { recursive: true });
+    }
+  },
+);

@@ -1,0 +1,69 @@
+/**
+ * Tests of the Kubernetes project's own clients in three languages, with `balsa up` and containerd.
+ */
+import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
+import { KubeConfig } from "@kubernetes/client-node";
+import { freePort } from "../../../free_port.ts";
+import { makeDataDir, run, startCluster } from "../../../system/cluster.ts";
+import { startContainerd } from "../../../system/containerd.ts";
+import { checkStop, systemTest } from "../../../system/tools.ts";
+import { buildGo } from "../../../system/go_build.ts";
+import { startPod, useNodeClient } from "./node_client.ts";
+
+/** The output of each program that has finished successfully. */
+const STEPS = "list\npatch\ndelete\nwatch\nexec\n";
+
+/**
+ * Uses HTTP/1.1, because Deno's HTTP/2 client ends the whole process if a server exits while a
+ * stream closes.
+ */
+class Http1Config extends KubeConfig {
+  override createDispatcherOptions(...args: Parameters<KubeConfig["createDispatcherOptions"]>) {
+    const options = super.createDispatcherOptions(...args);
+    if (options.type === "agent") Object.assign(options.connect, { allowH2: false });
+    return options;
+  }
+}
+
+systemTest(
+  "client libraries for JavaScript, Python and Go",
+  [
+    ...["containerd", "ctr", "runc", "cni-plugins", "busybox", "ip"] as const,
+    ...["python-client", "go-client"] as const,
+  ],
+  async (test) => {
+    const compiled = buildGo("go_client", [beside("go_client.go")], "fast build");
+    const dataDir = await makeDataDir();
+    const containerd = await startContainerd();
+    const flags = ["--cri", `unix://${containerd.socketPath}`];
+    const cluster = await startCluster({ dataDir, port: freePort(), flags });
+    try {
+      const config = new Http1Config();
+      config.loadFromFile(cluster.kubeconfig);
+      const pod = await startPod(config);
+      await useNodeClient(test, config, pod);
+      await test.step("Python", async () => {
+        const script = beside("python_client.py");
+        assertSteps(await run("/usr/bin/python3", [script, cluster.kubeconfig, pod]));
+      });
+      await test.step("Go", async () => {
+        assertSteps(await run(await compiled, [cluster.kubeconfig, pod]));
+      });
+    } finally {
+      await checkStop(cluster);
+      await containerd.stop();
+      await Deno.remove(dataDir, { recursive: true });
+      await compiled;
+    }
+  },
+);
+
+function beside(name: string): string {
+  return fileURLToPath(new URL(name, import.meta.url));
+}
+
+function assertSteps(result: Awaited<ReturnType<typeof run>>): void {
+  assert.equal(result.code, 0, result.stdout + result.stderr);
+  assert.equal(result.stdout, STEPS, result.stderr);
+}

@@ -1,0 +1,100 @@
+/** Tests of a node without internet: images from a directory, a mirror, and private registries. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { issueCertificate, makeAuthority } from "../../../agents/apiserver/auth/certificates.ts";
+import { write } from "../../../agents/package/files.ts";
+import { balsaInside, startBalsa } from "../../system/cluster.ts";
+import { endProcess, run } from "../../system/runtime/directory.ts";
+import { makeTestImages, type TestImage, writeImages } from "../../system/runtime/image.ts";
+import { RUNTIME_NEEDS } from "../../system/runtime/start.ts";
+import { systemTest } from "../../system/tools.ts";
+import { ADDRESS, inside, kubectlOn, withMachines } from "../../system/two_machines.ts";
+import { OFFLINE_DENO } from "../../system/offline_deno.ts";
+
+const NEEDS = ["root", "kubectl-1.36", "nft", "conntrack", ...RUNTIME_NEEDS] as const;
+const [MIRROR, PRIVATE] = ["127.0.0.1:5000", "127.0.0.1:5001"];
+const IMAGES = { imported: "imported:1", mirrored: "mirrored:1", provided: `${PRIVATE}/app:1` };
+const API_VERSION = "credentialprovider.kubelet.k8s.io/v1";
+
+const FILES = {
+  "registries.yaml": `mirrors: {docker.io: {endpoint: ["https://${MIRROR}"]}}
+configs:
+  "${MIRROR}": {auth: {username: user, password: word}, tls: {ca_file: ca.crt}}
+  "${PRIVATE}": {tls: {ca_file: ca.crt}}`,
+  "providers.yaml": `apiVersion: kubelet.config.k8s.io/v1
+kind: CredentialProviderConfig
+providers:
+- {name: plugin, matchImages: ["${PRIVATE}"], defaultCacheDuration: 1h, apiVersion: ${API_VERSION}}`,
+  "plugin": `#!/bin/sh
+echo '{"apiVersion": "${API_VERSION}", "kind": "CredentialProviderResponse",
+  "cacheKeyType": "Image", "auth": {"${PRIVATE}": {"username": "user", "password": "word"}}}'`,
+  "images/broken.tar": "not an archive",
+};
+
+async function startRegistry(directory: string, image: TestImage) {
+  const validity = { nowMillis: Date.now(), lifetimeMillis: 86_400_000 };
+  const ca = await makeAuthority({ commonName: "ca", ...validity });
+  const { certificate, key } = await issueCertificate(ca, {
+    ...{ subject: { commonName: "registry" }, usage: "server", names: ["127.0.0.1"] },
+    ...validity,
+  });
+  const files = { "ca.crt": ca.certificate, "tls.crt": certificate, "tls.key": key };
+  for (const [name, text] of Object.entries(files)) write(join(directory, name), text);
+  const [program, ...args] = [
+    ...[...inside("node"), ...OFFLINE_DENO],
+    join(import.meta.dirname!, "../../system/runtime/registry_program.ts"),
+    ...[await writeImages(directory, [image]), directory, "user:word", "5000", "5001"],
+  ];
+  return new Deno.Command(program, { args }).spawn();
+}
+
+systemTest(
+  "a node without internet runs imported, mirrored and private images",
+  NEEDS,
+  () =>
+    withMachines(async ({ dataDir, runtime, running }) => {
+      const at = (name: string) => join(dataDir, name);
+      for (const [name, text] of Object.entries(FILES)) write(at(name), text);
+      await Deno.chmod(at("plugin"), 0o755);
+      const [{ layers }] = await makeTestImages(dataDir);
+      const imageOf = (name: string) => ({ name, layers, config: { Cmd: ["echo", name] } });
+      const layout = await writeImages(dataDir, [imageOf("docker.io/library/imported:1")]);
+      await run("tar", ["-C", layout, "-cf", at("images/imported.tar"), "."]);
+      await using cleanup = new AsyncDisposableStack();
+      cleanup.adopt(
+        await startRegistry(dataDir, imageOf("pulled")),
+        (it) => endProcess(it, "SIGKILL"),
+      );
+
+      const server = ["--data-dir", at("server")];
+      running.push(await startBalsa(["server", ...server], inside("node")));
+      const { stdout } = await balsaInside(inside("node"), "token", "create", ...server);
+      const agent = await startBalsa([
+        ...["agent", "--server", ADDRESS, "--token", /--token (\S+)/.exec(stdout)![1]],
+        ...["--data-dir", at("agent"), "--root-dir", at("agent/kubelet")],
+        ...["--cri", runtime.socket, ...runtime.networkFlags],
+        ...["--image-dir", at("images"), "--private-registry", at("registries.yaml")],
+        ...["--image-credential-provider-config", at("providers.yaml")],
+        ...["--image-credential-provider-bin-dir", dataDir],
+      ], inside("node"));
+      running.push(agent);
+      await agent.shows(/failed to import images.*broken\.tar.*not a complete tar file/);
+
+      const kubectl = kubectlOn("node", at("server/kubeconfig"));
+      for (const [name, image] of Object.entries(IMAGES)) {
+        await kubectl(`run ${name} --image=${image} --restart=Never`);
+      }
+      for (const name of Object.keys(IMAGES)) {
+        await kubectl(`wait pod/${name} --for=jsonpath={.status.phase}=Succeeded --timeout=180s`)
+          .catch(async () => assert.fail(await kubectl("get events") + agent.printed()));
+        assert.match(await kubectl(`logs ${name}`), name === "imported" ? /imported/ : /pulled/);
+      }
+
+      const hosts = join(runtime.socketPath, "../hosts");
+      assert.equal([...Deno.readDirSync(hosts)].length, 3);
+      await agent.stop();
+      const cleaned = await balsaInside(inside("node"), "cleanup", "--data-dir", at("agent"));
+      assert.equal(cleaned.code, 0, cleaned.stderr);
+      assert.deepEqual([...Deno.readDirSync(hosts)], []);
+    }),
+);

@@ -1,0 +1,141 @@
+/**
+ * Tests of a pod's lifecycle on a real container runtime: hooks, sidecars, probes, termination
+ * messages, deadlines, debugging.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { Kubectl, withCluster } from "../../../system/cluster.ts";
+import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../../system/runtime/start.ts";
+import { systemTest } from "../../../system/tools.ts";
+
+const pods = (shared: string) =>
+  `apiVersion: v1
+kind: Pod
+metadata: {name: app}
+spec:
+  terminationGracePeriodSeconds: 10
+  volumes: [{name: notes, hostPath: {path: ${shared}}}]
+  initContainers:
+  - name: side
+    image: ${TEST_IMAGE}
+    restartPolicy: Always
+    command: [sh, -c, "trap 'echo side >> /notes/end; exit' TERM; while true; do sleep 0.1; done"]
+    volumeMounts: [{name: notes, mountPath: /notes}]
+  containers:
+  - name: web
+    image: ${TEST_IMAGE}
+    command: [sh, -c, "trap 'echo web >> /notes/end; exit' TERM; while true; do sleep 0.1; done"]
+    volumeMounts: [{name: notes, mountPath: /notes}]
+    startupProbe: {exec: {command: [cat, /notes/started]}, periodSeconds: 1}
+    readinessProbe: {exec: {command: [cat, /notes/started]}, periodSeconds: 1, failureThreshold: 1}
+    lifecycle:
+      postStart: {exec: {command: [sh, -c, "echo yes > /notes/started"]}}
+      preStop:
+        exec:
+          command:
+          - sh
+          - -c
+          - echo hook >> /notes/end; rm /notes/started; until [ -e /notes/go ]; do sleep 0.1; done
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: words}
+spec:
+  restartPolicy: Never
+  containers:
+  - {name: file, image: "${TEST_IMAGE}", command: [sh, -c, "echo from the file > /dev/termination-log"]}
+  - {name: log, image: "${TEST_IMAGE}", command: [sh, -c, "echo from the log; exit 1"], terminationMessagePolicy: FallbackToLogsOnError}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: late}
+spec:
+  activeDeadlineSeconds: 1
+  terminationGracePeriodSeconds: 0
+  containers: [{name: c, image: "${TEST_IMAGE}", command: [sleep, "600"]}]
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: unprepared}
+spec:
+  restartPolicy: Never
+  initContainers: [{name: i, image: "${TEST_IMAGE}", command: ["false"]}]
+  containers: [{name: c, image: "${TEST_IMAGE}"}]
+`;
+
+systemTest(
+  "pod lifecycle over CRI: hooks, sidecars, probes, termination messages, deadlines, kubectl debug",
+  ["kubectl-1.36", ...RUNTIME_NEEDS],
+  async (test) => {
+    const shared = await Deno.makeTempDir({ prefix: "balsa-notes-" });
+    const runtime = await startRuntime();
+    try {
+      await withCluster(["--cri", `unix://${runtime.socketPath}`], async (cluster) => {
+        await walk(test, new Kubectl("kubectl-1.36", cluster), shared);
+      });
+    } finally {
+      await runtime.stop();
+      await Deno.remove(shared, { recursive: true });
+    }
+  },
+);
+
+async function walk(test: Deno.TestContext, kubectl: Kubectl, shared: string): Promise<void> {
+  await kubectl.ok("apply -f -", pods(shared));
+  const phase = (name: string, expected: string) =>
+    kubectl.until(`get pod ${name} -o jsonpath={.status.phase}`, (text) => text === expected);
+
+  await test.step("the pod is ready after its postStart hook and startup probe", async () => {
+    await kubectl.ok("wait --for=condition=Ready pod/app --timeout=60s");
+  });
+
+  await test.step("kubectl debug shows the processes of the target container", async () => {
+    const command = `debug app --image=${TEST_IMAGE} --target=web -c look -- sh -c`;
+    await kubectl.ok(`${command} 'cat /proc/1/cmdline'`);
+    const log = await kubectl.until("logs app -c look", (text) => text !== "");
+    assert.match(log, /echo web/);
+  });
+
+  await test.step("the termination message is read from its file, or after a failure from the log", async () => {
+    await phase("words", "Failed");
+    const path = "{.status.containerStatuses[*].state.terminated.message}";
+    const messages = await kubectl.ok(`get pod words -o jsonpath=${path}`);
+    assert.equal(messages, "from the file\n from the log\n");
+  });
+
+  await test.step("a pod fails after its activeDeadlineSeconds, or if its init container fails", async () => {
+    await phase("late", "Failed");
+    assert.equal(await kubectl.ok("get pod late -o jsonpath={.status.reason}"), "DeadlineExceeded");
+    await phase("unprepared", "Failed");
+  });
+
+  await test.step("logs -f returns all lines in spite of a log rotation", async () => {
+    const lines = 120_000;
+    const line = "a line that makes the log longer than ten mebibytes, with what the runtime adds";
+    const command = `i=0; while [ $i -lt ${lines} ]; do echo ${line}; i=$((i+1)); done; ` +
+      "sleep 13; echo after";
+    await kubectl.ok(`run long --restart=Never --image=${TEST_IMAGE} -- sh -c '${command}'`);
+    await kubectl.until("logs long --tail=1", (text) => text !== "");
+    const log = await kubectl.ok("logs -f long");
+    assert.equal(log.split("\n").length, lines + 2);
+    assert.match(log, /\nafter\n$/);
+    // If the log was rotated while it grew, its end is in the new file.
+    const rest = await kubectl.ok("logs long");
+    assert(rest.endsWith("after\n") && rest.length < log.length / 2, "the log was set aside");
+  });
+
+  await test.step("a terminating pod becomes unready when its probe fails", async () => {
+    await kubectl.ok("delete pod/app --wait=false");
+    const path = "{.status.containerStatuses[0].ready}{.status.containerStatuses[0].state}";
+    await kubectl.until(
+      `get pod app -o jsonpath=${path}`,
+      (text) => text.startsWith("false") && text.includes("running"),
+    );
+  });
+
+  await test.step("the preStop hook runs before the container stops, and the sidecar stops last", async () => {
+    await Deno.writeTextFile(join(shared, "go"), "");
+    await kubectl.ok("wait --for=delete pod/app --timeout=20s");
+    assert.equal(await Deno.readTextFile(join(shared, "end")), "hook\nweb\nside\n");
+  });
+}

@@ -1,0 +1,70 @@
+/**
+ * Tests of two clusters on one containerd: neither changes the other's pods, and `auto` does not
+ * use it.
+ */
+import assert from "node:assert/strict";
+import { freePort } from "../../free_port.ts";
+import { Kubectl, makeDataDir, startCluster } from "../../system/cluster.ts";
+import { startContainerd, TEST_IMAGE } from "../../system/containerd.ts";
+import { systemTest } from "../../system/tools.ts";
+import { until } from "../../until.ts";
+
+const POD = JSON.stringify({
+  apiVersion: "v1",
+  kind: "Pod",
+  metadata: { name: "kept" },
+  spec: {
+    terminationGracePeriodSeconds: 1,
+    containers: [{ name: "main", image: TEST_IMAGE, command: ["sleep", "3600"] }],
+  },
+});
+/** Runs a command where containerd's usual socket is the one given. */
+const AT_USUAL_SOCKET =
+  'mount -t tmpfs none /run && mkdir /run/containerd && ln -s "$0" /run/containerd/containerd.sock && exec "$@"';
+
+systemTest(
+  "balsa up does not change pods of another kubelet, and uses its runtime only if --cri is set",
+  ["root", "kubectl-1.36", "containerd", "ctr", "runc", "cni-plugins", "busybox", "ip"],
+  async () => {
+    const containerd = await startContainerd();
+    const directories: string[] = [];
+    const start = async (flags: readonly string[], inside?: readonly string[]) => {
+      const dataDir = await makeDataDir();
+      directories.push(dataDir);
+      const cluster = await startCluster({ dataDir, port: freePort(), flags, inside });
+      return { ...cluster, kubectl: new Kubectl("kubectl-1.36", cluster) };
+    };
+    const socket = `unix://${containerd.socketPath}`;
+    const usual = ["unshare", "-m", "sh", "-c", AT_USUAL_SOCKET, containerd.socketPath];
+    try {
+      const first = await start(["--cri", socket]);
+      await first.kubectl.ok("apply -f -", POD);
+      await first.kubectl.ok("wait --for=condition=Ready pod/kept --timeout=60s");
+      const kept = await containerd.ctr("containers", "list", "--quiet");
+
+      const careful = await start([], usual);
+      await careful.shows(/containerd runs pods of another kubelet/);
+      assert.match(await careful.kubectl.ok("get nodes"), /hollow-0/);
+      assert.equal(await careful.stop(), 0);
+
+      const second = await start(["--cri", socket]);
+      await second.kubectl.ok("apply -f -", POD);
+      await second.kubectl.ok("wait --for=condition=Ready pod/kept --timeout=60s");
+      // Its orphans are removed with the next list of the runtime's containers; the first cluster's
+      // pod is not one of them.
+      await second.kubectl.ok("delete pod kept --force --grace-period=0");
+      await until(async () => await containerd.ctr("containers", "list", "--quiet") === kept, 200);
+      assert.equal(await second.stop(), 0);
+
+      await first.kubectl.ok("delete pod kept --wait");
+      await until(async () => await containerd.ctr("containers", "list", "--quiet") === "", 200);
+      assert.equal(await first.stop(), 0);
+      const alone = await start([], usual);
+      assert.match(await alone.kubectl.ok("get nodes -o wide"), /containerd:\/\//);
+      assert.equal(await alone.stop(), 0);
+    } finally {
+      await containerd.stop();
+      for (const directory of directories) await Deno.remove(directory, { recursive: true });
+    }
+  },
+);
