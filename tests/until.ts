@@ -1,7 +1,13 @@
 /** Waits for a condition that depends on real time: sockets, files, other processes. */
 
-/** Only a failing test waits this long; a busy machine can stall a process for many seconds. */
-const LONGEST_MILLIS = 60_000;
+/**
+ * The deadline of every wait in tests. Only a failing test waits this long; a busy machine can stall
+ * a process for many seconds.
+ */
+export const DEADLINE_MILLIS = 120_000;
+
+/** The deadline as a flag of kubectl. */
+export const TIMEOUT = `--timeout=${DEADLINE_MILLIS / 1000}s`;
 
 /**
  * @param pauseMillis between two checks; choose a long one if a check starts a program
@@ -10,7 +16,7 @@ const LONGEST_MILLIS = 60_000;
 export async function until(
   holds: () => boolean | Promise<boolean>,
   pauseMillis = 2,
-  longestMillis = LONGEST_MILLIS,
+  longestMillis = DEADLINE_MILLIS,
 ): Promise<void> {
   const deadline = performance.now() + longestMillis;
   while (!await holds()) {
@@ -27,7 +33,7 @@ export async function until(
 export async function untilPasses<T>(
   check: () => T | Promise<T>,
   pauseMillis = 100,
-  longestMillis = LONGEST_MILLIS,
+  longestMillis = DEADLINE_MILLIS,
 ): Promise<T> {
   const deadline = performance.now() + longestMillis;
   for (;;) {

@@ -1,21 +1,20 @@
 /** Headless Chromium, as a user of the web UI. */
 import { launch, type Page } from "puppeteer-core";
 import { requireTool } from "./tools.ts";
-import { until } from "../until.ts";
-
-const TIMEOUT_MILLIS = 60_000;
+import { DEADLINE_MILLIS, until } from "../until.ts";
 
 /** Runs a function with a new browser, whose certificate warnings are accepted. */
 export async function withBrowser(run: (page: Page) => Promise<void>): Promise<void> {
   const browser = await launch({
     executablePath: requireTool("chromium"),
     acceptInsecureCerts: true,
-    // Tests run as root, where Chromium has no sandbox.
-    args: ["--no-sandbox"],
+    timeout: DEADLINE_MILLIS,
+    // Chromium has no sandbox for root.
+    args: Deno.uid() === 0 ? ["--no-sandbox"] : [],
   });
   try {
     const page = await browser.newPage();
-    page.setDefaultTimeout(TIMEOUT_MILLIS);
+    page.setDefaultTimeout(DEADLINE_MILLIS);
     await page.setViewport({ width: 1280, height: 800 });
     await run(page);
   } finally {

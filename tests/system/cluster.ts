@@ -8,14 +8,15 @@ import { parse } from "yaml";
 import type { Client } from "../../agents/client/client.ts";
 import { createHttpsClient, type HttpsClientOptions } from "../../agents/client/https.ts";
 import { startCommand } from "../../agents/up/machine/start_command.ts";
+import { WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
 import { freePort } from "../free_port.ts";
 import { projectRoot } from "../source_tree.ts";
-import { untilPasses } from "../until.ts";
+import { DEADLINE_MILLIS, untilPasses } from "../until.ts";
+import { commandOf } from "./bundle.ts";
 import { unmountBelow } from "./runtime/directory.ts";
+import { stopInTime } from "./stop.ts";
 import { requireTool, type Tool } from "./tools.ts";
 
-/** On a busy machine a start takes more than a minute. */
-const START_TIMEOUT_MILLIS = 180_000;
 /** Flags for features that would change the machine's own network. */
 export const NO_NETWORK = [
   ...["service-proxy", "pod-network", "network-policy", "cluster-dns"]
@@ -33,12 +34,12 @@ export interface CommandResult {
 export interface BalsaProcess {
   /** Everything that it printed so far. */
   readonly printed: () => string;
-  /** Waits until its output matches. Errors: rejects with the output after a minute. */
+  /** Waits until its output matches. Errors: rejects with the output after the deadline. */
   readonly shows: (pattern: RegExp) => Promise<void>;
   readonly pid: number;
   /** Resolves with the exit code. */
   readonly exited: Promise<number>;
-  /** SIGTERM; resolves with the exit code. */
+  /** SIGTERM; resolves with the exit code. Errors: kills it and rejects after the deadline. */
   stop(): Promise<number>;
   /** SIGKILL, as a power cut would. */
   kill(): Promise<void>;
@@ -58,6 +59,12 @@ export interface StartWay {
 
 /** With the flags of the task `balsa`. */
 export const SOURCES: StartWay = { command: startCommand([]).command };
+
+/** The default: the bundle if the runner has built one, otherwise the sources. */
+export const BALSA: StartWay = { command: commandOf("balsa") };
+
+/** The API server handles writes on workers, as a busy one does on four or more cores. */
+export const WITH_WORKERS: StartWay = { ...BALSA, env: { [WORKERS_VARIABLE]: "2" } };
 
 /** An empty directory for one test's data. */
 export function makeDataDir(): Promise<string> {
@@ -98,9 +105,10 @@ export const HOLLOW = ["--cri", "none"] as const;
 export async function withCluster(
   flags: readonly string[],
   run: (cluster: TestCluster) => Promise<void>,
+  way?: StartWay,
 ): Promise<void> {
   const dataDir = await makeDataDir();
-  const cluster = await startCluster({ dataDir, port: freePort(), flags });
+  const cluster = await startCluster({ dataDir, port: freePort(), flags, way });
   try {
     await run(cluster);
   } catch (error) {
@@ -123,7 +131,7 @@ export async function withCluster(
 export async function startBalsa(
   args: readonly string[],
   inside: readonly string[] = [],
-  way: StartWay = SOURCES,
+  way: StartWay = BALSA,
   onPrinted?: (text: string) => void,
 ): Promise<BalsaProcess> {
   const child = spawnBalsa(args, inside, way);
@@ -140,9 +148,9 @@ export async function startBalsa(
   const timer = setTimeout(
     () =>
       isReady.reject(
-        new Error(`${args[0]} is not ready after ${START_TIMEOUT_MILLIS} ms:\n${text}`),
+        new Error(`${args[0]} is not ready after ${DEADLINE_MILLIS} ms:\n${text}`),
       ),
-    START_TIMEOUT_MILLIS,
+    DEADLINE_MILLIS,
   );
   const exited = child.status.then(async ({ code }) => {
     await collected;
@@ -162,10 +170,7 @@ export async function startBalsa(
     shows: (pattern) => untilPasses(() => assert.match(text, pattern), 20),
     pid: child.pid,
     exited,
-    stop: () => {
-      signal(child, "SIGTERM");
-      return exited;
-    },
+    stop: () => stopInTime({ signal: (name) => signal(child, name), exited, output: () => text }),
     kill: async () => {
       signal(child, "SIGKILL");
       await exited;
@@ -207,7 +212,7 @@ export async function balsaInside(
   inside: readonly string[],
   ...args: readonly string[]
 ): Promise<CommandResult> {
-  return await balsaBy(SOURCES, inside, args);
+  return await balsaBy(BALSA, inside, args);
 }
 
 /** The same, started in another way. */
@@ -271,7 +276,7 @@ export const SHORT_GO_RUN = { GOGC: "off", GOMEMLIMIT: "256MiB", GOMAXPROCS: "1"
 
 /** A kubectl that runs until it is disposed of. */
 export interface Following extends AsyncDisposable {
-  /** Waits until its output matches. Errors: rejects with the output after a minute. */
+  /** Waits until its output matches. Errors: rejects with the output after the deadline. */
   shows(pattern: RegExp): Promise<void>;
 }
 
@@ -337,7 +342,7 @@ export class Kubectl {
   async until(
     args: string,
     holds: (stdout: string) => boolean,
-    timeoutMillis = 60_000,
+    timeoutMillis = DEADLINE_MILLIS,
   ): Promise<string> {
     const deadline = performance.now() + timeoutMillis;
     // Each kubectl takes a tenth of a second of processor time, which other tests need.

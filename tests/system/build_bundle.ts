@@ -1,0 +1,33 @@
+/** Builds the bundle of `bundle.ts` from the current sources, outside of the checkout. */
+import { rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { bundleCommand } from "../../agents/package/bundle_command.ts";
+import { cachePathOf } from "../../agents/package/loader/cache_file.ts";
+import { projectRoot } from "../source_tree.ts";
+import { BUNDLE_VARIABLE } from "./bundle.ts";
+
+/** The bundle reads data files next to the sources. */
+const LINKED = ["agents", "scheduler", "store", "deno.json", "package.json", "LICENSE"];
+
+export interface TestBundle extends Disposable {
+  /** For the processes of the tests. */
+  readonly env: Readonly<Record<string, string>>;
+}
+
+/** Deno downloads its bundler at the first use, so call this outside of a network namespace. */
+export async function buildBundle(): Promise<TestBundle> {
+  const root = Deno.realPathSync(Deno.makeTempDirSync({ prefix: "balsa-bundle-" }));
+  const remove = () => {
+    const cache = cachePathOf(root);
+    if (cache !== null) rmSync(dirname(cache), { recursive: true, force: true });
+    Deno.removeSync(root, { recursive: true });
+  };
+  try {
+    for (const name of LINKED) Deno.symlinkSync(join(projectRoot(), name), join(root, name));
+    await bundleCommand(root);
+  } catch (error) {
+    remove();
+    throw error;
+  }
+  return { env: { [BUNDLE_VARIABLE]: root }, [Symbol.dispose]: remove };
+}
