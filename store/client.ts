@@ -39,7 +39,7 @@ import {
 import { failureOf } from "./wire/etcd/errors.ts";
 
 export type { ClientDeps, RemoteStoreConfig } from "./client/endpoints.ts";
-export type { ClientPorts } from "./former_names.ts";
+export type { ClientPorts, MembersAnswer } from "./former_names.ts";
 export { askMembers, type ClusterMember, type MembersResponse } from "./client/members.ts";
 export { readSnapshot, type RemoteSnapshot } from "./client/save_snapshot.ts";
 export { denoDeps } from "./deno_runtime.ts";

@@ -2,3 +2,4 @@
 export type { StoreDeps as StorePorts } from "./deno_runtime.ts";
 export { denoDeps as denoPorts } from "./deno_runtime.ts";
 export type { ClientDeps as ClientPorts } from "./client/endpoints.ts";
+export type { MembersResponse as MembersAnswer } from "./client/members.ts";

@@ -6,16 +6,10 @@ import { join } from "node:path";
 import ts from "typescript";
 import { bundleCommand } from "./bundle_command.ts";
 import { run } from "./files.ts";
+import { LIBRARIES } from "./libraries.ts";
 
 const ROOT = join(import.meta.dirname!, "../..");
 const OUTPUT = join(ROOT, "dist");
-
-/** Entry files by the names that users import them by. */
-const LIBRARIES = {
-  store: "store/mod.ts",
-  scheduler: "scheduler/mod.ts",
-  client: "agents/package/client.ts",
-} as const;
 
 async function bundle(name: string, entry: string): Promise<void> {
   const flags = ["--quiet", "--platform=deno", "-o", join(OUTPUT, `${name}.js`)];
