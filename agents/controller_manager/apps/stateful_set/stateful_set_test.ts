@@ -485,18 +485,18 @@ Deno.test("stateful set: a revision or template can't move pods and claims to an
   assert.deepEqual(created.map(({ metadata }) => metadata.namespace), Array(4).fill("default"));
 });
 
-const MOST_REPLICAS = 2 ** 31 - 1;
+const MAX_REPLICAS = 2 ** 31 - 1;
 
 Deno.test("stateful set: the largest number of replicas costs one pod per plan with OrderedReady", () => {
-  const stage = new Stage({ replicas: MOST_REPLICAS, ordinals: { start: MOST_REPLICAS } }).plan();
+  const stage = new Stage({ replicas: MAX_REPLICAS, ordinals: { start: MOST_REPLICAS } }).plan();
   assert.equal(stage.pods, "web-2147483647:1");
-  assert.equal(stage.ready(MOST_REPLICAS).plan().pods, "web-2147483647:1 web-2147483648:1");
+  assert.equal(stage.ready(MAX_REPLICAS).plan().pods, "web-2147483647:1 web-2147483648:1");
 });
 
 Deno.test("stateful set: with Parallel, a plan creates a limited batch, and the next continues", () => {
   const count = (stage: Stage) =>
     [pods, persistentVolumeClaims].map((resource) => stage.world.view.list(resource).length);
-  const spec = { replicas: MOST_REPLICAS, podManagementPolicy: "Parallel" };
+  const spec = { replicas: MAX_REPLICAS, podManagementPolicy: "Parallel" };
   const stage = new Stage(spec).plan();
   assert.deepEqual(count(stage), [500, 0]);
   assert.deepEqual(count(stage.plan()), [1000, 0]);
@@ -517,7 +517,7 @@ Deno.test("stateful set: pods beyond the batch are still updated, within the par
     }).settle();
     const rollingUpdate = { partition: 9001, maxUnavailable };
     stage.edit({
-      replicas: MOST_REPLICAS,
+      replicas: MAX_REPLICAS,
       ordinals: { start: 0 },
       template: template("web:2"),
       updateStrategy: { type: "RollingUpdate", rollingUpdate },
