@@ -1,6 +1,6 @@
 /**
  * Starts `balsa` and the store from the bundle, as the package and the archives do. That takes less
- * than half of the processor time of a start from the sources, so the runner builds one for a tier.
+ * processor time than a start from the sources, so the runner builds one for a tier.
  */
 import { join } from "node:path";
 import { bundledTask, parseTask, startCommand } from "../../agents/up/machine/start_command.ts";
