@@ -54,13 +54,13 @@ export function containerStatus(
 ): ContainerStatus {
   const [latest, previous] = runsOf(observed, spec.name);
   const known = statusBefore(pod, spec.name);
-  // Runs may be removed before their pod is.
+  // It never started, or its pod is being removed.
   if (latest === undefined && known?.state?.terminated !== undefined) return known;
   const base = {
     name: spec.name,
     image: latest?.image || spec.spec.image,
     imageID: latest?.imageId ?? "",
-    restartCount: latest === undefined ? 0 : latest.attempt,
+    restartCount: Math.max(latest?.attempt ?? 0, known?.restartCount ?? 0),
     ...(latest === undefined ? {} : { containerID: `${context.runtimeName}://${latest.id}` }),
     ...sizeOf(spec.name, latest, memory),
   };
@@ -147,12 +147,15 @@ function waitingReason(
     : { reason: failure.reason, message: failure.message };
 }
 
-/** The container's status in the API. */
-function statusBefore(pod: KubeObject, name: string): ContainerStatus | undefined {
+/** The statuses of all containers in the API. */
+export function statusesOf(pod: KubeObject): readonly ContainerStatus[] {
   const { containerStatuses = [], initContainerStatuses = [], ephemeralContainerStatuses = [] } =
     pod.status ?? {};
-  return [...containerStatuses, ...initContainerStatuses, ...ephemeralContainerStatuses]
-    .find((one: ContainerStatus) => one.name === name);
+  return [...containerStatuses, ...initContainerStatuses, ...ephemeralContainerStatuses];
+}
+
+function statusBefore(pod: KubeObject, name: string): ContainerStatus | undefined {
+  return statusesOf(pod).find((one) => one.name === name);
 }
 
 function firstReason(pod: KubeObject): string {

@@ -125,9 +125,10 @@ function planTeardown(pod: KubeObject, observed: Observed, teardown: Teardown): 
   const ready = observed.sandboxes.filter((one) => one.ready);
   if (ready.length > 0) return planOf(ready.map(({ id }) => ({ kind: "stopSandbox", id })));
   if (!teardown.remove) return NOTHING;
-  if (observed.containers.length + observed.sandboxes.length > 0) {
+  const containers = observed.containers.filter((one) => !one.isLost);
+  if (containers.length + observed.sandboxes.length > 0) {
     return planOf([
-      ...observed.containers.map(({ id }) => ({ kind: "removeContainer", id }) as const),
+      ...containers.map(({ id }) => ({ kind: "removeContainer", id }) as const),
       ...observed.sandboxes.map(({ id }) => ({ kind: "removeSandbox", id }) as const),
     ]);
   }
@@ -175,7 +176,9 @@ function planRunning(
   }
   for (const container of containersOf(pod)) {
     const [latest, , ...old] = runsOf(observed, container.name);
-    for (const run of old) draft.actions.push({ kind: "removeContainer", id: run.id });
+    for (const { id, isLost } of old) {
+      if (!isLost) draft.actions.push({ kind: "removeContainer", id });
+    }
     // Init containers do not run again, even after another program has removed them.
     if (hasInitialized && container.role === "init") continue;
     const mayGoOn = draft.consider(pod, container, latest);
@@ -184,7 +187,7 @@ function planRunning(
   // Sandboxes are removed once the logs of their containers are no longer needed.
   const empty = observed.sandboxes.filter((one) =>
     !one.ready && one.id !== sandbox.id &&
-    observed.containers.every((container) => container.sandboxId !== one.id)
+    observed.containers.every(({ isLost, sandboxId }) => isLost || sandboxId !== one.id)
   );
   for (const { id } of empty) draft.actions.push({ kind: "removeSandbox", id });
   draft.finishResize();

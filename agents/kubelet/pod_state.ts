@@ -57,6 +57,8 @@ export interface PodMemory {
   readonly failures: Map<string, StartFailure>;
   /** By container id. */
   readonly probes: Map<string, ProbeState>;
+  /** When the runtime was found to have lost a container, and the sandbox it had; by its id. */
+  readonly losses: Map<string, { readonly atMillis: number; readonly sandboxId: string }>;
   sandboxFailure: StartFailure | null;
   /** Ids of containers that are being stopped: their `preStop` has run. */
   readonly stopping: Set<string>;
@@ -81,6 +83,7 @@ export function newPodMemory(): PodMemory {
     crashes: new Map(),
     failures: new Map(),
     probes: new Map(),
+    losses: new Map(),
     sandboxFailure: null,
     stopping: new Set(),
     endingSinceMillis: null,

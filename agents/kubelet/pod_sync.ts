@@ -14,6 +14,7 @@ import { PodCredentials } from "./credentials/pod_credentials.ts";
 import { allocatedPod, endsSooner, hasSameFields, type KnownPod, syncKindOf } from "./known_pod.ts";
 import { Leftovers } from "./leftovers.ts";
 import { rotateRunningLogs } from "./log_rotation.ts";
+import { withLostRuns } from "./lost_runs.ts";
 import { perform, removeFiles, removeLogs } from "./perform.ts";
 import { type PerformContext, recordContainer } from "./perform_context.ts";
 import { PerformContexts, podIPsOf } from "./perform_contexts.ts";
@@ -150,7 +151,13 @@ export class PodSync {
   }
 
   observe(pod: KubeObject): Observed {
-    return this.#view.of(String(pod.metadata.uid));
+    const uid = String(pod.metadata.uid);
+    const known = this.#known.get(uid);
+    return known === undefined ? this.#view.of(uid) : this.#withLost(known, this.#view.of(uid));
+  }
+
+  #withLost({ memory, pod }: KnownPod, observed: Observed): Observed {
+    return withLostRuns(pod, observed, memory, this.#config.clock.nowMillis());
   }
 
   probeMetrics(): ReturnType<Prober["metrics"]> {
@@ -305,7 +312,7 @@ export class PodSync {
     if (this.#view.isUnreadable(uid)) await this.#view.look(uid);
     known.interrupt = new AbortController();
     const { interrupt: { signal }, memory, pod } = known;
-    const observed = await this.#messages.addTo(pod, this.#view.of(uid));
+    const observed = this.#withLost(known, await this.#messages.addTo(pod, this.#view.of(uid)));
     if (!memory.isAdmitted) {
       const deps = { config: this.#config, parts: this.#parts, api: this.#api };
       await admit(known, observed, { ...deps, pods: () => [...this.#known.values()] });
@@ -389,7 +396,7 @@ export class PodSync {
   #reportEnding(known: KnownPod): void {
     const uid = String(known.pod.metadata.uid);
     if (this.#isStopped || this.#known.get(uid) !== known) return;
-    this.#reporter.report(known, this.#view.of(uid)).catch((error: Error) => {
+    this.#reporter.report(known, this.observe(known.pod)).catch((error: Error) => {
       this.#parts.warn(`failed to report pod ${objectKey(known.pod)}; trying again`, error);
       this.#config.clock.after(RETRY_MILLIS, () => this.#reportEnding(known));
     });

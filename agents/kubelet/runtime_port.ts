@@ -98,6 +98,8 @@ export interface Container {
   /** Resource requirements at its creation; empty if they were not recorded. */
   readonly specImage: string;
   readonly logPath: string;
+  /** True if only the pod's status has it: the runtime has lost it. */
+  readonly isLost?: boolean;
 }
 
 /** Resource usage of one running container. */

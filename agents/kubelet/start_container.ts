@@ -9,6 +9,7 @@ import { hostsMount } from "./etc_hosts.ts";
 import { recordFallback, runHook } from "./hooks.ts";
 import { ensureImage } from "./images/pull.ts";
 import { linkLog } from "./logs/log_links.ts";
+import { unusedAttempt } from "./logs/unused_attempt.ts";
 import { type PerformContext, type PodWork, recordContainer } from "./perform_context.ts";
 import type { PodAction } from "./plan_pod.ts";
 import {
@@ -142,12 +143,15 @@ function targetOf(spec: KubeObject["spec"], observed: Observed): string | undefi
 }
 
 async function create(
-  { attempt, container, sandboxId }: StartAction,
+  { attempt: planned, container, sandboxId }: StartAction,
   { image, sandboxConfig }: { readonly image: ImageFacts; readonly sandboxConfig: SandboxConfig },
   { observed, pod }: PodWork,
   context: PerformContext,
 ): Promise<string> {
   const { spec } = container;
+  const logs = join(context.logRoot, podLogDirectory(pod));
+  const isLost = runsOf(observed, spec.name).every((run) => run.isLost);
+  const attempt = isLost ? unusedAttempt(join(logs, spec.name), planned) : planned;
   const inner = { ...context, podIPs: podIPsOf(pod, observed, context) };
   const targetId = targetOf(spec, observed);
   const seccompRoot = join(context.root, "seccomp");
@@ -165,7 +169,7 @@ async function create(
       "begun",
       () => context.runtime.createContainer(request),
     );
-    const log = join(context.logRoot, podLogDirectory(pod), containerLogPath(spec.name, attempt));
+    const log = join(logs, containerLogPath(spec.name, attempt));
     const { name = "", namespace = "" } = pod.metadata;
     linkLog(context.logRoot, log, { pod: { name, namespace }, name: spec.name, id });
     const message = `Created container: ${container.name}`;

@@ -17,6 +17,8 @@ export type Faults = Partial<Record<keyof ContainerRuntime, string>>;
 export interface FakeRuntime extends ContainerRuntime {
   /** A container's process ends by itself. */
   end(id: string, exitCode: number, finishedAtMillis?: number): void;
+  /** Sets the time of the next thing that happens. */
+  advanceTo(millis: number): void;
   /** The configuration of each container, by its ID. */
   readonly configs: ReadonlyMap<string, ContainerConfig>;
   readonly sandboxConfigs: ReadonlyMap<string, SandboxConfig>;
@@ -27,7 +29,7 @@ export function fakeRuntime(onCall: (call: string) => void, faults: Faults = {})
   const runtime = healthyRuntime(onCall);
   for (const name of Object.keys(runtime) as (keyof ContainerRuntime)[]) {
     const call = runtime[name] as unknown;
-    if (typeof call !== "function" || (name as string) === "end") continue;
+    if (typeof call !== "function" || ["end", "advanceTo"].includes(name)) continue;
     const mayFail = (...args: unknown[]) => {
       const fault = faults[name];
       return fault === undefined ? call(...args) : Promise.reject(new Error(fault));
@@ -39,6 +41,7 @@ export function fakeRuntime(onCall: (call: string) => void, faults: Faults = {})
 
 function healthyRuntime(onCall: (call: string) => void): FakeRuntime {
   let containerCount = 0;
+  let sandboxCount = 0;
   /** Of the fake's own clock: each thing that happens takes a millisecond. */
   let time = 0;
   const configs = new Map<string, ContainerConfig>();
@@ -55,6 +58,7 @@ function healthyRuntime(onCall: (call: string) => void): FakeRuntime {
     sandboxConfigs,
     end: (id, exitCode, finishedAtMillis = ++time) =>
       change(id, { state: "exited", exitCode, finishedAtMillis }),
+    advanceTo: (millis) => void (time = millis),
     version: () => Promise.resolve({ name: "fake", version: "1" }),
     problems: () => Promise.resolve([]),
     listSandboxes: () => Promise.resolve([...sandboxes.values()]),
@@ -62,7 +66,7 @@ function healthyRuntime(onCall: (call: string) => void): FakeRuntime {
     listUsage: () => Promise.resolve([]),
     runSandbox: async (config) => {
       onCall("runSandbox");
-      const id = `s${sandboxes.size}`;
+      const id = `s${sandboxCount++}`;
       await Promise.resolve();
       sandboxConfigs.set(id, config);
       sandboxes.set(id, {

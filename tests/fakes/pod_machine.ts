@@ -6,6 +6,7 @@ import { NO_CGROUPS } from "../../agents/kubelet/cgroups/pod_cgroups.ts";
 import { StartSlots } from "../../agents/kubelet/start_slots.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
 import { PullRecords } from "../../agents/kubelet/images/pull_records.ts";
+import { withLostRuns } from "../../agents/kubelet/lost_runs.ts";
 import { perform } from "../../agents/kubelet/perform.ts";
 import { planPod } from "../../agents/kubelet/plan_pod.ts";
 import { newPodMemory, type Observed } from "../../agents/kubelet/pod_state.ts";
@@ -49,10 +50,11 @@ export class PodMachine implements AsyncDisposable {
 
   async observe(pod: KubeObject): Promise<Observed> {
     const sandboxes = await this.runtime.listSandboxes();
-    return this.#messages.addTo(pod, {
+    const observed = await this.#messages.addTo(pod, {
       sandboxes,
       containers: await this.runtime.listContainers(),
     });
+    return withLostRuns(pod, observed, this.memory, this.nowMillis);
   }
 
   /** Plans and performs until there is nothing left to do for now. */
