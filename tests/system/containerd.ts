@@ -1,6 +1,6 @@
 /**
  * A private containerd for tests: its own directories, socket and network, and images made of
- * busybox.
+ * busybox. It is version 1.7, unless `BALSA_TEST_CRI` selects 2.1.
  */
 import { dirname, join } from "node:path";
 import {
@@ -11,11 +11,23 @@ import {
   writeNetwork,
 } from "./runtime/directory.ts";
 import { makeTestImages, PAUSE_IMAGE, type TestImage, writeImages } from "./runtime/image.ts";
+import { selectedRuntime } from "./runtime/selection.ts";
 import type { RuntimeOptions, TestRuntime } from "./runtime/start.ts";
-import { requireTool, toolPath } from "./tools.ts";
+import { type Need, requireTool } from "./tools.ts";
 import { untilPasses } from "../until.ts";
 
 export { TEST_IMAGE } from "./runtime/image.ts";
+
+/** User namespaces need containerd 2 and runc 1.2; the older pair covers their rejection. */
+const TOOLS = selectedRuntime() === "containerd-2.1"
+  ? { containerd: "containerd-2.1", ctr: "ctr-2.1", runc: "runc-1.4" } as const
+  : { containerd: "containerd-1.7", ctr: "ctr-1.7", runc: "runc" } as const;
+
+/** The tools that `startContainerd` needs. */
+export const CONTAINERD_NEEDS: readonly Need[] = [
+  ...Object.values(TOOLS),
+  ...["root", "cni-plugins", "busybox", "ip"] as const,
+];
 
 export interface TestContainerd extends TestRuntime {
   /** Runs `ctr` against it; resolves with its output. */
@@ -30,20 +42,19 @@ export interface TestContainerd extends TestRuntime {
  */
 export async function startContainerd(
   inside: readonly string[] = [],
-  { hasNetwork = true, isNew = false, pluginDirectory = "/usr/lib/cni" }: RuntimeOptions = {},
+  { hasNetwork = true, pluginDirectory = "/usr/lib/cni" }: RuntimeOptions = {},
 ): Promise<TestContainerd> {
-  const programs = programsOf(isNew);
   const directory = await Deno.makeTempDir({ prefix: "balsa-cri-" });
   // Accessible for other users, such as those of pods with user namespaces.
   await Deno.chmod(directory, 0o711);
   const socketPath = join(directory, "c.sock");
   await writeConfig(directory, socketPath, pluginDirectory);
   if (hasNetwork) await writeNetwork(directory, inside.length > 0);
-  let child = await spawn(programs, directory, inside);
+  let child = await spawn(directory, inside);
   const ctr = (...args: string[]) =>
-    run(programs.ctr, ["--address", socketPath, "--namespace", "k8s.io", ...args]);
+    run(requireTool(TOOLS.ctr), ["--address", socketPath, "--namespace", "k8s.io", ...args]);
   const start = async () => {
-    child = await spawn(programs, directory, inside);
+    child = await spawn(directory, inside);
     await untilPasses(() => ctr("version"));
   };
   const load = async (images: readonly TestImage[]) => {
@@ -83,34 +94,10 @@ export async function startContainerd(
   };
 }
 
-interface Programs {
-  readonly containerd: string;
-  readonly ctr: string;
-  /** The directory with containerd's shim and runc, before all others. */
-  readonly path: readonly string[];
-}
-
-/** @param isNew takes Debian's stable ones only if a newer one is missing */
-function programsOf(isNew: boolean): Programs {
-  const containerd = toolPath("containerd-2.1");
-  const ctr = toolPath("ctr-2.1");
-  const runc = toolPath("runc-1.4");
-  if (isNew && containerd !== null && ctr !== null && runc !== null) {
-    return { containerd, ctr, path: [dirname(runc), dirname(containerd)] };
-  }
-  if (isNew) {
-    const reason = "this machine has no containerd 2.1 with runc 1.4";
-    if (Deno.env.get("BALSA_FORBID_SKIPS") === "1") throw new Error(reason);
-    console.log(`SKIP pods in user namespaces, except their rejection: ${reason}`);
-  }
-  return { containerd: requireTool("containerd"), ctr: requireTool("ctr"), path: [] };
-}
-
-async function spawn(
-  { containerd, path }: Programs,
-  directory: string,
-  inside: readonly string[],
-): Promise<Deno.ChildProcess> {
+async function spawn(directory: string, inside: readonly string[]): Promise<Deno.ChildProcess> {
+  const containerd = requireTool(TOOLS.containerd);
+  // containerd searches PATH for its shim, and the shim for runc.
+  const path = [dirname(containerd), dirname(requireTool(TOOLS.runc))];
   const log = await Deno.open(join(directory, "log"), { create: true, append: true });
   const [program, ...args] = [...inside, containerd];
   const usual = ["/usr/sbin", "/sbin", Deno.env.get("PATH") ?? "/usr/bin:/bin"];
@@ -124,6 +111,7 @@ async function spawn(
   return child;
 }
 
+/** Debian's configuration, which sets only paths. Each other setting has its reason. */
 async function writeConfig(directory: string, socketPath: string, plugins: string): Promise<void> {
   const cri = 'plugins."io.containerd.grpc.v1.cri"';
   await Deno.mkdir(join(directory, "cni"));
@@ -132,23 +120,20 @@ root = "${directory}/root"
 state = "${directory}/state"
 [grpc]
   address = "${socketPath}"
-[ttrpc]
-  address = "${socketPath}.ttrpc"
+[plugins."io.containerd.internal.v1.opt"]
+  path = "${directory}/opt"
+[plugins."io.containerd.nri.v1.nri"]
+  socket_path = "${directory}/state/nri.sock"
 [${cri}]
+  # Tests have no access to a registry.
   sandbox_image = "${PAUSE_IMAGE}"
+  # Negative OOM scores need CAP_SYS_RESOURCE, which root lacks in many containers.
   restrict_oom_score_adj = true
-  disable_apparmor = true
-  stream_server_address = "127.0.0.1"
-  stream_server_port = "0"
   [${cri}.registry]
     config_path = "${directory}/hosts"
   [${cri}.cni]
     bin_dir = "${plugins}"
     conf_dir = "${directory}/cni"
-  [${cri}.containerd.runtimes.runc]
-    runtime_type = "io.containerd.runc.v2"
-    [${cri}.containerd.runtimes.runc.options]
-      SystemdCgroup = false
 `;
   await Deno.writeTextFile(join(directory, "config.toml"), config);
 }

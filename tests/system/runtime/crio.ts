@@ -1,25 +1,37 @@
 /**
  * A private CRI-O for tests: its own directories, socket and network, and images made of busybox.
- * CRI-O reads images only from registries, so skopeo copies them to its storage. It uses runc,
- * because crun does not run with both versions of cgroups.
+ * CRI-O reads images only from registries, so skopeo copies them to its storage.
  */
 import { join } from "node:path";
-import { requireTool } from "../tools.ts";
+import { type Need, requireTool } from "../tools.ts";
 import { endProcess, removeContainers, removeDirectory, run, writeNetwork } from "./directory.ts";
 import { makeTestImages, PAUSE_IMAGE, type TestImage, writeImages } from "./image.ts";
 import type { RuntimeOptions, TestRuntime } from "./start.ts";
 import { untilPasses } from "../../until.ts";
 
+/** The tools that `startCrio` needs. */
+export const CRIO_NEEDS: readonly Need[] = [
+  "root",
+  "crio",
+  "skopeo",
+  "runc-1.4",
+  "cni-plugins",
+  "busybox",
+  "ip",
+];
+
 /** Errors: throws with its log if it does not respond. */
 export async function startCrio(
   inside: readonly string[],
-  { hasNetwork = true }: RuntimeOptions,
+  { hasNetwork = true, pluginDirectory = "/usr/lib/cni" }: RuntimeOptions,
 ): Promise<TestRuntime> {
   const directory = await Deno.makeTempDir({ prefix: "balsa-cri-" });
+  // Accessible for other users, such as those of pods with user namespaces.
+  await Deno.chmod(directory, 0o711);
   const socketPath = join(directory, "c.sock");
-  await writeConfig(directory, socketPath);
+  await writeConfig(directory, socketPath, pluginDirectory);
   if (hasNetwork) await writeNetwork(directory, inside.length > 0);
-  const storage = `containers-storage:[overlay@${directory}/root+${directory}/run]`;
+  const storage = `containers-storage:[overlay@${directory}/root+${directory}/state/run]`;
   const load = async (images: readonly TestImage[]) => {
     const layout = await writeImages(directory, images);
     for (const { name } of images) {
@@ -29,7 +41,7 @@ export async function startCrio(
   await load(await makeTestImages(directory));
   let child = await spawn(directory, inside);
   const runc = (...args: string[]) =>
-    run(requireTool("crio-runc"), ["--root", join(directory, "runc"), ...args]);
+    run(requireTool("runc-1.4"), ["--root", join(directory, "state/runc"), ...args]);
   const end = () => endProcess(child, "SIGKILL");
   const start = async () => {
     child = await spawn(directory, inside);
@@ -75,7 +87,11 @@ async function spawn(directory: string, inside: readonly string[]): Promise<Deno
   const log = await Deno.open(join(directory, "log"), { create: true, append: true });
   const [program, ...args] = [...inside, requireTool("crio")];
   const child = new Deno.Command(program, {
-    args: [...args, "--config", join(directory, "crio.conf"), "--config-dir", ""],
+    args: [
+      ...args,
+      ...["--config", join(directory, "crio.conf"), "--config-dir", ""],
+      ...["--registries-conf", join(directory, "registries.conf")],
+    ],
     env: { PATH: `/usr/sbin:/sbin:${Deno.env.get("PATH") ?? "/usr/bin:/bin"}` },
     stdout: "null",
     stderr: "piped",
@@ -93,41 +109,52 @@ async function storedIds(directory: string): Promise<string[]> {
   return all.map(({ id }) => id);
 }
 
-async function writeConfig(directory: string, socketPath: string): Promise<void> {
+/** The settings of CRI-O's own package, with other paths. Each other setting has its reason. */
+async function writeConfig(directory: string, socketPath: string, plugins: string): Promise<void> {
   await Deno.mkdir(join(directory, "cni"));
   const config = `[crio]
 root = "${directory}/root"
-runroot = "${directory}/run"
+runroot = "${directory}/state/run"
+# The default, unless this machine has a storage.conf.
 storage_driver = "overlay"
 log_dir = "${directory}/pods"
-version_file = "${directory}/version"
-version_file_persist = "${directory}/version-kept"
+version_file = "${directory}/state/version"
 clean_shutdown_file = "${directory}/clean"
 [crio.api]
 listen = "${socketPath}"
-stream_address = "127.0.0.1"
-stream_port = "0"
 [crio.runtime]
+# The default needs a running systemd.
 cgroup_manager = "cgroupfs"
+# The package's second runtime. Its first, crun, rejects a machine with controllers in both versions
+# of cgroups.
 default_runtime = "runc"
-container_exits_dir = "${directory}/exits"
+container_exits_dir = "${directory}/state/exits"
 # Short: the path of a socket has 107 characters at most, and an id 64.
 container_attach_socket_dir = "${directory}/a"
-namespaces_dir = "${directory}/namespaces"
+namespaces_dir = "${directory}/state/namespaces"
 [crio.runtime.runtimes.runc]
-runtime_path = "${requireTool("crio-runc")}"
-runtime_root = "${directory}/runc"
+runtime_path = "${requireTool("runc-1.4")}"
+runtime_root = "${directory}/state/runc"
+# The default is a slice of systemd.
 monitor_cgroup = "pod"
 [crio.image]
+signature_policy = "${directory}/policy.json"
+signature_policy_dir = "${directory}/policies"
+namespaced_auth_dir = "${directory}/auth"
+# Tests have no access to a registry.
 pause_image = "${PAUSE_IMAGE}"
-pause_command = ""
 [crio.network]
 network_dir = "${directory}/cni"
-plugin_dirs = ["/usr/lib/cni"]
+plugin_dirs = ["${plugins}"]
 [crio.nri]
-enable_nri = false
-[crio.stats]
-stats_collection_period = 0
+nri_listen = "${directory}/state/nri.sock"
 `;
-  await Deno.writeTextFile(join(directory, "crio.conf"), config);
+  const files = {
+    "crio.conf": config,
+    "policy.json": JSON.stringify({ default: [{ type: "insecureAcceptAnything" }] }),
+    "registries.conf": 'unqualified-search-registries = ["docker.io"]\n',
+  };
+  for (const [name, text] of Object.entries(files)) {
+    await Deno.writeTextFile(join(directory, name), text);
+  }
 }

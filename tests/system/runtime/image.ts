@@ -35,9 +35,12 @@ export async function makeTestImages(directory: string): Promise<readonly TestIm
   await Deno.copyFile(requireTool("busybox"), join(files, "bin/busybox"));
   await Deno.chmod(join(files, "bin/busybox"), 0o755);
   for (const applet of APPLETS) await Deno.symlink("busybox", join(files, "bin", applet));
+  // CRI-O starts this path, regardless of the image's command.
+  const pause = "#!/bin/sh\nexec sleep 2147483647\n";
+  await Deno.writeTextFile(join(files, "pause"), pause, { mode: 0o755 });
   return [
     { name: TEST_IMAGE, layers: [files], config: { Cmd: ["sh"] } },
-    { name: PAUSE_IMAGE, layers: [files], config: { Cmd: ["sleep", "2147483647"] } },
+    { name: PAUSE_IMAGE, layers: [files], config: { Cmd: ["/pause"] } },
   ];
 }
 

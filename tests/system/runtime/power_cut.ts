@@ -19,8 +19,6 @@ export async function cutPower(runtime: TestRuntime, kubeletRoot: string): Promi
   }
   const mounts = await Promise.all([directory, await Deno.realPath(kubeletRoot)].map(mountsBelow));
   for (const path of mounts.flat().reverse()) await run("umount", ["-l", path]);
-  // In /run elsewhere. CRI-O has no such directory.
-  if (runtime.name === "containerd") {
-    await Deno.remove(join(directory, "state"), { recursive: true });
-  }
+  // By default, these files are in /run.
+  await Deno.remove(join(directory, "state"), { recursive: true });
 }

@@ -1,11 +1,12 @@
 /**
- * The container runtime for tests with pods: Debian's containerd, or CRI-O with
- * `BALSA_TEST_CRI=crio`. It does not use or change the machine's own.
+ * The container runtime for tests with pods: containerd 1.7, containerd 2.1 or CRI-O, as
+ * `BALSA_TEST_CRI` selects. It does not use or change the machine's own.
  */
-import { startContainerd } from "../containerd.ts";
+import { CONTAINERD_NEEDS, startContainerd } from "../containerd.ts";
 import type { Need } from "../tools.ts";
-import { startCrio } from "./crio.ts";
+import { CRIO_NEEDS, startCrio } from "./crio.ts";
 import type { TestImage } from "./image.ts";
+import { selectedRuntime } from "./selection.ts";
 
 export { TEST_IMAGE } from "./image.ts";
 
@@ -34,22 +35,14 @@ export interface TestRuntime {
 export interface RuntimeOptions {
   /** Configures a network for pods; otherwise the test does so in `networkDirectory`. */
   readonly hasNetwork?: boolean;
-  /** Takes a newer containerd and runc if they are at hand. */
-  readonly isNew?: boolean;
-  /** Directory of the CNI plugins of containerd; default: Debian's. */
+  /** Directory of the CNI plugins; default: Debian's. */
   readonly pluginDirectory?: string;
 }
 
-const isCrio = Deno.env.get("BALSA_TEST_CRI") === "crio";
+const isCrio = selectedRuntime() === "crio";
 
 /** The tools that `startRuntime` needs. */
-export const RUNTIME_NEEDS: readonly Need[] = [
-  ...isCrio ? ["crio", "skopeo"] as const : ["containerd", "ctr"] as const,
-  "runc",
-  "cni-plugins",
-  "busybox",
-  "ip",
-];
+export const RUNTIME_NEEDS: readonly Need[] = isCrio ? CRIO_NEEDS : CONTAINERD_NEEDS;
 
 /**
  * Starts it, with its own images.
