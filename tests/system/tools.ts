@@ -155,7 +155,6 @@ const PATHS = {
   "cni-plugins": "/usr/lib/cni/bridge",
   // These are needed only for tests with CRI-O.
   crio: onPath("crio") ?? "/usr/bin/crio",
-  "crio-runc": onPath("runc") ?? "/usr/sbin/runc",
   skopeo: "/usr/bin/skopeo",
   busybox: "/bin/busybox",
   h2load: "/usr/bin/h2load",

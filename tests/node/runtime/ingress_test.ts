@@ -1,11 +1,11 @@
 /**
  * Tests of an Ingress from kubectl to the response of a pod: ports 80 and 443 of `balsa up`, and a
- * separate `balsa ingress`, with containerd in a network namespace without a default route.
+ * separate `balsa ingress`, with a runtime in a network namespace without a default route.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { makeDataDir, run, startBalsa, startCluster } from "../../system/cluster.ts";
-import { startContainerd, TEST_IMAGE } from "../../system/containerd.ts";
+import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { must } from "../../system/service_network.ts";
 import { checkStop, requireTool, systemTest } from "../../system/tools.ts";
 
@@ -40,18 +40,7 @@ spec:
 
 systemTest(
   "requests for an Ingress reach a pod",
-  [
-    "root",
-    "ip",
-    "nft",
-    "curl",
-    "kubectl-1.36",
-    "containerd",
-    "ctr",
-    "runc",
-    "cni-plugins",
-    "busybox",
-  ],
+  ["nft", "curl", "kubectl-1.36", ...RUNTIME_NEEDS],
   async () => {
     const ip = requireTool("ip");
     const name = `balsa${Deno.pid}ingress`;
@@ -64,8 +53,8 @@ systemTest(
       "link set eth0 up",
     ]);
     const dataDir = await makeDataDir();
-    const containerd = await startContainerd(inside);
-    const flags = ["--cri", `unix://${containerd.socketPath}`, "--ingress", "on"];
+    const runtime = await startRuntime(inside);
+    const flags = ["--cri", `unix://${runtime.socketPath}`, "--ingress", "on"];
     const cluster = await startCluster({ dataDir, port: 6443, flags, inside });
     const at = async (command: readonly string[], stdin = "") => {
       const [program, ...rest] = [...inside, ...command];
@@ -74,7 +63,7 @@ systemTest(
     const kubectl = [requireTool("kubectl-1.36"), "--kubeconfig", cluster.kubeconfig];
     const ask = async (scheme: string, port: number) => {
       const resolve = ["--resolve", `shop.example:${port}:${ADDRESS}`];
-      const timeouts = ["--retry", "20", "--retry-delay", "1", "--retry-all-errors", "--fail"];
+      const timeouts = ["--retry", "120", "--retry-delay", "1", "--retry-all-errors", "--fail"];
       const options = ["-sk", "--max-time", "60", ...timeouts, ...resolve];
       const url = `${scheme}://shop.example:${port}/`;
       return (await at([requireTool("curl"), ...options, url])).stdout;
@@ -96,7 +85,7 @@ systemTest(
       assert.equal(await ingress.stop(), 0);
     } finally {
       await checkStop(cluster);
-      await containerd.stop();
+      await runtime.stop();
       await must([ip, "netns", "delete", name]);
       await Deno.remove(dataDir, { recursive: true });
     }

@@ -5,7 +5,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type BalsaProcess, startBalsa } from "../../system/cluster.ts";
-import { startContainerd, TEST_IMAGE, type TestContainerd } from "../../system/containerd.ts";
+import {
+  RUNTIME_NEEDS,
+  startRuntime,
+  TEST_IMAGE,
+  type TestRuntime,
+} from "../../system/runtime/start.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 import { Machines, NETWORK } from "../../system/servers/machines.ts";
 import { until } from "../../until.ts";
@@ -15,10 +20,7 @@ const SERVERS = ["one", "two", "three"];
 const AGENTS = ["four", "five"];
 const NEW_ADDRESS = `${NETWORK}.50`;
 const SHOP = ["--silent", "--fail", "--header", "Host: shop.example"];
-const NEEDS = [
-  ...["root", "kubectl-1.36", "containerd", "ctr", "runc", "cni-plugins", "busybox"] as const,
-  ...["curl", "ip", "nft"] as const,
-];
+const NEEDS = ["kubectl-1.36", "curl", "nft", ...RUNTIME_NEEDS] as const;
 
 const PODS = `apiVersion: apps/v1
 kind: DaemonSet
@@ -52,7 +54,7 @@ spec:
 class Cluster {
   readonly #machines: Machines;
   readonly #processes = new Map<string, BalsaProcess>();
-  readonly #runtimes = new Map<string, TestContainerd>();
+  readonly #runtimes = new Map<string, TestRuntime>();
 
   constructor(machines: Machines) {
     this.#machines = machines;
@@ -78,7 +80,7 @@ class Cluster {
 
   async #runtimeOf(name: string): Promise<readonly string[]> {
     const runtime = this.#runtimes.get(name) ??
-      await startContainerd(this.#machines.inside(name), { hasNetwork: false });
+      await startRuntime(this.#machines.inside(name), { hasNetwork: false });
     this.#runtimes.set(name, runtime);
     return ["--cri", `unix://${runtime.socketPath}`, "--cni-conf-dir", runtime.networkDirectory];
   }

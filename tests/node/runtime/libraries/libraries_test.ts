@@ -1,12 +1,12 @@
 /**
- * Tests of the Kubernetes project's own clients in three languages, with `balsa up` and containerd.
+ * Tests of the Kubernetes project's own clients in three languages, with `balsa up` and real pods.
  */
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { KubeConfig } from "@kubernetes/client-node";
 import { freePort } from "../../../free_port.ts";
 import { makeDataDir, run, startCluster } from "../../../system/cluster.ts";
-import { startContainerd } from "../../../system/containerd.ts";
+import { RUNTIME_NEEDS, startRuntime } from "../../../system/runtime/start.ts";
 import { checkStop, systemTest } from "../../../system/tools.ts";
 import { buildGo } from "../../../system/go_build.ts";
 import { startPod, useNodeClient } from "./node_client.ts";
@@ -28,15 +28,12 @@ class Http1Config extends KubeConfig {
 
 systemTest(
   "client libraries for JavaScript, Python and Go",
-  [
-    ...["containerd", "ctr", "runc", "cni-plugins", "busybox", "ip"] as const,
-    ...["python-client", "go-client"] as const,
-  ],
+  ["python-client", "go-client", ...RUNTIME_NEEDS],
   async (test) => {
     const compiled = buildGo("go_client", [beside("go_client.go")], "fast build");
     const dataDir = await makeDataDir();
-    const containerd = await startContainerd();
-    const flags = ["--cri", `unix://${containerd.socketPath}`];
+    const runtime = await startRuntime();
+    const flags = ["--cri", `unix://${runtime.socketPath}`];
     const cluster = await startCluster({ dataDir, port: freePort(), flags });
     try {
       const config = new Http1Config();
@@ -52,7 +49,7 @@ systemTest(
       });
     } finally {
       await checkStop(cluster);
-      await containerd.stop();
+      await runtime.stop();
       await Deno.remove(dataDir, { recursive: true });
       await compiled;
     }

@@ -103,7 +103,7 @@ systemTest(
   "pod fields over CRI: applied, or rejected by name",
   ["kubectl-1.36", ...RUNTIME_NEEDS],
   async (test) => {
-    const runtime = await startRuntime([], { isNew: true });
+    const runtime = await startRuntime();
     try {
       await withCluster(["--cri", `unix://${runtime.socketPath}`], async (cluster) => {
         const kubectl = new Kubectl("kubectl-1.36", cluster);
