@@ -10,7 +10,12 @@ import { systemClock } from "../../agents/machine/clock.ts";
 import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
 import { nftRunner } from "../../agents/machine/nft.ts";
 import { MemoryApi } from "../fakes/memory_api.ts";
-import { type Place, PODS, withServiceNetwork } from "../system/service_network.ts";
+import {
+  type Place,
+  PODS,
+  type ServiceNetwork,
+  withServiceNetwork,
+} from "../system/service_network.ts";
 import { TCP_PORT, UDP_PORT } from "../system/service_network_agent.ts";
 import { systemTest } from "../system/tools.ts";
 import { until } from "../until.ts";
@@ -88,6 +93,19 @@ function podOf(name: "a" | "b"): KubeObject {
   } as KubeObject;
 }
 
+/**
+ * Sends a datagram from `b` to `a`. It was dropped if `a` receives only a later one from the node.
+ * @returns the response; "silent" if it was dropped
+ */
+async function sendDatagram(ask: ServiceNetwork["ask"], isExpected: boolean): Promise<string> {
+  const request = { kind: "udp", host: PODS.a.address, port: UDP_PORT } as const;
+  const [response] = await ask("b", { ...request, waitMillis: isExpected ? undefined : 0 });
+  await ask("node", request);
+  const senders = await ask("a", { kind: "senders" });
+  assert.deepEqual(senders, [...isExpected ? [PODS.b.address] : [], "10.244.1.1"]);
+  return response;
+}
+
 systemTest(
   "[alone] packets are accepted according to NetworkPolicies, and always from the node",
   ["root", "ip", "nft"],
@@ -107,6 +125,8 @@ systemTest(
       const tcp = async (place: Place, host: string) =>
         (await ask(place, { kind: "tcp", host, port: TCP_PORT }))[0];
       try {
+        // A new link takes packets of IPv6 after a moment.
+        await until(async () => await tcp("b", PODS.a.address6) !== "silent");
         for (const { name, passes, spec } of CASES) {
           await t.step(name, async () => {
             const policy = {
@@ -118,7 +138,7 @@ systemTest(
             // loop.
             await new Promise((resolve) => setTimeout(resolve, 0));
             await enforcer.whenSynced();
-            const udp = (await ask("b", { kind: "udp", host: PODS.a.address, port: UDP_PORT }))[0];
+            const udp = await sendDatagram(ask, passes.includes("udp"));
             const responses = {
               tcp: await tcp("b", PODS.a.address),
               tcp6: await tcp("b", PODS.a.address6),

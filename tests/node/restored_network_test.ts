@@ -8,6 +8,7 @@ import type { KubeObject } from "../../agents/api/meta.ts";
 import { endpointSlices, namespaces, nodes, pods, services } from "../../agents/api/resources.ts";
 import { networkPolicies, serviceCidrs } from "../../agents/api/rows/networking.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
+import { ManualClock } from "../../agents/machine/manual_clock.ts";
 import { conntrackTable } from "../../agents/kube_proxy/conntrack.ts";
 import { openNftables } from "../../agents/kube_proxy/nftables/nft.ts";
 import { runKubeProxy } from "../../agents/kube_proxy/run.ts";
@@ -31,8 +32,25 @@ import {
 } from "../system/service_network.ts";
 import { TCP_PORT } from "../system/service_network_agent.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
+import { until } from "../until.ts";
 
 const namespace = "shop";
+/** The interval at which each component checks the kernel. */
+const CHECK_MILLIS = 5_000;
+
+/** Resolves when the component with this clock waits for its next check. */
+function whenIdle(clock: ManualClock): Promise<void> {
+  return until(() => clock.nextMillis <= clock.nowMillis() + CHECK_MILLIS);
+}
+
+/** Runs one check of each component. Between two calls nothing is restored. */
+async function runChecks(...clocks: readonly ManualClock[]): Promise<void> {
+  for (const clock of clocks) {
+    await whenIdle(clock);
+    await clock.advance(CHECK_MILLIS);
+    await whenIdle(clock);
+  }
+}
 
 function podOf(name: "a" | "b"): KubeObject {
   return {
@@ -68,20 +86,25 @@ systemTest(
     withServiceNetwork(async ({ ask, onNode }) => {
       const client = await newWorld();
       const logged: string[] = [];
+      const [proxyClock, policyClock] = [new ManualClock(), new ManualClock()];
       const options = {
         client,
-        clock: systemClock,
         nodeName: NODE_NAME,
         log: (_: string, message: string) => void logged.push(message),
       };
       const proxy = await runKubeProxy({
         ...options,
+        clock: proxyClock,
         dataPlane: openNftables(onNode.at(-1)),
         flows: conntrackTable(onNode),
         nodePortAddresses: [],
         clusterCidr: [],
       });
-      const policies = await runNetworkPolicy({ ...options, nft: nftRunner(onNode) });
+      const policies = await runNetworkPolicy({
+        ...options,
+        clock: policyClock,
+        nft: nftRunner(onNode),
+      });
       const toService = () => ask("client", { kind: "tcp", host: "10.96.0.1", port: 80 });
       const toDenied = () => ask("a", { kind: "tcp", host: PODS.b.address, port: TCP_PORT });
       try {
@@ -101,6 +124,7 @@ systemTest(
           const rules = round === 1 ? "" : saved.replaceAll(PODS.a.address, "10.244.1.99");
           await mustRun([...onNode, "nft", "-f", "-"], `flush ruleset\n${rules}`);
           assert.notDeepEqual(await toService(), [`a ${NODE_FOR_PODS}`]);
+          await runChecks(proxyClock, policyClock);
         }
         await eventually(toService, [`a ${NODE_FOR_PODS}`]);
         await eventually(toDenied, ["refused"]);
@@ -133,7 +157,9 @@ systemTest(
     try {
       await connect([["n1", ONE.address], ["n2", TWO.address], ["outside", OUTSIDE]]);
       const log = (_: string, message: string) => void logged.push(message);
-      await startNodes([ONE, TWO], { directory, client, stops, configure: () => ({ log }) });
+      const clock = new ManualClock();
+      const configure = (name: string) => name === "n1" ? { log, clock } : { log };
+      await startNodes([ONE, TWO], { directory, client, stops, configure });
       for (const place of ["n1pod", "n2pod", "outside"]) {
         agents.push(await startAgent(inside(place), place));
       }
@@ -148,14 +174,15 @@ systemTest(
         await t.step(name, async () => {
           await eventually(ask(TWO.pod), [`n2pod ${ONE.pod}`]);
           await eventually(ask(OUTSIDE), [`outside ${ONE.address}`]);
+          await whenIdle(clock);
           logged.length = 0;
           await mustRun([...inside("n1"), ...words.split(" ")]);
           const broken = await Promise.all([await ask(TWO.pod)(), await ask(OUTSIDE)()]);
           assert.notDeepEqual(broken, [[`n2pod ${ONE.pod}`], [`outside ${ONE.address}`]]);
+          await runChecks(clock);
           await eventually(ask(TWO.pod), [`n2pod ${ONE.pod}`]);
           await eventually(ask(OUTSIDE), [`outside ${ONE.address}`]);
-          // The agent logs the repair after its last program has ended; pods may connect before that.
-          await eventually(() => Promise.resolve(logged.length), 1);
+          assert.equal(logged.length, 1, logged.join("\n"));
           assert.match(logged[0], /^pod network: another program (removed|changed) .*restored it$/);
         });
       }

@@ -29,12 +29,12 @@ import {
   SERVICES,
   withServiceNetwork,
 } from "../system/service_network.ts";
+import { eventually } from "../system/eventually.ts";
 import { systemTest } from "../system/tools.ts";
 
 /** Enough that both of two endpoints are met, but for one run in 2^29. */
 const CONNECTIONS = 30;
-const ACCEPT_MILLIS = 200;
-const LOAD_MILLIS = 600;
+
 /** Expected responses in any order and number, each once. */
 async function answersOf(
   network: ServiceNetwork,
@@ -47,11 +47,14 @@ async function answersOf(
 
 /** Changes the sequence number of pod a's packets to one outside the window, and counts resets. */
 const MISPLACE = `table ip misplace {
-  counter misplaced {}
+  counter to_client {}
+  counter to_b {}
   counter resets {}
   chain early {
     type filter hook prerouting priority -300;
-    ip saddr ${PODS.a.address} tcp flags & psh != 0 tcp sequence set 1 counter name misplaced;
+    ip saddr != ${PODS.a.address} accept;
+    ip daddr ${NODE_FOR_PODS} tcp flags & psh != 0 tcp sequence set 1 counter name to_client;
+    ip daddr ${PODS.b.address} tcp flags & psh != 0 tcp sequence set 1 counter name to_b;
   }
   chain late {
     type filter hook postrouting priority 200;
@@ -135,8 +138,7 @@ systemTest(
         await settled();
         const expected = ["a fd00:244::1", `b ${PODS.a.address6}`];
         // A pod's link takes packets of IPv6 a moment after those of IPv4.
-        await answersOf(network, ["a", "fd00:96::1", 80, expected]);
-        assert.deepEqual(await answersOf(network, ["a", "fd00:96::1", 80, expected]), expected);
+        await eventually(() => answersOf(network, ["a", "fd00:96::1", 80, expected]), expected);
       });
       await t.step("an address without a Service does not respond", async () => {
         const expected = ["silent"];
@@ -147,15 +149,17 @@ systemTest(
         assert.equal(await mustRun([...network.onNode, "sysctl", "-n", setting]), "3600");
       });
       await t.step("an out-of-window packet does not reset a connection", async () => {
-        const onlyA = { kind: "tcp", host: "10.96.0.7", port: 80 } as const;
+        const onlyA = { kind: "tcp", host: "10.96.0.7", port: 80, waitMillis: 100 } as const;
         const nft = [...network.onNode, "nft"];
         await mustRun([...nft, "-f", "-"], MISPLACE);
         for (const place of ["client", "b"] as const) {
           assert.deepEqual(await network.ask(place, onlyA), ["silent"]);
         }
-        const counters = await mustRun([...nft, "list", "counters", "table", "ip", "misplace"]);
-        assert.match(counters, /counter misplaced \{\s+packets [1-9]/);
-        assert.match(counters, /counter resets \{\s+packets 0 /);
+        const list = () => mustRun([...nft, "list", "counters", "table", "ip", "misplace"]);
+        // The pod retransmits only on connections that are still open.
+        const retransmitted = /counter to_\w+ \{\s+packets ([2-9]|\d\d)/g;
+        await eventually(async () => (await list()).match(retransmitted)?.length, 2);
+        assert.match(await list(), /counter resets \{\s+packets 0 /);
       });
     });
   },
@@ -181,6 +185,13 @@ systemTest("[alone] clients have no errors when an endpoint is removed", NEEDS, 
     const datagram = { kind: "udp", host: "10.96.0.53", port: 53 } as const;
     const sticky = { kind: "tcp", host: "10.96.0.2", port: 80, count: 10 } as const;
     const [ofA, ofB] = [`a ${NODE_FOR_PODS}`, `b ${NODE_FOR_PODS}`];
+    const toWeb = { host: web.clusterIP, port: 80 };
+    const failuresDuring = async (change: () => Promise<void>) => {
+      await network.ask("client", { kind: "startLoad", ...toWeb });
+      await change();
+      const results = await network.ask("client", { kind: "stopLoad" });
+      return results.filter((one) => one !== ofA && one !== ofB);
+    };
     assert.deepEqual(await network.ask("client", datagram), [ofA]);
     assert.deepEqual(await network.ask("client", sticky), Array(10).fill(ofA));
 
@@ -196,29 +207,22 @@ systemTest("[alone] clients have no errors when an endpoint is removed", NEEDS, 
       async () => {
         const nft = [...network.onNode, "nft"];
         await mustRun([...nft, "add table ip others"]);
-        const load = { kind: "tcp", host: "10.96.0.1", port: 80, millis: LOAD_MILLIS } as const;
-        const loaded = network.ask("client", load);
-        await restart();
-        const responses = await loaded;
-        assert.deepEqual(responses.filter((one) => one !== ofA && one !== ofB), []);
+        assert.deepEqual(await failuresDuring(restart), []);
         assert.match(await mustRun([...nft, "list", "tables"]), /table ip others/);
       },
     );
 
     await t.step("no connection fails while an endpoint terminates", async () => {
-      const load = { kind: "tcp", host: "10.96.0.1", port: 80, millis: LOAD_MILLIS } as const;
-      const loaded = network.ask("client", load);
-      for (const name of names) {
-        await api.update(endpointSlices, sliceOf(name, { a: "draining", b: "ready" }));
-      }
-      await settled();
-      // Connections that were opened before the rules changed have to be accepted first.
-      await new Promise((resolve) => setTimeout(resolve, ACCEPT_MILLIS));
-      // Accepted connections get a response; new ones would be refused.
+      const failures = await failuresDuring(async () => {
+        for (const name of names) {
+          await api.update(endpointSlices, sliceOf(name, { a: "draining", b: "ready" }));
+        }
+        await settled();
+      });
+      assert.deepEqual(failures, []);
       await network.ask("a", { kind: "close" });
-      const responses = await loaded;
-      assert.deepEqual(responses.filter((one) => one !== ofA && one !== ofB), []);
-      assert.equal(responses.at(-1), ofB);
+      const later = await network.ask("client", { kind: "tcp", ...toWeb, count: CONNECTIONS });
+      assert.deepEqual(later, Array(CONNECTIONS).fill(ofB));
     });
 
     await t.step(

@@ -70,7 +70,7 @@ systemTest("[alone] pods of two nodes reach each other and external machines", N
       const way = `${two.range} via ${two.address} dev eth0 proto 98`;
       assert.deepEqual(await routesOf("n1"), [way, foreign]);
       await api.delete(nodes, { name: "n2" });
-      await untilPasses(async () => assert.deepEqual(await routesOf("n1"), [foreign]), 100, 15_000);
+      await untilPasses(async () => assert.deepEqual(await routesOf("n1"), [foreign]));
     });
   } finally {
     for (const stop of stops) await stop();

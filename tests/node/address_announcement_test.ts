@@ -14,12 +14,10 @@ import { MemoryApi } from "../fakes/memory_api.ts";
 import { run } from "../system/cluster.ts";
 import { must } from "../system/service_network.ts";
 import { systemTest } from "../system/tools.ts";
-import { untilPasses } from "../until.ts";
+import { until, untilPasses } from "../until.ts";
 
 const ADDRESSES = ["192.0.2.40", "2001:db8::40"];
 const PLACES = ["link", "client", "n1", "n2"] as const;
-/** Of the lease, of the kernel's own clock for addresses, and of a machine that is busy. */
-const LONGEST_MOVE_MILLIS = 20_000;
 
 const nameOf = (place: typeof PLACES[number]) => `balsa${Deno.pid}${place}`;
 
@@ -84,7 +82,7 @@ systemTest(
         for (const address of ADDRESSES) await answersAt(address, "n1");
         living = "n2";
         for (const address of ADDRESSES) await answersAt(address, "n2");
-        assert.equal(await has("n1", "192.0.2.40"), false);
+        await until(async () => !await has("n1", "192.0.2.40"), 200);
         // A disconnected node continues to serve until it is notified that another one has the
         // address.
         cut = "n2";
@@ -92,8 +90,7 @@ systemTest(
         for (const address of ADDRESSES) await answersAt(address, "n2");
         living = "n1 n2";
         for (const address of ADDRESSES) await answersAt(address, "n1");
-        await new Promise((resolve) => setTimeout(resolve, 2_500));
-        for (const address of ADDRESSES) assert.equal(await has("n2", address), false);
+        for (const address of ADDRESSES) await until(async () => !await has("n2", address), 200);
       } finally {
         for (const one of announcers) await one.stop();
       }
@@ -117,7 +114,7 @@ async function answersAt(address: string, node: "n1" | "n2"): Promise<void> {
       `${address} is not at ${node}: ${stdout}`,
     );
   };
-  await untilPasses(check, 200, LONGEST_MOVE_MILLIS);
+  await untilPasses(check, 200);
 }
 
 async function has(node: "n1" | "n2", address: string): Promise<boolean> {

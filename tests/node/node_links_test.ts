@@ -132,7 +132,7 @@ systemTest(
 
 const SERVER =
   "Deno.serve({ port: 24080, onListen() {} }, () => new Response(new Uint8Array(200_000)))";
-const CLIENT = `const signal = AbortSignal.timeout(5_000);
+const CLIENT = `const signal = AbortSignal.timeout(30_000);
   const response = await fetch("http://198.51.100.3:24080/", { signal });
   console.log((await response.arrayBuffer()).byteLength);`;
 

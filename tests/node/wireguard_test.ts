@@ -85,7 +85,7 @@ systemTest("[alone] packets between pods of different nodes are encrypted", NEED
     agents.get(place)!.ask({ kind: "tcp", host, port: TCP_PORT });
   /** Changes of one node reach the others a moment later. */
   const becomes = (place: string, host: string, response: string) =>
-    untilPasses(async () => assert.equal((await ask(place, host))[0], response), 10, 15_000);
+    untilPasses(async () => assert.equal((await ask(place, host))[0], response), 10);
   const keyOf = async (name: string) =>
     (await client.get(nodes, { name })).metadata.annotations?.[KEY_ANNOTATION];
   try {
@@ -133,7 +133,9 @@ systemTest("[alone] packets between pods of different nodes are encrypted", NEED
         assert.match(await refused(), /^unreachable 10\.42\.4\.0\/24 proto 98/)
       );
       await ask("n1pod", "10.42.4.2");
-      assert.match(logged.at(-1)!, /no WireGuard key on n4; start it there with/);
+      await untilPasses(() =>
+        assert.match(logged.join("\n"), /no WireGuard key on n4; start it there with/)
+      );
       assert.equal((await countPackets()).plain, 0);
     });
     await t.step("a deleted interface is created again", async () => {
@@ -150,7 +152,7 @@ systemTest("[alone] packets between pods of different nodes are encrypted", NEED
       const old = await keyOf("n2");
       await Deno.remove(join(directory, "n2", "wireguard.key"));
       await client.delete(nodes, { name: "n4" });
-      await untilPasses(async () => assert.notEqual(await keyOf("n2"), old), 10, 15_000);
+      await untilPasses(async () => assert.notEqual(await keyOf("n2"), old), 10);
       await becomes("n1pod", two.pod, `n2pod ${one.pod}`);
       assert.equal((await countPackets()).plain, 0);
     });
