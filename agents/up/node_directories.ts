@@ -27,18 +27,20 @@ export interface NodeRecord {
  * Selects the kubelet's root directory.
  * @param given value of `--root-dir`
  * @param usual the default directory of kubelets
+ * @param isRoot only root can use that directory
  * @returns the root. A node always keeps its first one, because volumes are mounted there.
  */
 export async function chooseRoot(
   dataDir: string,
   given: string | null,
   usual = USUAL_ROOT,
+  isRoot = Deno.uid() === 0,
 ): Promise<string> {
   if (given !== null) return resolve(given);
   const own = ownRoot(dataDir);
   const before = await linkedRoot(dataDir) ?? (await exists(own) ? own : usual);
   if (before !== usual) return before;
-  return Deno.uid() === 0 && await isFree(usual, resolve(dataDir)) ? usual : own;
+  return isRoot && await isFree(usual, resolve(dataDir)) ? usual : own;
 }
 
 export interface NodeDirectories {

@@ -25,11 +25,12 @@ const claim = (root: string, dataDir: string) =>
 Deno.test("a node that runs as root uses the default directory, also after a restart", () =>
   withDirectories(async (usual, dataDir) => {
     const own = join(dataDir, "kubelet");
-    assert.equal(await chooseRoot(dataDir, null, usual), Deno.uid() === 0 ? usual : own);
+    assert.equal(await chooseRoot(dataDir, null, usual, true), usual);
+    assert.equal(await chooseRoot(dataDir, null, usual, false), own);
     await claim(usual, dataDir);
     assert.equal(await Deno.realPath(own), await Deno.realPath(usual));
     assert.equal((await readRecord(own))?.dataDir, dataDir);
-    if (Deno.uid() === 0) assert.equal(await chooseRoot(dataDir, null, usual), usual);
+    assert.equal(await chooseRoot(dataDir, null, usual, true), usual);
     assert.equal(await chooseRoot(dataDir, "/elsewhere", usual), "/elsewhere");
   }));
 
@@ -37,15 +38,15 @@ Deno.test("a directory with pods of another kubelet is not used", () =>
   withDirectories(async (usual, dataDir) => {
     const own = join(dataDir, "kubelet");
     await Deno.mkdir(join(usual, "pods/u1"), { recursive: true });
-    assert.equal(await chooseRoot(dataDir, null, usual), own);
+    assert.equal(await chooseRoot(dataDir, null, usual, true), own);
     await Deno.remove(join(usual, "pods"), { recursive: true });
     const other = join(dataDir, "../other");
     await Deno.mkdir(other);
     await claim(usual, other);
-    assert.equal(await chooseRoot(dataDir, null, usual), own);
+    assert.equal(await chooseRoot(dataDir, null, usual, true), own);
     // The other cluster was deleted.
     await Deno.remove(other, { recursive: true });
-    if (Deno.uid() === 0) assert.equal(await chooseRoot(dataDir, null, usual), usual);
+    assert.equal(await chooseRoot(dataDir, null, usual, true), usual);
   }));
 
 Deno.test("a running kubelet without pods keeps its directory", () =>
@@ -54,7 +55,7 @@ Deno.test("a running kubelet without pods keeps its directory", () =>
     const path = join(usual, "device-plugins/kubelet.sock");
     const listener = Deno.listen({ transport: "unix", path });
     try {
-      assert.equal(await chooseRoot(dataDir, null, usual), join(dataDir, "kubelet"));
+      assert.equal(await chooseRoot(dataDir, null, usual, true), join(dataDir, "kubelet"));
     } finally {
       listener.close();
     }
@@ -64,7 +65,7 @@ Deno.test("a node of an earlier release keeps its directory", () =>
   withDirectories(async (usual, dataDir) => {
     const own = join(dataDir, "kubelet");
     await Deno.mkdir(join(own, "pods"), { recursive: true });
-    assert.equal(await chooseRoot(dataDir, null, usual), own);
+    assert.equal(await chooseRoot(dataDir, null, usual, true), own);
     await claim(own, dataDir);
     assert.equal((await Deno.lstat(own)).isDirectory, true);
   }));

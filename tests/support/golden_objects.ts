@@ -1,13 +1,16 @@
 /**
- * Upstream's golden objects in `BALSA_K8S_TESTDATA`, which have all fields. They can be those of the
- * served release, or those of the release before, which Debian packages for some months.
+ * Upstream's golden objects, which have all fields: those of Debian's package, which can be one
+ * release older than the served one, or those in `BALSA_K8S_TESTDATA`.
  */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import type { Resource } from "../../agents/api/resource.ts";
+import { requireTool } from "../system/tools.ts";
 
-export const GOLDEN_DIRECTORY: string | undefined = Deno.env.get("BALSA_K8S_TESTDATA");
+export function goldenDirectory(): string {
+  return Deno.env.get("BALSA_K8S_TESTDATA") ?? `${requireTool("go-src")}/api/testdata/HEAD`;
+}
 
 /** Kinds that only one of the two releases has, or whose package has no golden objects. */
 const MAY_BE_MISSING: readonly RegExp[] = [
@@ -18,19 +21,6 @@ const MAY_BE_MISSING: readonly RegExp[] = [
   /^storagemigration\.k8s\.io\.v1\./,
 ];
 
-/** A test that needs the golden objects. Without them it is skipped, unless skips are forbidden. */
-export function goldenTest(name: string, fn: (directory: string) => void): void {
-  const ignore = GOLDEN_DIRECTORY === undefined && Deno.env.get("BALSA_FORBID_SKIPS") !== "1";
-  if (ignore) console.log(`SKIP ${name}: BALSA_K8S_TESTDATA names no directory`);
-  Deno.test({ name, ignore }, () => {
-    assert.ok(
-      GOLDEN_DIRECTORY !== undefined,
-      "BALSA_K8S_TESTDATA must name upstream's golden objects",
-    );
-    fn(GOLDEN_DIRECTORY);
-  });
-}
-
 /** The name of a row's files, without the extension. */
 export function goldenName({ group, version, kind }: Resource): string {
   return `${group === "" ? "core" : group}.${version}.${kind}`;
@@ -40,14 +30,14 @@ export function goldenName({ group, version, kind }: Resource): string {
 export function withGoldens(rows: readonly Resource[]): readonly Resource[] {
   return rows.filter((row) => {
     const name = goldenName(row);
-    if (existsSync(`${GOLDEN_DIRECTORY}/${name}.json`)) return true;
+    if (existsSync(`${goldenDirectory()}/${name}.json`)) return true;
     assert.ok(MAY_BE_MISSING.some((pattern) => pattern.test(name)), `${name}.json is missing`);
     return false;
   });
 }
 
 export function readGoldenFile(row: Resource, extension: string): Uint8Array {
-  return Deno.readFileSync(`${GOLDEN_DIRECTORY}/${goldenName(row)}.${extension}`);
+  return Deno.readFileSync(`${goldenDirectory()}/${goldenName(row)}.${extension}`);
 }
 
 /** Removes the fields that only the release before has. */

@@ -133,6 +133,7 @@ const PATHS = {
   "etcdctl-3.4": join(TOOLS_DIRECTORY, "etcd-3.4/usr/bin/etcdctl"),
   "go-src": join(TOOLS_DIRECTORY, "go-src/usr/share/gocode/src/k8s.io"),
   "go-client": join(TOOLS_DIRECTORY, "go-client/usr/lib/go-1.24/bin/go"),
+  python: "/usr/bin/python3",
   "python-client": PYTHON_CLIENT,
   nginx: join(TOOLS_DIRECTORY, "nginx/usr/sbin/nginx"),
   prometheus: join(TOOLS_DIRECTORY, "prometheus/usr/bin/prometheus"),
@@ -213,7 +214,7 @@ function has(need: Need): boolean {
 export function systemTest(
   name: string,
   needs: readonly Need[],
-  run: (context: Deno.TestContext) => Promise<void>,
+  run: (context: Deno.TestContext) => void | Promise<void>,
 ): void {
   const missing = needs.filter((need) => !has(need));
   const forbidden = Deno.env.get("BALSA_FORBID_SKIPS") === "1";

@@ -1,8 +1,6 @@
 /** Tests of the field tables and the code that reads them. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { asServed, goldenTest } from "../../../tests/support/golden_objects.ts";
-import { equalJson } from "../json_values.ts";
 import {
   certificateSigningRequests,
   deployments,
@@ -11,7 +9,7 @@ import {
   virtualResources,
 } from "../resources.ts";
 import { findDuplicates } from "./duplicates.ts";
-import { mustTypeInfo, typeOfKind } from "./fields.ts";
+import { mustTypeInfo } from "./fields.ts";
 import { parseGoTypes } from "./release/parse_go.ts";
 import { buildOpenApiV2, encodeOpenApiV2 } from "./openapi_v2.ts";
 import { buildOpenApiV3, openApiV3Url, openApiV3Versions } from "./openapi_v3.ts";
@@ -83,30 +81,6 @@ Deno.test("protobuf: the error for an unknown kind names it", () => {
     message: 'no kind "Pad" is registered for version "v1"',
   });
 });
-
-goldenTest(
-  "protobuf: golden objects decode to their JSON and encode to the same length",
-  (directory) => {
-    let compared = 0;
-    for (const { name } of Deno.readDirSync(directory)) {
-      if (!name.endsWith(".pb")) continue;
-      const json = JSON.parse(Deno.readTextFileSync(`${directory}/${name.replace(/pb$/, "json")}`));
-      const type = json.apiVersion === undefined
-        ? undefined
-        : typeOfKind(json.apiVersion, json.kind);
-      if (type === undefined) continue;
-      const bytes = Deno.readFileSync(`${directory}/${name}`);
-      const decoded = decodeObject(bytes);
-      const served = asServed(structuredClone(json));
-      assert.ok(decoded.kind === "ok" && equalJson(decoded.value, served), name);
-      // The bytes of the release before have removed fields, or lack an empty status.
-      const isOlder = !equalJson(served, json) || (json.kind === "CSINode" && !json.status);
-      if (!isOlder) assert.equal(encodeObject(type.fullName, json).length, bytes.length, name);
-      compared++;
-    }
-    assert.ok(compared > 80, `${compared} golden objects compared`);
-  },
-);
 
 Deno.test("decoding: removes nulls and empty values, and normalises quantities", () => {
   const checked = checkDecoded(POD, {

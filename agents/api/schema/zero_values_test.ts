@@ -1,6 +1,5 @@
 /** Tests of fields that Go's server writes although no client has set them. */
 import assert from "node:assert/strict";
-import { goldenTest, readGolden, withGoldens } from "../../../tests/support/golden_objects.ts";
 import * as rows from "../resources.ts";
 import type { Resource } from "../resource.ts";
 import { checkDecoded } from "./strict.ts";
@@ -141,16 +140,3 @@ Deno.test("decoding: keeps a null where Go's server writes one, and removes othe
   assert.ok(checked.kind === "ok");
   assert.deepEqual(checked.value, { metadata: {}, rules: null });
 });
-
-goldenTest(
-  "zero values: nothing is added to upstream's golden objects, which have all fields",
-  () => {
-    for (const row of withGoldens(rows.resources)) {
-      // A CSINode of the release before has no status.
-      const golden = { ...(row === rows.csiNodes ? { status: {} } : {}), ...readGolden(row) };
-      const whole = structuredClone(golden);
-      fillZeroValues(row.typeName, whole);
-      assert.deepEqual(whole, golden, row.typeName);
-    }
-  },
-);

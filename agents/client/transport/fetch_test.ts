@@ -4,30 +4,10 @@ import { createServer } from "node:https";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import "reflect-metadata";
-import * as x509 from "@peculiar/x509";
 import { issueCertificate, makeAuthority } from "../../apiserver/auth/certificates.ts";
 import { projectRoot } from "../../../tests/source_tree.ts";
 import { fetchTrusting } from "./fetch.ts";
-
-const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
-
-/** Like the output of `openssl req -x509`: self-signed, and a CA. */
-async function selfSigned(): Promise<{ readonly cert: string; readonly key: string }> {
-  x509.cryptoProvider.set(crypto);
-  const keys = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
-  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    name: "CN=minio",
-    signingAlgorithm: ALGORITHM,
-    keys,
-    extensions: [
-      new x509.BasicConstraintsExtension(true, undefined, true),
-      new x509.SubjectAlternativeNameExtension([{ type: "dns", value: "localhost" }]),
-    ],
-  });
-  const key = await crypto.subtle.exportKey("pkcs8", keys.privateKey);
-  return { cert: certificate.toString("pem"), key: x509.PemConverter.encode(key, "PRIVATE KEY") };
-}
+import { selfSigned } from "../../../tests/support/self_signed.ts";
 
 async function withServer(
   respond: (request: IncomingMessage, response: ServerResponse) => void,

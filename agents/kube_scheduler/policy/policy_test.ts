@@ -3,52 +3,20 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../../../scheduler/mod.ts";
 import { until } from "../../../tests/until.ts";
-import { systemClock } from "../../machine/clock.ts";
-import { withPolicy } from "./cluster_policy.ts";
-import { checkPolicy, FollowedPolicy } from "./follow_policy.ts";
-
-const directory = await Deno.makeTempDir();
-addEventListener("unload", () => Deno.removeSync(directory, { recursive: true }));
-
-async function fileOf(name: string, text: string): Promise<string> {
-  const path = join(directory, name);
-  await Deno.writeTextFile(path, text);
-  return path;
-}
+import { checkPolicy } from "./follow_policy.ts";
+import {
+  checkEndsWithScheduler,
+  directory,
+  fileOf,
+  start,
+} from "../../../tests/support/followed_policies.ts";
 
 const preferring = (name: string) =>
   `export default {
     filter: (_pod: unknown, node: { name: string }) => node.name !== "c" || "c is mine",
     score: (_pod: unknown, node: { name: string }) => node.name === "${name}" ? 90 : 10,
   };`;
-
-/** A scheduler with three nodes that all have sufficient resources. */
-async function start(path: string, deadlineMillis = 30_000) {
-  const logged: string[] = [];
-  const policy = await FollowedPolicy.start({
-    path,
-    clock: systemClock,
-    log: (message, { error = "" }) => void logged.push(`${message}: ${error}`),
-    deadlineMillis,
-  });
-  const scheduler = new Scheduler(withPolicy({ seed: 1 }, policy.plugin));
-  for (const name of ["a", "b", "c"]) {
-    const allocatable = { ...EMPTY_NODE.allocatable, cpuMilli: 1e6, memoryBytes: 1e12 };
-    scheduler.setNode({ ...EMPTY_NODE, name, allocatable, allowedPods: 100 }, 0);
-  }
-  let count = 0;
-  const place = () => {
-    const template = scheduler.templates.intern(EMPTY_SPEC);
-    const uid = String(count++);
-    scheduler.setPending({ ...EMPTY_POD, uid, name: uid, template }, "default-scheduler", 0);
-    const [action] = scheduler.plan(0, 1);
-    assert(action.kind !== "reject");
-    return action.nodeName;
-  };
-  return { policy, place, logged, scheduler };
-}
 
 Deno.test("the policy decides, and is replaced when its file changes", async () => {
   const path = await fileOf("mine.ts", preferring("b"));
@@ -124,47 +92,18 @@ Deno.test("whole columns of scores are accepted, and an invalid policy is reject
   await assert.rejects(checkPolicy(join(directory, "absent.js")), /can't be loaded/);
 });
 
-Deno.test("a policy in Python filters and scores", async () => {
-  const { policy, place } = await start(
-    await fileOf(
-      "mine.py",
-      'def filter(pod, node):\n    return node.name != "c" or "c is mine"\n' +
-        'def score(pod, node):\n    return {"a": 10, "b": 50, "c": 90}[node.name]\n',
-    ),
-  );
-  assert.deepEqual([place(), place()], ["b", "b"]);
-  policy.stop();
-});
-
 Deno.test("a cluster accepts built-in names, and rejects other names and oracles", async () => {
   for (const name of ["fgd", "easy-backfill"]) assert.equal(await checkPolicy(name), name);
   await assert.rejects(checkPolicy("easy"), /neither a .ts or .py file nor one of .*easy-backfill/);
   const oracle = await fileOf(
-    "oracle.py",
-    "oracle = True\norder = lambda job: job.duration_millis",
+    "oracle.js",
+    "export default { oracle: true, order: (job) => job.durationMillis };",
   );
   await assert.rejects(checkPolicy(oracle), /it is an oracle/);
 });
 
-Deno.test("the endless loop of a policy ends if the scheduler is killed", async () => {
-  const policies = {
-    "loops.js": "export default { score() { console.log(Deno.pid); for (;;); } };",
-    "loops.py": "import os\ndef score(pod, node):\n    print(os.getpid())\n    while True: pass",
-  };
-  for (const [name, text] of Object.entries(policies)) {
-    const program = `
-      import { PolicyProcess } from "${import.meta.resolve("./process/policy_process.ts")}";
-      const process = new PolicyProcess(${
-      JSON.stringify({ path: await fileOf(name, text), text })
-    });
-      process.loaded();
-      console.error = (pid) => [console.log(pid), Deno.kill(Deno.pid, "SIGKILL")];
-      process.request({ request: "score", pod: { gpu: null }, nodes: [{}] }, 60_000);`;
-    const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["eval", program] })
-      .output();
-    const pid = new TextDecoder().decode(stdout).trim();
-    assert.match(pid, /^\d+$/);
-    const state = () => Deno.readTextFile(`/proc/${pid}/status`).catch(() => "State: Z");
-    await until(async () => /State:\s+Z/.test(await state()));
-  }
-});
+Deno.test("the endless loop of a policy ends if the scheduler is killed", () =>
+  checkEndsWithScheduler(
+    "loops.js",
+    "export default { score() { console.log(Deno.pid); for (;;); } };",
+  ));

@@ -1,5 +1,5 @@
 /**
- * Tests of volumes on a real disk: contents, atomic updates, and deletion without following mounts.
+ * Tests of volumes on a real disk: contents, atomic updates, and deletion.
  */
 import assert from "node:assert/strict";
 import { closeSync } from "node:fs";
@@ -20,7 +20,6 @@ import { mountsOf } from "./mounts.ts";
 import { objectFiles } from "./object_files.ts";
 import { podDirectory, refreshVolumes, setUpVolumes, tearDownVolumes } from "./pod_volumes.ts";
 import { VolumeRefresher } from "./refresher.ts";
-import { MountedError, removeTree } from "./remove_tree.ts";
 import { ServiceAccountTokens } from "./service_account_tokens.ts";
 import { namesOfPart, openPart } from "./sub_path.ts";
 import { writeFiles } from "./write_files.ts";
@@ -141,36 +140,6 @@ Deno.test("volume files: of a ConfigMap, all keys or the selected ones with thei
   assert.deepEqual(await filesOf({ optional: true }, null), []);
   await assert.rejects(filesOf({}, null), /configmap "c" not found/);
 });
-
-Deno.test("mounts in a pod's directory are neither entered nor removed", () =>
-  withDirectory(async (directory) => {
-    const script = `
-      mkdir -p pod/volumes/disk/sub pod/volumes/files data && echo precious > data/file
-      touch pod/volumes/one && mount --bind data pod/volumes/disk/sub && mount --bind data/file pod/volumes/one
-      deno run -A --no-check --no-config "$1" pod; echo "$?"
-      ls data pod/volumes/disk/sub; cat pod/volumes/one
-      umount pod/volumes/disk/sub pod/volumes/one
-    `;
-    const program = join(directory, "remove.ts");
-    const module = new URL("./remove_tree.ts", import.meta.url);
-    await Deno.writeTextFile(
-      program,
-      `import { removeTree } from "${module}";
-       await removeTree(Deno.args[0]).catch((error) => console.log(error.name));`,
-    );
-    // Mounts of a namespace of its own, which end with it.
-    const { stdout, stderr } = await new Deno.Command("unshare", {
-      args: ["--map-root-user", "--mount", "sh", "-ec", script, "sh", program],
-      cwd: directory,
-      env: { PATH: `${Deno.execPath().replace(/\/[^/]*$/, "")}:${Deno.env.get("PATH")}` },
-    }).output();
-    const text = new TextDecoder().decode(stdout);
-    assert.match(text, /^MountedError\n0\ndata:\nfile\n/, new TextDecoder().decode(stderr));
-    assert.match(text, /sub:\nfile\nprecious\n$/);
-    await removeTree(join(directory, "pod"));
-    assert.equal(await Deno.readTextFile(join(directory, "data/file")), "precious\n");
-    assert.match(new MountedError("/a").message, /\/a is a mount point/);
-  }));
 
 const POD = (volumes: unknown[], fields: KubeObject["metadata"] = {}): KubeObject => ({
   metadata: { name: "p", namespace: "default", uid: "u1", ...fields },

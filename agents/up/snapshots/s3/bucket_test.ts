@@ -9,6 +9,7 @@ import { createServer, type IncomingMessage, type RequestListener } from "node:h
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { selfSigned } from "../../../../tests/support/self_signed.ts";
 import { ManualClock } from "../../../machine/manual_clock.ts";
 import { type Clock, systemClock } from "../../../machine/clock.ts";
 import { openBucket } from "./bucket.ts";
@@ -139,23 +140,10 @@ Deno.test("a rejected request is not retried", async () => {
   });
 });
 
-/** Like the output of `openssl req -x509`: a certificate that is its own CA. */
-async function selfSigned(directory: string): Promise<{ cert: string; key: string }> {
-  const [key, cert] = [join(directory, "key"), join(directory, "cert")];
-  const { success } = await new Deno.Command("openssl", {
-    args: [
-      ...["req", "-x509", "-nodes", "-newkey", "rsa:2048", "-subj", "/CN=x", "-days", "3"],
-      ...["-addext", "subjectAltName=DNS:localhost", "-keyout", key, "-out", cert],
-    ],
-    stderr: "null",
-  }).output();
-  assert.ok(success);
-  return { cert: await Deno.readTextFile(cert), key: await Deno.readTextFile(key) };
-}
-
 Deno.test("a self-signed certificate is accepted as its own CA, and otherwise reported", async () => {
   const directory = await Deno.makeTempDir({ prefix: "balsa-bucket-" });
-  const pair = await selfSigned(directory);
+  const pair = await selfSigned();
+  await Deno.writeTextFile(join(directory, "cert"), pair.cert);
   await withService(
     (_request, response) => void response.end("<ListBucketResult/>"),
     async ({ open }) => {
