@@ -12,8 +12,14 @@ export const command = defineCommand({
     const { checkNode } = await import("../up/machine/check_node.ts");
     const { formatResult, planCheck } = await import("../up/machine/plan_check.ts");
     const { readFacts } = await import("../up/machine/read_facts.ts");
+    const { recordedSocket } = await import("../up/container_runtime.ts");
+    const { USUAL_ROOT } = await import("../up/node_directories.ts");
+    const { IMAGES } = await import("../up/machine/setup/plan_setup.ts");
     const directory = dataDir ?? await findDataDirectory(null).catch(() => "/var/lib/balsa");
-    const results = [...planCheck(await readFacts(directory, server)), ...await checkNode(cri)];
+    const results = [
+      ...planCheck(await readFacts(directory, server)),
+      ...await checkNode(cri ?? await recordedSocket(USUAL_ROOT), IMAGES),
+    ];
     for (const result of results) console.log(formatResult(result));
     return results.some(({ state }) => state === "problem") ? 1 : 0;
   },

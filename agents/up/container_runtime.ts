@@ -1,12 +1,19 @@
 /** Finds the container runtime for this machine's pods, and skips one that is in use. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { pods } from "../api/resources.ts";
 import type { Client } from "../client/client.ts";
 import type { RuntimeChoice } from "../flags/up_flags.ts";
 import type { ContainerRuntime } from "../kubelet/runtime_port.ts";
 import { StartupError } from "../machine/startup_error.ts";
+import { readRecord } from "./node_directories.ts";
 
-/** Default sockets of CRI-O and containerd. */
-const USUAL_SOCKETS = ["/run/crio/crio.sock", "/run/containerd/containerd.sock"];
+/** The program of each runtime, which is also the name of its service, and its default socket. */
+const RUNTIMES = [
+  { program: "crio", socket: "/run/crio/crio.sock" },
+  { program: "containerd", socket: "/run/containerd/containerd.sock" },
+] as const;
+const USUAL_SOCKETS = RUNTIMES.map(({ socket }) => socket);
 
 export interface FoundRuntime {
   readonly runtime: ContainerRuntime;
@@ -19,12 +26,39 @@ export interface FoundRuntime {
  * @returns the first existing default socket.
  * Errors: rejects with StartupError
  */
-export async function usualSocket(): Promise<string> {
-  for (const path of USUAL_SOCKETS) if (await exists(path)) return path;
+export function usualSocket(): string {
+  const path = USUAL_SOCKETS.find((one) => existsSync(one));
+  if (path !== undefined) return path;
   throw new StartupError(
     `no container runtime listens at ${USUAL_SOCKETS.join(" or ")}`,
-    "start CRI-O or containerd, or set its socket with --cri",
+    `${startAdvice(installedRuntime())}, or set its socket with --cri`,
   );
+}
+
+/**
+ * A node keeps its runtime: in another one, its pods would run a second time.
+ * @param root the kubelet's directory
+ * @returns the socket of the runtime with which it has run pods, or null
+ */
+export async function recordedSocket(root: string): Promise<string | null> {
+  const record = await readRecord(root);
+  const hasRun = record !== null && existsSync(record.dataDir) && existsSync(join(root, "pods"));
+  return hasRun ? record.runtime : null;
+}
+
+/** @returns the program of a runtime that this machine has, even if it is stopped */
+export function installedRuntime(): string | null {
+  const directories = Deno.env.get("PATH")?.split(":") ?? [];
+  const found = RUNTIMES.find(({ program, socket }) =>
+    existsSync(socket) || directories.some((one) => existsSync(join(one, program)))
+  );
+  return found?.program ?? null;
+}
+
+function startAdvice(program: string | null): string {
+  return program === null
+    ? "start CRI-O or containerd"
+    : `start it (systemctl enable --now ${program})`;
 }
 
 export type RuntimeSearch =
@@ -41,8 +75,8 @@ export interface RuntimeUser {
 }
 
 /**
- * Finds the configured runtime, or with `auto` the first one at a default socket that nothing else
- * uses.
+ * Finds the configured runtime. With `auto`, it is the node's previous one, or else the first one at
+ * a default socket that nothing else uses.
  * Errors: rejects with StartupError if the configured one does not respond.
  */
 export async function findRuntime(cri: RuntimeChoice, user: RuntimeUser): Promise<RuntimeSearch> {
@@ -50,12 +84,18 @@ export async function findRuntime(cri: RuntimeChoice, user: RuntimeUser): Promis
   if (cri.kind === "socket") return { kind: "found", ...await connectRuntime(cri.path, user.root) };
   if (Deno.build.os !== "linux") return { kind: "none", reasons: ["containers need Linux"] };
   const reasons: string[] = [];
-  for (const path of USUAL_SOCKETS) {
+  const recorded = await recordedSocket(user.root);
+  for (const path of recorded === null ? USUAL_SOCKETS : [recorded]) {
     if (await connectProblem(path) === "permission denied") {
       reasons.push(`permission denied for unix://${path} (try sudo)`);
       continue;
     }
     const found = await connectRuntime(path, user.root).catch(() => null);
+    if (found === null && recorded !== null) {
+      reasons.push(
+        `this node's runtime does not respond at unix://${path} (--cri selects another)`,
+      );
+    }
     if (found === null) continue;
     if (!await isInUse(found.runtime, user)) return { kind: "found", ...found };
     found.runtime.close();
@@ -78,10 +118,11 @@ export async function connectRuntime(path: string, root: string): Promise<FoundR
       "start this as root, for example with sudo",
     );
   }
+  const program = RUNTIMES.find(({ socket }) => path.endsWith(socket))?.program ?? null;
   const refuse = (reason: string) =>
     new StartupError(
       `no container runtime responds at unix://${path}${reason}`,
-      "start CRI-O or containerd, or set the socket of a running one",
+      `${startAdvice(program)}, or set the socket of a running one`,
     );
   if (problem !== null) throw refuse(`: ${problem}`);
   const { connectCri } = await import("../kubelet/cri/cri_client.ts");
@@ -91,6 +132,13 @@ export async function connectRuntime(path: string, root: string): Promise<FoundR
   } catch (error) {
     runtime.close();
     const { message } = error as Error;
+    if (message.includes("unknown service runtime.v1.")) {
+      throw new StartupError(
+        `the container runtime at unix://${path} does not serve the CRI`,
+        `remove "cri" from disabled_plugins in /etc/containerd/config.toml, where Docker's package ` +
+          "sets it, and restart containerd; otherwise its log has the cause",
+      );
+    }
     throw refuse(message.includes(path) ? "" : `: ${message}`);
   }
 }
@@ -115,13 +163,4 @@ async function isInUse(runtime: ContainerRuntime, { client, name }: RuntimeUser)
   const { items } = await client.list(pods, { fieldSelector: `spec.nodeName=${name}` });
   const known = new Set(items.map(({ metadata }) => metadata.uid));
   return foreign.some(({ podUid }) => !known.has(podUid));
-}
-
-async function exists(path: string): Promise<boolean> {
-  try {
-    await Deno.stat(path);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -28,6 +28,7 @@ import {
 } from "../runtime_port.ts";
 import { stopWithCacheRepair } from "./cni_cache.ts";
 import { MESSAGES } from "./messages.ts";
+import { readCrioConfig } from "./crio_config.ts";
 
 /** Time until the runtime's configuration is read again. */
 const CONFIG_MILLIS = 10_000;
@@ -205,7 +206,10 @@ class CriClient implements ContainerRuntime {
   }
 
   async cniPluginDirectories(): Promise<readonly string[]> {
-    const { cniconfig } = await this.#statusInfo();
+    const { cniconfig, config } = await this.#statusInfo();
+    if (JSON.parse(config || "null")?.crio) {
+      return (await readCrioConfig(this.#socketPath)).pluginDirs;
+    }
     return JSON.parse(cniconfig || "null")?.PluginDirs ?? [];
   }
 

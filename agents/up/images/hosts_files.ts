@@ -52,11 +52,16 @@ export async function hostsDirectoryFor(
   files: ReadonlyMap<string, string>,
   { identity, runtime }: FoundRuntime,
 ): Promise<string | null> {
-  const reported = identity.name === "containerd"
-    ? await runtime.hostsDirectories?.() ?? USUAL
-    : "";
+  const isContainerd = identity.name === "containerd";
+  const reported = isContainerd ? await runtime.hostsDirectories?.() ?? USUAL : "";
   if (reported !== "") return reported.split(":")[0];
   if (files.size === 0) return null;
+  if (!isContainerd) {
+    throw new StartupError(
+      `the mirrors and TLS settings of --private-registry need containerd or CRI-O, not ${identity.name}`,
+      "move them to that runtime's configuration",
+    );
+  }
   throw new StartupError(
     "the mirrors and TLS settings of --private-registry need containerd with a directory of hosts",
     `in /etc/containerd/config.toml, set config_path = "${USUAL}" under ` +

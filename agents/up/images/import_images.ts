@@ -1,10 +1,12 @@
-/** Imports the archives of `--image-dir` into containerd; the CRI has no call for that. */
+/** Imports the archives of `--image-dir` into containerd or CRI-O; the CRI has no call for that. */
 import { join } from "node:path";
 import { type Log, messageOf } from "../../machine/log.ts";
-import { mustRun, runProgram } from "../../machine/program.ts";
+import { mustRun } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { fileProblem } from "../../machine/text_file.ts";
 import type { FoundRuntime } from "../container_runtime.ts";
+import { importIntoCrio } from "./crio_import.ts";
+import { readArchive } from "./read_archive.ts";
 
 /** In the kubelet's directory. */
 const RECORD = "imported-images.json";
@@ -27,9 +29,9 @@ export async function importImages(
   { log, root }: { readonly log: Log; readonly root: string },
 ): Promise<readonly string[]> {
   const files = await filesOf(directory);
-  if (files.length > 0 && found.identity.name !== "containerd") {
+  if (files.length > 0 && !["containerd", "cri-o"].includes(found.identity.name)) {
     throw new StartupError(
-      `--image-dir needs containerd, not ${found.identity.name}`,
+      `--image-dir needs containerd or CRI-O, not ${found.identity.name}`,
       `import the files of ${directory} with the runtime's own tools, and remove them`,
     );
   }
@@ -37,7 +39,7 @@ export async function importImages(
   const now: Record<string, Imported> = {};
   for (const path of files) {
     try {
-      now[path] = await importArchive(path, before[path], found);
+      now[path] = await importArchive(path, before[path], found, root);
     } catch (error) {
       log("warn", "failed to import images", { file: path, error: messageOf(error) });
     }
@@ -68,38 +70,23 @@ function readRecord(root: string): Promise<Readonly<Record<string, Imported | un
 async function importArchive(
   path: string,
   before: Imported | undefined,
-  { path: socket, runtime }: FoundRuntime,
+  { identity, path: socket, runtime }: FoundRuntime,
+  root: string,
 ): Promise<Imported> {
   if (!/\.tar$/i.test(path)) throw new Error("only uncompressed .tar files are imported");
   const { mtime, size } = await Deno.stat(path);
   const stamp = `${size}/${mtime?.getTime()}`;
   if (before?.stamp === stamp) {
-    const images = await Promise.all(before.names.map((name) => runtime.findImage(name)));
+    const images = await Promise.all(
+      before.names.map((name) => runtime.findImage({ image: name, userSpecifiedImage: name })),
+    );
     if (!images.includes(null)) return before;
   }
-  const names = await readNames(path);
-  if (names.length === 0) {
-    const { stderr, success } = await runProgram(["tar", "-tf", path]);
-    if (!success) throw new Error(`it is not a complete tar file: ${stderr.split("\n")[0]}`);
-    throw new Error("it has no image with a name: write it with docker save or ctr images export");
+  const images = await readArchive(path);
+  if (identity.name === "cri-o") {
+    await importIntoCrio({ archive: path, images, socket, work: join(root, "importing") });
+  } else {
+    await mustRun(["ctr", "--address", socket, "--namespace", "k8s.io", "images", "import", path]);
   }
-  await mustRun(["ctr", "--address", socket, "--namespace", "k8s.io", "images", "import", path]);
-  return { stamp, names };
-}
-
-/** Source: the OCI image layout, and the format of `docker save`. */
-async function readNames(path: string): Promise<readonly string[]> {
-  const read = async (name: string) => {
-    for (const member of [name, `./${name}`]) {
-      const { stdout, success } = await runProgram(["tar", "-xOf", path, member]);
-      if (success) return JSON.parse(stdout);
-    }
-    return null;
-  };
-  type Entry = { annotations?: Record<string, string>; RepoTags?: string[] | null };
-  const entries: Entry[] = (await read("index.json"))?.manifests ?? await read("manifest.json") ??
-    [];
-  return entries.flatMap(({ annotations, RepoTags }) =>
-    RepoTags ?? annotations?.["io.containerd.image.name"] ?? []
-  );
+  return { stamp, names: images.map(({ name }) => name) };
 }

@@ -5,8 +5,8 @@ import type { Clock } from "../../machine/clock.ts";
 import { type Log, messageOf } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { FoundRuntime } from "../container_runtime.ts";
-import { replaceHostsFiles } from "./hosts_files.ts";
 import { importImages } from "./import_images.ts";
+import { applyRegistries, removeRegistries } from "./runtime_registries.ts";
 
 interface Context {
   readonly clock: Clock;
@@ -46,17 +46,16 @@ async function openRegistries(
   { log, print, root }: Context,
 ) {
   if (path === null) {
-    await replaceHostsFiles(new Map(), found, root).catch((error) => {
+    await removeRegistries(found, root).catch((error) => {
       log("warn", "failed to check for files of an earlier --private-registry", {
         error: messageOf(error),
       });
     });
     return (_image: string) => [];
   }
-  const { loginsFor, planHostsFiles, readRegistries } = await import("./registries.ts");
+  const { loginsFor, readRegistries } = await import("./registries.ts");
   const registries = await readRegistries(path);
-  const files = planHostsFiles(registries);
-  const directory = await replaceHostsFiles(files, found, root);
-  if (files.size > 0) print(`registries are configured in ${directory}, containerd's config_path`);
-  return (image: string) => loginsFor(registries, image);
+  const place = await applyRegistries(registries, found, root);
+  if (place !== null) print(`registries are configured in ${place}`);
+  return (image: string) => loginsFor(registries, image, found.identity.name);
 }

@@ -16,12 +16,16 @@ Deno.test("each login is bound to its host, and unknown settings are rejected", 
 configs:
   "m.example:5000": {auth: {username: m, password: 0123}, tls: {insecure_skip_verify: false}}
   docker.io: {auth: {username: hub, password: p}}`);
-  assert.deepEqual(loginsFor(registries, "nginx"), [
+  assert.deepEqual(loginsFor(registries, "nginx", "containerd"), [
     { username: "m", password: "0123", serverAddress: "https://m.example:5000" },
     { username: "hub", password: "p", serverAddress: "https://registry-1.docker.io" },
   ]);
   assert.equal(registries.configs["m.example:5000"].tls?.insecure_skip_verify, false);
-  assert.deepEqual(loginsFor(registries, "other.example/app"), []);
+  assert.deepEqual(loginsFor(registries, "other.example/app", "containerd"), []);
+  // CRI-O ignores the address of a login.
+  assert.deepEqual(loginsFor(registries, "nginx", "cri-o").map(({ username }) => username), [
+    "hub",
+  ]);
   const rejected = {
     "mirrors: {a: {endpoint: [], rewrite: {x: y}}}": /mirrors\.a: .*rewrite/,
     'mirrors: {"../a": {endpoint: []}}': /mirrors\.\.\.\/a: /,

@@ -78,10 +78,18 @@ export function planHostsFiles({ configs, mirrors }: Registries): ReadonlyMap<st
   }));
 }
 
-/** PURE. The logins for an image's mirrors, then for its registry; each is for one host only. */
-export function loginsFor({ configs, mirrors }: Registries, image: string): readonly Login[] {
+/**
+ * PURE. The logins for an image's mirrors, then for its registry; each is for one host only.
+ * @param runtime its name. CRI-O would send a mirror's login to the registry, so it gets none here.
+ */
+export function loginsFor(
+  { configs, mirrors }: Registries,
+  image: string,
+  runtime: string,
+): readonly Login[] {
   const [name] = fullName(image).split("/");
-  const hosts = [...(mirrors[name]?.endpoint ?? []).map((url) => new URL(url).host), name];
+  const endpoints = runtime === "cri-o" ? [] : mirrors[name]?.endpoint ?? [];
+  const hosts = [...endpoints.map((url) => new URL(url).host), name];
   return [...new Set(hosts)].flatMap((one) => {
     const auth = configs[one]?.auth;
     const serverAddress = `https://${one === HUB.name ? HUB.host : one}`;

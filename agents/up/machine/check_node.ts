@@ -7,9 +7,10 @@ import { messageOf } from "../../machine/log.ts";
 import { isAtLeast } from "../../machine/platform.ts";
 import { packageOf, runProgram } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { namesIn } from "../../kubelet/volumes/remove_tree.ts";
 import { checkPlugins } from "../addons/cni_plugins.ts";
 import { CNI_DIRECTORY } from "../addons/pod_network.ts";
-import { connectRuntime, usualSocket } from "../container_runtime.ts";
+import { connectRuntime, installedRuntime, usualSocket } from "../container_runtime.ts";
 import { USUAL_ROOT } from "../node_directories.ts";
 import type { CheckResult } from "./plan_check.ts";
 
@@ -25,31 +26,37 @@ const PROGRAMS = [
   ["iptables", "--version", "warning", "pods with a hostPort can't start"],
   ["conntrack", "--version", "warning", "UDP flows continue to deleted endpoints"],
 ] as const;
+const SKOPEO = ["skopeo", "--version", "warning", "CRI-O gets no images of --image-dir"] as const;
 
 /**
  * @param socket of the container runtime; null = the usual one, which a server does not need
+ * @param imageDir the node's `--image-dir`
  * @param state if no runtime responds
  */
 export async function checkNode(
   socket: string | null,
+  imageDir: string,
   state: CheckResult["state"] = socket === null ? "warning" : "problem",
 ): Promise<readonly CheckResult[]> {
   const subject = "runtime";
   let found;
   try {
-    found = await connectRuntime(socket ?? await usualSocket(), USUAL_ROOT);
+    found = await connectRuntime(socket ?? usualSocket(), USUAL_ROOT);
   } catch (error) {
     if (!(error instanceof StartupError)) throw error;
-    const detail = `${error.message}: ${error.advice}. A node needs these Debian packages: ` +
-      PACKAGES;
-    return [{ state, subject, detail, packages: socket === null ? PACKAGES.split(" ") : [] }];
+    const detail = `${error.message}: ${error.advice}`;
+    // Debian's containerd would replace Docker's, or take the pods of a stopped CRI-O.
+    if (socket !== null || installedRuntime() !== null) return [{ state, subject, detail }];
+    const needs = `${detail}. A node needs these Debian packages: ${PACKAGES}`;
+    return [{ state, subject, detail: needs, packages: PACKAGES.split(" ") }];
   }
   const { identity: { name, version }, path, runtime } = found;
   try {
+    const archives = name === "cri-o" ? await namesIn(imageDir).catch(() => []) : [];
     return [
       { state: "ok", subject, detail: `${name} ${version} at unix://${path}` },
       await checkPlugins(runtime, CNI_DIRECTORY),
-      ...await Promise.all(PROGRAMS.map(checkProgram)),
+      ...await Promise.all([...PROGRAMS, ...archives.length > 0 ? [SKOPEO] : []].map(checkProgram)),
       ...await checkNvidia(runtime, name),
     ];
   } finally {
@@ -78,7 +85,7 @@ async function checkNvidia(
 }
 
 async function checkProgram(
-  [subject, flag, state, consequence]: typeof PROGRAMS[number],
+  [subject, flag, state, consequence]: typeof PROGRAMS[number] | typeof SKOPEO,
 ): Promise<CheckResult> {
   try {
     const { stdout } = await runProgram([subject, flag]);

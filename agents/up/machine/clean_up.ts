@@ -5,13 +5,14 @@
  */
 import { dirname, join } from "node:path";
 import { removeLogs } from "../../kubelet/perform.ts";
+import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import { Logind } from "../../kubelet/shutdown/logind.ts";
 import { mountsBelow, namesIn, removeTree } from "../../kubelet/volumes/remove_tree.ts";
 import { findNft } from "../../machine/nft.ts";
 import { mustRun } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { connectRuntime, usualSocket } from "../container_runtime.ts";
-import { replaceHostsFiles } from "../images/hosts_files.ts";
+import { removeRegistries } from "../images/runtime_registries.ts";
 import { removeRules } from "../kube_proxy_process.ts";
 import {
   directoriesOf,
@@ -30,6 +31,8 @@ import { DNS_STANDBY, stopTransient } from "./transient_unit.ts";
 const USUAL_DATA = [".balsa", "/var/lib/balsa-agent"];
 /** Directory with persistent volumes in a kubelet's directory. */
 const VOLUMES = "volumes";
+/** Between the stop signal and the kill of containers. */
+const GRACE_SECONDS = 2;
 
 /**
  * @param given a data directory; null = the default ones
@@ -91,21 +94,32 @@ async function removeRulesAndNetworks(cniConfDirs: ReadonlySet<string>): Promise
 
 /** @param uids receives the uids of the sandboxes' pods */
 async function removeSandboxes(root: string, uids: Set<string>): Promise<string> {
-  const path = (await readRecord(root))?.runtime ?? await usualSocket();
+  const path = (await readRecord(root))?.runtime ?? usualSocket();
   const found = await connectRuntime(path, root);
   const { runtime } = found;
   try {
-    const own = (await runtime.listSandboxes()).filter(({ isForeign }) => !isForeign);
-    for (const { id, podUid } of own) {
-      await runtime.stopSandbox(id);
-      await runtime.removeSandbox(id);
-      uids.add(podUid);
-    }
-    await replaceHostsFiles(new Map(), found, root);
-    return `${own.length} pods removed from unix://${path}`;
+    const removed = await removePods(runtime);
+    for (const uid of removed) uids.add(uid);
+    await removeRegistries(found, root);
+    return `${removed.size} pods removed from unix://${path}`;
   } finally {
     runtime.close();
   }
+}
+
+/** @returns the uids of the kubelet's pods that the runtime had */
+export async function removePods(runtime: ContainerRuntime): Promise<ReadonlySet<string>> {
+  const own = (await runtime.listSandboxes()).filter(({ isForeign }) => !isForeign);
+  const running = (await runtime.listContainers())
+    .filter(({ sandboxId, state }) => state !== "exited" && own.some(({ id }) => id === sandboxId));
+  // To stop a sandbox, CRI-O waits minutes for a container that ignores its stop signal. A container
+  // that fails to stop here is stopped with its sandbox.
+  await Promise.allSettled(running.map(({ id }) => runtime.stopContainer(id, GRACE_SECONDS)));
+  for (const { id } of own) {
+    await runtime.stopSandbox(id);
+    await runtime.removeSandbox(id);
+  }
+  return new Set(own.map(({ podUid }) => podUid));
 }
 
 async function unmountAll(root: string): Promise<string> {

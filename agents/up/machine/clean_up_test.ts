@@ -1,9 +1,10 @@
 /** Tests of the clean-up of mounts and files. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import type { Container, ContainerRuntime, Sandbox } from "../../kubelet/runtime_port.ts";
 import { mountsBelow } from "../../kubelet/volumes/remove_tree.ts";
 import { claimRoot } from "../node_directories.ts";
-import { removeFiles } from "./clean_up.ts";
+import { removeFiles, removePods } from "./clean_up.ts";
 
 Deno.test("mounts below a directory, the newest first, with spaces in their paths", () => {
   const line = (path: string) => `36 35 98:0 / ${path} rw,noatime shared:1 - tmpfs none rw`;
@@ -40,4 +41,30 @@ Deno.test("a kubelet's directory is removed, but not its persistent volumes", as
   assert.deepEqual(Array.from(Deno.readDirSync(root), ({ name }) => name), ["volumes"]);
   assert(await isThere(join(root, "volumes", "pvc-1")));
   await Deno.remove(directory, { recursive: true });
+});
+
+Deno.test("the node's containers stop together, with a short period, before any sandbox", async () => {
+  const calls: string[] = [];
+  const record = (call: string) => Promise.resolve(void calls.push(call));
+  const ids = ["a", "b", "foreign"];
+  const runtime: Partial<ContainerRuntime> = {
+    listSandboxes: () =>
+      Promise.resolve(
+        ids.map((id) => ({ id, podUid: id, isForeign: id === "foreign" } as Sandbox)),
+      ),
+    listContainers: () =>
+      Promise.resolve(ids.map((id) => ({ id, sandboxId: id, state: "running" } as Container))),
+    async stopContainer(id, graceSeconds) {
+      await record(`signal ${id}, kill after ${graceSeconds} s`);
+      if (id === "b") throw new Error("not found");
+      await record(`${id} exited`);
+    },
+    stopSandbox: (id) => record(`stop sandbox ${id}`),
+    removeSandbox: (id) => record(`remove sandbox ${id}`),
+  };
+  assert.deepEqual(await removePods(runtime as ContainerRuntime), new Set(["a", "b"]));
+  assert.deepEqual(calls, [
+    ...["signal a, kill after 2 s", "signal b, kill after 2 s", "a exited"],
+    ...["stop sandbox a", "remove sandbox a", "stop sandbox b", "remove sandbox b"],
+  ]);
 });

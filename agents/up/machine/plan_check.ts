@@ -18,13 +18,22 @@ export interface MachineFacts {
   readonly certificateDays: number | null;
 }
 
+/** A symbolic link. */
+export interface Link {
+  readonly path: string;
+  readonly target: string;
+}
+
 export interface CheckResult {
-  readonly state: "ok" | "warning" | "problem";
+  /** `skipped`: the check does not apply. */
+  readonly state: "ok" | "skipped" | "warning" | "problem";
   readonly subject: string;
   /** The result, with advice if there is a problem. */
   readonly detail: string;
   /** Debian's packages that are missing. */
   readonly packages?: readonly string[];
+  /** Links that would solve the problem. */
+  readonly links?: readonly Link[];
 }
 
 export function formatResult({ detail, state, subject }: CheckResult): string {
@@ -82,7 +91,8 @@ function checkPorts({ takenPorts }: MachineFacts): CheckResult {
 function checkClock({ clockAheadMillis }: MachineFacts): CheckResult {
   const subject = "clock";
   if (clockAheadMillis === null) {
-    return ok(subject, "not compared: no server responds, or --server is not set");
+    const detail = "not compared: no server responds, or --server is not set";
+    return { state: "skipped", subject, detail };
   }
   const difference = describeClocks(clockAheadMillis);
   if (difference === null) {

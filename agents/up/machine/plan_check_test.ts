@@ -32,3 +32,8 @@ Deno.test("each problem is reported separately, with advice", () => {
     assert.match(found[0].detail, /: \w+/);
   }
 });
+
+Deno.test("a clock that was not compared is not ok", () => {
+  const clock = planCheck({ ...GOOD, clockAheadMillis: null }).find((it) => it.subject === "clock");
+  assert.equal(clock?.state, "skipped");
+});

@@ -16,14 +16,14 @@ import { TextFileError } from "../../machine/text_file.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { serviceUnit } from "../../machine/service_manager.ts";
-import { usualSocket } from "../container_runtime.ts";
+import { recordedSocket, usualSocket } from "../container_runtime.ts";
 import { keepStandby, type Standby } from "../addons/dns_standby.ts";
 import { makeDataDirectory } from "../datastore.ts";
 import { readKubeconfig } from "../component.ts";
 import { hasCertificate, joinCluster } from "../join_cluster.ts";
 import type { ServerAdvice } from "../reach_server.ts";
 import { bringUpKubelet } from "../kubelet_process.ts";
-import { takeRoot } from "../node_directories.ts";
+import { chooseRoot, takeRoot } from "../node_directories.ts";
 import { CONTAINERS_REMAIN, type RunningCluster } from "../progress.ts";
 import { findAgentServices } from "./agent_services.ts";
 import { fetchAuthority, hashCertificate } from "./authority.ts";
@@ -69,7 +69,7 @@ export async function bringUpAgent(
   print: (line: string) => void,
 ): Promise<RunningCluster> {
   const { cniConfDir, dataDir, podLogsDir } = config;
-  const runtime = config.containerRuntimeEndpoint ?? await usualSocket();
+  const runtime = await chooseSocket(config, print);
   await makeDataDirectory(dataDir);
   const kubeconfig = join(dataDir, "kubeconfig");
   const hasJoined = await joinWhereNeeded(kubeconfig, config, print);
@@ -115,6 +115,19 @@ export async function bringUpAgent(
   );
   const beforeStop = isService ? keepStandby(standby, stderrLog("warn")) : undefined;
   return { ...running, beforeStop, remains: CONTAINERS_REMAIN };
+}
+
+/** Errors: rejects with StartupError if a new node finds no runtime. */
+async function chooseSocket(config: AgentConfig, print: (line: string) => void): Promise<string> {
+  const recorded = await recordedSocket(await chooseRoot(config.dataDir, config.rootDir));
+  const socket = config.containerRuntimeEndpoint ?? recorded ?? usualSocket();
+  if (recorded !== null && socket !== recorded) {
+    print(
+      `warning: --cri replaces the runtime at unix://${recorded}; stop this node's containers ` +
+        "there, or its pods run twice",
+    );
+  }
+  return socket;
 }
 
 /**

@@ -9,11 +9,11 @@ import { writeSecret } from "../../../apiserver/auth/ca.ts";
 import { readKubeconfig } from "../../component.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { connectRuntime, usualSocket } from "../../container_runtime.ts";
-import { hostsDirectoryFor } from "../../images/hosts_files.ts";
+import { connectRuntime, recordedSocket, usualSocket } from "../../container_runtime.ts";
 import { skippedFiles } from "../../images/import_images.ts";
-import { planHostsFiles, readRegistries } from "../../images/registries.ts";
-import { chooseRoot, USUAL_ROOT } from "../../node_directories.ts";
+import { readRegistries } from "../../images/registries.ts";
+import { checkRegistries } from "../../images/runtime_registries.ts";
+import { chooseRoot } from "../../node_directories.ts";
 import { administer, type Administration } from "../../server/administration.ts";
 import { grantAgents, grantIngress } from "../../server/agent_rights.ts";
 import { readJoinToken } from "../../server/join_group.ts";
@@ -67,16 +67,19 @@ export async function setUp(
     agent: existsSync(join(agent.dataDir, "kubeconfig")),
   });
   const hasServer = roles.includes("server");
+  const root = await chooseRoot(agent.dataDir, agent.rootDir);
+  const socket = agent.containerRuntimeEndpoint ?? await recordedSocket(root);
   await prepareMachine({
     dataDir: hasServer ? server.dataDir : agent.dataDir,
     ports: hasServer && server.datastoreEndpoint.length === 0
       ? [server.port, server.etcdPort, server.peerPort]
       : [],
     server: request.server,
-    socket: agent.containerRuntimeEndpoint,
+    socket,
+    imageDir: agent.imageDir ?? IMAGES,
     installsPackages: request.installPackages,
   }, print);
-  const sandboxImage = await checkRuntime(agent);
+  const sandboxImage = await checkRuntime(socket ?? usualSocket(), root, agent.privateRegistry);
   await linkCommand(print);
   const setup = { ...request, roles, readFlags, print };
   if (hasServer) {
@@ -179,13 +182,16 @@ async function checkPods(agent: ServiceFlags["agent"], image: string, setup: Set
  * Rejects registries that the runtime can't use, before a running agent restarts with them.
  * @returns the sandbox image; every pod needs it, so the test needs no other
  */
-async function checkRuntime(agent: ServiceFlags["agent"]): Promise<string> {
-  const { containerRuntimeEndpoint: socket, privateRegistry } = agent;
-  const found = await connectRuntime(socket ?? await usualSocket(), USUAL_ROOT);
+async function checkRuntime(
+  socket: string,
+  root: string,
+  privateRegistry: string | null,
+): Promise<string> {
+  const found = await connectRuntime(socket, root);
   const { runtime } = found;
   try {
     if (privateRegistry !== null) {
-      await hostsDirectoryFor(planHostsFiles(await readRegistries(privateRegistry)), found);
+      await checkRegistries(await readRegistries(privateRegistry), found, root);
     }
     return await runtime.sandboxImage?.() ?? USUAL_SANDBOX_IMAGE;
   } finally {

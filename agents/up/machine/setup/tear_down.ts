@@ -11,6 +11,7 @@ import { CACHE, isInstalled, type Role, uninstall, unitPath } from "../install.t
 import { DNS_STANDBY, stopTransient } from "../transient_unit.ts";
 import { unlinkCommand } from "./command_link.ts";
 import { IMAGES, STATIC_PODS, tokenPath } from "./plan_setup.ts";
+import { unlinkPlugins } from "./plugin_links.ts";
 import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
 import { requireSystemd, stopService, systemctl } from "./systemctl.ts";
 
@@ -41,6 +42,7 @@ export async function tearDown(
   }
   await stopTransient(DNS_STANDBY);
   await cleanUpNode(flags.agent.dataDir, print);
+  await unlinkPlugins(print);
   for (const role of ROLES) await removeService(role, print);
   await systemctl("daemon-reload");
   await removeTree(CACHE);

@@ -10,8 +10,9 @@ import { readKubeconfig } from "../../component.ts";
 import { IMAGES } from "./plan_setup.ts";
 
 const NAMESPACE = "kube-system";
+const NOT_READY = "the node is not ready";
 const POLL_MILLIS = 1_000;
-/** A pod that takes longer probably lacks its image, which its status does not show. */
+/** A pod that takes longer probably has a problem. */
 const ADVICE_MILLIS = 30_000;
 
 export interface TestPod {
@@ -39,9 +40,6 @@ export async function runTestPod(test: TestPod, print: (line: string) => void): 
   const client = createHttpsClient({ ...await readKubeconfig(kubeconfig), userAgent: "balsa" });
   const target = { namespace: NAMESPACE, name: `${name}-${nodeName}` };
   const deadline = performance.now() + timeoutSeconds * 1000;
-  const advice = `the container runtime needs the image ${image}, from its registry or from a ` +
-    `.tar file in ${IMAGES}; journalctl --unit balsa-agent and the Events of ${NAMESPACE} have ` +
-    "the cause";
   let adviceAt = performance.now() + ADVICE_MILLIS;
   try {
     await Deno.writeTextFile(file, JSON.stringify(pod));
@@ -55,6 +53,7 @@ export async function runTestPod(test: TestPod, print: (line: string) => void): 
       });
       if (reason === null) return;
       if (reason !== printed) print(`  ${printed = reason}`);
+      const advice = adviceFor(reason, image);
       if (performance.now() >= deadline) {
         const problem = `no pod has run after ${timeoutSeconds} s: ${reason}`;
         throw new StartupError(problem, `${advice}. The services keep running`);
@@ -69,11 +68,22 @@ export async function runTestPod(test: TestPod, print: (line: string) => void): 
   }
 }
 
+/** PURE. @param reason why the pod does not run yet */
+export function adviceFor(reason: string, image: string): string {
+  const logs = "journalctl --unit balsa-agent --unit crio --unit containerd";
+  if (reason.startsWith(NOT_READY)) return `run balsa check; ${logs} has the details`;
+  const cause = `${logs} and the Events of ${NAMESPACE} have the cause`;
+  const needs = `the image ${image}, from its registry or from a .tar file in ${IMAGES}`;
+  if (/ErrImage|ImagePull/.test(reason)) return `the container runtime needs ${needs}; ${cause}`;
+  // A pod's status does not show why its sandbox is missing.
+  return /Pending|ContainerCreating/.test(reason)
+    ? `the pod's sandbox needs a network and ${needs}; ${cause}`
+    : cause;
+}
+
 function nodeProblem({ status }: KubeObject): string | null {
   const ready = status?.conditions?.find(({ type }: { type: string }) => type === "Ready");
-  return ready?.status === "True"
-    ? null
-    : `the node is not ready: ${ready?.message ?? "no status"}`;
+  return ready?.status === "True" ? null : `${NOT_READY}: ${ready?.message ?? "no status"}`;
 }
 
 function podProblem({ status }: KubeObject): string | null {
