@@ -3,15 +3,14 @@
  * a command and as a library.
  */
 import assert from "node:assert/strict";
-import { basename, join } from "node:path";
-import { buildArchives } from "../../agents/package/archive.ts";
+import { basename, dirname, join } from "node:path";
 import { filesIn } from "../../agents/package/files.ts";
 import { hashFile, type Manifest } from "../../agents/up/upgrade/release.ts";
-import { ARCHITECTURE } from "../../agents/machine/platform.ts";
 import { projectRoot } from "../source_tree.ts";
 import { checkRewriting } from "./bundle_checks.ts";
 import { checkUp } from "./node_checks.ts";
 import { checkCluster, checkPacked, isolated } from "./packed_checks.ts";
+import { releaseArchive } from "./release_archive.ts";
 import { RUNTIME_NEEDS } from "../system/runtime/start.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
 import { withMachines } from "../system/two_machines.ts";
@@ -44,6 +43,9 @@ async function withDirectory(work: (directory: string) => Promise<void>): Promis
   }
 }
 
+/** Packages in npm's cache need no registry. */
+const INSTALL = ["install", "--global", "--prefer-offline", "--no-audit", "--prefix"];
+
 const NEEDS = [
   "npm",
   "root",
@@ -63,7 +65,7 @@ systemTest(
       const pack = [npm, "pack", "--silent", "--pack-destination", directory];
       const tarball = join(directory, (await run(pack, projectRoot())).trim());
       const prefix = join(directory, "installed");
-      await run([npm, "install", "--global", "--prefix", prefix, tarball], directory);
+      await run([npm, ...INSTALL, prefix, tarball], directory);
       const version = await run([join(prefix, "bin/balsa"), "version"], directory);
       assert.match(version, /^balsa \d+\.\d+\.\d+ \(Kubernetes v1\.37/);
 
@@ -111,11 +113,11 @@ systemTest(
       }
       const prefix = join(directory, "packed");
       await run(
-        [npm, "install", "--global", "--prefix", prefix, join(directory, tarball)],
+        [npm, ...INSTALL, prefix, join(directory, tarball)],
         directory,
       );
       await checkCluster(isolated(join(prefix, "bin/balsa"), directory), directory);
-      const install = [npm, "install", "--global", "--prefix", join(directory, "installed"), url];
+      const install = [npm, ...INSTALL, join(directory, "installed"), url];
       const { stderr, success } = await attempt(install, directory);
       assert.equal(success, false);
       assert.match(stderr, /npm install --global "\$\(npm pack --silent URL\)"/);
@@ -127,8 +129,8 @@ systemTest(
   ["npm", "curl", "kubectl-1.36"],
   (t) =>
     withDirectory(async (directory) => {
-      const [archive] = await buildArchives(join(directory, "built"), [ARCHITECTURE]);
-      await run(["sha256sum", "--check", "SHA256SUMS"], join(directory, "built"));
+      const archive = await releaseArchive();
+      await run(["sha256sum", "--check", "SHA256SUMS"], dirname(archive));
       const releases = join(directory, "with space %20");
       await Deno.mkdir(releases);
       await run(["tar", "-xf", archive], releases);
@@ -161,7 +163,9 @@ systemTest(
 );
 
 systemTest("the README's first command works without a network", ["root", "npm"], async () => {
-  // `deno task test` was started by it, so that npm's cache has it.
-  const words = ["timeout", "40", "unshare", "--net", "npx", "-y", "deno@2.9.6", "--version"];
-  assert.match(await run(words, projectRoot()), /^deno 2\.9\.6 /);
+  const words = ["npx", "-y", "deno@2.9.6", "--version"];
+  // The first start fills the cache of npx.
+  await run(words, projectRoot());
+  const offline = ["timeout", "60", "unshare", "--net", ...words];
+  assert.match(await run(offline, projectRoot()), /^deno 2\.9\.6 /);
 });

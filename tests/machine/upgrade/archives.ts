@@ -1,10 +1,9 @@
 /** The release archive of this checkout, and other releases that are made from it. */
 import { basename, join } from "node:path";
-import { buildArchives } from "../../../agents/package/archive.ts";
 import { run } from "../../../agents/package/files.ts";
 import { describeRelease } from "../../../agents/package/manifest.ts";
-import { ARCHITECTURE } from "../../../agents/machine/platform.ts";
 import { directoryName, type Manifest, releaseName } from "../../../agents/up/upgrade/release.ts";
+import { releaseArchive } from "../release_archive.ts";
 
 const MAIN = "dist/command/agents.main.js";
 
@@ -17,7 +16,8 @@ export class Archives {
   private constructor(readonly own: TestArchive, private readonly tree: string) {}
 
   static async build(directory: string): Promise<Archives> {
-    const [path] = await buildArchives(directory, [ARCHITECTURE]);
+    const path = await releaseArchive();
+    await Deno.mkdir(directory);
     await run(["tar", "-xf", path], directory);
     const tree = join(directory, basename(path, ".tar.gz"));
     return new Archives({ path, release: releaseName(readManifest(tree)) }, tree);

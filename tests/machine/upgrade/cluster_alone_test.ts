@@ -54,7 +54,7 @@ async function follow(
 }
 
 systemTest(
-  "[alone] a cluster of 2f0afb1a is upgraded and returns, without a failed request or lookup",
+  "a cluster of 2f0afb1a is upgraded and returns, without a failed request or lookup",
   NEEDS,
   (t) =>
     InstalledCluster.with([...SERVERS, ...NODES], async (cluster) => {

@@ -7,7 +7,7 @@ import { Archives } from "./archives.ts";
 import { InstalledCluster, NEEDS } from "./installed_cluster.ts";
 
 systemTest(
-  "[alone] one machine is upgraded, and keeps its DNS without the agent",
+  "one machine is upgraded, and keeps its DNS without the agent",
   NEEDS,
   (t) =>
     InstalledCluster.with(["one"], async (cluster) => {
