@@ -8,7 +8,7 @@
 import { dirname, join } from "node:path";
 import { freePort } from "../tests/free_port.ts";
 import { makeDataDir, startCluster } from "../tests/system/cluster.ts";
-import { ensureTools, requireTool } from "../tests/system/tools.ts";
+import { requireTool } from "../tests/system/tools.ts";
 import { describeKubernetes, type Kubernetes, withKubernetes } from "./apiserver/kubernetes.ts";
 import { readKubeconfig, withKubeconfig } from "./apiserver/peer.ts";
 import {
@@ -192,7 +192,6 @@ if (import.meta.main) {
     "etcd": [file, "", "program of the peer's store (default: the tests' etcd 3.5)"],
     "alone": [boolean, "false", "measures no peer"],
   }, API_ROWS);
-  await ensureTools(console.log);
   const apiserver = values.kubeApiserver ?? requireTool("kube-apiserver");
   const items = await benchApiserver({
     scale: values.quick ? QUICK : FULL,

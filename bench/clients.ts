@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { boolean, file, integer } from "../store/base/flags/flag_types.ts";
 import { buildGo } from "../tests/system/go_build.ts";
 import { run } from "../tests/system/cluster.ts";
-import { ensureTools } from "../tests/system/tools.ts";
 import {
   describeKubernetes,
   type Kubernetes,
@@ -172,7 +171,6 @@ if (import.meta.main) {
     "etcd": [file, "", "program of the peer's store (default: the tests' etcd 3.5)"],
     "alone": [boolean, "false", "measure no peer"],
   }, rows);
-  await ensureTools(console.log);
   const { warmUp, requests, halfLoad, oneClient, nodes, scheduled, running } = values;
   const scale = { warmUp, requests, halfLoad, oneClient, nodes, scheduled, running };
   const items = await benchClients({

@@ -4,7 +4,6 @@
  */
 import { boolean, integer } from "../store/base/flags/flag_types.ts";
 import { CORES_VARIABLE, WORKERS_VARIABLE } from "../store/base/threads/cores.ts";
-import { ensureTools } from "../tests/system/tools.ts";
 import { describeKubernetes, type Kubernetes, testKubernetes } from "./apiserver/kubernetes.ts";
 import { buildLoad, FULL, QUICK, runLoad } from "./clients.ts";
 import { type ClientScale, type Group, groupsOf } from "./clients/rows.ts";
@@ -115,7 +114,6 @@ if (import.meta.main) {
     "quick": [boolean, "false", "use the smallest sizes instead, which show that the bench works"],
     "json": jsonFlag("cores"),
   }, PARTS);
-  await ensureTools(console.log);
   const scale = quick ? QUICK : { ...FULL, ...sizes };
   const items = await benchCores({
     only,

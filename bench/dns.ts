@@ -7,7 +7,7 @@ import type { KubeObject } from "../agents/api/meta.ts";
 import { integer } from "../store/base/flags/flag_types.ts";
 import { freePort } from "../tests/free_port.ts";
 import { clientOf, run, startBalsa, withCluster } from "../tests/system/cluster.ts";
-import { ensureTools, requireTool } from "../tests/system/tools.ts";
+import { requireTool } from "../tests/system/tools.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { cpuSeconds } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
@@ -102,7 +102,6 @@ if (import.meta.main) {
     "seconds": [integer(1), "5", "how long each row is measured"],
     "json": jsonFlag("dns"),
   });
-  await ensureTools(console.log);
   const items = await benchDns(options);
   printTable(items.map(({ data, labels, unit }) => [
     labels.Name,

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { issueCertificate, makeAuthority } from "../agents/apiserver/auth/certificates.ts";
 import { integer } from "../store/base/flags/flag_types.ts";
 import { freePort } from "../tests/free_port.ts";
-import { ensureTools, requireTool } from "../tests/system/tools.ts";
+import { requireTool } from "../tests/system/tools.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { h2load } from "./h2load.ts";
 import { cpuSeconds } from "./process_usage.ts";
@@ -166,7 +166,6 @@ if (import.meta.main) {
     "rounds": [integer(1), "3", "how often each row is measured"],
     "json": jsonFlag("ingress"),
   });
-  await ensureTools(console.log);
   const items = await benchIngress(options);
   printTable(items.map(({ data, labels, unit }) => [
     labels.Name,

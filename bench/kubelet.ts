@@ -15,7 +15,6 @@ import { systemClock } from "../agents/machine/clock.ts";
 import { integer } from "../store/base/flags/flag_types.ts";
 import { clientOf, startBalsa, withCluster } from "../tests/system/cluster.ts";
 import { startContainerd, TEST_IMAGE } from "../tests/system/containerd.ts";
-import { ensureTools } from "../tests/system/tools.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { cpuSeconds, cpuShare, residentBytes } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
@@ -252,7 +251,6 @@ if (import.meta.main) {
     "idle-seconds": [integer(1), "20", "how long the idle node is measured"],
     "json": jsonFlag("kubelet"),
   });
-  await ensureTools(console.log);
   const items = await benchKubelet(options);
   printTable(items.map(({ data, labels, unit }) => [
     labels.Name,

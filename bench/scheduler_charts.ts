@@ -4,7 +4,7 @@
  * (`clients/chart_row.go`). Writes a table and bench/results/charts.json.
  */
 import { boolean, integer } from "../store/base/flags/flag_types.ts";
-import { ensureTools, requireTool } from "../tests/system/tools.ts";
+import { requireTool } from "../tests/system/tools.ts";
 import { benchGroups } from "./clients.ts";
 import type { ClientScale, Group } from "./clients/rows.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
@@ -41,7 +41,6 @@ if (import.meta.main) {
     "json": jsonFlag("charts"),
     "alone": [boolean, "false", "measure no peer"],
   }, rows);
-  await ensureTools(console.log);
   const items = await benchGroups(chartGroups(values.quick ? QUICK_CHARTS : values), {
     isQuick: values.quick,
     samples: values.samples,

@@ -8,7 +8,7 @@ import { DISABLED_ADMISSION } from "../agents/lab/benchmark/cluster.ts";
 import { spreadOf } from "../agents/lab/simulation/statistics.ts";
 import { boolean, integer, list, name, repeatable } from "../store/base/flags/flag_types.ts";
 import { balsaInside } from "../tests/system/cluster.ts";
-import { ensureTools, requireTool } from "../tests/system/tools.ts";
+import { requireTool } from "../tests/system/tools.ts";
 import {
   describeKubernetes,
   type Kubernetes,
@@ -135,7 +135,6 @@ if (import.meta.main) {
     "alone": [boolean, "false", "measure nothing on kube-apiserver"],
     "json": jsonFlag("schedulers"),
   }, WORKLOADS.map((id) => ({ id, name: "" })));
-  await ensureTools(console.log);
   const { install, only, programs, samples: repeat, schedulers } = values;
   const write = (items: readonly DataItem[]) =>
     writeResult("schedulers", items, values.json ?? undefined);

@@ -16,7 +16,7 @@ import { type BalsaProcess, clientOf, startBalsa } from "../tests/system/cluster
 import { startContainerd } from "../tests/system/containerd.ts";
 import { ServerGroup, type TestServer } from "../tests/system/servers/group.ts";
 import { Machines } from "../tests/system/servers/machines.ts";
-import { ensureTools, requireTool } from "../tests/system/tools.ts";
+import { requireTool } from "../tests/system/tools.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { cpuSeconds, cpuShare, residentBytes } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
@@ -308,7 +308,6 @@ if (import.meta.main) {
     "pods": [integer(1), "140000", "pods stored when the server starts again"],
     "json": jsonFlag("server"),
   }, ROWS);
-  await ensureTools(console.log);
   const items = await benchServer({ ...options, runs: RUNS });
   printTable([
     ["what", "median", "unit"],

@@ -15,7 +15,7 @@ import { integer } from "../store/base/flags/flag_types.ts";
 import { MemoryApi } from "../tests/fakes/memory_api.ts";
 import { serviceOf as serviceCase, sliceOf as sliceCase } from "../tests/system/service_cases.ts";
 import { must, NODE, withServiceNetwork } from "../tests/system/service_network.ts";
-import { ensureTools, requireTool } from "../tests/system/tools.ts";
+import { requireTool } from "../tests/system/tools.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
 
@@ -156,7 +156,6 @@ if (import.meta.main) {
     "changes": [integer(1), "50", "changes that are measured"],
     "json": jsonFlag("services"),
   });
-  await ensureTools(console.log);
   const items = await benchServices(values);
   printTable([
     ["what", "median ms"],

@@ -4,7 +4,7 @@
  * Writes a table with both sides and the ratio of their medians, and bench/results/store.json. The
  * sides alternate in one run, each sample on new data.
  */
-import { ensureTools, toolPath } from "../tests/system/tools.ts";
+import { requireTool } from "../tests/system/tools.ts";
 import { boolean, file, integer, optional } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
@@ -196,12 +196,11 @@ if (import.meta.main) {
     ],
     "json": jsonFlag("store"),
   }, rows);
-  await ensureTools(console.log);
   const { only } = values;
   const items = await benchStore({
     scale: values.quick ? QUICK : FULL,
     samples: values.samples ?? (values.quick ? 1 : FULL_SAMPLES),
-    peer: values.peer ?? toolPath("etcd-3.5"),
+    peer: values.peer ?? requireTool("etcd-3.5"),
     only,
     say: console.log,
   });

@@ -6,7 +6,7 @@
 import { cpuUsage } from "node:process";
 import { boolean, file, integer } from "../store/base/flags/flag_types.ts";
 import { type CertificateFiles, writeCertificates } from "../tests/system/store/certificates.ts";
-import { ensureTools, requireTool } from "../tests/system/tools.ts";
+import { requireTool } from "../tests/system/tools.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { clientTables, QUICK_RUN } from "./readme.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
@@ -191,7 +191,6 @@ if (import.meta.main) {
     "samples": [integer(1), "3", "times that each row is measured; the median counts"],
     "json": jsonFlag("store_kubernetes"),
   }, ROWS);
-  await ensureTools(console.log);
   const { only, quick, samples } = values;
   const peers = values.alone ? [] : [etcdSide(values.peer ?? requireTool("etcd-3.5"))];
   const [phases, sides] = [quick ? QUICK : FULL, [balsaSide(), ...peers]];

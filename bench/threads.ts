@@ -5,7 +5,6 @@
  */
 import { integer } from "../store/base/flags/flag_types.ts";
 import { CORES_VARIABLE } from "../store/base/threads/cores.ts";
-import { ensureTools } from "../tests/system/tools.ts";
 import { benchApiserver, FULL as API_SCALE } from "./apiserver.ts";
 import { API_ROWS } from "./apiserver/rows.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
@@ -87,7 +86,6 @@ if (import.meta.main) {
     "samples": [integer(1), "3", "times that each row is measured; the median counts"],
     "json": jsonFlag("threads"),
   }, ROWS);
-  await ensureTools(console.log);
   const items: DataItem[] = [];
   for (const row of ROWS.filter(({ id }) => values.only.length === 0 || values.only.includes(id))) {
     console.log(row.name);

@@ -18,7 +18,6 @@ import {
   type TestCluster,
 } from "../tests/system/cluster.ts";
 import { startTestApi } from "../tests/system/envtest.ts";
-import { ensureTools } from "../tests/system/tools.ts";
 import { boolean, integer } from "../store/base/flags/flag_types.ts";
 import {
   describeKubernetes,
@@ -224,7 +223,6 @@ if (import.meta.main) {
     "only-archive": [boolean, "false", "print only the rows of the release archive; write no file"],
     "json": jsonFlag("up"),
   });
-  await ensureTools(console.log);
   using directory = temporaryDirectory();
   const packed = await unpackArchive(directory.path);
   const items = values.onlyArchive ? [await testApiRow(packed, READY_RUNS)] : await benchUp({

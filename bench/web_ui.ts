@@ -11,7 +11,6 @@ import { choice, file, integer, optional } from "../store/base/flags/flag_types.
 import { freePort } from "../tests/free_port.ts";
 import { shows, visit, withBrowser } from "../tests/system/browser.ts";
 import { clientOf, makeDataDir, startCluster, type TestCluster } from "../tests/system/cluster.ts";
-import { ensureTools } from "../tests/system/tools.ts";
 import { linkOf } from "../tests/system/web_ui_helpers.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { cpuShare, residentBytes } from "./process_usage.ts";
@@ -234,7 +233,6 @@ if (import.meta.main) {
     "only": [optional(choice(["pods", "idle"])), "", "measure one part, and keep the other rows"],
     "json": jsonFlag("ui"),
   });
-  await ensureTools(console.log);
   const items: DataItem[] = [];
   const add: Add = (Name, unit, samples) =>
     void items.push({ data: summarize(samples), unit, labels: { Name } });

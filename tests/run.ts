@@ -1,113 +1,131 @@
 /**
- * The whole check of the project, in one command: set-up, format, lint, types, tests.
- * BALSA_FORBID_SKIPS=1 turns a skip into a failure. Prints each step with its time, each failure
+ * `deno task test`: runs tiers of tests, or single files. Prints each job with its time, each failure
  * when it occurs, and a last line `N passed, M failed`; the exit code is 1 on any failure.
  */
-import { WORKERS_VARIABLE } from "../store/base/threads/cores.ts";
+import { availableParallelism } from "node:os";
+import { relative, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { endRunsOnSignals, LOCKED } from "./runner/deno_process.ts";
 import { formatFailures } from "./runner/failures.ts";
-import { sanitizerFlags } from "./runner/leaks.ts";
-import { ownDirectories } from "./runner/own_directories.ts";
-import { ownNetwork } from "./runner/own_network.ts";
+import { type Job, planJobs } from "./runner/jobs.ts";
+import { findObstacles, readJobOptions } from "./runner/options.ts";
 import { Report } from "./runner/report.ts";
-import {
-  EMULATED,
-  formatDurations,
-  isSystemTest,
-  runSystemTests,
-  TEST_WORKERS,
-  WITH_WORKERS,
-} from "./runner/system_tests.ts";
-import { LOCKED, LOW_PRIORITY, runTests, showTests, type TimedRun } from "./runner/test_run.ts";
-import { isSimulation, runSimulations, runUnitTests } from "./runner/unit_tests.ts";
-import { readSourceTree } from "./source_tree.ts";
-import { ensureTools } from "./system/tools.ts";
+import { inLanes } from "./runner/run_job.ts";
+import { isSoak } from "./scale.ts";
+import { listFiles, projectRoot } from "./source_tree.ts";
+import { isTier, type Tier, TIER_CONTENTS, tierOf, TIERS } from "./tiers.ts";
 
-const USAGE = `deno task test [--no-install] [FILE_test.ts …]: format, lint, types and all tests
+const formatTiers = (tiers: readonly Tier[]): string =>
+  tiers.map((tier) => `  ${tier.padEnd(10)} ${TIER_CONTENTS[tier]}`).join("\n");
 
-  FILE_test.ts   run only the tests of these files
-  --no-install   install no Debian packages; tests whose programs are missing say SKIP
-                 (as root on Debian, missing ones are otherwise installed with apt-get)
-  --failures     list the tests that have failed on this machine, the most frequent first`;
+const USAGE = `deno task test [TIER … | all | PATH …]: run tests; by default the tier unit
+
+${formatTiers(TIERS)}
+  PATH       a file of tests, or a directory; prints their output
+  --failures list the tests that have failed on this machine, the most frequent first
+
+No tier installs a program: "deno task tools" does.`;
+
+/** A soak repeats the tiers whose tests have a full size, or more runtimes. */
+const SOAKED: readonly Tier[] = ["unit", "clients", "node", "soak"];
+
+const SOURCE_CHECKS: Readonly<Record<string, readonly string[]>> = {
+  "types": ["check", "--quiet", ...LOCKED],
+  "format": ["fmt", "--check"],
+  "lint": ["lint"],
+  "examples in comments": [
+    ...["test", "-A", ...LOCKED, "--no-check"],
+    ...["--doc", "store/mod.ts", "scheduler/mod.ts"],
+  ],
+};
 
 const report = new Report();
 
-/** Format, lint and types, which need no other programs. */
-async function checkSources(): Promise<void> {
-  // The type check uses one processor for a minute.
-  const types = report.step("types", ["check", "--quiet", ...LOCKED]);
-  await report.step("format", ["fmt", "--check"]);
-  await report.step("lint", ["lint"]);
-  await types;
+/** Tests with real programs often wait, so two run per processor. More would slow their timeouts. */
+async function runJobs(jobs: readonly Job[], checksSources: boolean): Promise<void> {
+  const cores = Math.min(availableParallelism(), 8);
+  const toRun = (isChosen: (job: Job) => boolean) =>
+    jobs.filter(isChosen).map((job) => () => report.run(job));
+  const checks = Object.entries(checksSources ? SOURCE_CHECKS : {})
+    .map(([name, args]) => async () => void await report.step(name, args));
+  report.planned = jobs.length;
+  await inLanes([...checks, ...toRun(({ tier }) => tier === "unit")], cores + 1);
+  await inLanes(toRun(({ isAlone, tier }) => tier !== "unit" && !isAlone), 2 * cores);
+  await inLanes(toRun(({ isAlone }) => isAlone), 1);
 }
 
-async function runExamples(): Promise<readonly TimedRun[]> {
-  const run = await runTests(
-    "examples",
-    ["--doc", "store/mod.ts", "scheduler/mod.ts"],
-    LOW_PRIORITY,
-  );
-  report.add(run);
-  return [run];
+/** @returns false if the packages could not be downloaded */
+function downloadPackages(): Promise<boolean> {
+  // Programs that tests start in a network namespace can't download them.
+  return report.step("packages", ["install", ...LOCKED]);
 }
 
-/** @param sources resolves when format, lint and types are checked */
-async function runAll(sources: Promise<void>): Promise<void> {
-  const files = readSourceTree().filter(({ path }) => path.endsWith("_test.ts"));
-  const system = files.filter(isSystemTest).map(({ path }) => path);
-  const others = files.map(({ path }) => path).filter((path) => !system.includes(path));
-  const onRun = report.add;
-  const all: TimedRun[] = [];
-  const phase = async (name: string, running: Promise<readonly TimedRun[]>) => {
-    const runs = await running;
-    report.summarize(name, runs);
-    all.push(...runs);
-  };
-  const emulated = phase("installation on Debian 13", runSystemTests([EMULATED], { onRun }));
-  const simulations = phase("simulations", runSimulations(others.filter(isSimulation), onRun));
-  await sources;
-  await phase(
-    "unit and model tests",
-    runUnitTests(others.filter((path) => !isSimulation(path)), onRun),
-  );
-  await phase("examples in the documentation", runExamples());
-  // With more than two files per free processor, timeouts expire on two cores.
-  const lanes = [null, null, emulated, emulated];
-  const rest = system.filter((path) => path !== EMULATED);
-  await phase("system tests", runSystemTests(rest, { part: "shared", lanes, onRun }));
-  await Promise.all([emulated, simulations]);
-  await phase("tests that run alone", runSystemTests(rest, { part: "alone", onRun }));
-  for (const line of formatDurations(all)) console.log(line);
+/** @returns the exit code */
+async function runTiers(named: readonly Tier[]): Promise<number> {
+  const obstacles = findObstacles(TIERS.findLast((tier) => named.includes(tier))!);
+  if (obstacles.length > 0) {
+    console.error(obstacles.join("\n"));
+    return 1;
+  }
+  const options = readJobOptions(named.includes("soak"));
+  const tiers = options.isSoak ? [...named, ...SOAKED] : named;
+  const files = listFiles(/_test\.ts$/).filter((path) => tiers.includes(tierOf(path)));
+  report.say(`running ${files.length} files of the tiers: ${[...new Set(tiers)].join(", ")}`);
+  if (await downloadPackages()) await runJobs(planJobs(files, options), named.includes("unit"));
+  const others = TIERS.filter((tier) => !tiers.includes(tier));
+  const lacksCrio = tiers.includes("node") && !options.runtimes.includes("crio");
+  return report.end([
+    ...lacksCrio ? ["CRI-O was not tested; the runtime tests use it if crio is on PATH"] : [],
+    ...others.length > 0 ? [`Other tiers (deno task test TIER):\n${formatTiers(others)}`] : [],
+  ]);
+}
+
+/** @returns the exit code */
+async function runPaths(paths: readonly string[]): Promise<number> {
+  const all = listFiles(/_test\.ts$/);
+  const files = new Set<string>();
+  for (const path of paths) {
+    const own = relative(projectRoot(), resolve(path));
+    const found = all.filter((file) => file === own || file.startsWith(`${own}/`));
+    if (found.length === 0) {
+      console.error(`${path} is neither a tier nor a path with tests\n\n${USAGE}`);
+      return 2;
+    }
+    for (const file of found) files.add(file);
+  }
+  const options = readJobOptions(isSoak || paths.some((path) => tierOf(path) === "soak"));
+  if (await downloadPackages()) {
+    for (const job of planJobs([...files], options)) await report.run(job, true);
+  }
+  return report.end();
+}
+
+function readArguments(): { readonly words: string[]; readonly flags: Record<string, unknown> } {
+  const flag = { type: "boolean" } as const;
+  // `--no-install` has no effect: tests install nothing.
+  const options = { "help": flag, "failures": flag, "no-install": flag };
+  try {
+    const { values, positionals } = parseArgs({ args: Deno.args, options, allowPositionals: true });
+    return { words: positionals, flags: values };
+  } catch (error) {
+    console.error(`${(error as Error).message.split(". ")[0]}\n\n${USAGE}`);
+    Deno.exit(2);
+  }
 }
 
 /** @returns the exit code */
 async function main(): Promise<number> {
-  if (Deno.args.join() === "--failures") {
-    console.log(formatFailures().join("\n"));
+  const { flags, words } = readArguments();
+  if (flags.help || flags.failures) {
+    console.log(flags.help ? USAGE : formatFailures().join("\n"));
     return 0;
   }
-  const named = Deno.args.filter((argument) => argument.endsWith("_test.ts"));
-  const unknown = Deno.args.filter((one) => one !== "--no-install" && !named.includes(one));
-  if (unknown.length > 0) {
-    console.log(`${USAGE}${unknown.includes("--help") ? "" : `\nunknown: ${unknown.join(" ")}`}`);
-    return unknown.includes("--help") ? 0 : 2;
-  }
-  // Programs that tests start in a network namespace can't download their packages.
-  await report.step("packages", ["install", ...LOCKED]);
-  const sources = named.length > 0 ? Promise.resolve() : checkSources();
-  if (!Deno.args.includes("--no-install")) await ensureTools(report.say);
-  if (named.length > 0) {
-    const isUnit = !readSourceTree().some((file) =>
-      named.includes(file.path) && isSystemTest(file)
-    );
-    if (named.every((path) => WITH_WORKERS.includes(path))) {
-      Deno.env.set(WORKERS_VARIABLE, `${TEST_WORKERS}`);
-    }
-    const isMachine = named.some((path) => path.startsWith("tests/machine/"));
-    const inside = isUnit || isMachine ? [] : [...await ownNetwork(), ...await ownDirectories()];
-    return await showTests([...isUnit ? sanitizerFlags(named) : [], ...named], inside);
-  }
-  await runAll(sources);
-  return report.end();
+  endRunsOnSignals();
+  const named = words.flatMap((word) => word === "all" ? TIERS.slice(0, -1) : word);
+  if (named.every(isTier)) return await runTiers(named.length === 0 ? ["unit"] : named);
+  if (!named.some(isTier)) return await runPaths(named);
+  console.error(`name either tiers or paths\n\n${USAGE}`);
+  return 2;
 }
 
 Deno.exit(await main());

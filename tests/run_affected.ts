@@ -1,17 +1,18 @@
 /**
  * Checks the current change: format, lint and types of the changed files, and the tests that they
- * affect, the nearest first. Prints what it had no time for.
+ * affect, the nearest first. Prints how many did not run.
  */
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { type Affected, affectedTests } from "./runner/affected.ts";
-import { hasPart } from "./runner/alone.ts";
+import { endRunsOnSignals, LOCKED } from "./runner/deno_process.ts";
+import { type Job, planJobs } from "./runner/jobs.ts";
+import { findObstacles, readJobOptions } from "./runner/options.ts";
 import { Report } from "./runner/report.ts";
-import { EMULATED, isSystemTest, LONGEST, runSystemTests } from "./runner/system_tests.ts";
-import { inLanes, LOCKED, type TimedRun } from "./runner/test_run.ts";
-import { type Group, groupFiles, runGroup } from "./runner/unit_tests.ts";
+import { inLanes } from "./runner/run_job.ts";
 import { projectRoot, readSourceTree } from "./source_tree.ts";
+import { includesTier, tierOf, TIERS } from "./tiers.ts";
 
 const USAGE = `deno task affected [--all] [--list] [COMMIT]: check the changes since a commit
 
@@ -48,45 +49,30 @@ async function runAffected(
   isAll: boolean,
   report: Report,
 ): Promise<ReadonlySet<string>> {
-  const sources = new Map(readSourceTree().map((file) => [file.path, file]));
-  const isSystem = (path: string) => isSystemTest(sources.get(path)!);
+  const possible = TIERS.filter((tier) => findObstacles(tier).length === 0);
   const chosen = affected.filter(({ distance, path }) =>
-    isAll || distance === 0 || ![EMULATED, ...LONGEST].includes(path)
+    possible.includes(tierOf(path)) &&
+    (isAll || distance === 0 || !includesTier(tierOf(path), "machine"))
   );
   const left = new Set(affected.map(({ path }) => path));
-  const runs: TimedRun[] = [];
-  const run = async (group: Group, part: "alone" | "shared") => {
-    if (!isAll && report.seconds > LAST_START_SECONDS) {
-      for (const path of group.files) left.add(path);
-      return;
-    }
-    for (const path of group.files) left.delete(path);
-    const ended = isSystem(group.files[0])
-      ? await runSystemTests(group.files, { part })
-      : [await runGroup(group)];
-    ended.forEach(report.add);
-    runs.push(...ended);
+  const toRun = (job: Job) => async () => {
+    if (!isAll && report.seconds > LAST_START_SECONDS) return;
+    for (const path of job.files) left.delete(path);
+    await report.run(job);
   };
-  const single = (path: string) => ({ name: path, files: [path] });
   for (const level of Map.groupBy(chosen, ({ distance }) => distance).values()) {
-    const paths = level.map(({ path }) => path);
-    const unit = groupFiles(paths.filter((path) => !isSystem(path))).flatMap(({ name, files }) =>
-      Array.from({ length: Math.ceil(files.length / GROUP_FILES) }, (_, i) => {
-        return { name, files: files.slice(i * GROUP_FILES, (i + 1) * GROUP_FILES) };
-      })
-    );
-    const groups = [...unit, ...paths.filter(isSystem).map(single)];
-    await inLanes(
-      groups,
-      Array.from({ length: availableParallelism() }),
-      (group) => run(group, "shared"),
-    );
-    for (const path of paths.filter((path) => hasPart(sources.get(path)!, "alone"))) {
-      await run(single(path), "alone");
-    }
+    const jobs = planJobs(level.map(({ path }) => path), readJobOptions(false)).toReversed()
+      .flatMap(splitJob);
+    await inLanes(jobs.filter(({ isAlone }) => !isAlone).map(toRun), availableParallelism());
+    await inLanes(jobs.filter(({ isAlone }) => isAlone).map(toRun), 1);
   }
-  report.summarize(`${affected.length - left.size} of ${affected.length} affected files`, runs);
   return left;
+}
+
+function splitJob(job: Job): Job[] {
+  return Array.from({ length: Math.ceil(job.files.length / GROUP_FILES) }, (_, i) => (
+    { ...job, files: job.files.slice(i * GROUP_FILES, (i + 1) * GROUP_FILES) }
+  ));
 }
 
 async function main(): Promise<number> {
@@ -113,9 +99,14 @@ async function main(): Promise<number> {
     return 0;
   }
   const report = new Report();
+  endRunsOnSignals();
   await checkSources(changed, report);
   const left = await runAffected(affected, values.all, report);
-  if (left.size > 0) report.say(`no time for ${left.size} affected files; --all runs them too`);
+  if (left.size > 0) {
+    report.say(
+      `${left.size} affected files did not run; --all runs all tiers that this machine can`,
+    );
+  }
   return report.end();
 }
 

@@ -43,7 +43,9 @@ export function affectedTests(changed: readonly string[], tree: readonly Source[
     if (ALWAYS.test(path)) return { path, distance: 0 };
     const distance = distances.get(path) ?? (isAll ? tree.length : undefined);
     if (distance === undefined) return [];
-    const isNamesake = directories.has(/^tests\/system\/(\w+)_test/.exec(path)?.[1] ?? "");
+    const isNamesake = directories.has(
+      /^tests\/(?:clients|node)\/(?:\w+\/)*(\w+)_test/.exec(path)?.[1] ?? "",
+    );
     return { path, distance: isNamesake ? Math.min(distance, NAMESAKE_DISTANCE) : distance };
   }).sort((a, b) => a.distance - b.distance);
 }

@@ -3,7 +3,7 @@
  * only on request, and right after the test. Tests with sockets, threads, processes or real timers
  * are therefore not checked: their result would depend on how fast the runtime ends those.
  */
-import { readSourceTree } from "../source_tree.ts";
+import { readSourceTree, type SourceFile } from "../source_tree.ts";
 
 /** Files and directories that are not checked. */
 export const UNCHECKED: readonly string[] = [
@@ -23,13 +23,16 @@ export const UNCHECKED: readonly string[] = [
 ];
 
 const REAL_IO =
-  /\b(Deno\.(serve|connect\w*|Command)|new Worker|freePort|systemClock|denoDeps)\b|\b(listen\w*|createServer|fetch|setInterval|setTimeout)\(|[sS]ocket|Grpc/;
+  /\b(Deno\.(serve|connect\w*|Command)|new Worker|freePort|systemClock|denoDeps)\b|\b(listen\w*|connect|create(Server|Socket)|WebSocket|fetch|setInterval|setTimeout)\(/;
+
+let sources: ReadonlyMap<string, SourceFile> | undefined;
 
 /** True if a test file, or a file of `tests/` that it imports, uses real I/O or the real clock. */
 function usesRealIo(path: string): boolean {
+  sources ??= new Map(readSourceTree().map((file) => [file.path, file]));
   const paths = new Set([path]);
   for (const next of paths) {
-    const file = readSourceTree().find(({ path }) => path === next);
+    const file = sources.get(next);
     if (file === undefined) continue;
     if (REAL_IO.test(file.code)) return true;
     for (const { target, typeOnly } of file.imports) {
@@ -39,9 +42,7 @@ function usesRealIo(path: string): boolean {
   return false;
 }
 
-/** @returns the flags of `deno test` for these files */
-export function sanitizerFlags(files: readonly string[]): readonly string[] {
-  const isUnchecked = (path: string) =>
-    UNCHECKED.some((prefix) => path.startsWith(prefix)) || usesRealIo(path);
-  return files.some(isUnchecked) ? [] : ["--sanitize-ops", "--sanitize-resources"];
+/** True if the leaks of a file of unit tests can be checked. */
+export function checksLeaks(path: string): boolean {
+  return !UNCHECKED.some((prefix) => path.startsWith(prefix)) && !usesRealIo(path);
 }

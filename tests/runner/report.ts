@@ -1,71 +1,91 @@
 /** Prints the progress of a run of the checks, and each failure as soon as it occurs. */
+import { TIERS } from "../tiers.ts";
+import { runDeno } from "./deno_process.ts";
 import { recordFailure } from "./failures.ts";
-import { LOW_PRIORITY, runDeno, type TimedRun } from "./test_run.ts";
+import type { Job } from "./jobs.ts";
+import { type JobRun, runJob } from "./run_job.ts";
 
 const CAUSE = { lines: 16, columns: 240 } as const;
+/** The first run downloads the packages. */
+const STEP_DEADLINE_SECONDS = 1200;
 
 export class Report {
   readonly #started = performance.now();
-  readonly #tally = { passed: 0, failed: 0, ignored: 0 };
+  readonly #steps = { passed: 0, failed: 0 };
+  readonly #runs: JobRun[] = [];
   /** The beginning of each failure's errors. */
   readonly #causes: string[] = [];
+  /** The number of jobs that will run; 0 = unknown. */
+  planned = 0;
 
   get seconds(): number {
     return (performance.now() - this.#started) / 1000;
   }
 
-  readonly say = (line: string): void => {
+  say(line: string): void {
     console.log(`[${this.seconds.toFixed(1).padStart(6)} s] ${line}`);
-  };
-
-  /** Runs a subcommand of deno, such as `lint`. */
-  async step(name: string, args: readonly string[]): Promise<void> {
-    const { cpuSeconds, success, text } = await runDeno(args, { inside: LOW_PRIORITY });
-    this.#tally[success ? "passed" : "failed"]++;
-    if (success) this.say(`ok   ${name} (${cpuSeconds.toFixed(0)} s CPU)`);
-    else this.#fail(name, text);
   }
 
-  /** Counts a run that has just ended. */
-  readonly add = (run: TimedRun): void => {
-    for (const key of ["passed", "failed", "ignored"] as const) this.#tally[key] += run[key];
-    for (const [skip] of run.text.matchAll(/^SKIP .*$/gm)) this.say(skip);
-    if (!run.success) this.#fail(run.path, run.text);
-  };
-
-  /** Prints the sum of runs that were added, and names the failed ones again. */
-  summarize(name: string, runs: readonly TimedRun[]): void {
-    const sum = (key: "passed" | "failed" | "ignored" | "cpuSeconds") =>
-      runs.reduce((all, run) => all + run[key], 0).toFixed(0);
-    const failed = runs.filter(({ success }) => !success);
-    this.say(
-      `${failed.length === 0 ? "ok  " : "FAIL"} ${name}: ${sum("passed")} passed, ` +
-        `${sum("failed")} failed, ${sum("ignored")} ignored (${sum("cpuSeconds")} s CPU)`,
-    );
-    for (const { path } of failed) this.say(`     failed: ${path}`);
+  /** Runs a subcommand of deno, such as `lint`. @returns true if it succeeded */
+  async step(name: string, args: readonly string[]): Promise<boolean> {
+    const run = await runDeno(args, { deadlineSeconds: STEP_DEADLINE_SECONDS });
+    this.#steps[run.success ? "passed" : "failed"]++;
+    if (run.success) this.say(`ok   ${name} (${run.cpuSeconds.toFixed(0)} s CPU)`);
+    else this.#fail(name, run.text);
+    return run.success;
   }
 
-  /** Repeats the errors, which a long log hides, and prints the last line. @returns the exit code */
-  end(): number {
-    for (const cause of this.#causes) console.log(cause);
-    const tally = this.#tally;
-    if (tally.ignored > 0 && Deno.env.get("BALSA_FORBID_SKIPS") === "1") {
-      this.say(`FAIL ${tally.ignored} skipped although skips are forbidden`);
-      tally.failed += tally.ignored;
+  /** Runs a job. A skipped test counts as a failure. @param isShown also prints its output */
+  async run(job: Job, isShown = false): Promise<void> {
+    const run = await runJob(job, isShown);
+    const count = this.#runs.push(run);
+    const progress = this.planned === 0 ? "" : `${count}/${this.planned} `;
+    const cost = `${run.seconds.toFixed(0)} s, ${run.cpuSeconds.toFixed(0)} s CPU`;
+    if (run.success && run.ignored === 0) {
+      this.say(`ok   ${progress}${job.name}: ${run.passed} passed (${cost})`);
+    } else {
+      const skips = run.ignored === 0
+        ? ""
+        : `${run.ignored} tests were skipped, which is forbidden\n`;
+      this.#fail(job.name, skips + run.text, isShown);
     }
-    console.log(`${tally.passed} passed, ${tally.failed} failed`);
-    return tally.failed === 0 ? 0 : 1;
   }
 
-  #fail(name: string, text: string): void {
-    this.say(`FAIL ${name}\n${text}`);
+  /** Prints the sums, repeats the errors that a long log hides. @returns the exit code */
+  end(notes: readonly string[] = []): number {
+    for (const tier of TIERS) {
+      const runs = this.#runs.filter(({ job }) => job.tier === tier);
+      if (runs.length > 0) this.say(`${tier}: ${formatSum(runs)}`);
+    }
+    const byRuntime = Map.groupBy(this.#runs, ({ job }) => job.runtime);
+    for (const [runtime, runs] of byRuntime) {
+      if (runtime !== undefined) this.say(`runtime tests on ${runtime}: ${formatSum(runs)}`);
+    }
+    for (const text of [...notes, ...this.#causes]) console.log(text);
+    const failed = this.#steps.failed + sum(this.#runs, "failed") + sum(this.#runs, "ignored");
+    console.log(`${this.#steps.passed + sum(this.#runs, "passed")} passed, ${failed} failed`);
+    return failed === 0 ? 0 : 1;
+  }
+
+  #fail(name: string, text: string, wasShown = false): void {
+    this.say(wasShown ? `FAIL ${name}` : `FAIL ${name}\n${text}`);
     const lines = text.slice(text.indexOf(" ERRORS ") + 1).split("\n").filter((one) => one.trim());
     const first = lines.slice(0, CAUSE.lines).map((line) => `  ${line.slice(0, CAUSE.columns)}`);
-    this.#causes.push([`FAIL ${name}`, ...first].join("\n"));
+    if (!wasShown) this.#causes.push([`FAIL ${name}`, ...first].join("\n"));
     try {
       this.say(`     saved as ${recordFailure(name, text)}`);
     } catch (error) {
       this.say(`     not saved: ${error}`);
     }
   }
+}
+
+function sum(runs: readonly JobRun[], key: "passed" | "failed" | "ignored" | "cpuSeconds"): number {
+  return runs.reduce((all, run) => all + run[key], 0);
+}
+
+function formatSum(runs: readonly JobRun[]): string {
+  const failed = sum(runs, "failed") + sum(runs, "ignored");
+  const cpu = sum(runs, "cpuSeconds").toFixed(0);
+  return `${sum(runs, "passed")} passed, ${failed} failed (${cpu} s CPU)`;
 }

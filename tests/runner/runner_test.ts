@@ -1,51 +1,71 @@
-/** Tests of the test runner: selection, order, leaks and reports. */
+/** Tests of the test runner: tiers, jobs, deadlines, leaks and reports. */
 import assert from "node:assert/strict";
 import { relative } from "node:path";
 import { settle } from "../../agents/machine/manual_clock.ts";
-import { projectRoot, readSourceTree } from "../source_tree.ts";
+import { listFiles, projectRoot, readSourceTree } from "../source_tree.ts";
+import { runsAlone, tierOf } from "../tiers.ts";
+import { describeMissing } from "../tools/table.ts";
+import { until } from "../until.ts";
 import { affectedTests } from "./affected.ts";
-import { hasPart } from "./alone.ts";
+import { runDeno, splitTimes } from "./deno_process.ts";
 import { failedTests, formatFailures, recordFailure } from "./failures.ts";
-import { sanitizerFlags, UNCHECKED } from "./leaks.ts";
-import {
-  EMULATED,
-  formatDurations,
-  isSystemTest,
-  LONGEST,
-  orderFiles,
-  runSystemTests,
-  WITH_WORKERS,
-} from "./system_tests.ts";
-import { countTests, inLanes, runDeno, splitTimes } from "./test_run.ts";
-import { runGroup } from "./unit_tests.ts";
+import { type JobOptions, planJobs } from "./jobs.ts";
+import { checksLeaks, UNCHECKED } from "./leaks.ts";
+import { countTests, inLanes, runJob } from "./run_job.ts";
 
-Deno.test("the longest files are first, and no file is left out", () => {
-  const files = ["tests/clients/admission_test.ts", ...LONGEST.toReversed()];
-  assert.deepEqual(orderFiles(files), [...LONGEST, "tests/clients/admission_test.ts"]);
-  assert.deepEqual(orderFiles(files.slice(0, 2)), [LONGEST.at(-1), files[0]]);
+const OPTIONS: JobOptions = {
+  isSoak: false,
+  runtimes: ["containerd-1.7", "containerd-2.1", "crio"],
+  checksLeaks: (path) => !path.includes("socket"),
+};
+
+Deno.test("directories decide the tiers, the order and the runtimes of jobs", () => {
+  const files = [
+    ...["store/a", "store/b/c", "store/socket", "tests/clients/a", "tests/clients/b_alone"],
+    ...["tests/machine/a", "tests/node/a", "tests/node/runtime/a", "tests/node/runtime/pods/a"],
+  ].map((name) => `${name}_test.ts`);
+  const jobs = planJobs(files, OPTIONS);
+  assert.deepEqual(jobs.map(({ files, name, tier }) => `${tier} ${files.length} ${name}`), [
+    "machine 1 tests/machine/a_test.ts",
+    "node 1 tests/node/a_test.ts",
+    "node 1 tests/node/runtime/a_test.ts on containerd-1.7",
+    "node 1 tests/node/runtime/a_test.ts on crio",
+    "node 1 tests/node/runtime/pods/a_test.ts on containerd-1.7",
+    "node 1 tests/node/runtime/pods/a_test.ts on containerd-2.1",
+    "node 1 tests/node/runtime/pods/a_test.ts on crio",
+    "clients 1 tests/clients/a_test.ts",
+    "clients 1 tests/clients/b_alone_test.ts",
+    "unit 2 store",
+    "unit 1 store (no leak check)",
+  ]);
+  assert.deepEqual(jobs[3].env, { BALSA_TEST_CRI: "crio" });
+  assert.deepEqual(jobs.filter(({ isAlone }) => isAlone), [jobs[8]]);
+  const soak = planJobs(files, { ...OPTIONS, isSoak: true });
+  assert.equal(soak.length, jobs.length + 1);
+  assert(soak.every(({ env }) => env.BALSA_TEST_SOAK === "1"));
 });
 
-Deno.test("the lists of the runner name existing tests", () => {
-  const files = new Map(readSourceTree().map((file) => [file.path, file]));
-  for (const paths of [[EMULATED, ...LONGEST], WITH_WORKERS]) {
-    const isUnknown = (path: string) => !files.has(path) || !isSystemTest(files.get(path)!);
-    assert.deepEqual(paths.filter(isUnknown), []);
-    assert.equal(new Set(paths).size, paths.length);
-  }
-  assert.deepEqual(
-    UNCHECKED.filter((prefix) => !files.keys().some((path) => path.startsWith(prefix))),
-    [],
-  );
-  assert.equal(isSystemTest(files.get("tests/runner/runner_test.ts")!), false);
+Deno.test("every file of tests is in a job, and no unit test runs alone", () => {
+  const files = listFiles(/_test\.ts$/);
+  assert.deepEqual(new Set(planJobs(files, OPTIONS).flatMap((job) => job.files)), new Set(files));
+  assert.deepEqual(files.filter((path) => runsAlone(path) && tierOf(path) === "unit"), []);
 });
 
 Deno.test("leaks are checked in tests without real I/O", () => {
-  assert.equal(sanitizerFlags(["agents/apiserver/time_slice_test.ts"]).length, 0);
-  assert.equal(sanitizerFlags(["store/member/member_test.ts"]).length, 0);
-  assert.equal(sanitizerFlags(["scheduler/model_test.ts"]).length, 2);
+  assert.equal(checksLeaks("agents/apiserver/time_slice_test.ts"), false);
+  assert.equal(checksLeaks("scheduler/model_test.ts"), true);
+  const files = listFiles(/_test\.ts$/);
+  assert.deepEqual(UNCHECKED.filter((one) => !files.some((path) => path.startsWith(one))), []);
 });
 
-const MARK = "[alone" + "]";
+Deno.test("a missing program is reported with the command that installs it", () => {
+  assert.equal(
+    describeMissing(["helm"]),
+    'this machine has no helm: run "deno task tools clients"',
+  );
+  assert.match(describeMissing(["nft", "helm"]), /as root, run "deno task tools --system node"$/);
+  assert.equal(describeMissing(["crio"]), "this machine has no crio: put it on PATH");
+});
 
 /** Runs a function with a file of tests. */
 async function withTests(lines: readonly string[], run: (path: string) => Promise<void>) {
@@ -55,14 +75,52 @@ async function withTests(lines: readonly string[], run: (path: string) => Promis
   await run(relative(projectRoot(), path));
 }
 
-Deno.test("each test runs once: alone or with the others", () => {
-  const lines = [`${MARK} a`, "b", "c"].map((name) => `Deno.test("${name}", () => {});`);
-  assert.equal(hasPart({ text: lines[0] }, "shared"), false);
-  assert.equal(hasPart({ text: lines[1] }, "alone"), false);
+const runFile = (path: string) => runJob(planJobs([path], OPTIONS)[0]);
+
+Deno.test("a test that hangs is named, and killed with its processes", () => {
+  const lines = [
+    `Deno.test("hangs", () => {`,
+    `  const { pid } = new Deno.Command("sleep", { args: ["600"] }).spawn();`,
+    `  console.log("pid", pid);`,
+    `  for (;;);`,
+    `});`,
+  ];
   return withTests(lines, async (path) => {
-    const [alone] = await runSystemTests([path], { part: "alone" });
-    const [shared] = await runSystemTests([path], { part: "shared" });
-    assert.deepEqual([alone.passed, shared.passed], [1, 2], alone.text + shared.text);
+    // On a busy machine the deadline can expire before the test starts.
+    for (let deadlineSeconds = 1;; deadlineSeconds *= 2) {
+      const args = ["test", "-A", "--no-check", "--no-config", path];
+      const { success, text } = await runDeno(args, { deadlineSeconds });
+      assert.equal(success, false);
+      const pid = /^pid (\d+)$/m.exec(text)?.[1];
+      if (pid === undefined) continue;
+      assert.match(text, RegExp(`killed, because no test ended for ${deadlineSeconds} s: hangs `));
+      return await until(() => hasExited(Number(pid)), 20);
+    }
+  });
+});
+
+function hasExited(pid: number): boolean {
+  try {
+    Deno.kill(pid, "SIGCONT");
+    // In a container, process 1 might not collect orphans.
+    return Deno.build.os === "linux" && / Z /.test(Deno.readTextFileSync(`/proc/${pid}/stat`));
+  } catch {
+    return true;
+  }
+}
+
+Deno.test("a test can't need more than its tier provides", () => {
+  const lines = [
+    `import { systemTest } from "${import.meta.resolve("../system/tools.ts")}";`,
+    `systemTest("a", ["root"], async () => {});`,
+    `systemTest("b", ["bash"], async () => {});`,
+  ];
+  return withTests(lines, async (path) => {
+    const { text } = await runFile(path);
+    assert.deepEqual(text.match(/(?<=^error: Error: ).*/gm), [
+      "the tier unit does not provide root: move this test to tests/node/",
+      "the tier unit does not provide bash: move this test to tests/clients/",
+    ], text);
   });
 });
 
@@ -73,7 +131,7 @@ Deno.test("a leak fails a unit test, and failures are recorded and ranked", () =
     `Deno.test("neither", () => {});`,
   ];
   return withTests(lines, async (path) => {
-    const { passed, text } = await runGroup({ name: "leaks", files: [path] });
+    const { passed, text } = await runFile(path);
     assert.deepEqual([passed, failedTests(text)], [1, ["timer", "file"]], text);
     const directory = await Deno.makeTempDir();
     recordFailure("lint", "a problem", directory);
@@ -87,17 +145,15 @@ Deno.test("a leak fails a unit test, and failures are recorded and ranked", () =
   });
 });
 
-Deno.test("a job is reported when it ends, and a lane opens when its promise resolves", async () => {
+Deno.test("each lane starts the next job when its own has ended", async () => {
   const events: string[] = [];
-  const second = Promise.withResolvers<void>();
-  const run = async (job: string) => {
+  const work = ["a", "b", "c"].map((job) => async () => {
     events.push(`start ${job}`);
-    if (job === "b") second.resolve();
     await settle();
-    return job;
-  };
-  await inLanes(["a", "b", "c"], [null, second.promise], run, (job) => events.push(`end ${job}`));
-  assert.deepEqual(events.slice(0, 4), ["start a", "end a", "start b", "start c"]);
+    events.push(`end ${job}`);
+  });
+  await inLanes(work, 2);
+  assert.deepEqual(events.slice(0, 3), ["start a", "start b", "end a"]);
   assert.equal(events.length, 6);
 });
 
@@ -109,7 +165,7 @@ Deno.test("a failed stop does not replace the error of a system test", () => {
     `test("b", [], () => checkStop(crashed));`,
   ];
   return withTests(lines, async (path) => {
-    const [{ text }] = await runSystemTests([path]);
+    const { text } = await runFile(path);
     assert.deepEqual(text.match(/(?<=^error: Error: ).*/gm), ["real", "exit code 3 after:"], text);
   });
 });
@@ -129,22 +185,13 @@ Deno.test("a change affects the tests that import, start or read its files", () 
   assert.notEqual(distanceOf("deno.lock", own), undefined);
 });
 
-Deno.test("the table shows the files with the most processor time, and the sum of all", () => {
-  const runs = [["a", 50, 1.2], ["b", 200, 100], ["c", 30, 20.6]] as const;
-  const durations = runs.map(([path, seconds, cpuSeconds]) => ({ path, seconds, cpuSeconds }));
-  assert.deepEqual(formatDurations(durations, 2), [
-    "     CPU elapsed",
-    "   100 s   200 s  b",
-    "    21 s    30 s  c",
-    "   122 s   280 s  all 3 runs",
-  ]);
-});
-
 Deno.test("a run reports its processor time, and keeps its output and exit code", async () => {
   const output = "ok\n0m0.25s 0m0.25s\n1m2.000000s 0m3.000000s\n";
   assert.deepEqual(splitTimes(output), { text: "ok\n", cpuSeconds: 65.5 });
   const busy = "while (process.cpuUsage().user < 100_000); console.log('a'); Deno.exit(3)";
-  const { success, text, cpuSeconds } = await runDeno(["eval", "--no-config", busy]);
+  const { success, text, cpuSeconds } = await runDeno(["eval", "--no-config", busy], {
+    deadlineSeconds: 120,
+  });
   assert.deepEqual([success, text], [false, "a\n"]);
   assert(cpuSeconds > 0.05, `${cpuSeconds} s`);
 });
@@ -152,6 +199,7 @@ Deno.test("a run reports its processor time, and keeps its output and exit code"
 Deno.test("a run of tests that ends without a result counts as a failure", () => {
   const counts = (passed: number, failed: number, ignored: number) => ({ passed, failed, ignored });
   assert.deepEqual(countTests(true, "ok | 3 passed | 0 failed | 1 ignored (2s)"), counts(3, 0, 1));
+  assert.deepEqual(countTests(true, "ok | 3 passed (2 steps) | 0 failed (2s)"), counts(3, 0, 0));
   assert.deepEqual(countTests(false, "FAILED | 3 passed | 2 failed (2s)"), counts(3, 2, 0));
   assert.deepEqual(countTests(false, "error: Module not found"), counts(0, 1, 0));
 });

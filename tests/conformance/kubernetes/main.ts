@@ -1,7 +1,7 @@
 /** Runs Kubernetes' own end-to-end suite against a cluster of its own; see README.md. */
 import { delimiter, dirname, resolve } from "node:path";
 import { run } from "../../system/runtime/directory.ts";
-import { ensureTools, requireTool } from "../../system/tools.ts";
+import { requireTool } from "../../system/tools.ts";
 import { type SuiteCluster, withSuiteCluster } from "./cluster.ts";
 import { makeSuiteImages } from "./images.ts";
 
@@ -20,7 +20,6 @@ async function main(args: readonly string[]): Promise<number> {
     return 2;
   }
   const suite = resolve(suiteArgument);
-  await ensureTools(console.log);
   return await withSuiteCluster(nodes, async (cluster) => {
     await loadImages(cluster, suite);
     const command = suiteCommand(cluster, suite);

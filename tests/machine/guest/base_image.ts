@@ -6,7 +6,8 @@ import { createHash } from "node:crypto";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { run } from "../../system/runtime/directory.ts";
-import { debianMirror, requireTool } from "../../system/tools.ts";
+import { requireTool } from "../../system/tools.ts";
+import { debianMirror } from "../../tools/install.ts";
 
 export const NODE_NAME = "node1";
 /** The address that QEMU's user network expects. */

@@ -1,0 +1,77 @@
+/** PURE. Divides test files into jobs. A job is one process of `deno test`. */
+import { WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
+import { SOAK_VARIABLE } from "../scale.ts";
+import { RUNTIME_VARIABLE, type RuntimeKind } from "../system/runtime/selection.ts";
+import { runsAlone, type Tier, tierOf, TIERS } from "../tiers.ts";
+
+export interface Job {
+  readonly name: string;
+  readonly tier: Tier;
+  /** Several files share one isolate, which loads and compiles their imports only once. */
+  readonly files: readonly string[];
+  readonly isAlone: boolean;
+  readonly checksLeaks: boolean;
+  /** The container runtime of its pods. */
+  readonly runtime?: RuntimeKind;
+  readonly env: Readonly<Record<string, string>>;
+}
+
+export interface JobOptions {
+  readonly isSoak: boolean;
+  /** The runtimes of this machine; the first one is the default. */
+  readonly runtimes: readonly RuntimeKind[];
+  /** True for a file of unit tests whose leaks can be checked. */
+  readonly checksLeaks: (path: string) => boolean;
+}
+
+/** Each file in it runs once per runtime. */
+const RUNTIME_TESTS = "tests/node/runtime/";
+/** Outside of a soak, only these run on the second version of containerd too. */
+const POD_TESTS = "tests/node/runtime/pods/";
+
+function runtimesOf(path: string, { isSoak, runtimes }: JobOptions): readonly RuntimeKind[] {
+  if (isSoak || path.startsWith(POD_TESTS)) return runtimes;
+  return runtimes.filter((runtime, index) => index === 0 || runtime === "crio");
+}
+
+function systemJobs(path: string, options: JobOptions): Job[] {
+  const tier = tierOf(path);
+  // Busy API servers have workers on four or more cores.
+  const env: Job["env"] = options.isSoak && tier === "clients" ? { [WORKERS_VARIABLE]: "2" } : {};
+  const job = {
+    name: path,
+    tier,
+    files: [path],
+    isAlone: runsAlone(path),
+    checksLeaks: false,
+    env,
+  };
+  if (!path.startsWith(RUNTIME_TESTS)) return [job];
+  return runtimesOf(path, options).map((runtime) => (
+    { ...job, name: `${path} on ${runtime}`, runtime, env: { [RUNTIME_VARIABLE]: runtime } }
+  ));
+}
+
+/** @returns one job per directory, and one for its files without a check of leaks; the largest first */
+function unitJobs(files: readonly string[], { checksLeaks }: JobOptions): Job[] {
+  const nameOf = (path: string) => {
+    const parts = path.split("/").slice(0, -1);
+    const directory = parts.slice(0, ["agents", "tests"].includes(parts[0]) ? 2 : 1);
+    return directory.join("/") + (checksLeaks(path) ? "" : " (no leak check)");
+  };
+  return Array.from(Map.groupBy(files, nameOf), ([name, files]): Job => (
+    { name, tier: "unit", files, isAlone: false, checksLeaks: checksLeaks(files[0]), env: {} }
+  )).sort((a, b) => b.files.length - a.files.length);
+}
+
+/** @returns the jobs of later tiers first: they take longest, and none should be left at the end */
+export function planJobs(files: readonly string[], options: JobOptions): readonly Job[] {
+  const jobs = TIERS.toReversed().flatMap((tier) => {
+    const own = files.filter((path) => tierOf(path) === tier);
+    return tier === "unit"
+      ? unitJobs(own, options)
+      : own.flatMap((one) => systemJobs(one, options));
+  });
+  if (!options.isSoak) return jobs;
+  return jobs.map((job) => ({ ...job, env: { ...job.env, [SOAK_VARIABLE]: "1" } }));
+}

@@ -1,0 +1,97 @@
+/** Runs jobs, and counts their tests. */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { SOAK_VARIABLE } from "../scale.ts";
+import { projectRoot } from "../source_tree.ts";
+import { RUN_DIRECTORY_VARIABLE } from "../system/run_directory.ts";
+import type { Tier } from "../tiers.ts";
+import { LOCKED, type Run, runDeno } from "./deno_process.ts";
+import type { Job } from "./jobs.ts";
+import { ownDirectories } from "./own_directories.ts";
+import { ownNetwork } from "./own_network.ts";
+
+/** For each test, or each of its steps. */
+export const DEADLINE_SECONDS: Readonly<Record<Tier, number>> = {
+  unit: 300,
+  clients: 600,
+  node: 600,
+  // The first run builds the guest's disk.
+  machine: 1200,
+  soak: 3600,
+};
+
+export interface Counts {
+  readonly passed: number;
+  readonly failed: number;
+  readonly ignored: number;
+}
+
+export interface JobRun extends Counts, Run {
+  readonly job: Job;
+  readonly seconds: number;
+}
+
+let runDirectory: string | null = null;
+
+/** @returns a directory that all jobs share, until this process exits */
+function directoryOfRun(): string {
+  if (runDirectory !== null) return runDirectory;
+  const path = runDirectory = Deno.makeTempDirSync({ prefix: "balsa-tests-" });
+  addEventListener("unload", () => rmSync(path, { recursive: true, force: true }));
+  return path;
+}
+
+/** @returns the path of a module with all tests of the files */
+function moduleOf(files: readonly string[]): string {
+  if (files.length === 1) return files[0];
+  const path = Deno.makeTempFileSync({ dir: directoryOfRun(), suffix: ".ts" });
+  const imports = files.map((file) => `import "${pathToFileURL(join(projectRoot(), file))}";\n`);
+  Deno.writeTextFileSync(path, imports.join(""));
+  return path;
+}
+
+/** @returns a command prefix that separates a job from the machine and from other jobs */
+async function isolationOf({ tier }: Job): Promise<readonly string[]> {
+  if (tier === "unit") return [];
+  // These download packages.
+  const network = tier === "machine" ? [] : await ownNetwork();
+  return [...network, ...await ownDirectories()];
+}
+
+/** @param isShown also prints its output */
+export async function runJob(job: Job, isShown = false): Promise<JobRun> {
+  const start = performance.now();
+  const sanitizers = job.checksLeaks ? ["--sanitize-ops", "--sanitize-resources"] : [];
+  const args = ["test", "-A", ...LOCKED, "--no-check", ...sanitizers, moduleOf(job.files)];
+  const run = await runDeno(args, {
+    deadlineSeconds: DEADLINE_SECONDS[SOAK_VARIABLE in job.env ? "soak" : job.tier],
+    inside: await isolationOf(job),
+    env: { ...job.env, [RUN_DIRECTORY_VARIABLE]: directoryOfRun() },
+    isShown,
+  });
+  const seconds = (performance.now() - start) / 1000;
+  return { ...run, ...countTests(run.success, run.text), job, seconds };
+}
+
+/** Runs functions in their order, at most `lanes` at a time. */
+export async function inLanes(
+  work: readonly (() => Promise<void>)[],
+  lanes: number,
+): Promise<void> {
+  const waiting = [...work];
+  await Promise.all(Array.from({ length: lanes }, async () => {
+    while (waiting.length > 0) await waiting.shift()!();
+  }));
+}
+
+/** PURE. A run without a closing line counts as a failure. */
+export function countTests(success: boolean, text: string): Counts {
+  const closing = /^(?:ok|FAILED) \| (\d+) passed.*?\| (\d+) failed(?:.*?\| (\d+) ignored)?/gm;
+  const [, passed = 0, failed = 0, ignored = 0] = [...text.matchAll(closing)].at(-1) ?? [];
+  return {
+    passed: Number(passed),
+    failed: Number(failed) > 0 || success ? Number(failed) : 1,
+    ignored: Number(ignored),
+  };
+}
