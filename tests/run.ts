@@ -44,14 +44,18 @@ const report = new Report();
 /** Tests with real programs often wait, so two run per processor. More would slow their timeouts. */
 async function runJobs(jobs: readonly Job[], checksSources: boolean): Promise<void> {
   const cores = Math.min(availableParallelism(), 8);
-  const toRun = (isChosen: (job: Job) => boolean) =>
-    jobs.filter(isChosen).map((job) => () => report.run(job));
+  const toRun = (some: readonly Job[]) => some.map((job) => () => report.run(job));
   const checks = Object.entries(checksSources ? SOURCE_CHECKS : {})
     .map(([name, args]) => async () => void await report.step(name, args));
   report.planned = jobs.length;
-  await inLanes([...checks, ...toRun(({ tier }) => tier === "unit")], cores + 1);
-  await inLanes(toRun(({ isAlone, tier }) => tier !== "unit" && !isAlone), 2 * cores);
-  await inLanes(toRun(({ isAlone }) => isAlone), 1);
+  await inLanes([...checks, ...toRun(jobs.filter(({ tier }) => tier === "unit"))], cores + 1);
+  const system = jobs.filter(({ tier }) => tier !== "unit");
+  if (system.length === 0) return;
+  const { buildBundle } = await import("./system/build_bundle.ts");
+  using bundle = await buildBundle();
+  const bundled = system.map((job) => ({ ...job, env: { ...job.env, ...bundle.env } }));
+  await inLanes(toRun(bundled.filter(({ isAlone }) => !isAlone)), 2 * cores);
+  await inLanes(toRun(bundled.filter(({ isAlone }) => isAlone)), 1);
 }
 
 /** @returns false if the packages could not be downloaded */

@@ -35,7 +35,7 @@ function checkNeed(need: Need): void {
 export function systemTest(
   name: string,
   needs: readonly Need[],
-  run: (context: Deno.TestContext) => Promise<void>,
+  run: (context: Deno.TestContext) => void | Promise<void>,
 ): void {
   Deno.test({
     name,

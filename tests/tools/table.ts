@@ -122,7 +122,7 @@ export const TOOLS = {
   "chromium": system("clients", "chromium", "/usr/bin/chromium"),
   "busctl": system("clients", "systemd", "/usr/bin/busctl"),
   "dbus-daemon": system("clients", "dbus-daemon", "/usr/bin/dbus-daemon"),
-  "python3": system("clients", "python3", "/usr/bin/python3"),
+  "python": system("clients", "python3", "/usr/bin/python3"),
   "dbusmock": system("clients", "python3-dbusmock", `${PYTHON}/dbusmock/__init__.py`),
   "python-client": system("clients", "python3-kubernetes", `${PYTHON}/kubernetes/__init__.py`),
 
