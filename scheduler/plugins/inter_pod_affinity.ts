@@ -38,35 +38,31 @@ function namespaceLabels(table: NodeTable, namespace: string): Labels {
   return table.namespaceLabels.get(namespace) ?? NO_LABELS;
 }
 
-/** @returns the namespaces that a pod's own term reaches, null = all. */
-function reachOf(table: NodeTable, term: PodTerm): readonly string[] | null {
-  const { namespaceSelector: selector } = term;
-  if (selector === null) return term.namespaces;
-  if (selector.length === 0) return null;
-  const names = new Set(term.namespaces);
-  for (const [name, labels] of table.namespaceLabels) {
-    if (matchesLabels(selector, labels)) names.add(name);
-  }
-  return [...names].sort();
+/** @returns whether a pod's own term reaches a namespace; selectors find only known ones */
+function reaches(table: NodeTable, term: PodTerm, namespace: string): boolean {
+  const { namespaces, namespaceSelector: selector } = term;
+  if (namespaces.includes(namespace) || selector?.length === 0) return true;
+  const labels = selector === null ? undefined : table.namespaceLabels.get(namespace);
+  return labels !== undefined && matchesLabels(selector, labels);
 }
 
 /** @returns the query of pods that match all terms, null if no pod can */
 function queryOf(table: NodeTable, terms: readonly PodTerm[]): PodQuery | null {
-  let namespaces: readonly string[] | null = null;
-  for (const term of terms) {
-    if (term.selector === null) return null;
-    const reach = reachOf(table, term);
-    if (reach === null) continue;
-    namespaces = namespaces === null ? reach : namespaces.filter((name) => reach.includes(name));
-  }
-  return { namespaces, selectors: terms.map((term) => term.selector!), skipTerminating: false };
+  if (terms.some(({ selector }) => selector === null)) return null;
+  const selectors = terms.map(({ selector }) => selector!);
+  const isReached = (name: string) => terms.every((term) => reaches(table, term, name));
+  const listing = terms.find(({ namespaceSelector }) => namespaceSelector === null);
+  const namespaces = listing?.namespaces.filter(isReached) ?? null;
+  const query = { namespaces, selectors, skipTerminating: false };
+  if (namespaces !== null || terms.every((it) => it.namespaceSelector!.length === 0)) return query;
+  const reach = terms.map((term) => [term.namespaces, term.namespaceSelector]);
+  const key = JSON.stringify([table.namespaceGeneration, reach, selectors]);
+  return { ...query, reaches: isReached, key };
 }
 
 /** @returns whether a pod matches one of the incoming pod's own terms. */
 function ownTermMatches(table: NodeTable, term: PodTerm, spec: PodSpecRow): boolean {
-  const reach = reachOf(table, term);
-  return (reach === null || reach.includes(spec.namespace)) &&
-    matchesLabels(term.selector, spec.labels);
+  return reaches(table, term, spec.namespace) && matchesLabels(term.selector, spec.labels);
 }
 
 function matchesAll(table: NodeTable, terms: readonly PodTerm[], spec: PodSpecRow): boolean {

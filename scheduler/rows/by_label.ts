@@ -1,6 +1,6 @@
 /**
  * Finds the items that a selector can match, or the selectors that can match labels, without trying
- * all of them. A selector is filed under one label that it requires.
+ * all of them. A selector is filed under the rarest of the labels that it requires.
  */
 
 import type { Labels, Requirement } from "./pod_row.ts";
@@ -8,12 +8,13 @@ import type { Labels, Requirement } from "./pod_row.ts";
 /** The name of selectors that require no single label. */
 export const ANY_LABEL = "";
 
-/** @returns the name of a label that all matching pods have, or ANY_LABEL */
-export function requiredLabel(selector: readonly Requirement[] | null): string {
-  const found = selector?.findLast(({ operator, values }) =>
-    operator === "In" && values.length === 1
-  );
-  return found === undefined ? ANY_LABEL : `${found.key}=${found.values[0]}`;
+/** @returns the names of the labels that all matching pods have; ANY_LABEL if there is none */
+export function requiredLabels(selector: readonly Requirement[] | null): string[] {
+  const names: string[] = [];
+  for (const { key, operator, values } of selector ?? []) {
+    if (operator === "In" && values.length === 1) names.push(`${key}=${values[0]}`);
+  }
+  return names.length === 0 ? [ANY_LABEL] : names;
 }
 
 const namesOf = new WeakMap<Labels, readonly string[]>();
@@ -42,10 +43,38 @@ export class ByLabel<T> {
     if (items?.delete(item) && items.size === 0) this.#items.delete(name);
   }
 
+  /** @returns the name with the fewest items; of equally rare ones, the last */
+  rarest(names: readonly string[]): string {
+    const sizeOf = (name: string) => this.#items.get(name)?.size ?? 0;
+    return names.reduce((best, name) => sizeOf(name) <= sizeOf(best) ? name : best);
+  }
+
   /** @returns the items with one of the names */
   of(names: readonly string[]): T[] {
     const found: T[] = [];
     for (const name of names) this.#items.get(name)?.forEach((item) => found.push(item));
     return found;
+  }
+}
+
+/** Items with a selector over labels. */
+export class BySelector<T> {
+  readonly #byLabel = new ByLabel<T>();
+  readonly #names = new Map<T, string>();
+
+  add(selector: readonly Requirement[] | null, item: T): void {
+    const name = this.#byLabel.rarest(requiredLabels(selector));
+    this.#names.set(item, name);
+    this.#byLabel.add(name, item);
+  }
+
+  delete(item: T): void {
+    this.#byLabel.delete(this.#names.get(item)!, item);
+    this.#names.delete(item);
+  }
+
+  /** @returns each item whose selector matches the labels, and some others */
+  candidates(labels: Labels): T[] {
+    return this.#byLabel.of(labelNames(labels));
   }
 }

@@ -316,7 +316,7 @@ export class NodeTable implements LabelColumns {
 
   /**
    * Runs a trial that undoes all its changes. No change is recorded: the rows are restored, so
-   * derived results stay valid.
+   * derived results stay valid. The pod index stays as it is; filters follow with their `change`.
    */
   trial<T>(run: () => T): T {
     const outer = this.#onTrial;
@@ -496,6 +496,7 @@ export class NodeTable implements LabelColumns {
     // A trial only runs filters, and the table is as before when it ends.
     if (!this.#onTrial) {
       hot.weigh(row);
+      this.index.change(pod, row, sign);
       if (sign > 0) this.#priorities.add(spec.priority);
       else this.#priorities.remove(spec.priority);
     }
@@ -504,7 +505,6 @@ export class NodeTable implements LabelColumns {
     for (const { ip, protocol, port } of spec.hostPorts) {
       countHolder(this.ports, { thing: `${protocol}/${port}`, row, way: ip }, sign);
     }
-    this.index.change(pod, row, sign);
     const gpu = gpuDemandIn(spec);
     if (gpu !== undefined) this.gpus.change(pod, gpu, row, sign);
     if (spec.volumes !== NO_VOLUMES) this.attachments.change(spec.volumes, row, sign);

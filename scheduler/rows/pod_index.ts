@@ -7,7 +7,7 @@
 
 import type { Labels, PodRow, PodSpecRow, PodTemplate, PodTerm, Requirement } from "./pod_row.ts";
 import { matchesLabels } from "./selector.ts";
-import { ByLabel, labelNames, requiredLabel } from "./by_label.ts";
+import { ByLabel, BySelector, labelNames, requiredLabels } from "./by_label.ts";
 import { grown } from "./columns.ts";
 
 export const MAX_COUNTERS = 512;
@@ -18,6 +18,8 @@ const FEW_COUNTERS = 16;
 export interface PodQuery {
   /** null = any namespace. */
   readonly namespaces: readonly string[] | null;
+  /** A further condition on the namespace; `key` must identify it. */
+  readonly reaches?: (namespace: string) => boolean;
   /** Every selector must match. */
   readonly selectors: readonly (readonly Requirement[])[];
   readonly skipTerminating: boolean;
@@ -60,6 +62,7 @@ export interface PodSource {
 /** @returns whether a pod of this spec is one that the query counts. */
 export function matchesQuery(query: PodQuery, spec: PodSpecRow): boolean {
   if (query.namespaces !== null && !query.namespaces.includes(spec.namespace)) return false;
+  if (query.reaches?.(spec.namespace) === false) return false;
   return query.selectors.every((selector) => matchesLabels(selector, spec.labels));
 }
 
@@ -70,8 +73,8 @@ export function matchesTerm(term: PodTerm, spec: PodSpecRow, namespaceLabels: La
   return inNamespace && matchesLabels(term.selector, spec.labels);
 }
 
-function labelOfQuery({ selectors }: PodQuery): string {
-  return requiredLabel(selectors.flat());
+function selectorOf({ selectors }: PodQuery): readonly Requirement[] {
+  return selectors.length === 1 ? selectors[0] : selectors.flat();
 }
 
 interface TemplateTerm {
@@ -114,8 +117,8 @@ export class PodIndex {
   #termsOf = new WeakMap<PodTemplate, readonly TemplateTerm[]>();
   /** Counters that match a template; emptied whenever the set of counters changes. */
   #countersOf = new WeakMap<PodTemplate, readonly PodCounter[]>();
-  readonly #countersByLabel = new ByLabel<PodCounter>();
-  readonly #termsByLabel = new ByLabel<TermColumn>();
+  readonly #countersByLabel = new BySelector<PodCounter>();
+  readonly #termsByLabel = new BySelector<TermColumn>();
   readonly #templatesByLabel = new ByLabel<PodTemplate>();
   /** Numbers of pods by template, then by twice the row, plus 1 for terminating pods. */
   #places: Map<PodTemplate, Map<number, number>> | null = null;
@@ -136,12 +139,12 @@ export class PodIndex {
     if (this.#counters.size > FEW_COUNTERS) this.#countByTemplate(counter);
     else this.#countAll(counter);
     this.#counters.set(key, counter);
-    this.#countersByLabel.add(labelOfQuery(query), counter);
+    this.#countersByLabel.add(selectorOf(query), counter);
     if (this.#counters.size > MAX_COUNTERS) {
       const oldest = this.#counters.values().next().value!;
       oldest.live = false;
       this.#counters.delete(oldest.key);
-      this.#countersByLabel.delete(labelOfQuery(oldest.query), oldest);
+      this.#countersByLabel.delete(oldest);
     }
     this.#countersOf = new WeakMap();
     return counter;
@@ -167,7 +170,7 @@ export class PodIndex {
   /** @returns the columns of terms that match pods of this spec, oldest first. */
   termsMeaning(spec: PodSpecRow, namespaceLabels: Labels): TermColumn[] {
     if (this.#terms.size === 0) return [];
-    return this.#termsByLabel.of(labelNames(spec.labels)).filter(({ term }) =>
+    return this.#termsByLabel.candidates(spec.labels).filter(({ term }) =>
       matchesTerm(term, spec, namespaceLabels)
     ).sort((a, b) => a.order - b.order);
   }
@@ -198,7 +201,7 @@ export class PodIndex {
       if (column === undefined) {
         const counts = new Int32Array(this.#source.capacity);
         column = { key, kind, term, weight, order: this.termSetGeneration, counts, total: 0 };
-        this.#termsByLabel.add(requiredLabel(term.selector), column);
+        this.#termsByLabel.add(term.selector, column);
         this.#terms.set(key, column);
         this.termSetGeneration++;
       }
@@ -206,7 +209,7 @@ export class PodIndex {
       column.total += sign;
       if (column.total !== 0) continue;
       this.#terms.delete(key);
-      this.#termsByLabel.delete(requiredLabel(term.selector), column);
+      this.#termsByLabel.delete(column);
       this.termSetGeneration++;
     }
   }
@@ -241,7 +244,8 @@ export class PodIndex {
       }
     }
     const { query, counts } = counter;
-    for (const template of this.#templatesByLabel.of([labelOfQuery(query)])) {
+    const label = this.#templatesByLabel.rarest(requiredLabels(selectorOf(query)));
+    for (const template of this.#templatesByLabel.of([label])) {
       if (!matchesQuery(query, template.spec)) continue;
       for (const [place, count] of this.#places.get(template)!) {
         if (query.skipTerminating && (place & 1) === 1) continue;
@@ -273,7 +277,7 @@ export class PodIndex {
     if (this.#counters.size === 0) return [];
     let counters = this.#countersOf.get(template);
     if (counters === undefined) {
-      counters = this.#countersByLabel.of(labelNames(template.spec.labels)).filter(({ query }) =>
+      counters = this.#countersByLabel.candidates(template.spec.labels).filter(({ query }) =>
         matchesQuery(query, template.spec)
       );
       this.#countersOf.set(template, counters);
