@@ -92,7 +92,7 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
   {
     id: "decisions",
     file: "scheduler_decisions.ts",
-    name: "scheduling decisions alone, and a table of a million nodes",
+    name: "scheduling decisions alone, also in difficult clusters, and a table of a million nodes",
   },
   {
     id: "micro",

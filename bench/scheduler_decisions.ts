@@ -1,17 +1,15 @@
 /**
- * Claim: decisions alone, without API and store, take microseconds on 5,000 nodes, and a table of a
- * million nodes is built in seconds and filtered and scored in milliseconds. Writes a table and
- * bench/results/decisions.json. The scheduler runs without a clock; rounds alternate, and the hash
- * of all placements is checked.
+ * Claim: decisions alone, without API and store, take microseconds on 5,000 nodes, also in difficult
+ * clusters, and a table of a million nodes is built in seconds and filtered and scored in
+ * milliseconds. Writes a table and bench/results/decisions.json. The scheduler runs without a clock.
+ * Only its public interface is used, so that other commits can be measured, too.
  */
-import { BatchDecider } from "../scheduler/decide/batch.ts";
-import { decide, Scratch } from "../scheduler/decide/decide.ts";
-import { TemplateTable } from "../scheduler/rows/intern.ts";
-import { NodeTable } from "../scheduler/rows/node_table.ts";
-import { buildProfile, EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../scheduler/mod.ts";
+import { EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../scheduler/mod.ts";
 import type { NodeRow, PodRow, PodSpecRow, PodTerm, Requirement } from "../scheduler/mod.ts";
-import { integer, text } from "../store/base/flags/flag_types.ts";
-import { jsonFlag, readFlags } from "./flags.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
+import { CASES, measureCase } from "./decisions/cases.ts";
+import { cpuMillis, mix } from "./decisions/meters.ts";
+import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
 
 const MEGABYTE = 1024 * 1024;
@@ -24,10 +22,20 @@ export interface DecisionsOptions {
   readonly nodes: number;
   readonly pods: number;
   readonly rounds: number;
-  /** Nodes of the large table, 0 = leave it out. */
+  readonly templates: number;
+  /** Percent of its usual steps that each case takes. */
+  readonly percent: number;
+  /** Nodes of the large table. */
   readonly bigNodes: number;
-  readonly only?: string;
+  /** IDs of `PARTS`; empty = all. */
+  readonly only: readonly string[];
 }
+
+const PARTS = [
+  ...CASES.map(({ id, name }) => ({ id, name })),
+  { id: "simple", name: "series of simple pods on equal, empty nodes" },
+  { id: "big", name: "one large table" },
+];
 
 /** Decisions on the large table: some until the code is compiled, then those that count. */
 const WARM_UPS = 20;
@@ -96,26 +104,12 @@ const WORKLOADS: Readonly<Record<string, (i: number) => PodSpecRow>> = {
   "fits nowhere": () => ({ ...EMPTY_SPEC, ...asking(64_000, GIGABYTE) }),
 };
 
-/** Processor time of this thread, milliseconds; wall time if the system does not report it. */
-function cpuMillis(): number {
-  try {
-    return Number(Deno.readTextFileSync("/proc/thread-self/schedstat").split(" ")[0]) / 1e6;
-  } catch {
-    return performance.now();
-  }
-}
-
 interface Round {
   /** Microseconds a pod: decide and assume. */
   readonly decideMicros: number;
   /** Microseconds a pod through the whole machine: queue, decide, assume, action. */
   readonly planMicros: number;
   readonly hash: number;
-}
-
-function mix(hash: number, name: string): number {
-  for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 16777619);
-  return hash >>> 0;
 }
 
 function podOf(i: number, template: PodRow["template"]): PodRow {
@@ -136,19 +130,11 @@ function runRound(kind: string, options: DecisionsOptions): Round {
   const specOf = WORKLOADS[kind];
   const bare = schedulerOf(nodes);
   const rows = Array.from({ length: pods }, (_, i) => podOf(i, bare.templates.intern(specOf(i))));
-  const batch = new BatchDecider();
-  const profile = buildProfile();
-  const nominations = new Map<string, PodRow[]>();
+  const profile = bare.profiles.get("default-scheduler")!;
   let hash = 2166136261;
   const decideStart = cpuMillis();
   for (let i = 0; i < pods; i++) {
-    const { decision } = batch.decide({
-      table: bare.table,
-      profile,
-      pod: rows[i],
-      nominations,
-      seed: i,
-    });
+    const { decision } = bare.placer.decide({ pod: rows[i], profile });
     if (decision.kind !== "placed") continue;
     bare.table.addPod(rows[i], decision.nodeName);
     hash = mix(hash, decision.nodeName);
@@ -177,8 +163,8 @@ function itemOf(
 }
 
 /** Runs every workload. @returns the measurements. */
-export function runDecisions(options: DecisionsOptions): DataItem[] {
-  const kinds = Object.keys(WORKLOADS).filter((kind) => kind.includes(options.only ?? ""));
+function runSimple(options: DecisionsOptions): DataItem[] {
+  const kinds = Object.keys(WORKLOADS);
   const rounds = new Map<string, Round[]>(kinds.map((kind) => [kind, []]));
   for (let i = 0; i < options.rounds; i++) {
     for (const kind of kinds) rounds.get(kind)!.push(runRound(kind, options));
@@ -210,17 +196,16 @@ export function runDecisions(options: DecisionsOptions): DataItem[] {
 }
 
 /** Builds one large table and scans it. @returns the measurements. */
-export function runBigTable(nodes: number): DataItem[] {
-  const table = new NodeTable();
+function runBigTable(nodes: number): DataItem[] {
+  const { table, templates, profiles, placer } = new Scheduler({ shareColumns: false });
   const before = heapBytes();
   const start = cpuMillis();
   for (let i = 0; i < nodes; i++) table.setNode(nodeOf(i, true));
   const buildSeconds = (cpuMillis() - start) / 1000;
   const bytes = (heapBytes() - before) / nodes;
-  const pod = new TemplateTable().intern(PLAIN);
-  const profile = buildProfile();
-  const decideOnce = (i: number) =>
-    decide({ table, profile, pod: podOf(i, pod), nominations: new Map(), seed: i }, SCRATCH);
+  const template = templates.intern(PLAIN);
+  const profile = profiles.get("default-scheduler")!;
+  const decideOnce = (i: number) => placer.decide({ pod: podOf(i, template), profile });
   for (let i = 0; i < WARM_UPS; i++) decideOnce(i);
   const passes: number[] = [];
   const coreStart = cpuMillis();
@@ -260,8 +245,6 @@ export function runBigTable(nodes: number): DataItem[] {
   ];
 }
 
-const SCRATCH = new Scratch();
-
 /** Bytes of objects and buffers, after a garbage collection if one can be triggered. */
 function heapBytes(): number {
   (globalThis as { gc?: () => void }).gc?.();
@@ -269,19 +252,42 @@ function heapBytes(): number {
   return heapUsed + external;
 }
 
+/** Runs cases on a cluster of charts. Equal hashes mean equal nodes, victims and messages. */
+function runCases(cases: typeof CASES, options: DecisionsOptions): DataItem[] {
+  const labels = { Nodes: String(options.nodes), Templates: String(options.templates) };
+  const table = [["case", "µs/pod", "bound", "rejected", "victims", "hash"]];
+  const items = cases.map((one): DataItem => {
+    const { micros, bound, rejected, victims, hash } = measureCase(one, options);
+    table.push([one.id, micros.toFixed(1), ...[bound, rejected, victims, hash].map(String)]);
+    const item = itemOf(one.id, "case", { unit: "µs/pod", labels }, [micros]);
+    return { ...item, data: { ...item.data, Bound: bound, Victims: victims, Hash: hash } };
+  });
+  if (items.length > 0) printTable(table);
+  return items;
+}
+
+export function benchDecisions(options: DecisionsOptions): DataItem[] {
+  const isWanted = (id: string) => options.only.length === 0 || options.only.includes(id);
+  return [
+    ...isWanted("simple") ? runSimple(options) : [],
+    ...runCases(CASES.filter(({ id }) => isWanted(id)), options),
+    ...isWanted("big") ? runBigTable(options.bigNodes) : [],
+  ];
+}
+
 if (import.meta.main) {
-  const kinds = Object.keys(WORKLOADS).map((name) => ({ id: name, name: "" }));
   const options = readFlags("decisions", {
     "nodes": [integer(1), "5000", "nodes that each pod is decided over"],
-    "pods": [integer(1), "20000", "pods of each kind"],
-    "rounds": [integer(1), "5", "times that each kind is measured; the median counts"],
-    "big": [integer(0), "1000000", "nodes of the large table; 0 = leave it out", "bigNodes"],
+    "templates": [integer(10), "2000", "different pods in the cluster of the cases"],
+    "percent": [integer(1), "100", "share of its usual steps that each case takes"],
+    "pods": [integer(1), "20000", "simple pods of each kind"],
+    "rounds": [integer(1), "5", "times that simple pods are measured; the median counts"],
+    "big": [integer(1), "1000000", "nodes of the large table", "bigNodes"],
     "json": jsonFlag("decisions"),
-    "only": [text, "", "measure the kinds of pods whose name has this text, and write no result"],
-  }, kinds);
-  const items = runDecisions(options);
-  if (options.only === "" && options.bigNodes > 0) items.push(...runBigTable(options.bigNodes));
-  if (options.only === "") {
+    "only": onlyFlag(PARTS),
+  }, PARTS);
+  const items = benchDecisions(options);
+  if (options.only.length === 0 || options.json) {
     console.log(await writeResult("decisions", items, options.json ?? undefined));
   }
 }

@@ -10,6 +10,7 @@ import { benchKubelet } from "../../bench/kubelet.ts";
 import { benchIngress } from "../../bench/ingress.ts";
 import { benchMicro } from "../../bench/micro.ts";
 import { benchScaling } from "../../bench/scaling.ts";
+import { benchDecisions } from "../../bench/scheduler_decisions.ts";
 import { benchServer } from "../../bench/server.ts";
 import { benchServices } from "../../bench/services.ts";
 import { benchSoak } from "../../bench/soak.ts";
@@ -44,6 +45,19 @@ systemTest(
 
 systemTest("bench micro", [], async () => {
   checkResults(await benchMicro(2), 13);
+});
+
+systemTest("bench decisions", [], () => {
+  const sizes = { nodes: 120, templates: 30, percent: 5, pods: 60, rounds: 2, bigNodes: 2000 };
+  const [items, again] = [0, 1].map(() => benchDecisions({ ...sizes, only: [] }));
+  for (const [at, { data, labels }] of items.entries()) {
+    assert(Number.isFinite(data.Perc50), `${labels.Name} ${labels.Metric}`);
+    if (labels.Metric !== "case") continue;
+    assert(data.Bound > 0, labels.Name);
+    assert.equal(data.Hash, again[at].data.Hash, labels.Name);
+    if (labels.Name.includes("preempt")) assert(data.Victims > 0, labels.Name);
+  }
+  return Promise.resolve();
 });
 
 systemTest("bench dns", ["dnsperf"], async () => {
