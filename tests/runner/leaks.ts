@@ -12,8 +12,12 @@ export const UNCHECKED: readonly string[] = [
   "tests/sim/",
   // The cipher of a fork's random numbers, the module hook of policies, and files of bad traces.
   "agents/lab/",
-  // `balsa fit` opens a fork, with that cipher.
+  // These open a fork, with that cipher.
   "tests/released/aliases_test.ts",
+  "agents/kube_scheduler/policy/plan_queue_test.ts",
+  // The kubelet connects to the sockets of plugins.
+  "agents/kubelet/devices/",
+  "agents/kubelet/plugins/",
   // Starts processes through the code that it tests.
   "agents/kube_scheduler/policy/process/remote_policy_test.ts",
   // The cipher of an archive that is rejected.
