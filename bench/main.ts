@@ -2,10 +2,12 @@
  * `deno task bench NAME [flags]` runs one bench in its own process, `deno task bench` those whose
  * results are in README.md.
  */
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { closest } from "../store/base/flags/flag_table.ts";
+import { AGAINST_HELP, compareTrees, ComparisonError, parseComparison } from "./against.ts";
 import { type Choice, formatChoices } from "./flags.ts";
 import { formatHeadlines } from "./readme.ts";
+import { printTable } from "./result.ts";
 
 /** The subject of each benchmark; each file measures one claim. */
 const BENCHES: readonly (Choice & { readonly file: string })[] = [
@@ -163,7 +165,9 @@ const USAGE =
 
 ${formatChoices(BENCHES)}
 
-deno task bench NAME --help lists the flags of a bench, and what it measures.`;
+deno task bench NAME --help lists the flags of a bench, and what it measures.
+
+${AGAINST_HELP}`;
 
 /** @returns the exit code */
 async function main([name, ...flags]: readonly string[]): Promise<number> {
@@ -179,7 +183,23 @@ async function main([name, ...flags]: readonly string[]): Promise<number> {
     console.error(`bench: no bench is named ${JSON.stringify(name)} (${hint})`);
     return 1;
   }
-  return await runBench(bench, flags);
+  if (flags.includes("--help")) {
+    const code = await runBench(bench, ["--help"]);
+    console.log(`\n${AGAINST_HELP}`);
+    return code;
+  }
+  try {
+    const comparison = parseComparison(flags);
+    if (comparison === null) return await runBench(bench, flags);
+    const table = await compareTrees(dirname(import.meta.dirname!), bench.file, comparison);
+    console.log("\nMedians of all rounds:");
+    printTable(table);
+    return 0;
+  } catch (error) {
+    if (!(error instanceof ComparisonError)) throw error;
+    console.error(`bench ${name}: ${error.message}`);
+    return 1;
+  }
 }
 
 /** @returns the exit code */

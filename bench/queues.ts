@@ -12,7 +12,7 @@ import { run, typicalPodsIn } from "../agents/lab/simulation/run.ts";
 import type { SimulatedPod, Workload } from "../agents/lab/simulation/workload.ts";
 import { EMPTY_NODE, EMPTY_SPEC, type PodSpecRow } from "../scheduler/mod.ts";
 import { choice, file, integer, list } from "../store/base/flags/flag_types.ts";
-import { readFlags } from "./flags.ts";
+import { jsonFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
 
 type Case =
@@ -231,6 +231,7 @@ async function main(): Promise<void> {
       "policies for openb and the queues",
     ],
     "samples": [integer(1), "3", "runs of each row, except the large run"],
+    "json": jsonFlag("queues"),
   });
   const items = await benchQueues(options);
   printTable([
@@ -241,8 +242,10 @@ async function main(): Promise<void> {
       Object.entries(more).map(([name, value]) => `${name} ${value.toFixed(2)}`).join(", "),
     ]),
   ]);
-  if (options.data !== null && options.jobs >= 1_000_000 && options.queue > 0) {
-    console.log(await writeResult("queues", items));
+  if (
+    options.json !== null || options.data !== null && options.jobs >= 1_000_000 && options.queue > 0
+  ) {
+    console.log(await writeResult("queues", items, options.json ?? undefined));
   }
 }
 

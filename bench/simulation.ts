@@ -16,7 +16,7 @@ import { PUBLISHED_POLICIES } from "../agents/lab/experiment/fragmentation_paper
 import { readCsv } from "../agents/api/text/csv.ts";
 import { EMPTY_NODE, EMPTY_SPEC } from "../scheduler/mod.ts";
 import { file, integer, list, name } from "../store/base/flags/flag_types.ts";
-import { readFlags } from "./flags.ts";
+import { jsonFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, writeResult } from "./result.ts";
 
 const SEEDS = Array.from({ length: 10 }, (_, at) => 42 + at);
@@ -229,6 +229,7 @@ if (import.meta.main) {
     "nodes": [integer(1), "100000", "nodes of the large run"],
     "pods": [integer(0), "1000000", "pods of the large run; 0 = leave it out"],
     "job-pods": [integer(0), "20000", "pods of the run with controllers; 0 = leave it out"],
+    "json": jsonFlag("simulation"),
   });
   const items = options.data === null
     ? []
@@ -249,7 +250,7 @@ if (import.meta.main) {
       data.StandardErrors?.toFixed(1) ?? "",
     ]),
   ]);
-  if (options.data !== null && options.pods > 0) {
-    console.log(await writeResult("simulation", items));
+  if (options.json !== null || options.data !== null && options.pods > 0) {
+    console.log(await writeResult("simulation", items, options.json ?? undefined));
   }
 }

@@ -1,0 +1,75 @@
+/** PURE. Compares the results of one bench in two trees, row by row. */
+import { formatNumber } from "./format_number.ts";
+import { type DataItem, summarize } from "./result.ts";
+
+/** The rows of each round in one tree. */
+export type Rounds = readonly (readonly DataItem[])[];
+
+interface Series {
+  readonly row: string;
+  readonly unit: string;
+  readonly values: number[];
+}
+
+/** Labels that describe a run, and not what a row measures. */
+const OF_THE_RUN = new Set(["Peer", "Commit", "Samples", "Warnings"]);
+/** Values that are compared in addition to a row's main one, with their units. */
+const COSTS: Readonly<Record<string, string>> = {
+  CpuMicros: "µs of CPU time",
+  Cpu: "ms of CPU time",
+  CpuSeconds: "s of CPU time",
+  ThreadMicros: "µs of the busiest thread",
+  scheduler_cpu_micros: "µs of the scheduler's CPU time",
+  ResidentMb: "MB resident",
+};
+const IS_COST = /^(ns|µs|ms|s|bytes|kB|MB|MiB|% of a core)\b/;
+
+/**
+ * @param commit names the earlier tree
+ * @returns a table with both medians of each value, and their ratio
+ */
+export function ratioTable(commit: string, earlier: Rounds, now: Rounds): string[][] {
+  const [before, after] = [seriesOf(earlier), seriesOf(now)];
+  const table = [["row", "unit", commit, "now", "ratio", ""]];
+  for (const [id, { row, unit }] of new Map([...after, ...before])) {
+    const [old, own] = [before, after].map((side) =>
+      side.has(id) ? summarize(side.get(id)!.values).Perc50 : undefined
+    );
+    const medians = [old, own].map((value) => value === undefined ? "" : formatNumber(value));
+    if (old === undefined || own === undefined) {
+      table.push([row, unit, ...medians, "", old === undefined ? "only now" : `only in ${commit}`]);
+      continue;
+    }
+    const isCost = IS_COST.test(unit);
+    const ratio = isCost ? old / own : own / old;
+    const order = isCost ? `${commit} / now` : `now / ${commit}`;
+    const meaning = isCost || unit.endsWith("/s") ? `${order}, above 1 is better` : order;
+    table.push([row, unit, ...medians, Number.isFinite(ratio) ? ratio.toFixed(2) : "", meaning]);
+  }
+  return table;
+}
+
+function seriesOf(rounds: Rounds): Map<string, Series> {
+  const all = new Map<string, Series>();
+  for (const item of rounds.flat()) {
+    const row = Object.entries(item.labels).filter(([name]) => !OF_THE_RUN.has(name))
+      .map(([name, value]) => name === "Name" ? value : `${name} ${value}`).join(", ");
+    for (const [unit, value] of valuesOf(item)) {
+      const id = `${row}\n${unit}`;
+      if (!all.has(id)) all.set(id, { row, unit, values: [] });
+      all.get(id)!.values.push(value);
+    }
+  }
+  return all;
+}
+
+function valuesOf({ data, unit }: DataItem): [unit: string, value: number][] {
+  // Only a row with `Min` is a summary of samples; in others, `Perc50` is of single events.
+  const main = "Min" in data ? data.Perc50 ?? data.Average : data.Average ?? data.Rate;
+  const values: [string, number][] = main === undefined ? [] : [[unit, main]];
+  for (const [name, value] of Object.entries(data)) {
+    if (name in COSTS && COSTS[name] !== unit) values.push([COSTS[name], value]);
+    else if (main === undefined) values.push([`${unit} (${name})`, value]);
+  }
+  return values;
+}

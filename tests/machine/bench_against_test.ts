@@ -1,0 +1,77 @@
+/** Tests of `deno task bench NAME --against COMMIT`, in a small clone with its own bench. */
+import assert from "node:assert/strict";
+import { dirname, join } from "node:path";
+import { compareTrees } from "../../bench/against.ts";
+import { projectRoot } from "../source_tree.ts";
+import { run } from "../system/cluster.ts";
+import { requireTool, systemTest } from "../system/tools.ts";
+
+/** Its time is the product's cost multiplied by the harness's load. It logs each run. */
+const BENCH = `
+import { COST } from "../agents/cost.ts";
+import { LOAD } from "../tests/load.ts";
+const [log, , json] = Deno.args;
+if (log === "--help") Deno.exit(0);
+if (log === "--fail") Deno.exit(3);
+if (log === "--silent") Deno.exit(0);
+Deno.writeTextFileSync(log, COST + " ", { append: true });
+const item = { data: { Average: COST * LOAD }, unit: "ms", labels: { Name: "step" } };
+Deno.writeTextFileSync(json, JSON.stringify({ dataItems: [item] }));
+`;
+
+systemTest("bench --against alternates two products under the current load", ["git"], async () => {
+  await using stack = new AsyncDisposableStack();
+  const root = stack.adopt(await Deno.makeTempDir(), (it) => Deno.remove(it, { recursive: true }));
+  const write = (files: Readonly<Record<string, string>>) => {
+    for (const [path, text] of Object.entries(files)) {
+      Deno.mkdirSync(dirname(join(root, path)), { recursive: true });
+      Deno.writeTextFileSync(join(root, path), text);
+    }
+  };
+  const git = async (...args: string[]) => {
+    const identity = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
+    const { code, stdout, stderr } = await run(requireTool("git"), [
+      "-C",
+      root,
+      ...identity,
+      ...args,
+    ]);
+    assert.equal(code, 0, stderr);
+    return stdout;
+  };
+  const commit = async (files: Readonly<Record<string, string>>) => {
+    write(files);
+    await git("add", ".");
+    await git("commit", "-m", "change");
+  };
+  const compare = (commit: string, flag: string) =>
+    compareTrees(root, "step.ts", { commit, rounds: 2, flags: [flag] });
+  await assert.rejects(compare("HEAD", ""), /needs a git clone/);
+  await git("init");
+  await commit({ "deno.json": "{}", "agents/cost.ts": "export {};", ".gitignore": "log" });
+  await commit({
+    "agents/cost.ts": "export const COST = 6;",
+    "tests/load.ts": "export const LOAD = 1;",
+  });
+  await commit({
+    "agents/cost.ts": "export const COST = 2;",
+    "tests/load.ts": "export const LOAD = 100;",
+    "bench/step.ts": BENCH,
+  });
+  const log = join(root, "log");
+  assert.deepEqual((await compare("HEAD~1", log)).slice(1), [
+    ["step", "ms", "600", "200", "3.00", "HEAD~1 / now, above 1 is better"],
+  ]);
+  assert.equal(Deno.readTextFileSync(log), "6 2 2 6 ");
+  assert.equal(await git("status", "--porcelain"), "");
+  await assert.rejects(compare("HEAD~2", log), /does not load with the code of HEAD~2.*COST/s);
+  await assert.rejects(compare("v9", log), /this clone has no commit "v9"/);
+  await assert.rejects(compare("HEAD", "--fail"), /failed in HEAD with exit code 3/);
+  await assert.rejects(compare("HEAD", "--silent"), /writes no result/);
+});
+
+systemTest("bench --against reports that git is missing", [], async () => {
+  const args = ["run", "-A", "-q", join(projectRoot(), "bench/main.ts"), "dns", "--against=HEAD"];
+  const { code, stderr } = await run(Deno.execPath(), args, { env: { PATH: "/nonexistent" } });
+  assert.deepEqual([code, stderr], [1, "bench dns: --against needs git, which is not on PATH\n"]);
+});
