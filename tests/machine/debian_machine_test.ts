@@ -1,15 +1,17 @@
 /**
- * Tests the release archive on Debian 13 in QEMU: with systemd, version 2 of control groups,
- * Debian's containerd and a registry. `deno task test` with this file's path runs it alone.
+ * Tests the release archive on Debian 13 in QEMU: with systemd, version 2 of control groups and a
+ * registry. It runs with Debian's containerd, and also with CRI-O if that is on PATH.
  */
 import assert from "node:assert/strict";
 import * as checks from "./guest/checks.ts";
-import { provideImages } from "./guest/images.ts";
+import { prepareGuest } from "./guest/images.ts";
 import { API_PORT, checkServices, type GuestCluster, installCluster } from "./guest/install.ts";
 import { Guest } from "./guest/machine.ts";
 import { checkTeardown, readState } from "./guest/removal.ts";
+import { checkBoot, checkUpgrade } from "./guest/restarts.ts";
+import { CONTAINERD, CRIO, type GuestRuntime } from "./guest/runtimes.ts";
 import { NODE_PORT } from "./guest/workload.ts";
-import { systemTest } from "../system/tools.ts";
+import { systemTest, toolPath } from "../system/tools.ts";
 
 const NEEDS = [
   ...["root", "qemu", "qemu-img", "mmdebstrap", "mke2fs", "ssh", "ssh-keygen"],
@@ -30,16 +32,21 @@ const STEPS: Readonly<Record<string, (cluster: GuestCluster) => Promise<void>>> 
     checks.checkReadOnlyVolumes,
   "an OOM kill ends the whole container, and containers get no swap": checks.checkOomKill,
   "the kernel would kill a Guaranteed pod before the server and the agent": checks.checkOomOrder,
-  "the Deployment serves again after a reboot": async (cluster) => {
-    await cluster.guest.reboot();
-    await checks.checkServes(cluster);
-  },
-  "a power cut under writes loses no acknowledged write": checks.checkPowerCut,
+  "after a reboot, a StatefulSet has its data, no finished container runs, and no count falls": (
+    cluster,
+  ) => checkBoot(cluster, () => cluster.guest.reboot()),
+  "the Deployment serves again after the reboot": checks.checkServes,
+  "a power cut under writes loses no acknowledged write, no data and no restart count": (cluster) =>
+    checkBoot(cluster, () => checks.checkPowerCut(cluster)),
   "the Deployment serves again after the power cut, with its Secrets in memory": async (
     cluster,
   ) => {
     await checks.checkServes(cluster);
     await checks.checkSecretsInMemory(cluster);
+  },
+  "balsa upgrade restarts no container, and the Deployment serves": async (cluster) => {
+    await checkUpgrade(cluster);
+    await checks.checkServes(cluster);
   },
 };
 
@@ -51,7 +58,7 @@ async function runSteps(t: Deno.TestContext, guest: Guest): Promise<void> {
   await step("the machine boots with version 2 of control groups", async () => {
     await guest.powerOn();
     assert.equal(await guest.shell("stat --file-system --format %T /sys/fs/cgroup"), "cgroup2fs\n");
-    await provideImages(guest);
+    await prepareGuest(guest);
     before = await readState(guest);
   });
   let cluster: GuestCluster;
@@ -62,10 +69,15 @@ async function runSteps(t: Deno.TestContext, guest: Guest): Promise<void> {
   await step("balsa teardown leaves the machine as it was", () => checkTeardown(cluster, before));
 }
 
-systemTest("the release archive runs a web application on Debian 13", NEEDS, async (t) => {
+async function testMachine(t: Deno.TestContext, runtime: GuestRuntime): Promise<void> {
   const directory = await Deno.makeTempDir({ prefix: "balsa-guest-" });
   try {
-    await using guest = await Guest.create(directory, [API_PORT, checks.INGRESS_PORT, NODE_PORT]);
+    await using guest = await Guest.create(directory, runtime, [
+      API_PORT,
+      checks.INGRESS_PORT,
+      NODE_PORT,
+    ]);
+    console.log(`runtime: ${runtime.name}; QEMU: ${guest.processor.join(" ")}`);
     try {
       await runSteps(t, guest);
     } catch (error) {
@@ -75,4 +87,9 @@ systemTest("the release archive runs a web application on Debian 13", NEEDS, asy
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
-});
+}
+
+for (const runtime of toolPath("crio") === null ? [CONTAINERD] : [CONTAINERD, CRIO]) {
+  const name = `the release archive runs a web application on Debian 13 with ${runtime.name}`;
+  systemTest(name, NEEDS, (t) => testMachine(t, runtime));
+}

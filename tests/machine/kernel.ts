@@ -1,13 +1,14 @@
 /**
  * Runs a program in a kernel of Debian's, for features that this machine's kernel may lack. It has
- * read access to this machine's files, and its own network. QEMU emulates the processor, because
- * not every machine supports virtualisation; this is about ten times slower.
+ * read access to this machine's files, and its own network. Without KVM, QEMU emulates the
+ * processor, which is about ten times slower.
  */
 import assert from "node:assert/strict";
 import { basename, join } from "node:path";
 import { run } from "../system/cluster.ts";
 import { run as must } from "../system/runtime/directory.ts";
 import { requireTool } from "../system/tools.ts";
+import { processorFlags } from "./accelerator.ts";
 
 /** To see this machine's files, in the order in which they need each other. */
 const FIRST_MODULES = [
@@ -44,7 +45,8 @@ export async function runInKernel(
     const socket = join(directory, "files");
     const server = await serveFiles(socket);
     const { stdout, stderr } = await run(requireTool("qemu"), [
-      ..."-accel tcg -cpu Nehalem -nodefaults -nographic -no-reboot".split(" "),
+      ...await processorFlags(join(boot, image)),
+      ..."-nodefaults -nographic -no-reboot".split(" "),
       ...["-m", MEMORY, "-object", `memory-backend-memfd,id=memory,size=${MEMORY},share=on`],
       ...["-numa", "node,memdev=memory", "-chardev", `socket,id=files,path=${socket}`],
       ...["-device", "vhost-user-fs-pci,chardev=files,tag=files", "-serial", "stdio"],

@@ -22,9 +22,12 @@ const PACKAGES = [
   ...["e2fsprogs", "procps", "openssh-server", "docker-registry", "ca-certificates"],
   // A node needs these.
   ...["containerd", "containernetworking-plugins", "nftables", "iproute2", "iptables", "conntrack"],
+  // For CRI-O.
+  ...["conmon", "crun", "libsqlite3-0", "skopeo"],
 ];
 
 const FILES: Readonly<Record<string, string>> = {
+  "etc/apt/sources.list": "deb [trusted=yes] file:/srv/packages ./",
   "etc/hostname": NODE_NAME,
   "etc/hosts": `127.0.0.1 localhost\n127.0.1.1 ${NODE_NAME}\n::1 localhost`,
   "etc/fstab": `/dev/vda / ext4 errors=remount-ro 0 1\n/dev/vdb ${PAYLOAD} ext4 defaults 0 2`,
@@ -48,6 +51,17 @@ const BEFORE = `mkdir -p "$1/etc/initramfs-tools/conf.d" "$1/usr/share/initramfs
 echo MODULES=list > "$1/etc/initramfs-tools/conf.d/small"
 printf '%s\\n' virtio_pci virtio_blk ext4 > "$1/usr/share/initramfs-tools/modules.d/disk"`;
 
+/** Runs after that. The packages become a repository, so a test can remove and install them. */
+const KEEP_PACKAGES = `set -e
+mkdir "$1/srv/packages"; cd "$1/srv/packages"
+for file in "$1"/var/cache/apt/archives/*.deb; do
+  name=$(dpkg-deb --field "$file" Package).deb
+  case $name in linux-*) continue; esac
+  mv "$file" $name
+  dpkg-deb --field $name
+  printf 'Filename: ./%s\\nSize: %s\\nSHA256: %.64s\\n\\n' $name $(stat --format %s $name) "$(sha256sum $name)"
+done > Packages`;
+
 /**
  * Runs in the new root. containerd loads its own AppArmor profile; compiling those of desktop
  * programs is slow, as is the work of a first boot.
@@ -70,7 +84,7 @@ export interface BaseImage {
 
 /** Builds the image, unless the cache has it. Errors: rejects with the output of mmdebstrap. */
 export async function ensureBaseImage(): Promise<BaseImage> {
-  const recipe = JSON.stringify([SUITE, PACKAGES, FILES, BEFORE, AFTER]);
+  const recipe = JSON.stringify([SUITE, PACKAGES, FILES, BEFORE, KEEP_PACKAGES, AFTER]);
   const digest = createHash("sha256").update(recipe).digest("hex").slice(0, 16);
   const cache = join(Deno.env.get("XDG_CACHE_HOME") || join(homedir(), ".cache"), "balsa-tests");
   const directory = join(cache, `debian-${digest}`);
@@ -125,6 +139,7 @@ async function installPackages(root: string): Promise<void> {
     "--dpkgopt=force-unsafe-io",
     `--include=${PACKAGES.join(",")}`,
     `--setup-hook=${BEFORE}`,
+    `--customize-hook=${KEEP_PACKAGES}`,
     ...[SUITE, root, `deb ${debianMirror()} ${SUITE} main`],
   ]);
 }

@@ -1,11 +1,11 @@
 /** Provides the guest's images: one in its registry, and the sandbox image in a directory. */
-import assert from "node:assert/strict";
 import { join } from "node:path";
 import { IMAGES } from "../../../agents/up/machine/setup/plan_setup.ts";
 import { run } from "../../system/runtime/directory.ts";
 import { makeTestImages, type TestImage, writeImages } from "../../system/runtime/image.ts";
 import { REGISTRY_PORT } from "./base_image.ts";
 import type { Guest } from "./machine.ts";
+import { sandboxImageOf } from "./runtimes.ts";
 
 /** In the guest's registry; the node has to pull it. */
 export const PULLED_IMAGE = `localhost:${REGISTRY_PORT}/box:1`;
@@ -15,26 +15,22 @@ export const IMAGE_TEXT = "from the registry";
 /** A shutdown waits for processes that ignore SIGTERM. */
 const PAUSE = ["sh", "-c", "trap exit TERM; sleep 2147483647 & wait"];
 
-export async function provideImages(guest: Guest): Promise<void> {
-  const dump = await guest.shell("containerd config dump");
-  const sandbox = /sandbox_image = "(.+)"/.exec(dump)?.[1];
-  assert(sandbox !== undefined, `containerd names no sandbox image:\n${dump}`);
+/** Fills the registry while the guest has skopeo, and then sets up its runtime. */
+export async function prepareGuest(guest: Guest): Promise<void> {
   const [{ layers }] = await makeTestImages(guest.directory);
-  await copyImage(guest, `${IMAGES}/sandbox.tar`, {
-    name: sandbox,
-    layers,
-    config: { Cmd: PAUSE },
-  });
   const page = join(guest.directory, "page");
   await Deno.mkdir(join(page, "www"), { recursive: true });
   await Deno.writeTextFile(join(page, "www/index.html"), IMAGE_TEXT);
   const config = { Cmd: ["sh"] };
   await copyImage(guest, "/run/box.tar", { name: PULLED_IMAGE, layers: [...layers, page], config });
-  // containerd might still be starting.
-  await guest.eventually(() => guest.shell("ctr images import /run/box.tar"));
-  await guest.eventually(() => guest.shell(`ctr images push --plain-http ${PULLED_IMAGE}`));
-  // containerd's namespaces share their layers.
-  await guest.shell(`ctr images delete --sync ${PULLED_IMAGE}`);
+  const push =
+    `skopeo copy --dest-tls-verify=false oci-archive:/run/box.tar docker://${PULLED_IMAGE}`;
+  // The registry might still be starting.
+  await guest.eventually(() => guest.shell(push));
+  const { prepare, showConfig } = guest.runtime;
+  await guest.shell(prepare);
+  const name = sandboxImageOf(await guest.shell(showConfig));
+  await copyImage(guest, `${IMAGES}/sandbox.tar`, { name, layers, config: { Cmd: PAUSE } });
 }
 
 async function copyImage(guest: Guest, path: string, image: TestImage): Promise<void> {

@@ -5,7 +5,7 @@ import { projectRoot } from "../../source_tree.ts";
 import { Kubectl } from "../../system/cluster.ts";
 import type { Guest } from "./machine.ts";
 import { DOWNLOADS, USE_CACHE } from "./payload.ts";
-import { WEB } from "./workload.ts";
+import { STATEFUL, WEB } from "./workload.ts";
 
 export const API_PORT = 6443;
 
@@ -16,18 +16,6 @@ export interface GuestCluster {
   readonly kubectl: Kubectl;
 }
 
-/** Moves the package `conntrack` from the machine to its only repository. */
-const REMOVE_PACKAGE = `mkdir -p /srv/packages /run/conntrack/DEBIAN /run/conntrack/usr/sbin
-cd /srv/packages
-cp /usr/sbin/conntrack /run/conntrack/usr/sbin
-dpkg --status conntrack | grep -v ^Status > /run/conntrack/DEBIAN/control
-dpkg-deb -Znone --build /run/conntrack conntrack.deb
-dpkg-deb --field conntrack.deb > Packages
-printf 'Filename: ./conntrack.deb\\nSize: %s\\nSHA256: %.64s\\n' \\
-  $(stat --format %s conntrack.deb) "$(sha256sum conntrack.deb)" >> Packages
-echo 'deb [trusted=yes] file:/srv/packages ./' > /etc/apt/sources.list
-dpkg --remove conntrack`;
-
 async function readGuide(): Promise<string> {
   const page = await Deno.readTextFile(join(projectRoot(), "agents/docs/run_a_cluster.md"));
   const commands = /^## On real machines\n[^]*?\n((?: {4}.+\n)+)/m.exec(page)![1];
@@ -35,12 +23,12 @@ async function readGuide(): Promise<string> {
   return commands;
 }
 
-/** Resolves when a pod has run, and the web server's manifest is in place. */
+/** Resolves when a pod has run, and the application's manifest is in place. */
 export async function installCluster(guest: Guest): Promise<GuestCluster> {
-  const manifest = WEB.map((object) => JSON.stringify(object)).join("\n---\n");
-  await guest.shell(`cat > ${DOWNLOADS}/app.yaml\n${REMOVE_PACKAGE}`, manifest);
+  const manifest = [...WEB, ...STATEFUL].map((object) => JSON.stringify(object)).join("\n---\n");
+  await guest.shell(`cat > ${DOWNLOADS}/app.yaml`, manifest);
   const printed = await guest.shell(`${USE_CACHE}\ncd ${DOWNLOADS}\n${await readGuide()}`);
-  assert.match(printed, /^installing conntrack$/m);
+  for (const line of guest.runtime.setupLines) assert.match(printed, line);
   assert.match(printed, /^ready: the node node1 has run a pod$/m);
   const config = await guest.shell(`cat ${/KUBECONFIG=(\S+)/.exec(printed)?.[1]}`);
   const kubeconfig = join(guest.directory, "kubeconfig");
@@ -63,6 +51,11 @@ ls /etc/balsa`);
   assert.doesNotMatch(facts, /token|Ctrl-C/);
   const secrets = await guest.eventually(() => kubectl.ok("get secrets -n kube-system -o name"));
   assert.doesNotMatch(secrets, /bootstrap-token/);
+  const runtime = "get nodes -o jsonpath={.items[*].status.nodeInfo.containerRuntimeVersion}";
+  assert.equal(
+    (await guest.eventually(() => kubectl.ok(runtime))).split(":")[0],
+    guest.runtime.name,
+  );
 }
 
 /** Repeats the request if it fails: the emulated server can exceed its own timeouts. */

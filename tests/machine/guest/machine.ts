@@ -1,6 +1,6 @@
 /**
- * A Debian machine in QEMU, with a power switch and a root shell. The processor is emulated, because
- * not every machine supports virtualisation. The guest can't open connections to the outside.
+ * A Debian machine in QEMU, with a power switch and a root shell. The guest can't open connections
+ * to the outside.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -8,8 +8,10 @@ import { freePort } from "../../free_port.ts";
 import { type CommandResult, run } from "../../system/cluster.ts";
 import { endProcess, run as must } from "../../system/runtime/directory.ts";
 import { requireTool } from "../../system/tools.ts";
+import { processorFlags } from "../accelerator.ts";
 import { type BaseImage, ensureBaseImage, NODE_ADDRESS } from "./base_image.ts";
 import { makePayload } from "./payload.ts";
+import type { GuestRuntime } from "./runtimes.ts";
 
 /** Only a failing test waits this long. */
 const LONGEST_SECONDS = 1800;
@@ -24,15 +26,27 @@ const KERNEL_ARGUMENTS = [
   "no_timer_check nowatchdog tsc=reliable systemd.service_watchdogs=0",
 ].join(" ");
 
+interface GuestParts {
+  readonly base: BaseImage;
+  readonly ports: readonly number[];
+  readonly processor: readonly string[];
+  readonly runtime: GuestRuntime;
+}
+
 export class Guest implements AsyncDisposable {
   readonly directory: string;
+  readonly runtime: GuestRuntime;
+  /** Flags of QEMU. */
+  readonly processor: readonly string[];
   readonly #base: BaseImage;
   /** Ports of this machine's loopback address, by the guest's port. */
   readonly #ports: ReadonlyMap<number, number>;
   #qemu: Deno.ChildProcess | null = null;
   #hasExited = true;
 
-  private constructor(directory: string, base: BaseImage, ports: readonly number[]) {
+  private constructor(directory: string, { base, ports, processor, runtime }: GuestParts) {
+    this.runtime = runtime;
+    this.processor = processor;
     this.directory = directory;
     this.#base = base;
     this.#ports = new Map([22, ...ports].map((port) => [port, freePort()]));
@@ -42,14 +56,23 @@ export class Guest implements AsyncDisposable {
    * Creates the disks of a machine that is switched off.
    * @param ports TCP ports of the guest that this machine can reach
    */
-  static async create(directory: string, ports: readonly number[]): Promise<Guest> {
+  static async create(
+    directory: string,
+    runtime: GuestRuntime,
+    ports: readonly number[],
+  ): Promise<Guest> {
     const key = join(directory, "key");
     await must(requireTool("ssh-keygen"), ["-q", "-t", "ed25519", "-N", "", "-f", key]);
     const base = await ensureBaseImage();
-    await makePayload(join(directory, "payload"), `${key}.pub`);
+    await makePayload(join(directory, "payload"), `${key}.pub`, runtime.programs());
     const overlay = ["create", "-f", "qcow2", "-F", "raw", "-b", base.disk];
     await must(requireTool("qemu-img"), [...overlay, join(directory, "disk")]);
-    return new Guest(directory, base, ports);
+    return new Guest(directory, {
+      base,
+      ports,
+      processor: await processorFlags(base.kernel),
+      runtime,
+    });
   }
 
   /** @returns the port of 127.0.0.1 that is forwarded to this port of the guest */
@@ -69,7 +92,8 @@ export class Guest implements AsyncDisposable {
       args: [
         ...["--pdeathsig", "KILL", requireTool("qemu")],
         // One processor: the other tests need the rest.
-        ..."-accel tcg,tb-size=1024 -cpu Nehalem -m 3G -nodefaults -display none".split(" "),
+        ...this.processor,
+        ..."-m 3G -nodefaults -display none".split(" "),
         ...["-no-reboot", "-device", "virtio-rng-pci"],
         ...["-serial", `file:${join(this.directory, "console")}`],
         ...["-drive", drive("disk", "qcow2"), "-drive", drive("payload", "raw")],
@@ -93,7 +117,7 @@ export class Guest implements AsyncDisposable {
   async reboot(): Promise<void> {
     // The connection may end before the command does.
     await this.#ssh("systemctl reboot");
-    await retry(() => assert(this.#hasExited, "the guest has not shut down"), () => false);
+    await this.#retry(() => assert(this.#hasExited, "the guest has not shut down"), () => false);
     assert.match(await this.#console(), /reboot: Restarting system/);
     await this.powerOn();
   }
@@ -107,7 +131,7 @@ export class Guest implements AsyncDisposable {
 
   /** Repeats a check until it passes. Errors: rejects with its last error, also if QEMU exits. */
   eventually<T>(check: () => T | Promise<T>): Promise<T> {
-    return retry(check, () => this.#hasExited);
+    return this.#retry(check, () => this.#hasExited);
   }
 
   /** @returns the console of this boot and the journal of all boots, to explain a failure */
@@ -140,17 +164,18 @@ export class Guest implements AsyncDisposable {
       command,
     ], { stdin });
   }
-}
 
-async function retry<T>(check: () => T | Promise<T>, isHopeless: () => boolean): Promise<T> {
-  const deadline = performance.now() + LONGEST_SECONDS * 1000;
-  for (;;) {
-    try {
-      return await check();
-    } catch (error) {
-      if (isHopeless() || performance.now() > deadline) throw error;
-      // Each check takes processor time from the guest.
-      await new Promise((resolve) => setTimeout(resolve, 3000));
+  async #retry<T>(check: () => T | Promise<T>, isHopeless: () => boolean): Promise<T> {
+    const deadline = performance.now() + LONGEST_SECONDS * 1000;
+    // Each check takes processor time from the guest, and more from an emulated one.
+    const pauseMillis = this.processor.includes("kvm") ? 300 : 3000;
+    for (;;) {
+      try {
+        return await check();
+      } catch (error) {
+        if (isHopeless() || performance.now() > deadline) throw error;
+        await new Promise((resolve) => setTimeout(resolve, pauseMillis));
+      }
     }
   }
 }

@@ -1,35 +1,58 @@
 /**
- * The guest's second disk: the release archive, Deno's cache, and the key for ssh. Deno's compiler
- * runs on this machine, because the guest is slow.
+ * The guest's second disk: two release archives, Deno's cache, and the key for ssh. Deno's
+ * compiler runs on this machine, because the guest is slow.
  */
 import { basename, join } from "node:path";
-import { buildArchives } from "../../../agents/package/archive.ts";
 import { BUNDLE } from "../../../agents/up/machine/start_command.ts";
 import { run } from "../../system/runtime/directory.ts";
+import { Archives } from "../upgrade/archives.ts";
 import { makeDisk, PAYLOAD } from "./base_image.ts";
+import { PROGRAMS } from "./runtimes.ts";
 
 /** The guest's directory with the archive. */
 export const DOWNLOADS = `${PAYLOAD}/downloads`;
+/** The same program under another commit, and the guest's directory with its archive. */
+export const NEXT_RELEASE = { commit: "aaaaaaaa", directory: `${PAYLOAD}/next` } as const;
 /** Precedes the commands of Balsa in the guest. */
 export const USE_CACHE = `export DENO_DIR=${PAYLOAD}/deno`;
 
 /** Deno's cache is keyed by path, so the files are mounted where the guest unpacks them. */
 const FILL_CACHE = `set -e
 mount --bind "$0" ${PAYLOAD}
-tar -C ${PAYLOAD} -xf ${DOWNLOADS}/*.tar.gz
-cd ${PAYLOAD}/balsa-*
 ${USE_CACHE}
-for command in server agent setup teardown; do bin/balsa $command --help; done
-libexec/deno cache --quiet --no-config --no-lock ${BUNDLE}/*worker.js
-rm -r "$PWD"`;
+for archive in ${DOWNLOADS}/*.tar.gz ${NEXT_RELEASE.directory}/*.tar.gz; do
+  tree=${PAYLOAD}/$(basename $archive .tar.gz)
+  mkdir $tree; tar -C $tree --strip-components 1 -xf $archive; cd $tree
+  for command in server agent setup teardown upgrade; do bin/balsa $command --help; done
+  libexec/deno cache --quiet --no-config --no-lock ${BUNDLE}/*worker.js
+  rm -r $tree
+done`;
 
-/** @param publicKey path of the key with which root can log in */
-export async function makePayload(disk: string, publicKey: string): Promise<void> {
-  const files = `${disk}-files`;
+/**
+ * @param publicKey path of the key with which root can log in
+ * @param programs paths of programs to copy
+ */
+export async function makePayload(
+  disk: string,
+  publicKey: string,
+  programs: readonly string[],
+): Promise<void> {
+  const [files, built] = [`${disk}-files`, `${disk}-archives`];
   await Deno.mkdir(files, { mode: 0o755 });
-  await buildArchives(join(files, basename(DOWNLOADS)), ["amd64"]);
+  const archives = await Archives.build(built);
+  const next = await archives.variant(NEXT_RELEASE.commit, "");
+  const copies = {
+    [DOWNLOADS]: [archives.own.path],
+    [NEXT_RELEASE.directory]: [next.path],
+    [PROGRAMS]: programs,
+  };
+  for (const [inGuest, paths] of Object.entries(copies)) {
+    const directory = join(files, basename(inGuest));
+    await Deno.mkdir(directory);
+    for (const path of paths) await Deno.copyFile(path, join(directory, basename(path)));
+  }
   await run("unshare", ["--mount", "sh", "-c", FILL_CACHE, files]);
   await Deno.copyFile(publicKey, join(files, "key.pub"));
   await makeDisk(files, disk, "2G");
-  await Deno.remove(files, { recursive: true });
+  for (const directory of [files, built]) await Deno.remove(directory, { recursive: true });
 }

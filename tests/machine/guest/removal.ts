@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { LOGIND_DIRECTORY, MARK } from "../../../agents/kubelet/shutdown/logind.ts";
 import type { GuestCluster } from "./install.ts";
 import type { Guest } from "./machine.ts";
-import { USE_CACHE } from "./payload.ts";
+import { NEXT_RELEASE, USE_CACHE } from "./payload.ts";
 
 /** Services that have exited are left out: they differ between the first boot and later ones. */
 const STATE =
@@ -14,13 +14,13 @@ find /sys/fs/cgroup -type d
 nft list ruleset
 ls /sys/class/net
 ip route
-find /etc/systemd /etc/cni /usr/local/bin ! -type d
-ls -d /etc/balsa /var/lib/kubelet /var/log/pods /var/log/containers 2>/dev/null || true
-ctr --namespace k8s.io containers list --quiet`;
+find /etc/systemd /etc/cni /opt/cni /usr/local/bin ! -type d 2>/dev/null || true
+find /etc/containers -name '*balsa*'
+ls -d /etc/balsa /var/lib/kubelet /var/log/pods /var/log/containers 2>/dev/null || true`;
 
 /** @returns lines that describe the units, mounts, cgroups, rules, network and containers */
 export async function readState(guest: Guest): Promise<readonly string[]> {
-  return (await guest.shell(STATE)).split("\n").sort();
+  return (await guest.shell(`${STATE}\n${guest.runtime.listContainers}`)).split("\n").sort();
 }
 
 export async function checkTeardown(
@@ -40,7 +40,14 @@ mkdir -p ${LOGIND_DIRECTORY}; cat > ${LOGIND_DIRECTORY}/99-kubelet.conf
     MARK,
   );
   const running = (await readState(guest)).join("\n");
-  for (const part of ["CNI-HOSTPORT-DNAT", "kubepods.slice", "/kubepods/", "99-kubelet.conf"]) {
+  for (
+    const part of [
+      "CNI-HOSTPORT-DNAT",
+      "kubepods.slice",
+      guest.runtime.podCgroups,
+      "99-kubelet.conf",
+    ]
+  ) {
     assert(running.includes(part), `${part} is not in\n${running}`);
   }
   const printed = await guest.shell(`${USE_CACHE}\nbalsa teardown`);
@@ -52,6 +59,7 @@ mkdir -p ${LOGIND_DIRECTORY}; cat > ${LOGIND_DIRECTORY}/99-kubelet.conf
     added: after.filter((line) => !before.includes(line)),
     removed: before.filter((line) => !after.includes(line)),
   }, { added: [], removed: [] });
-  const left = `${USE_CACHE}\n/opt/balsa-*/bin/balsa teardown --delete-data >&2\nls /var/lib`;
-  assert.doesNotMatch(await guest.shell(left), /^(balsa|balsa-agent|kubelet)$/m);
+  const left =
+    `${USE_CACHE}\n/opt/balsa-*${NEXT_RELEASE.commit}*/bin/balsa teardown --delete-data >&2\nls /var/lib`;
+  assert.doesNotMatch(await guest.shell(left), /^(balsa|balsa-agent|balsa-plugin.*|kubelet)$/m);
 }

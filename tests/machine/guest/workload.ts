@@ -65,6 +65,51 @@ export const WEB: readonly object[] = [
   }),
 ];
 
+/** Each start of a container of the pod `once` appends a line to a file here. */
+export const ONCE_DIRECTORY = "/srv/once";
+
+function container(name: string, script: string): object {
+  const command = ["sh", "-c", `trap "exit 1" TERM; ${script}`];
+  return {
+    name,
+    image: PULLED_IMAGE,
+    command,
+    volumeMounts: [{ name: "data", mountPath: "/data" }],
+  };
+}
+
+const WAIT = "sleep 99999 & wait";
+/** It fails at its first start, so that it has a restart count to lose. */
+const DATABASE = "cat /proc/sys/kernel/random/uuid >> /data/starts; " +
+  `[ $(wc -l < /data/starts) -gt 1 ] || exit 1; ${WAIT}`;
+
+/** A StatefulSet, and a pod that must not run twice. */
+export const STATEFUL: readonly object[] = [
+  object("apps/v1", "StatefulSet", {
+    spec: {
+      selector: { matchLabels: { app: "db" } },
+      template: {
+        metadata: { labels: { app: "db" } },
+        spec: { containers: [container("db", DATABASE)] },
+      },
+      volumeClaimTemplates: [{
+        metadata: { name: "data" },
+        spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "10Mi" } } },
+      }],
+    },
+  }, "db"),
+  object("v1", "Pod", {
+    spec: {
+      restartPolicy: "Never",
+      volumes: [{ name: "data", hostPath: { path: ONCE_DIRECTORY, type: "DirectoryOrCreate" } }],
+      containers: [
+        container("done", "echo done >> /data/done"),
+        container("running", `echo running >> /data/running; ${WAIT}`),
+      ],
+    },
+  }, "once"),
+];
+
 /** A pod of the class Guaranteed that runs a script once. */
 export function guaranteedPod(name: string, memory: string, script: string): object {
   const resources = { limits: { cpu: "490m", memory } };
