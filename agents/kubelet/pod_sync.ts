@@ -246,6 +246,9 @@ export class PodSync {
   }
 
   async #removeSandboxes(uid: string, sandboxes: Observed["sandboxes"]): Promise<void> {
+    // To stop a sandbox, CRI-O waits minutes for a container that ignores its stop signal.
+    const running = this.#view.of(uid).containers.filter(({ state }) => state === "running");
+    await Promise.allSettled(running.map(({ id }) => this.#config.runtime.stopContainer(id, 1)));
     await tryEach(sandboxes, async ({ id }) => {
       await this.#config.runtime.stopSandbox(id);
       await this.#config.runtime.removeSandbox(id);

@@ -173,6 +173,7 @@ Deno.test("a pod that is force-deleted is stopped immediately", async () => {
   await machine.client.delete(pods, WEB, { gracePeriodSeconds: 0 });
   await machine.pass(200);
   await until(() => machine.calls.includes("stopSandbox"));
+  assert.match(machine.calls.join(), /stopContainer.*stopSandbox/);
 });
 
 Deno.test("the sandbox of a deleted pod is removed once, even if that takes minutes", async () => {
