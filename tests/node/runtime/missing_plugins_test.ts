@@ -1,12 +1,13 @@
-/** Tests of a machine with containerd, but without the CNI plugins. */
+/** Tests of a machine with a container runtime, but without the CNI plugins. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { untilPasses } from "../../until.ts";
 import { balsaInside, makeDataDir, startCluster } from "../../system/cluster.ts";
+import { RUNTIME_NEEDS } from "../../system/runtime/start.ts";
 import { systemTest } from "../../system/tools.ts";
 import { inside, kubectlOn, upFlags, withMachines } from "../../system/two_machines.ts";
 
-const NEEDS = ["root", "kubectl-1.36", "nft", "conntrack", "containerd", "ctr", "runc"] as const;
+const NEEDS = ["root", "kubectl-1.36", "nft", "conntrack", ...RUNTIME_NEEDS] as const;
 
 systemTest("a node is NotReady and balsa check fails until the plugins exist", NEEDS, async () => {
   const pluginDirectory = await makeDataDir();
@@ -17,7 +18,8 @@ systemTest("a node is NotReady and balsa check fails until the plugins exist", N
     const before = await check();
     assert.equal(before.code, 1);
     assert.match(before.stdout, new RegExp(`^problem +CNI plugins +the ${missing}`, "m"));
-    assert.match(before.stdout, /^ok +runtime +containerd /m);
+    assert.match(before.stdout, new RegExp(`^ok +runtime +${runtime.name} `, "m"));
+    assert.match(before.stdout, /they are in \/usr\/lib\/cni\. Run balsa setup/);
     assert.match(before.stdout, /^ok +nft +1\./m);
 
     const flags = upFlags(runtime);

@@ -10,10 +10,18 @@ import { RUNTIME_NEEDS } from "../../system/runtime/start.ts";
 import { systemTest } from "../../system/tools.ts";
 import { ADDRESS, inside, kubectlOn, withMachines } from "../../system/two_machines.ts";
 import { OFFLINE_DENO } from "../../system/offline_deno.ts";
+import { ARCHIVED, writeArchives } from "./images/archives.ts";
 
 const NEEDS = ["root", "kubectl-1.36", "nft", "conntrack", ...RUNTIME_NEEDS] as const;
 const [MIRROR, PRIVATE] = ["127.0.0.1:5000", "127.0.0.1:5001"];
-const IMAGES = { imported: "imported:1", mirrored: "mirrored:1", provided: `${PRIVATE}/app:1` };
+/** What a container prints, by its image. */
+const IMAGES = {
+  ...Object.fromEntries(Object.values(ARCHIVED).flat().map((name) => [name, name])),
+  "mirrored:1": "pulled",
+  [`${PRIVATE}/app:1`]: "pulled",
+};
+/** CRI-O has no settings for these directories. */
+const CRIO_DIRECTORIES = ["/etc/containers", "/run/containers"];
 const API_VERSION = "credentialprovider.kubelet.k8s.io/v1";
 
 const FILES = {
@@ -48,6 +56,12 @@ async function startRegistry(directory: string, image: TestImage) {
   return new Deno.Command(program, { args }).spawn();
 }
 
+/** Hides the machine's files from this test; the runner gives it a mount namespace. */
+async function cover(directory: string, cleanup: AsyncDisposableStack): Promise<void> {
+  await run("mount", ["--mkdir", "-t", "tmpfs", "none", directory]);
+  cleanup.defer(async () => void await run("umount", ["--lazy", directory]));
+}
+
 systemTest(
   "a node without internet runs imported, mirrored and private images",
   NEEDS,
@@ -57,12 +71,16 @@ systemTest(
       for (const [name, text] of Object.entries(FILES)) write(at(name), text);
       await Deno.chmod(at("plugin"), 0o755);
       const [{ layers }] = await makeTestImages(dataDir);
-      const imageOf = (name: string) => ({ name, layers, config: { Cmd: ["echo", name] } });
-      const layout = await writeImages(dataDir, [imageOf("docker.io/library/imported:1")]);
-      await run("tar", ["-C", layout, "-cf", at("images/imported.tar"), "."]);
+      await writeArchives(dataDir, at("images"));
       await using cleanup = new AsyncDisposableStack();
+      const isCrio = runtime.name === "cri-o";
+      for (const path of isCrio ? CRIO_DIRECTORIES : []) await cover(path, cleanup);
       cleanup.adopt(
-        await startRegistry(dataDir, imageOf("pulled")),
+        await startRegistry(dataDir, {
+          name: "pulled",
+          layers,
+          config: { Cmd: ["echo", "pulled"] },
+        }),
         (it) => endProcess(it, "SIGKILL"),
       );
 
@@ -81,20 +99,23 @@ systemTest(
       await agent.shows(/failed to import images.*broken\.tar.*not a complete tar file/);
 
       const kubectl = kubectlOn("node", at("server/kubeconfig"));
-      for (const [name, image] of Object.entries(IMAGES)) {
-        await kubectl(`run ${name} --image=${image} --restart=Never`);
+      const images = Object.entries(IMAGES);
+      for (const [index, [image]] of images.entries()) {
+        await kubectl(`run p${index} --image=${image} --restart=Never`);
       }
-      for (const name of Object.keys(IMAGES)) {
-        await kubectl(`wait pod/${name} --for=jsonpath={.status.phase}=Succeeded --timeout=180s`)
-          .catch(async () => assert.fail(await kubectl("get events") + agent.printed()));
-        assert.match(await kubectl(`logs ${name}`), name === "imported" ? /imported/ : /pulled/);
+      await kubectl("wait pods --all --for=jsonpath={.status.phase}=Succeeded --timeout=180s")
+        .catch(async () => assert.fail(await kubectl("get events") + agent.printed()));
+      for (const [index, [, text]] of images.entries()) {
+        assert.equal(await kubectl(`logs p${index}`), `${text}\n`);
       }
 
-      const hosts = join(runtime.socketPath, "../hosts");
-      assert.equal([...Deno.readDirSync(hosts)].length, 3);
+      const configured = isCrio ? CRIO_DIRECTORIES[0] : join(runtime.socketPath, "../hosts");
+      const listFiles = async () =>
+        (await run("find", [configured, "!", "-type", "d"])).split("\n").filter(Boolean);
+      assert.equal((await listFiles()).length, 3);
       await agent.stop();
       const cleaned = await balsaInside(inside("node"), "cleanup", "--data-dir", at("agent"));
       assert.equal(cleaned.code, 0, cleaned.stderr);
-      assert.deepEqual([...Deno.readDirSync(hosts)], []);
+      assert.deepEqual(await listFiles(), []);
     }),
 );

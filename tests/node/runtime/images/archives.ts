@@ -1,0 +1,54 @@
+/** Archives of images, as the usual programs write them. */
+import { join } from "node:path";
+import { run } from "../../../system/runtime/directory.ts";
+import { makeTestImages, writeImages } from "../../../system/runtime/image.ts";
+
+const [NAME, TAG] = ["io.containerd.image.name", "org.opencontainers.image.ref.name"];
+
+/** The images of each archive. A container prints the name of its image. */
+export const ARCHIVED = {
+  // Two images have the same tag.
+  "ctr.tar": ["docker.io/library/first:1", "docker.io/library/second:1"],
+  "podman.tar": ["registry.example/third:1"],
+  "docker:24.tar": ["fourth:1", "registry.example/fifth:1"],
+} as const;
+
+interface Entry {
+  readonly digest: string;
+  annotations: Record<string, string>;
+}
+
+/**
+ * Writes the files of `ARCHIVED` to `target`.
+ * @param directory gets new subdirectories
+ */
+export async function writeArchives(directory: string, target: string): Promise<void> {
+  const [{ layers }] = await makeTestImages(directory);
+  await Deno.mkdir(target, { recursive: true });
+  for (const [file, names] of Object.entries(ARCHIVED)) {
+    const images = names.map((name) => ({ name, layers, config: { Cmd: ["echo", name] } }));
+    const layout = await writeImages(directory, images);
+    const index = JSON.parse(Deno.readTextFileSync(join(layout, "index.json")));
+    for (const entry of index.manifests as Entry[]) {
+      const name = entry.annotations[NAME];
+      entry.annotations = file === "podman.tar" ? { [TAG]: name } : { [NAME]: name, [TAG]: "1" };
+    }
+    Deno.writeTextFileSync(join(layout, "index.json"), JSON.stringify(index));
+    if (file.startsWith("docker")) convertToDocker(layout, index.manifests);
+    await run("tar", ["-C", layout, "-cf", join(target, file), "."]);
+  }
+}
+
+function convertToDocker(layout: string, entries: readonly Entry[]): void {
+  const pathOf = ({ digest }: Entry) => `blobs/${digest.replace(":", "/")}`;
+  const manifest = entries.map((entry) => {
+    const { config, layers } = JSON.parse(Deno.readTextFileSync(join(layout, pathOf(entry))));
+    return {
+      Config: pathOf(config),
+      Layers: layers.map(pathOf),
+      RepoTags: [entry.annotations[NAME]],
+    };
+  });
+  Deno.writeTextFileSync(join(layout, "manifest.json"), JSON.stringify(manifest));
+  for (const name of ["index.json", "oci-layout"]) Deno.removeSync(join(layout, name));
+}
