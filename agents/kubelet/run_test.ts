@@ -360,7 +360,12 @@ Deno.test("a container's back-off ends when the trust bundle of its volume is cr
   const sources = [{ clusterTrustBundle: { name: "b", path: "ca.pem" } }];
   await machine.create({ volumes: [{ name: "v", projected: { sources } }] });
   const events = () => JSON.stringify(machine.api.all("events"));
-  await machine.passUntil(() => events().includes("MountVolume.SetUp failed"));
+  // The clock stands still, so that no retry is running when the bundle is created.
+  await until(async () => {
+    await machine.pass(0);
+    return events().includes('"reason":"Failed"');
+  });
+  assert.match(events(), /MountVolume.SetUp failed/);
   const trustBundle = "-----BEGIN CERTIFICATE-----\nQQ==\n-----END CERTIFICATE-----\n";
   const bundle = { metadata: { name: "b" }, spec: { trustBundle } };
   await machine.client.create<KubeObject>(clusterTrustBundles, bundle);

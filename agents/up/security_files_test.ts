@@ -6,6 +6,7 @@ import { API_SERVER_SECTIONS, securityOf } from "../flags/api_server_flags.ts";
 import { ReloadCounters } from "./reloadable_file.ts";
 import { readSecurity } from "./security_files.ts";
 import { until } from "../../tests/until.ts";
+import { writeComplete } from "../../tests/support/complete_file.ts";
 
 const CONFIG = "apiVersion: apiserver.config.k8s.io/v1";
 const issuers = (...names: string[]) =>
@@ -67,7 +68,7 @@ Deno.test("a changed file is applied; an invalid one is reported once, and has n
       taken.push(urlsOf(next));
     });
     const change = async (text: string) => {
-      await Deno.writeTextFile(path, text);
+      writeComplete(path, text);
       const before = said.length;
       tick();
       await until(() => said.length > before);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { until } from "../../tests/until.ts";
 import { watchTokenFile } from "./token_file_watch.ts";
+import { writeComplete } from "../../tests/support/complete_file.ts";
 
 Deno.test("tokens are added and removed with the file, and kept while it is invalid", async () => {
   const path = await Deno.makeTempFile();
@@ -13,9 +14,9 @@ Deno.test("tokens are added and removed with the file, and kept while it is inva
     log: (_level, message, fields) => said.push(message + JSON.stringify(fields)),
   });
   const names = () => watch.tokens().map(({ user }) => user.name);
-  const after = async (text: string | null) => {
+  const after = async (text: string | null, write = writeComplete) => {
     if (text === null) await Deno.remove(path);
-    else await Deno.writeTextFile(path, text);
+    else write(path, text);
     const lines = said.length;
     // No further check starts after the line: it could read the next text before `lines` is set.
     await until(() => said.length > lines || (check(), false));
@@ -30,7 +31,11 @@ Deno.test("tokens are added and removed with the file, and kept while it is inva
   assert.deepEqual(await after(null), ["bob"]);
   assert.match(said.join("\n"), /line 1 is not token.*the file is empty.*no such file/s);
   const timer = setTimeout(() => Deno.writeTextFileSync(path, "one,ann,1\ntwo,bob,2\n"), 300);
-  assert.deepEqual(await after("one,an"), ["ann", "bob"], "a line that is written in two parts");
+  assert.deepEqual(
+    await after("one,an", Deno.writeTextFileSync),
+    ["ann", "bob"],
+    "a line that is written in two parts",
+  );
   clearTimeout(timer);
   assert.equal(said.filter((line) => line.startsWith("failed to reload")).length, 3);
   assert.deepEqual(await after("# nobody\n"), []);

@@ -10,6 +10,7 @@ import { nodes, pods } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { mirrorOf, planStaticPods } from "./plan_static_pods.ts";
 import { StaticPods } from "./static_pods.ts";
+import { writeComplete } from "../../../tests/support/complete_file.ts";
 
 const MIRROR = "kubernetes.io/config.mirror";
 const node = { metadata: { name: "n1", uid: "u1" } };
@@ -47,7 +48,8 @@ async function withDirectory(api: FakeApi, run: (parts: Parts) => Promise<void>)
       if (deletionTimestamp) await everybody.delete(pods, target, { gracePeriodSeconds: 0 });
     }
   };
-  const write = (name: string, text: string) => Deno.writeTextFile(join(directory, name), text);
+  const write = (name: string, text: string) =>
+    Promise.resolve(writeComplete(join(directory, name), text));
   try {
     await run({ finish, directory, logged, look, restart, write });
   } finally {
