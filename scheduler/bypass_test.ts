@@ -15,6 +15,7 @@ import {
   randomSpec,
   withOwnVolumes,
 } from "../tests/support/scheduler/generate.ts";
+import { scaled } from "../tests/scale.ts";
 
 const PROFILE = "default-scheduler";
 
@@ -142,7 +143,9 @@ function run(seed: number): number {
 
 Deno.test("caching doesn't change any action", () => {
   const only = Deno.env.get("SEED");
-  const seeds = only === undefined ? Array.from({ length: 150 }, (_, i) => i + 1) : [Number(only)];
+  const seeds = only === undefined
+    ? Array.from({ length: scaled(150) }, (_, i) => i + 1)
+    : [Number(only)];
   let preemptions = 0;
   for (const seed of seeds) {
     try {

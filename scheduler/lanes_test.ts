@@ -1,5 +1,5 @@
 /**
- * Compares 100,000 SIMD decisions with scalar ones, on large tables that fill, empty and change.
+ * Compares SIMD decisions with scalar ones, on large tables that fill, empty and change.
  * Run one case with `SEED=n`.
  */
 
@@ -12,6 +12,7 @@ import { EMPTY_POD, EMPTY_SPEC } from "./rows/pod_row.ts";
 import type { PodRow } from "./rows/pod_row.ts";
 import { buildProfile } from "./plugins/profile.ts";
 import { Dice } from "../tests/support/scheduler/generate.ts";
+import { scaled } from "../tests/scale.ts";
 
 const PROFILE = buildProfile();
 const NOMINATIONS = new Map<string, PodRow[]>();
@@ -87,9 +88,11 @@ function run(seed: number, decisions: number): number {
   return found;
 }
 
-Deno.test("100,000 SIMD decisions equal the scalar ones", () => {
+Deno.test("random SIMD decisions equal the scalar ones", () => {
   const only = Deno.env.get("SEED");
-  const seeds = only === undefined ? Array.from({ length: 20 }, (_, i) => i + 1) : [Number(only)];
+  const seeds = only === undefined
+    ? Array.from({ length: scaled(20) }, (_, i) => i + 1)
+    : [Number(only)];
   let found = 0;
   for (const seed of seeds) {
     try {

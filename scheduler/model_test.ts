@@ -20,6 +20,7 @@ import {
 } from "../tests/support/scheduler/generate.ts";
 import { naiveReasons, naiveTotals } from "../tests/support/scheduler/naive.ts";
 import type { NaiveCluster, NaiveNode } from "../tests/support/scheduler/naive.ts";
+import { scaled } from "../tests/scale.ts";
 
 const PROFILE = buildProfile();
 const NO_NOMINATIONS = new Map<string, PodRow[]>();
@@ -123,10 +124,10 @@ function replaying(seed: number, run: () => void): void {
   }
 }
 
-Deno.test("100,000 decisions equal those of the naive model", () => {
+Deno.test("random decisions equal those of the naive model", () => {
   const scratch = new Scratch();
   let decisions = 0;
-  for (const seed of seeds(2_600)) {
+  for (const seed of seeds(scaled(2_600))) {
     replaying(seed, () => {
       const dice = new Dice(seed);
       const twins = new Twins(dice, 1 + dice.roll(12));
@@ -139,14 +140,14 @@ Deno.test("100,000 decisions equal those of the naive model", () => {
       }
     });
   }
-  assert.ok(decisions >= 100_000 || Deno.env.get("SEED") !== undefined);
+  assert.ok(decisions >= scaled(100_000) || Deno.env.get("SEED") !== undefined);
 });
 
 Deno.test("shared columns give the same results as full decisions", () => {
   const scratch = new Scratch();
   let shared = 0;
   let decisions = 0;
-  for (const seed of seeds(120)) {
+  for (const seed of seeds(scaled(120))) {
     replaying(seed, () => {
       const dice = new Dice(seed);
       const twins = new Twins(dice, 5 + dice.roll(60));

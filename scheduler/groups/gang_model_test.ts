@@ -10,8 +10,9 @@ import { EMPTY_NODE } from "../rows/node_row.ts";
 import { EMPTY_SPEC } from "../rows/pod_row.ts";
 import { Scheduler } from "../scheduler.ts";
 import type { Action } from "../action.ts";
+import { scaled } from "../../tests/scale.ts";
 
-const CASES = 150;
+const CASES = scaled(150);
 const STEPS = 40;
 const PROFILE = "default-scheduler";
 const NODE_CPU = 1000;

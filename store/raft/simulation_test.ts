@@ -1,12 +1,13 @@
 /**
- * Hundreds of random schedules, each from one seed, with the invariants checked after every step. A
+ * Random schedules, each from one seed, with the invariants checked after every step. A
  * failure prints the seed to replay with `RAFT_SEED=n deno test -A store/raft/simulation_test.ts`.
  * It fails unless the run included elections, crashes, snapshots, membership changes and reads.
  */
 import assert from "node:assert/strict";
 import { Simulation, type SimulationCounts } from "../../tests/support/raft/simulation.ts";
+import { scaled } from "../../tests/scale.ts";
 
-const seeds = 400;
+const seeds = scaled(400);
 const stepsPerSeed = 3000;
 
 function simulate(seed: number): SimulationCounts {

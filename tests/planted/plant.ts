@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { SOAK_VARIABLE } from "../scale.ts";
 import { projectRoot } from "../source_tree.ts";
 import type { PlantedBug } from "./planted_bug.ts";
 
@@ -77,7 +78,8 @@ async function runTest({ test, testFile }: PlantedBug, importMap: string): Promi
       ...[`--filter=/^${escapeRegExp(test)}$/`, testFile],
     ],
     cwd: projectRoot(),
-    env: { NO_COLOR: "1" },
+    // Some mistakes show only in the full number of runs.
+    env: { NO_COLOR: "1", [SOAK_VARIABLE]: "1" },
     stdin: "null",
     stdout: "piped",
     stderr: "piped",

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { parseSchedule, type Schedule } from "./schedule.ts";
 import { isTimeZone, TimeZone } from "./time_zone.ts";
+import { scaled } from "../../../tests/scale.ts";
 
 function scheduleOf(text: string, zone?: string): Schedule {
   const parsed = parseSchedule(text, zone);
@@ -94,7 +95,7 @@ Deno.test("schedule: the next time is the first minute that matches", () => {
       }
       if (next !== Infinity) assert.ok(isMatch(next));
     }),
-    { numRuns: 60 },
+    { numRuns: scaled(60) },
   );
 });
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { parseLargeDocument } from "./large_documents.ts";
 import { formatYaml, parseYaml } from "./yaml.ts";
+import { scaled } from "../../../tests/scale.ts";
 
 function outcomeOf(parse: () => unknown) {
   try {
@@ -38,7 +39,7 @@ Deno.test("a list of any lines has the value or error of the whole text", () => 
       const all = [...before.slice(0, 2), "items:", "- a: 0", ...after];
       assertAsYaml(all.join(end) + (isEnded ? end : ""));
     }),
-    { numRuns: 3_000 },
+    { numRuns: scaled(3_000) },
   );
 });
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { readStored, shareReading } from "./stored_reading.ts";
+import { scaled } from "../../../tests/scale.ts";
 
 const TIME = "2026-01-01T00:00:00Z";
 const POD = JSON.stringify({
@@ -86,5 +87,5 @@ Deno.test("the result for a text does not depend on the pods that were read befo
     assert.equal(JSON.stringify(results), JSON.stringify(alone));
     assert(results.every((result) => isDeeplyFrozen(result?.object)));
   });
-  fc.assert(property, { numRuns: 1500 });
+  fc.assert(property, { numRuns: scaled(1500) });
 });

@@ -5,6 +5,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { formatFields, parseFields } from "../../api/patch/apply/field_set.ts";
 import { sharedJson, SharedSpecs } from "./shared_specs.ts";
 import { encodeStored, type Replaced, type StoredBytes } from "./stored_bytes.ts";
+import { scaled } from "../../../tests/scale.ts";
 
 /** Half of them have one byte per character. */
 const texts = fc.oneof(fc.string(), fc.string({ unit: "grapheme" }));
@@ -93,7 +94,7 @@ Deno.test("stored bytes: reused parts match a full encoding after any number of 
         before = { ...made, object };
       }
     }),
-    { numRuns: 400 },
+    { numRuns: scaled(400) },
   );
 });
 

@@ -16,6 +16,7 @@ import { isReady } from "../pod_state.ts";
 import { daemonSetController } from "./daemon_set/plan_daemon_set.ts";
 import { targetNode } from "./daemon_set/placement.ts";
 import { statefulSetController } from "./stateful_set/plan_stateful_set.ts";
+import { scaled } from "../../../tests/scale.ts";
 
 const PLACE = { namespace: "default", name: "web" };
 const KEY = "default/web";
@@ -301,7 +302,7 @@ Deno.test("stateful sets keep their guarantees in random histories", () => {
   });
   fc.assert(
     fc.property(fields, steps, (spec, history) => new StatefulHistory(spec).play(history)),
-    { numRuns: 100 },
+    { numRuns: scaled(100) },
   );
 });
 
@@ -314,6 +315,6 @@ Deno.test("daemon sets keep their guarantees in random histories", () => {
   );
   fc.assert(
     fc.property(limits, steps, (limit, history) => new DaemonHistory(limit).play(history)),
-    { numRuns: 100 },
+    { numRuns: scaled(100) },
   );
 });

@@ -7,8 +7,9 @@ import { baseline, nodeOf, podsOf, record } from "../../../tests/support/queue_r
 import { POLICIES } from "./policies/policies.ts";
 import { SeededRandom } from "./random.ts";
 import { run } from "./run.ts";
+import { scaled } from "../../../tests/scale.ts";
 
-const SEEDS = 60;
+const SEEDS = scaled(60);
 
 interface Size {
   readonly cpus: number;

@@ -8,6 +8,7 @@ import { loadPolicy, locatePolicy } from "./policies/load_policy.ts";
 import { POLICIES } from "./policies/policies.ts";
 import { SeededRandom } from "./random.ts";
 import { run } from "./run.ts";
+import { scaled } from "../../../tests/scale.ts";
 
 const NODES = [nodeOf("n10", 4, 2), nodeOf("n2", 4, 2)];
 const ONE = [{ name: "a", at: 0, seconds: 100, gpus: 0.6 }];
@@ -296,7 +297,7 @@ function randomTrace(random: SeededRandom, gpus: readonly number[]) {
 }
 
 Deno.test("with exact estimates, a reserved job starts no later than its first reservation", () => {
-  for (let seed = 1; seed <= 60; seed++) {
+  for (let seed = 1; seed <= scaled(60); seed++) {
     const { nodes, jobs } = randomTrace(new SeededRandom(seed), [0, 1, 1, 2]);
     for (const name of ["easy-backfill", "conservative-backfill"]) {
       const reserved = new Map<string, number>();
@@ -321,7 +322,7 @@ Deno.test("with exact estimates, a reserved job starts no later than its first r
 });
 
 Deno.test("random calls never overcommit a node, and all questions agree with the actions", () => {
-  for (let seed = 1; seed <= 30; seed++) {
+  for (let seed = 1; seed <= scaled(30); seed++) {
     const random = new SeededRandom(seed);
     const pick = <T>(items: readonly T[]): T | undefined => items[random.below(items.length)];
     const trace = randomTrace(random, [0, 0.3, 0.5, 1, 2]);

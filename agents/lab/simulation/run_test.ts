@@ -10,6 +10,7 @@ import { gpuMilliOf, resample, scale } from "./resample.ts";
 import { run, typicalPodsIn } from "./run.ts";
 import { readManifests } from "./traces/manifests.ts";
 import type { SimulatedPod, Workload } from "./workload.ts";
+import { scaled } from "../../../tests/scale.ts";
 
 const node = (name: string, cpuMilli: number, gpus?: number): NodeRow => ({
   ...EMPTY_NODE,
@@ -130,7 +131,7 @@ Deno.test("a resampled workload requests the given amount of GPUs", () => {
 });
 
 Deno.test("with priorities, every pod that fits an empty node eventually ends", () => {
-  for (let seed = 1; seed <= 150; seed++) {
+  for (let seed = 1; seed <= scaled(150); seed++) {
     const random = new SeededRandom(seed);
     const below = (limit: number) => random.below(limit);
     const nodes = Array.from({ length: 1 + below(3) }, (_, i) => node(`n${i}`, 8000));

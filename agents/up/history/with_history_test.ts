@@ -11,6 +11,7 @@ import { until } from "../../../tests/until.ts";
 import { type HistoryOptions, removeHistory } from "./files.ts";
 import { decodeFile } from "./format.ts";
 import { type HistoryStore, withHistory } from "./with_history.ts";
+import { scaled } from "../../../tests/scale.ts";
 
 const [MINUTE, HOUR] = [60_000, 3_600_000];
 const PODS = "/registry/pods/";
@@ -115,7 +116,7 @@ Deno.test("each revision reads as it did in the store, after compactions, restar
       assert.deepEqual(bed.warnings, []);
     },
   );
-  return fc.assert(isSame, { numRuns: 25 });
+  return fc.assert(isSame, { numRuns: scaled(25) });
 });
 
 Deno.test("the history reaches a day back, and other requests end with the store's compaction", async () => {

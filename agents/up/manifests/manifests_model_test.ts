@@ -11,8 +11,9 @@ import { createInProcessClient } from "../../client/in_process.ts";
 import { SeededRandom } from "../../lab/simulation/random.ts";
 import type { DirectoryReading } from "./read_manifests.ts";
 import { Manifests } from "./run_manifests.ts";
+import { scaled } from "../../../tests/scale.ts";
 
-const HISTORIES = 80;
+const HISTORIES = scaled(80);
 const STEPS = 25;
 /** Less than the actual delay, because the directory is polled only every three seconds. */
 const LEAST_SECONDS = 15;

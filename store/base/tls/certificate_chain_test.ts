@@ -6,6 +6,7 @@ import fc from "fast-check";
 import { asVersion1 } from "../../../tests/support/version_1_certificate.ts";
 import { type CertificateVerdict, readAuthorities, verifyChain } from "./certificate_chain.ts";
 import { readFields } from "./certificate_fields.ts";
+import { scaled } from "../../../tests/scale.ts";
 
 x509.cryptoProvider.set(crypto);
 
@@ -186,7 +187,7 @@ Deno.test("certificate chain: names are read exactly, whatever their characters"
       assert(verdict.kind === "verified");
       assert.deepEqual([verdict.commonName, verdict.organizations], [commonName, organizations]);
     }),
-    { numRuns: 40 },
+    { numRuns: scaled(40) },
   );
 });
 
@@ -200,7 +201,7 @@ Deno.test("certificate chain: any change of a certificate's bytes is rejected", 
       fc.pre(changed.toHex() !== der.toHex());
       assert.equal(verify([changed], by).kind, "rejected");
     }),
-    { numRuns: 1_000 },
+    { numRuns: scaled(1_000) },
   );
   // The signature is still valid with a longer form of the length, or with more bytes at the end.
   const longer = Uint8Array.of(der[0], der[1] + 1, 0, ...der.subarray(2));

@@ -6,6 +6,7 @@ import fc from "fast-check";
 import { OrderCursor } from "./key_order.ts";
 import { compareBytes, Kv } from "./kv.ts";
 import { countRange, selectRange } from "./range.ts";
+import { scaled } from "../../../tests/scale.ts";
 
 const encoder = new TextEncoder();
 
@@ -106,7 +107,7 @@ Deno.test("the order of many keys is that of a sorted list", () => {
       strain.compact();
       strain.check(touched);
     }),
-    { numRuns: 60 },
+    { numRuns: scaled(60) },
   );
 });
 

@@ -9,7 +9,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: "verdicts[row] === FEASIBLE && podCount[row] + 1 > podsAllowed[row]",
     new: "verdicts[row] === FEASIBLE && podCount[row] > podsAllowed[row]",
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "A pod that needs the last GPU of a node is not placed there.",
@@ -17,7 +17,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: "if (amount <= allocatable - requested ||",
     new: "if (amount < allocatable - requested ||",
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "A toleration without an effect does not tolerate NoExecute taints.",
@@ -25,7 +25,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: 'effect !== "" && effect !== taint.effect',
     new: 'effect !== taint.effect && (effect !== "" || taint.effect === "NoExecute")',
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "A toleration with the operator Exists needs the taint's value.",
@@ -33,7 +33,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: 'return operator === "Exists";',
     new: 'return operator === "Exists" && value === taint.value;',
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "Nodes with PreferNoSchedule taints are as good as others.",
@@ -41,7 +41,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: 'taint.effect === "PreferNoSchedule" && !toleratesTaint',
     new: 'taint.effect === "NoSchedule" && !toleratesTaint',
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect:
@@ -50,7 +50,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: "taken.has(ANY_ADDRESS) || taken.has(ip)",
     new: "taken.has(ip)",
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "A pod waits for minutes although the pod with its host port was deleted.",
@@ -74,7 +74,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: "domains.fewest - (countsItself ? 1 : 0)",
     new: "domains.fewest",
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "minDomains has no effect, so all pods start in the only domain.",
@@ -82,7 +82,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: "this.#present.length < this.constraint.minDomains",
     new: "this.#present.length === 0",
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "Terminating pods count for the spread of new ones, so a rollout ends unevenly.",
@@ -90,7 +90,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: "skipTerminating: true",
     new: "skipTerminating: false",
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "The first of several pods with affinity to each other is never placed.",
@@ -98,7 +98,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: "likesItself && sums.liked.total === 0",
     new: "likesItself && sums.liked.total > 0",
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "Pods with anti-affinity to a new pod don't keep it away.",
@@ -106,7 +106,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: 'column.kind === "requiredAnti"',
     new: 'column.kind === "preferredAnti"',
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "An affinity term with an empty namespaceSelector covers only the pod's namespace.",
@@ -114,7 +114,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: "if (selector.length === 0) return null;",
     new: "if (selector.length === 0) return term.namespaces;",
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "A pod with a zonal volume is not placed on a node without zone labels.",
@@ -122,7 +122,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: "            if (columns.every(({ ids }) => ids[row] === ABSENT)) continue;",
     new: "",
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "Two pods that only read a disk can't share a node.",
@@ -130,7 +130,7 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: "!(isReadOnly && !ways.has(WRITE))",
     new: "!isReadOnly",
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
   {
     effect: "A volume that a node already has attached counts again towards its limit.",
@@ -146,6 +146,6 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
     old: "weights[row] += weight * matches[row]",
     new: "weights[row] += matches[row]",
     testFile: "scheduler/model_test.ts",
-    test: "100,000 decisions equal those of the naive model",
+    test: "random decisions equal those of the naive model",
   },
 ];

@@ -13,6 +13,7 @@ import {
 } from "./formats.ts";
 import { allows, rulesOf } from "./permissions.ts";
 import { linkTo, parseRoute } from "./route.ts";
+import { scaled } from "../../../../tests/scale.ts";
 
 Deno.test("a link round-trips to its page, with any text", () => {
   const text = fc.string({ unit: "binary", minLength: 1 }).filter((one) =>
@@ -23,6 +24,7 @@ Deno.test("a link round-trips to its page, with any text", () => {
       const route = parseRoute(linkTo("list", parts, query));
       assert.deepEqual(route, { page: "list", parts, query: { ...query } });
     }),
+    { numRuns: scaled(100) },
   );
   assert.deepEqual(parseRoute(linkTo("object", ["nodes", "", "n1"])).parts, ["nodes", "", "n1"]);
   assert.equal(parseRoute("#/nonsense/%").page, "overview");

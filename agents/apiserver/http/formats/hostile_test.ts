@@ -7,6 +7,7 @@ import fc from "fast-check";
 import { type FakeApi, type TestResponse, withApi } from "../../../../tests/fakes/api_server.ts";
 import { encodeCbor } from "../../../api/schema/cbor.ts";
 import { encodeObject } from "../../../api/schema/protobuf_encode.ts";
+import { scaled } from "../../../../tests/scale.ts";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
 const HEAD = '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"x"},"data":';
@@ -228,7 +229,7 @@ Deno.test("fuzz: changed bodies of every format", () =>
           checkResponse(response, `${method} ${url} ${type}`);
         },
       ),
-      { numRuns: 1500 },
+      { numRuns: scaled(1500) },
     );
   }));
 
@@ -303,6 +304,6 @@ Deno.test("fuzz: queries, paths and headers", () =>
           assert(!LEAKS.test(response.text), `${method} ${url}: ${response.text}`);
         },
       ),
-      { numRuns: 1500 },
+      { numRuns: scaled(1500) },
     );
   }));
