@@ -16,6 +16,8 @@ export interface Bug {
   readonly name: string;
   /** The seed under which it was first detected. */
   readonly seed: number;
+  /** The problem that it has to cause; other problems are no detection. */
+  readonly problem: RegExp;
   /** Name of the controller that `change` gives the mistake to. */
   readonly controller?: string;
   readonly change?: (controller: Controller) => Controller;
@@ -80,35 +82,41 @@ function replace<T extends object, K extends keyof T>(prototype: T, name: K, met
 export const BUGS: readonly Bug[] = [
   {
     name: "a controller plans before it sees what it wrote",
-    seed: 9,
+    seed: 12,
+    problem: /^three more replicas made \d+ pods/,
     patch: () => replace(Expectations.prototype, "isSettled", () => true),
   },
   {
     name: "a write that failed is never tried again",
     seed: 2,
+    problem: /^(Deployment|StatefulSet|DaemonSet) \S+: runs /,
     patch: () => replace(WorkQueue.prototype, "addRateLimited", () => {}),
   },
   {
     name: "a replica set hears nothing of its pods",
     seed: 1,
+    problem: /^Deployment \S+: counts /,
     controller: "replicaset-controller",
     change: deafTo("pods"),
   },
   {
     name: "an old replica set keeps its pods",
     seed: 4,
+    problem: /^Deployment \S+: runs .*"web:[0-8]".*, wanted \["web:9"/,
     controller: "deployment-controller",
     change: without((write) => write.kind === "update" && write.object.spec?.replicas === 0),
   },
   {
     name: "a stateful set leaves pods of an old revision",
     seed: 3,
+    problem: /^StatefulSet \S+: runs /,
     controller: "statefulset-controller",
     change: without((write) => write.kind === "delete" && write.resource.plural === "pods"),
   },
   {
     name: "a job's pod is let go before it is counted",
     seed: 5,
+    problem: /^Job \S+: left out pods/,
     controller: "job-controller",
     change: (controller) => ({
       ...controller,
@@ -123,12 +131,14 @@ export const BUGS: readonly Bug[] = [
   {
     name: "pods outlive their owners",
     seed: 2,
+    problem: /^Pod \S+ outlived [A-Z]/,
     controller: "garbage-collector-controller",
     change: without((write) => write.kind === "delete" && write.resource.plural === "pods"),
   },
   {
     name: "a namespace is let go before it is empty",
     seed: 3,
+    problem: / outlived its namespace$/,
     controller: "namespace-controller",
     change: (controller) => ({
       ...controller,
@@ -139,13 +149,15 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "a claim stays protected for ever",
-    seed: 2,
+    seed: 3,
+    problem: /^PersistentVolumeClaim \S+ is still on its way out/,
     controller: "pvc-protection-controller",
     change: without(({ kind }) => kind === "update"),
   },
   {
     name: "a quota counts nothing that has gone",
     seed: 1,
+    problem: /^ResourceQuota \S+: counts /,
     controller: "resourcequota-controller",
     change: without(({ kind, ...write }) =>
       kind === "update" && "object" in write && write.object.status?.used?.pods !== "0"
@@ -154,6 +166,7 @@ export const BUGS: readonly Bug[] = [
   {
     name: "an endpoint slice forgets no pod",
     seed: 7,
+    problem: /^EndpointSlice \S+: leads to /,
     controller: "endpoint-slice-controller",
     change: without((write) => write.kind === "update" && write.object.endpoints?.length < 3),
   },

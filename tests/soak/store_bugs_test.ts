@@ -1,7 +1,7 @@
 /** The checkers notice every seeded bug within a few seeds; the same seeds pass without it. */
 import { equal, ok } from "node:assert/strict";
-import { type Bug, BUGS } from "./bugs.ts";
-import { type RunOptions, runSeed } from "./run.ts";
+import { type Bug, BUGS } from "../sim/bugs.ts";
+import { type RunOptions, runSeed } from "../sim/run.ts";
 
 /** Seeds tried for one bug; most show in the first. */
 const SEEDS = 30;
