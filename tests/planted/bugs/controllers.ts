@@ -96,7 +96,7 @@ export const CONTROLLER_BUGS: readonly PlantedBug[] = [
   {
     effect: "A StatefulSet updates the next pod before the last one is available.",
     file: "agents/controller_manager/apps/stateful_set/members.ts",
-    old: "    let left = allowed - places.filter(isDown).length;",
+    old: "    let left = allowed - (total - available);",
     new: "    let left = allowed;",
     testFile: "agents/controller_manager/apps/stateful_set/stateful_set_test.ts",
     test:

@@ -111,8 +111,8 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
   {
     effect: "An affinity term with an empty namespaceSelector covers only the pod's namespace.",
     file: "scheduler/plugins/inter_pod_affinity.ts",
-    old: "if (selector.length === 0) return null;",
-    new: "if (selector.length === 0) return term.namespaces;",
+    old: "|| selector?.length === 0) return true;",
+    new: "|| selector?.length === 0) return namespaces.includes(namespace);",
     testFile: "scheduler/model_test.ts",
     test: "random decisions equal those of the naive model",
   },
