@@ -171,6 +171,7 @@ class HeldLease implements Leadership {
   readonly #clock: Clock;
   readonly #lost = Promise.withResolvers<void>();
   #stopDeadline: Cancel = () => {};
+  #renewal: Promise<boolean> | null = null;
   #isOver = false;
 
   /** @param askedMillis time when the request was sent, not when the response arrived */
@@ -185,6 +186,8 @@ class HeldLease implements Leadership {
   async resign(): Promise<void> {
     if (this.#isOver) return;
     this.#end();
+    // A renewal in progress would conflict with the release, or acquire the lease again.
+    await this.#renewal;
     await this.#candidate.release();
   }
 
@@ -193,7 +196,8 @@ class HeldLease implements Leadership {
       await this.#candidate.pause();
       if (this.#isOver) return;
       const requestedMillis = this.#clock.nowMillis();
-      if (await this.#candidate.attempt() && !this.#isOver) this.#heldSince(requestedMillis);
+      this.#renewal = this.#candidate.attempt();
+      if (await this.#renewal && !this.#isOver) this.#heldSince(requestedMillis);
     }
   }
 

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { sleep } from "../../machine/clock.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { leases } from "../../api/resources.ts";
@@ -244,4 +245,23 @@ Deno.test("leader election continues after a response that it can't process", as
   for (let i = 0; i < 5; i++) await clock.advance(2_000);
   assert.equal(failures, 2, "renewals continue too");
   await leadership.resign();
+});
+
+Deno.test("leader election: a renewal that is in progress does not undo the release", async () => {
+  const clock = new ManualClock();
+  const real = new MemoryApi(clock).client();
+  let delay: Promise<void> | null = null;
+  const client = new Proxy(real, {
+    get: (target, name) => async (...args: unknown[]) => {
+      const own = delay;
+      delay = null;
+      await own;
+      return await (target[name as keyof Client] as (...args: unknown[]) => unknown)(...args);
+    },
+  });
+  const leadership = await acquireLeadership({ client, clock, identity: "a", ...LEASE });
+  delay = sleep(clock, 4_000);
+  await clock.advance(3_000);
+  await Promise.all([leadership.resign(), clock.advance(5_000)]);
+  assert.equal((await real.get(leases, LEASE)).spec.holderIdentity, undefined);
 });
