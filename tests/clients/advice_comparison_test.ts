@@ -1,34 +1,33 @@
-/** Carries out the advice about a few random clusters on the real Kubernetes. */
+/** Compares the advice about a few random clusters with recorded results of the real Kubernetes. */
 import assert from "node:assert/strict";
-import {
-  compareAdvice,
-  type Comparison,
-  describe,
-  isRight,
-} from "../compare/advice/compare_advice.ts";
+import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
+import { assertAdviceHolds } from "../compare/advice/assert_advice.ts";
+import { answerOf, type Comparison } from "../compare/advice/compare_advice.ts";
+import { parseRecord } from "../compare/advice/records.ts";
+import { projectRoot } from "../source_tree.ts";
+import { withDirectory } from "../system/store/member_process.ts";
 import { systemTest } from "../system/tools.ts";
 
-/** These clusters have no Jobs, whose backoffs take long. */
-const SEEDS = [4, 100, 105];
-
-/** A fork takes the worst case of a race for quota; the real controllers can have either result. */
-function namesRace({ answer: { isPositive, details } }: Comparison): boolean {
-  return !isPositive && details.length > 0 &&
-    details.every((it) => it.endsWith("competes for the quota, and can be first"));
-}
+const DIRECTORY = join(projectRoot(), "tests/testdata/advice");
 
 systemTest(
-  "the answers of fit, apply and nodes come true on the real Kubernetes",
-  ["etcd-3.5", "kube-apiserver", "kube-controller-manager", "kube-scheduler"],
-  async () => {
-    const results: Comparison[] = [];
-    await compareAdvice(SEEDS.values(), {
-      parallel: SEEDS.length,
-      onResult: (it) => results.push(it),
-    });
-    assert.deepEqual(results.filter((it) => !isRight(it) && !namesRace(it)).map(describe), []);
-    const kinds = new Set(results.map(({ scenario }) => scenario.question.kind));
-    assert(kinds.isSupersetOf(new Set(["fit", "apply", "node"])));
-    assert.equal(new Set(results.map(({ answer }) => answer.isPositive)).size, 2);
-  },
+  "the answers of fit, apply and nodes match recorded results of the real Kubernetes",
+  [],
+  () =>
+    withDirectory(async (pki) => {
+      const results: Comparison[] = [];
+      for (const { name } of Deno.readDirSync(DIRECTORY)) {
+        const text = gunzipSync(Deno.readFileSync(join(DIRECTORY, name))).toString();
+        for (const recorded of parseRecord(text).comparisons) {
+          const answer = await answerOf(recorded.scenario, pki);
+          assert(
+            answer !== null && `${answer.nodes}` === `${recorded.answer.nodes}`,
+            `Balsa advises other nodes than in ${name}; record it again (tests/compare/README.md)`,
+          );
+          results.push({ ...recorded, answer });
+        }
+      }
+      assertAdviceHolds(results);
+    }),
 );

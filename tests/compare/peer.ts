@@ -2,6 +2,7 @@
 import { parse } from "yaml";
 import { parseExactJson } from "../../agents/api/large_integers.ts";
 import { type Rewriting, rewritingFor } from "./earlier_versions.ts";
+import { DEADLINE_MILLIS } from "../until.ts";
 
 // deno-lint-ignore no-explicit-any
 export type Json = any;
@@ -32,7 +33,7 @@ export interface Peer {
     body?: unknown,
     headers?: Readonly<Record<string, string>>,
   ) => Promise<PeerResponse>;
-  /** Events of a watch during some milliseconds; ends early when the server closes it. */
+  /** Events of a watch during some milliseconds after its response began; ends early when the server closes it. */
   readonly watch: (
     path: string,
     millis: number,
@@ -87,10 +88,12 @@ export async function connect(name: PeerName, kubeconfig: string): Promise<Peer>
     },
     watch: async (path, millis, headers = {}) => {
       const abort = new AbortController();
-      const timer = setTimeout(() => abort.abort(), millis);
+      let timer = setTimeout(() => abort.abort(), DEADLINE_MILLIS);
       const lines: Json[] = [];
       try {
         const response = await request("GET", path, undefined, headers, abort.signal);
+        clearTimeout(timer);
+        timer = setTimeout(() => abort.abort(), millis);
         if (response.status !== 200) return [await response.json()];
         for await (const line of linesOf(response.body!)) {
           lines.push(parseExactJson(rewritingOf(path).answer(line)));

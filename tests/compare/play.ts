@@ -5,12 +5,12 @@ import { reasonFor } from "./known.ts";
 import type { Json, Peer, Peers } from "./peer.ts";
 import { readSteps, writeSteps } from "./recording.ts";
 import { Session, type Step } from "./session.ts";
+import { DEADLINE_MILLIS } from "../until.ts";
 
 const COMMAND = "deno run -A tests/compare/main.ts";
 const SHOWN_PARTS = 6;
 const SHOWN_LENGTH = 400;
 const ENDED_EARLY = "the case ended early";
-const FURNISH_MILLIS = 60_000;
 
 export interface Case {
   readonly name: string;
@@ -162,7 +162,7 @@ async function furnish(session: Session): Promise<void> {
   const isFurnished = await session.until(
     async () =>
       await isThere("serviceaccounts/default") && await isThere("configmaps/kube-root-ca.crt"),
-    FURNISH_MILLIS,
+    DEADLINE_MILLIS,
   );
   if (!isFurnished) throw new Error("no controller has added the namespace's default objects");
 }

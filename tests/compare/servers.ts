@@ -11,8 +11,8 @@ import { freePort } from "../free_port.ts";
 import { clientOf, HOLLOW, makeDataDir, startCluster } from "../system/cluster.ts";
 import { requireTool } from "../system/tools.ts";
 import { connect, type Peer, type Peers } from "./peer.ts";
+import { DEADLINE_MILLIS } from "../until.ts";
 
-const START_MILLIS = 120_000;
 const STOP_MILLIS = 5_000;
 
 /**
@@ -269,12 +269,12 @@ async function lastLines(log: string): Promise<string> {
 }
 
 async function untilReady(peer: Peer, log: string): Promise<void> {
-  const end = performance.now() + START_MILLIS;
+  const end = performance.now() + DEADLINE_MILLIS;
   while (performance.now() < end) {
     const response = await peer.send("GET", "/readyz").catch(() => null);
     if (response?.code === 200) return;
     await new Promise((resolve) => setTimeout(resolve, 300));
   }
   const lines = await lastLines(log);
-  throw new Error(`kube-apiserver is not ready after ${START_MILLIS / 1000} s:\n${lines}`);
+  throw new Error(`kube-apiserver is not ready after ${DEADLINE_MILLIS / 1000} s:\n${lines}`);
 }

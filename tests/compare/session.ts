@@ -3,6 +3,7 @@ import { findResource, resources } from "../../agents/api/resources.ts";
 import { pause } from "../system/store/member_process.ts";
 import { clean, type Essence, essenceOf } from "./essence.ts";
 import type { Json, Peer, PeerResponse } from "./peer.ts";
+import { passBarrier } from "./barrier.ts";
 
 const POLL_MILLIS = 150;
 const CONFLICT = 409;
@@ -110,25 +111,28 @@ export class Session {
     return (await this.send("GET", path, { isQuiet: true })).json;
   }
 
-  /** Polls until the reading is truthy or the time is up. */
+  /** Polls until the reading is truthy, or the time is up and controllers have run after that. */
   async until<T>(read: () => Promise<T>, millis = 20_000): Promise<T> {
     const end = performance.now() + millis;
     for (;;) {
       const value = await read();
-      if (value || performance.now() > end) return value;
+      if (value || millis === 0) return value;
+      if (performance.now() > end) return await passBarrier(this.peer).then(read);
       await pause(POLL_MILLIS);
     }
   }
 
-  /** Polls until the reading has stayed the same for a while. */
+  /** Polls until the reading has stayed the same for a while, and after a barrier too. */
   async rest(read: () => Promise<Json>, quietMillis = 1_500, millis = 45_000): Promise<void> {
     const end = performance.now() + millis;
     let last: string | undefined;
     let since = performance.now();
     while (performance.now() < end) {
+      const isQuiet = last !== undefined && performance.now() - since >= quietMillis;
+      if (isQuiet) await passBarrier(this.peer);
       const next = JSON.stringify(await read()) ?? "";
       if (next !== last) since = performance.now();
-      else if (performance.now() - since >= quietMillis) return;
+      else if (isQuiet) return;
       last = next;
       await pause(POLL_MILLIS);
     }

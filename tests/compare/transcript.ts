@@ -11,7 +11,7 @@
  *     save NAME: [PATH, FIELD]     reads a value that later steps name as `{NAME}`
  *     watch pods?resourceVersion=0 compares the events of a watch
  *     rest PATH                    waits until the object no longer changes
- *     pause SECONDS
+ *     pause SECONDS                then waits until a controller has run
  *     next minute                  waits until some seconds after the next full minute
  *     end pod: {job: j, code: 3}   ends a pending pod of a job with an exit code
  *     kubectl get pods             compares what kubectl prints; a value is its standard input
@@ -28,6 +28,7 @@ import { compareObjects } from "./objects.ts";
 import type { Json } from "./peer.ts";
 import type { Case } from "./play.ts";
 import type { PatchType, Session } from "./session.ts";
+import { passBarrier } from "./barrier.ts";
 
 const WATCH_MILLIS = 1_500;
 const MINUTE_MILLIS = 60_000;
@@ -115,7 +116,8 @@ async function playStep(
         return [code, json?.metadata?.resourceVersion, json?.items?.length];
       });
     case "pause":
-      return await pause(Number(rest) * 1_000);
+      await pause(Number(rest) * 1_000);
+      return await passBarrier(session.peer);
     case "next":
       return await pause(MINUTE_MILLIS - Date.now() % MINUTE_MILLIS + AFTER_MINUTE_MILLIS);
     case "end":

@@ -24,17 +24,21 @@ export function writeRecord(directory: string, record: SeedRecord): void {
   Deno.renameSync(`${file}.new`, file);
 }
 
+export function parseRecord(text: string): SeedRecord {
+  const record = JSON.parse(text);
+  for (const { scenario } of record.comparisons) {
+    const lists: [string, string, string, KubeObject[]][] = scenario.objects;
+    scenario.objects = new Map(
+      lists.map(([group, version, plural, all]) => [findResource(group, version, plural), all]),
+    );
+  }
+  return record;
+}
+
 export function readRecords(directory: string): Map<number, SeedRecord> {
   const files = [...Deno.readDirSync(directory)].filter(({ name }) => /^\d+\.json$/.test(name));
-  const records = files.map(({ name }): SeedRecord => {
-    const record = JSON.parse(Deno.readTextFileSync(join(directory, name)));
-    for (const { scenario } of record.comparisons) {
-      const lists: [string, string, string, KubeObject[]][] = scenario.objects;
-      scenario.objects = new Map(
-        lists.map(([group, version, plural, all]) => [findResource(group, version, plural), all]),
-      );
-    }
-    return record;
-  });
+  const records = files.map(({ name }) =>
+    parseRecord(Deno.readTextFileSync(join(directory, name)))
+  );
   return new Map(records.sort((a, b) => a.seed - b.seed).map((it) => [it.seed, it]));
 }
