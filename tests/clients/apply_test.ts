@@ -1,6 +1,6 @@
 /** Tests of server-side apply with both versions of kubectl, on hollow nodes. */
 import assert from "node:assert/strict";
-import { HOLLOW, Kubectl, withCluster } from "../system/cluster.ts";
+import { HOLLOW, Kubectl, KUBECTLS, WITH_WORKERS, withCluster } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
 
 const manifest = (replicas: number) =>
@@ -15,11 +15,12 @@ spec:
     spec: {containers: [{name: web, image: "registry.example/web:1"}]}
 `;
 
-for (const version of ["kubectl-1.32", "kubectl-1.36"] as const) {
+for (const version of KUBECTLS) {
   systemTest(
     `${version}: apply --server-side`,
     [version],
-    (test) => withCluster(HOLLOW, (cluster) => walk(test, new Kubectl(version, cluster))),
+    (test) =>
+      withCluster(HOLLOW, (cluster) => walk(test, new Kubectl(version, cluster)), WITH_WORKERS),
   );
 }
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Store } from "../../store/mod.ts";
 import { freePort } from "../free_port.ts";
-import { until } from "../until.ts";
+import { TIMEOUT, until } from "../until.ts";
 import {
   type AuditEvent,
   type Change,
@@ -131,7 +131,7 @@ type Seen = (resource: string, holds: (change: Change) => boolean) => Promise<Ch
 async function runWorkloads(kubectl: Kubectl, seen: Seen, store: Store): Promise<void> {
   await kubectl.ok("apply -f -", CLUSTER_OBJECTS);
   await seen("resourcequotas", ({ object }) => object.status?.used !== undefined);
-  await kubectl.ok("wait --for=condition=Established crd/widgets.example.com --timeout=60s");
+  await kubectl.ok(`wait --for=condition=Established crd/widgets.example.com ${TIMEOUT}`);
   await kubectl.ok("apply -n shop -f -", WORKLOADS);
   await seen("deployments", ({ object }) => object.status?.readyReplicas === 3);
   await seen("daemonsets", ({ object }) => object.status?.numberReady === 2);

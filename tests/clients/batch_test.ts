@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { HOLLOW, Kubectl, withCluster } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
+import { TIMEOUT } from "../until.ts";
 
 const MANIFEST = `
 apiVersion: batch/v1
@@ -58,7 +59,7 @@ systemTest(
       await kubectl.ok("apply -f -", MANIFEST);
 
       await test.step("an indexed Job with 20 completions completes each index once", async () => {
-        await kubectl.ok("wait --for=condition=complete job/twenty --timeout=30s");
+        await kubectl.ok(`wait --for=condition=complete job/twenty ${TIMEOUT}`);
         assert.equal(await read("job/twenty", ".status.completedIndexes"), "0-19");
         assert.match(await kubectl.ok("get job twenty"), /Complete +20\/20/);
         const pods = await kubectl.ok("get pods -l job-name=twenty -o name");
@@ -66,7 +67,7 @@ systemTest(
       });
 
       await test.step("a Job fails at its backoffLimit, with the reason in an event", async () => {
-        await kubectl.ok("wait --for=condition=failed job/broken --timeout=30s");
+        await kubectl.ok(`wait --for=condition=failed job/broken ${TIMEOUT}`);
         assert.equal(await read("job/broken", ".status.failed"), "2");
         const events = await kubectl.until(
           "events --for job/broken",

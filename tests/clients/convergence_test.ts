@@ -14,6 +14,7 @@ import type { ManualClock } from "../../agents/machine/manual_clock.ts";
 import { freePort } from "../free_port.ts";
 import { Kubectl } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
+import { TIMEOUT } from "../until.ts";
 
 const WEB = `
 apiVersion: apps/v1
@@ -130,11 +131,11 @@ async function countUp(cluster: Cluster): Promise<() => number> {
 
 async function drain(kubectl: Kubectl, cluster: Cluster): Promise<void> {
   const stop = await countUp(cluster);
-  await kubectl.ok("drain hollow-0 --timeout=30s");
+  await kubectl.ok(`drain hollow-0 ${TIMEOUT}`);
   assert.equal(stop(), 5, "one pod was missing at a time");
   const left = await kubectl.ok("get pods --field-selector=spec.nodeName=hollow-0 -o=name");
   assert.equal(left, "");
-  await kubectl.ok("rollout status deployment/web --timeout=60s");
+  await kubectl.ok(`rollout status deployment/web ${TIMEOUT}`);
 }
 
 /** Upstream's times: 50 s of silence, then 300 s that pods tolerate. */
@@ -145,13 +146,13 @@ async function loseNode(kubectl: Kubectl, cluster: Cluster, time: Time): Promise
   const mortal = runHollowNodes({ client, clock, config });
   await mortal.ready;
   await kubectl.ok("scale deployment/web --replicas=8");
-  await kubectl.ok("rollout status deployment/web --timeout=60s");
+  await kubectl.ok(`rollout status deployment/web ${TIMEOUT}`);
   const there = "get pods --field-selector=spec.nodeName=mortal-0 -o=name";
   assert.notEqual(await kubectl.ok(there), "");
   await mortal.stop();
   const diedMillis = clock.nowMillis();
   time.speed = 300;
-  await kubectl.ok("wait --for=condition=Ready=Unknown node/mortal-0 --timeout=60s");
+  await kubectl.ok(`wait --for=condition=Ready=Unknown node/mortal-0 ${TIMEOUT}`);
   const elsewhere =
     "get pods --field-selector=spec.nodeName!=mortal-0,status.phase=Running -o=name";
   await kubectl.until(elsewhere, (names) => names.match(/^pod/gm)?.length === 8);
@@ -173,7 +174,7 @@ async function loseNode(kubectl: Kubectl, cluster: Cluster, time: Time): Promise
 async function deleteNamespace(kubectl: Kubectl, cluster: Cluster): Promise<void> {
   await kubectl.ok("create namespace full");
   await kubectl.ok("apply -n full -f -", FULL);
-  await kubectl.ok("rollout status -n full statefulset/db --timeout=60s");
+  await kubectl.ok(`rollout status -n full statefulset/db ${TIMEOUT}`);
   await kubectl.ok("delete namespace full --wait=false");
   const reasons = "get namespace full -o=jsonpath={.status.conditions[*].message}";
   await kubectl.until(
@@ -181,7 +182,7 @@ async function deleteNamespace(kubectl: Kubectl, cluster: Cluster): Promise<void
     (text) => text.includes("kubernetes.io/kept in 1 resource instances"),
   );
   await kubectl.ok(`patch configmap kept -n full -p '{"metadata":{"finalizers":null}}'`);
-  await kubectl.ok("wait --for=delete namespace/full --timeout=60s");
+  await kubectl.ok(`wait --for=delete namespace/full ${TIMEOUT}`);
   const client = cluster.client("test");
   for (const resource of resources) {
     if (!resource.namespaced) continue;
@@ -207,7 +208,7 @@ systemTest(
       const time = new Time(clock);
       try {
         await kubectl.ok("apply -f -", WEB);
-        await kubectl.ok("rollout status deployment/web --timeout=60s");
+        await kubectl.ok(`rollout status deployment/web ${TIMEOUT}`);
         await test.step("a drain respects the PodDisruptionBudget", () => drain(kubectl, cluster));
         await test.step("pods of a lost node are replaced", () => loseNode(kubectl, cluster, time));
         await test.step("a namespace is deleted with all its objects", () =>

@@ -5,8 +5,9 @@
 import assert from "node:assert/strict";
 import { registrationOf, startAggregatedServer } from "../fakes/aggregated_server.ts";
 import { freePort } from "../free_port.ts";
-import { Kubectl, makeDataDir, startCluster } from "../system/cluster.ts";
+import { Kubectl, KUBECTLS, makeDataDir, startCluster } from "../system/cluster.ts";
 import { checkStop, systemTest } from "../system/tools.ts";
+import { TIMEOUT } from "../until.ts";
 
 const DEFINITION = `
 apiVersion: apiextensions.k8s.io/v1
@@ -53,7 +54,7 @@ metadata: {name: ${name}}
 spec: {cronSpec: "* * * * */5", replicas: ${replicas}${more}}
 `;
 
-for (const version of ["kubectl-1.36", "kubectl-1.32"] as const) {
+for (const version of KUBECTLS) {
   systemTest(`${version}: custom resources`, [version], async (test) => {
     const dataDir = await makeDataDir();
     const options = { dataDir, port: freePort(), flags: ["--cri", "none"] };
@@ -74,7 +75,7 @@ for (const version of ["kubectl-1.36", "kubectl-1.32"] as const) {
 async function walk(test: Deno.TestContext, kubectl: Kubectl) {
   await test.step("a CustomResourceDefinition is established", async () => {
     assert.match(await kubectl.ok("apply -f -", DEFINITION), /created/);
-    const wait = "wait --for=condition=Established crd/crontabs.stable.example.com --timeout=60s";
+    const wait = `wait --for=condition=Established crd/crontabs.stable.example.com ${TIMEOUT}`;
     assert.match(await kubectl.ok(wait), /condition met/);
   });
 
@@ -129,12 +130,12 @@ async function walkOn(test: Deno.TestContext, kubectl: Kubectl) {
     );
     await kubectl.ok("create -f -", owned);
     await kubectl.ok("delete configmap owner");
-    assert.match(await kubectl.ok("wait --for=delete ct/owned --timeout=60s"), /^$|deleted|met/);
+    assert.match(await kubectl.ok(`wait --for=delete ct/owned ${TIMEOUT}`), /^$|deleted|met/);
     await kubectl.ok("create namespace lab");
     await kubectl.ok("create -n lab -f -", tab("inside"));
-    assert.match(await kubectl.ok("delete namespace lab --timeout=30s"), /deleted/);
+    assert.match(await kubectl.ok(`delete namespace lab ${TIMEOUT}`), /deleted/);
     assert.equal(await kubectl.ok("get ct -A -o jsonpath={.items[*].metadata.name}"), "one ssa");
-    await kubectl.ok("delete crd crontabs.stable.example.com --timeout=30s");
+    await kubectl.ok(`delete crd crontabs.stable.example.com ${TIMEOUT}`);
     assert.match(await kubectl.refused("get ct"), /resource type "ct"|find the requested resource/);
   });
 }
@@ -146,7 +147,7 @@ metadata: {name: one}
 spec: {reference: ${reference}}
 `;
 
-for (const version of ["kubectl-1.36", "kubectl-1.32"] as const) {
+for (const version of KUBECTLS) {
   systemTest(`${version}: kinds of an aggregated API server`, [version], async (test) => {
     const dataDir = await makeDataDir();
     const options = { dataDir, port: freePort(), flags: ["--cri", "none"] };
@@ -174,7 +175,7 @@ async function aggregate(
   await test.step("an APIService is registered and becomes available", async () => {
     const items = registrationOf(wardle);
     await kubectl.ok("apply -f -", JSON.stringify({ apiVersion: "v1", kind: "List", items }));
-    const wait = `wait --for=condition=Available ${service} --timeout=60s`;
+    const wait = `wait --for=condition=Available ${service} ${TIMEOUT}`;
     assert.match(await kubectl.ok(wait), /condition met/);
     assert.match(await kubectl.ok(`get ${service}`), /default\/wardle +True/);
     assert.match(await kubectl.ok("api-resources --api-group=wardle.example.com"), /flunders +fl/);
@@ -198,7 +199,7 @@ async function aggregate(
 
   await test.step("a missing server is reported, and other kinds are still served", async () => {
     await kubectl.ok("delete service wardle");
-    const wait = `wait --for=condition=Available=false ${service} --timeout=60s`;
+    const wait = `wait --for=condition=Available=false ${service} ${TIMEOUT}`;
     assert.match(await kubectl.ok(wait), /condition met/);
     assert.match(await kubectl.ok(`get ${service}`), /False \(ServiceNotFound\)/);
     assert.match(

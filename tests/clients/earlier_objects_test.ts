@@ -11,10 +11,10 @@ import type { Client } from "../../agents/client/client.ts";
 import { freePort } from "../free_port.ts";
 import { until } from "../until.ts";
 import {
+  BALSA,
   clientOf,
   HOLLOW,
   NO_NETWORK,
-  SOURCES,
   startBalsa,
   type StartWay,
 } from "../system/cluster.ts";
@@ -78,7 +78,7 @@ systemTest(
         dataDir,
         storeObjects,
       );
-      await withRelease(SOURCES, dataDir, async (client) => {
+      await withRelease(BALSA, dataDir, async (client) => {
         assert.deepEqual(
           contentOf(await client.get(rows.workloadsV1alpha2, metadata)),
           contentOf(workload),
@@ -154,7 +154,7 @@ systemTest(
             { apiVersion, spec },
           ) => [apiVersion, spec])
         ));
-      const [older, newer] = await withRelease(SOURCES, dataDir, async (client) => {
+      const [older, newer] = await withRelease(BALSA, dataDir, async (client) => {
         await storeNewObjects(client);
         return [
           await read(client, rows.podGroupsV1alpha2, rows.workloadsV1alpha2),
@@ -165,7 +165,7 @@ systemTest(
         assert.deepEqual(await read(client, rows.podGroupsV1alpha2, rows.workloadsV1alpha2), older);
         await runGang(client);
       });
-      await withRelease(SOURCES, dataDir, async (client) => {
+      await withRelease(BALSA, dataDir, async (client) => {
         assert.deepEqual(await read(client, rows.podGroups, rows.workloads), newer);
       });
     }),

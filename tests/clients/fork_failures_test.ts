@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { cronJob, node } from "../fork_objects.ts";
-import { balsaBy, run, SOURCES } from "../system/cluster.ts";
+import { BALSA, balsaBy, run } from "../system/cluster.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
 
 systemTest("balsa fork fails, stops and cleans up safely", ["kubectl-1.36"], async ({ step }) => {
@@ -11,8 +11,8 @@ systemTest("balsa fork fails, stops and cleans up safely", ["kubectl-1.36"], asy
   const items = [node("a", 4), cronJob("report", "* * * * *")];
   await Deno.writeTextFile(cluster, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
   const env = { XDG_STATE_HOME: directory, TMPDIR: directory, NO_COLOR: "1" };
-  const balsa = (words: string) => balsaBy({ ...SOURCES, env }, [], words.split(" "));
-  const [program, ...first] = SOURCES.command;
+  const balsa = (words: string) => balsaBy({ ...BALSA, env }, [], words.split(" "));
+  const [program, ...first] = BALSA.command;
   const spawn = (words: string) =>
     new Deno.Command(program, { args: [...first, ...words.split(" ")], env, stdout: "piped" })
       .spawn();
@@ -26,7 +26,7 @@ systemTest("balsa fork fails, stops and cleans up safely", ["kubectl-1.36"], asy
       const script = 'eval "$("$@")"; echo "code $?"; "$KUBECTL" --cache-dir= cordon a';
       const KUBECONFIG = join(forks, "a.kubeconfig");
       for (const flag of ["--name=a", "--unknown", `--snapshot=${cluster}`]) {
-        const args = ["-c", script, "sh", ...SOURCES.command, "fork", flag];
+        const args = ["-c", script, "sh", ...BALSA.command, "fork", flag];
         const { stdout, stderr } = await run("sh", args, {
           env: { ...env, KUBECONFIG, KUBECTL: requireTool("kubectl-1.36") },
         });

@@ -1,7 +1,7 @@
 /** Tests of `balsa fork` for a cluster whose pods fill several pages. */
 import assert from "node:assert/strict";
 import { deployment, podSpec } from "../fork_objects.ts";
-import { balsaBy, HOLLOW, Kubectl, run, SOURCES, withCluster } from "../system/cluster.ts";
+import { BALSA, balsaBy, HOLLOW, Kubectl, run, withCluster } from "../system/cluster.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
 
 const PODS = 1_020;
@@ -16,7 +16,7 @@ systemTest(
       await kubectl.ok("apply -f -", JSON.stringify(deployment("web", PODS, gated)));
       await kubectl.until("get deployment web", (text) => text.includes(`0/${PODS}   ${PODS}`));
       const original = await kubectl.ok("get pods -A -o name");
-      const way = { ...SOURCES, env: { XDG_STATE_HOME: cluster.dataDir } };
+      const way = { ...BALSA, env: { XDG_STATE_HOME: cluster.dataDir } };
       const fork = (...args: string[]) => balsaBy(way, [], ["fork", ...args]);
       try {
         const { stdout, stderr } = await fork("--kubeconfig", cluster.kubeconfig);

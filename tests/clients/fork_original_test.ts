@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { formatForkKubeconfig } from "../../agents/lab/fork/fork_files.ts";
 import { makeIdentities } from "../fakes/https_api.ts";
-import { balsaBy, SOURCES } from "../system/cluster.ts";
+import { BALSA, balsaBy } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
 
 type Behaviour = "denies" | "fails" | "responds";
@@ -24,7 +24,7 @@ function respond(request: Request, behaviour: Behaviour): Response {
 
 systemTest("balsa fork reports the failures of the original", [], async ({ step }) => {
   const directory = await Deno.makeTempDir();
-  const way = { ...SOURCES, env: { XDG_STATE_HOME: directory, NO_COLOR: "1" } };
+  const way = { ...BALSA, env: { XDG_STATE_HOME: directory, NO_COLOR: "1" } };
   const balsa = (words: string) => balsaBy(way, [], words.split(" "));
   const stopping = new AbortController();
   const fork = async (behaviour: Behaviour) => {

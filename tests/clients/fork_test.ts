@@ -6,8 +6,9 @@ import { runHollowNodes } from "../../agents/kubelet/hollow/run.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
 import { budget, cronJob, deployment, podSpec } from "../fork_objects.ts";
 import { type BareKubernetes, startBareKubernetes } from "../system/bare_kubernetes.ts";
-import { balsaBy, run, SHORT_GO_RUN, SOURCES } from "../system/cluster.ts";
+import { BALSA, balsaBy, run, SHORT_GO_RUN } from "../system/cluster.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
+import { TIMEOUT } from "../until.ts";
 
 const SECRET = "value-of-the-secret";
 const CONTROLLERS =
@@ -55,9 +56,9 @@ async function populate({ client, kubeconfigs: { admin } }: BareKubernetes): Pro
     JSON.stringify({ apiVersion: "v1", kind: "List", items }),
   );
   for (const name of ["deployment/web", "statefulset/db", "daemonset/agent"]) {
-    await kubectl(admin, `rollout status ${name} --timeout=300s`);
+    await kubectl(admin, `rollout status ${name} ${TIMEOUT}`);
   }
-  await kubectl(admin, "wait pdb/web --for=jsonpath={.status.disruptionsAllowed}=2 --timeout=300s");
+  await kubectl(admin, `wait pdb/web --for=jsonpath={.status.disruptionsAllowed}=2 ${TIMEOUT}`);
   assert.equal((await client.list(pods)).items.length, 11);
 }
 
@@ -87,7 +88,7 @@ systemTest(
       TMPDIR: directory,
       KUBECONFIG: real.kubeconfigs.reader,
     };
-    const call = (words: string) => balsaBy({ ...SOURCES, env }, [], words.split(" "));
+    const call = (words: string) => balsaBy({ ...BALSA, env }, [], words.split(" "));
     const balsa = async (words: string) => {
       const { code, stdout, stderr } = await call(words);
       assert.equal(code, 0, stdout + stderr);

@@ -8,6 +8,7 @@ import { freePort } from "../free_port.ts";
 import { Kubectl, makeDataDir, startCluster } from "../system/cluster.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
 import { childOf } from "../child_processes.ts";
+import { TIMEOUT } from "../until.ts";
 
 const QUIET = ["--cri", "none", "--hollow-nodes", "0"];
 const READY = "-o jsonpath={.status.conditions[0].reason}:{.status.conditions[0].message}";
@@ -68,7 +69,7 @@ spec:
     flags: QUIET,
     inside: ["choom", "-n", "17", "--", "env", path],
   });
-  await kubectl.until(MESSAGE, (text) => text === "Installed:", 60_000);
+  await kubectl.until(MESSAGE, (text) => text === "Installed:");
   assert.equal(await kubectl.ok("get configmap greeting -o jsonpath={.data.word}"), "moin");
   assert.equal(await kubectl.ok("get configmap greeting -o jsonpath={.data.isOn}"), "off");
 
@@ -91,7 +92,7 @@ spec:
     90_000,
   );
   await kubectl.until(MESSAGE, (text) => text === "Installed:");
-  await kubectl.ok("delete helmchart -n kube-system greeting --timeout=60s");
+  await kubectl.ok(`delete helmchart -n kube-system greeting ${TIMEOUT}`);
   assert.match(await kubectl.refused("get configmap greeting"), /not found/);
   assert.equal(await cluster.stop(), 0);
   await Deno.remove(dataDir, { recursive: true });

@@ -1,6 +1,7 @@
 /** Typical first steps with the real kubectl on three hollow nodes; two tests use them. */
 import assert from "node:assert/strict";
 import type { Kubectl, TestCluster } from "../system/cluster.ts";
+import { TIMEOUT } from "../until.ts";
 
 const DEPLOYMENT = `apiVersion: apps/v1
 kind: Deployment
@@ -44,7 +45,7 @@ export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: Te
 
   await test.step("apply a deployment of three", async () => {
     assert.match(await kubectl.ok("apply -f -", DEPLOYMENT), /deployment.apps\/web created/);
-    const rollout = await kubectl.ok("rollout status deployment/web --timeout=60s");
+    const rollout = await kubectl.ok(`rollout status deployment/web ${TIMEOUT}`);
     assert.match(rollout, /successfully rolled out/);
     const pods = lines(await kubectl.ok("get pods -o wide"));
     assert.equal(pods.length, 4);
@@ -83,8 +84,8 @@ export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: Te
 
   await test.step("scale to fifty", async () => {
     await kubectl.ok("scale deployment web --replicas=50");
-    await kubectl.ok("rollout status deployment web --timeout=60s");
-    await kubectl.ok("wait --for=condition=Ready pods -l app=web --timeout=60s");
+    await kubectl.ok(`rollout status deployment web ${TIMEOUT}`);
+    await kubectl.ok(`wait --for=condition=Ready pods -l app=web ${TIMEOUT}`);
     assert.equal(lines(await kubectl.ok("get pods --no-headers")).length, 50);
   });
 
@@ -105,11 +106,11 @@ export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: Te
   await test.step("a rolling update and its undo", async () => {
     await kubectl.ok("scale deployment web --replicas=3");
     await kubectl.ok("set image deployment/web web=registry.example/web:2");
-    await kubectl.ok("rollout status deployment/web --timeout=60s");
+    await kubectl.ok(`rollout status deployment/web ${TIMEOUT}`);
     assert.equal(lines(await kubectl.ok("get replicasets -o name")).length, 2);
     assert.match(await kubectl.ok("rollout history deployment/web"), /2 +<none>/);
     await kubectl.ok("rollout undo deployment/web");
-    await kubectl.ok("rollout status deployment/web --timeout=60s");
+    await kubectl.ok(`rollout status deployment/web ${TIMEOUT}`);
     const image = "get deployment web -o jsonpath={.spec.template.spec.containers[0].image}";
     assert.equal(await kubectl.ok(image), "registry.example/web:1");
   });
@@ -126,7 +127,7 @@ export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: Te
     for (const node of lines(await kubectl.ok("get nodes -o name"))) {
       await kubectl.ok(`uncordon ${node}`);
     }
-    await kubectl.ok("wait --for=condition=Ready pod/lonely --timeout=60s");
+    await kubectl.ok(`wait --for=condition=Ready pod/lonely ${TIMEOUT}`);
     await kubectl.ok("delete pod lonely");
   });
 
@@ -136,8 +137,8 @@ export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: Te
     await kubectl.ok("create deployment busy --image=registry.example/x:1 -n crowd");
     await kubectl.ok("create configmap settings --from-literal=a=b -n crowd");
     await kubectl.ok("create secret generic keys --from-literal=a=b -n crowd");
-    await kubectl.ok("wait --for=condition=Available deployment/busy -n crowd --timeout=60s");
-    await kubectl.ok("delete namespace crowd --timeout=60s");
+    await kubectl.ok(`wait --for=condition=Available deployment/busy -n crowd ${TIMEOUT}`);
+    await kubectl.ok(`delete namespace crowd ${TIMEOUT}`);
     assert.match(await kubectl.refused("get namespace crowd"), /NotFound/);
   });
 

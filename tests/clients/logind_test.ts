@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { Logind } from "../../agents/kubelet/shutdown/logind.ts";
 import { LOGIND_NEEDS, PrivateLogind } from "../system/private_logind.ts";
 import { systemTest } from "../system/tools.ts";
+import { DEADLINE_MILLIS } from "../until.ts";
 
 systemTest(
   "a shutdown is delayed by an inhibitor lock, detected, and continues after the release",
@@ -29,7 +30,7 @@ systemTest(
       const seen: boolean[] = [];
       // Signals from before the start of the listener are dropped.
       const shaking = setInterval(() => void machine.shutDown(!seen.includes(true)), 200);
-      const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(30_000)]);
+      const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(DEADLINE_MILLIS)]);
       try {
         for await (const isShuttingDown of logind.changes(signal)) {
           seen.push(isShuttingDown);

@@ -5,6 +5,7 @@ import { temporaryDirectory } from "../../agents/package/files.ts";
 import { freePort } from "../free_port.ts";
 import { balsaBy, Kubectl, SOURCES, startBalsa } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
+import { TIMEOUT } from "../until.ts";
 
 const PRELOAD = `--preload=${join(import.meta.dirname!, "as_macos.ts")}`;
 const MACOS = { command: SOURCES.command.toSpliced(2, 0, PRELOAD) };
@@ -19,7 +20,7 @@ systemTest("on macOS, up runs a Deployment on simulated nodes", ["kubectl-1.36"]
     const kubeconfig = join(dataDir, "kubeconfig");
     const kubectl = new Kubectl("kubectl-1.36", { dataDir, kubeconfig });
     await kubectl.ok("create deployment web --image=registry.example/web:1 --replicas=3");
-    await kubectl.ok("rollout status deployment/web --timeout=120s");
+    await kubectl.ok(`rollout status deployment/web ${TIMEOUT}`);
     assert.match(await kubectl.ok("get --raw /version"), /"darwin\//);
     assert.match(await kubectl.ok("get --raw /metrics"), /^process_resident_memory_bytes [1-9]/m);
   } finally {

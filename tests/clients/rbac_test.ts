@@ -1,6 +1,6 @@
 /** Tests of RBAC with both versions of kubectl. */
 import assert from "node:assert/strict";
-import { HOLLOW, Kubectl, withCluster } from "../system/cluster.ts";
+import { HOLLOW, Kubectl, KUBECTLS, withCluster } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
 
 const ROLES = `apiVersion: rbac.authorization.k8s.io/v1
@@ -17,7 +17,7 @@ subjects:
 - {kind: User, apiGroup: rbac.authorization.k8s.io, name: ann}
 `;
 
-for (const version of ["kubectl-1.32", "kubectl-1.36"] as const) {
+for (const version of KUBECTLS) {
   systemTest(
     `${version}: authorization and roles`,
     [version],

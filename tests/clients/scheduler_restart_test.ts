@@ -20,13 +20,12 @@ import { createInProcessClient } from "../../agents/client/in_process.ts";
 import { runKubeScheduler } from "../../agents/kube_scheduler/run.ts";
 import { openStore, type Store } from "../../store/mod.ts";
 import { replayBindings } from "./binding_checker.ts";
-import { untilPasses } from "../until.ts";
+import { DEADLINE_MILLIS, untilPasses } from "../until.ts";
 
 const NODES = 250;
 /** 40 pods of 100 millicores fill a node of 4 CPUs. */
 const PODS = NODES * 40;
 const WRITERS = 128;
-const DEADLINE_MILLIS = 120_000;
 const ADMIN: UserInfo = { name: "test", groups: ["system:masters", "system:authenticated"] };
 
 interface Running {

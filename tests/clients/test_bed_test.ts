@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import { events, leases, nodes, pods, replicaSets } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
-import { until } from "../until.ts";
+import { TIMEOUT, until } from "../until.ts";
 import { clientOf, HOLLOW, Kubectl, type TestCluster, withCluster } from "../system/cluster.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
 
@@ -74,7 +74,7 @@ async function define({ kubectl }: World, group: string, kind: string): Promise<
     },
   };
   await kubectl.ok("create -f -", JSON.stringify(definition));
-  await kubectl.ok(`wait --for=condition=Established crd/${plural}.${group} --timeout=60s`);
+  await kubectl.ok(`wait --for=condition=Established crd/${plural}.${group} ${TIMEOUT}`);
 }
 
 const stage = (name: string, spec: string) =>
@@ -244,7 +244,7 @@ systemTest(
       await kubectl.ok("create deployment web --image=pause");
       await until(async () => (await client.list(replicaSets)).items.length === 1, POLL_MILLIS);
       await kubectl.ok(`run bound --image=pause --overrides={"spec":{"nodeName":"hollow-0"}}`);
-      await kubectl.ok("wait --for=condition=Ready pod/bound --timeout=60s");
+      await kubectl.ok(`wait --for=condition=Ready pod/bound ${TIMEOUT}`);
 
       const { items } = await client.list(pods);
       const places = items.map(({ metadata, spec }) => `${metadata.name} ${spec.nodeName}`);

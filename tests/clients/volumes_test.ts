@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { HOLLOW, Kubectl, withCluster } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
+import { TIMEOUT } from "../until.ts";
 
 const CLAIM = `apiVersion: v1
 kind: PersistentVolumeClaim
@@ -60,7 +61,7 @@ systemTest("a claim is bound when its first pod is scheduled, and its volume is 
     });
     await test.step("the claim gets a volume on the node of its pod", async () => {
       await kubectl.ok("apply -f -", POD);
-      await kubectl.ok("wait --for=condition=Ready pod/writer --timeout=60s");
+      await kubectl.ok(`wait --for=condition=Ready pod/writer ${TIMEOUT}`);
       assert.equal(await kubectl.ok(PHASE), "Bound");
       const node = await kubectl.ok("get pod writer -o jsonpath={.spec.nodeName}");
       const [volume] = JSON.parse(await kubectl.ok("get pv -o json")).items;
@@ -71,23 +72,23 @@ systemTest("a claim is bound when its first pod is scheduled, and its volume is 
     await test.step("the volume is expanded when the claim requests more", async () => {
       const more = `{"spec":{"resources":{"requests":{"storage":"3Gi"}}}}`;
       await kubectl.ok(`patch pvc data -p ${more}`);
-      await kubectl.until("get pvc data", (text) => /Bound .* 3Gi /.test(text), 5_000);
+      await kubectl.until("get pvc data", (text) => /Bound .* 3Gi /.test(text));
     });
     await test.step("a claim is deleted after its pod, together with its volume", async () => {
       await kubectl.ok("delete pvc data --wait=false");
       assert.match(await kubectl.ok("get pvc data"), /Terminating/);
       await kubectl.ok("delete pod writer");
-      await kubectl.ok("wait --for=delete pvc/data --timeout=60s");
-      await kubectl.until("get pv -o name", (text) => text === "", 10_000);
+      await kubectl.ok(`wait --for=delete pvc/data ${TIMEOUT}`);
+      await kubectl.until("get pv -o name", (text) => text === "");
     });
     await test.step("claims of a StatefulSet and of its pods are created and deleted with it", async () => {
       await kubectl.ok("apply -f -", SET);
-      await kubectl.ok("rollout status statefulset/db --timeout=60s");
+      await kubectl.ok(`rollout status statefulset/db ${TIMEOUT}`);
       const claims = await kubectl.ok("get pvc --no-headers");
       const names = [...claims.matchAll(/^(\S+) +Bound/gm)].map(([, name]) => name);
       assert.deepEqual(names, ["data-db-0", "data-db-1", "db-0-cache", "db-1-cache"]);
       await kubectl.ok("delete statefulset db");
-      await kubectl.until("get pvc,pv -o name", (text) => text === "", 10_000);
+      await kubectl.until("get pvc,pv -o name", (text) => text === "");
     });
   });
 });

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { HOLLOW, Kubectl, withCluster } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
+import { TIMEOUT, untilPasses } from "../until.ts";
 
 const MANIFEST = `
 apiVersion: apps/v1
@@ -53,7 +54,7 @@ systemTest(
     withCluster(HOLLOW, async (cluster) => {
       const kubectl = new Kubectl("kubectl-1.36", cluster);
       const settled = () =>
-        Promise.all(SETS.map((set) => kubectl.ok(`rollout status ${set} --timeout=60s`)));
+        Promise.all(SETS.map((set) => kubectl.ok(`rollout status ${set} ${TIMEOUT}`)));
       const pods = (app: string, output: string) => kubectl.ok(`get pods -l app=${app} ${output}`);
 
       await test.step("both are created and scaled, with ordered names and one daemon pod per node", async () => {
@@ -72,7 +73,9 @@ systemTest(
         await kubectl.until(`get pods -l app=db ${IMAGES}`, hasBad);
         await kubectl.until(`get pods -l app=agent ${IMAGES}`, hasBad);
         for (const set of SETS) {
-          assert.match(await kubectl.refused(`rollout status ${set} --timeout=500ms`), /timed out/);
+          // The message differs if the time ends before kubectl has begun to watch.
+          const status = `rollout status ${set} --timeout=500ms`;
+          await untilPasses(async () => assert.match(await kubectl.refused(status), /timed out/));
         }
         assert.equal(await pods("db", IMAGES), "good:1 good:1 good:1 bad:1");
         const images = (await pods("agent", IMAGES)).split(" ").sort();

@@ -9,6 +9,7 @@ import { encodePut } from "../../store/mvcc/request_codec.ts";
 import type { FakeDisk } from "../fakes/disk.ts";
 import { seededRandom } from "../fakes/timer.ts";
 import { freePort } from "../free_port.ts";
+import { steadyTimer } from "../fakes/steady_timer.ts";
 
 export const NAMES = ["a", "b", "c"];
 
@@ -27,7 +28,8 @@ export function startMember(
 }
 
 export function open(options: StoreOptions, disk: FakeDisk, seed: number): Promise<OpenedMember> {
-  return openMember(options, { ...denoDeps(), disk, random: seededRandom(seed), log: () => {} });
+  const own = { disk, timer: steadyTimer(), random: seededRandom(seed), log: () => {} };
+  return openMember(options, { ...denoDeps(), ...own });
 }
 
 export function optionsOf(name: string, ports: readonly number[]): StoreOptions {

@@ -16,6 +16,7 @@ import { commandOf } from "./bundle.ts";
 import { unmountBelow } from "./runtime/directory.ts";
 import { stopInTime } from "./stop.ts";
 import { requireTool, type Tool } from "./tools.ts";
+import { isSoak } from "../scale.ts";
 
 /** Flags for features that would change the machine's own network. */
 export const NO_NETWORK = [
@@ -279,6 +280,11 @@ export interface Following extends AsyncDisposable {
   /** Waits until its output matches. Errors: rejects with the output after the deadline. */
   shows(pattern: RegExp): Promise<void>;
 }
+
+/** For tests whose subject is the API, not kubectl: only a soak repeats them with the older one. */
+export const KUBECTLS: readonly ("kubectl-1.32" | "kubectl-1.36")[] = isSoak
+  ? ["kubectl-1.36", "kubectl-1.32"]
+  : ["kubectl-1.36"];
 
 /** kubectl of one version against one cluster, with a cache of its own. */
 export class Kubectl {

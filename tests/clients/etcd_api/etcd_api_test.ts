@@ -14,7 +14,7 @@ import {
 import { systemTest } from "../../system/tools.ts";
 import { AUTH_REFUSALS, AUTH_SET_UP, type Caller } from "./auth_refusals.ts";
 import { encodeFields, type Field, REFUSALS } from "./refusals.ts";
-import { until } from "../../until.ts";
+import { DEADLINE_MILLIS, until } from "../../until.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (value: Uint8Array) => new TextDecoder().decode(value);
@@ -218,14 +218,14 @@ function channelTo(member: MemberProcess): Promise<GrpcChannel> {
     address: member.url.replace("http://", ""),
     now: () => timer.now(),
     after: (delay, callback) => timer.after(delay, callback),
-    connectTimeoutMillis: 5_000,
+    connectTimeoutMillis: DEADLINE_MILLIS,
   });
 }
 
 async function checkRefusals(store: Store, member: MemberProcess): Promise<void> {
   const channel = await channelTo(member);
   const ask = (method: string, message: Uint8Array) =>
-    channel.unary(`/etcdserverpb.${method}`, message, { timeoutMillis: 5_000 });
+    channel.unary(`/etcdserverpb.${method}`, message, { timeoutMillis: DEADLINE_MILLIS });
   try {
     expect(await ask("Auth/RoleAdd", encodeFields([[1, "taken"]])), "message");
     const before = expect(await store.range(range("a")), "range").revision;
@@ -256,7 +256,7 @@ async function checkAuthRefusals(member: MemberProcess): Promise<void> {
   const ask = (caller: Caller, method: string, fields: readonly Field[]) => {
     const token = tokens.get(caller);
     return channel.unary(`/etcdserverpb.${method}`, encodeFields(fields), {
-      timeoutMillis: 5_000,
+      timeoutMillis: DEADLINE_MILLIS,
       ...(token === undefined ? {} : { metadata: ["token", token] }),
     });
   };

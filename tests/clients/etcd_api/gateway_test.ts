@@ -10,10 +10,10 @@ import {
   withDirectory,
 } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
+import { DEADLINE_MILLIS } from "../../until.ts";
 
 type Json = Record<string, unknown>;
 
-const TIMEOUT_MILLIS = 30_000;
 const SERVERS: readonly ServerKind[] = ["balsa", "etcd-3.5"];
 
 /** Path below /v3/, request, HTTP status, response without its header. */
@@ -107,7 +107,7 @@ function post(
     // As numbers, which JavaScript itself would not write.
     : JSON.stringify(body, (_, value) => typeof value === "bigint" ? `#${value}#` : value)
       .replace(/"#(\d+)#"/g, "$1");
-  const signal = AbortSignal.timeout(TIMEOUT_MILLIS);
+  const signal = AbortSignal.timeout(DEADLINE_MILLIS);
   return fetch(`${member.url}/v3/${path}`, { method: "POST", body: text, headers, signal });
 }
 
@@ -221,11 +221,11 @@ async function checkHealth(member: MemberProcess): Promise<void> {
     address: member.url.replace("http://", ""),
     now: () => timer.now(),
     after: (delay, callback) => timer.after(delay, callback),
-    connectTimeoutMillis: 5_000,
+    connectTimeoutMillis: DEADLINE_MILLIS,
   });
   const check = (service: number[]) =>
     channel.unary("/grpc.health.v1.Health/Check", Uint8Array.from(service), {
-      timeoutMillis: 5_000,
+      timeoutMillis: DEADLINE_MILLIS,
     });
   const whole = await check([]);
   assert.deepEqual(whole.kind === "message" && [...whole.message], [8, 1], "SERVING");

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { evaluate, type Evaluation } from "../../../agents/lab/experiment/evaluate/evaluate.ts";
 import { readExperiment } from "../../../agents/lab/experiment/experiment_file.ts";
 import { projectRoot } from "../../source_tree.ts";
-import { balsa, run, SOURCES } from "../../system/cluster.ts";
+import { BALSA, balsa, run } from "../../system/cluster.ts";
 import { balsaOk, withExperiment, writeFiles } from "../../system/experiments/small_experiment.ts";
 
 Deno.test("evaluate prints the mean that simulate finds, and keeps held-out workloads apart", () =>
@@ -120,7 +120,7 @@ Deno.test("the example of a search writes the policy that it evaluated", () =>
         join(projectRoot(), "agents/simulation/examples/search_weights.ts"),
         "0",
         best,
-        ...SOURCES.command,
+        ...BALSA.command,
       ],
       ...[
         "experiment",

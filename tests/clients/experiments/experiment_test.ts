@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fragmentationExperiment } from "../../../agents/lab/experiment/fragmentation_paper.ts";
 import { checkExperiment } from "../../../agents/lab/experiment/experiment_file.ts";
 import { projectRoot } from "../../source_tree.ts";
-import { balsa, run, SOURCES } from "../../system/cluster.ts";
+import { BALSA, balsa, run } from "../../system/cluster.ts";
 import { systemTest } from "../../system/tools.ts";
 import {
   balsaOk,
@@ -188,7 +188,7 @@ systemTest(
       const { code, stdout, stderr } = await run("/usr/bin/python3", [
         "-S",
         agent,
-        ...SOURCES.command,
+        ...BALSA.command,
         ...environment,
       ]);
       assert.equal(code, 0, stderr);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { projectRoot } from "../../source_tree.ts";
-import { balsa, run, SOURCES } from "../../system/cluster.ts";
+import { BALSA, balsa, run } from "../../system/cluster.ts";
 import {
   balsaOk,
   readFiles,
@@ -56,7 +56,7 @@ with Environment(sys.argv[1:]) as env:
 `,
     });
     const env = { PYTHONPATH: directory, PYTHONDONTWRITEBYTECODE: "1" };
-    const command = [...SOURCES.command, "experiment", "env", ...flags];
+    const command = [...BALSA.command, "experiment", "env", ...flags];
     const play = async (path: string) => {
       const { code, stdout, stderr } = await run("python3", [path, ...command], { env });
       assert.equal(code, 0, stderr);

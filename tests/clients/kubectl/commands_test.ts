@@ -9,7 +9,7 @@ import { projectRoot } from "../../source_tree.ts";
 import { run, SHORT_GO_RUN } from "../../system/cluster.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 import { callsOf, isRunBy, parseRows, type Row } from "./command_list.ts";
-import { parseTranscript } from "./transcript.ts";
+import { parseTranscript } from "../../system/kubectl/transcript.ts";
 
 const DIRECTORY = join(projectRoot(), "tests/golden/kubectl");
 const VERSIONS = ["1.32", "1.36"] as const;

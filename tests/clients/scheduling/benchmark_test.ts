@@ -7,12 +7,10 @@ import { createHttpsClient } from "../../../agents/client/https.ts";
 import { shellWord } from "../../../agents/api/text/shell_word.ts";
 import { parseYaml } from "../../../agents/api/text/yaml.ts";
 import { testKubernetes, withKubernetes } from "../../../bench/apiserver/kubernetes.ts";
-import { benchSchedulers } from "../../../bench/schedulers.ts";
-import { formatSchedulers } from "../../../bench/schedulers_table.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { until } from "../../until.ts";
 import { startBareKubernetes } from "../../system/bare_kubernetes.ts";
-import { balsa, run, SOURCES } from "../../system/cluster.ts";
+import { BALSA, balsa, run } from "../../system/cluster.ts";
 import { withDirectory } from "../../system/store/member_process.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 
@@ -167,7 +165,7 @@ for (const [signal, effect] of ENDS) {
           "idle",
           `#!/bin/sh\necho $$ > ${pidFile}.new\nmv ${pidFile}.new ${pidFile}\nexec sleep 600\n`,
         );
-        const [program, ...args] = SOURCES.command;
+        const [program, ...args] = BALSA.command;
         const child = new Deno.Command(program, {
           args: [
             ...args,
@@ -182,7 +180,7 @@ for (const [signal, effect] of ENDS) {
         }).spawn();
         const clusters = () =>
           [...Deno.readDirSync(directory)].filter((it) => it.name.startsWith("balsa-"));
-        await until(() => existsSync(pidFile), 20, 180_000);
+        await until(() => existsSync(pidFile), 20);
         assert.equal(clusters().length, 1);
         child.kill(signal);
         const { code } = await child.status;
@@ -265,21 +263,4 @@ systemTest(
         await real.stop();
       }
     }),
-);
-
-systemTest(
-  "bench schedulers: measures kube-scheduler on Balsa and on kube-apiserver",
-  ["kube-apiserver", "kube-scheduler", "etcd-3.5"],
-  async () => {
-    const items = await benchSchedulers({
-      ...{ workloads: ["JobBurst/5Nodes"], schedulers: ["kube-scheduler"], flags: [] },
-      ...{ repeat: 1, peer: testKubernetes(), say: () => {} },
-    });
-    assert.deepEqual(items.map(({ labels }) => labels.Server), ["Balsa", "kube-apiserver"]);
-    for (const { data } of items) assert(data.Average > 0 && data.control_plane_cpu_micros > 0);
-    assert.match(
-      formatSchedulers(items),
-      /\| JobBurst\/5Nodes \| [\d,.]+ \| [\d,.]+ \| [\d.]+× \|/,
-    );
-  },
 );

@@ -6,15 +6,7 @@ import { nodes, pods } from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
 import { podSpec } from "../../fork_objects.ts";
 import { until, untilPasses } from "../../until.ts";
-import {
-  balsa,
-  balsaBy,
-  clientOf,
-  HOLLOW,
-  run,
-  SOURCES,
-  startBalsa,
-} from "../../system/cluster.ts";
+import { BALSA, balsa, balsaBy, clientOf, HOLLOW, run, startBalsa } from "../../system/cluster.ts";
 import { SHORT_GO_RUN, type TestCluster, withCluster } from "../../system/cluster.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 
@@ -103,7 +95,7 @@ async function nodeOf(client: Client, name: string): Promise<string | undefined>
 }
 
 async function inFork(cluster: TestCluster, policy: string, file: string): Promise<void> {
-  const way = { ...SOURCES, env: { XDG_STATE_HOME: cluster.dataDir } };
+  const way = { ...BALSA, env: { XDG_STATE_HOME: cluster.dataDir } };
   const flags = ["--kubeconfig", cluster.kubeconfig, "--policy", policy];
   const fork = await startBalsa(["fork", "--foreground", ...flags], [], way);
   try {

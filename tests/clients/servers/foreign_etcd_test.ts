@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { Group } from "../store/group.ts";
+import { Group } from "../../system/store/group.ts";
 import { withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
 import { balsa } from "../../system/cluster.ts";

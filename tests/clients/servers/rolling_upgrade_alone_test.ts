@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { freePort } from "../../free_port.ts";
-import { clientOf, SOURCES } from "../../system/cluster.ts";
+import { BALSA, clientOf } from "../../system/cluster.ts";
 import { startWayOf, storeProgramOf } from "../../system/releases.ts";
 import { RunDelay } from "../run_delay.ts";
-import { Group } from "../store/group.ts";
+import { Group } from "../../system/store/group.ts";
 import { Etcdctl, withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
 import { BalancedWriter } from "../../system/servers/balanced_writer.ts";
@@ -20,12 +20,12 @@ import { pause, Watching } from "./load.ts";
 import { SeparateServer } from "./separate_server.ts";
 import { assertHolds } from "../../system/servers/writer.ts";
 import { until } from "../../until.ts";
+import { isSoak } from "../../scale.ts";
 
 const LONGEST_MILLIS = 2_000;
 const WRITERS = 3;
 /** The servers are left alone for this long before and after each upgrade. */
-const REST_MILLIS = 1_000;
-const WATCH_MILLIS = 15_000;
+const REST_MILLIS = isSoak ? 1_000 : 400;
 
 interface Cluster {
   /** Ports of the API servers. */
@@ -76,14 +76,14 @@ async function checkWatched(watching: Watching, names: readonly string[]): Promi
   const written = new Set(names);
   const told = () => watching.told.map(({ name }) => name).filter((name) => written.has(name));
   // The assertion below names the missing ones.
-  await until(() => told().length >= names.length, 100, WATCH_MILLIS).catch(() => {});
+  await until(() => told().length >= names.length, 100).catch(() => {});
   await watching.stop();
   assert.deepEqual(told().sort(), [...names].sort());
   assert(watching.resumed > 0, "no server ended the watch");
 }
 
 systemTest(
-  "[alone] three servers of 381aeae3 are upgraded one by one, each while it is the leader",
+  "three servers of 381aeae3 are upgraded one by one, each while it is the leader",
   ["etcdctl-3.5"],
   () =>
     withDirectory(async (directory) => {
@@ -92,7 +92,7 @@ systemTest(
         group.way = await startWayOf("381aeae3", directory);
         const one = await group.start("one");
         const servers = [one, await group.join("two", one), await group.join("three", one)];
-        group.way = SOURCES;
+        group.way = BALSA;
         const cluster = {
           ports: servers.map(({ port }) => port),
           kubeconfig: one.kubeconfig,
@@ -129,7 +129,7 @@ async function letLead(group: ServerGroup, next: TestServer): Promise<void> {
 }
 
 systemTest(
-  "[alone] three servers of 9669e59 are upgraded, the store's leader last",
+  "three servers of 9669e59 are upgraded, the store's leader last",
   ["etcdctl-3.5"],
   () =>
     withDirectory(async (directory) => {

@@ -5,8 +5,8 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { type BalsaProcess, SOURCES, startBalsa, type StartWay } from "../../system/cluster.ts";
-import type { Group } from "../store/group.ts";
+import { BALSA, type BalsaProcess, startBalsa, type StartWay } from "../../system/cluster.ts";
+import type { Group } from "../../system/store/group.ts";
 import { MemberProcess } from "../../system/store/member_process.ts";
 
 export class SeparateServer {
@@ -37,7 +37,7 @@ export class SeparateServer {
   }
 
   /** Starts the API server, then controllers and scheduler. */
-  async start(way: StartWay = SOURCES): Promise<void> {
+  async start(way: StartWay = BALSA): Promise<void> {
     const { url } = this.#group.members[this.#index];
     this.#apiServer = await startBalsa(
       [

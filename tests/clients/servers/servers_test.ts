@@ -11,19 +11,20 @@ import { configMaps, namespaces } from "../../../agents/api/resources.ts";
 import { createHttpsClient } from "../../../agents/client/https.ts";
 import { freePort } from "../../free_port.ts";
 import { type BalsaProcess, startBalsa } from "../../system/cluster.ts";
-import { Group } from "../store/group.ts";
+import { Group } from "../../system/store/group.ts";
 import { withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
 import { Balancer } from "../../system/servers/balancer.ts";
 import { checkWatch, checkWrites, readHistory, stateOf } from "./history.ts";
 import { isOutage, type MakeClient, pause, Watching, Writer } from "./load.ts";
 import { untilPasses } from "../../until.ts";
+import { isSoak } from "../../scale.ts";
 
 const NAMESPACE = "load";
 const WRITERS = 6;
 const WATCHERS = 6;
 /** Duration of the load before and after each fault. */
-const PHASE_MILLIS = 3_000;
+const PHASE_MILLIS = isSoak ? 3_000 : 500;
 /** An election, reconnecting, and a margin for a busy machine. */
 const MAX_OUTAGE_MILLIS = 15_000;
 
@@ -100,7 +101,7 @@ systemTest(
           { length: WRITERS },
           (_, i) => new Writer(makeClient, { namespace: NAMESPACE, prefix: `w${i}` }),
         );
-        await pause(PHASE_MILLIS);
+        await untilPasses(() => assert(writers.flatMap(({ written }) => written).length > 200));
         await test.step("an API server is killed", async () => {
           await servers[0].kill();
           await recovered(writers);

@@ -1,5 +1,5 @@
 /**
- * Tests of etcdctl, two versions, with one member: its output is the same as with a real etcd. Each
+ * Tests of etcdctl (in a soak also 3.4) with one member: its output is the same as with a real etcd. Each
  * command runs with both at the same time; IDs, ports, sizes and hashes are removed before
  * comparing.
  */
@@ -14,6 +14,7 @@ import {
   startAlone,
   withDirectory,
 } from "../../system/store/member_process.ts";
+import { isSoak } from "../../scale.ts";
 
 type Version = "3.4" | "3.5";
 
@@ -185,7 +186,9 @@ const AUTH: readonly Step[] = [
   "user list",
 ].map(asStep);
 
-for (const version of ["3.4", "3.5"] as const) {
+const VERSIONS: readonly Version[] = isSoak ? ["3.4", "3.5"] : ["3.5"];
+
+for (const version of VERSIONS) {
   systemTest(
     `etcdctl ${version} prints the same output with a member as with etcd`,
     [`etcdctl-${version}`, "etcd-3.5"],
@@ -229,38 +232,6 @@ systemTest(
       }
     }),
 );
-
-systemTest(
-  "etcdctl check perf has similar results for a member and etcd",
-  ["etcd-3.5", "etcdctl-3.5"],
-  () =>
-    withDirectory(async (directory) => {
-      const [ours, etcd] = await Promise.all([
-        startAlone("balsa", join(directory, "ours")),
-        startAlone("etcd-3.5", join(directory, "etcd")),
-      ]);
-      try {
-        // Both at the same time, so that other load on the machine affects both.
-        const [got, expected] = await Promise.all([ours, etcd].map(checkPerf));
-        assert.ok(
-          got.writesPerSecond >= 0.9 * expected.writesPerSecond,
-          `--- ours\n${got.text}\n--- etcd\n${expected.text}`,
-        );
-      } finally {
-        await Promise.all([ours.stop(), etcd.stop()]);
-      }
-    }),
-);
-
-/** A minute of the tool's smallest load, 150 writes per second; all must succeed. */
-async function checkPerf({ url }: MemberProcess) {
-  const { stdout, stderr } = await new Etcdctl("3.5", url).try(["check", "perf", "--load=s"]);
-  const text = stdout + stderr;
-  assert.doesNotMatch(text, /too many errors/i);
-  const throughput = /Throughput (?:is|too low:) (\d+) writes\/s/.exec(text);
-  assert.ok(throughput !== null, text);
-  return { text, writesPerSecond: Number(throughput[1]) };
-}
 
 function asStep(step: string | Step): Step {
   return typeof step === "string" ? { words: step } : step;

@@ -11,6 +11,7 @@ import { freePort } from "../../free_port.ts";
 import { HOLLOW, Kubectl, startCluster } from "../../system/cluster.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
 import { Etcdctl, withDirectory } from "../../system/store/member_process.ts";
+import { TIMEOUT } from "../../until.ts";
 
 const stored = resources.filter(({ storedAs }) => storedAs === undefined);
 const keyOf = (row: Resource) =>
@@ -68,7 +69,7 @@ systemTest(
       const assertWorks = async () => {
         const pod = `after-${++pods}`;
         await kubectl.ok(`run ${pod} --image=registry.example/app:1`);
-        await kubectl.ok(`wait pod ${pod} --for=condition=PodScheduled --timeout=30s`);
+        await kubectl.ok(`wait pod ${pod} --for=condition=PodScheduled ${TIMEOUT}`);
       };
       try {
         for (const [name, value] of Object.entries(VALUES)) {

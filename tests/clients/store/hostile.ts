@@ -1,14 +1,15 @@
 /**
  * Attacks of a hostile client, over any connection, and a regular client that runs at the same
- * time. No wait takes longer than a few seconds.
+ * time.
  */
 import assert from "node:assert/strict";
 import type { Store } from "../../../store/mod.ts";
 import { encodeStateless } from "../../../store/base/http2/hpack.ts";
 import { CLIENT_PREFACE, ErrorCode, Flag, FrameType } from "../../../store/base/http2/frames.ts";
 import { pause } from "../../system/store/member_process.ts";
+import { timeLimit } from "../../time_limit.ts";
 
-/** The maximum duration of a put during an attack, on a busy machine. */
+/** The maximum duration of a put during an attack. */
 const MAX_PUT_MILLIS = 3_000;
 const RESPONSE_MILLIS = 3_000;
 
@@ -30,7 +31,7 @@ export function hugeHeaders(): Uint8Array[] {
 }
 
 /** An entry of 4,000 bytes in the table, then 12,000 references to it: 48 MB a stream, unpacked. */
-export function hpackBombs(): Uint8Array[] {
+function hpackBombs(): Uint8Array[] {
   const value = new Uint8Array(4_000).fill(0x61);
   const insert = [0x40, 1, 0x78, 0x7f, ...[(4_000 - 127) & 127 | 128, (4_000 - 127) >> 7]];
   const request = encodeStateless(REQUEST);
@@ -80,17 +81,18 @@ export class Bystander {
       this.#slowest = Math.max(this.#slowest, performance.now() - start);
       if (response.kind !== "put") this.#failure = response.kind;
       this.#count++;
-      await pause(5);
+      await pause(20);
     }
     await store.close();
   }
 
   /** Waits for a put since the last check. Errors: fails the test when it suffered. */
   async check(name: string): Promise<void> {
-    const end = performance.now() + MAX_PUT_MILLIS;
+    const limit = timeLimit(MAX_PUT_MILLIS);
+    const end = performance.now() + limit;
     while (this.#count === 0 && this.#failure === null && performance.now() < end) await pause(5);
     assert.equal(this.#failure, null, `${name}: a put beside it failed`);
-    assert(this.#slowest < MAX_PUT_MILLIS, `${name}: a put took ${Math.round(this.#slowest)} ms`);
+    assert(this.#slowest < limit, `${name}: a put took ${Math.round(this.#slowest)} ms`);
     assert(this.#count > 0, `${name}: no put beside it`);
     [this.#slowest, this.#count] = [0, 0];
   }
@@ -132,7 +134,7 @@ export function concat(...parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer>
 }
 
 /** A stream or the whole connection was rejected, or got a status of its own. */
-export function isRefusal({ type }: Frame): boolean {
+function isRefusal({ type }: Frame): boolean {
   return type === FrameType.goAway || type === FrameType.rstStream || type === FrameType.headers;
 }
 
@@ -148,11 +150,22 @@ export async function expectGoAway(
   assert.equal(code, ErrorCode.enhanceYourCalm, `${what}: ${frames.map(({ type }) => type)}`);
 }
 
-/** Writes everything and reads until the other side closes, or for a while. */
+/** Errors: fails the test unless each bomb is rejected, or the whole connection. */
+export async function expectBombsRejected(port: number, dial: Dial = dialPlain): Promise<void> {
+  const bombs = hpackBombs();
+  const areRejected = (frames: readonly Frame[]) =>
+    frames.some(({ type }) => type === FrameType.goAway) ||
+    frames.filter(isRefusal).length >= bombs.length;
+  const { frames } = await exchange(port, [opening(), ...bombs], dial, areRejected);
+  assert(areRejected(frames), `the bombs were not rejected: ${frames.map(({ type }) => type)}`);
+}
+
+/** Writes everything and reads until the other side closes or `isEnough`, or for a while. */
 export async function exchange(
   port: number,
   parts: readonly Uint8Array[],
   dial: Dial = dialPlain,
+  isEnough: (frames: readonly Frame[]) => boolean = () => false,
 ): Promise<{ readonly frames: Frame[]; readonly isOver: boolean }> {
   const conn = await dial(port);
   const all = concat(...parts);
@@ -164,13 +177,14 @@ export async function exchange(
     const buffer = new Uint8Array(65_536);
     for (let count = await conn.read(buffer); count !== null; count = await conn.read(buffer)) {
       received.push(buffer.slice(0, count));
+      if (isEnough(parseFrames(concat(...received)))) return;
     }
   };
   let isOver = true;
   const timer = setTimeout(() => {
     isOver = false;
     conn.close();
-  }, RESPONSE_MILLIS);
+  }, timeLimit(RESPONSE_MILLIS));
   // A reset ends a connection as well as a close does.
   const closed = read().catch(() => {});
   await write().catch(() => {});
@@ -192,6 +206,14 @@ function parseFrames(bytes: Uint8Array): Frame[] {
     at += 9 + length;
   }
   return frames;
+}
+
+/** Errors: fails the test if a kind of rejection was logged more than once a minute. */
+export function assertLoggedOnce(log: string, startMillis: number): void {
+  const most = Math.ceil((performance.now() - startMillis) / 60_000);
+  for (const [line, { length }] of Map.groupBy(refusals(log), (it) => it)) {
+    assert(length <= most, `logged ${length} times: ${line}`);
+  }
 }
 
 /** @returns every log line about unauthenticated clients, as port and reason */

@@ -13,6 +13,7 @@ import {
   startAlone,
   withDirectory,
 } from "../../system/store/member_process.ts";
+import { DEADLINE_MILLIS } from "../../until.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
@@ -81,7 +82,7 @@ systemTest(
     withMember(async (member) => {
       const address = `127.0.0.1:${member.options.clientPort}`;
       const client = new grpc.Client(address, grpc.credentials.createInsecure());
-      const call = (method: string, request: Uint8Array, deadlineMillis = 5_000) =>
+      const call = (method: string, request: Uint8Array, deadlineMillis = DEADLINE_MILLIS) =>
         new Promise<Uint8Array>((resolve, reject) =>
           client.makeUnaryRequest(
             method,

@@ -8,8 +8,10 @@ import type { Store } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
 import { systemTest } from "../../system/tools.ts";
 import { connect, MemberProcess, pause, withDirectory } from "../../system/store/member_process.ts";
+import { scaled } from "../../scale.ts";
+import { until } from "../../until.ts";
 
-const ROUNDS = 50;
+const ROUNDS = scaled(50);
 const LOAD_MILLIS = 300;
 const WRITERS = 16;
 
@@ -77,6 +79,8 @@ systemTest(
           { length: WRITERS },
           (_, i) => write(store, `r${round}/${i}`, { isOver: () => isOver, acknowledged }),
         );
+        const goal = acknowledged.length + WRITERS;
+        await until(() => acknowledged.length > goal);
         await pause(LOAD_MILLIS);
         await member.kill();
         isOver = true;

@@ -5,15 +5,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { systemTest } from "../../system/tools.ts";
-import { Group, Load } from "./group.ts";
-import {
-  MemberProcess,
-  pause,
-  startAlone,
-  withDirectory,
-} from "../../system/store/member_process.ts";
+import { Group, Load } from "../../system/store/group.ts";
+import { MemberProcess, startAlone, withDirectory } from "../../system/store/member_process.ts";
 
-const LOAD_MILLIS = 2_000;
 const BOOTSTRAPPED =
   /store: .*member [0-9a-f]+ has already been bootstrapped.*--initial-cluster-state existing/;
 
@@ -25,9 +19,9 @@ systemTest(
       const group = await Group.start({ directory });
       try {
         const load = new Load(group);
-        await pause(LOAD_MILLIS);
+        await load.more(100);
         await group.members[2].kill();
-        await pause(LOAD_MILLIS);
+        await load.more(100);
         await Promise.all([group.members[0].kill(), group.members[1].kill()]);
         await Deno.remove(group.memberOptions[1].dataDir, { recursive: true });
         const replaced = group.restart(1);

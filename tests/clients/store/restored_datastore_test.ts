@@ -5,6 +5,7 @@ import { freePort } from "../../free_port.ts";
 import { HOLLOW, Kubectl, makeDataDir, run, startCluster } from "../../system/cluster.ts";
 import { checkStop, requireTool, systemTest } from "../../system/tools.ts";
 import { Etcdctl, startAlone, withDirectory } from "../../system/store/member_process.ts";
+import { TIMEOUT } from "../../until.ts";
 
 const map = (text: string) =>
   `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "state"}, "data": {"text": "${text}"}}`;
@@ -27,7 +28,7 @@ systemTest(
       try {
         await kubectl.ok("apply -f -", map("before"));
         await kubectl.ok("create deployment web --image=web:1 --replicas=2");
-        await kubectl.ok("wait --for=condition=Available deployment/web --timeout=60s");
+        await kubectl.ok(`wait --for=condition=Available deployment/web ${TIMEOUT}`);
         const file = join(directory, "snapshot");
         await new Etcdctl("3.5", etcd.url).ok(["snapshot", "save", file]);
         await kubectl.ok("apply -f -", map("after"));

@@ -10,15 +10,17 @@ import { GrpcChannel } from "../../../store/base/grpc/client.ts";
 import { type Release, storeProgramOf } from "../../system/releases.ts";
 import { RunDelay } from "../run_delay.ts";
 import { systemTest } from "../../system/tools.ts";
-import { Group } from "./group.ts";
+import { Group } from "../../system/store/group.ts";
 import { connect, MemberProcess, pause, withDirectory } from "../../system/store/member_process.ts";
+import { isSoak } from "../../scale.ts";
 
-const RELEASES: readonly Release[] = ["9669e59", "381aeae3"];
+/** `servers/rolling_upgrade_alone_test.ts` upgrades members of both releases too. */
+const RELEASES: readonly Release[] = isSoak ? ["9669e59", "381aeae3"] : ["381aeae3"];
 const LONGEST_MILLIS = 2_000;
 const TIMEOUT_MILLIS = 10_000;
 const PAUSE_MILLIS = 5;
 /** The group is left alone for this long after each restart. */
-const REST_MILLIS = 1_500;
+const REST_MILLIS = isSoak ? 1_500 : 500;
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
@@ -93,7 +95,7 @@ async function checkAllThere(url: string, writes: readonly Write[]): Promise<voi
 
 for (const release of RELEASES) {
   systemTest(
-    `[alone] a rolling upgrade from ${release} delays no write for long`,
+    `a rolling upgrade from ${release} delays no write for long`,
     ["etcdctl-3.5"],
     () =>
       withDirectory(async (directory) => {

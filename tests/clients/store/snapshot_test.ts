@@ -7,7 +7,6 @@ import { dirname, join } from "node:path";
 import { BoltReader } from "../../../store/bolt/reader.ts";
 import { decodeRevision } from "../../../store/bolt/revision_walk.ts";
 import { freePort } from "../../free_port.ts";
-import { projectRoot } from "../../source_tree.ts";
 import { type CommandResult, run } from "../../system/cluster.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 import {
@@ -18,6 +17,7 @@ import {
   startAlone,
   withDirectory,
 } from "../../system/store/member_process.ts";
+import { commandOf } from "../../system/bundle.ts";
 
 /** Keys enough for a tree of three levels of pages. */
 const MANY = 3_000;
@@ -39,7 +39,7 @@ async function fill(member: MemberProcess): Promise<void> {
   await etcdctl.ok(["compaction", String(revision - 1), "--physical"]);
   await etcdctl.ok(["put", "twice", "four"]);
   await etcdctl.ok(["del", "many/2"]);
-  const lease = /lease (\S+) granted/.exec(await etcdctl.ok(["lease", "grant", "900"]))![1];
+  const lease = /lease (\S+) granted/.exec(await etcdctl.ok(["lease", "grant", "9000"]))![1];
   await etcdctl.ok(["put", "leased", "yes", `--lease=${lease}`]);
   await etcdctl.ok(["role", "add", "reader"]);
   await etcdctl.ok(["role", "grant-permission", "reader", "read", "many/", "--prefix"]);
@@ -74,8 +74,11 @@ async function save(member: MemberProcess, file: string, version: "3.4" | "3.5" 
   await new Etcdctl(version, member.url).ok(["snapshot", "save", file]);
 }
 
+/** By the kind of member and the version of etcdctl. */
+const saved = new Map<string, { readonly bytes: Uint8Array; readonly content: string }>();
+
 /**
- * Saves a snapshot of a filled member next to its data.
+ * Writes a snapshot of a filled member; the tests share each kind of snapshot.
  * @returns the member's content
  */
 async function filledAndSaved(
@@ -83,14 +86,20 @@ async function filledAndSaved(
   file: string,
   version: "3.4" | "3.5" = "3.5",
 ): Promise<string> {
-  const source = await startAlone(kind, join(dirname(file), "source"));
-  try {
-    await fill(source);
-    await save(source, file, version);
-    return await seen(source);
-  } finally {
-    await source.stop();
+  const key = `${kind} ${version}`;
+  if (!saved.has(key)) {
+    const source = await startAlone(kind, join(dirname(file), `source-${kind}`));
+    try {
+      await fill(source);
+      await save(source, file, version);
+      saved.set(key, { bytes: await Deno.readFile(file), content: await seen(source) });
+    } finally {
+      await source.stop();
+    }
   }
+  const { bytes, content } = saved.get(key)!;
+  await Deno.writeFile(file, bytes);
+  return content;
 }
 
 /** Restores with the program of `kind`, with flags that both support. */
@@ -146,10 +155,8 @@ function restoreOurs(
   dataDir: string,
   flags: readonly string[] = [],
 ): Promise<CommandResult> {
-  return run(Deno.execPath(), [
-    ...["run", "-A", "--quiet", "--no-check", join(projectRoot(), "store/server.ts")],
-    ...["restore", file, "--data-dir", dataDir, ...flags],
-  ]);
+  const [program, ...args] = commandOf("store");
+  return run(program, [...args, "restore", file, "--data-dir", dataDir, ...flags]);
 }
 
 for (
@@ -267,14 +274,8 @@ systemTest(
     withDirectory(async (directory) => {
       const revisions: string[][] = [];
       for (const kind of ["balsa", "etcd-3.5"] as const) {
-        const member = await startAlone(kind, join(directory, kind));
         const file = join(directory, `${kind}.db`);
-        try {
-          await fill(member);
-          await save(member, file);
-        } finally {
-          await member.stop();
-        }
+        await filledAndSaved(kind, file);
         const bytes = await Deno.readFile(file);
         const reader = new BoltReader((offset, length) => bytes.subarray(offset, offset + length));
         const keys = [...reader.entries("key")].map(({ key }) => key.toHex());
@@ -282,7 +283,7 @@ systemTest(
         const last = decodeRevision(Uint8Array.fromHex(keys.at(-1)!))!.main;
         for (const version of ["3.4", "3.5"] as const) {
           const status = ["snapshot", "status", file, "-w", "json"];
-          const printed = JSON.parse(await new Etcdctl(version, member.url).ok(status));
+          const printed = JSON.parse(await new Etcdctl(version, []).ok(status));
           assert.equal(printed.revision, last);
           assert(printed.totalKey > MANY);
         }

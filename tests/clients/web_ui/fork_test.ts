@@ -7,10 +7,10 @@ import { untilPasses } from "../../until.ts";
 import { violationsOf } from "./accessibility.ts";
 import { click, press, shows, visit, withBrowser } from "../../system/browser.ts";
 import {
+  BALSA,
   HOLLOW,
   Kubectl,
   makeDataDir,
-  SOURCES,
   startBalsa,
   startCluster,
   withCluster,
@@ -88,7 +88,7 @@ systemTest(
         await kubectl.ok("apply -f -", deploymentOf("web", 2, asking(1)));
         await kubectl.ok('run waiting --image=x --overrides={"spec":{"nodeSelector":{"a":"b"}}}');
         await kubectl.until("get deployment web", (text) => text.includes("2/2"));
-        const way = { ...SOURCES, env: { XDG_STATE_HOME: cluster.dataDir } };
+        const way = { ...BALSA, env: { XDG_STATE_HOME: cluster.dataDir } };
         const ui = await startBalsa(["ui", "--kubeconfig", cluster.kubeconfig], [], way);
         try {
           await page.goto(linkOf(ui));
@@ -123,7 +123,7 @@ systemTest(
   (test) =>
     withBrowser(async (page) => {
       const dataDir = await makeDataDir();
-      const way = { ...SOURCES, env: { XDG_STATE_HOME: dataDir } };
+      const way = { ...BALSA, env: { XDG_STATE_HOME: dataDir } };
       const files = () => [...Deno.readDirSync(join(dataDir, "balsa", "forks"))];
       const cluster = await startCluster({ dataDir, port: freePort(), flags: HOLLOW, way });
       try {

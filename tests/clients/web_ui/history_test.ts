@@ -5,12 +5,12 @@ import type { Page } from "puppeteer-core";
 import { readEvents } from "../../../agents/lab/simulation/recording/format.ts";
 import { click, press, shows, visit, withBrowser } from "../../system/browser.ts";
 import {
+  BALSA,
   balsa,
   HOLLOW,
   Kubectl,
   makeDataDir,
   run,
-  SOURCES,
   startBalsa,
   startCluster,
   type TestCluster,
@@ -32,7 +32,7 @@ async function record(kubectl: Kubectl, kubeconfig: string, file: string): Promi
     deploymentOf("web", 2, "image: x, resources: {requests: {cpu: 8}}"),
   );
   await kubectl.ok("rollout status deployment/web");
-  const [program, ...start] = SOURCES.command;
+  const [program, ...start] = BALSA.command;
   const args = [...start, "record", file, "--kubeconfig", kubeconfig];
   const recorder = new Deno.Command(program, { args, stdout: "null" }).spawn();
   try {
@@ -83,7 +83,7 @@ systemTest(
     withCluster(HOLLOW, async (cluster) => {
       const file = join(cluster.dataDir, "monday.cbor");
       const waiting = await record(new Kubectl("kubectl-1.36", cluster), cluster.kubeconfig, file);
-      const way = { ...SOURCES, env: { XDG_STATE_HOME: cluster.dataDir } };
+      const way = { ...BALSA, env: { XDG_STATE_HOME: cluster.dataDir } };
       const ui = await startBalsa(["ui", "--recording", file], [], way);
       try {
         await withBrowser(async (page) => {

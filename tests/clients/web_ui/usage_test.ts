@@ -7,7 +7,7 @@ import { press, shows, visit, withBrowser } from "../../system/browser.ts";
 import { HOLLOW, Kubectl, withCluster } from "../../system/cluster.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 import { linkOf } from "../../system/web_ui_helpers.ts";
-import { untilPasses } from "../../until.ts";
+import { TIMEOUT, untilPasses } from "../../until.ts";
 
 /** Simulated pods use the amounts of these annotations. */
 const podOf = (name: string, cpu: string) =>
@@ -94,7 +94,7 @@ systemTest(
       withBrowser(async (page) => {
         const kubectl = new Kubectl("kubectl-1.36", cluster);
         await kubectl.ok("apply -f -", `${podOf("small", "250m")}---\n${podOf("tall", "1500m")}`);
-        await kubectl.ok("wait --for=condition=Ready pods --all");
+        await kubectl.ok(`wait --for=condition=Ready pods --all ${TIMEOUT}`);
         const node = await kubectl.ok("get pod tall -o jsonpath={.spec.nodeName}");
         await using exporter = Deno.serve(
           { hostname: "127.0.0.1", port: 0, onListen() {} },

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { openRemoteStore } from "../../../store/client.ts";
 import { denoPorts } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
-import { balsaBy, type BalsaProcess, makeDataDir, SOURCES, startBalsa } from "../cluster.ts";
+import { BALSA, balsaBy, type BalsaProcess, makeDataDir, startBalsa } from "../cluster.ts";
+import { untilPasses } from "../../until.ts";
 
 export interface TestServer extends BalsaProcess {
   readonly name: string;
@@ -22,7 +23,7 @@ export class ServerGroup {
   readonly #ports = new Map<string, readonly string[]>();
   readonly #running = new Map<string, TestServer>();
   /** The release that `start`, `join` and `run` use. */
-  way = SOURCES;
+  way = BALSA;
 
   private constructor(directory: string, flags: readonly string[]) {
     this.#directory = directory;
@@ -71,7 +72,7 @@ export class ServerGroup {
 
   /** The server whose store member is the leader. */
   async leader(): Promise<TestServer> {
-    for (;;) {
+    return await untilPasses(async () => {
       for (const server of this.#running.values()) {
         const endpoints = [`unix://${join(server.dataDir, "store.sock")}`];
         const store = await openRemoteStore({ endpoints }, denoPorts({ logLevel: "error" }));
@@ -80,7 +81,8 @@ export class ServerGroup {
         await store.close();
         if (leaderId === memberId) return server;
       }
-    }
+      throw new Error("no server is the leader of the store");
+    }, 20);
   }
 
   dataDir(name: string): string {

@@ -3,14 +3,16 @@
  * not shared with other tests.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { openRemoteStore } from "../../../store/client.ts";
 import { denoPorts, type Store } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
 import { projectRoot } from "../../source_tree.ts";
-import { type CommandResult, run } from "../cluster.ts";
+import { type CommandResult, run, SHORT_GO_RUN } from "../cluster.ts";
 import { requireTool, type Tool } from "../tools.ts";
-import { until } from "../../until.ts";
+import { DEADLINE_MILLIS, until } from "../../until.ts";
+import { timeLimit } from "../../time_limit.ts";
+import { stopInTime } from "../stop.ts";
+import { commandOf } from "../bundle.ts";
 
 export type ServerKind = "balsa" | "etcd-3.5" | "etcd-3.4";
 
@@ -100,8 +102,8 @@ export class MemberProcess {
 
   /** SIGTERM. @returns the exit code */
   async stop(): Promise<number> {
-    this.signal("SIGTERM");
-    return (await this.exited).code;
+    const signal = (name: Deno.Signal) => this.signal(name);
+    return (await stopInTime({ signal, exited: this.exited, output: () => this.#log })).code;
   }
 
   /** Waits until `holds`, looking every 20 ms. Errors: throws with the log when it exits first. */
@@ -143,8 +145,8 @@ function commandLine(options: MemberOptions): string[] {
   ];
   if (!flags.includes("--initial-cluster")) given.push("--initial-cluster", `${name}=${peer}`);
   if (kind !== "balsa") return [requireTool(kind), ...given];
-  const server = options.program ?? join(projectRoot(), "store/server.ts");
-  return [Deno.execPath(), "run", "-A", "--no-check", server, ...given];
+  if (options.program === undefined) return [...commandOf("store"), ...given];
+  return [Deno.execPath(), "run", "-A", "--no-check", options.program, ...given];
 }
 
 /** Starts a member alone in its cluster and waits until it serves. */
@@ -158,7 +160,9 @@ export function startAlone(
 }
 
 /** For commands that get a response: etcdctl's own 2 s and 5 s expire on a busy machine. */
-export const LONG_TIMEOUTS = ["--dial-timeout=30s", "--command-timeout=30s"];
+export const LONG_TIMEOUTS = ["dial", "command"].map((name) =>
+  `--${name}-timeout=${DEADLINE_MILLIS}ms`
+);
 
 /** etcdctl of one version against some endpoints. */
 export class Etcdctl {
@@ -186,7 +190,10 @@ export class Etcdctl {
   }
 
   try(args: readonly string[], stdin?: string): Promise<CommandResult> {
-    return run(this.program, this.words(args), { stdin, env: { ETCDCTL_API: "3" } });
+    return run(this.program, this.words(args), {
+      stdin,
+      env: { ETCDCTL_API: "3", ...SHORT_GO_RUN },
+    });
   }
 
   /** Errors: fails the test when it exits non-zero. @returns its output */
@@ -214,7 +221,7 @@ export class Etcdctl {
  */
 export async function connect(...endpoints: string[]): Promise<Store> {
   const ports = { timer: denoPorts().timer, log: () => {} };
-  const store = await openRemoteStore({ endpoints, requestTimeoutMillis: 3_000 }, ports);
+  const store = await openRemoteStore({ endpoints, requestTimeoutMillis: timeLimit(3_000) }, ports);
   assert("put" in store, JSON.stringify(store));
   return store;
 }

@@ -14,9 +14,10 @@ import {
   type Target,
 } from "../fakes/slow_client.ts";
 import { until } from "../until.ts";
-import { balsa, HOLLOW, run, SOURCES } from "../system/cluster.ts";
+import { BALSA, balsa, HOLLOW, run } from "../system/cluster.ts";
 import { type LimitedCluster, withLimitedCluster } from "../system/memory_cgroup.ts";
-import { requireTool } from "../system/tools.ts";
+import { requireTool, systemTest } from "../system/tools.ts";
+import { isSoak } from "../scale.ts";
 
 const NAMESPACE = "/api/v1/namespaces/default";
 const MAPS = `${NAMESPACE}/configmaps`;
@@ -244,20 +245,20 @@ async function leaveUnread(world: World): Promise<void> {
   assert.ok((await send(target, `GET ${MAPS}`)).items.length > 2000);
 }
 
-for (const cores of ["1", "8"]) {
-  Deno.test({
-    name: `in 1 GB, slow clients are rejected and the cluster stays usable (BALSA_CORES=${cores})`,
-    sanitizeOps: false,
-    sanitizeResources: false,
-    fn: (t) =>
+// With 8 cores, threads serve the sockets.
+for (const cores of isSoak ? ["1", "8"] : ["8"]) {
+  systemTest(
+    `in 1 GB, slow clients are rejected and the cluster stays usable (BALSA_CORES=${cores})`,
+    ["root", "curl"],
+    (t) =>
       withLimitedCluster({
         flags: [...HOLLOW, "--hollow-nodes", "1"],
-        way: { ...SOURCES, env: { BALSA_CORES: cores } },
+        way: { ...BALSA, env: { BALSA_CORES: cores } },
       }, async (cluster) => {
         const world = await prepare(cluster);
         await t.step("unfinished bodies", () => sendUploads(world));
         await t.step("long heads without credentials", () => sendLongHeads(world));
         await t.step("unread responses", () => leaveUnread(world));
       }),
-  });
+  );
 }

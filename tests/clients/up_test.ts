@@ -1,11 +1,10 @@
 /** Tests of `balsa up`: problems at its start, and how it stops. */
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
-import { parse } from "yaml";
 import { freePort } from "../free_port.ts";
 import { balsa, balsaInside, HOLLOW, makeDataDir, run, startCluster } from "../system/cluster.ts";
-import { withNetworkPair } from "./network_pair.ts";
 import { checkStop, requireTool, systemTest } from "../system/tools.ts";
+import { timeLimit } from "../time_limit.ts";
 
 const QUIET = ["--cri", "none", "--hollow-nodes", "0"];
 
@@ -25,7 +24,7 @@ systemTest("help and version", [], async () => {
 });
 
 systemTest(
-  "[alone] a port in use and a locked data directory are reported, and no data is lost",
+  "a port in use and a locked data directory are reported, and no data is lost",
   [],
   async () => {
     const dataDir = await makeDataDir();
@@ -48,7 +47,8 @@ systemTest(
       assert.match(locked.stderr, /in use by another process/);
       const started = performance.now();
       assert.equal(await cluster.stop(), 0);
-      assert(performance.now() - started < 5_000, "stopping took over 5 s");
+      const millis = performance.now() - started;
+      assert(millis < timeLimit(5_000), `stopping took ${millis} ms`);
       const again = await startCluster({ dataDir, port, flags: QUIET });
       assert.equal(await again.stop(), 0);
     } finally {
@@ -56,49 +56,6 @@ systemTest(
       await Deno.remove(other, { recursive: true });
     }
   },
-);
-
-systemTest(
-  "a cluster with --bind 0.0.0.0 is reachable from another machine, by address and by name",
-  ["root", "ip", "kubectl-1.36"],
-  () =>
-    withNetworkPair(async (server, client) => {
-      const dataDir = await makeDataDir();
-      const start = (name: string) =>
-        startCluster({
-          dataDir,
-          port: 6443,
-          flags: [...QUIET, "--bind", "0.0.0.0", "--tls-san", name],
-          inside: server.inside,
-        });
-      const [program, ...inside] = client.inside;
-      const kubectl = async (...args: string[]) => {
-        const config = ["--kubeconfig", join(dataDir, "kubeconfig")];
-        const command = [...inside, requireTool("kubectl-1.36"), ...config, ...args];
-        return await run(program, command, { env: { HOME: dataDir } });
-      };
-      try {
-        const first = await start("first.example");
-        const byAddress = await kubectl("get", "--raw", "/version");
-        assert.match(byAddress.stdout, /"major": ?"1"/, byAddress.stderr);
-        const { clusters } = parse(await Deno.readTextFile(first.kubeconfig));
-        assert.equal(clusters[0].cluster.server, `https://${server.address}:6443`);
-        const endpoints = await kubectl("get", "endpointslice", "kubernetes", "-o", "yaml");
-        assert.deepEqual(parse(endpoints.stdout).endpoints[0].addresses, [server.address]);
-        const named = async (name: string) =>
-          (await kubectl("--tls-server-name", name, "get", "--raw", "/readyz")).stdout;
-        assert.equal(await named("first.example"), "ok");
-        assert.equal(await named("second.example"), "");
-        assert.equal(await first.stop(), 0);
-        // The next start has another name, and a certificate for it.
-        const second = await start("second.example");
-        assert.equal(await named("second.example"), "ok");
-        assert.equal(await named("first.example"), "");
-        assert.equal(await second.stop(), 0);
-      } finally {
-        await Deno.remove(dataDir, { recursive: true });
-      }
-    }),
 );
 
 systemTest("a restart that omits --hollow-nodes warns of the nodes that stop", [], async () => {

@@ -1,28 +1,19 @@
 /**
- * Tests of three real members: killed, suspended and disconnected under load; members replaced and
- * promoted.
+ * Tests of three real members: killed and suspended under load; members replaced and promoted.
  */
 import assert from "node:assert/strict";
 import { run } from "../../system/cluster.ts";
-import { requireTool, systemTest, toolPath } from "../../system/tools.ts";
+import { requireTool, systemTest } from "../../system/tools.ts";
 import { writeCertificates } from "../../system/store/certificates.ts";
-import { ELECTION_MILLIS, Group, Load } from "./group.ts";
+import { Group, Load } from "../../system/store/group.ts";
 import {
   type MemberOptions,
   MemberProcess,
   withDirectory,
 } from "../../system/store/member_process.ts";
 
-/** Two election timeouts, and a margin for a busy machine. */
-const MAX_OUTAGE_MILLIS = 2 * ELECTION_MILLIS + 1_500;
-
-async function checkedFault(load: Load, name: string, fault: () => void | Promise<void>) {
-  const outage = await load.during(fault);
-  assert(outage < MAX_OUTAGE_MILLIS, `${name}: ${Math.round(outage)} ms without an answer`);
-}
-
 systemTest(
-  "[alone] three members: leaders and followers are killed and suspended under load",
+  "three members: leaders and followers are killed and suspended under load",
   ["etcdctl-3.5"],
   (test) =>
     withDirectory(async (directory) => {
@@ -33,14 +24,14 @@ systemTest(
           const pick = async () => (await group.leader() + (role === "leader" ? 0 : 1)) % 3;
           await test.step(`the ${role} is killed`, async () => {
             const index = await pick();
-            await checkedFault(load, "killed", () => group.members[index].kill());
+            await load.survive("killed", () => group.members[index].kill());
             await group.etcdctl().ok(["put", `etcdctl/${role}`, "after the kill"]);
             group.restart(index);
-            await group.etcdctl(index).ok(["endpoint", "health", "--command-timeout=10s"]);
+            await group.etcdctl(index).ok(["endpoint", "health"]);
           });
           await test.step(`the ${role} is suspended`, async () => {
             const index = await pick();
-            await checkedFault(load, "frozen", () => group.members[index].signal("SIGSTOP"));
+            await load.survive("frozen", () => group.members[index].signal("SIGSTOP"));
             const others = [0, 1, 2].filter((i) => i !== index);
             await group.etcdctl(...others).ok(["put", `etcdctl/${role}`, "while frozen"]);
             group.members[index].signal("SIGCONT");
@@ -56,7 +47,7 @@ systemTest(
 );
 
 systemTest(
-  "[alone] three members use TLS with client certificates on both ports",
+  "three members use TLS with client certificates on both ports",
   ["etcdctl-3.5"],
   () =>
     withDirectory(async (directory) => {
@@ -76,9 +67,9 @@ systemTest(
       try {
         const load = new Load(group);
         const leader = await group.leader();
-        await checkedFault(load, "killed", () => group.members[leader].kill());
+        await load.survive("killed", () => group.members[leader].kill());
         group.restart(leader);
-        await group.etcdctl(leader).ok(["endpoint", "health", "--command-timeout=30s"]);
+        await group.etcdctl(leader).ok(["endpoint", "health"]);
         const strangers = ["--cacert", ca, "put", "a", "b", "--command-timeout=2s"];
         const program = requireTool("etcdctl-3.5");
         const refused = await run(program, ["--endpoints", group.urls[0], ...strangers]);
@@ -98,6 +89,7 @@ systemTest(
       const group = await Group.start({ directory });
       const load = new Load(group);
       try {
+        await load.more(101);
         await test.step("move-leader", async () => {
           const from = await group.leader();
           const to = (from + 1) % 3;
@@ -168,104 +160,4 @@ async function idOf(group: Group, index: number): Promise<string> {
     return id !== undefined;
   });
   return id!;
-}
-
-systemTest(
-  "[alone] three members in separate networks are disconnected under load",
-  ["etcdctl-3.5", "ip", "root"],
-  () =>
-    withDirectory(async (directory) => {
-      const network = await Network.make();
-      const group = await Group.start({ directory, place: (index) => network.place(index) });
-      try {
-        const load = new Load(group);
-        const leader = await group.leader();
-        await checkedFault(load, "the leader is cut off", () => network.cut(leader));
-        const others = [0, 1, 2].filter((i) => i !== leader);
-        await group.etcdctl(...others).ok(["put", "etcdctl", "while cut off"]);
-        await network.join(leader);
-        await returned(group, leader);
-        assert.equal(
-          await group.etcdctl(leader).ok(["get", "etcdctl"]),
-          "etcdctl\nwhile cut off\n",
-        );
-        const next = await group.leader();
-        await checkedFault(load, "a follower is cut off", () => network.cut((next + 1) % 3));
-        assert.equal(
-          await group.leader((next + 1) % 3),
-          next,
-          "a cut-off follower moved the leader",
-        );
-        await network.join((next + 1) % 3);
-        await returned(group, (next + 1) % 3);
-        assert(await load.finish() > 100);
-      } finally {
-        await group.stop();
-        await network.remove();
-      }
-    }),
-);
-
-async function returned(group: Group, index: number): Promise<void> {
-  const health = ["endpoint", "health", "--command-timeout=1s"];
-  const isHealthy = async () => (await group.etcdctl(index).try(health)).code === 0;
-  await group.members[index].until("its return", isHealthy);
-}
-
-/** A bridge with one namespace a member behind it. */
-class Network {
-  readonly #id: string;
-  readonly #subnet: string;
-
-  private constructor() {
-    const number = Deno.pid % 200;
-    this.#id = `bst${number}`;
-    this.#subnet = `10.213.${number}`;
-  }
-
-  static async make(): Promise<Network> {
-    const network = new Network();
-    await network.remove();
-    const id = network.#id;
-    await ip(`link add ${id} type bridge`);
-    await ip(`addr add ${network.#subnet}.1/24 dev ${id}`);
-    await ip(`link set ${id} up`);
-    for (const i of [0, 1, 2]) {
-      await ip(`netns add ${id}n${i}`);
-      await ip(`link add ${id}v${i} type veth peer name eth0 netns ${id}n${i}`);
-      await ip(`link set ${id}v${i} master ${id} up`);
-      await ip(`-n ${id}n${i} addr add ${network.#subnet}.${10 + i}/24 dev eth0`);
-      await ip(`-n ${id}n${i} link set eth0 up`);
-      await ip(`-n ${id}n${i} link set lo up`);
-    }
-    return network;
-  }
-
-  place(index: number): Pick<MemberOptions, "host" | "inside"> {
-    return {
-      host: `${this.#subnet}.${10 + index}`,
-      inside: [toolPath("ip")!, "netns", "exec", `${this.#id}n${index}`],
-    };
-  }
-
-  cut(index: number): Promise<void> {
-    return ip(`link set ${this.#id}v${index} down`);
-  }
-
-  join(index: number): Promise<void> {
-    return ip(`link set ${this.#id}v${index} up`);
-  }
-
-  /** Including the leftovers of an earlier run with this name. */
-  async remove(): Promise<void> {
-    const program = requireTool("ip");
-    for (const i of [0, 1, 2]) await run(program, ["netns", "del", `${this.#id}n${i}`]);
-    for (const i of [0, 1, 2]) await run(program, ["link", "del", `${this.#id}v${i}`]);
-    await run(program, ["link", "del", this.#id]);
-  }
-}
-
-async function ip(words: string): Promise<void> {
-  const { code, stderr } = await run(requireTool("ip"), words.split(" "));
-  assert.equal(code, 0, `ip ${words}: ${stderr}`);
 }

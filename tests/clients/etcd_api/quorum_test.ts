@@ -1,9 +1,10 @@
 /** Tests of how a cluster protects its quorum, on a real etcd and on Balsa's store. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { ELECTION_MILLIS, Group } from "../store/group.ts";
+import { ELECTION_MILLIS, Group } from "../../system/store/group.ts";
 import {
   Etcdctl,
+  LONG_TIMEOUTS,
   pause,
   type ServerKind,
   startAlone,
@@ -20,7 +21,7 @@ const NOT_ENOUGH = /etcdserver: re-configuration failed due to not enough starte
 const UNHEALTHY = /etcdserver: unhealthy cluster/;
 
 async function refused(etcdctl: Etcdctl, args: readonly string[], words: RegExp) {
-  const { code, stderr } = await etcdctl.try([...args, "--command-timeout=5s"]);
+  const { code, stderr } = await etcdctl.try([...args, ...LONG_TIMEOUTS]);
   assert.notEqual(code, 0, args.join(" "));
   assert.match(stderr, words, args.join(" "));
 }
@@ -49,7 +50,7 @@ for (const kind of SERVERS) {
   );
 
   systemTest(
-    `[alone] ${kind}: three members without one, then without a quorum`,
+    `${kind}: three members without one, then without a quorum`,
     needs,
     () =>
       withDirectory(async (directory) => {
@@ -77,7 +78,7 @@ for (const kind of SERVERS) {
 
           // A member that is down adds nothing to the quorum, so it can always be removed.
           group.restart(left);
-          await group.etcdctl(left).ok(["endpoint", "health", "--command-timeout=10s"]);
+          await group.etcdctl(left).ok(["endpoint", "health"]);
           assert.match(await etcdctl.ok(["member", "remove", ids[dead]]), /removed from cluster/);
         } finally {
           await group.stop();

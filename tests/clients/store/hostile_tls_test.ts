@@ -10,19 +10,20 @@ import { freePort } from "../../free_port.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
 import { type CertificateFiles, writeCertificates } from "../../system/store/certificates.ts";
 import {
+  assertLoggedOnce,
   Bystander,
   type Dial,
   dialPlain,
   exchange,
+  expectBombsRejected,
   expectGoAway,
-  hpackBombs,
   hugeHeaders,
-  isRefusal,
   opening,
   rapidResets,
   refusals,
 } from "./hostile.ts";
 import { Etcdctl, MemberProcess, pause, withDirectory } from "../../system/store/member_process.ts";
+import { timeLimit } from "../../time_limit.ts";
 
 /** Number of repetitions of each attack, unless it takes seconds. */
 const TIMES = 6;
@@ -133,11 +134,7 @@ const ATTACKS: Readonly<Record<string, Attack>> = {
     port: "client",
     logged: "header list too long",
     times: 2,
-    async run(port, scene) {
-      const bytes = [opening(), ...hpackBombs()];
-      const { frames } = await exchange(port, bytes, dialAs(scene.own, scene));
-      assert(frames.some(isRefusal), "the bomb was not refused");
-    },
+    run: (port, scene) => expectBombsRejected(port, dialAs(scene.own, scene)),
   },
   "rapid reset": {
     port: "client",
@@ -157,7 +154,7 @@ const ATTACKS: Readonly<Record<string, Attack>> = {
 };
 
 systemTest(
-  "[alone] hostile clients and peers on TLS ports are rejected, and each attack is logged once",
+  "hostile clients and peers on TLS ports are rejected, and each attack is logged once",
   ["etcdctl-3.5"],
   (test) =>
     withDirectory(async (directory) => {
@@ -182,15 +179,14 @@ systemTest(
             const number = port === "client" ? clientPort : peerPort;
             for (let i = 0; i < times; i++) await run(number, scene);
             expected.add(`${port}: ${logged}`);
-            await member.until("line", () => refusals(member.log).length >= expected.size);
+            await member.until("line", () => new Set(refusals(member.log)).size >= expected.size);
             const growth = member.residentBytes - before;
             assert(growth < MAX_GROWTH_BYTES, `${growth >> 20} MiB more`);
             await bystander.check(name);
           });
         }
-        // A second line of a kind can be logged after a minute; this test was faster.
-        assert(performance.now() - started < 60_000, "too slow to tell");
-        assert.deepEqual(refusals(member.log).sort(), [...expected].sort());
+        assert.deepEqual(new Set(refusals(member.log)), expected);
+        assertLoggedOnce(member.log, started);
         assert.doesNotMatch(member.log, /uncaught|assert|panic/i);
       } finally {
         await bystander.stop();
@@ -220,7 +216,7 @@ async function open(member: MemberProcess, { ca, cert, key }: CertificateFiles) 
     key: Deno.readTextFileSync(key),
   };
   const ports = { timer: denoPorts().timer, log: () => {} };
-  const config = { endpoints: [member.url], requestTimeoutMillis: 3_000, tls };
+  const config = { endpoints: [member.url], requestTimeoutMillis: timeLimit(3_000), tls };
   const store = await openRemoteStore(config, ports);
   assert("put" in store, JSON.stringify(store));
   return store;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { configMaps, namespaces } from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
-import { residentBytes } from "../../../bench/process_usage.ts";
+import { mainThreadSeconds, residentBytes } from "../../../bench/process_usage.ts";
 import { clientOf, HOLLOW, withCluster } from "../../system/cluster.ts";
 import { systemTest } from "../../system/tools.ts";
 import { untilPasses } from "../../until.ts";
@@ -11,21 +11,19 @@ const WATCHES = 10_000;
 /** Opened at the same time. */
 const OPENING = 200;
 const MAX_BYTES_A_WATCH = 16 * 1024;
-const WRITES = 300;
+const WRITES = 150;
 
-/** Median milliseconds of writes to a namespace without watches. */
-async function writeMillis(client: Client, prefix: string): Promise<number> {
-  const millis: number[] = [];
+/** The server's processor time for a write to a namespace without watches, milliseconds. */
+async function writeMillis(pid: number, client: Client, prefix: string): Promise<number> {
+  const before = mainThreadSeconds(pid);
   for (let i = 0; i < WRITES; i++) {
-    const started = performance.now();
     await client.create(configMaps, { metadata: { name: `${prefix}-${i}`, namespace: "busy" } });
-    millis.push(performance.now() - started);
   }
-  return millis.sort((a, b) => a - b)[WRITES >> 1];
+  return (mainThreadSeconds(pid) - before) * 1000 / WRITES;
 }
 
 systemTest(
-  "[alone] 10,000 idle watches use little memory and do not delay writes",
+  "10,000 idle watches use little memory and do not delay writes",
   [],
   () =>
     withCluster([...HOLLOW, "--hollow-nodes", "0"], async (cluster) => {
@@ -33,8 +31,8 @@ systemTest(
       const writer = await clientOf(cluster);
       try {
         await writer.create(namespaces, { metadata: { name: "busy" } });
-        await writeMillis(writer, "warm");
-        const alone = await writeMillis(writer, "alone");
+        await writeMillis(cluster.pid, writer, "warm");
+        const alone = await writeMillis(cluster.pid, writer, "alone");
         const before = residentBytes(cluster.pid);
 
         const { metadata } = await writer.list(configMaps, { namespace: "default" });
@@ -53,10 +51,10 @@ systemTest(
         const held = (residentBytes(cluster.pid) - before) / WATCHES;
         assert(held < MAX_BYTES_A_WATCH, `${Math.round(held)} bytes a watch`);
 
-        const among = await writeMillis(writer, "among");
+        const among = await writeMillis(cluster.pid, writer, "among");
         assert.equal(told, 0, "a watch told of another namespace");
         // A change of any object is offered to every watch of its kind, which costs about a
-        // millisecond for so many; the rest is a margin for a busy machine.
+        // millisecond for so many; the rest is a margin for garbage collection.
         assert(among < alone * 3 + 10, `writes take ${among} ms instead of ${alone}`);
 
         await writer.create(configMaps, { metadata: { name: "wanted", namespace: "default" } });

@@ -10,15 +10,14 @@ import { CLIENT_PREFACE, FrameType } from "../../../store/base/http2/frames.ts";
 import { encodeFields } from "../etcd_api/refusals.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
 import {
+  assertLoggedOnce,
   Bystander,
   concat,
   exchange,
+  expectBombsRejected,
   expectGoAway,
   frame,
-  hpackBombs,
   hugeHeaders,
-  isRefusal,
-  opening,
   rapidResets,
   refusals,
 } from "./hostile.ts";
@@ -29,11 +28,12 @@ import {
   startAlone,
   withDirectory,
 } from "../../system/store/member_process.ts";
+import { DEADLINE_MILLIS } from "../../until.ts";
 
 const IDLE_CONNECTIONS = 10_000;
 const MAX_GROWTH_BYTES = 256 * 1024 * 1024;
 systemTest(
-  "[alone] hostile clients are rejected while others are served",
+  "hostile clients are rejected while others are served",
   [],
   (test) =>
     withDirectory(async (directory) => {
@@ -53,12 +53,9 @@ systemTest(
         }
         await bystander.stop();
         assert.doesNotMatch(member.log, /uncaught|assert|panic/i);
-        // Once a minute each, and this took less, or it took long for another reason.
-        const refused = refusals(member.log);
-        assert(refused.length > 5 && refused.length < 30, refused.join("\n"));
-        if (performance.now() - started < 60_000) {
-          assert.equal(new Set(refused).size, refused.length);
-        }
+        const kinds = new Set(refusals(member.log));
+        assert(kinds.size > 5 && kinds.size < 30, [...kinds].join("\n"));
+        assertLoggedOnce(member.log, started);
       } finally {
         await bystander.stop();
         await checkStop(member);
@@ -122,8 +119,7 @@ const ATTACKS: Readonly<Record<string, (member: MemberProcess) => Promise<void>>
   },
 
   async "an HPACK bomb"({ options }) {
-    const { frames } = await exchange(options.clientPort, [opening(), ...hpackBombs()]);
-    assert(frames.some(isRefusal), "the bomb was not refused");
+    await expectBombsRejected(options.clientPort);
   },
 
   async "rapid reset"({ options }) {
@@ -148,11 +144,11 @@ const ATTACKS: Readonly<Record<string, (member: MemberProcess) => Promise<void>>
       address: `127.0.0.1:${member.options.clientPort}`,
       now: () => timer.now(),
       after: (delay, callback) => timer.after(delay, callback),
-      connectTimeoutMillis: 5_000,
+      connectTimeoutMillis: DEADLINE_MILLIS,
     });
     const put = async (message: Uint8Array) => {
       const response = await channel.unary("/etcdserverpb.KV/Put", message, {
-        timeoutMillis: 9_000,
+        timeoutMillis: DEADLINE_MILLIS,
       });
       return response.kind === "status" ? response.status : null;
     };

@@ -14,7 +14,7 @@ import type { OpenedMember } from "../../../store/member/open.ts";
 import type { ApplyOutcome } from "../../../store/mvcc/outcome.ts";
 import { until } from "../../until.ts";
 
-Deno.test("[alone] three members: elect, write anywhere, catch up by snapshot, no quorum", async () => {
+Deno.test("three members: elect, write anywhere, catch up by snapshot, no quorum", async () => {
   const ports = freePorts(3);
   const disks = NAMES.map(() => new FakeDisk());
   const start = (i: number) => startMember(i, ports, disks[i]);
@@ -63,7 +63,7 @@ async function putPatiently(one: OpenedMember, key: string): Promise<void> {
   throw new Error(`${key} was never written: ${tried.join(", ")}`);
 }
 
-Deno.test("[alone] writes in flight to a lost leader are applied once by the next", async () => {
+Deno.test("writes in flight to a lost leader are applied once by the next", async () => {
   const ports = freePorts(3);
   const members = await Promise.all(
     NAMES.map((_, i) => startMember(i, ports, new FakeDisk(), { requestTimeoutMillis: 10_000 })),
@@ -85,7 +85,7 @@ Deno.test("[alone] writes in flight to a lost leader are applied once by the nex
   await Promise.all([one.close(), other.close()]);
 });
 
-Deno.test("[alone] a member that returns at another address catches up", async () => {
+Deno.test("a member that returns at another address catches up", async () => {
   const [ports, [moved]] = [freePorts(3), freePorts(1)];
   const disks = NAMES.map(() => new FakeDisk());
   const start = (i: number) => startMember(i, ports, disks[i]);
@@ -107,7 +107,7 @@ Deno.test("[alone] a member that returns at another address catches up", async (
   await Promise.all([a.close(), b.close(), back.close()]);
 });
 
-Deno.test("[alone] a member that was away follows a leader that joined meanwhile", async () => {
+Deno.test("a member that was away follows a leader that joined meanwhile", async () => {
   const ports = freePorts(4);
   const disks = NAMES.map(() => new FakeDisk());
   // The check has to reject adding a fourth member while one of three is down.
@@ -150,7 +150,7 @@ Deno.test("[alone] a member that was away follows a leader that joined meanwhile
   await Promise.all([a, b, d, again].map((one) => one.close()));
 });
 
-Deno.test("[alone] a member that was removed while offline exits when another member reports it", async () => {
+Deno.test("a member that was removed while offline exits when another member reports it", async () => {
   const ports = freePorts(3);
   const disks = NAMES.map(() => new FakeDisk());
   const [a, b, c] = await Promise.all(

@@ -25,7 +25,7 @@ import { systemTest } from "../../system/tools.ts";
 import { until } from "../../until.ts";
 
 /** Long enough for a leader on a busy machine to renew its lease in time. */
-const LEASE_SECONDS = 6;
+const LEASE_SECONDS = 12;
 const PLACE = { namespace: "default", name: "web" };
 
 function leads(process: BalsaProcess): boolean {
@@ -182,7 +182,7 @@ function schedulerConfig(kubeconfig: string): string {
 }
 
 systemTest(
-  "[alone] separate components: a second controller manager and scheduler continue after the leader is killed",
+  "separate components: a second controller manager and scheduler continue after the leader is killed",
   [],
   () =>
     withDirectory(async (directory) => {

@@ -19,7 +19,7 @@ async function startGroup(ports: readonly number[], disks: readonly FakeDisk[]) 
 const closeAll = (members: readonly OpenedMember[]) =>
   Promise.all(members.map((one) => one.close()));
 
-Deno.test("[alone] a member whose disk was replaced does not vote again, and no write is lost", async () => {
+Deno.test("a member whose disk was replaced does not vote again, and no write is lost", async () => {
   const ports = freePorts(3);
   const disks = NAMES.map(() => new FakeDisk());
   const [a, b, c] = await startGroup(ports, disks);
@@ -48,7 +48,7 @@ Deno.test("[alone] a member whose disk was replaced does not vote again, and no 
   await closeAll([first, behind]);
 });
 
-Deno.test("[alone] members of a new group start one after the other, also after a start that was cut off", async () => {
+Deno.test("members of a new group start one after the other, also after a start that was cut off", async () => {
   const ports = freePorts(3);
   const disks = NAMES.map(() => new FakeDisk());
   const alone = await startMember(0, ports, disks[0]);
@@ -63,7 +63,7 @@ Deno.test("[alone] members of a new group start one after the other, also after 
   await closeAll([a, b, c]);
 });
 
-Deno.test("[alone] a member that committed more than the leader's log holds stops, and an alarm names it", async () => {
+Deno.test("a member that committed more than the leader's log holds stops, and an alarm names it", async () => {
   const ports = freePorts(3);
   const disks = NAMES.map(() => new FakeDisk());
   const group = await startGroup(ports, disks);
@@ -86,7 +86,7 @@ Deno.test("[alone] a member that committed more than the leader's log holds stop
   await closeAll([ahead, b, c]);
 });
 
-Deno.test("[alone] a member that once began alone does not begin again beside the members it gained", async () => {
+Deno.test("a member that once began alone does not begin again beside the members it gained", async () => {
   const ports = freePorts(3);
   const nameOf = (i: number) => ({ name: NAMES[i], peerUrls: [`http://127.0.0.1:${ports[i]}`] });
   const alone = { initialCluster: [nameOf(0)], strictReconfigCheck: false };

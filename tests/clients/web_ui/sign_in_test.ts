@@ -8,11 +8,12 @@ import { violationsOf } from "./accessibility.ts";
 import { press, shows, visit, withBrowser } from "../../system/browser.ts";
 import { HOLLOW, Kubectl, makeDataDir, startCluster } from "../../system/cluster.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
+import { until } from "../../until.ts";
 
 const LIFE_SECONDS = 10;
 
 systemTest(
-  "[alone] a user signs in at an issuer, has the permissions of their groups, and returns to the page",
+  "a user signs in at an issuer, has the permissions of their groups, and returns to the page",
   ["chromium", "kubectl-1.36"],
   () =>
     withProvider(async (provider) => {
@@ -49,8 +50,7 @@ systemTest(
           assert.deepEqual(await violationsOf(page), []);
 
           pages.refusal = null;
-          const exp = () => Math.floor(Date.now() / 1000) + LIFE_SECONDS;
-          pages.claims = { groups: ["devs"], exp: exp() };
+          pages.claims = { groups: ["devs"] };
           await signIn();
           await shows(page, /first\s+0/);
           assert.equal(page.url(), `${address}#/list/configmaps?namespace=default`);
@@ -58,7 +58,18 @@ systemTest(
           await visit(page, "#/list/secrets?namespace=default");
           await shows(page, 'secrets is forbidden: User "id:ann"');
 
-          await new Promise((resolve) => setTimeout(resolve, LIFE_SECONDS * 1000));
+          await press(page, "Sign out");
+          let end = Infinity;
+          pages.claims = {
+            groups: ["devs"],
+            // The token's life begins when it is issued, however slow the browser is.
+            get exp() {
+              return end = Math.floor(Date.now() / 1000) + LIFE_SECONDS;
+            },
+          };
+          await signIn();
+          await shows(page, /Sign out|Your session has expired/);
+          await until(() => Date.now() / 1000 > end + 1, 100);
           await visit(page, "#/list/services?namespace=default");
           await shows(page, "Your session has expired.");
           pages.claims = { groups: ["devs"] };

@@ -10,12 +10,15 @@ import {
   MemberProcess,
   pause,
   type ServerKind,
-} from "../../system/store/member_process.ts";
-import { untilPasses } from "../../until.ts";
+} from "./member_process.ts";
+import { until, untilPasses } from "../../until.ts";
+import { timeLimit } from "../../time_limit.ts";
 
 export const ELECTION_MILLIS = 1_000;
+/** Two election timeouts, and the time for the clients to repeat their requests. */
+const MAX_OUTAGE_MILLIS = 2 * ELECTION_MILLIS + 1_500;
 const WRITERS_PER_MEMBER = 2;
-const PAUSE_MILLIS = 5;
+const PAUSE_MILLIS = 25;
 const NAMES = ["a", "b", "c"] as const;
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -150,17 +153,26 @@ export class Load {
   }
 
   /** The longest time without a response since `start`, milliseconds. */
-  longestGap(start: number): number {
+  #longestGap(start: number): number {
     const times = [start, ...this.#times.filter((time) => time > start), performance.now()];
     return Math.max(...times.slice(1).map((time, i) => time - times[i]));
   }
 
-  /** Injects a fault and continues for a while. @returns the longest time without a response */
-  async during(fault: () => void | Promise<void>): Promise<number> {
+  /** Resolves once this many more writes were acknowledged. */
+  async more(count: number): Promise<void> {
+    const goal = this.#acknowledged.size + count;
+    await until(() => this.#acknowledged.size >= goal, PAUSE_MILLIS);
+  }
+
+  /** Injects a fault. Errors: fails the test unless writes continue soon. */
+  async survive(name: string, fault: () => void | Promise<void>): Promise<void> {
     const start = performance.now();
     await fault();
-    await pause(3 * ELECTION_MILLIS);
-    return this.longestGap(start);
+    // By then, each member that misses a leader has begun an election.
+    await pause(2 * ELECTION_MILLIS);
+    await this.more(130);
+    const outage = Math.round(this.#longestGap(start));
+    assert(outage < timeLimit(MAX_OUTAGE_MILLIS), `${name}: ${outage} ms without a response`);
   }
 
   /** Ends the load and checks that every member has all acknowledged writes. */
@@ -170,8 +182,11 @@ export class Load {
     for (const url of this.#group.urls) {
       const store = await this.#group.connect(url);
       const key = bytes("load/");
-      const response = await store.range({ kind: "range", key, rangeEnd: bytes("load0") });
-      assert(response.kind === "range", response.kind);
+      const response = await untilPasses(async () => {
+        const read = await store.range({ kind: "range", key, rangeEnd: bytes("load0") });
+        assert(read.kind === "range", read.kind);
+        return read;
+      });
       const decoder = new TextDecoder();
       const found = new Map(
         response.kvs.map((kv) => [decoder.decode(kv.key), decoder.decode(kv.value)]),

@@ -50,8 +50,10 @@ function isAccepted({ accept, contentType, url, opening }: Exchange): boolean {
   );
 }
 
-/** Features that every version's transcripts must use at least once. */
-const FEATURES: readonly (readonly [string, (exchange: Exchange) => boolean])[] = [
+/** Features of the API that the transcripts must use at least once. */
+type Features = readonly (readonly [string, (exchange: Exchange) => boolean])[];
+
+export const REQUEST_FEATURES: Features = [
   ["a table", ({ opening }) => opening().includes(`"kind":"Table"`)],
   ["protobuf", ({ contentType }) => contentType === "application/vnd.kubernetes.protobuf"],
   ["discovery in one", ({ contentType }) => contentType.includes("as=APIGroupDiscoveryList")],
@@ -59,11 +61,14 @@ const FEATURES: readonly (readonly [string, (exchange: Exchange) => boolean])[] 
   ["OpenAPI v3", ({ url, status }) => url.startsWith("/openapi/v3/") && status === 200],
   ["a watch", ({ url, status }) => url.includes("watch=true") && status === 200],
   ["a patch", ({ method, status }) => method === "PATCH" && status === 200],
+];
+
+export const STREAM_FEATURES: Features = [
   ["exec by WebSocket", ({ contentType }) => contentType === "v5.channel.k8s.io"],
   ["a tunnel", ({ contentType }) => contentType === "SPDY/3.1+portforward.k8s.io"],
 ];
 
 /** The names of the features that none of the exchanges uses. */
-export function featuresMissing(exchanges: readonly Exchange[]): string[] {
-  return FEATURES.filter(([, isUsed]) => !exchanges.some(isUsed)).map(([name]) => name);
+export function featuresMissing(features: Features, exchanges: readonly Exchange[]): string[] {
+  return features.filter(([, isUsed]) => !exchanges.some(isUsed)).map(([name]) => name);
 }

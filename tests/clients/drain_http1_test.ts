@@ -4,10 +4,21 @@ import { once } from "node:events";
 import { Agent, request } from "node:https";
 import type { IncomingMessage } from "node:http";
 import { connect } from "node:tls";
-import { startFakeApi } from "../fakes/api_server.ts";
+import { type FakeApi, startFakeApi } from "../fakes/api_server.ts";
+import { steadyTimer } from "../fakes/steady_timer.ts";
+
+/** Half of the time after which a stopping server closes all connections. */
+const SOON_MILLIS = 1_500;
+
+async function closeSoon(api: FakeApi, problem: string): Promise<void> {
+  let isLate = false;
+  const cancel = steadyTimer().after(SOON_MILLIS, () => isLate = true);
+  await api.close().finally(cancel);
+  assert(!isLate, problem);
+}
 
 Deno.test({
-  name: "[alone] shutdown: a write over HTTP/1.1 gets its response although the server is stopping",
+  name: "shutdown: a write over HTTP/1.1 gets its response although the server is stopping",
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
@@ -45,14 +56,12 @@ Deno.test({
       };
       const responses = Promise.allSettled([post("first"), post("second")]);
       await areTaken.promise;
-      const started = performance.now();
-      await api.close();
+      await closeSoon(api, "the server waited for its idle connections");
       assert.equal(stored, 2, "the server did not wait for its writes");
       assert.deepEqual((await responses).map((one) => one.status === "fulfilled" && one.value), [
         201,
         201,
       ]);
-      assert(performance.now() - started < 2_900, "the server waited for its idle connections");
     } finally {
       agent.destroy();
     }
@@ -60,8 +69,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "[alone] shutdown: the server does not wait for a client that keeps its connection after a watch",
+  name: "shutdown: the server does not wait for a client that keeps its connection after a watch",
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
@@ -71,9 +79,6 @@ Deno.test({
     const socket = connect({ host: "127.0.0.1", port, ca, cert, key });
     socket.write("GET /api/v1/pods?watch=1 HTTP/1.1\r\nhost: a\r\n\r\n");
     await once(socket, "data");
-    const started = performance.now();
-    await api.close();
-    socket.destroy();
-    assert(performance.now() - started < 2_900, "the server waited until its time limit");
+    await closeSoon(api, "the server waited until its time limit").finally(() => socket.destroy());
   },
 });

@@ -1,0 +1,34 @@
+/** Tests of kubectl's logs, exec, attach, cp, debug and port-forward with real containers. */
+import assert from "node:assert/strict";
+import { CONTAINERD_NEEDS, startContainerd } from "../../system/containerd.ts";
+import { systemTest } from "../../system/tools.ts";
+import { featuresMissing, STREAM_FEATURES } from "../../system/kubectl/evaluate_exchange.ts";
+import {
+  compareTranscript,
+  isUpdate,
+  type Played,
+  playTranscript,
+  toolOf,
+  type Version,
+  VERSIONS,
+} from "../../system/kubectl/play_transcript.ts";
+import { isSoak } from "../../scale.ts";
+
+const versions: readonly Version[] = isSoak || isUpdate ? VERSIONS : ["1.36"];
+
+systemTest(
+  "kubectl's transcript: streams",
+  [...CONTAINERD_NEEDS, ...versions.map(toolOf)],
+  async () => {
+    const runs: Played[] = [];
+    for (const version of versions) {
+      const containerd = await startContainerd();
+      const flags = ["--cri", `unix://${containerd.socketPath}`];
+      runs.push(await playTranscript("streams", version, flags).finally(() => containerd.stop()));
+    }
+    compareTranscript("streams", runs);
+    for (const { exchanges, version } of runs) {
+      assert.deepEqual(featuresMissing(STREAM_FEATURES, exchanges), [], version);
+    }
+  },
+);
