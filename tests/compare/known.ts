@@ -338,6 +338,13 @@ const CHOSEN: readonly Known[] = [
     step: /watch configmaps\/w0/,
   },
   {
+    reason: "Balsa ends a watch from a future resourceVersion after 3 s; upstream does that only " +
+      "with sendInitialEvents (staging/src/k8s.io/apiserver/pkg/storage/cacher/cacher.go)",
+    step: /watch configmaps\?watch=1&resourceVersion=99999999$/,
+    holds: (theirs, ours) =>
+      theirs?.length === 0 && JSON.stringify(ours).includes("ResourceVersionTooLarge"),
+  },
+  {
     reason: "upstream answers 500 without a reason to some wrong requests, such as malformed " +
       "patches (ErrorToAPIStatus in staging/src/k8s.io/apiserver/pkg/endpoints/handlers/" +
       "responsewriters/status.go)",
