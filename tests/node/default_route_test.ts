@@ -58,8 +58,9 @@ systemTest(
       // The next advertisement counts, too.
       await mustRun([...inside("n1"), "ip", "-6", "route", "del", "default"]);
       await advertise();
-      await new Promise((resolve) => setTimeout(resolve, 300));
-      assert.match(await routes(), /default via fe80::1 dev eth0 proto ra/);
+      await untilPasses(async () =>
+        assert.match(await routes(), /default via fe80::1 dev eth0 proto ra/)
+      );
     } finally {
       for (const place of ["n1", "router", "switch"]) {
         await run(requireTool("ip"), ["netns", "del", nameOf(place)]);

@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { projectRoot } from "../source_tree.ts";
+import { commandOf } from "../system/bundle.ts";
 import { run } from "../system/cluster.ts";
 import { withDirectory } from "../system/store/member_process.ts";
 import { requireTool, systemTest, type Tool } from "../system/tools.ts";
@@ -45,14 +46,9 @@ function patternOf(line: string): RegExp {
 
 /** Fills a directory with the programs. `package_test.ts` tests the installation of `balsa`. */
 async function install(bin: string, tools: Record<string, Tool>): Promise<void> {
-  const root = projectRoot();
-  const { tasks } = JSON.parse(await Deno.readTextFile(join(root, "deno.json")));
-  const command = (tasks.balsa as string).replace(
-    /(?<=[= ])(?=deno\.json|agents\/)/g,
-    `"${root}"/`,
-  );
+  const command = commandOf("balsa").map((word) => `'${word}'`).join(" ");
   await Deno.mkdir(bin);
-  await Deno.writeTextFile(join(bin, "balsa"), `#!/bin/sh\nexec env ${command} "$@"\n`, {
+  await Deno.writeTextFile(join(bin, "balsa"), `#!/bin/sh\nexec ${command} "$@"\n`, {
     mode: 0o755,
   });
   for (const [name, tool] of Object.entries(tools)) {

@@ -25,7 +25,6 @@ import { untilPasses } from "../../until.ts";
 
 const OPENSSL_IMAGE = "localhost/balsa-test/openssl:1";
 const SIGNER = "signer.example/pods";
-const TIMEOUT_MILLIS = 90_000;
 
 /** The pods and bundles of the test's cluster. */
 class Scene {
@@ -70,7 +69,7 @@ class Scene {
       assert.ok(holds(pod.status), JSON.stringify(pod.status));
       return pod;
     };
-    return untilPasses(check, 100, TIMEOUT_MILLIS);
+    return untilPasses(check);
   }
 
   /** @returns the log of a pod after it has succeeded */
@@ -166,7 +165,7 @@ async function testManyBundles(scene: Scene): Promise<void> {
   const all = bundle({ signerName, labelSelector: {} });
   const paths = [...numbers.map((i) => `/v${i}/${i}`), ...numbers.map((i) => `/v150/${i}`)];
   const volumes = [...sources.map((one) => [one]), sources, [all]];
-  // On a busy machine, containerd 1.6 loses the end of a long log when its container exits.
+  // On a busy machine, containerd can lose the end of a long log when its container exits.
   const script = `cat ${paths.join(" ")} /v151/ca.pem | busybox sha256sum`;
   const digest = createHash("sha256").update(pems.join("").repeat(2) + joined(pems)).digest("hex");
   assert.equal(await scene.output("many", script, volumes), `${digest}  -\n`);

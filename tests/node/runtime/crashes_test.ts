@@ -9,7 +9,7 @@ import { Kubectl, makeDataDir, startCluster } from "../../system/cluster.ts";
 import { podRemains } from "../../system/runtime/remains.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { systemTest } from "../../system/tools.ts";
-import { until } from "../../until.ts";
+import { TIMEOUT, until } from "../../until.ts";
 
 const REPLICAS = 3;
 const APP = `apiVersion: apps/v1
@@ -26,7 +26,7 @@ spec:
       containers:
       - {name: c, image: "${TEST_IMAGE}", command: [sleep, "600"], volumeMounts: [{name: memory, mountPath: /m}]}
 `;
-const AVAILABLE = "wait --for=condition=Available deployment/app --timeout=60s";
+const AVAILABLE = `wait --for=condition=Available deployment/app ${TIMEOUT}`;
 const FIELDS = "{.metadata.uid} {.status.containerStatuses[0].containerID}";
 
 systemTest(
@@ -70,7 +70,7 @@ systemTest(
         const [name] = (await kubectl.ok("get pods -l app=app -o name")).split("\n");
         await kubectl.ok(`delete ${name} --wait=false`);
         await runtime.start();
-        await kubectl.ok(`wait --for=delete ${name} --timeout=30s`);
+        await kubectl.ok(`wait --for=delete ${name} ${TIMEOUT}`);
         await kubectl.ok(AVAILABLE);
         const kept = [...await running()].filter(([uid, id]) => before.get(uid) === id);
         assert.equal(kept.length, REPLICAS - 1);

@@ -6,6 +6,7 @@ import { Kubectl, type TestCluster, withCluster } from "../../system/cluster.ts"
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { run } from "../../system/runtime/directory.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
+import { TIMEOUT } from "../../until.ts";
 
 const OBJECTS = `apiVersion: storage.k8s.io/v1
 kind: CSIDriver
@@ -139,7 +140,7 @@ async function walk(
   await test.step("a pod starts only after its volume is attached", async () => {
     await kubectl.ok("apply -f -", OBJECTS);
     await attach(kubectl, () => assert.ok(!methods().includes("NodeStageVolume")));
-    await kubectl.ok("wait --for=condition=Ready pod/reader --timeout=30s");
+    await kubectl.ok(`wait --for=condition=Ready pod/reader ${TIMEOUT}`);
   });
 
   await test.step("the container has both volumes, and the driver gets the data of the pod and the VolumeAttachment", async () => {
@@ -163,7 +164,7 @@ async function walk(
   });
 
   await test.step("both volumes are unpublished and detached after the pod's deletion", async () => {
-    await kubectl.ok("delete pod/reader --timeout=20s");
+    await kubectl.ok(`delete pod/reader ${TIMEOUT}`);
     assert.deepEqual(methods().slice(-3).sort(), [
       "NodeUnpublishVolume",
       "NodeUnpublishVolume",
@@ -178,7 +179,7 @@ async function walk(
       await kubectl.ok("apply -f -", devices(device, nodeName));
       await attach(kubectl);
       await kubectl.until("logs writer", (text) => text === "written\n");
-      await kubectl.ok("delete pod/writer --timeout=20s");
+      await kubectl.ok(`delete pod/writer ${TIMEOUT}`);
       await givenBack(kubectl);
       assert.deepEqual(methods().slice(-2), ["NodeUnpublishVolume", "NodeUnstageVolume"]);
     });

@@ -4,10 +4,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type BalsaProcess, Kubectl, startBalsa, withCluster } from "../../system/cluster.ts";
+import { eventually } from "../../system/eventually.ts";
 import { mountsBelow, run } from "../../system/runtime/directory.ts";
 import { podRemains } from "../../system/runtime/remains.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
+import { TIMEOUT } from "../../until.ts";
 
 const ABSENT = "registry.example/absent:1";
 /** Of the disk that the kubelet and its pods write to. */
@@ -54,7 +56,7 @@ systemTest(
             "get pod quiet -o jsonpath={.status.containerStatuses[0].state.waiting.reason}";
           await kubectl.until(reason, (text) => text === "ErrImageNeverPull");
           await runtime.tag(TEST_IMAGE, ABSENT);
-          await kubectl.ok("wait --for=condition=Ready pod/quiet --timeout=60s");
+          await kubectl.ok(`wait --for=condition=Ready pod/quiet ${TIMEOUT}`);
         });
         const first = await kubectl.ok(containerOf);
         await test.step("only the pod that filled the disk is evicted", async () => {
@@ -78,7 +80,7 @@ systemTest(
             "LD_PRELOAD",
           ]);
           node = await start(["env", `LD_PRELOAD=${library.trim()}`, "FAKETIME=+3h"]);
-          await kubectl.ok("wait --for=condition=Ready pod/quiet --timeout=60s");
+          await kubectl.ok(`wait --for=condition=Ready pod/quiet ${TIMEOUT}`);
           assert.equal(await kubectl.ok(containerOf), first);
         });
         await test.step("a deleted pod leaves no files, cgroups or containers", async () => {
@@ -86,13 +88,7 @@ systemTest(
             " ",
           );
           await kubectl.ok("delete pod quiet --wait");
-          let remains: readonly string[] = [];
-          for (let tries = 0; tries < 200; tries++) {
-            remains = await podRemains(runtime, root, uids);
-            if (remains.length === 0) break;
-            await new Promise((resolve) => setTimeout(resolve, 100));
-          }
-          assert.deepEqual(remains, []);
+          await eventually(() => podRemains(runtime, root, uids), []);
         });
         await node!.stop();
         node = null;

@@ -6,7 +6,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { freePort } from "../../free_port.ts";
-import { SOURCES, startBalsa, startCluster } from "../../system/cluster.ts";
+import { TIMEOUT, untilPasses } from "../../until.ts";
+import { BALSA, startBalsa, startCluster } from "../../system/cluster.ts";
 import { RUNTIME_NEEDS, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 import {
@@ -44,9 +45,9 @@ spec:
   ports: [{port: 80, targetPort: 8080, nodePort: 30080}]
 `;
 
-const NOBODY_MAY_ASK = `apiVersion: networking.k8s.io/v1
+const DENY_INGRESS = `apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata: {name: nobody}
+metadata: {name: deny}
 spec: {podSelector: {matchLabels: {app: web}}, policyTypes: [Ingress]}
 `;
 
@@ -57,27 +58,25 @@ const NEEDS = [
 
 async function startWeb(kubectl: Kubectl): Promise<void> {
   await kubectl("apply -f -", WEB);
-  await kubectl("rollout status deployment/web --timeout=30s");
+  await kubectl(`rollout status deployment/web ${TIMEOUT}`);
 }
 
 async function stopWeb(kubectl: Kubectl): Promise<void> {
   await kubectl("delete deployment web");
-  await kubectl("wait --for=delete pod -l app=web --timeout=30s");
+  await kubectl(`wait --for=delete pod -l app=web ${TIMEOUT}`);
 }
 
 async function askWeb(url: string): Promise<void> {
-  const timeouts = ["--retry", "5", "--retry-connrefused", "--max-time", "5"];
+  const timeouts = ["--retry", "60", "--retry-delay", "1", "--retry-connrefused", "-m", "5"];
   const response = await runOn("client", [requireTool("curl"), "-s", ...timeouts, url]);
   assert.equal(response, "hello from a pod\n");
 }
 
-/**
- * A pod requests the Service by its name.
- * @returns the response, or nothing without one
- */
-function askByName(place: string, kubeconfig: string): Promise<string> {
-  const ask = "printf 'GET / HTTP/1.0\\r\\n\\r\\n' | nc -w 3 web 80 || true";
-  return runInPod(place, kubeconfig, ask);
+/** A pod requests the Service by its name until the response, or the error of `nc`, matches. */
+function untilResponse(place: string, kubeconfig: string, expected: RegExp): Promise<void> {
+  const ask = "printf 'GET / HTTP/1.0\\r\\n\\r\\n' | nc -w 3 web 80 2>&1 || true";
+  const check = async () => assert.match(await runInPod(place, kubeconfig, ask), expected);
+  return untilPasses(check, 300);
 }
 
 /** @param place where kubectl runs */
@@ -102,7 +101,7 @@ systemTest("a fresh machine runs pods that are reachable through Services", NEED
       assert.match(await runOn("client", health), /"nodeEligible":true/);
     });
     await t.step("a pod reaches the Service by its name", async () => {
-      assert.match(await askByName("node", cluster.kubeconfig), /hello from a pod/);
+      await untilResponse("node", cluster.kubeconfig, /hello from a pod/);
     });
     await stopWeb(kubectl);
   });
@@ -115,7 +114,7 @@ systemTest(
     await withMachines(async ({ dataDir, runtime, running }) => {
       const directory = join(dataDir, "server");
       running.push(await startBalsa(["server", "--data-dir", directory], inside("client")));
-      const balsa = SOURCES.command;
+      const balsa = BALSA.command;
       const printed = await runOn("client", [...balsa, "token", "create", "--data-dir", directory]);
       const joining = printed.trim().split(/\s+/).slice(1);
       const agent = [
@@ -128,16 +127,16 @@ systemTest(
       const kubectl = kubectlOn("client", kubeconfig);
       await startWeb(kubectl);
       await askWeb("http://10.96.0.80");
-      assert.match(await askByName("client", kubeconfig), /hello from a pod/);
+      await untilResponse("client", kubeconfig, /hello from a pod/);
       // Through the API's Service, a pod reaches any available server.
       const [host, port] = ["$KUBERNETES_SERVICE_HOST", "$KUBERNETES_SERVICE_PORT"];
-      const reach = `nc -w 3 ${host} ${port} < /dev/null && echo ${host}:${port}`;
+      const reach = `nc -w 60 ${host} ${port} < /dev/null && echo ${host}:${port}`;
       assert.equal(await runInPod("client", kubeconfig, reach), "10.96.0.1:443\n");
-      await kubectl("apply -f -", NOBODY_MAY_ASK);
-      let response = "";
-      // The node is notified of the policy a moment later.
-      for (let tries = 0; tries < 5; tries++) response = await askByName("client", kubeconfig);
-      assert.equal(response, "");
+      await kubectl("apply -f -", DENY_INGRESS);
+      // The address shows that DNS works, and the error is that of the policy's reject rule.
+      await untilResponse("client", kubeconfig, /\(10\.96\.0\.80\): No route to host/);
+      await kubectl("delete networkpolicy deny");
+      await untilResponse("client", kubeconfig, /hello from a pod/);
       await stopWeb(kubectl);
     });
   },

@@ -15,7 +15,7 @@ import { LOGIND_NEEDS, PrivateLogind } from "../../system/private_logind.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { startAlone, withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
-import { untilPasses } from "../../until.ts";
+import { TIMEOUT, untilPasses } from "../../until.ts";
 
 const NODE = "far-node";
 
@@ -130,8 +130,8 @@ systemTest(
         ]);
         await walk(test, kubectl);
         await test.step("the kubelet runs its static pods", async () => {
-          await kubectl.ok(`wait --for=create pod/keeper-${NODE} --timeout=60s`);
-          await kubectl.ok(`wait --for=condition=Ready pod/keeper-${NODE} --timeout=60s`);
+          await kubectl.ok(`wait --for=create pod/keeper-${NODE} ${TIMEOUT}`);
+          await kubectl.ok(`wait --for=condition=Ready pod/keeper-${NODE} ${TIMEOUT}`);
         });
         await test.step("the kubelet uses its serving certificate after the approval", async () => {
           const requests = "get csr --field-selector spec.signerName=kubernetes.io/kubelet-serving";
@@ -152,9 +152,9 @@ systemTest(
 
 async function walk(test: Deno.TestContext, kubectl: Kubectl): Promise<void> {
   // The default account is made a moment after the namespace.
-  await kubectl.ok("wait --for=create serviceaccount/default --timeout=30s");
+  await kubectl.ok(`wait --for=create serviceaccount/default ${TIMEOUT}`);
   await kubectl.ok("apply -f -", POD);
-  await kubectl.ok("wait --for=condition=Ready pod/web --timeout=60s");
+  await kubectl.ok(`wait --for=condition=Ready pod/web ${TIMEOUT}`);
   await test.step("logs", async () => {
     assert.equal(await kubectl.ok("logs web"), "started\n");
   });

@@ -13,13 +13,15 @@ import {
 } from "../../system/runtime/start.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 import { Machines, NETWORK } from "../../system/servers/machines.ts";
-import { until } from "../../until.ts";
+import { TIMEOUT, until } from "../../until.ts";
 import { OFFLINE_DENO } from "../../system/offline_deno.ts";
 
 const SERVERS = ["one", "two", "three"];
 const AGENTS = ["four", "five"];
 const NEW_ADDRESS = `${NETWORK}.50`;
-const SHOP = ["--silent", "--fail", "--header", "Host: shop.example"];
+/** The proxy gets the Service's endpoints independently of the Ingress's status. */
+const RETRIES = ["--retry", "60", "--retry-delay", "1", "--retry-all-errors"];
+const SHOP = ["--silent", "--fail", ...RETRIES, "--header", "Host: shop.example"];
 const NEEDS = ["kubectl-1.36", "curl", "nft", ...RUNTIME_NEEDS] as const;
 
 const PODS = `apiVersion: apps/v1
@@ -163,7 +165,7 @@ function podsOf(cluster: Cluster): Promise<string> {
 /** Waits until the Ingress's status has exactly this machine, and sends a request to it. */
 async function assertServed(machines: Machines, cluster: Cluster, address: string): Promise<void> {
   const told = `--for=jsonpath={.status.loadBalancer.ingress[*].ip}=${address}`;
-  await cluster.kubectl("two", "wait", "ingress/web", told, "--timeout=60s");
+  await cluster.kubectl("two", "wait", "ingress/web", told, TIMEOUT);
   const response = await machines.run("desk", requireTool("curl"), ...SHOP, `http://${address}/`);
   assert.equal(response, "hello\n");
 }
@@ -188,7 +190,7 @@ systemTest(
         const manifest = join(machines.directory, "pods.yaml");
         await Deno.writeTextFile(manifest, PODS);
         await cluster.kubectl("one", "apply", "-f", manifest);
-        await cluster.kubectl("one", "rollout", "status", "daemonset/everywhere", "--timeout=60s");
+        await cluster.kubectl("one", "rollout", "status", "daemonset/everywhere", TIMEOUT);
         await t.step("a node with the permission serves Ingresses", async () => {
           const role = ["--clusterrole", "balsa:ingress", "--user", "system:node:four"];
           await cluster.kubectl(
@@ -217,7 +219,7 @@ systemTest(
               await machines.moveTo("four", NEW_ADDRESS);
               await cluster.start("four");
               const address = `--for=jsonpath={.status.addresses[0].address}=${NEW_ADDRESS}`;
-              await cluster.kubectl("two", "wait", "node/four", address, "--timeout=30s");
+              await cluster.kubectl("two", "wait", "node/four", address, TIMEOUT);
               await assertServed(machines, cluster, NEW_ADDRESS);
             }),
         );
@@ -246,7 +248,7 @@ systemTest(
           "node",
           "--all",
           "--for=condition=Ready",
-          "--timeout=30s",
+          TIMEOUT,
         );
         assert.equal(await podsOf(cluster), before);
       } finally {

@@ -8,6 +8,7 @@ import { makeDataDir, run, startCluster } from "../../system/cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { must } from "../../system/service_network.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
+import { TIMEOUT, untilPasses } from "../../until.ts";
 
 const ADDRESS = "192.0.2.1";
 
@@ -84,20 +85,22 @@ systemTest(
         "--for=condition=Ready",
         "pod",
         "--all",
-        "--timeout=30s",
+        TIMEOUT,
       ]);
       assert.equal(ready.code, 0, ready.stderr + cluster.printed());
-      // The response contains the server's address first, and then that of the name.
-      const looked = await execIn("friend", "nslookup", "web.default.svc.cluster.local");
-      const [, address] = /^Name:\s+web\.default\S+\s+Address(?: 1)?: (\S+)/m.exec(looked.stdout) ??
-        assert.fail(looked.stdout + looked.stderr);
-      const ask = `printf 'GET / HTTP/1.0\\r\\n\\r\\n' | nc -w 3 ${address} 80`;
-      const fetchIt = ["sh", "-c", ask];
-      const friendly = await execIn("friend", ...fetchIt);
-      assert.match(friendly.stdout, /\nhello\n$/, friendly.stderr);
-      assert.match((await execIn("stranger", ...fetchIt)).stderr, /No route to host/);
+      // The endpoints and the rules follow a moment after the pods are ready.
+      await untilPasses(async () => {
+        // The response contains the server's address first, and then that of the name.
+        const looked = await execIn("friend", "nslookup", "web.default.svc.cluster.local");
+        const [, address] =
+          /^Name:\s+web\.default\S+\s+Address(?: 1)?: (\S+)/m.exec(looked.stdout) ??
+            assert.fail(looked.stdout + looked.stderr);
+        const ask = `printf 'GET / HTTP/1.0\\r\\n\\r\\n' | nc -w 3 ${address} 80`;
+        const friendly = await execIn("friend", "sh", "-c", ask);
+        assert.match(friendly.stdout, /\nhello\n$/, friendly.stderr);
+        assert.match((await execIn("stranger", "sh", "-c", ask)).stderr, /No route to host/);
+      }, 300);
     } finally {
-      await kubectl(["delete", "pod", "--all", "--timeout=10s"]);
       await cluster.stop();
       await runtime.stop();
       await run(ip, ["netns", "del", name]);

@@ -52,16 +52,9 @@ async function outcomeOf(kubectl: Kubectl, name: string): Promise<string> {
 
 /** @returns the body; empty without a response */
 async function curl(place: readonly string[], url: string): Promise<string> {
-  const [program, ...args] = [
-    ...place,
-    requireTool("curl"),
-    "-s",
-    "--noproxy",
-    "*",
-    "-m",
-    "2",
-    url,
-  ];
+  // The kernel completes the handshake, also if the server's process has to wait for a core.
+  const options = ["-s", "--noproxy", "*", "--connect-timeout", "2", "--max-time", "60"];
+  const [program, ...args] = [...place, requireTool("curl"), ...options, url];
   return (await run(program, args)).stdout.trim();
 }
 

@@ -3,34 +3,53 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { temporaryDirectory } from "../../../agents/package/files.ts";
 import { balsaInside, Kubectl, withCluster } from "../../system/cluster.ts";
-import { startContainerd, TEST_IMAGE } from "../../system/containerd.ts";
+import {
+  RUNTIME_NEEDS,
+  startRuntime,
+  TEST_IMAGE,
+  type TestRuntime,
+} from "../../system/runtime/start.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 
-const NEEDS = ["root", "kubectl-1.36", "containerd", "ctr", "runc", "busybox"] as const;
-const RUNTIME = 'plugins."io.containerd.grpc.v1.cri".containerd.runtimes.nvidia';
+const NEEDS = ["kubectl-1.36", "runc-1.4", ...RUNTIME_NEEDS] as const;
+
+/** Adds a handler to the runtime's configuration, as `nvidia-ctk runtime configure` does. */
+async function addHandler({ name, socketPath }: TestRuntime, program: string): Promise<void> {
+  const table = 'plugins."io.containerd.grpc.v1.cri".containerd.runtimes.nvidia';
+  const [file, lines] = name === "cri-o"
+    ? ["crio.conf", [
+      "[crio.runtime.runtimes.nvidia]",
+      `runtime_path = "${program}"`,
+      `runtime_root = "${join(socketPath, "../state/runc")}"`,
+      'monitor_cgroup = "pod"',
+    ]]
+    : ["config.toml", [
+      `[${table}]`,
+      'runtime_type = "io.containerd.runc.v2"',
+      `[${table}.options]`,
+      `BinaryName = "${program}"`,
+    ]];
+  await Deno.writeTextFile(join(socketPath, "..", file), `${lines.join("\n")}\n`, { append: true });
+}
 
 systemTest("an installed NVIDIA runtime gets its RuntimeClass, and runs pods", NEEDS, async () => {
   using directory = temporaryDirectory();
   const [program, calls] = ["nvidia-container-runtime", "calls"].map((name) =>
     join(directory.path, name)
   );
-  const script = `#!/bin/sh\necho "$@" >> ${calls}\nexec ${requireTool("runc")} "$@"\n`;
+  const script = `#!/bin/sh\necho "$@" >> ${calls}\nexec ${requireTool("runc-1.4")} "$@"\n`;
   await Deno.writeTextFile(program, script, { mode: 0o755 });
-  const runtime = await startContainerd([], { hasNetwork: false });
+  const runtime = await startRuntime();
   const cri = ["--cri", `unix://${runtime.socketPath}`];
   const check = async () => {
     const path = ["env", `PATH=${directory.path}:${Deno.env.get("PATH")}`];
     return (await balsaInside(path, "check", "--data-dir", directory.path, ...cri)).stdout;
   };
   try {
-    assert.match(
-      await check(),
-      /^warning +NVIDIA .* nvidia-ctk runtime configure --runtime=containerd/m,
-    );
+    const command = `nvidia-ctk runtime configure --runtime=${runtime.name.replace("-", "")}`;
+    assert.match(await check(), new RegExp(`^warning +NVIDIA .* ${command}`, "m"));
     await runtime.end();
-    const config = `[${RUNTIME}]\nruntime_type = "io.containerd.runc.v2"\n` +
-      `[${RUNTIME}.options]\nBinaryName = "${program}"\n`;
-    await Deno.writeTextFile(join(runtime.socketPath, "../config.toml"), config, { append: true });
+    await addHandler(runtime, program);
     await runtime.start();
     assert.match(await check(), /^ok +NVIDIA +RuntimeClass nvidia$/m);
     await withCluster(cri, async (cluster) => {

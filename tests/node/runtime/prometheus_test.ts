@@ -13,7 +13,7 @@ import { type Series, startPrometheus, type TestPrometheus } from "./prometheus.
 import { ABSENT, PRESENT } from "./prometheus_names.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
-import { untilPasses } from "../../until.ts";
+import { TIMEOUT, untilPasses } from "../../until.ts";
 
 /** The service account that may read metrics, as the manifests of kube-prometheus bind it. */
 const READER = `apiVersion: v1
@@ -194,7 +194,7 @@ systemTest(
       const kubectl = new Kubectl("kubectl-1.36", cluster);
       await kubectl.ok("apply -f -", READER + "---\n" + OBJECTS);
       prometheus = await scrape(kubectl, cluster);
-      await kubectl.ok("rollout status deployment/web --timeout=60s");
+      await kubectl.ok(`rollout status deployment/web ${TIMEOUT}`);
       // Error budgets are about requests such as this one.
       await kubectl.ok("get pods");
       await untilGiven(prometheus, EXPRESSIONS);
@@ -270,16 +270,14 @@ async function readNames(prometheus: TestPrometheus) {
   return { names, wrong };
 }
 
-/** The kubelet measures volumes in the background, so their series can be the last to appear. */
-const LAST_SERIES_MILLIS = 90_000;
-
 async function checkNames(prometheus: TestPrometheus): Promise<void> {
   const check = async () => {
     const { names, wrong } = await readNames(prometheus);
     assert.deepEqual(wrong, []);
     return names;
   };
-  const names = await untilPasses(check, 1_000, LAST_SERIES_MILLIS);
+  // The kubelet measures volumes in the background, so their series can be the last to appear.
+  const names = await untilPasses(check, 1_000);
   assert.deepEqual(ABSENT.filter((name) => names.has(name)), [], "these have series after all");
   const readme = await Deno.readTextFile(join(projectRoot(), "agents/docs/monitoring.md"));
   assert.deepEqual(ABSENT.filter((name) => !readme.includes(`\`${name}\``)), [], "not explained");

@@ -15,6 +15,7 @@ import {
 } from "../../system/cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { checkStop, requireTool, systemTest } from "../../system/tools.ts";
+import { TIMEOUT } from "../../until.ts";
 
 const PODS = `apiVersion: v1
 kind: Pod
@@ -54,7 +55,7 @@ systemTest(
     try {
       const kubectl = new Kubectl("kubectl-1.36", cluster);
       await kubectl.ok("apply -f -", PODS);
-      await kubectl.ok("wait --for=condition=Ready pod/web pod/reader --timeout=60s");
+      await kubectl.ok(`wait --for=condition=Ready pod/web pod/reader ${TIMEOUT}`);
       for (const tool of ["kubectl-1.36", "kubectl-1.32"] as const) {
         for (const [protocol, env] of Object.entries(PROTOCOLS)) {
           await test.step(`${tool} over ${protocol}`, async (step) => {
@@ -66,7 +67,7 @@ systemTest(
         const url = "/api/v1/namespaces/default/pods/web:8080/proxy/index.html";
         assert.equal(await kubectl.ok(`get --raw ${url}`), "from the pod\n");
       });
-      await kubectl.ok("delete pod web reader --timeout=60s");
+      await kubectl.ok(`delete pod web reader ${TIMEOUT}`);
     } finally {
       await checkStop(cluster);
       await runtime.stop();

@@ -12,6 +12,7 @@ import {
   startBalsa,
   type StartWay,
 } from "../../system/cluster.ts";
+import { TIMEOUT } from "../../until.ts";
 import { eventually } from "../../system/eventually.ts";
 import { cutPower } from "../../system/runtime/power_cut.ts";
 import { podRemains } from "../../system/runtime/remains.ts";
@@ -125,7 +126,7 @@ class Shop {
 
   async helm(words: string): Promise<void> {
     const env = [`HOME=${this.machines.dataDir}/home`, `KUBECONFIG=${this.#kubeconfig}`];
-    const timeouts = ["--wait", "--timeout", "60s"];
+    const timeouts = ["--wait", TIMEOUT];
     await runOn("node", ["env", ...env, requireTool("helm"), ...words.split(" "), ...timeouts]);
   }
 
@@ -254,7 +255,7 @@ async function configureMachine(): Promise<void> {
 
 /** Of the machine next to the node. */
 async function curl(address: string, path: string): Promise<string> {
-  const words = ["curl", "-s", "--max-time", "5", "-H", `Host: ${HOST}`];
+  const words = ["curl", "-s", "--connect-timeout", "5", "--max-time", "60", "-H", `Host: ${HOST}`];
   const [program, ...args] = [...inside("client"), ...words, `http://${address}/${path}`];
   return (await run(program, args)).stdout;
 }

@@ -7,6 +7,7 @@ import { Kubectl, makeDataDir, startBalsa, startCluster } from "../../system/clu
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
 import { deploymentOf, linkOf } from "../../system/web_ui_helpers.ts";
+import { TIMEOUT } from "../../until.ts";
 
 const LARGE_BYTES = 3_000_000;
 const SCRIPT = [
@@ -80,7 +81,7 @@ systemTest(
     try {
       const kubectl = new Kubectl("kubectl-1.36", cluster);
       await kubectl.ok("apply -f -", deploymentOf("web", 1, CONTAINER));
-      await kubectl.ok("rollout status deployment/web --timeout=60s");
+      await kubectl.ok(`rollout status deployment/web ${TIMEOUT}`);
       const pod = await kubectl.ok("get pods -o jsonpath={.items[0].metadata.name}");
       const node = await kubectl.ok("get nodes -o jsonpath={.items[0].metadata.name}");
       await withBrowser(async (page) => {

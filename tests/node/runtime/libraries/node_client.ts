@@ -8,7 +8,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { PassThrough, Readable } from "node:stream";
 import * as k8s from "@kubernetes/client-node";
 import { freePort } from "../../../free_port.ts";
-import { TEST_IMAGE } from "../../../system/containerd.ts";
+import { TEST_IMAGE } from "../../../system/runtime/start.ts";
 import { until } from "../../../until.ts";
 
 const NAMESPACE = "default";

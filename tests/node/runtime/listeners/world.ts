@@ -9,12 +9,12 @@ import {
 } from "../../../../agents/apiserver/auth/certificates.ts";
 import { freePort } from "../../../free_port.ts";
 import { projectRoot } from "../../../source_tree.ts";
-import { until } from "../../../until.ts";
+import { TIMEOUT, until } from "../../../until.ts";
 import {
+  BALSA,
   balsaBy,
   Kubectl,
   NO_NETWORK,
-  SOURCES,
   startBalsa,
   type StartWay,
 } from "../../../system/cluster.ts";
@@ -50,7 +50,7 @@ export class World implements AsyncDisposable {
 
   constructor(directory: string, cores: number) {
     this.#directory = directory;
-    this.#way = { ...SOURCES, env: { BALSA_CORES: String(cores), XDG_STATE_HOME: directory } };
+    this.#way = { ...BALSA, env: { BALSA_CORES: String(cores), XDG_STATE_HOME: directory } };
     const kubeconfig = this.#path("token.kubeconfig");
     this.#kubectl = new Kubectl("kubectl-1.36", { dataDir: directory, kubeconfig });
   }
@@ -155,7 +155,7 @@ export class World implements AsyncDisposable {
   async #startGateway(): Promise<void> {
     const kinds = { gatewayclasses: "GatewayClass", gateways: "Gateway", httproutes: "HTTPRoute" };
     await this.#apply(...Object.entries(kinds).map(([plural, kind]) => definitionOf(plural, kind)));
-    await this.#kubectl.ok("wait crd --all --for condition=Established --timeout 60s");
+    await this.#kubectl.ok(`wait crd --all --for condition=Established ${TIMEOUT}`);
     await this.#replaceGatewayCa();
     const { certificate, key } = await servingPair();
     const object = (kind: string, spec: object) => {

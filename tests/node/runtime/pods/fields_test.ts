@@ -14,6 +14,7 @@ import {
   TEST_IMAGE,
   type TestRuntime,
 } from "../../../system/runtime/start.ts";
+import { selectedRuntime } from "../../../system/runtime/selection.ts";
 import { systemTest } from "../../../system/tools.ts";
 import { until } from "../../../until.ts";
 
@@ -145,11 +146,12 @@ async function told(kubectl: Kubectl, name: string, expected: RegExp): Promise<v
   await kubectl.until(events, (text) => expected.test(text));
 }
 
-/** Runtimes that can't are those with runc before 1.2, and containerd before 2.0. */
+/** They need containerd 2.0 or CRI-O, and runc 1.2. */
 async function ownUsers(kubectl: Kubectl, { socketPath }: TestRuntime): Promise<void> {
   const cri = connectCri(socketPath, "");
   const hasUsers = offers(await cri.features(), "", "userNamespaces");
   cri.close();
+  assert.equal(hasUsers, selectedRuntime() !== "containerd-1.7");
   await kubectl.ok("apply -f -", OWN_USERS);
   if (!hasUsers) {
     return await told(kubectl, "own-root", /UserNamespacesNotSupported.*hostUsers/);

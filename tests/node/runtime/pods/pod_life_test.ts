@@ -7,13 +7,17 @@ import { join } from "node:path";
 import { Kubectl, withCluster } from "../../../system/cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../../system/runtime/start.ts";
 import { systemTest } from "../../../system/tools.ts";
+import { TIMEOUT } from "../../../until.ts";
+
+/** With 1,000 bytes each, they exceed the 10 MiB at which a log is rotated. */
+const LINES = 10_500;
 
 const pods = (shared: string) =>
   `apiVersion: v1
 kind: Pod
 metadata: {name: app}
 spec:
-  terminationGracePeriodSeconds: 10
+  terminationGracePeriodSeconds: 120
   volumes: [{name: notes, hostPath: {path: ${shared}}}]
   initContainers:
   - name: side
@@ -26,8 +30,9 @@ spec:
     image: ${TEST_IMAGE}
     command: [sh, -c, "trap 'echo web >> /notes/end; exit' TERM; while true; do sleep 0.1; done"]
     volumeMounts: [{name: notes, mountPath: /notes}]
-    startupProbe: {exec: {command: [cat, /notes/started]}, periodSeconds: 1}
-    readinessProbe: {exec: {command: [cat, /notes/started]}, periodSeconds: 1, failureThreshold: 1}
+    startupProbe: {exec: {command: [cat, /notes/started]}, periodSeconds: 1, timeoutSeconds: 60}
+    readinessProbe:
+      {exec: {command: [cat, /notes/started]}, periodSeconds: 1, timeoutSeconds: 60, failureThreshold: 1}
     lifecycle:
       postStart: {exec: {command: [sh, -c, "echo yes > /notes/started"]}}
       preStop:
@@ -53,6 +58,25 @@ spec:
   activeDeadlineSeconds: 1
   terminationGracePeriodSeconds: 0
   containers: [{name: c, image: "${TEST_IMAGE}", command: [sleep, "600"]}]
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: long}
+spec:
+  restartPolicy: Never
+  volumes: [{name: notes, hostPath: {path: ${shared}}}]
+  containers:
+  - name: c
+    image: ${TEST_IMAGE}
+    volumeMounts: [{name: notes, mountPath: /notes}]
+    command:
+    - sh
+    - -c
+    - |
+      after() { until [ -e /notes/$1 ]; do sleep 0.3; done; }
+      echo first
+      after followed; busybox yes ${"x".repeat(999)} | head -n ${LINES}
+      after rotated; echo last
 ---
 apiVersion: v1
 kind: Pod
@@ -86,7 +110,7 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl, shared: string): P
     kubectl.until(`get pod ${name} -o jsonpath={.status.phase}`, (text) => text === expected);
 
   await test.step("the pod is ready after its postStart hook and startup probe", async () => {
-    await kubectl.ok("wait --for=condition=Ready pod/app --timeout=60s");
+    await kubectl.ok(`wait --for=condition=Ready pod/app ${TIMEOUT}`);
   });
 
   await test.step("kubectl debug shows the processes of the target container", async () => {
@@ -110,18 +134,16 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl, shared: string): P
   });
 
   await test.step("logs -f returns all lines in spite of a log rotation", async () => {
-    const lines = 120_000;
-    const line = "a line that makes the log longer than ten mebibytes, with what the runtime adds";
-    const command = `i=0; while [ $i -lt ${lines} ]; do echo ${line}; i=$((i+1)); done; ` +
-      "sleep 13; echo after";
-    await kubectl.ok(`run long --restart=Never --image=${TEST_IMAGE} -- sh -c '${command}'`);
-    await kubectl.until("logs long --tail=1", (text) => text !== "");
-    const log = await kubectl.ok("logs -f long");
-    assert.equal(log.split("\n").length, lines + 2);
-    assert.match(log, /\nafter\n$/);
-    // If the log was rotated while it grew, its end is in the new file.
-    const rest = await kubectl.ok("logs long");
-    assert(rest.endsWith("after\n") && rest.length < log.length / 2, "the log was set aside");
+    await phase("long", "Running");
+    await using log = kubectl.follow("logs -f long");
+    await log.shows(/^first\n/);
+    await Deno.writeTextFile(join(shared, "followed"), "");
+    await kubectl.until("logs long --limit-bytes=5", (text) => text !== "first");
+    await Deno.writeTextFile(join(shared, "rotated"), "");
+    await phase("long", "Succeeded");
+    await log.shows(new RegExp(`^first\\n(?:x{999}\\n){${LINES}}last\\n$`));
+    // If the log was rotated while it grew, some of its long lines are in the new file.
+    assert.match(await kubectl.ok("logs long"), /^[x\n]*last\n$/);
   });
 
   await test.step("a terminating pod becomes unready when its probe fails", async () => {
@@ -135,7 +157,7 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl, shared: string): P
 
   await test.step("the preStop hook runs before the container stops, and the sidecar stops last", async () => {
     await Deno.writeTextFile(join(shared, "go"), "");
-    await kubectl.ok("wait --for=delete pod/app --timeout=20s");
+    await kubectl.ok(`wait --for=delete pod/app ${TIMEOUT}`);
     assert.equal(await Deno.readTextFile(join(shared, "end")), "hook\nweb\nside\n");
   });
 }

@@ -12,6 +12,7 @@ import {
   type TestRuntime,
 } from "../../../system/runtime/start.ts";
 import { checkStop, systemTest } from "../../../system/tools.ts";
+import { TIMEOUT } from "../../../until.ts";
 
 const POD = `apiVersion: v1
 kind: ConfigMap
@@ -88,7 +89,7 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl, runtimeName: strin
 
   await test.step("the pod runs, and its log shows its volumes and fields", async () => {
     await kubectl.ok("apply -f -", POD);
-    await kubectl.ok("wait --for=condition=Ready pod/real --timeout=60s");
+    await kubectl.ok(`wait --for=condition=Ready pod/real ${TIMEOUT}`);
     const ip = await kubectl.ok("get pod real -o jsonpath={.status.podIP}");
     const log = await kubectl.until("logs real", (text) => text.includes("I am"));
     assert.equal(log, `hello from a file\nprepared\nI am real at ${ip}\n`);
@@ -140,12 +141,12 @@ async function goneAfterDelete(
     assert.equal(await kubectl.ok(field("restartCount")), "0");
     await runtime.kill(id.replace(/^.*:\/\//, ""));
     await kubectl.until(field("restartCount"), (text) => text === "1");
-    await kubectl.ok("wait --for=condition=Ready pod/real --timeout=60s");
+    await kubectl.ok(`wait --for=condition=Ready pod/real ${TIMEOUT}`);
     assert.match(await kubectl.ok("logs -p real"), /I am real/);
   });
 
   await test.step("deleted pods leave no containers", async () => {
-    await kubectl.ok("delete pod real once --timeout=60s");
+    await kubectl.ok(`delete pod real once ${TIMEOUT}`);
     assert.match(await kubectl.refused("get pod real"), /NotFound/);
     assert.deepEqual(await runtime.list(), []);
   });

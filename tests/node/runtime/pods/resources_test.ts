@@ -6,6 +6,7 @@ import { FAKE_DEVICE, startDevicePlugin } from "../../../fakes/device_plugin.ts"
 import { Kubectl, withCluster } from "../../../system/cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../../system/runtime/start.ts";
 import { systemTest } from "../../../system/tools.ts";
+import { TIMEOUT } from "../../../until.ts";
 
 const POD = `apiVersion: v1
 kind: Pod
@@ -77,7 +78,7 @@ systemTest(
 async function walk(test: Deno.TestContext, kubectl: Kubectl): Promise<void> {
   const hierarchy = (await findHierarchy())!;
   await kubectl.ok("apply -f -", POD);
-  await kubectl.ok("wait --for=condition=Ready pod/small --timeout=60s");
+  await kubectl.ok(`wait --for=condition=Ready pod/small ${TIMEOUT}`);
   const uid = await kubectl.ok("get pod small -o jsonpath={.metadata.uid}");
   const group = join(hierarchy.directories.memory, "kubepods/burstable", `pod${uid}`);
   const groups = async function* () {
@@ -130,7 +131,7 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl): Promise<void> {
   });
 
   await test.step("the cgroup is deleted with the pod", async () => {
-    await kubectl.ok("delete pod/small --timeout=20s");
+    await kubectl.ok(`delete pod/small ${TIMEOUT}`);
     for (const directory of hierarchy.all) {
       const path = join(directory, "kubepods/burstable", `pod${uid}`);
       await assert.rejects(Deno.stat(path), Deno.errors.NotFound, path);

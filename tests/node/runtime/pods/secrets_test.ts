@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { freePort } from "../../../free_port.ts";
-import { until } from "../../../until.ts";
+import { TIMEOUT, until } from "../../../until.ts";
 import {
   balsaInside,
   Kubectl,
@@ -57,7 +57,7 @@ class Node {
 
   async start(name: string): Promise<void> {
     await this.kubectl.ok("apply -f -", podOf(name));
-    await this.kubectl.ok(`wait --for=condition=Ready pod/${name} --timeout=120s`);
+    await this.kubectl.ok(`wait --for=condition=Ready pod/${name} ${TIMEOUT}`);
   }
 
   async directoryOf(name: string): Promise<string> {
@@ -118,7 +118,7 @@ systemTest(
     });
     await test.step("deleting a pod, and balsa cleanup, leave no mounts", async () => {
       const directory = await node.directoryOf("old");
-      await node.kubectl.ok("delete pod old --timeout=120s");
+      await node.kubectl.ok(`delete pod old ${TIMEOUT}`);
       await assert.rejects(Deno.stat(directory), Deno.errors.NotFound);
       assert.equal(await cluster.stop(), 0);
       assert.notDeepEqual(await mountsBelow(node.root), []);

@@ -4,6 +4,7 @@ import { freePort } from "../../../free_port.ts";
 import { Kubectl, makeDataDir, startCluster } from "../../../system/cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../../system/runtime/start.ts";
 import { checkStop, systemTest } from "../../../system/tools.ts";
+import { TIMEOUT } from "../../../until.ts";
 
 const POD = `apiVersion: v1
 kind: ConfigMap
@@ -59,7 +60,7 @@ systemTest(
       kubectl.until(`exec reader -- cat ${path}`, (found) => found.trim() === text);
     try {
       await kubectl.ok("apply -f -", POD);
-      await kubectl.ok("wait --for=condition=Ready pod/reader --timeout=60s");
+      await kubectl.ok(`wait --for=condition=Ready pod/reader ${TIMEOUT}`);
       await test.step("changes of a ConfigMap, a Secret and labels appear in the volumes", async () => {
         await shows("/settings/color", "red");
         await kubectl.ok(`patch configmap settings ${MERGE} {"data":{"color":"blue"}}`);
@@ -86,16 +87,16 @@ systemTest(
       });
       await test.step("the data of a claim is available to its next pod", async () => {
         await kubectl.ok("exec reader -- sh -c 'echo kept > /data/file'");
-        await kubectl.ok("delete pod reader --timeout=60s");
+        await kubectl.ok(`delete pod reader ${TIMEOUT}`);
         await kubectl.ok("apply -f -", POD);
-        await kubectl.ok("wait --for=condition=Ready pod/reader --timeout=60s");
+        await kubectl.ok(`wait --for=condition=Ready pod/reader ${TIMEOUT}`);
         await shows("/data/file", "kept");
       });
       await test.step("the directory is deleted with the claim", async () => {
-        await kubectl.ok("delete pod reader --timeout=60s");
+        await kubectl.ok(`delete pod reader ${TIMEOUT}`);
         const [{ spec }] = JSON.parse(await kubectl.ok("get pv -o json")).items;
         assert.equal((await Deno.stat(`${spec.hostPath.path}/file`)).size, 5);
-        await kubectl.ok("delete pvc data --timeout=10s");
+        await kubectl.ok(`delete pvc data ${TIMEOUT}`);
         await kubectl.until("get pv -o name", (text) => text === "");
         await assert.rejects(Deno.stat(spec.hostPath.path), Deno.errors.NotFound);
       });
