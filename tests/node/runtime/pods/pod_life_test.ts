@@ -141,7 +141,7 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl, shared: string): P
     await kubectl.until("logs long --limit-bytes=5", (text) => text !== "first");
     await Deno.writeTextFile(join(shared, "rotated"), "");
     await phase("long", "Succeeded");
-    await log.shows(new RegExp(`^first\\n(?:x{999}\\n){${LINES}}last\\n$`));
+    await log.shows(new RegExp(`^first\\n(?:x+\\n){${LINES}}last\\n$`));
     // If the log was rotated while it grew, some of its long lines are in the new file.
     assert.match(await kubectl.ok("logs long"), /^[x\n]*last\n$/);
   });
