@@ -23,14 +23,14 @@ export const CRIO_NEEDS: readonly Need[] = [
 /** Errors: throws with its log if it does not respond. */
 export async function startCrio(
   inside: readonly string[],
-  { hasNetwork = true, pluginDirectory = "/usr/lib/cni" }: RuntimeOptions,
+  options: RuntimeOptions,
 ): Promise<TestRuntime> {
   const directory = await Deno.makeTempDir({ prefix: "balsa-cri-" });
   // Accessible for other users, such as those of pods with user namespaces.
   await Deno.chmod(directory, 0o711);
   const socketPath = join(directory, "c.sock");
-  await writeConfig(directory, socketPath, pluginDirectory);
-  if (hasNetwork) await writeNetwork(directory, inside.length > 0);
+  await writeConfig(directory, socketPath, options);
+  if (options.hasNetwork ?? true) await writeNetwork(directory, inside.length > 0);
   const storage = `containers-storage:[overlay@${directory}/root+${directory}/state/run]`;
   const load = async (images: readonly TestImage[]) => {
     const layout = await writeImages(directory, images);
@@ -110,7 +110,11 @@ async function storedIds(directory: string): Promise<string[]> {
 }
 
 /** The settings of CRI-O's own package, with other paths. Each other setting has its reason. */
-async function writeConfig(directory: string, socketPath: string, plugins: string): Promise<void> {
+async function writeConfig(
+  directory: string,
+  socketPath: string,
+  { isForEarlierRelease, pluginDirectory = "/usr/lib/cni" }: RuntimeOptions,
+): Promise<void> {
   await Deno.mkdir(join(directory, "cni"));
   const config = `[crio]
 root = "${directory}/root"
@@ -138,14 +142,14 @@ runtime_root = "${directory}/state/runc"
 # The default is a slice of systemd.
 monitor_cgroup = "pod"
 [crio.image]
-signature_policy = "${directory}/policy.json"
+signature_policy = "${isForEarlierRelease ? "" : join(directory, "policy.json")}"
 signature_policy_dir = "${directory}/policies"
 namespaced_auth_dir = "${directory}/auth"
 # Tests have no access to a registry.
 pause_image = "${PAUSE_IMAGE}"
 [crio.network]
 network_dir = "${directory}/cni"
-plugin_dirs = ["${plugins}"]
+plugin_dirs = ["${pluginDirectory}"]
 [crio.nri]
 nri_listen = "${directory}/state/nri.sock"
 `;

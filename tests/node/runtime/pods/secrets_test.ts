@@ -86,7 +86,7 @@ systemTest(
     await using cleanup = new AsyncDisposableStack();
     const dataDir = await makeDataDir();
     cleanup.defer(() => Deno.remove(dataDir, { recursive: true }));
-    const runtime = await startRuntime();
+    const runtime = await startRuntime([], { isForEarlierRelease: true });
     cleanup.defer(() => runtime.stop());
     const options = { dataDir, port: freePort(), flags: ["--cri", `unix://${runtime.socketPath}`] };
     const up = ["up", "--data-dir", dataDir, "--port", `${options.port}`, ...NO_NETWORK];
