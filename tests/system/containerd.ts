@@ -130,6 +130,7 @@ state = "${directory}/state"
   # Negative OOM scores need CAP_SYS_RESOURCE, which root lacks in many containers.
   restrict_oom_score_adj = true
   [${cri}.registry]
+    # Unset by default. The directory exists only if a test configures mirrors, which need it.
     config_path = "${directory}/hosts"
   [${cri}.cni]
     bin_dir = "${plugins}"

@@ -36,7 +36,7 @@ export async function podRemains(
     ...mounts.flat().filter((path) => path !== join(directory, "root", "overlay")),
     ...files.flat(),
     ...groups,
-    // containerd 1.6 forgets those of pods that outlived its own crash.
+    // containerd can forget those of pods that outlived its own crash.
     ...processes.map(({ line }) => line).filter((line) => !line.includes("containerd-shim")),
     ...interfaces.split("\n").filter(Boolean),
     ...addresses,
