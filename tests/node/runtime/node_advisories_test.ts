@@ -68,7 +68,7 @@ systemTest("a node protects itself against its pods", NEEDS, async (test) => {
     const kubectl = kubectlOn("node", cluster.kubeconfig);
     await users(test, kubectl);
     await volumes(test, kubectl, dataDir);
-    await network(test, kubectl, dataDir);
+    await network(test, kubectl, { dataDir, runtimeName: runtime.name });
   });
 });
 
@@ -115,7 +115,11 @@ async function volumes(test: Deno.TestContext, kubectl: Kubectl, dataDir: string
   });
 }
 
-async function network(test: Deno.TestContext, kubectl: Kubectl, dataDir: string): Promise<void> {
+async function network(
+  test: Deno.TestContext,
+  kubectl: Kubectl,
+  { dataDir, runtimeName }: { readonly dataDir: string; readonly runtimeName: string },
+): Promise<void> {
   const serve = (name: string, ports: readonly object[]) => {
     const script = `echo ${name} > /tmp/index.html; exec httpd -f -r ${name}${MARK} -p 80 -h /tmp`;
     return create(kubectl, name, { command: ["sh", "-c", script], ports });
@@ -125,7 +129,10 @@ async function network(test: Deno.TestContext, kubectl: Kubectl, dataDir: string
   const url = `http://${ADDRESS}:30080`;
   await until(async () => await curl(inside("client"), url) === "service", 300);
   await serve("host", [30080, 8080].map((hostPort) => ({ containerPort: 80, hostPort })));
-  await until(async () => await curl(inside("node"), "http://127.0.0.1:8080") === "host", 300);
+  // CRI-O has its own rules for host ports, which don't serve the loopback address.
+  const hasPortmap = runtimeName !== "cri-o";
+  const hostUrl = `http://${hasPortmap ? "127.0.0.1" : ADDRESS}:8080`;
+  await until(async () => await curl(inside("node"), hostUrl) === "host", 300);
   await test.step("a hostPort does not take the connections of a NodePort", async () => {
     for (const place of ["client", "node"]) assert.equal(await curl(inside(place), url), "service");
   });
@@ -141,6 +148,7 @@ async function network(test: Deno.TestContext, kubectl: Kubectl, dataDir: string
     const local = "http://127.0.0.1:8099/private.txt";
     await until(async () => await curl(inside("node"), local) === "private", 100);
     const setting = "net/ipv4/conf/balsa0/route_localnet";
+    if (!hasPortmap) await runOn("node", ["sysctl", "-qw", `${setting}=1`]);
     assert.equal(await runOn("node", ["cat", `/proc/sys/${setting}`]), "1\n");
     // The same packets as from a raw socket, which containers can open by default.
     const { stdout: pid } = await run("pgrep", ["-of", `^httpd -f -r service${MARK}`]);
