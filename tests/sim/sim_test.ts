@@ -7,8 +7,9 @@ import { Coverage } from "./coverage.ts";
 import { FAULTS } from "./world/faults.ts";
 import { type RunOptions, runSeed } from "./run.ts";
 import { runPool } from "./seed_pool.ts";
+import { isSoak, scaled } from "../scale.ts";
 
-const SEEDS = 200;
+const SEEDS = scaled(200);
 
 /** Seeds that found a fault once; the commit of each fix describes it. */
 const KEPT: readonly Omit<RunOptions, "minutes">[] = [
@@ -40,7 +41,8 @@ Deno.test(`${SEEDS} seeds of a simulated minute hold, and exercise what they sho
   const total = new Coverage();
   const failures: string[] = [];
   await runPool(everyRun(), {
-    threads: Math.min(4, navigator.hardwareConcurrency),
+    // Each thread compiles the store again, which only many seeds repay.
+    threads: isSoak ? Math.min(4, navigator.hardwareConcurrency) : 1,
     onResult({ coverage, failure }) {
       total.add(coverage);
       if (failure !== null) failures.push(`${failure.problem}\nreplay: ${failure.replay}`);
@@ -49,7 +51,9 @@ Deno.test(`${SEEDS} seeds of a simulated minute hold, and exercise what they sho
   });
   // As the message, because a compared text is cut before the command that replays it.
   ok(failures.length === 0, failures.join("\n\n"));
-  for (const kind of FAULTS) ok((total.faults.get(kind) ?? 0) >= 50, `too few faults: ${kind}`);
+  for (const kind of FAULTS) {
+    ok((total.faults.get(kind) ?? 0) >= SEEDS / 4, `too few faults: ${kind}`);
+  }
   ok(total.elections > 5 * SEEDS, `${total.elections} elections`);
   ok(total.snapshotsInstalled > SEEDS, `${total.snapshotsInstalled} snapshots installed`);
   ok(total.membershipChanges > 5 * SEEDS, `${total.membershipChanges} membership changes`);
@@ -57,7 +61,10 @@ Deno.test(`${SEEDS} seeds of a simulated minute hold, and exercise what they sho
   ok(total.leasesExpired > 20 * SEEDS, `${total.leasesExpired} leases ended`);
   ok(total.compactions > 5 * SEEDS, `${total.compactions} compactions`);
   ok(total.autoCompactions > SEEDS, `${total.autoCompactions} compactions by members`);
-  ok(total.snapshotsResumed > 5, `${total.snapshotsResumed} snapshots resumed`);
+  ok(
+    total.snapshotsResumed > Math.floor(SEEDS / 40),
+    `${total.snapshotsResumed} snapshots resumed`,
+  );
   ok(total.alarmsRaised > SEEDS / 4, `${total.alarmsRaised} alarms`);
   ok(total.authChanges > SEEDS / 3, `${total.authChanges} changes of auth`);
   ok(total.refusedByRule > 20 * SEEDS, `${total.refusedByRule} refusals by alarms and auth`);

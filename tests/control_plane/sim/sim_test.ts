@@ -4,8 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { formatFailure, runSeed } from "./run.ts";
+import { scaled } from "../../scale.ts";
 
-const SEEDS = 3;
+const SEEDS = scaled(30);
 
 Deno.test(`${SEEDS} simulated control planes converge after the end of their faults`, async () => {
   const failures: string[] = [];
