@@ -20,7 +20,9 @@ import {
 } from "./runtime_port.ts";
 
 import { oomScoreAdj } from "./oom_score.ts";
+import { graceOf } from "./pod_state.ts";
 import { containerSecurity, sandboxSecurity, type SecurityInput } from "./security_config.ts";
+import { dotted } from "./sysctls.ts";
 import { type IdRange, mappingsOf } from "./user_namespaces/id_ranges.ts";
 
 type Spec = KubeObject["spec"];
@@ -67,12 +69,12 @@ export function sandboxConfig(
     linux: {
       cgroupParent,
       sysctls: Object.fromEntries(
-        (security.sysctls ?? []).map((one: Spec) => [one.name, one.value]),
+        (security.sysctls ?? []).map((one: Spec) => [dotted(one.name), one.value]),
       ),
       securityContext: sandboxSecurity(spec, ids),
       // Runtimes that start a machine for each pod make it as large as both together.
       resources: resourcesOf(podTotal(spec, "requests"), podTotal(spec, "limits")),
-      overhead: spec.overhead === undefined ? null : resourcesOf(spec.overhead, spec.overhead),
+      overhead: spec.overhead === undefined ? {} : resourcesOf(spec.overhead, spec.overhead),
     },
   };
 }
@@ -86,14 +88,12 @@ function podLabels(pod: KubeObject): Record<string, string> {
 }
 
 function portMappings(spec: Spec): SandboxConfig["portMappings"] {
-  if (spec.hostNetwork) return [];
   return (spec.containers ?? []).flatMap((container: Spec) =>
     (container.ports ?? [])
-      .filter((port: Spec) => port.hostPort)
       .map((port: Spec) => ({
         protocol: Math.max(0, PROTOCOLS.indexOf(port.protocol ?? "TCP")),
         containerPort: port.containerPort,
-        hostPort: port.hostPort,
+        hostPort: port.hostPort ?? 0,
         hostIp: port.hostIP ?? "",
       }))
   );
@@ -123,7 +123,8 @@ export function containerConfig(
   const mappings = security.ids === null ? null : mappingsOf(security.ids);
   return {
     metadata: { name: spec.name, attempt },
-    image: { image: spec.image, userSpecifiedImage: spec.image },
+    // By its ID: the tag might have moved since the pod's access to the image was checked.
+    image: { image: security.image.id, userSpecifiedImage: spec.image },
     command,
     args,
     workingDir: spec.workingDir ?? "",
@@ -147,6 +148,8 @@ export function containerConfig(
     annotations: {
       ...Object.assign({}, ...devices.map((one) => one.annotations)),
       "io.kubernetes.container.restartCount": String(attempt),
+      // CRI-O gives systemd this time to stop the container when the machine shuts down.
+      "io.kubernetes.pod.terminationGracePeriod": String(graceOf(pod)),
       [SPEC_IMAGE_ANNOTATION]: spec.image,
     },
     logPath: containerLogPath(spec.name, attempt),
@@ -171,7 +174,7 @@ export function linuxResources(
 ): object {
   // The pod's own limits are the most that one of its containers can have.
   const limits = { ...pod.spec.resources?.limits, ...spec.resources?.limits };
-  const requests = { ...spec.resources?.limits, ...spec.resources?.requests };
+  const requests = { ...limits, ...spec.resources?.requests };
   return {
     ...resourcesOf(requests, limits),
     ...(memoryControl && memorySettings(memoryControl, unitsOf(limits.memory))),

@@ -137,5 +137,16 @@ Deno.test("the runtime gets the resources of a pod, and the overhead of its Runt
   const both = { cpuQuota: 100_000, cpuShares: 512, memoryLimitInBytes: 2 ** 21 };
   assert.deepEqual(all, { ...period, ...both });
   assert.deepEqual(overhead, { ...period, ...both, cpuShares: 1024 });
-  assert.equal(told({ containers }).overhead, null);
+  assert.deepEqual(told({ containers }).overhead, {});
+});
+
+Deno.test("a sandbox is privileged for an init container, and has sysctls with dots", () => {
+  const sysctls = [{ name: "net/ipv4/conf/eth0.5/rp_filter", value: "1" }];
+  const initContainers = [{ name: "i", securityContext: { privileged: true } }];
+  const { linux } = sandboxConfig(pod({ initContainers, securityContext: { sysctls } }), {
+    ...{ hostname: "web", cgroupParent: "", logRoot: "/logs", attempt: 0, ids: null },
+    dnsConfig: { servers: [], searches: [], options: [] },
+  });
+  assert.equal((linux.securityContext as { readonly privileged: boolean }).privileged, true);
+  assert.deepEqual(linux.sysctls, { "net.ipv4.conf.eth0/5.rp_filter": "1" });
 });

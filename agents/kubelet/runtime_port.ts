@@ -27,6 +27,8 @@ export interface ImageSpec {
   readonly image: string;
   /** As in the pod's spec. CRI-O needs it to verify the image's signature. */
   readonly userSpecifiedImage: string;
+  /** Of the pod; snapshotters and runtime handlers read them. */
+  readonly annotations?: Readonly<Record<string, string>>;
 }
 
 export interface ContainerConfig {

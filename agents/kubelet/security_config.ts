@@ -44,7 +44,9 @@ export function sandboxSecurity(spec: Spec, ids: IdRange | null): object {
     // A group can't be set without a user.
     ...(security.runAsUser === undefined ? {} : userOf(security)),
     ...groupsOf(security),
-    privileged: (spec.containers ?? []).some((one: Spec) => one.securityContext?.privileged),
+    // Runtimes create no privileged container in a sandbox that is not privileged.
+    privileged: [spec.initContainers, spec.containers, spec.ephemeralContainers].flat()
+      .some((one: Spec) => one?.securityContext?.privileged),
     // The sandbox needs no further permissions, regardless of its containers.
     seccomp: { profileType: PROFILE_TYPES.indexOf("RuntimeDefault") },
   };
@@ -72,12 +74,12 @@ export function containerSecurity(
   const inner = spec.securityContext ?? {};
   const both = { ...outer, ...inner };
   const privileged = inner.privileged === true;
-  const unmasked = privileged || inner.procMount === "Unmasked";
+  const unmasked = inner.procMount === "Unmasked";
   if (both.runAsNonRoot === true) refuseRoot(both.runAsUser, image);
   return {
-    capabilities: {
-      addCapabilities: inner.capabilities?.add ?? [],
-      dropCapabilities: inner.capabilities?.drop ?? [],
+    capabilities: inner.capabilities === undefined ? null : {
+      addCapabilities: inner.capabilities.add ?? [],
+      dropCapabilities: inner.capabilities.drop ?? [],
     },
     privileged,
     namespaceOptions: {
@@ -130,7 +132,7 @@ function userOf({ runAsUser, runAsGroup }: Spec, image?: ImageFacts): object {
 
 function groupsOf({ fsGroup, supplementalGroups = [], supplementalGroupsPolicy }: Spec): object {
   return {
-    supplementalGroups: [...supplementalGroups, ...(fsGroup === undefined ? [] : [fsGroup])],
+    supplementalGroups: [...(fsGroup === undefined ? [] : [fsGroup]), ...supplementalGroups],
     supplementalGroupsPolicy: Math.max(0, GROUP_POLICIES.indexOf(supplementalGroupsPolicy)),
   };
 }

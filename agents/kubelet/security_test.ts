@@ -73,7 +73,7 @@ const TOLD: [string, object, object, ImageFacts, object][] = [
     {},
     ROOT,
     {
-      supplementalGroups: [3, 4],
+      supplementalGroups: [4, 3],
       supplementalGroupsPolicy: 1,
     },
   ],

@@ -38,13 +38,20 @@ import { stopContainer } from "./stop_container.ts";
 import { blockDevicesOf } from "./volumes/block_devices.ts";
 import { messageMount } from "./termination_messages.ts";
 import { thermalPaths } from "./thermal_paths.ts";
-import { mountedImages } from "./volumes/image.ts";
+import { mountedImages, withImageIds } from "./volumes/image.ts";
 import { ownVolumes, readOnlyVolumes } from "./volumes/kinds.ts";
 import { mountsOf } from "./volumes/mounts.ts";
 import { podDirectory, setUpVolumes, VolumeError } from "./volumes/pod_volumes.ts";
 import { partsDirectory } from "./volumes/sub_path.ts";
 
 type StartAction = Extract<PodAction, { kind: "startContainer" }>;
+
+interface Prepared {
+  readonly image: ImageFacts;
+  /** The IDs of the images of its volumes, by their names. */
+  readonly mountedIds: ReadonlyMap<string, string>;
+  readonly sandboxConfig: SandboxConfig;
+}
 
 /** A failure is recorded, reported as an Event, and handled by the next plan. */
 export async function startContainer(
@@ -64,8 +71,11 @@ export async function startContainer(
       },
     );
     const image = await ensureImage(pod, spec, sandboxConfig, context);
-    for (wanted of mountedImages(pod, spec)) await ensureImage(pod, wanted, sandboxConfig, context);
-    const id = await create(action, { image, sandboxConfig }, work, context);
+    const mountedIds = new Map<string, string>();
+    for (wanted of mountedImages(pod, spec)) {
+      mountedIds.set(wanted.image, (await ensureImage(pod, wanted, sandboxConfig, context)).id);
+    }
+    const id = await create(action, { image, mountedIds, sandboxConfig }, work, context);
     memory.actual.set(id, spec.resources ?? {});
     if (action.isRestart) noteRestart(memory, action.container, context.nowMillis());
     const start = () => context.runtime.startContainer(id);
@@ -144,7 +154,7 @@ function targetOf(spec: KubeObject["spec"], observed: Observed): string | undefi
 
 async function create(
   { attempt: planned, container, sandboxId }: StartAction,
-  { image, sandboxConfig }: { readonly image: ImageFacts; readonly sandboxConfig: SandboxConfig },
+  { image, mountedIds, sandboxConfig }: Prepared,
   { observed, pod }: PodWork,
   context: PerformContext,
 ): Promise<string> {
@@ -158,7 +168,8 @@ async function create(
   const make = async () => {
     const [ids, maskedPaths] = [await context.idsOf(pod), await thermalPaths()];
     const security = { ids, image, maskedPaths, seccompRoot, targetId };
-    return await configOf(pod, spec, { attempt, security }, inner);
+    const config = await configOf(pod, spec, { attempt, security }, inner);
+    return { ...config, mounts: withImageIds(pod, config.mounts, mountedIds) };
   };
   const config = await make().catch((error) => {
     throw new StartError("CreateContainerConfigError", error);

@@ -34,9 +34,13 @@ const NAMESPACES: readonly (readonly [string, Namespace])[] = [
   ["net.", "net"],
 ];
 
-/** Both `net.ipv4.tcp_rmem` and `net/ipv4/tcp_rmem` are names of one. */
-function dotted(name: string): string {
-  return name.replaceAll("/", ".");
+/**
+ * Both `net.ipv4.tcp_rmem` and `net/ipv4/tcp_rmem` are names of one. The first separator decides;
+ * the other character belongs to a name, such as that of the interface `eth0.5`.
+ */
+export function dotted(name: string): string {
+  if (!/^[^.]*\//.test(name)) return name;
+  return name.replace(/[./]/g, (separator) => separator === "/" ? "." : "/");
 }
 
 /** @returns undefined where all pods and the machine share it */

@@ -103,8 +103,8 @@ function healthyRuntime(onCall: (call: string) => void): FakeRuntime {
         exitCode: 0,
         reason: "",
         message: "",
-        image: config.image.image,
-        imageId: `sha256:${config.image.image}`,
+        image: config.image.userSpecifiedImage,
+        imageId: config.image.image,
         specImage: config.annotations[SPEC_IMAGE_ANNOTATION],
         logPath: "",
       });

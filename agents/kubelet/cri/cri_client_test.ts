@@ -54,6 +54,9 @@ Deno.test("requests have the user's name of each image and the pod's namespace, 
   assert.deepEqual(cri.sent("ImageStatus", 1, USER_SPECIFIED_IMAGE), ["app:1", "data:2"]);
   assert.deepEqual(cri.sent("CreateContainer", 2, 2, USER_SPECIFIED_IMAGE), ["app:1"]);
   assert.deepEqual(cri.sent("CreateContainer", 2, 7, 9, USER_SPECIFIED_IMAGE), ["data:2"]);
+  // Containers and volumes use the image that was checked, even if its tag moves.
+  assert.deepEqual(cri.sent("CreateContainer", 2, 2, 1), ["sha256:1"]);
+  assert.deepEqual(cri.sent("CreateContainer", 2, 7, 9, 1), ["sha256:1"]);
   // sandbox_config.metadata.namespace
   assert.deepEqual(cri.sent("PullImage", 3, 1, 3), ["default", "default"]);
 });

@@ -20,7 +20,7 @@ export async function ensureImage(
   const { image, name } = spec;
   if (context.runsPrograms) return { id: image, uid: DEFAULT_ID, username: "" };
   const policy = spec.imagePullPolicy ?? "IfNotPresent";
-  const wanted = { image, userSpecifiedImage: image };
+  const wanted = { image, userSpecifiedImage: image, annotations: pod.metadata.annotations };
   const logins = async () => credentialsFor(image, await pullSecrets(pod, context));
   const present = policy === "Always" ? null : await runtime.findImage(wanted);
   const isAllowed = present !== null &&

@@ -1,6 +1,7 @@
 /** One check of a container, as a probe describes it. */
 import type { KubeObject } from "../../api/meta.ts";
 import { GrpcCode, GrpcError } from "../../runtime/grpc/connection.ts";
+import { expand } from "../environment.ts";
 import type { ContainerRuntime } from "../runtime_port.ts";
 import { openTcp } from "./byte_stream.ts";
 import { checkGrpcHealth } from "./grpc_health.ts";
@@ -36,7 +37,7 @@ const PASSED: CheckResult = { kind: "passed", warning: "" };
  */
 export async function check(probe: Spec, target: CheckTarget): Promise<CheckResult> {
   const timeoutSeconds = probe.timeoutSeconds ?? 1;
-  if (probe.exec) return await checkCommand(probe.exec.command ?? [], timeoutSeconds, target);
+  if (probe.exec) return await checkCommand(commandOf(probe, target), timeoutSeconds, target);
   if (probe.httpGet) return await checkHttp(probe.httpGet, timeoutSeconds * 1000, target);
   if (probe.tcpSocket) {
     const address = {
@@ -53,6 +54,14 @@ export async function check(probe: Spec, target: CheckTarget): Promise<CheckResu
     return await resultOf(checkGrpcHealth(address, probe.grpc.service ?? "", options));
   }
   throw new Error("the probe has none of exec, httpGet, tcpSocket and grpc");
+}
+
+/** Replaces `$(NAME)` by the container's literal variables; as upstream, others are empty. */
+function commandOf(probe: Spec, { container }: CheckTarget): readonly string[] {
+  const values = new Map<string, string>(
+    (container.env ?? []).map(({ name, value = "" }: Spec) => [name, value]),
+  );
+  return (probe.exec.command ?? []).map((word: string) => expand(word, values));
 }
 
 function failed(error: unknown): CheckResult {

@@ -348,3 +348,15 @@ Deno.test("a probe reads only the first 10 KiB of an endless response", async ()
     server.close();
   }
 });
+
+Deno.test("the command of a probe can use the container's variables", async () => {
+  const commands: (readonly string[])[] = [];
+  const execSync = (_: string, command: readonly string[]) => {
+    commands.push(command);
+    return Promise.resolve({ exitCode: 0, output: "" });
+  };
+  const container = { env: [{ name: "PORT", value: "80" }] };
+  const target = { containerId: "c0", container, podIP: "", runtime: { execSync } };
+  await check({ exec: { command: ["nc", "$(PORT)", "$(date)"] } }, target);
+  assert.deepEqual(commands, [["nc", "80", "$(date)"]]);
+});

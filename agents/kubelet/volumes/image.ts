@@ -1,6 +1,6 @@
 /** The files of an image, read-only. The runtime mounts them; `startContainer` pulls the image. */
 import type { KubeObject } from "../../api/meta.ts";
-import { isContainerdBefore, type RuntimeVersion } from "../runtime_port.ts";
+import { type ContainerConfig, isContainerdBefore, type RuntimeVersion } from "../runtime_port.ts";
 import type { Source, VolumeKind } from "./contract.ts";
 
 export const image: VolumeKind = {
@@ -18,6 +18,23 @@ export function mountedImages(pod: KubeObject, container: Source): readonly Sour
       image: one.image.reference,
       imagePullPolicy: one.image.pullPolicy,
     }));
+}
+
+/**
+ * PURE. Like a container's own image, those of volumes are referred to by ID.
+ * @param ids by the names in the pod's spec
+ */
+export function withImageIds(
+  { metadata: { annotations } }: KubeObject,
+  mounts: ContainerConfig["mounts"],
+  ids: ReadonlyMap<string, string>,
+): ContainerConfig["mounts"] {
+  return mounts.map((mount) => {
+    if (mount.image === undefined) return mount;
+    const { userSpecifiedImage } = mount.image;
+    const image = ids.get(userSpecifiedImage) ?? userSpecifiedImage;
+    return { ...mount, image: { image, userSpecifiedImage, annotations } };
+  });
 }
 
 /** True if a runtime supports image volumes; others would ignore them silently. */
