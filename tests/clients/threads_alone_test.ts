@@ -15,7 +15,8 @@ systemTest(
   ["kubectl-1.36"],
   async () => {
     const dataDir = await makeDataDir();
-    const way = { ...BALSA, env: { BALSA_CORES: "8" } };
+    // A soak sets a fixed number of workers.
+    const way = { ...BALSA, env: { BALSA_CORES: "8", BALSA_WORKERS: "" } };
     const options = { dataDir, port: freePort(), flags: HOLLOW, way };
     let cluster = await startCluster(options);
     const kubectl = new Kubectl("kubectl-1.36", cluster);
