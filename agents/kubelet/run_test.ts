@@ -10,7 +10,6 @@ import { ManualClock } from "../machine/manual_clock.ts";
 import { ServiceClient } from "../runtime/grpc/service_client.ts";
 import { runKubelet } from "./run.ts";
 import type { NodeServer } from "./serve/node_server.ts";
-import { removeMemoryVolumes } from "./volumes/pod_volumes.ts";
 import { until } from "../../tests/until.ts";
 
 const WEB = { namespace: "default", name: "web" };
@@ -60,6 +59,7 @@ class Machine implements AsyncDisposable {
       },
       root: join(directory, "kubelet"),
       logRoot: join(directory, "logs"),
+      mountForFiles: () => Promise.resolve(true),
       dns: { clusterServers: [], clusterDomain: "cluster.local" },
       apiServer: { host: "127.0.0.1", port: 6443 },
       log: (_, message) => void machine.logged.push(message),
@@ -373,7 +373,4 @@ Deno.test("a container's back-off ends when the trust bundle of its volume is cr
     await machine.pass(0);
     return machine.calls.some((call) => call.startsWith("startContainer"));
   });
-  await machine.stop();
-  // As root, the volume is a mount.
-  await removeMemoryVolumes(machine.root, machine.pod!);
 });
