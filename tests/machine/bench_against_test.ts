@@ -8,8 +8,8 @@ import { requireTool, systemTest } from "../system/tools.ts";
 
 /** Its time is the product's cost multiplied by the harness's load. It logs each run. */
 const BENCH = `
-import { COST } from "../agents/cost.ts";
-import { LOAD } from "../tests/load.ts";
+import { COST } from ${JSON.stringify("../agents/cost.ts")};
+import { LOAD } from ${JSON.stringify("../tests/load.ts")};
 const [log, , json] = Deno.args;
 if (log === "--help") Deno.exit(0);
 if (log === "--fail") Deno.exit(3);
