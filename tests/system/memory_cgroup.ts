@@ -55,6 +55,13 @@ export function createMemoryCgroup(limitBytes: number = GIGABYTE): TestCgroup {
   };
 }
 
+/** Starts another process in a cgroup, which holds this much memory. */
+export function occupy(cgroup: TestCgroup, bytes: number): Deno.ChildProcess {
+  const code = `const held = new Uint8Array(${bytes}).fill(1); setInterval(() => held[0]++, 1000);`;
+  const [program, ...args] = [...cgroup.inside, Deno.execPath(), "eval", "--no-config", code];
+  return new Deno.Command(program, { args, stdin: "null" }).spawn();
+}
+
 export interface LimitedCluster extends TestCluster {
   readonly port: number;
   readonly cgroup: TestCgroup;

@@ -4,8 +4,8 @@ import { configMaps, namespaces, pods } from "../../../agents/api/resources.ts";
 import type { Store } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
 import { until } from "../../until.ts";
-import { balsa, clientOf, HOLLOW, SOURCES } from "../../system/cluster.ts";
-import { createMemoryCgroup, withLimitedCluster } from "../../system/memory_cgroup.ts";
+import { BALSA, balsa, clientOf, HOLLOW } from "../../system/cluster.ts";
+import { createMemoryCgroup, occupy, withLimitedCluster } from "../../system/memory_cgroup.ts";
 import { ServerGroup } from "../../system/servers/group.ts";
 import { connect } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
@@ -38,19 +38,19 @@ systemTest(
   "a store at its quota serves reads and deletes, starts, and recovers",
   NEEDS,
   () =>
-    withLimitedCluster({ flags: HOLLOW }, async (first) => {
+    withLimitedCluster({ flags: HOLLOW, limitBytes: 500_000_000 }, async (first) => {
       let client = await clientOf(first);
       await client.create(configMaps, configMapOf("small", 10));
       await client.create(pods, podOf(0, 10));
       let store = await connect(`unix://${first.dataDir}/store.sock`);
       // History of more than the quota, which is a third of the memory.
-      for (let i = 0; i < 400; i++) {
+      for (let i = 0; i < 200; i++) {
         const { kind } = await store.put({ kind: "put", key: encode("own/0"), value: MEGABYTE });
         assert.notEqual(kind, "noSpace");
       }
       await raiseAlarm(store);
       await first.shows(/NOSPACE/);
-      await assertReported(first, "store-quota", /NOSPACE alarm: it holds .* quota of 317 MiB/);
+      await assertReported(first, "store-quota", /NOSPACE alarm: it holds .* quota of 158 MiB/);
       assert.equal(await codeOf(client.create(configMaps, configMapOf("new", 10))), 507);
       await client.get(pods, { ...DEFAULT, name: "p0" });
       await client.delete(configMaps, { ...DEFAULT, name: "small" });
@@ -81,7 +81,7 @@ systemTest(
   NEEDS,
   async (t) => {
     await using cgroup = createMemoryCgroup(400_000_000);
-    const group = await ServerGroup.create("--quota-backend-bytes", "48000000");
+    const group = await ServerGroup.create("--quota-backend-bytes", "24000000");
     try {
       const one = await group.start("one");
       const [two, three] = [await group.join("two", one), await group.join("three", one)];
@@ -112,10 +112,11 @@ systemTest(
         await store.close();
       });
       await t.step("all servers reject creates while one is out of memory", async () => {
+        await using _other = occupy(cgroup, 100_000_000);
         const unlimited = ["--quota-backend-bytes", "-1"];
-        group.way = { command: [...cgroup.inside, ...SOURCES.command] };
+        group.way = { command: [...cgroup.inside, ...BALSA.command] };
         await group.start("three", ...unlimited);
-        group.way = SOURCES;
+        group.way = BALSA;
         for (const server of [one, two]) {
           await group.stop(server);
           await group.start(server.name, ...unlimited);
