@@ -15,7 +15,7 @@ const NEEDS = ["kubectl-1.36", "runc-1.4", ...RUNTIME_NEEDS] as const;
 
 /** Adds a handler to the runtime's configuration, as `nvidia-ctk runtime configure` does. */
 async function addHandler({ name, socketPath }: TestRuntime, program: string): Promise<void> {
-  const table = 'plugins."io.containerd.grpc.v1.cri".containerd.runtimes.nvidia';
+  const table = 'plugins."io.containerd.grpc.v1.cri".containerd.runtimes';
   const [file, lines] = name === "cri-o"
     ? ["crio.conf", [
       "[crio.runtime.runtimes.nvidia]",
@@ -24,9 +24,12 @@ async function addHandler({ name, socketPath }: TestRuntime, program: string): P
       'monitor_cgroup = "pod"',
     ]]
     : ["config.toml", [
-      `[${table}]`,
+      // In containerd 1.7, any handler replaces the default one.
+      `[${table}.runc]`,
       'runtime_type = "io.containerd.runc.v2"',
-      `[${table}.options]`,
+      `[${table}.nvidia]`,
+      'runtime_type = "io.containerd.runc.v2"',
+      `[${table}.nvidia.options]`,
       `BinaryName = "${program}"`,
     ]];
   await Deno.writeTextFile(join(socketPath, "..", file), `${lines.join("\n")}\n`, { append: true });
