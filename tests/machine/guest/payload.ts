@@ -11,7 +11,7 @@ import { PROGRAMS } from "./runtimes.ts";
 
 /** The guest's directory with the archive. */
 export const DOWNLOADS = `${PAYLOAD}/downloads`;
-/** The same program under another commit, and the guest's directory with its archive. */
+/** The same program under another commit, and the guest's directory with it, packed and unpacked. */
 export const NEXT_RELEASE = { commit: "aaaaaaaa", directory: `${PAYLOAD}/next` } as const;
 /** Precedes the commands of Balsa in the guest. */
 export const USE_CACHE = `export DENO_DIR=${PAYLOAD}/deno`;
@@ -25,8 +25,9 @@ for archive in ${DOWNLOADS}/*.tar.gz ${NEXT_RELEASE.directory}/*.tar.gz; do
   mkdir $tree; tar -C $tree --strip-components 1 -xf $archive; cd $tree
   for command in server agent setup teardown upgrade; do bin/balsa $command --help; done
   libexec/deno cache --quiet --no-config --no-lock ${BUNDLE}/*worker.js
-  rm -r $tree
-done`;
+  cd /; mv $tree $(dirname $archive)
+done
+rm -r ${DOWNLOADS}/*/`;
 
 /**
  * @param publicKey path of the key with which root can log in

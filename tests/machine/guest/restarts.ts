@@ -75,8 +75,10 @@ export async function checkUpgrade(cluster: GuestCluster): Promise<void> {
   const readIds = async () =>
     Object.values(await guest.eventually(() => readRuns(cluster))).map((run) => run.containerID);
   const before = await readIds();
-  // The default timeout is too short for an emulated processor.
+  // For an emulated processor the default timeout is too short, and the download would take minutes:
+  // the services use the unpacked release instead.
   const programs = await guest.shell(`${USE_CACHE}
+mv ${NEXT_RELEASE.directory}/*/ /opt
 balsa upgrade --timeout 600 ${NEXT_RELEASE.directory}/*.tar.gz >&2
 for pid in $(systemctl show -P MainPID balsa-server balsa-agent); do readlink /proc/$pid/exe; done`);
   assert.equal(programs.split(NEXT_RELEASE.commit).length - 1, 2, programs);
