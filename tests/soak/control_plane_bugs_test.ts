@@ -8,7 +8,7 @@ import { formatFailure, runSeed } from "../control_plane/sim/run.ts";
 
 /**
  * Seeds tried for one mistake. The first shows it, until a change of the product alters the run;
- * the rarest mistake shows in about one seed of 50.
+ * the rarest mistake shows in few seeds.
  */
 const SEEDS = 400;
 

@@ -165,7 +165,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "an endpoint slice forgets no pod",
-    seed: 7,
+    seed: 19,
     problem: /^EndpointSlice \S+: leads to /,
     controller: "endpoint-slice-controller",
     change: without((write) => write.kind === "update" && write.object.endpoints?.length < 3),

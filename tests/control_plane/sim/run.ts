@@ -3,7 +3,7 @@
  * the cluster must have reached the specified state without further writes.
  */
 import type { KubeObject } from "../../../agents/api/meta.ts";
-import { deployments, resources } from "../../../agents/api/resources.ts";
+import { deployments, namespaces, resources, services } from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
 import {
   type ControllerManagerConfig,
@@ -17,7 +17,7 @@ import { type ApiInMemory, openApi } from "../api_in_memory.ts";
 import { findProblems, type Objects } from "./checks.ts";
 import { Component, type ComponentOptions } from "./component.ts";
 import { PEACE } from "./link.ts";
-import { template } from "./objects.ts";
+import { NAMESPACES, template } from "./objects.ts";
 import { People } from "./people.ts";
 
 export interface RunOptions {
@@ -86,6 +86,7 @@ class World {
   readonly #client: Client;
   readonly #people: People;
   readonly #components: Component[] = [];
+  readonly #orphans = new Set<string>();
 
   constructor(api: ApiInMemory, clock: ManualClock, say: (line: string) => void) {
     this.#api = api;
@@ -169,6 +170,18 @@ class World {
         component.endWatches();
     }
     await this.#clock.advance(STEP_MILLIS);
+    await this.#findOrphans();
+  }
+
+  /** Checked during the run, because a deleted namespace is soon created again. */
+  async #findOrphans(): Promise<void> {
+    const existing = (await this.#client.list(namespaces)).items;
+    for (const namespace of NAMESPACES) {
+      if (existing.some(({ metadata }) => metadata.name === namespace)) continue;
+      for (const { metadata } of (await this.#client.list(services, { namespace })).items) {
+        this.#orphans.add(`Service ${namespace}/${metadata.name} outlived its namespace`);
+      }
+    }
   }
 
   /** @returns the problems that remain after enough time to converge */
@@ -180,8 +193,10 @@ class World {
     do {
       await this.#people.restore();
       await this.#clock.advance(30_000);
+      await this.#findOrphans();
       problems = findProblems(await this.#check());
     } while (problems.length > 0 && this.#clock.nowMillis() < until);
+    problems = [...this.#orphans, ...problems];
     if (problems.length > 0) return problems;
     this.#say("all is as it should be");
     return [...await this.#scaleUp(), ...await this.#rollOut(), ...await this.#rest()];
