@@ -20,6 +20,7 @@ import {
 } from "./device_row.ts";
 import { type ExtendedClaim, ExtendedNeeds } from "./extended_resources.ts";
 import { Pools } from "./pools.ts";
+import { SearchResults } from "./search_results.ts";
 
 /** An allocation that no claim shows yet. */
 interface Pending {
@@ -50,8 +51,9 @@ export type ClaimState =
   | { readonly kind: "open"; readonly claim: ClaimRow };
 
 export class DeviceLedger {
+  readonly searches: SearchResults = new SearchResults();
   readonly #matches: DeviceMatcher;
-  readonly #pools = new Pools();
+  readonly #pools = new Pools((nodeName) => this.searches.forget(nodeName));
   readonly #classes = new DeviceClasses();
   readonly #onRemap: () => void;
   readonly #claims = new Map<string, ClaimRow>();
@@ -87,6 +89,7 @@ export class DeviceLedger {
   }
 
   setClass(name: string, row: ClassRow | null): void {
+    this.searches.forget("");
     if (this.#classes.set(name, row)) this.#onRemap();
   }
 
@@ -298,6 +301,7 @@ export class DeviceLedger {
   #count({ devices }: Allocation, sign: 1 | -1): void {
     for (const device of devices) {
       if (device.adminAccess) continue;
+      this.#pools.touch(`${device.driver}/${device.pool}`);
       const id = deviceId(device);
       if (device.share !== null) {
         if (sign === 1) this.#shares.add(id, device.share);

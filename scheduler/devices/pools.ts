@@ -102,7 +102,19 @@ export class Pools {
   readonly #pools = new Map<string, Pool>();
   /** Pools of one node each, by its name; those of several nodes under "". */
   readonly #byHome = new Map<string, Map<string, Pool>>();
+  readonly #onChange: (nodeName: string) => void;
   #views = new WeakMap<NodeRow, readonly PoolView[]>();
+
+  /** @param onChange called with the node that reaches a changed pool; "" = there may be several */
+  constructor(onChange: (nodeName: string) => void = () => {}) {
+    this.#onChange = onChange;
+  }
+
+  /** Reports that a pool or the use of its devices has changed. */
+  touch(id: string): void {
+    const pool = this.#pools.get(id);
+    if (pool !== undefined) this.#onChange(homeOf(pool));
+  }
 
   set(slice: SliceRow): void {
     this.remove(slice.name);
@@ -124,6 +136,7 @@ export class Pools {
   }
 
   #rebuild(id: string): void {
+    this.touch(id);
     const before = this.#pools.get(id);
     if (before !== undefined) this.#byHome.get(homeOf(before))?.delete(id);
     this.#pools.delete(id);
@@ -135,6 +148,7 @@ export class Pools {
     }
     const pool = buildPool(id, members.values());
     this.#pools.set(id, pool);
+    this.touch(id);
     const home = homeOf(pool);
     let neighbours = this.#byHome.get(home);
     if (neighbours === undefined) this.#byHome.set(home, neighbours = new Map());

@@ -14,6 +14,8 @@ import {
 } from "../devices/device_row.ts";
 import type { ExtendedNeeds } from "../devices/extended_resources.ts";
 import type { DeviceLedger } from "../devices/ledger.ts";
+import type { RowResults } from "../devices/search_results.ts";
+import type { NodeRow } from "../rows/node_row.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import { FEASIBLE, UNRESOLVABLE } from "./plugin.ts";
 import type { Cycle, FilterRun, Plugin, Rejection } from "./plugin.ts";
@@ -37,14 +39,10 @@ interface Wanted {
   readonly refusal: string;
 }
 
-/**
- * The result for one node: "" and the allocations of the pending claims, or the reason for
- * rejection.
- */
-interface NodeResult {
-  readonly reason: string;
-  readonly allocations: readonly Allocation[];
-}
+/** Results of a search; others are the preference of the alternatives that it chose, from 0. */
+const NO_DEVICES = -1;
+const UNFIT = -2;
+const PROBLEM = -3;
 
 function inspect(ledger: DeviceLedger, pod: PodRow, timeoutMs: number): Wanted | Rejection {
   const open: ClaimRow[] = [];
@@ -92,43 +90,60 @@ function faultOf(ledger: DeviceLedger, { key, requests, unsupported }: ClaimRow)
   return "";
 }
 
-/** Searches each node once, for filter and score. */
+/** Searches a node once for filter and score, and for all pods that request the same. */
 class NodeResults {
   readonly #ledger: DeviceLedger;
-  readonly #table: NodeTable;
+  readonly #nodes: NodeTable["nodes"];
   readonly #wanted: Wanted;
-  readonly #byRow = new Map<number, NodeResult>();
+  readonly #known: RowResults;
+  /** They name the claim, so other pods don't share them. */
+  readonly #problems = new Map<number, string>();
 
-  constructor(ledger: DeviceLedger, table: NodeTable, wanted: Wanted) {
+  constructor(ledger: DeviceLedger, { table, spec }: Cycle, wanted: Wanted) {
     this.#ledger = ledger;
-    this.#table = table;
+    this.#nodes = table.nodes;
     this.#wanted = wanted;
+    const containers = wanted.extended === null ? [] : spec.devices.containers;
+    this.#known = ledger.searches.of(table, wanted.open, containers);
   }
 
-  of(row: number): NodeResult {
-    let result = this.#byRow.get(row);
-    if (result === undefined) this.#byRow.set(row, result = this.#ask(row));
+  /** @returns why the pod can't use a row; "" if it can */
+  reasonOf(row: number): string {
+    const node = this.#nodes[row];
+    const { allocated, refusal } = this.#wanted;
+    if (node === undefined) return CANNOT_ALLOCATE;
+    if (refusal === STALE) return STALE;
+    const result = this.searched(row);
+    if (result === PROBLEM) return this.#problems.get(row)!;
+    if (result < 0) return result === UNFIT ? CANNOT_FIT : CANNOT_ALLOCATE;
+    if (refusal !== "") return refusal;
+    for (const { allocation } of allocated) if (!isUsableOn(allocation, node)) return UNAVAILABLE;
+    return "";
+  }
+
+  /** @returns the result of the search on a row that has a node */
+  searched(row: number): number {
+    const node = this.#nodes[row]!;
+    const { nodes, results } = this.#known;
+    if (nodes[row] === node) return results[row];
+    const result = this.#problems.has(row) ? PROBLEM : this.#search(node, row);
+    if (result !== PROBLEM) [nodes[row], results[row]] = [node, result];
     return result;
   }
 
-  #ask(row: number): NodeResult {
-    const node = this.#table.nodes[row];
-    const { open, allocated, extended, refusal } = this.#wanted;
-    let allocations: readonly Allocation[] = [];
-    if (node === undefined) return { reason: CANNOT_ALLOCATE, allocations };
-    if (refusal === STALE) return { reason: STALE, allocations };
+  #search(node: NodeRow, row: number): number {
+    const { open, extended } = this.#wanted;
     const need = extended?.on(node);
-    if (need?.kind === "unfit") return { reason: CANNOT_FIT, allocations };
+    if (need?.kind === "unfit") return UNFIT;
     const claims = need?.kind === "claim" ? [...open, need.claim.row] : open;
-    if (claims.length > 0) {
-      const outcome = this.#ledger.tryOn(claims, node);
-      if (outcome.kind === "none") return { reason: CANNOT_ALLOCATE, allocations };
-      if (outcome.kind === "problem") return { reason: outcome.reason, allocations };
-      allocations = outcome.allocations;
+    if (claims.length === 0) return 0;
+    const outcome = this.#ledger.tryOn(claims, node);
+    if (outcome.kind === "none") return NO_DEVICES;
+    if (outcome.kind === "allocated") {
+      return open.reduce((sum, claim, at) => sum + preference(claim, outcome.allocations[at]), 0);
     }
-    if (refusal !== "") return { reason: refusal, allocations };
-    const isReachable = allocated.every(({ allocation }) => isUsableOn(allocation, node));
-    return { reason: isReachable ? "" : UNAVAILABLE, allocations };
+    this.#problems.set(row, outcome.reason);
+    return PROBLEM;
   }
 }
 
@@ -156,7 +171,7 @@ function filterOf(results: NodeResults): FilterRun {
     filter(verdicts, { from, to }, mark) {
       for (let row = from; row < to; row++) {
         if (verdicts[row] !== FEASIBLE) continue;
-        const { reason } = results.of(row);
+        const reason = results.reasonOf(row);
         if (reason !== "") verdicts[row] = mark | UNRESOLVABLE | detailOf(reason);
       }
     },
@@ -178,7 +193,7 @@ export function createDynamicResources(ledger: DeviceLedger, timeoutMs: number):
     if (last?.cycle === cycle) return last;
     const wanted = inspect(ledger, cycle.pod, timeoutMs);
     if ("reject" in wanted) return wanted;
-    last = { cycle, wanted, results: new NodeResults(ledger, cycle.table, wanted) };
+    last = { cycle, wanted, results: new NodeResults(ledger, cycle, wanted) };
     return last;
   }
 
@@ -203,12 +218,7 @@ export function createDynamicResources(ledger: DeviceLedger, timeoutMs: number):
         normalise: "max",
         score(out, verdicts, { from, to }) {
           for (let row = from; row < to; row++) {
-            if (verdicts[row] !== FEASIBLE) continue;
-            const { allocations } = results.of(row);
-            out[row] = open.reduce(
-              (sum, claim, index) => sum + preference(claim, allocations[index]),
-              fixed,
-            );
+            if (verdicts[row] === FEASIBLE) out[row] = fixed + results.searched(row);
           }
         },
       };

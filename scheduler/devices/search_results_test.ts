@@ -1,0 +1,129 @@
+/** Compares the filter and the score that reuse searches with those of a new ledger. */
+import assert from "node:assert/strict";
+import { scaled } from "../../tests/scale.ts";
+import {
+  ask,
+  attributes,
+  byAttribute,
+  claim,
+  device,
+} from "../../tests/support/scheduler/devices.ts";
+import {
+  deviceClass,
+  nodeNamed,
+  NOWHERE,
+  onNode,
+  slice,
+} from "../../tests/support/scheduler/devices.ts";
+import { Dice } from "../../tests/support/scheduler/generate.ts";
+import { explain } from "../decide/message.ts";
+import { EMPTY_POD, EMPTY_SPEC, NO_DEVICES } from "../mod.ts";
+import type { ClaimRow, DeviceMatcher, NodeReach, PodRow } from "../mod.ts";
+import { Placer } from "../placer.ts";
+
+const NODES = ["n0", "n1", "n2", "n3"];
+const GPU = "example.com/gpu";
+
+function reachOf(dice: Dice): NodeReach {
+  const expressions = [{ key: "rack", operator: "In" as const, values: ["a"] }];
+  return dice.chance(90)
+    ? onNode(dice.pick(NODES))
+    : { ...NOWHERE, terms: [{ expressions, fields: [] }] };
+}
+
+function claimOf(dice: Dice, name: string): ClaimRow {
+  const selectors = dice.pick([[], [], ["model=x"], ["model=y"], ["broken"]]);
+  const list = [ask("r/many", { count: 3 }), ask("r/one")];
+  return claim(name, [dice.chance(30) ? list : ask("r", { selectors, count: 1 + dice.roll(2) })]);
+}
+
+/** @returns a change of nodes, slices, classes or reservations */
+function changeOf(dice: Dice, step: number): (placer: Placer) => void {
+  const [name, pool] = [dice.pick(NODES), `pool${dice.roll(5)}`];
+  const devices = ["a", "b", "c"].slice(dice.roll(3))
+    .map((id) => device(id, { pool, attributes: attributes({ model: dice.pick(["x", "y"]) }) }));
+  const published = slice(devices, { name: pool, reach: reachOf(dice) });
+  const node = { ...nodeNamed(name, { rack: dice.pick(["a", "b"]) }), allowedPods: 99 };
+  const selectors = dice.pick([[], [], ["model=x"]]);
+  const uid = `p${dice.roll(step)}`;
+  const changes: ((placer: Placer) => void)[] = [
+    ({ devices }) => devices.setSlice(published),
+    ({ table }) => table.setNode(node),
+    (placer) => placer.unreserve(uid),
+    () => {},
+  ];
+  return dice.chance(85) ? dice.pick(changes) : dice.pick<typeof changes[0]>([
+    ({ devices }) => devices.removeSlice(pool),
+    ({ table }) => table.removeNode(name),
+    ({ devices }) =>
+      devices.setClass("gpu", deviceClass("gpu", { selectors, extendedResource: GPU })),
+  ]);
+}
+
+function podOf({ templates }: Placer, uid: string, count: number): PodRow {
+  const container = {
+    name: "c",
+    index: 0,
+    isShortLived: false,
+    extended: [{ resource: GPU, count, index: 0 }],
+  };
+  const devices = {
+    ...NO_DEVICES,
+    ...count === 0 ? { claims: [`default/${uid}`] } : { containers: [container] },
+  };
+  return { ...EMPTY_POD, uid, name: uid, template: templates.intern({ ...EMPTY_SPEC, devices }) };
+}
+
+/** @returns the node that the pod was put on, or the message */
+function place(placer: Placer, pod: PodRow): string {
+  const entry = { pod, profile: placer.profiles.get("default-scheduler")! };
+  const { decision } = placer.decide(entry);
+  if (decision.kind !== "placed") {
+    return decision.kind === "noNodes" ? "" : explain(decision.diagnosis);
+  }
+  placer.reserve(entry, decision.nodeName);
+  return decision.nodeName;
+}
+
+function placerOf(matchDevice: DeviceMatcher): Placer {
+  const placer = new Placer({ matchDevice });
+  placer.devices.setClass("gpu", deviceClass("gpu", { extendedResource: GPU }));
+  return placer;
+}
+
+Deno.test("decisions with earlier searches equal those without, while devices change", () => {
+  let placed = 0;
+  for (let seed = 1; seed <= scaled(400); seed++) {
+    const dice = new Dice(seed);
+    const placers = [placerOf(byAttribute), placerOf(byAttribute)];
+    for (let step = 0; step < 80; step++) {
+      placers.forEach(changeOf(dice, step));
+      const [uid, count] = [`p${step}`, dice.pick([0, 0, 0, 1, 2])];
+      const own = claimOf(dice, uid);
+      placers[1].devices.searches.forget("");
+      const [found, expected] = placers.map((placer) => {
+        placer.devices.setClaim(own.key, own);
+        return place(placer, podOf(placer, uid, count));
+      });
+      assert.equal(found, expected, `seed ${seed}, step ${step}`);
+      placed += Number(NODES.includes(found));
+    }
+  }
+  assert(placed > 200, `${placed} placed`);
+});
+
+Deno.test("a pod with an equal claim searches only the node whose devices were taken", () => {
+  const searched = new Set<string>();
+  const placer = placerOf(({ pool }) => searched.add(pool).size > 0);
+  for (const name of NODES) {
+    placer.table.setNode({ ...nodeNamed(name), allowedPods: 9 });
+    const devices = ["a", "b"].map((id) => device(id, { pool: name }));
+    placer.devices.setSlice(slice(devices, { name, reach: onNode(name) }));
+  }
+  const [first, second] = ["p1", "p2"].map((uid) => {
+    searched.clear();
+    placer.devices.setClaim(`default/${uid}`, claim(uid, [ask("r", { selectors: ["any"] })]));
+    return place(placer, podOf(placer, uid, 0));
+  });
+  assert.deepEqual(searched, new Set([first, second]));
+});
