@@ -6,13 +6,21 @@
  */
 import { claimNameOf } from "../api/kinds/pod/claims.ts";
 import type { KubeObject, LabelSelector } from "../api/meta.ts";
-import { couldServe } from "../api/kinds/storage/volume_matching.ts";
-import { compareQuantities, milliOf } from "../api/quantity.ts";
 import { NO_VOLUMES } from "../../scheduler/mod.ts";
 import type { ClaimSupply, NodeTerm, VolumeNeeds } from "../../scheduler/mod.ts";
-import { encodeNodeTerm, encodeSelector } from "./encode.ts";
 import type { NodeSelectorTerm, Pod, Volume } from "../api/types.ts";
 import { namedDisks } from "./storage/named_disks.ts";
+import {
+  bytesOf,
+  type FreeVolumes,
+  isReserved,
+  NO_FREE_VOLUMES,
+  poolsFor,
+  type RoomyPools,
+  sizeOf,
+  termsOf,
+  volumesFor,
+} from "./storage/storage_offers.ts";
 
 export interface Claim extends KubeObject {
   readonly spec?: {
@@ -116,12 +124,6 @@ export function isBound(claim: Claim): boolean {
   return !!claim.spec?.volumeName && claim.status?.phase === "Bound";
 }
 
-/** @returns nodes that can access the volume: any of the terms; none = all nodes. */
-export function termsOf(volume: PersistentVolume): NodeTerm[] {
-  const terms = volume.spec?.nodeAffinity?.required?.nodeSelectorTerms;
-  return terms === undefined ? [] : terms.map(encodeNodeTerm);
-}
-
 /** @returns zones in which the labels of a volume allow its use. */
 export function zonesOf(volume: PersistentVolume): VolumeNeeds["zones"] {
   const { labels } = volume.metadata;
@@ -139,41 +141,15 @@ function provisionTerms(storageClass: StorageClass): NodeTerm[] | null {
   }));
 }
 
-function bytesOf(quantity = "0"): number {
-  return Math.ceil(milliOf(quantity) / 1000);
-}
-
-/** @returns pools with sufficient capacity for a new volume; null = capacity is not tracked. */
-function poolsFor(
-  claim: Claim,
-  { provisioner, metadata }: StorageClass,
-  lookup: VolumeLookup,
-): ClaimSupply["pools"] | null {
-  if (lookup.driver(provisioner ?? "")?.spec?.storageCapacity !== true) return null;
-  const size = claim.spec?.resources?.requests?.storage ?? "0";
-  const fitting = lookup.capacities().filter((one) => {
-    const most = one.maximumVolumeSize ?? one.capacity;
-    return one.storageClassName === metadata.name && one.nodeTopology !== undefined &&
-      most !== undefined && compareQuantities(most, size) >= 0;
-  });
-  return fitting.map(({ nodeTopology, capacity }) => ({
-    selector: encodeSelector(nodeTopology) ?? [],
-    bytes: bytesOf(capacity),
-  }));
-}
-
-/** @returns nodes that reach one of the pools; null = all nodes. */
-function roomIn(pools: ClaimSupply["pools"] | null): NodeTerm[] | null {
-  if (pools === null || pools.some(({ selector }) => selector.length === 0)) return null;
-  return pools.map(({ selector }) => ({ expressions: [...selector], fields: [] }));
-}
-
 /**
  * @returns terms of nodes that match one of each list; null = none match. An empty `base` = all.
  */
-function bothTerms(base: readonly NodeTerm[], room: readonly NodeTerm[]): NodeTerm[] | null {
+function bothTerms(
+  base: readonly NodeTerm[],
+  room: readonly NodeTerm[],
+): readonly NodeTerm[] | null {
   if (room.length === 0) return null;
-  if (base.length === 0) return [...room];
+  if (base.length === 0) return room;
   return base.flatMap((one) =>
     room.map((other) => ({
       expressions: [...one.expressions, ...other.expressions],
@@ -208,23 +184,21 @@ function attach({ draft, lookup }: Resolving, driver: string, handle: string): v
 /** Adds the sizes that the score of VolumeBinding compares. */
 function addSupply(
   resolving: Resolving,
-  { spec }: Claim,
-  { volumes, pools, provisions }: {
-    readonly volumes: readonly PersistentVolume[];
-    readonly pools: ClaimSupply["pools"] | null;
+  claim: Claim,
+  { free, roomy, provisions }: {
+    readonly free: FreeVolumes;
+    readonly roomy: RoomyPools | null;
     readonly provisions: boolean;
   },
 ): void {
-  const sizes = volumes.map((volume) => volume.spec?.capacity?.storage);
-  const bytes = new Map([...new Set(sizes)].map((size) => [size, bytesOf(size)]));
   (resolving.supplies ??= []).push({
-    storageClass: spec?.storageClassName ?? "",
-    requestBytes: bytesOf(spec?.resources?.requests?.storage),
-    volumeBytes: sizes.map((size) => bytes.get(size)!),
-    pools: pools ?? [],
+    storageClass: claim.spec?.storageClassName ?? "",
+    requestBytes: bytesOf(sizeOf(claim)),
+    volumeBytes: free.bytes,
+    pools: roomy?.pools ?? [],
   });
-  resolving.isUneven ||= bytes.size + Number(provisions) > 1 ||
-    new Set(pools?.map((pool) => pool.bytes)).size > 1;
+  resolving.isUneven ||= free.isUneven || (provisions && free.bytes.length > 0) ||
+    roomy?.isUneven === true;
 }
 
 /**
@@ -263,25 +237,25 @@ function addWaiting(resolving: Resolving, claim: Claim): string {
   if (storageClass?.volumeBindingMode !== "WaitForFirstConsumer") {
     return "pod has unbound immediate PersistentVolumeClaims";
   }
-  const serving = lookup.volumes().filter((volume) => couldServe(volume, claim));
+  const serving = volumesFor(claim, lookup);
   // If a volume has a claimRef to the claim, it is the only candidate, and none is provisioned.
-  const reserved = serving.find(({ spec }) => spec?.claimRef !== undefined);
+  const hasOwn = isReserved(serving.volumes[0]);
   // A volume in provisioning is for the node that was selected before.
-  const selected = reserved ? undefined : claim.metadata.annotations?.[SELECTED_NODE];
-  const free = selected === undefined ? serving : [];
-  const volumes = reserved === undefined ? free : [reserved];
-  const choices = volumes.map(termsOf);
-  const provisioned = reserved === undefined ? provisionTerms(storageClass) : null;
-  const pools = provisioned === null ? null : poolsFor(claim, storageClass, lookup);
-  const room = roomIn(pools);
-  addSupply(resolving, claim, { volumes, pools, provisions: provisioned !== null });
+  const selected = hasOwn ? undefined : claim.metadata.annotations?.[SELECTED_NODE];
+  const free = selected === undefined ? serving : NO_FREE_VOLUMES;
+  const provisioned = hasOwn ? null : provisionTerms(storageClass);
+  const { provisioner = NO_PROVISIONER, metadata: { name: className = "" } } = storageClass;
+  const isTracked = provisioned !== null &&
+    lookup.driver(provisioner)?.spec?.storageCapacity === true;
+  const roomy = isTracked ? poolsFor(claim, className, lookup) : null;
+  const room = roomy?.terms ?? null;
+  addSupply(resolving, claim, { free, roomy, provisions: provisioned !== null });
   draft.roomTerms = [...draft.roomTerms, room === null ? null : provisioned];
-  const roomy = provisioned === null || room === null ? provisioned : bothTerms(provisioned, room);
-  const made = roomy === null || selected === undefined
-    ? roomy
-    : bothTerms(roomy, [nodeTerm(selected)]);
-  draft.waitingTerms = [...draft.waitingTerms, made === null ? choices : [...choices, made]];
-  const { provisioner = NO_PROVISIONER } = storageClass;
+  const places = provisioned === null || room === null ? provisioned : bothTerms(provisioned, room);
+  const made = places === null || selected === undefined
+    ? places
+    : bothTerms(places, [nodeTerm(selected)]);
+  draft.waitingTerms = [...draft.waitingTerms, made === null ? free.terms : [...free.terms, made]];
   if (provisioner !== NO_PROVISIONER) {
     // The volume has no handle yet, but counts towards the driver's attach limit on a node.
     const { namespace = "", name = "" } = claim.metadata;

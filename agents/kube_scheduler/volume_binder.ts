@@ -3,7 +3,6 @@
  * Source: the PreBind step of the Kubernetes v1.36 scheduler plugin VolumeBinding.
  */
 import type { KubeObject } from "../api/meta.ts";
-import { couldServe } from "../api/kinds/storage/volume_matching.ts";
 import { compareQuantities } from "../api/quantity.ts";
 import type { Resource } from "../api/resource.ts";
 import { findResource } from "../api/resources.ts";
@@ -13,7 +12,7 @@ import { compareResourceVersions } from "../client/lister.ts";
 import { matchesNodeTerm } from "../../scheduler/mod.ts";
 import type { NodeRow } from "../../scheduler/mod.ts";
 import { BindingFault } from "./binding/binding_batches.ts";
-import { isBound, resolveVolumes, SELECTED_NODE, termsOf } from "./encode_volumes.ts";
+import { isBound, resolveVolumes, SELECTED_NODE } from "./encode_volumes.ts";
 import type {
   Claim,
   CsiDriver,
@@ -23,6 +22,7 @@ import type {
   StorageClass,
   VolumeLookup,
 } from "./encode_volumes.ts";
+import { volumesFor } from "./storage/storage_offers.ts";
 import type { Pod } from "../api/types.ts";
 
 const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
@@ -115,14 +115,13 @@ export class VolumeBinder {
 
   /** @returns the volume with a claimRef to the claim, or the smallest suitable one on the node. */
   #choose(claim: Claim, node: NodeRow, taken: ReadonlySet<string>): PersistentVolume | undefined {
-    const fitting = this.#lookup.volumes().filter((volume) => {
-      const terms = termsOf(volume);
-      const reachable = terms.length === 0 || terms.some((term) => matchesNodeTerm(term, node));
-      return reachable && !taken.has(volume.metadata.name!) && couldServe(volume, claim);
-    });
+    const { volumes, terms } = volumesFor(claim, this.#lookup);
+    const fitting = volumes.filter(({ metadata }, at) =>
+      (terms[at].length === 0 || terms[at].some((term) => matchesNodeTerm(term, node))) &&
+      !taken.has(metadata.name!)
+    );
     const size = (volume: PersistentVolume) => volume.spec?.capacity?.storage ?? "0";
-    return fitting.find(({ spec }) => spec?.claimRef !== undefined) ??
-      fitting.sort((a, b) => compareQuantities(size(a), size(b)))[0];
+    return fitting.sort((a, b) => compareQuantities(size(a), size(b)))[0];
   }
 
   async #selectNode(claim: Claim, nodeName: string): Promise<Claim> {

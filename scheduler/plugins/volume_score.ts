@@ -7,7 +7,7 @@
 
 import type { NodeTable } from "../rows/node_table.ts";
 import type { ClaimSupply, NodeTerm, VolumeNeeds } from "../rows/pod_row.ts";
-import { keepAnyTerm } from "../rows/selector.ts";
+import { NO_VALUE, TermValues } from "../rows/term_values.ts";
 import type { ShapePoint } from "./allocation.ts";
 import type { ScoreRun } from "./plugin.ts";
 
@@ -17,37 +17,24 @@ export const MAX_FREE_STORAGE: readonly ShapePoint[] = [
   { utilization: 100, score: 0 },
 ];
 
-/** The size of a row without an offer. */
-const NONE = -1;
-
-interface Offer {
-  readonly bytes: number;
-  /** Nodes that match any of them reach it; none = all nodes. */
-  readonly terms: readonly NodeTerm[];
-}
-
-/** The capacity available to a claim on each row, in bytes. */
+/** The capacity available to a claim on each row, in bytes; `NO_VALUE` = none. */
 interface ClaimColumns {
   readonly supply: ClaimSupply;
-  /** The smallest volume, which is the one that would be bound. */
+  /** The negated size of the smallest volume, which is the one that would be bound. */
   readonly volumes: Float64Array;
   /** The largest pool. */
   readonly pools: Float64Array;
 }
 
-/** @param order 1 = the largest offer of a row counts, -1 = the smallest */
-function sizesByRow(table: NodeTable, offers: readonly Offer[], order: 1 | -1): Float64Array {
-  const sizes = new Float64Array(table.rows).fill(NONE);
-  const reached = new Uint8Array(table.rows);
-  const bySize = [...Map.groupBy(offers, ({ bytes }) => bytes)].sort(([a], [b]) => order * (a - b));
-  for (const [bytes, equal] of bySize) {
-    reached.fill(1);
-    if (equal.every(({ terms }) => terms.length > 0)) {
-      keepAnyTerm(table, equal.flatMap(({ terms }) => terms), reached, { from: 0, to: table.rows });
-    }
-    for (let row = 0; row < sizes.length; row++) if (reached[row] === 1) sizes[row] = bytes;
-  }
-  return sizes;
+function columnsOf(
+  table: NodeTable,
+  supply: ClaimSupply,
+  choices: readonly (readonly NodeTerm[])[],
+): ClaimColumns {
+  const [volumes, pools] = [new TermValues(table), new TermValues(table)];
+  supply.volumeBytes.forEach((bytes, at) => volumes.addAny(choices[at], -bytes));
+  for (const { selector, bytes } of supply.pools) pools.addSelected(selector, bytes);
+  return { supply, volumes: volumes.finish(), pools: pools.finish() };
 }
 
 export function volumeScoreRun(
@@ -55,24 +42,15 @@ export function volumeScoreRun(
   { supplies = [], waitingTerms }: VolumeNeeds,
   curve: (utilization: number) => number,
 ): ScoreRun {
-  const claims = supplies.map((supply, index): ClaimColumns => {
-    const volumes = supply.volumeBytes.map((bytes, at) => ({
-      bytes,
-      terms: waitingTerms[index][at],
-    }));
-    const pools = supply.pools.map(({ bytes, selector }) => ({
-      bytes,
-      terms: selector.length === 0 ? [] : [{ expressions: selector, fields: [] }],
-    }));
-    return { supply, volumes: sizesByRow(table, volumes, -1), pools: sizesByRow(table, pools, 1) };
-  });
+  const claims = supplies.map((supply, at) => columnsOf(table, supply, waitingTerms[at]));
   const classes = [...Map.groupBy(claims, ({ supply }) => supply.storageClass).values()];
   return {
     local: true,
     normalise: "none",
     score(out, _verdicts, { from, to }) {
       for (let row = from; row < to; row++) {
-        const isStatic = claims.some(({ volumes }) => volumes[row] !== NONE);
+        let isStatic = false;
+        for (const { volumes } of claims) isStatic ||= volumes[row] !== NO_VALUE;
         let sum = 0;
         let count = 0;
         for (const ofClass of classes) {
@@ -96,11 +74,11 @@ function utilizationOf(
   let requested = 0;
   let capacity: number | null = null;
   for (const { supply, volumes, pools } of claims) {
-    const bytes = isStatic ? volumes[row] : pools[row];
-    if (bytes === NONE) continue;
+    const value = isStatic ? volumes[row] : pools[row];
+    if (value === NO_VALUE) continue;
     requested += supply.requestBytes;
     // New volumes of one class share their pool.
-    capacity = isStatic ? (capacity ?? 0) + bytes : bytes;
+    capacity = isStatic ? (capacity ?? 0) - value : value;
   }
   if (capacity === null) return null;
   return requested >= capacity ? 100 : Math.floor(100 * requested / capacity);

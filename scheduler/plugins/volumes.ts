@@ -18,6 +18,7 @@ import { FEASIBLE, UNRESOLVABLE } from "./plugin.ts";
 import type { FilterRun, Plugin } from "./plugin.ts";
 import type { RowRange } from "../rows/selector.ts";
 import { keepAnyTerm } from "../rows/selector.ts";
+import { NO_VALUE, TermValues } from "../rows/term_values.ts";
 import { eachHeldRow } from "../rows/holders.ts";
 
 const IN_USE_REASONS = [
@@ -258,7 +259,10 @@ function rowsThatFind(
   for (const choices of claims) {
     // A choice without terms is a volume that every node reaches.
     if (choices.some((choice) => choice.length === 0)) continue;
-    keepAnyTerm(table, choices.flat(), found, { from: 0, to: table.rows });
+    const offers = new TermValues(table);
+    for (const terms of choices) offers.addAny(terms, 1);
+    const values = offers.finish();
+    for (let row = 0; row < found.length; row++) if (values[row] === NO_VALUE) found[row] = 0;
   }
   return found;
 }

@@ -86,12 +86,16 @@ export class Interner<T> {
 }
 
 const MAX_TEMPLATES = 16_384;
+/** Longer lists of volumes and pools are compared by identity. */
+const MAX_COMPARED = 32;
 const DEVICES_OF_NONE = JSON.stringify(NO_DEVICES);
 
 /** Equal pod specs become one frozen template. */
 export class TemplateTable {
   #plain = new Map<string, PodTemplate>();
-  #varied = new Map<string, PodTemplate>();
+  readonly #varied = new Map<string, PodTemplate>();
+  /** Templates with a long list, which they must not keep alive. */
+  readonly #variedByList = new WeakMap<object, Map<string, PodTemplate>>();
   #nextId: number;
 
   /** @param firstId a whole number; ids count up from it */
@@ -123,15 +127,40 @@ export class TemplateTable {
     const parts = keyOf(surroundings);
     if (parts === "") return plain;
     const key = `${plain.id}${parts}`;
-    const known = this.#varied.get(key);
+    const templates = this.#variedWith(surroundings.volumes);
+    const known = templates.get(key);
     if (known !== undefined) return known;
-    if (this.#varied.size >= MAX_TEMPLATES) this.#varied = new Map();
+    if (templates.size >= MAX_TEMPLATES) templates.clear();
     const { defaultSpreadSelector, volumes, devices } = surroundings;
     const spec = { ...plain.spec, defaultSpreadSelector, volumes, devices };
     const varied = Object.freeze({ id: this.#nextId++, spec, plain });
-    this.#varied.set(key, varied);
+    templates.set(key, varied);
     return varied;
   }
+
+  #variedWith({ waitingTerms }: VolumeNeeds): Map<string, PodTemplate> {
+    if (waitingTerms.length === 0) return this.#varied;
+    // Of several, the newest list is the one that is replaced most often.
+    const lists = waitingTerms.flatMap((choices): readonly object[] =>
+      isLong(choices) ? [choices] : choices.filter(isLong)
+    );
+    if (lists.length === 0) return this.#varied;
+    const list = lists.reduce((a, b) => idOfList(a) > idOfList(b) ? a : b);
+    if (!this.#variedByList.has(list)) this.#variedByList.set(list, new Map());
+    return this.#variedByList.get(list)!;
+  }
+}
+
+const listIds = new WeakMap<object, number>();
+let lastListId = 0;
+
+function isLong(value: unknown): boolean {
+  return Array.isArray(value) && value.length > MAX_COMPARED;
+}
+
+function idOfList(list: object): number {
+  if (!listIds.has(list)) listIds.set(list, ++lastListId);
+  return listIds.get(list)!;
 }
 
 function isPlain({ defaultSpreadSelector, volumes, devices }: Surroundings): boolean {
@@ -160,7 +189,10 @@ function keyOfVolumes(volumes: VolumeNeeds): string {
   for (const disk of disks) key += `#${disk.isReadOnly ? 0 : 1}${disk.name.length} ${disk.name}`;
   if (volumes.requiredDrivers !== undefined) key += `^${JSON.stringify(volumes.requiredDrivers)}`;
   if (isAnywhere(volumes)) return key;
-  return key + JSON.stringify([boundTerms, waitingTerms, roomTerms, zones, rejection, supplies]);
+  key += JSON.stringify([boundTerms, roomTerms, zones, rejection]);
+  if (waitingTerms.length === 0) return key;
+  const byId = (_: string, value: object) => isLong(value) ? idOfList(value) : value;
+  return key + JSON.stringify([waitingTerms, supplies], byId);
 }
 
 function isAnywhere(
