@@ -142,7 +142,8 @@ export class Placer {
     const { decision } = outcome;
     if (decision.kind !== "unschedulable") throw new Error("preempt: the pod was not rejected");
     if (!entry.profile.preemption) {
-      return { preemption: NO_PREEMPTION, message: explain(decision.diagnosis, message) };
+      const preemption = { ...NO_PREEMPTION, isLocal: true };
+      return { preemption, message: explain(decision.diagnosis, message) };
     }
     return this.#findVictims(entry, outcome, message);
   }
@@ -163,7 +164,7 @@ export class Placer {
   #refused({ pod, profile }: QueuedPod, outcome: Outcome, message: string): RefusedPod {
     return {
       pod,
-      schedulerName: profile.schedulerName,
+      profile,
       outcome,
       nominations: this.nominated.byNode,
       seed: this.#seed,

@@ -27,6 +27,7 @@ import type { DisruptionBudget } from "./preemption/trial.ts";
 import type { Profile } from "./plugins/profile.ts";
 import { SchedulingQueue } from "./queue/queue.ts";
 import type { QueuedPod } from "./queue/queued_pod.ts";
+import { awaitedRoom } from "./queue/room_hint.ts";
 import type { SchedulerConfig } from "./scheduler_config.ts";
 
 /** A pod that no plugin rejected is retried by time. */
@@ -416,7 +417,8 @@ export class Scheduler {
     const isWaiting = nodeName !== "" && this.#evictions.begin(pod.uid, victims);
     const hold = isWaiting ? WAITING_FOR_EVICTIONS : "";
     const nominated = keepsNomination ? pod.nominatedNode : nodeName;
-    this.#requeue(entry, nominated, rejectorsOf(outcome.decision), nowMs, hold);
+    const room = awaitedRoom(entry, outcome, preemption);
+    this.#requeue(entry, nominated, rejectorsOf(outcome.decision), nowMs, hold, room);
     const nominatedNode = keepsNomination ? null : nodeName;
     const rejected = { kind: "reject", entry, message, nominatedNode, victims, idleClaim } as const;
     if (!isWaiting) return rejected;
@@ -447,7 +449,7 @@ export class Scheduler {
    * Queues a pod again that got no node.
    *
    * @param nodeName node that it is nominated for, "" = none
-   * @param hold as of `SchedulingQueue.failed`
+   * @param hold as of `SchedulingQueue.failed`, and so is `room`
    */
   #requeue(
     entry: QueuedPod,
@@ -455,11 +457,12 @@ export class Scheduler {
     rejectedBy: ReadonlySet<string>,
     nowMs: number,
     hold = "",
+    room: QueuedPod["awaitedRoom"] = null,
   ): void {
     const nominated = nominate(entry, nodeName);
     if (nominated !== entry) this.#endNomination(entry.pod, nowMs);
     const isInconclusive = hold === "" && this.#placer.extenders?.isInconclusive;
-    this.queue.failed(nominated, isInconclusive ? NO_PLUGINS : rejectedBy, nowMs, hold);
+    this.queue.failed(nominated, isInconclusive ? NO_PLUGINS : rejectedBy, nowMs, hold, room);
     this.#placer.nominated.set(nominated.pod, nodeName);
   }
 

@@ -168,7 +168,7 @@ export class Extenders {
       const victims = pods.flatMap(({ uid }) => this.#table.pod(uid)?.pod ?? []);
       if (row < 0 || victims.length === 0) continue;
       const candidate = { row, victims, violations, costs: costsOf(victims, violations) };
-      if (best === null || costsLess(candidate, best)) best = candidate;
+      if (best === null || costsLess(candidate.costs, best.costs)) best = candidate;
     }
     return best;
   }

@@ -7,11 +7,11 @@
 import { pickRank, reasonsOf } from "../decide/decide.ts";
 import { formatReasons } from "../decide/message.ts";
 import type { NodeTable } from "../rows/node_table.ts";
-import { UNRESOLVABLE } from "../plugins/plugin.ts";
+import { UNRESOLVABLE, verdictOrdinal } from "../plugins/plugin.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { priorityOf, WITHOUT_VICTIMS } from "./trial.ts";
 import type { Candidate } from "./trial.ts";
-import { NO_CANDIDATE, TriedRows } from "./tried_rows.ts";
+import { NO_BETTER, NO_CANDIDATE, TriedRows } from "./tried_rows.ts";
 import type { TrialMemory, TriedInput } from "./tried_rows.ts";
 
 export interface PreemptInput extends TriedInput {
@@ -39,6 +39,8 @@ export interface Preemption {
   readonly message: string;
   /** True if an earlier nomination of the pod remains. */
   readonly keepsNomination: boolean;
+  /** Set if no node can be cleared, and that changes for a node only if that node changes. */
+  readonly isLocal?: boolean;
 }
 
 export const NO_PREEMPTION: Preemption = {
@@ -51,12 +53,13 @@ export const NO_PREEMPTION: Preemption = {
 const LEAST_CANDIDATES = 100;
 const LEAST_CANDIDATE_PERCENT = 10;
 const NO_VICTIMS = "No preemption victims found for incoming pod";
+const NEVER = "not eligible due to preemptionPolicy=Never.";
 const NOT_HELPFUL = "Preemption is not helpful for scheduling";
 
 /** @returns why the pod can't preempt; "" if it can. */
 function ineligibility(input: PreemptInput): string {
   const { table, pod, verdicts } = input;
-  if (!pod.template.spec.mayPreempt) return "not eligible due to preemptionPolicy=Never.";
+  if (!pod.template.spec.mayPreempt) return NEVER;
   const row = pod.nominatedNode === "" ? -1 : table.rowOf(pod.nominatedNode);
   if (row < 0 || (verdicts[row] & UNRESOLVABLE) !== 0) return "";
   const clearing = table.podsAt(row).some((other) =>
@@ -75,9 +78,9 @@ export function preemptWithoutVictims(
 ): Preemption | null {
   if (pod.nominatedNode !== "") return null;
   if (pod.template.spec.mayPreempt && table.lowestPriority < priorityOf(pod)) return null;
-  if (!pod.template.spec.mayPreempt) return refusal("not eligible due to preemptionPolicy=Never.");
+  if (!pod.template.spec.mayPreempt) return { ...refusal(NEVER), isLocal: true };
   const reasons = new Map<string, number>(helpable === 0 ? [] : [[NO_VICTIMS, helpable]]);
-  return hopeless(table.nodeCount, helpable, reasons);
+  return { ...hopeless(table.nodeCount, helpable, reasons), isLocal: true };
 }
 
 function refusal(problem: string): Preemption {
@@ -113,17 +116,17 @@ function tryRows(input: PreemptInput): Preemption {
       row = open.next(0);
     }
     if (row < 0 || (hasTurned && row >= first)) break;
-    const cost = tried.costOf(input, row);
+    const cost = tried.costOf(input, row, input.candidates ? NO_CANDIDATE : bestCost);
     if (cost === NO_CANDIDATE) continue;
     candidates++;
     input.candidates?.push(candidateOf(tried, row));
-    if (cost !== bestCost) {
+    if (cost !== bestCost && cost !== NO_BETTER) {
       isHarmless ||= candidateOf(tried, row).violations === 0;
       if (best < 0 || tried.isLess(cost, bestCost)) [best, bestCost] = [row, cost];
     }
     if (candidates >= enough && isHarmless) break;
   }
-  if (best < 0) return hopeless(table.nodeCount, size, reasonsOfAll(input, tried));
+  if (best < 0) return withoutCandidates(input, tried);
   const { victims } = candidateOf(tried, best);
   const nodeName = table.nodeName(best);
   const message = `preemption: found a potential placement for pod on node ${nodeName}, ` +
@@ -136,7 +139,8 @@ function candidateOf(tried: TriedRows, row: number): Candidate {
 }
 
 /** @returns why none of the rows would do, each reason with how many rows gave it. */
-function reasonsOfAll({ filtering }: PreemptInput, tried: TriedRows): Map<string, number> {
+function withoutCandidates(input: PreemptInput, tried: TriedRows): Preemption {
+  const { table, filtering, groups } = input;
   const { helpable } = tried;
   const failed = new Map<number | typeof WITHOUT_VICTIMS, number>();
   for (let row = helpable.next(0); row >= 0; row = helpable.next(row + 1)) {
@@ -148,7 +152,14 @@ function reasonsOfAll({ filtering }: PreemptInput, tried: TriedRows): Map<string
     const given = found === WITHOUT_VICTIMS ? [NO_VICTIMS] : reasonsOf(filtering, found);
     for (const reason of given) reasons.set(reason, (reasons.get(reason) ?? 0) + times);
   }
-  return reasons;
+  const isLocal = groups === undefined &&
+    [...failed.keys()].every((found) =>
+      found === WITHOUT_VICTIMS ||
+      filtering.filters.some(({ run, mark }) =>
+        run.local && verdictOrdinal(mark) === verdictOrdinal(found)
+      )
+    );
+  return { ...hopeless(table.nodeCount, helpable.size, reasons), isLocal };
 }
 
 function hopeless(nodeCount: number, tried: number, reasons: Map<string, number>): Preemption {

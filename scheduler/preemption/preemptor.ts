@@ -7,6 +7,7 @@
 
 import type { Diagnosis, Outcome } from "../decide/decide.ts";
 import { explain } from "../decide/message.ts";
+import type { Profile } from "../plugins/profile.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import type { SchedulerWatch } from "../scheduler_config.ts";
@@ -24,8 +25,7 @@ export interface TriedPreemption {
 
 export interface RefusedPod {
   readonly pod: PodRow;
-  /** Name of its profile. */
-  readonly schedulerName: string;
+  readonly profile: Profile;
   readonly outcome: Outcome;
   readonly nominations: Nominations;
   /** Where among the nodes the search starts; any 32-bit number. */
@@ -77,13 +77,13 @@ export class Preemptor {
     const watch = this.#watch;
     const known = this.#refused.get(refused.outcome);
     if (known !== undefined) {
-      watch?.preempted(refused.schedulerName, false, 0);
+      watch?.preempted(refused.profile.schedulerName, false, 0);
       return known;
     }
     const started = watch?.now() ?? 0;
     const tried = this.#try(refused);
     const helped = tried.preemption.nodeName !== "";
-    watch?.preempted(refused.schedulerName, helped, watch.now() - started);
+    watch?.preempted(refused.profile.schedulerName, helped, watch.now() - started);
     return tried;
   }
 
@@ -95,7 +95,7 @@ export class Preemptor {
   }
 
   #try(refused: RefusedPod, candidates?: Candidate[]): TriedPreemption {
-    const { pod, outcome, nominations, seed, message: before } = refused;
+    const { pod, profile, outcome, nominations, seed, message: before } = refused;
     const { decision, filtering, helpable } = outcome;
     if (decision.kind !== "unschedulable") throw new Error("preempt: the pod was not refused");
     const table = this.#table;
@@ -103,6 +103,7 @@ export class Preemptor {
     const preemption = preemptWithoutVictims({ table, pod, helpable }) ?? preempt({
       table,
       filtering,
+      profile,
       verdicts: outcome.verdicts(),
       pod,
       nominations,

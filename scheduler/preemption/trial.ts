@@ -8,20 +8,13 @@ import { filterRow } from "../decide/decide.ts";
 import type { Filtering } from "../decide/decide.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import { FEASIBLE } from "../plugins/plugin.ts";
-import type { PodRow, Requirement } from "../rows/pod_row.ts";
-import { matchesLabels } from "../rows/selector.ts";
+import type { Profile } from "../plugins/profile.ts";
+import type { PodRow } from "../rows/pod_row.ts";
 import type { RowRange } from "../rows/selector.ts";
 import type { Nominations } from "../rows/nominations.ts";
+import { type DisruptionBudget, splitByBudget } from "./budgets.ts";
 
-/** A PodDisruptionBudget as preemption sees it. */
-export interface DisruptionBudget {
-  readonly namespace: string;
-  /** null or empty = means no pod. */
-  readonly selector: readonly Requirement[] | null;
-  readonly disruptionsAllowed: number;
-  /** Names of pods whose eviction is already counted. */
-  readonly disruptedPods: readonly string[];
-}
+export type { DisruptionBudget };
 
 /** Pod groups whose pods are evicted together. */
 export interface WholeGroups {
@@ -34,6 +27,8 @@ export interface WholeGroups {
 export interface TrialInput {
   readonly table: NodeTable;
   readonly filtering: Filtering;
+  /** The source of the filters; absent = every trial runs them. */
+  readonly profile?: Profile;
   readonly pod: PodRow;
   readonly nominations: Nominations;
   readonly budgets: readonly DisruptionBudget[];
@@ -68,7 +63,7 @@ function isAlike(a: PodRow, b: PodRow): boolean {
   return a.template === b.template && a.terminating === b.terminating;
 }
 
-function startOf(pod: PodRow): number {
+export function startOf(pod: PodRow): number {
   return pod.startMs === 0 ? Infinity : pod.startMs;
 }
 
@@ -77,31 +72,15 @@ function byImportance(a: PodRow, b: PodRow): number {
   return startOf(a) === startOf(b) ? 0 : startOf(a) - startOf(b);
 }
 
-/** Splits potential victims by whether evicting them would break a budget. */
-function splitByBudget(
-  pods: readonly PodRow[],
-  budgets: readonly DisruptionBudget[],
-): { readonly violating: PodRow[]; readonly free: PodRow[] } {
-  const allowed = budgets.map(({ disruptionsAllowed }) => disruptionsAllowed);
-  const violating: PodRow[] = [];
-  const free: PodRow[] = [];
-  for (const pod of pods) {
-    const { namespace, labels } = pod.template.spec;
-    let violates = false;
-    for (let i = 0; i < budgets.length; i++) {
-      const budget = budgets[i];
-      if (budget.namespace !== namespace || budget.selector?.length === 0) continue;
-      if (!matchesLabels(budget.selector, labels)) continue;
-      if (budget.disruptedPods.includes(pod.name)) continue;
-      if (--allowed[i] < 0) violates = true;
-    }
-    (violates ? violating : free).push(pod);
-  }
-  return { violating, free };
+/** One trial on one row: removes pods, adds them again, and checks whether the pod fits. */
+export interface Trial {
+  takeOff(pod: PodRow): void;
+  putBack(pod: PodRow): void;
+  fits(): boolean;
 }
 
-/** One trial on one row: removes pods, adds them again, runs the filters. */
-class Trial {
+/** Changes the table, and runs the filters. */
+class FilterTrial implements Trial {
   readonly #input: TrialInput;
   readonly #row: number;
   readonly #range: RowRange;
@@ -124,6 +103,10 @@ class Trial {
     this.#notify(pod, 1);
   }
 
+  fits(): boolean {
+    return this.verdict() === FEASIBLE;
+  }
+
   /** @returns the verdict on the row in its current state */
   verdict(): number {
     filterRow(this.#input, this.#verdicts, this.#range);
@@ -144,7 +127,7 @@ export function tryRow(input: TrialInput, verdicts: Uint32Array, row: number): T
   const { table, pod, budgets, groups } = input;
   const potential = table.podsAt(row).filter((other) => priorityOf(other) < priorityOf(pod));
   if (potential.length === 0) return WITHOUT_VICTIMS;
-  const trial = new Trial(input, verdicts, row);
+  const trial = new FilterTrial(input, verdicts, row);
   if (groups !== undefined && potential.some(({ group }) => groups.isEvictedTogether(group))) {
     return tryUnits(trial, unitsOf(potential, input), budgets, row);
   }
@@ -154,6 +137,19 @@ export function tryRow(input: TrialInput, verdicts: Uint32Array, row: number): T
     for (const victim of potential) trial.putBack(victim);
     return verdict;
   }
+  return selectVictims(trial, potential, budgets, row);
+}
+
+/**
+ * Spares as many pods as possible, and then puts the victims back, too.
+ * @param potential taken off, so that the pod fits; is sorted
+ */
+export function selectVictims(
+  trial: Trial,
+  potential: PodRow[],
+  budgets: readonly DisruptionBudget[],
+  row: number,
+): Candidate {
   const { violating, free } = splitByBudget(potential.sort(byImportance), budgets);
   const victims: PodRow[] = [];
   // The last pod that had to be evicted, while none was spared since: an equal pod must be, too.
@@ -163,7 +159,7 @@ export function tryRow(input: TrialInput, verdicts: Uint32Array, row: number): T
     if (doomed === null || !isAlike(doomed, other)) {
       trial.putBack(other);
       doomed = null;
-      if (trial.verdict() === FEASIBLE) return true;
+      if (trial.fits()) return true;
       trial.takeOff(other);
       doomed = other;
     }
@@ -210,7 +206,7 @@ function unitsOf(potential: readonly PodRow[], { table, pod, groups }: TrialInpu
 
 /** As `tryRow`, for a row with pods of whole groups: their pods on other rows are victims, too. */
 function tryUnits(
-  trial: Trial,
+  trial: FilterTrial,
   units: readonly Unit[],
   budgets: readonly DisruptionBudget[],
   row: number,
@@ -229,7 +225,7 @@ function tryUnits(
   const evicted: Unit[] = [];
   for (const unit of units.toSorted((a, b) => violates(b) - violates(a))) {
     putBack(unit);
-    if (trial.verdict() === FEASIBLE) continue;
+    if (trial.fits()) continue;
     takeOff(unit);
     evicted.push(unit);
   }
@@ -253,10 +249,12 @@ export function costsOf(victims: readonly PodRow[], violations: number): readonl
   return [violations, highest, sum, victims.length, -firstStart];
 }
 
-/** @returns whether a candidate costs less than another. */
-export function costsLess(a: Candidate, b: Candidate): boolean {
-  for (let i = 0; i < a.costs.length; i++) {
-    if (a.costs[i] !== b.costs[i]) return a.costs[i] < b.costs[i];
-  }
+/** @returns the costs of victims that break no budget and all have one priority and start */
+export function lowestCosts(count: number, priority: number, startMs: number): readonly number[] {
+  return [0, priority, count * (priority + PRIORITY_LIFT), count, -startMs];
+}
+
+export function costsLess(a: readonly number[], b: readonly number[]): boolean {
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return a[i] < b[i];
   return false;
 }

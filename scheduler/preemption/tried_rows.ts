@@ -8,6 +8,7 @@ import { FEASIBLE, UNRESOLVABLE } from "../plugins/plugin.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { RowSet } from "../rows/row_set.ts";
 import { nominatedPodsOf } from "../rows/nominations.ts";
+import { OUTDONE, RoomTrials } from "./room_trials.ts";
 import { costsLess, priorityOf, tryRow } from "./trial.ts";
 import type { Candidate, TrialInput, Tried } from "./trial.ts";
 
@@ -21,6 +22,8 @@ export type TrialMemory = WeakMap<TrialInput["filtering"], TriedRows>;
 
 /** The cost of a row on which eviction doesn't help or is not needed. */
 export const NO_CANDIDATE = 0;
+/** The cost of a candidate that is no better than the best one so far. */
+export const NO_BETTER = -2;
 const UNTRIED = -1;
 /** Numbered costs kept beyond one a row. */
 const MAX_COSTS = 1024;
@@ -47,9 +50,9 @@ export class TriedRows {
   readonly helpable: RowSet;
   /** Rows that are candidates, or have changed since their trial. */
   readonly open: RowSet;
-  readonly #tried: Tried[] = [];
+  readonly #tried: Tried[];
   /** Of rows that can't be cleared: their state in the trial. */
-  readonly #standing: (Standing | undefined)[] = [];
+  readonly #standing: (Standing | undefined)[];
   /** Number of the cost of each row's candidate, from 1. */
   readonly #costs: Int32Array;
   readonly #costNumbers = new Map<string, number>();
@@ -59,15 +62,21 @@ export class TriedRows {
   readonly #verdicts: Uint32Array;
   #budgets: TrialInput["budgets"];
   #seen: number;
+  #sums: RoomTrials | null;
+  /** True once a second pod uses the results; then complete ones are worth their time. */
+  #isReused = false;
 
   private constructor(input: TriedInput) {
     const { table, budgets } = input;
     this.helpable = new RowSet(table.rows);
     this.open = new RowSet(table.rows);
+    this.#tried = new Array(table.rows);
+    this.#standing = new Array(table.rows);
     this.#costs = new Int32Array(table.rows).fill(UNTRIED);
     this.#verdicts = new Uint32Array(table.rows);
     this.#budgets = budgets;
     this.#seen = table.generation;
+    this.#sums = RoomTrials.of(input);
     for (let row = 0; row < table.rows; row++) this.#reopen(input, row);
   }
 
@@ -83,10 +92,13 @@ export class TriedRows {
     return rows;
   }
 
-  /** @returns the ID of the cost of clearing a row, or `NO_CANDIDATE` if it can't be cleared. */
-  costOf(input: TrialInput, row: number): number {
+  /**
+   * @param best the ID of the lowest cost so far; `NO_CANDIDATE` = the result is never `NO_BETTER`
+   * @returns the ID of the cost of clearing a row, or `NO_CANDIDATE` if it can't be cleared
+   */
+  costOf(input: TriedInput, row: number, best: number): number {
     const known = this.#costs[row];
-    return known === UNTRIED ? this.#try(input, row) : known;
+    return known === UNTRIED ? this.#try(input, row, best) : known;
   }
 
   /** @returns the result of a row's trial; `costOf` was called before */
@@ -96,15 +108,19 @@ export class TriedRows {
 
   /** @returns whether one cost, by its number, is less than another. */
   isLess(a: number, b: number): boolean {
-    return costsLess(this.#examples[a], this.#examples[b]);
+    return costsLess(this.#examples[a].costs, this.#examples[b].costs);
   }
 
-  #try(input: TrialInput, row: number): number {
-    const tried = tryRow(input, this.#verdicts, row);
+  #try(input: TriedInput, row: number, best: number): number {
+    const rival = best === NO_CANDIDATE || this.#isReused ? null : this.#examples[best];
+    const summed = this.#sums?.try(row, input.verdicts[row], this.#verdicts, rival) ?? null;
+    if (summed === OUTDONE) return NO_BETTER;
+    const tried = summed ?? tryRow(input, this.#verdicts, row);
     this.#tried[row] = tried;
     const isCandidate = typeof tried === "object" && tried.victims.length > 0;
     if (!isCandidate) this.open.put(row, false);
-    this.#standing[row] = typeof tried === "number" ? standingOn(input, row) : undefined;
+    const isWorthKeeping = typeof tried === "number" && summed === null;
+    this.#standing[row] = isWorthKeeping ? standingOn(input, row) : undefined;
     return this.#costs[row] = isCandidate ? this.#numberOf(tried) : NO_CANDIDATE;
   }
 
@@ -126,6 +142,8 @@ export class TriedRows {
     if (this.#costNumbers.size > this.#costs.length + MAX_COSTS) return false;
     const known = table.eachChange(this.#seen, (row) => this.#reopen(input, row));
     this.#seen = table.generation;
+    this.#sums = RoomTrials.of(input);
+    this.#isReused = true;
     return known;
   }
 

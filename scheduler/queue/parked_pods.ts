@@ -107,7 +107,7 @@ export class ParkedPods {
   }
 }
 
-function kindOf({ pod, profile, rejectedBy, gatedBy }: QueuedPod): string {
-  const plugins = [...rejectedBy].join();
+function kindOf({ pod, profile, rejectedBy, gatedBy, awaitedRoom }: QueuedPod): string {
+  const plugins = [...rejectedBy].join() + (awaitedRoom ? "/room" : "");
   return `${profile.schedulerName}/${pod.template.id}/${pod.group}/${gatedBy}/${plugins}`;
 }

@@ -17,7 +17,7 @@ import type { QueuedGroups, RejectionCount } from "./queue_counts.ts";
 import { KeyedHeap } from "../rows/heap.ts";
 import { type Alike, alikeOf, ParkedPods } from "./parked_pods.ts";
 import type { QueuedPod } from "./queued_pod.ts";
-import { isIrrelevant } from "./usable_nodes.ts";
+import { NODE_RESOURCES_FIT, RoomHint } from "./room_hint.ts";
 
 /** Backoffs end at window boundaries, so that pods of one window are popped by priority. */
 const WINDOW_MS = 1000;
@@ -39,8 +39,6 @@ export interface QueueConfig {
   readonly longestBackoffMs?: number;
   /** After this long without a helpful event a pod is tried anyway. Default 5 minutes. */
   readonly patienceMs?: number;
-  /** True = events of nodes that a pod can't use don't retry it. Default false, as upstream. */
-  readonly skipsUnusableNodes?: boolean;
   /**
    * True = pods of one priority are tried in the order of their arrival, and back off only after
    * errors, so that no later pod gets freed room first. Default false, as upstream.
@@ -64,9 +62,9 @@ export class SchedulingQueue {
   readonly #firstBackoffMs: number;
   readonly #longestBackoffMs: number;
   readonly #patienceMs: number;
-  readonly #skipsUnusableNodes: boolean;
   readonly #isByArrival: boolean;
   readonly #table: NodeTable;
+  readonly #room: RoomHint;
   #sequence = 0;
   readonly #active: KeyedHeap<QueuedPod>;
   readonly #backoff: KeyedHeap<QueuedPod>;
@@ -84,12 +82,12 @@ export class SchedulingQueue {
     groups: QueuedGroups = { gate: () => "", enters: () => true },
   ) {
     this.#table = table;
+    this.#room = new RoomHint(table);
     this.#groups = groups;
     this.#counts = new QueueCounts(groups);
     this.#firstBackoffMs = config.firstBackoffMs ?? 1000;
     this.#longestBackoffMs = config.longestBackoffMs ?? 10_000;
     this.#patienceMs = config.patienceMs ?? 5 * 60_000;
-    this.#skipsUnusableNodes = config.skipsUnusableNodes ?? false;
     this.#isByArrival = config.isByArrival ?? false;
     this.#active = new KeyedHeap<QueuedPod>(uidOf, this.#isByArrival ? arrivedFirst : goesFirst);
     const earlier = (a: QueuedPod, b: QueuedPod) => {
@@ -166,6 +164,7 @@ export class SchedulingQueue {
       unschedulableCount: 0,
       errorCount: 0,
       rejectedBy: NOTHING,
+      awaitedRoom: null,
       gate: "",
       gatedBy: "",
       isFlushed: false,
@@ -179,7 +178,9 @@ export class SchedulingQueue {
     const found = this.find(pod.uid);
     if (found === undefined) return false;
     const { place, entry } = found;
-    const updated = { ...entry, pod, priority: pod.template.spec.priority };
+    const isSame = pod.template === entry.pod.template && pod.nominatedNode === "";
+    const awaitedRoom = isSame ? entry.awaitedRoom : null;
+    const updated = { ...entry, pod, priority: pod.template.spec.priority, awaitedRoom };
     if (place === "active") this.#active.add(updated);
     else if (place === "backoff") this.#backoffOf(updated).add(updated);
     else if (this.#held.has(pod.uid)) this.#held.set(pod.uid, updated);
@@ -247,13 +248,21 @@ export class SchedulingQueue {
    *
    * @param rejectedBy plugins that rejected it; empty after an error, which is retried by time.
    * @param hold why it is held back from every event until it is released, "" when it is not
+   * @param awaitedRoom as of `QueuedPod`
    */
-  failed(entry: QueuedPod, rejectedBy: ReadonlySet<string>, nowMs: number, hold = ""): void {
+  failed(
+    entry: QueuedPod,
+    rejectedBy: ReadonlySet<string>,
+    nowMs: number,
+    hold = "",
+    awaitedRoom: QueuedPod["awaitedRoom"] = null,
+  ): void {
     const isError = rejectedBy.size === 0;
     const failed: QueuedPod = {
       ...entry,
       sinceMs: nowMs,
       rejectedBy,
+      awaitedRoom,
       unschedulableCount: entry.unschedulableCount + (isError ? 0 : 1),
       errorCount: isError ? entry.errorCount + 1 : 0,
       isFlushed: false,
@@ -292,9 +301,12 @@ export class SchedulingQueue {
   /** Moves the pods that an event may help. @returns how many moved. */
   notify(event: ClusterEvent, nowMs: number): number {
     const label = eventLabel(event);
+    const isDeletion = event.resource === "pod" && event.change === "delete" && event.assigned &&
+      event.upToPriority === undefined;
+    const changed = isDeletion && this.hasParked ? this.#room.takeChanged() : null;
     let moved = 0;
     for (const alike of this.#waitingFor(event)) {
-      if (!this.#isWorthRetrying(alike, event)) continue;
+      if (!this.#isWorthRetrying(alike, event, changed)) continue;
       for (const uid of [...alike.uids]) {
         this.#requeue(this.#parked.get(uid)!, nowMs, label);
         moved++;
@@ -354,7 +366,12 @@ export class SchedulingQueue {
     return until !== 0 && until >= toWindow(nowMs);
   }
 
-  #isWorthRetrying({ first: entry, rejectors }: Alike, event: ClusterEvent): boolean {
+  /** @param changed for a deletion, as of `RoomHint.takeChanged` */
+  #isWorthRetrying(
+    { first: entry, rejectors }: Alike,
+    event: ClusterEvent,
+    changed: readonly number[] | null = null,
+  ): boolean {
     const { pod, profile, priority } = entry;
     if (event.resource === "any") return entry.gate === "";
     if (event.resource === "pod" && priority > (event.upToPriority ?? Infinity)) return false;
@@ -366,7 +383,8 @@ export class SchedulingQueue {
     if (entry.rejectedBy.size === 0) return true;
     for (const plugin of rejectors) {
       if (!plugin.hint?.(pod, event, table)) continue;
-      if (!this.#skipsUnusableNodes || !isIrrelevant(plugin.name, pod, event, table)) return true;
+      if (changed === null || plugin.name !== NODE_RESOURCES_FIT) return true;
+      if (this.#room.mayHelp(entry, changed)) return true;
     }
     return false;
   }

@@ -1,4 +1,5 @@
 import type { Profile } from "../plugins/profile.ts";
+import type { Demand } from "../preemption/room.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 
 /** A pod in the queue, with the results of its attempts. */
@@ -17,6 +18,8 @@ export interface QueuedPod {
   readonly errorCount: number;
   /** Plugins that rejected it last; none after an error. */
   readonly rejectedBy: ReadonlySet<string>;
+  /** Set if only room on a node that changes can help it. */
+  readonly awaitedRoom?: readonly Demand[] | null;
   /** Why it is held back, "" when it is not. */
   readonly gate: string;
   /** The plugin that holds it back, "" when none does. */

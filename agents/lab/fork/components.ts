@@ -97,7 +97,7 @@ function schedulerOf(config: SchedulerConfig, isTrial: boolean): SchedulerConfig
   // In a real cluster the backoffs decide which pod gets freed room; a change must not rely on them.
   const queue = { ...config.queue, isByArrival: true };
   if (!isTrial) return { ...config, queue };
-  const patient = { ...queue, skipsUnusableNodes: true, patienceMs: PATIENCE_MILLIS };
+  const patient = { ...queue, patienceMs: PATIENCE_MILLIS };
   // Each cordon would invalidate the shared columns.
   return { ...config, queue: patient, shareColumns: false };
 }

@@ -1,0 +1,162 @@
+/**
+ * Trials by sums of requests, for the rows on which a pod lacks nothing but room. They give the
+ * results of `tryRow` without changing the table, and skip rows that can't have the lowest costs.
+ */
+
+import { filterRows } from "../decide/decide.ts";
+import type { Filtering, PreparedFilter } from "../decide/decide.ts";
+import { FEASIBLE, verdictOrdinal } from "../plugins/plugin.ts";
+import type { NodeTable } from "../rows/node_table.ts";
+import type { PodRow } from "../rows/pod_row.ts";
+import { matchesLabels } from "../rows/selector.ts";
+import { type Demand, demandsOf, fewestVictims, fitOf, heldBy, lackOf } from "./room.ts";
+import { MAX_EXACT_AMOUNT } from "./room.ts";
+import { costsLess, lowestCosts, priorityOf, selectVictims, startOf } from "./trial.ts";
+import { tryRow, WITHOUT_VICTIMS } from "./trial.ts";
+import type { Candidate, Trial, TrialInput, Tried } from "./trial.ts";
+
+/** Evictions make room on the row, but cost no less than those on another one. */
+export const OUTDONE = "outdone";
+
+/** The demands that remain unmet on a row are bits of one number. */
+const MAX_DEMANDS = 30;
+
+/**
+ * Filters that still pass a node after evictions from it, unless the pod needs a victim: by its
+ * affinity, or because they share an attached volume.
+ */
+const UNHARMED_BY_EVICTIONS: ReadonlySet<string> = new Set([
+  ...["NodeName", "NodeUnschedulable", "TaintToleration", "NodeAffinity", "NodeDeclaredFeatures"],
+  ...["NodePorts", "NodeResourcesFit", "PodTopologySpread", "InterPodAffinity", "GpuShare"],
+  ...["VolumeRestrictions", "NodeVolumeLimits", "VolumeBinding", "VolumeZone", "DynamicResources"],
+]);
+
+class SumTrial implements Trial {
+  readonly #demands: readonly Demand[];
+  readonly #lacks: number[];
+
+  constructor(table: NodeTable, row: number, demands: readonly Demand[]) {
+    this.#demands = demands.filter((demand) => lackOf(table, row, demand) > 0);
+    this.#lacks = this.#demands.map((demand) => lackOf(table, row, demand));
+  }
+
+  takeOff(pod: PodRow): void {
+    this.#add(pod, -1);
+  }
+
+  putBack(pod: PodRow): void {
+    this.#add(pod, 1);
+  }
+
+  fits(): boolean {
+    return this.#lacks.every((lack) => lack <= 0);
+  }
+
+  #add({ template: { spec } }: PodRow, sign: 1 | -1): void {
+    const demands = this.#demands;
+    for (let i = 0; i < demands.length; i++) this.#lacks[i] += sign * heldBy(spec, demands[i]);
+  }
+}
+
+export class RoomTrials {
+  readonly #input: TrialInput;
+  readonly #fitOrdinal: number;
+  readonly #demands: readonly Demand[];
+  /** The filters that a row without room has not reached. */
+  readonly #later: Filtering;
+  readonly #sharesVolumes: boolean;
+  /** Rows on which the same demands remain unmet have the same verdict. */
+  readonly #verdictByUnmet = new Map<number, Tried>();
+
+  private constructor(input: TrialInput, fit: PreparedFilter, demands: readonly Demand[]) {
+    const { filtering, table, pod } = input;
+    this.#input = input;
+    this.#fitOrdinal = verdictOrdinal(fit.mark);
+    this.#demands = demands;
+    const filters = filtering.filters.slice(filtering.filters.indexOf(fit) + 1);
+    this.#later = { ...filtering, filters, onlyNodes: null };
+    this.#sharesVolumes = !table.attachments.isUnused(pod.template.spec);
+  }
+
+  /** @returns null if sums decide on no row */
+  static of(input: TrialInput): RoomTrials | null {
+    const { filtering, profile, groups, pod } = input;
+    const fit = fitOf(filtering);
+    if (fit === undefined || profile === undefined || groups !== undefined) return null;
+    const isKnown = ({ mark }: PreparedFilter) =>
+      UNHARMED_BY_EVICTIONS.has(profile.filters[verdictOrdinal(mark) - 1].name);
+    const demands = demandsOf(pod.template.spec, fit);
+    if (!filtering.filters.every(isKnown) || demands.length > MAX_DEMANDS) return null;
+    return new RoomTrials(input, fit, demands);
+  }
+
+  /**
+   * @param verdict of the row in the failed decision
+   * @param verdicts as of `tryRow`
+   * @param best the candidate to beat; null = the row's victims are needed in any case
+   * @returns null if the row needs `tryRow`
+   */
+  try(
+    row: number,
+    verdict: number,
+    verdicts: Uint32Array,
+    best: Candidate | null,
+  ): Tried | typeof OUTDONE | null {
+    if (verdictOrdinal(verdict) !== this.#fitOrdinal || !this.#isPlain(row)) return null;
+    const { table, pod, budgets } = this.#input;
+    const below = priorityOf(pod);
+    const isPotential = (other: PodRow) => priorityOf(other) < below;
+    if (!table.podsAt(row).some(isPotential)) return WITHOUT_VICTIMS;
+    let unmet = 0;
+    let fewest = 0;
+    for (let i = 0; i < this.#demands.length; i++) {
+      if (lackOf(table, row, this.#demands[i]) > MAX_EXACT_AMOUNT) return null;
+      const count = fewestVictims(table, row, this.#demands[i], below);
+      if (count === Infinity) unmet |= 1 << i;
+      else if (count > fewest) fewest = count;
+    }
+    if (unmet !== 0) return this.#verdictOf(unmet, verdicts, row);
+    filterRows(table, this.#later, verdicts, { from: row, to: row + 1 });
+    if (verdicts[row] !== FEASIBLE || fewest === 0) return null;
+    if (best !== null && !costsLess(this.#boundOf(row, fewest), best.costs)) return OUTDONE;
+    const potential = table.podsAt(row).filter(isPotential);
+    const trial = new SumTrial(table, row, this.#demands);
+    for (const other of potential) trial.takeOff(other);
+    return selectVictims(trial, potential, budgets, row);
+  }
+
+  /** True if no pod is nominated for the row, and the pod needs none of those on it. */
+  #isPlain(row: number): boolean {
+    const { table, pod, nominations } = this.#input;
+    if (nominations.size > 0 && nominations.has(table.nodeName(row))) return false;
+    const [liked] = pod.template.spec.requiredAffinity;
+    if (liked === undefined && !this.#sharesVolumes) return true;
+    return !table.podsAt(row).some(({ template: { spec } }) =>
+      (this.#sharesVolumes && spec.volumes.attachments.length > 0) ||
+      (liked !== undefined && matchesLabels(liked.selector, spec.labels))
+    );
+  }
+
+  #verdictOf(unmet: number, verdicts: Uint32Array, row: number): Tried {
+    let verdict = this.#verdictByUnmet.get(unmet);
+    if (verdict === undefined) {
+      this.#verdictByUnmet.set(unmet, verdict = tryRow(this.#input, verdicts, row));
+    }
+    return verdict;
+  }
+
+  /** @returns costs that no choice of at least this many victims on the row is below */
+  #boundOf(row: number, victims: number): readonly number[] {
+    let lowest = Infinity;
+    let lastStart = 0;
+    for (const other of this.#input.table.podsAt(row)) {
+      const priority = priorityOf(other);
+      // The start counts only if all victims have the lowest priority.
+      if (priority < lowest) lastStart = 0;
+      if (priority > lowest) continue;
+      lowest = priority;
+      lastStart = Math.max(lastStart, startOf(other));
+    }
+    return lowestCosts(victims, lowest, lastStart);
+  }
+}
