@@ -1,4 +1,5 @@
 /** The ordinary pod on a cluster of charts, and the situations that make a decision expensive. */
+import { EMPTY_SPEC } from "../../scheduler/mod.ts";
 import { HOST, isIn, MIB, requesting, ZONE } from "./charts.ts";
 import { ChartCluster, type ClusterSize, type ClusterTraits } from "./cluster.ts";
 import { CEL_SELECTORS, gpuClaims, SELECTOR } from "./devices.ts";
@@ -82,14 +83,28 @@ function preempting(cluster: ChartCluster): Step {
   };
 }
 
-function preemptingWithBudgets(cluster: ChartCluster): Step {
+function preemptingWithBudgets(cluster: ChartCluster, disruptionsAllowed: number): Step {
   for (const [i, { spec: { namespace, defaultSpreadSelector } }] of cluster.charts.entries()) {
-    const allowed = { disruptionsAllowed: 1, disruptedPods: [] };
+    const allowed = { disruptionsAllowed, disruptedPods: [] };
     cluster.scheduler.setBudget(`b${i}`, {
       namespace,
       selector: defaultSpreadSelector,
       ...allowed,
     });
+  }
+  return preempting(cluster);
+}
+
+/** Each node has an important pod, and the others free less than the pods need. */
+function preemptingInVain(cluster: ChartCluster): Step {
+  const { scheduler, nodes } = cluster;
+  for (const { name, allocatable } of nodes) {
+    const important = {
+      ...EMPTY_SPEC,
+      ...requesting(allocatable.cpuMilli - 3000, 0),
+      priority: 100,
+    };
+    scheduler.setAssigned(cluster.podOf(scheduler.templates.intern(important)), name, 0);
   }
   return preempting(cluster);
 }
@@ -158,7 +173,7 @@ export const CASES: readonly Case[] = [
   { id: "node-pools", name: "500 pools, each with its own taint", steps: 1000,
     traits: IN_NODE_GROUPS, prepare: inNodeGroups },
   { id: "backlog", name: "a different large pod waits for every five nodes", steps: 60,
-    prepare: backlog },
+    traits: { takesFirst: true }, prepare: backlog },
   { id: "nominated", name: "a pod is nominated for every tenth node", steps: 300,
     prepare: nominated },
   { id: "preempt", name: "each pod evicts about 2 others", steps: 100,
@@ -166,7 +181,11 @@ export const CASES: readonly Case[] = [
   { id: "preempt-many", name: "each pod evicts about 24 others", steps: 100,
     traits: { ...FULL, isCrowded: true }, prepare: preempting },
   { id: "preempt-budgets", name: "it evicts, and each chart has a budget", steps: 100,
-    traits: FULL, prepare: preemptingWithBudgets },
+    traits: FULL, prepare: (cluster) => preemptingWithBudgets(cluster, 1) },
+  { id: "preempt-protected", name: "it evicts, and no budget allows that", steps: 20,
+    traits: FULL, prepare: (cluster) => preemptingWithBudgets(cluster, 0) },
+  { id: "preempt-in-vain", name: "evictions would free too little on every node", steps: 20,
+    traits: FULL, prepare: preemptingInVain },
   { id: "gang-topology", name: "gangs of 8 need one rack of 40 nodes", steps: 20, pods: GANG,
     traits: IN_RACKS, prepare: gangs },
   { id: "zonal-volumes", name: "a bound volume in a zone", steps: 1000, prepare: zonalVolumes },

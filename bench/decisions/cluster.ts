@@ -24,6 +24,8 @@ export interface ClusterTraits extends ChartTraits {
   readonly isFull?: boolean;
   /** True if all nodes have 4 cores, and only the smallest pods. */
   readonly isCrowded?: boolean;
+  /** True if the first of equal nodes is taken, however many decisions came before. */
+  readonly takesFirst?: boolean;
   readonly matchDevice?: DeviceMatcher;
   /** Changes a node before it is added. */
   readonly node?: (node: NodeRow, index: number) => NodeRow;
@@ -57,7 +59,8 @@ export class ChartCluster {
   readonly #usual: readonly PodTemplate[];
 
   constructor(size: ClusterSize, traits: ClusterTraits) {
-    this.scheduler = new Scheduler({ seed: 1, matchDevice: traits.matchDevice });
+    const profiles = [traits.takesFirst ? { ties: "first" as const } : {}];
+    this.scheduler = new Scheduler({ seed: 1, profiles, matchDevice: traits.matchDevice });
     this.charts = Array.from({ length: size.templates }, (_, i) => {
       const chart = chartOf(i, `team-${i % Math.floor(size.templates / 10)}`, traits, this.dice);
       return { ...chart, template: this.scheduler.templates.intern(chart.spec) };

@@ -53,9 +53,10 @@ systemTest("bench decisions", [], () => {
   for (const [at, { data, labels }] of items.entries()) {
     assert(Number.isFinite(data.Perc50), `${labels.Name} ${labels.Metric}`);
     if (labels.Metric !== "case") continue;
-    assert(data.Bound > 0, labels.Name);
+    const isInVain = labels.Name === "preempt-in-vain";
+    assert.equal(data.Bound === 0, isInVain, labels.Name);
     assert.equal(data.Hash, again[at].data.Hash, labels.Name);
-    if (labels.Name.includes("preempt")) assert(data.Victims > 0, labels.Name);
+    if (labels.Name.includes("preempt") && !isInVain) assert(data.Victims > 0, labels.Name);
   }
   return Promise.resolve();
 });
